@@ -11,6 +11,9 @@ const exitStopped = 0;
 const exitRefused = 1;
 const exitUsage = 2;
 const flushMs = 1_000;
+/** Node.js waits only for children that it started itself. */
+const noInit =
+  'WARNING: as process 1, kornak leaves orphans unreaped. Start it by `tini -- kornak`, or `docker run --init`\n';
 
 /** The exit code. The caller ends the process with it, whatever is still open. */
 export async function main(args: readonly string[]): Promise<number> {
@@ -30,6 +33,7 @@ async function obey(wanted: Arguments): Promise<number> {
   if (wanted.kind === 'version') process.stdout.write(`kornak ${ownVersion()}\n`);
   if (wanted.kind === 'validate') return (await import('./validate.ts')).validate(wanted);
   if (wanted.kind === 'generate') await (await import('./generate/generate.ts')).generate(wanted);
+  if (process.pid === 1 && (wanted.kind === 'run' || wanted.kind === 'supervise')) process.stderr.write(noInit);
   if (wanted.kind === 'supervise') return superviseAgent(wanted.agentArgs);
   if (wanted.kind !== 'run') return exitStopped;
   const { run } = await import('./run.ts');

@@ -1,7 +1,7 @@
 // The facts that answers are made of, from the last snapshot. What is not known is undefined here and never guessed.
 import type { ClusterView, MemberData } from '../core/model/cluster.ts';
 import type { Healing } from '../core/model/healing.ts';
-import type { JobKind } from '../core/model/job.ts';
+import { stateOfJob } from '../core/model/state-of-job.ts';
 import type { SqlStatus } from '../core/model/local-postgres.ts';
 import type { Observation } from '../core/model/observation.ts';
 import { replicationStateOf } from '../core/model/replication-state.ts';
@@ -117,21 +117,22 @@ export function leaderPosition({ view, sql }: Pick<Situation, 'view' | 'sql'>): 
   return told > published ? told : published;
 }
 
-const STATE_OF_JOB: Partial<Record<JobKind, string>> = {
-  bootstrap: 'initializing new cluster',
-  clone: 'creating replica',
-  startPrimary: 'starting',
-  startStandby: 'starting',
-  stop: 'stopping',
-  restart: 'restarting',
-};
+/** No look at the server shows these: the core remembers them. */
+const REMEMBERED: ReadonlySet<MemberData['state']> = new Set([
+  'crashed',
+  'stop failed',
+  'restart failed',
+  'initdb failed',
+  'custom bootstrap failed',
+]);
 
-function stateOf({ observation: { job, postgres }, isReinitializing, member }: Snapshot): string {
-  const byJob = job === undefined ? undefined : STATE_OF_JOB[job.job.kind];
+function stateOf({ observation, isReinitializing, member }: Snapshot): string {
+  const { postgres } = observation;
+  const byJob = stateOfJob(observation);
   if (isReinitializing === true) return 'creating replica';
   if (byJob !== undefined) return byJob;
   if (postgres.sql.kind === 'seen') return 'running';
-  if (member !== undefined && ['crashed', 'stop failed'].includes(member.state)) return member.state;
+  if (member !== undefined && REMEMBERED.has(member.state)) return member.state;
   if (postgres.postmaster !== undefined) return postgres.starting ? 'starting' : 'unknown';
   return postgres.lastError === undefined ? 'stopped' : 'start failed';
 }

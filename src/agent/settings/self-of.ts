@@ -27,6 +27,7 @@ function configured(outcome: Outcome) {
     version: contractVersion,
     tags,
     mayBootstrap: bootstrap !== undefined,
+    hasCustomBootstrap: bootstrap?.method !== undefined,
     watchdog: { mode: watchdog.mode, safetyMarginS: watchdog.safetyMarginS },
     listen: { listenAddresses, port },
     startTimeoutMs,

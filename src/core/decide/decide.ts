@@ -6,7 +6,7 @@ import type { Decision, PeerAddress, Plan } from '../model/plan.ts';
 import { callbacksDue } from './callbacks.ts';
 import { type Context, makeContext, type Rule, type Ruling, toEvent } from './context.ts';
 import { LIMITS } from './limits.ts';
-import { promiseVerdict } from './failsafe.ts';
+import { boundByStartMs, promiseVerdict } from './failsafe.ts';
 import { publication } from './member-data.ts';
 import { note } from './note.ts';
 import { peersToAsk } from './peers-to-ask.ts';
@@ -115,7 +115,12 @@ interface Said {
 function planOf(ctx: Context, after: Context, ruling: Ruling, { published, probe, calls }: Said): Plan {
   // The lease keeper goes by a verdict only while it is young.
   const quietMs = ctx.obs.lease.kind === 'held' ? LIMITS.primaryQuietMs : ctx.config.loopWaitMs;
-  const wakeInMs = Math.min(ruling.wakeInMs ?? quietMs, quietMs, untilRestartMs(ctx) ?? quietMs);
+  const wakeInMs = Math.min(
+    ruling.wakeInMs ?? quietMs,
+    quietMs,
+    untilRestartMs(ctx) ?? quietMs,
+    boundByStartMs(ctx) ?? quietMs,
+  );
   return {
     steps: ruling.steps ?? [],
     verdict: leaseVerdict(ctx, after),

@@ -66,6 +66,12 @@ export function boundMs(ctx: Context): number {
   return mayHavePromised ? Math.max(0, promise.sinceMs + longestMs - ctx.nowMs) : 0;
 }
 
+/** How long an agent that has just started may not lead yet; undefined: its start does not keep it from that. */
+export function boundByStartMs(ctx: Context): number | undefined {
+  const leftMs = ctx.obs.promise.kind === 'unread' ? boundMs(ctx) : 0;
+  return leftMs > 0 ? leftMs : undefined;
+}
+
 function slotsOf(ctx: Context): Readonly<Record<string, Lsn>> {
   if (ctx.primary === undefined) return {};
   return statusOfLeader(slotSceneOf(ctx), ctx.primary, undefined).slots;

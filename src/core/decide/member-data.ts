@@ -1,10 +1,11 @@
 import type { KornakCapabilities, MemberData, MemberState } from '../model/cluster.ts';
-import type { JobKind } from '../model/job.ts';
+import { stateOfJob } from '../model/state-of-job.ts';
 import { maxLsn } from '../model/lsn.ts';
 import type { Memory } from '../model/memory.ts';
 import { replicationStateOf } from '../model/replication-state.ts';
 import { scheduledRestartFields } from '../model/restart.ts';
 import type { Context } from './context.ts';
+import { boundByStartMs } from './failsafe.ts';
 import { withLeaving } from './leave-sync.ts';
 import { leadsStandby } from './remote.ts';
 import { catalogXmins } from './slots-ready.ts';
@@ -13,16 +14,6 @@ import { unfitOf, walFreeMiB } from './unfit.ts';
 
 /** What this version of the protocol between Kornak members can do. */
 const CAPABILITIES = { protocol: 1, can: ['pledge', 'guard', 'promise', 'revoke'] } as const;
-
-const STATE_OF_JOB: Partial<Record<JobKind, MemberState>> = {
-  bootstrap: 'initializing new cluster',
-  clone: 'creating replica',
-  startPrimary: 'starting',
-  startStandby: 'starting',
-  stop: 'stopping',
-  copySlots: 'restarting',
-  restart: 'restarting',
-};
 
 function stateOf(ctx: Context): MemberState {
   // Never `stopped`, which the others take for a release.
@@ -33,10 +24,17 @@ function stateOf(ctx: Context): MemberState {
   if (byWork !== undefined) return byWork;
   if (postgres.sql.kind === 'seen') return 'running';
   if (postgres.postmaster !== undefined) return postgres.starting ? 'starting' : 'running';
-  if (ctx.mem.startTries > 0) return 'start failed';
-  return ctx.mem.role === 'primary' && ctx.mem.servingReign !== undefined && ctx.mem.switchover === undefined
+  return failureOf(ctx) ?? 'stopped';
+}
+
+/** Why no server runs, where that was not meant. */
+function failureOf({ mem, obs }: Context): MemberState | undefined {
+  if (mem.bootstrapFailed && obs.postgres.data.kind !== 'cluster')
+    return obs.self.hasCustomBootstrap === true ? 'custom bootstrap failed' : 'initdb failed';
+  if (mem.startTries > 0) return obs.ended?.job.kind === 'restart' ? 'restart failed' : 'start failed';
+  return mem.role === 'primary' && mem.servingReign !== undefined && mem.switchover === undefined
     ? 'crashed'
-    : 'stopped';
+    : undefined;
 }
 
 /** before_stop may take long, and PostgreSQL serves meanwhile: a stream that breaks then is no sign that everything has arrived. */
@@ -55,7 +53,7 @@ function stateOfWork(ctx: Context): MemberState | undefined {
   if ((isToStop(ctx) || obs.job?.job.kind === 'stop') && mayServeOn(ctx)) return undefined;
   // Told with the decision: who takes over acts on it while the server stops.
   if (isToStop(ctx)) return 'stopping';
-  return obs.job === undefined ? undefined : STATE_OF_JOB[obs.job.job.kind];
+  return stateOfJob(obs);
 }
 
 function roleOfStandby(ctx: Context): string {
@@ -97,6 +95,7 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...(unfit === undefined ? {} : { unfit: unfit.kind }),
     ...(free === undefined ? {} : { walFreeMiB: free }),
     ...(unfenced === 0 ? {} : { unfenced }),
+    ...(boundByStartMs(ctx) === undefined ? {} : { bound: true }),
     ...synchronousCommitOf(ctx),
     ...healingOf(ctx),
     ...catalogXmins(ctx),
@@ -145,9 +144,10 @@ function healingOf({ mem }: Context): Pick<KornakCapabilities, 'healing'> {
   return { healing: { rung, tries, why } };
 }
 
+const HEALTH = ['unfit', 'unfenced', 'bound', 'synchronousCommit', 'healing'] as const;
+
 function sameHealth({ kornak: a }: MemberData, { kornak: b }: MemberData): boolean {
-  const isSame = a?.unfit === b?.unfit && a?.unfenced === b?.unfenced && a?.synchronousCommit === b?.synchronousCommit;
-  return isSame && sameJson(a?.healing, b?.healing);
+  return HEALTH.every((field) => sameJson(a?.[field], b?.[field]));
 }
 
 function sameConfiguration(a: MemberData, b: MemberData): boolean {

@@ -1,7 +1,7 @@
 // What a switchover can have done while clients are still served: none of it is waited for once PostgreSQL is stopped.
 import { type Asked, asked } from './asked.ts';
 import type { Context, Rule, Ruling } from './context.ts';
-import { startJob } from './context.ts';
+import { memberOf, startJob } from './context.ts';
 import { dueOf } from './due.ts';
 import { LIMITS } from './limits.ts';
 import { chooseSuccessor } from './successor.ts';
@@ -44,16 +44,22 @@ function checkpointFirst(ctx: Context): Ruling | undefined {
   return {
     why: `switchover to ${it.name}: checkpoint while clients are served`,
     steps: job === undefined ? [checkpoint] : [],
-    memory: { checkpointedFor: { revision: it.revision, sinceMs: ctx.nowMs } },
+    memory: { checkpointedFor: { revision: it.revision, sinceMs: ctx.nowMs }, switchoverAsked: undefined },
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** Everything else goes on meanwhile. */
-export function isCheckpointing(ctx: Context, revision: number): boolean {
+/** The checkpoint runs, or the candidate may not lead yet. Everything else goes on meanwhile; the candidate is judged again afterwards. */
+export function isPreparing(ctx: Context, { request, revision }: Asked): boolean {
   const { checkpointedFor } = ctx.mem;
-  if (ctx.obs.job?.job.kind !== 'checkpoint' || checkpointedFor?.revision !== revision) return false;
-  return ctx.nowMs - checkpointedFor.sinceMs < LIMITS.checkpointFirstMs;
+  if (checkpointedFor?.revision !== revision) return false;
+  const tookMs = ctx.nowMs - checkpointedFor.sinceMs;
+  if (ctx.obs.job?.job.kind === 'checkpoint' && tookMs < LIMITS.checkpointFirstMs) return true;
+  return isBound(ctx, request.candidate) && tookMs < ctx.config.leaderTtlMs;
+}
+
+function isBound(ctx: Context, name: string | undefined): boolean {
+  return name !== undefined && memberOf(ctx, name)?.data.kornak?.bound === true;
 }
 
 export const BEFORE_STOP_RULES: readonly Rule[] = [

@@ -9,7 +9,7 @@ import { dueOf } from './due.ts';
 import { LIMITS } from './limits.ts';
 import { releaseStep } from './release.ts';
 import { isReignOfStandby } from './remote.ts';
-import { BEFORE_STOP_RULES, isCheckpointing, readyToStop } from './rules-before-stop.ts';
+import { BEFORE_STOP_RULES, isPreparing, readyToStop } from './rules-before-stop.ts';
 import { chooseSuccessor } from './successor.ts';
 import { unionOf } from '../election/election.ts';
 import { containsName } from '../election/union.ts';
@@ -27,7 +27,7 @@ function drop(revision: number, why: string): Ruling {
 
 function refuse(ctx: Context): Ruling | undefined {
   const it = asked(ctx);
-  if (it === undefined || !serves(ctx)) return undefined;
+  if (it === undefined || !serves(ctx) || isPreparing(ctx, it)) return undefined;
   const why = objection(ctx, it);
   return why === undefined ? undefined : drop(it.revision, why);
 }
@@ -57,7 +57,7 @@ function objection(ctx: Context, { request, revision }: Asked): string | undefin
 /** A member that streams and whose agent is dead could not take over. */
 function askBefore(ctx: Context): Ruling | undefined {
   const it = asked(ctx);
-  if (it === undefined || !serves(ctx) || dueOf(ctx, it.request) !== 'now') return undefined;
+  if (it === undefined || !serves(ctx) || isPreparing(ctx, it) || dueOf(ctx, it.request) !== 'now') return undefined;
   const successor = chooseSuccessor(ctx, it.request);
   if (successor.kind !== 'ask') return undefined;
   const { revision } = it;
@@ -74,7 +74,7 @@ function askBefore(ctx: Context): Ruling | undefined {
 
 function begin(ctx: Context): Ruling | undefined {
   const it = readyToStop(ctx);
-  if (it === undefined || isCheckpointing(ctx, it.revision)) return undefined;
+  if (it === undefined || isPreparing(ctx, it)) return undefined;
   if (ctx.obs.job !== undefined)
     return {
       why: 'switchover: the running work is ended first',

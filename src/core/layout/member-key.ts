@@ -125,6 +125,7 @@ function kornakFields(told: KornakCapabilities | undefined): Readonly<Record<str
     unfit,
     wal_free_mib: walFreeMiB,
     unfenced,
+    bound: told.bound,
     synchronous_commit: synchronousCommit,
     healing,
     catalog_xmin: catalogXmins,
@@ -143,6 +144,10 @@ function settingsFrom(value: unknown): Pick<KornakCapabilities, 'settings'> {
     textField(value, name),
   );
   return { settings: { revision: countField(value, 'revision') ?? 0, refused, refusedLocal, corrected } };
+}
+
+function boundFrom(value: unknown): Pick<KornakCapabilities, 'bound'> {
+  return value === true ? { bound: true } : {};
 }
 
 function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
@@ -165,6 +170,7 @@ function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
     ...(synchronousCommit === undefined ? {} : { synchronousCommit }),
     ...(healing === undefined ? {} : { healing }),
     ...(catalogXmins === undefined ? {} : { catalogXmins }),
+    ...boundFrom(fieldOf(value, 'bound')),
     ...settingsFrom(fieldOf(value, 'settings')),
   };
 }

@@ -34,6 +34,8 @@ export interface KornakCapabilities {
   readonly walFreeMiB?: number;
   /** So many processes of its PostgreSQL outlived SIGKILL: it is not fenced. */
   readonly unfenced?: number;
+  /** Its agent has just started, and waits out what an earlier one may have promised: it may not lead yet. */
+  readonly bound?: true;
   /** Of a leader that keeps logical slots: `catalog_xmin` of its slots, by slot. */
   readonly catalogXmins?: Readonly<Record<string, number>>;
   /** Of a primary: `synchronous_commit` as the server has it for everybody; absent: not known. */

@@ -35,6 +35,8 @@ export interface Self {
   readonly hasPrePromote?: boolean;
   /** The local file names a `before_stop`, during which PostgreSQL still serves. */
   readonly hasBeforeStop?: boolean;
+  /** The local file names another `bootstrap.method` than initdb. */
+  readonly hasCustomBootstrap?: boolean;
   /** The local file names a way to fill the data directory from a backup, without a leader. */
   readonly restoresAlone?: boolean;
   /** How the local file wants the watchdog device used; undefined: not at all. */

@@ -94,6 +94,22 @@ describe('another cluster, with passwords of its own', () => {
     expect(await made.member('b').log()).toContain('create_replica_methods: broken failed');
   });
 
+  test('the state tells how far a custom bootstrap is', async () => {
+    const gate = (name: string) => `until [ -e ${bench.dir}/${name} ]; do sleep 0.1; done`;
+    const command = script('gated.sh', `${gate('copy')}\nPATH=/usr/lib/postgresql/15/bin:$PATH\n${copyOf('"$D"')}`);
+    const bootstrap = { method: 'copy', copy: { command }, post_init: script('after.sh', gate('end')), dcs: DCS };
+    const made = await cluster({ scope: 'gated', members: ['a'], more: () => ({ bootstrap }) }, {});
+    for (const [state, next] of [
+      ['running custom bootstrap script', 'copy'],
+      ['starting after custom bootstrap', 'end'],
+    ] as const) {
+      await until(state, async () => (await made.member('a').api('/patroni')).json['state'] === state, LATE_MS);
+      await expect.poll(() => made.storeDump(), { timeout: LATE_MS }).toContain(state);
+      writeFileSync(join(bench.dir, next), '');
+    }
+    await made.primary(LATE_MS);
+  });
+
   test('without a leader only a program that needs none fills the directory, and is told of none', async () => {
     const told = join(bench.dir, 'alone-told');
     writeFileSync(told, '');

@@ -100,8 +100,12 @@ withOthers('HAProxy, psql, Python and readers of the keys find the primary befor
   };
   const before = await whole();
   await allFind(before);
-  expect(await said(...ctl('switchover', '--force'))).toContain('Successfully switched over');
-  await allFind(await whole());
+  const { stdout, stderr } = await ran(ctl('switchover', '--force'));
+  expect(stdout, stdout + stderr + (await cluster.lastWords())).toContain('Successfully switched over');
+  const after = await whole();
+  await allFind(after);
+  // Its agent was younger than a lease when the switchover was asked for.
+  expect(await after.log()).not.toContain('an earlier agent may have promised');
   proxy.child.kill();
 });
 

@@ -349,9 +349,11 @@ describe('a candidate', () => {
 });
 
 test('what a member says of its health survives the store, and nonsense there does not', () => {
-  const kornak = { ...roomy, unfit: 'readOnly', unfenced: 2 } as const;
+  const kornak = { ...roomy, unfit: 'readOnly', unfenced: 2, bound: true } as const;
   expect(decodeMember(encodeMember(memberData({ kornak }))).value.kornak).toEqual(kornak);
-  const odd = JSON.stringify({ kornak: { protocol: 1, can: [], unfit: 'moody', wal_free_mib: -1, unfenced: 'x' } });
+  const odd = JSON.stringify({
+    kornak: { protocol: 1, can: [], unfit: 'moody', wal_free_mib: -1, unfenced: 'x', bound: 1 },
+  });
   expect(decodeMember(odd).value.kornak).toEqual({ protocol: 1, can: [] });
 });
 

@@ -146,6 +146,7 @@ describe('a restart that is asked for', () => {
       before,
     );
     expect(answerOf(failed)).toMatchObject({ ok: false, text: 'restart failed' });
+    expect(failed.plan.publish?.state).toBe('restart failed');
   });
 
   test('that never began is answered too', () => {

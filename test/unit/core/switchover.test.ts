@@ -576,3 +576,43 @@ describe('the member that a leader hands over to', () => {
     expect(seenBy(me, more).rule).not.toBe('R22');
   });
 });
+
+describe('while a switchover is prepared', () => {
+  const request = { ...away, candidate: 'b' };
+  const job = { ...stopJob, job: { kind: 'checkpoint' } } as const;
+  const bound = { members: [member('a'), member('b', { kornak: { protocol: 1, can: [], bound: true } })] };
+  const ruleOf = (one: Partial<Case>) => run({ name: '', rule: '', request, ...one }).rule;
+
+  test('a checkpoint that outlasts the answer of the candidate has it asked again, not refused', () => {
+    const mem = { checkpointedFor: undefined, switchoverAsked: { revision: 60, sinceMs: NOW_MS - 10 } };
+    const begun = run({ name: '', rule: 'S38', request, mem });
+    const nowMs = NOW_MS + 8_000;
+    const later = { nowMs, lease: held(10, { deadlineMs: nowMs + 2_000 }), peers: new Map() };
+    expect(ruleOf({ mem: begun.memory, more: { ...later, job } })).toMatch(/^P/);
+    expect(ruleOf({ mem: begun.memory, more: later })).toBe('S35');
+  });
+
+  test('a candidate that falls behind during the checkpoint is judged at its end', () => {
+    const behind = primary({ senders: [sender('b', { state: 'catchup' })] });
+    expect(ruleOf({ more: { postgres: behind, job } })).toMatch(/^P/);
+    expect(ruleOf({ more: { postgres: behind } })).toBe('S30');
+  });
+
+  test('the leader serves on until a candidate that has just started may lead, and not for ever', () => {
+    expect(ruleOf({ cluster: bound })).toMatch(/^P/);
+    expect(ruleOf({ cluster: bound, mem: { checkpointedFor: { revision: 60, sinceMs: NOW_MS - 31_000 } } })).toBe(
+      'S40',
+    );
+  });
+
+  test('who has just started says so, and takes it back as soon as it may lead', () => {
+    const started = observation({
+      postgres: standby(),
+      cluster: view({ leader: leaderKey('b'), config: configKey({ failsafe_mode: true, kornak: { leader_ttl: 3 } }) }),
+      promise: { kind: 'unread', sinceMs: NOW_MS - 2_990 },
+    });
+    const { plan, memory: after } = decide(started, memory());
+    expect([plan.publish?.kornak?.bound, plan.wakeMs]).toEqual([true, NOW_MS + 10]);
+    expect(decide({ ...started, nowMs: plan.wakeMs }, after).plan.publish?.kornak).not.toHaveProperty('bound');
+  });
+});
