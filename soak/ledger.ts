@@ -9,7 +9,7 @@ export class SoakLedger {
   readonly #file: string;
   readonly #source = sourceState();
 
-  constructor(name: 'calm-ledger.jsonl' | 'memory-ledger.jsonl' | 'config-ledger.jsonl') {
+  constructor(name: 'calm-ledger.jsonl' | 'memory-ledger.jsonl' | 'config-ledger.jsonl' | 'heavy-ledger.jsonl') {
     this.#file = resolve(EXPLAIN, name);
   }
 

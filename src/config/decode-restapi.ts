@@ -11,11 +11,7 @@ export function decodeRestapi(input: RestapiSchema, report: Report): RestapiConf
   const path = ['restapi', 'connect_address'];
   const connectAddress = settledConnectAddress(input.connect_address, input.listen, path, report);
   const tls = decodeTls(input);
-  if (tls !== undefined && tls.verifyClient !== 'none' && tls.caFile === undefined)
-    refuse(report, {
-      path: ['restapi', 'cafile'],
-      reason: 'is required with verify_client: no certificate would be taken',
-    });
+  checkVerification(input, tls, report);
   const scheme = tls === undefined ? 'http' : 'https';
   return {
     listen: input.listen,
@@ -29,6 +25,16 @@ export function decodeRestapi(input: RestapiSchema, report: Report): RestapiConf
     requestQueueSize: input.request_queue_size,
     serverTokens: input.server_tokens ?? 'original',
   };
+}
+
+function checkVerification(input: RestapiSchema, tls: RestapiTls | undefined, report: Report): void {
+  if (tls !== undefined && tls.verifyClient !== 'none' && tls.caFile === undefined)
+    refuse(report, {
+      path: ['restapi', 'cafile'],
+      reason: 'is required with verify_client: no certificate would be taken',
+    });
+  if (tls === undefined && (input.verify_client ?? 'none') !== 'none')
+    warn(report, { path: ['restapi', 'verify_client'], reason: 'protects nothing without TLS: set restapi.certfile' });
 }
 
 function decodeTls(input: RestapiSchema): RestapiTls | undefined {

@@ -29,7 +29,10 @@ const tags = field.optionalSection('What this member may be used for; unknown on
 const SHARED = z.object({
   ttl: field.wholeNumber("Life of a member's lease; at least loop_wait + 2 retry_timeout.", { min: 20 }),
   loop_wait: field.wholeNumber('Longest quiet time between two decisions; events come at once.', { min: 1 }),
-  retry_timeout: field.wholeNumber('How long the store may fail to answer before that counts.', { min: 3 }),
+  retry_timeout: field.wholeNumber(
+    'Only bounds loop_wait: kornak.leader_ttl and failsafe_mode say how long the store may be away.',
+    { min: 3 },
+  ),
   maximum_lag_on_failover: field.wholeNumber('Who is further behind is not promoted.', { min: 0 }),
   maximum_lag_on_syncnode: field.wholeNumber('Who is further behind is no synchronous standby; 0 or less: no limit.', {
     min: -1,
@@ -38,9 +41,12 @@ const SHARED = z.object({
     min: 0,
   }),
   master_start_timeout: field.wholeNumber('Another name of primary_start_timeout.', { min: 0 }),
-  primary_stop_timeout: field.wholeNumber('With synchronous replication, when a stop turns immediate; 0: never.', {
-    min: 0,
-  }),
+  primary_stop_timeout: field.wholeNumber(
+    'With synchronous replication, when a primary that stops is killed; 0: after an hour. A stop that stands still for a minute is killed in any case.',
+    {
+      min: 0,
+    },
+  ),
   master_stop_timeout: field.wholeNumber('Another name of primary_stop_timeout.', { min: 0 }),
   primary_race_backoff: field.wholeNumber('How long candidates hold back while WAL still arrives.', { min: 0 }),
   synchronous_mode: field.other('Whether commits wait for standbys: off, on or quorum.', 'string', 'boolean'),
@@ -70,7 +76,9 @@ const SHARED = z.object({
   kornak: field.optionalSection("Kornak's own settings, ignored by Patroni.", {
     leader_ttl: field.duration("Life of the leader's own lease; 3 with failsafe_mode. At most 1.5 ttl.", 2_000),
     health_timeout: field.duration('How long PostgreSQL may leave a probe unanswered.', 500),
-    failover_on_crash: field.flag('A synchronous standby takes over from a primary that crashed.'),
+    failover_on_crash: field.flag(
+      'A synchronous standby takes over from a primary that crashed, where pg_rewind can be used.',
+    ),
     divergence: field.choice('What becomes of diverged WAL that is too large to be kept aside.', ['keep', 'hold']),
   }),
 });

@@ -48,7 +48,7 @@ export interface LogConfig {
   readonly fileCount: number;
   /** Permissions of the files; undefined: as the system makes them. */
   readonly mode: number | undefined;
-  /** Levels of parts of the agent, by names such as `patroni.postmaster`. */
+  /** Levels of parts of the agent, by names such as `patroni.api`. */
   readonly loggers: Readonly<Record<string, LogLevel>>;
   /** A heartbeat line equal to the one before is left out. */
   readonly deduplicatesHeartbeats: boolean;

@@ -92,6 +92,8 @@ const authentication = field.section('The roles that the agent connects as.', {
   rewind: field.optionalSection('Reads files for pg_rewind; without it the superuser does.', roleFields),
 });
 
+const ALWAYS_ASIDE = 'No effect: what cannot be rewound is always moved aside and cloned anew.';
+
 const binName = Object.fromEntries(
   POSTGRES_PROGRAMS.map((program) => [program, field.optionalText(`What ${program} is called.`)]),
 );
@@ -125,8 +127,8 @@ const postgresql = field.section('The PostgreSQL beside this agent.', {
   pg_ident_replica: field.lines('In place of pg_ident, while this member is a replica.'),
   pg_ident_standby_leader: field.lines('In place of pg_ident, while this member leads a standby cluster.'),
   use_pg_rewind: field.flag('Bring this member back by pg_rewind when it has diverged.'),
-  remove_data_directory_on_rewind_failure: field.flag('Clone anew when pg_rewind has failed.'),
-  remove_data_directory_on_diverged_timelines: field.flag('Clone anew when diverged and pg_rewind is not used.'),
+  remove_data_directory_on_rewind_failure: field.flag(ALWAYS_ASIDE),
+  remove_data_directory_on_diverged_timelines: field.flag(ALWAYS_ASIDE),
   pgpass: field.optionalText('Password file that the agent writes for the programs it calls.'),
   use_unix_socket: field.flag('Connect to the own server through its socket.'),
   use_unix_socket_repl: field.flag('Not needed: the agent never connects to its own server as the replication role.'),
@@ -194,7 +196,7 @@ const log = field.optionalSection('What is logged, and how.', {
   file_size: field.wholeNumber('Size in bytes at which the file is rotated.', { min: 1 }),
   file_num: field.wholeNumber('Rotated files that are kept.', { min: 0 }),
   mode: field.wholeNumber('Permissions of the file, as 0644.', { min: 0, max: 0o777 }),
-  loggers: field.freeMap('Levels of parts of the agent, such as patroni.api: DEBUG.'),
+  loggers: field.freeMap('Levels of patroni and its parts .ha, .api, .postgresql, .config, .dcs and .watchdog.'),
   deduplicate_heartbeat_logs: field.flag('Leave out a heartbeat line equal to the one before.'),
 });
 
@@ -234,8 +236,8 @@ export const LOCAL_SECTIONS = {
   tags: field.freeMap('What this member may be used for; unknown ones are published as they are.'),
   ctl: field.optionalSection('For requests to the listeners of other members.', {
     authentication: basicAuthentication('for requests; those of restapi by default'),
-    insecure: field.flag('Do not check the certificates of listeners.'),
-    cacert: field.optionalText('What their certificates are checked against.'),
+    insecure: field.flag('kornakctl checks no certificates of listeners; with certfile, all but their names.'),
+    cacert: field.optionalText('What their certificates are checked against; by agents only with certfile.'),
     certfile: field.optionalText('Certificate that is shown to them.'),
     keyfile: field.optionalText('Key of that certificate, where it is not in the same file.'),
     keyfile_password: field.secret('Passphrase of the key.'),

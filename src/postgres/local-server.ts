@@ -27,7 +27,7 @@ import type { PostgresOptions } from './options.ts';
 import { Postmaster } from './postmaster.ts';
 import { ReceiverWatch } from './receiver-process.ts';
 import { TroubleReader } from './server-trouble.ts';
-import { isStarting } from './server-phase.ts';
+import { isReady, isStarting } from './server-phase.ts';
 import { OneAtATime } from './one-at-a-time.ts';
 import { isSameProcess } from './process-table.ts';
 import { putStandbySignal } from './signal-files.ts';
@@ -36,7 +36,7 @@ import { LogicalSlotTender } from './logical-slot-tender.ts';
 import { advancePhysicalSlots, createPhysicalSlot, dropSlot } from './slots.ts';
 import { isPauseNoted, notePause } from './pause-note.ts';
 import { localPlace } from './sql-places.ts';
-import { withConnection } from './sql-connection.ts';
+import { cannotConnectNow, withConnection } from './sql-connection.ts';
 import { StatusReader } from './status-reader.ts';
 import { ServerProbe } from './health/server-probe.ts';
 import { exists } from './write-file.ts';
@@ -78,6 +78,7 @@ export class LocalServer implements Postgres {
   #running: AbortController | undefined;
   #lastError: string | undefined;
   #loginRefused: string | undefined;
+  #takesNobody = false;
   #hasTidied = false;
   readonly #trouble: TroubleReader;
 
@@ -119,6 +120,7 @@ export class LocalServer implements Postgres {
       data,
       postmaster,
       starting,
+      recovers: this.#takesNobody && isReady(this.#pidFile),
       sql,
       lastError: this.#lastError,
       loginRefused: this.#loginRefused,
@@ -161,6 +163,7 @@ export class LocalServer implements Postgres {
       await endArchiving(context, job);
       return { kind: 'done', facts: await runJob(context, job) };
     });
+    if (outcome.kind === 'done' && (job.kind === 'clone' || job.kind === 'rewind')) await this.#trouble.forget();
     const isStart = ['startPrimary', 'startStandby', 'restart'].includes(job.kind);
     if (isStart) this.#lastError = outcome.kind === 'failed' ? outcome.why : undefined;
     return outcome;
@@ -341,12 +344,14 @@ export class LocalServer implements Postgres {
 
   async #sql(postmaster: PostmasterId | undefined, deadline: Deadline): Promise<Seen<SqlStatus>> {
     this.#loginRefused = undefined;
+    this.#takesNobody = false;
     if (postmaster === undefined) return unknown('PostgreSQL does not run');
     try {
       // Who is behind is told apart by files of pg_wal.
       const answer = await this.#asks.run(() => this.#reader.read(postmaster, deadline), deadline);
       return answer === undefined ? unknown(LATE) : seen(answer.value, this.#options.clock.bootMs());
     } catch (error) {
+      this.#takesNobody = cannotConnectNow(error);
       if (isLoginRefusal(error)) this.#loginRefused = loginRefusal(this.#options, reasonOf(error));
       return unknown(reasonOf(error));
     }

@@ -69,6 +69,12 @@ export function cpuTicks(pid: number): number | undefined {
   return fields === undefined ? undefined : Number(fields[11]) + Number(fields[12]);
 }
 
+/** To files and pipes; undefined where the kernel does not tell. */
+export function bytesWritten(pid: number): number | undefined {
+  const told = /^wchar: (\d+)$/m.exec(readProc(`${pid}/io`) ?? '');
+  return told === null ? undefined : Number(told[1]);
+}
+
 /** The very same process, not another that got its number; a zombie is dead. */
 export function isAlive(id: PostmasterId): boolean {
   const found = readProcess(id.pid);

@@ -32,6 +32,8 @@ const SIGNS: readonly (readonly [ServerTroubleKind, RegExp])[] = [
   ['settings', /recovery aborted because of insufficient parameter settings|insufficient parameter settings/],
 ];
 
+const WAL_ARRIVES = /restored log file "[0-9A-F]{24}"|started streaming WAL/;
+
 /** What a line of the server's log says about why it does not follow or come up; undefined: nothing of that kind. */
 export function troubleFromLine(line: string): ServerTrouble | undefined {
   const match = /^.*?\b(?:LOG|FATAL|ERROR|PANIC|WARNING|DETAIL):\s+(.*)$/.exec(line);
@@ -59,12 +61,14 @@ export class TroubleReader {
     if (from === size) return this.#last;
     // Shorter than before: another file took its place.
     const text = await this.#read(from > size ? 0 : from, size);
-    const found = text.split('\n').map(troubleFromLine);
-    this.#last = found.findLast((trouble) => trouble !== undefined) ?? this.#last;
+    for (const line of text.split('\n')) {
+      if (this.#last?.kind === 'walRemoved' && WAL_ARRIVES.test(line)) this.#last = undefined;
+      this.#last = troubleFromLine(line) ?? this.#last;
+    }
     return this.#last;
   }
 
-  /** All is well: what it said counts no more. */
+  /** All is well, or the data are others: what it said counts no more. */
   async forget(): Promise<void> {
     this.#last = undefined;
     this.#offset = await this.#size();

@@ -213,3 +213,8 @@ function isStatementError(error: unknown): boolean {
   const code = codeOf(error);
   return code !== undefined && /^[0-9A-Z]{5}$/.test(code) && !/^(08|57P)/.test(code);
 }
+
+/** The postmaster answers, and turns everybody away: it starts, stops or recovers. */
+export function cannotConnectNow(error: unknown): boolean {
+  return error instanceof SqlFailure && error.code === '57P03';
+}

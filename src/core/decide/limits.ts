@@ -72,13 +72,18 @@ export const LIMITS = {
   /** The wish to leave is told for so long after it was last felt. */
   leavingMs: 3_000,
 
-  cloneMs: 24 * 3_600_000,
+  /** A copy that has run for so long outlasts a vacancy as long. */
+  copyGraceMs: 10_000,
+  /** For work that is ended sooner where it stands still. */
+  slowWorkMs: 24 * 3_600_000,
+  cloneMs: 7 * 24 * 3_600_000,
   startStandbyMs: 3_600_000,
   followMs: 30_000,
   /** Above the longest that a hook may be given, so that its own bound ends it. */
   prePromoteMs: 65_000,
   cutOffMs: 10_000,
   stopMs: 60_000,
+  plannedStopMs: 3_600_000,
   crashRecoveryMs: 3_600_000,
   rewindMs: 3_600_000,
   checkpointMs: 600_000,

@@ -55,7 +55,7 @@ export function isPreparing(ctx: Context, { request, revision }: Asked): boolean
   if (checkpointedFor?.revision !== revision) return false;
   const tookMs = ctx.nowMs - checkpointedFor.sinceMs;
   if (ctx.obs.job?.job.kind === 'checkpoint' && tookMs < LIMITS.checkpointFirstMs) return true;
-  return isBound(ctx, request.candidate) && tookMs < ctx.config.leaderTtlMs;
+  return isBound(ctx, request.candidate) && tookMs < LIMITS.checkpointFirstMs + ctx.config.leaderTtlMs;
 }
 
 function isBound(ctx: Context, name: string | undefined): boolean {

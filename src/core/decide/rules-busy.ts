@@ -1,11 +1,13 @@
 import type { FollowTarget, Job } from '../model/job.ts';
 import type { Context, Rule, Ruling } from './context.ts';
 import { isCloneSource } from './clone-source.ts';
-import { isBackground } from './context.ts';
+import { isBackground, memberOf } from './context.ts';
 import { LIMITS } from './limits.ts';
 import { remoteTarget } from './remote.ts';
 import { leaderToStartWith } from './rules-down.ts';
 import { cannotComeUp } from './rules-heal.ts';
+
+type Copy = Extract<Job, { kind: 'clone' | 'rewind' }>;
 
 const LEADERS_WORK: ReadonlySet<Job['kind']> = new Set(['promote', 'prePromote', 'startPrimary']);
 
@@ -20,18 +22,31 @@ function outlived(ctx: Context): string | undefined {
   if (job === undefined || job.cancelled) return undefined;
   const { kind } = job.job;
   if (needsLease(job.job) && ctx.held === undefined) return 'the leader lease is not held any more';
-  if (kind === 'rewind' || kind === 'clone') return copyOutlived(ctx, job.job);
-  if (kind === 'copySlots' && ctx.view !== undefined && ctx.leader?.name !== job.job.from.member)
-    return `${job.job.from.member} leads no more`;
+  if (kind === 'rewind' || kind === 'clone') return copyOutlived(ctx, job.job, job.startedMs);
+  if (kind === 'copySlots') return leadsNoMore(ctx, job.job.from);
   return kind === 'startStandby' ? startedWithout(ctx, job.job, ctx.nowMs - job.startedMs) : undefined;
 }
 
+function leadsNoMore({ view, leader }: Context, { member }: FollowTarget): string | undefined {
+  return view !== undefined && leader?.name !== member ? `${member} leads no more` : undefined;
+}
+
+/** Much work is not given up for a key that its leader may create again, nor for a replica whose stream broke. */
+function isSpared(ctx: Context, { kind, from }: Copy, startedMs: number): boolean {
+  if (from === undefined || ctx.nowMs - startedMs < LIMITS.copyGraceMs) return false;
+  const source = memberOf(ctx, from.member)?.data;
+  if (kind === 'clone' && source?.role === 'replica' && source.state === 'running') return true;
+  return ctx.nowMs - (ctx.mem.candidateSinceMs ?? -Infinity) < LIMITS.copyGraceMs;
+}
+
 /** Another cluster's server is a source as long as the configuration names it, whoever leads here. */
-function copyOutlived(ctx: Context, { kind, from }: Extract<Job, { kind: 'clone' | 'rewind' }>): string | undefined {
+function copyOutlived(ctx: Context, copy: Copy, startedMs: number): string | undefined {
+  const { kind, from } = copy;
   if (from?.remote !== undefined)
     return remoteTarget(ctx)?.member === from.member ? undefined : `${from.member} is not followed any more`;
+  if (isSpared(ctx, copy, startedMs)) return undefined;
   if (kind === 'clone') return cloneOutlived(ctx, from);
-  return ctx.view !== undefined && ctx.leader?.name !== from?.member ? `${from?.member} leads no more` : undefined;
+  return leadsNoMore(ctx, copy.from);
 }
 
 /** Whoever led and leads no more may have WAL that nobody follows; a replica goes on being as good a source as it was. */

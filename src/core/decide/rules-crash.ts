@@ -31,6 +31,13 @@ function isWanted({ config, mem }: Context, control: ControlData): boolean {
   return config.primaryStartTimeoutMs > 0 && config.failoverOnCrash && isRejoinCheap && isSafe(mem.synchronousCommit);
 }
 
+/** Whether a synchronous standby that could take over is preferred to a recovery here. */
+export function prefersStandby(ctx: Context): boolean {
+  const { data } = ctx.obs.postgres;
+  const voters = ctx.view?.sync.value.voters ?? [];
+  return data.kind === 'cluster' && voters.length > 0 && isWanted(ctx, data.control);
+}
+
 function isSafe(synchronousCommit: string | undefined): boolean {
   return synchronousCommit !== undefined && WAITING_COMMITS.has(synchronousCommit);
 }

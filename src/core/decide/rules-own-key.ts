@@ -125,6 +125,12 @@ function askPrePromote(ctx: Context): Ruling | undefined {
   };
 }
 
+/** A long replay is not cut short; where it stands still the lease is withheld, which ends the job. */
+function promoteWithinMs({ standby, config, paused }: Context): number {
+  const isLong = standby !== undefined && standby.receivedLsn - standby.replayedLsn > LIMITS.replayAheadBytes;
+  return isLong && !paused ? LIMITS.slowWorkMs : Math.max(config.primaryStartTimeoutMs, LIMITS.takeUpMs);
+}
+
 function promote(ctx: Context): Ruling | undefined {
   const held = toPromote(ctx)?.held;
   const timeline = claimedTimeline(ctx);
@@ -138,7 +144,7 @@ function promote(ctx: Context): Ruling | undefined {
   } as const;
   return {
     why: `the leader key is held: promoted, on timeline ${timeline} or above`,
-    steps: [startJob(ctx, job, Math.max(ctx.config.primaryStartTimeoutMs, LIMITS.takeUpMs))],
+    steps: [startJob(ctx, job, promoteWithinMs(ctx))],
     memory: { ...settingsGiven(ctx), syncNamesSet: syncNames },
     wakeInMs: LIMITS.paceMs,
   };

@@ -7,6 +7,7 @@ import type { Context, EventDraft, Rule, Ruling } from './context.ts';
 import { isBackground, settingsGiven, settingsWith, startJob } from './context.ts';
 import { isLeavingSync, leaveSyncFirst } from './leave-sync.ts';
 import { LIMITS } from './limits.ts';
+import { stopPatience } from './planned-stop.ts';
 import { releaseStep } from './release.ts';
 import { leadsStandby, remoteText } from './remote.ts';
 import { leaderToStartWith, syncNamesOfReign } from './rules-down.ts';
@@ -103,13 +104,16 @@ function begin(ctx: Context, wish: RestartWish, requestId: number | undefined): 
   const syncNames = isPrimary ? syncNamesOfReign(ctx) : undefined;
   const follow = isPrimary ? undefined : leaderToStartWith(ctx);
   const withinMs = startWithinMs(ctx, wish);
+  const patience = stopPatience(ctx);
   const settings = settingsWith(ctx, syncNames);
   const job = { kind: 'restart', role: isPrimary ? 'primary' : 'standby', follow, settings } as const;
   const text = `PostgreSQL is restarted, as ${requestId === undefined ? 'scheduled' : 'asked for'}`;
   const events: readonly EventDraft[] = [{ kind: 'restart.started', text, evidence: { startWithinMs: withinMs } }];
   return {
     why: text,
-    steps: [startJob(ctx, { ...job, stopWithinMs: LIMITS.stopMs, startWithinMs: withinMs }, LIMITS.stopMs + withinMs)],
+    steps: [
+      startJob(ctx, { ...job, patience, startWithinMs: withinMs }, patience.idleMs + patience.totalMs + withinMs),
+    ],
     memory: {
       ...settingsGiven(ctx),
       ...(isPrimary

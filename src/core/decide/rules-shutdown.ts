@@ -1,7 +1,7 @@
 import type { Context, Rule, Ruling } from './context.ts';
-import { startJob } from './context.ts';
 import { leaveSyncFirst } from './leave-sync.ts';
 import { LIMITS } from './limits.ts';
+import { plannedStop } from './planned-stop.ts';
 import { releaseStep } from './release.ts';
 
 function asked(ctx: Context): boolean {
@@ -30,9 +30,7 @@ function stop(ctx: Context): Ruling | undefined {
   const checkpointFirst = ctx.primary !== undefined;
   return {
     why: 'shutting down: PostgreSQL is stopped',
-    steps: [
-      startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst, why: 'the agent is shutting down' }, LIMITS.stopMs),
-    ],
+    steps: [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst, why: 'the agent is shutting down' })],
     wakeInMs: LIMITS.paceMs,
   };
 }

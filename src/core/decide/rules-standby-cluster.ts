@@ -6,6 +6,7 @@ import { hasNewSettings, settingsGiven, settingsWith, startJob } from './context
 import { failsafeChore } from './failsafe-chore.ts';
 import type { Chore } from './leading.ts';
 import { LIMITS } from './limits.ts';
+import { plannedStop } from './planned-stop.ts';
 import { leadsStandby, remoteText, remoteToFollow } from './remote.ts';
 import { releaseStep } from './release.ts';
 import { slotChore, statusChore } from './slot-chores.ts';
@@ -38,7 +39,7 @@ function demote(ctx: Context): Ruling | undefined {
   const job = { kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'demote-cluster', asStandby: true } as const;
   return {
     why,
-    steps: [startJob(ctx, job, LIMITS.stopMs)],
+    steps: [plannedStop(ctx, job)],
     events: [
       {
         kind: 'cluster.demoted',

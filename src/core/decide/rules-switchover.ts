@@ -7,6 +7,7 @@ import type { Context, HeldLease, Rule, Ruling } from './context.ts';
 import { memberOf, settingsGiven, settingsWith, startJob, syncManner } from './context.ts';
 import { dueOf } from './due.ts';
 import { LIMITS } from './limits.ts';
+import { plannedStop } from './planned-stop.ts';
 import { releaseStep } from './release.ts';
 import { isReignOfStandby } from './remote.ts';
 import { BEFORE_STOP_RULES, isPreparing, readyToStop } from './rules-before-stop.ts';
@@ -51,7 +52,7 @@ function objection(ctx: Context, { request, revision }: Asked): string | undefin
   const { switchoverAsked } = ctx.mem;
   if (switchoverAsked?.revision !== revision || ctx.nowMs - switchoverAsked.sinceMs < LIMITS.candidateAnswerMs)
     return undefined;
-  return `${successor.names.join(', ')} did not answer`;
+  return successor.why;
 }
 
 /** A member that streams and whose agent is dead could not take over. */
@@ -84,17 +85,13 @@ function begin(ctx: Context): Ruling | undefined {
   return {
     why: `switchover to ${it.name}: PostgreSQL is stopped`,
     steps: [
-      startJob(
-        ctx,
-        {
-          kind: 'stop',
-          mode: 'fast',
-          checkpointFirst: false,
-          leavesArchiver: true,
-          why: `switchover to ${it.name}`,
-        },
-        LIMITS.stopMs,
-      ),
+      plannedStop(ctx, {
+        kind: 'stop',
+        mode: 'fast',
+        checkpointFirst: false,
+        leavesArchiver: true,
+        why: `switchover to ${it.name}`,
+      }),
     ],
     memory: {
       switchover: {

@@ -9,8 +9,8 @@ import { type Context, memberOf, tagsOf } from './context.ts';
 
 export type Successor =
   | { readonly kind: 'found'; readonly name: string }
-  /** They could take over, and have not said yet that they are there. */
-  | { readonly kind: 'ask'; readonly names: readonly string[] }
+  /** They could take over, and have not said yet that they are there, or lag at this moment. `why`: should it stay so. */
+  | { readonly kind: 'ask'; readonly names: readonly string[]; readonly why: string }
   | { readonly kind: 'refused'; readonly why: string };
 
 /** To whom the leadership can go without a loss: the named candidate, or the first of those who can. */
@@ -27,8 +27,9 @@ export function chooseSuccessor(ctx: Context, request: FailoverRequest): Success
       kind: 'refused',
       why: `only ${names.join(', ')} could take over, and ${quorum + 1} are needed to elect one`,
     };
-  const answering = names.find((name) => isThere(ctx, name));
-  return answering === undefined ? { kind: 'ask', names } : { kind: 'found', name: answering };
+  const lacks = names.map((name) => lagOf(ctx, name) ?? (isThere(ctx, name) ? undefined : `${name} did not answer`));
+  const name = names[lacks.indexOf(undefined)];
+  return name === undefined ? { kind: 'ask', names, why: lacks.join('; ') } : { kind: 'found', name };
 }
 
 /** Best first. */
@@ -70,15 +71,24 @@ function sendersOf({ primary, standby }: Context): readonly Sender[] {
   return (primary ?? standby)?.senders ?? [];
 }
 
-function streamBar(ctx: Context, name: string): string | undefined {
+/** undefined: it does not stream from here. */
+function lagBytes(ctx: Context, name: string): bigint | undefined {
   const sender = sendersOf(ctx).find((each) => each.name === name);
   const reached = ctx.primary?.flushLsn ?? ctx.standby?.receivedLsn;
-  if (sender?.state !== 'streaming' || sender.flushLsn === undefined || reached === undefined)
-    return 'does not stream from here';
-  const lag = reached - sender.flushLsn;
+  if (sender?.state !== 'streaming' || sender.flushLsn === undefined || reached === undefined) return undefined;
+  return reached - sender.flushLsn;
+}
+
+function streamBar(ctx: Context, name: string): string | undefined {
+  return lagBytes(ctx, name) === undefined ? 'does not stream from here' : undefined;
+}
+
+/** No bar at first sight: a busy server writes that much within milliseconds. */
+function lagOf(ctx: Context, name: string): string | undefined {
+  const lag = lagBytes(ctx, name) ?? 0n;
   return lag <= BigInt(ctx.config.maximumLagOnFailoverBytes)
     ? undefined
-    : `is ${lag} bytes behind: more than maximum_lag_on_failover`;
+    : `${name} is ${lag} bytes behind: more than maximum_lag_on_failover`;
 }
 
 function watchdogFailed(ctx: Context, name: string): boolean {

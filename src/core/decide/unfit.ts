@@ -106,7 +106,14 @@ export function betterOff(ctx: Context, unfit: Unfit): readonly Member[] {
 function couldLead(ctx: Context, view: ClusterView, { name, data }: Member): boolean {
   if (name === ctx.me || data.state !== 'running' || data.role === 'primary') return false;
   if (isNeverLeader(data.tags) || data.kornak?.unfit !== undefined) return false;
-  return unionOf(view).length > 0 || isWithinLag(ctx, view, { timeline: data.timeline, lsn: data.xlogLocation });
+  if (unionOf(view).length > 0 || streamsClosely(ctx, view, name)) return true;
+  return isWithinLag(ctx, view, { timeline: data.timeline, lsn: data.xlogLocation });
+}
+
+/** What a member has published may be a `loop_wait` old: far behind, on a busy server. */
+function streamsClosely(ctx: Context, view: ClusterView, name: string): boolean {
+  const lsn = ctx.primary?.senders.find((sender) => sender.name === name && sender.state === 'streaming')?.flushLsn;
+  return lsn !== undefined && isWithinLag(ctx, view, { timeline: ctx.primary?.timeline, lsn });
 }
 
 /** What has diverged and was not rewound may reach far, and holds little of what this leader has written. */

@@ -5,6 +5,7 @@ import { isFailoverPossible } from './failover-possible.ts';
 import { LIMITS } from './limits.ts';
 import { leadsStandby } from './remote.ts';
 import { isRevocable } from './revocable.ts';
+import { prefersStandby } from './rules-crash.ts';
 import { betterOff, unfitOf } from './unfit.ts';
 
 const RENEW: LeaseVerdict = { kind: 'renew' };
@@ -13,8 +14,8 @@ function withhold(why: string): LeaseVerdict {
   return { kind: 'withhold', why };
 }
 
-/** Jobs during which the leader keeps its lease: each has a deadline of its own that is short enough. */
-const LEADING_JOBS = new Set(['startPrimary', 'prePromote', 'promote', 'stop', 'restart', 'cutOff', 'follow']);
+/** Jobs during which the leader keeps its lease: each ends soon enough by itself where it does not get on. */
+const LEADING_JOBS = new Set(['startPrimary', 'prePromote', 'stop', 'restart', 'cutOff', 'follow']);
 
 /** Whoever led in its stead would lack the same and copy the same. */
 function isCopied(ctx: Context): boolean {
@@ -50,7 +51,9 @@ function isKeyGone({ held, view, leader }: Context): boolean {
 function whileStandby(ctx: Context, takenMs: number): LeaseVerdict {
   if (ctx.config.standbyCluster !== undefined) return RENEW;
   const bound = Math.max(LIMITS.takeUpMs, ctx.config.primaryStartTimeoutMs);
-  const sinceMs = Math.max(takenMs, ctx.mem.standbyLedMs ?? 0);
+  // It receives nothing any more, so its replay has an end.
+  const replayedMs = ctx.obs.job?.job.kind === 'promote' ? ctx.mem.progress?.atMs : undefined;
+  const sinceMs = Math.max(takenMs, ctx.mem.standbyLedMs ?? 0, replayedMs ?? 0);
   return ctx.nowMs - sinceMs <= bound ? RENEW : withhold('not promoted in time');
 }
 
@@ -58,16 +61,26 @@ function judge(ctx: Context): LeaseVerdict {
   if (ctx.obs.lease.kind !== 'held') return withhold('no lease is held');
   // It says whose the cluster is and fences nobody.
   if (ctx.paused) return RENEW;
-  const { postgres } = ctx.obs;
   const unfit = unfitWithhold(ctx, ctx.obs.lease.reign);
   if (unfit !== undefined) return unfit;
   if (ctx.primary !== undefined) return RENEW;
   if (isKeyGone(ctx)) return withhold('the leader key is gone, and PostgreSQL does not serve');
-  if (ctx.standby !== undefined) return whileStandby(ctx, ctx.obs.lease.takenMs);
+  if (ctx.standby !== undefined || ctx.obs.job?.job.kind === 'promote') return whileStandby(ctx, ctx.obs.lease.takenMs);
   if (ctx.obs.job !== undefined && LEADING_JOBS.has(ctx.obs.job.job.kind)) return RENEW;
-  if (postgres.postmaster === undefined || postgres.starting) return whileDown(ctx);
+  return whileSilent(ctx);
+}
+
+/** A recovery that is killed begins again. */
+function mayRecoverOn(ctx: Context, forMs: number): boolean {
+  if (ctx.obs.postgres.recovers !== true) return false;
+  return !isFailoverPossible(ctx) || (forMs <= ctx.config.primaryStartTimeoutMs && !prefersStandby(ctx));
+}
+
+function whileSilent(ctx: Context): LeaseVerdict {
+  const { postmaster, starting } = ctx.obs.postgres;
+  if (postmaster === undefined || starting) return whileDown(ctx);
   const silentMs = ctx.nowMs - ctx.mem.answeredMs;
-  if (silentMs <= ctx.config.healthTimeoutMs) return RENEW;
+  if (silentMs <= ctx.config.healthTimeoutMs || mayRecoverOn(ctx, silentMs)) return RENEW;
   return withhold(`PostgreSQL has not answered for ${Math.round(silentMs / 1000)} s`);
 }
 

@@ -31,6 +31,14 @@ export interface ServerSettings {
   readonly recovery?: Readonly<Record<string, string>>;
 }
 
+/** How long a server that was told to stop is waited for before it is killed. */
+export interface StopPatience {
+  /** Without any work on its last checkpoint; also all the time there is for what comes before the signal. */
+  readonly idleMs: number;
+  /** From the signal on, however it works. */
+  readonly totalMs: number;
+}
+
 /** Long work on the local PostgreSQL. One at a time; each ends by its deadline, done or not. */
 export type Job =
   /** initdb, roles, stopped again: leaves a cleanly shut down primary that never accepted a TCP connection. */
@@ -76,6 +84,8 @@ export type Job =
       readonly kind: 'stop';
       readonly mode: StopMode;
       readonly checkpointFirst: boolean;
+      /** Absent: until the deadline. */
+      readonly patience?: StopPatience;
       /**
        * Done once the shutdown checkpoint is written and only the archiver is left, which goes on: a slow archive holds nobody
        * up. The server counts as gone from then on; who works on its directory next lets it end.
@@ -91,7 +101,7 @@ export type Job =
       readonly role: 'primary' | 'standby';
       readonly follow: FollowTarget | undefined;
       readonly settings: ServerSettings;
-      readonly stopWithinMs: number;
+      readonly patience: StopPatience;
       /** What is not up by then counts as not restarted; it is left to come up. */
       readonly startWithinMs: number;
     }

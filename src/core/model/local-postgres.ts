@@ -169,6 +169,8 @@ export interface LocalPostgres {
   readonly postmaster: PostmasterId | undefined;
   /** The postmaster runs but does not accept connections yet. */
   readonly starting: boolean;
+  /** It did, and now recovers from the crash of one of its processes. */
+  readonly recovers?: boolean;
   /** What this very postmaster answered: unknown where none runs, whatever an earlier one said last. */
   readonly sql: Seen<SqlStatus>;
   /** Where start-up was last asked for and failed: the last lines the server wrote. */

@@ -31,7 +31,7 @@ export interface DynamicConfig extends SlotSettings {
   readonly ttlMs: number;
   /** `loop_wait`: longest quiet time between two decisions; events come at once. */
   readonly loopWaitMs: number;
-  /** `retry_timeout`: how long the store or PostgreSQL may fail to answer before that counts. */
+  /** `retry_timeout`: only bounds `loop_wait`. */
   readonly retryTimeoutMs: number;
   /** `maximum_lag_on_failover`: who is further behind the last known position is not promoted. */
   readonly maximumLagOnFailoverBytes: number;
@@ -39,7 +39,7 @@ export interface DynamicConfig extends SlotSettings {
   readonly primaryStartTimeoutMs: number;
   /** `primary_race_backoff`: how long candidates hold back while WAL still arrives from a leader whose key is gone. 0: not at all. */
   readonly primaryRaceBackoffMs: number;
-  /** `primary_stop_timeout`: with synchronous replication, when a stop turns immediate. 0: never. */
+  /** `primary_stop_timeout`: with synchronous replication, when a primary that stops is killed. 0: not set. */
   readonly primaryStopTimeoutMs: number;
   /** `synchronous_mode`: whether commits wait for standbys, and whether for named ones or for any of them. */
   readonly synchronousMode: SynchronousMode;

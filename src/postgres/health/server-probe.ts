@@ -5,7 +5,7 @@ import { type Deadline, deadlineIn } from '../deadline.ts';
 import { isLoginRefusal } from '../login-refusal.ts';
 import { isAlive, readProcess } from '../process-table.ts';
 import { assertServedBy } from '../served-by.ts';
-import { SqlConnection, SqlFailure, type SqlPlace, withConnection } from '../sql-connection.ts';
+import { cannotConnectNow, SqlConnection, type SqlPlace, withConnection } from '../sql-connection.ts';
 
 const EVERY_MS = 2_000;
 /** For one connection with its statement. Whether a silence of that length is too long is not judged here. */
@@ -100,7 +100,7 @@ export class ServerProbe {
     const isSilence = this.#clock.bootMs() - sentMs >= PATIENCE_MS;
     const why = error instanceof Error ? error.message : String(error);
     // Starting, stopping, or not letting us in is told elsewhere.
-    const isToldElsewhere = isLoginRefusal(error) || (error instanceof SqlFailure && error.code === '57P03');
+    const isToldElsewhere = isLoginRefusal(error) || cannotConnectNow(error);
     this.#health = {
       ...this.#health,
       answeredMs,

@@ -8,6 +8,8 @@ import { putStandbySignal, removeSignals } from '../signal-files.ts';
 import { exists } from '../write-file.ts';
 import { assertStopped, type JobContext, tool } from './job-context.ts';
 
+const KEEP_SIZE_SINCE = 13;
+
 /**
  * Crash recovery without a server that anyone could reach, so that pg_control tells where a crashed primary ended and
  * pg_rewind accepts it. Segments not archived yet stay: the archiver is on, but its command only fails.
@@ -26,6 +28,8 @@ export async function recoverCrash(context: JobContext): Promise<JobFacts> {
     config_file: confPathOf(options),
     archive_mode: 'on',
     archive_command: 'false',
+    // Its checkpoints would remove what pg_rewind reads: all since the last checkpoint that both sides have.
+    ...(context.binaries.majorVersion < KEEP_SIZE_SINCE ? { wal_keep_segments: '65536' } : { wal_keep_size: '1TB' }),
   };
   const args = Object.entries(settings).flatMap(([name, text]) => ['-c', `${name}=${text}`]);
   await removeSignals(options);

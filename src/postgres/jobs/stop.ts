@@ -1,5 +1,6 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
+import { CheckpointWork } from '../checkpoint-work.ts';
 import { atMost, type Deadline, deadlineIn, isOver, poll, remainingMs } from '../deadline.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import { killServer, signal } from '../kill-server.ts';
@@ -23,12 +24,13 @@ const KILL_MS = 1_000;
 export async function stop(context: JobContext, job: Stop): Promise<JobFacts> {
   const postmaster = context.postmaster.find();
   if (postmaster !== undefined) {
-    if (job.checkpointFirst) await checkpointWhileServing(context);
+    const serving = { ...context, deadline: atMost(context.deadline, job.patience?.idleMs ?? Infinity) };
+    if (job.checkpointFirst) await checkpointWhileServing(serving);
     if (context.deadline.signal.aborted) throw new JobFailure('cancelled before PostgreSQL was stopped');
-    await beforeStop(context);
+    await beforeStop(serving);
     context.progress(`stopping PostgreSQL (${job.mode}): ${job.why}`);
     signal(postmaster.pid, job.mode === 'fast' ? 'SIGINT' : 'SIGQUIT');
-    await waitOrKill(context, postmaster, job.leavesArchiver === true);
+    await waitOrKill(context, postmaster, job);
   }
   const facts = await shutdownFacts(context);
   if (job.asStandby === true) await leaveAsStandby(context, facts);
@@ -61,12 +63,10 @@ async function beforeStop(context: JobContext): Promise<void> {
   assertNotCancelled(context);
 }
 
-async function waitOrKill(context: JobContext, postmaster: PostmasterId, leavesArchiver: boolean): Promise<void> {
+async function waitOrKill(context: JobContext, postmaster: PostmasterId, job: Stop): Promise<void> {
   const { deadline, options } = context;
   const patient = atMost(deadline, Math.max(remainingMs(deadline) - KILL_MS, remainingMs(deadline) / 2));
-  if (leavesArchiver && (await endsOrIsLeft(context, postmaster, patient))) return;
-  const hasEnded = (): true | undefined => (isAlive(postmaster) ? undefined : true);
-  if ((await poll(hasEnded, LOOK_EVERY_MS, patient)) === true) return;
+  if (await endsOrIsLeft(context, postmaster, job, atMost(patient, job.patience?.totalMs ?? Infinity))) return;
   if (deadline.signal.aborted) throw new JobFailure('cancelled while PostgreSQL was stopping; it goes on stopping');
   context.progress('ending PostgreSQL by force');
   options.note?.(`PostgreSQL in ${options.dataDir} did not stop in time; ended by SIGKILL`);
@@ -77,16 +77,22 @@ async function waitOrKill(context: JobContext, postmaster: PostmasterId, leavesA
 }
 
 /** False: neither, when the time was over. */
-async function endsOrIsLeft(context: JobContext, postmaster: PostmasterId, patient: Deadline): Promise<boolean> {
+async function endsOrIsLeft(
+  context: JobContext,
+  postmaster: PostmasterId,
+  job: Stop,
+  patient: Deadline,
+): Promise<boolean> {
   const hasEnded = (): true | undefined => (isAlive(postmaster) ? undefined : true);
-  while (!isOver(patient)) {
+  const work = new CheckpointWork(patient.clock, postmaster);
+  while (!isOver(patient) && work.idleMs() < (job.patience?.idleMs ?? Infinity)) {
     if ((await poll(hasEnded, LOOK_EVERY_MS, atMost(patient, ARCHIVER_EVERY_MS))) === true) return true;
-    if (!(await isOnlyArchiving(context, postmaster))) continue;
+    if (job.leavesArchiver !== true || !(await isOnlyArchiving(context, postmaster))) continue;
     context.options.note?.('PostgreSQL is shut down, and still archives WAL: it is left to that');
     context.postmaster.leave(postmaster);
     return true;
   }
-  return false;
+  return !isAlive(postmaster);
 }
 
 /** Only a clean shutdown of a primary says where its WAL ends. */

@@ -175,12 +175,21 @@ async function prePromote(_job: JobOf<'prePromote'>, run: JobRun, place: JobPlac
 }
 
 async function restart(job: JobOf<'restart'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
-  const stopped = await stop({ kind: 'stop', mode: 'fast', checkpointFirst: true, why: 'to be restarted' }, run, place);
+  const stopped = await stop(
+    { kind: 'stop', mode: 'fast', checkpointFirst: true, patience: job.patience, why: 'to be restarted' },
+    run,
+    place,
+  );
   if (stopped.kind === 'failed') return stopped;
   if (run.isOver() !== undefined) return run.end();
   const isStandby = job.role === 'standby';
   const limited = run.within(job.startWithinMs);
   return start({ settings: job.settings, follow: isStandby ? job.follow : undefined, isStandby }, limited, place);
+}
+
+/** No simulated checkpoint works for as long as one may stand still. */
+function hasEnded({ patience }: JobOf<'stop'>, run: JobRun, isGone: () => boolean): Promise<boolean> {
+  return (patience === undefined ? run : run.within(Math.min(patience.idleMs, patience.totalMs))).until(isGone);
 }
 
 async function stop(job: JobOf<'stop'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
@@ -197,7 +206,7 @@ async function stop(job: JobOf<'stop'>, run: JobRun, place: JobPlace): Promise<J
   if (job.checkpointFirst && server.phase === 'up' && !(await run.pass(server.forceCheckpoint()))) return run.end();
   let shutdown: WalEnd | undefined;
   server.process.run(() => server.stopFast((at) => (shutdown = at)));
-  if (!(await run.until(() => host.server !== server))) return run.end();
+  if (!(await hasEnded(job, run, () => host.server !== server))) return run.end();
   if (job.asStandby === true && host.disk.files !== undefined) host.disk.files.standbySignal = true;
   if (shutdown === undefined) return DONE;
   return { kind: 'done', facts: { shutdownLsn: lsn(shutdown.lsn), timeline: shutdown.branch.timeline } };

@@ -146,6 +146,11 @@ const MISTAKES: readonly (readonly [what: string, text: string, message: string]
     'error: restapi.cafile: is required with verify_client',
   ],
   [
+    'client certificates without TLS',
+    below('restapi', 'verify_client: required'),
+    'warning: restapi.verify_client: protects nothing without TLS',
+  ],
+  [
     'a directory of the log that is not there',
     `${GOOD}log: {dir: /no/log}`,
     'error: log.dir: /no/log: there is no such directory',

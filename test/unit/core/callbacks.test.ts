@@ -29,7 +29,7 @@ const restart: Job = {
   role: 'standby',
   follow: undefined,
   settings,
-  stopWithinMs: 1,
+  patience: { idleMs: 1, totalMs: 1 },
   startWithinMs: 1,
 };
 

@@ -51,7 +51,7 @@ const restartJob: Job = {
   role: 'primary',
   follow: undefined,
   settings,
-  stopWithinMs: 60_000,
+  patience: { idleMs: 60_000, totalMs: 60_000 },
   startWithinMs: 60_000,
 };
 const running = (job: Job): RunningJob => ({

@@ -47,7 +47,7 @@ const restartJob = (role: 'primary' | 'standby' = 'primary'): Job => ({
   role,
   follow: undefined,
   settings: NO_SETTINGS,
-  stopWithinMs: 60_000,
+  patience: { idleMs: 60_000, totalMs: 60_000 },
   startWithinMs: 1_000,
 });
 const ended = (job: Job, outcome: FinishedJob['outcome']): FinishedJob => ({

@@ -600,7 +600,7 @@ describe('while a switchover is prepared', () => {
 
   test('the leader serves on until a candidate that has just started may lead, and not for ever', () => {
     expect(ruleOf({ cluster: bound })).toMatch(/^P/);
-    expect(ruleOf({ cluster: bound, mem: { checkpointedFor: { revision: 60, sinceMs: NOW_MS - 31_000 } } })).toBe(
+    expect(ruleOf({ cluster: bound, mem: { checkpointedFor: { revision: 60, sinceMs: NOW_MS - 61_000 } } })).toBe(
       'S40',
     );
   });
