@@ -47,6 +47,7 @@ function remember(before: Memory, obs: Observation): Memory {
   const isAnotherReign = yielding !== undefined && obs.lease.kind === 'held' && obs.lease.reign !== yielding.reign;
   return revised(before, {
     answeredMs: Math.max(before.answeredMs, health.server.answeredMs ?? 0),
+    recoveringMs: obs.postgres.recovers === true ? obs.nowMs : before.recoveringMs,
     walMoved: walMoved(obs, before),
     fencingSinceMs: isOver ? undefined : before.fencingSinceMs,
     guardKillsSinceMs: since(guardKills(obs) > 0, before.guardKillsSinceMs, obs.nowMs),

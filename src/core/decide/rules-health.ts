@@ -1,8 +1,9 @@
 import type { PrimaryStatus } from '../model/local-postgres.ts';
 import type { Memory, Unfit } from '../model/memory.ts';
 import type { Context, EventDraft, HeldLease, Rule, Ruling } from './context.ts';
-import { isBackground, startJob } from './context.ts';
+import { isBackground } from './context.ts';
 import { LIMITS } from './limits.ts';
+import { plannedStop } from './planned-stop.ts';
 import { releaseStep } from './release.ts';
 import { betterOff, storageBarsStart, unfitOf, walFreeMiB } from './unfit.ts';
 
@@ -134,9 +135,7 @@ function handOver(ctx: Context): Ruling | undefined {
   };
   return {
     why: `${why}: handed over`,
-    steps: [
-      startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, leavesArchiver: true, why }, LIMITS.stopMs),
-    ],
+    steps: [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, leavesArchiver: true, why })],
     memory: { switchover, handOverAgainMs: ctx.nowMs + LIMITS.handOverAgainMs },
     events: [unfitEvent(ctx, { ...it, other: candidate })],
     wakeInMs: LIMITS.paceMs,

@@ -130,6 +130,16 @@ function whoComesFirst(ctx: Context, view: ClusterView): string | undefined {
   return data?.role === 'primary' && data.state === 'running' ? `${last} led last and runs as a primary` : undefined;
 }
 
+/** Whoever was promoted in this primary's place may have acknowledged what it lacks: only people may give that up. */
+function whoReplacedIt({ me }: Context, view: ClusterView, timeline: number): string | undefined {
+  const reign = view.reign.value;
+  if (reign === undefined || reign.name === me || namedInPause(view) === me) return undefined;
+  const isLeftBehind = timeline <= (reign.from?.timeline ?? 0) || timeline < (view.last.value?.timeline ?? 0);
+  return isLeftBehind
+    ? `${reign.name} has led since; bring it back, or give up its commits by a failover to ${me}`
+    : undefined;
+}
+
 /** Whom a request names; one with a time waits for the end of the pause. */
 function namedInPause({ failover }: ClusterView): string | undefined {
   const { candidate, scheduledAt } = failover.value ?? {};
@@ -145,7 +155,7 @@ function takeKey(ctx: Context): Ruling | undefined {
   const view = unled(ctx);
   if (view === undefined || ctx.primary === undefined || ctx.leader !== undefined) return undefined;
   if (ctx.obs.guard.kind === 'armed') return undefined;
-  const first = whoComesFirst(ctx, view);
+  const first = whoComesFirst(ctx, view) ?? whoReplacedIt(ctx, view, ctx.primary.timeline);
   if (first !== undefined) return nothing(`a primary without the leader key: ${first}`);
   return {
     ...soon('nobody leads, and PostgreSQL is a primary: the leader key is taken', [

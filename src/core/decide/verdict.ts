@@ -22,14 +22,18 @@ function isCopied(ctx: Context): boolean {
   return leadsStandby(ctx) && ctx.obs.job?.job.kind === 'clone';
 }
 
+/** Nobody else could lead: nothing is won by letting the lease run out. Who does not hear the store does not know that. */
+function isIrreplaceable(ctx: Context): boolean {
+  return ctx.view !== undefined && !isFailoverPossible(ctx);
+}
+
 function whileDown(ctx: Context): LeaseVerdict {
   // A release that does not get through must not keep the others waiting, nor the promises of the members this agent.
   if (ctx.obs.requests.some(({ kind }) => kind === 'shutdown')) return withhold('shut down: PostgreSQL is stopped');
   const since = ctx.mem.startingSinceMs ?? ctx.nowMs;
   if (ctx.mem.switchover !== undefined || isCopied(ctx)) return RENEW;
   if (ctx.nowMs - since <= Math.max(ctx.config.primaryStartTimeoutMs, LIMITS.giveUpMs)) return RENEW;
-  // Nobody else could lead: nothing is won by letting the lease run out.
-  if (!isFailoverPossible(ctx)) return RENEW;
+  if (isIrreplaceable(ctx)) return RENEW;
   return withhold(`PostgreSQL is not back ${Math.round((ctx.nowMs - since) / 1000)} s after it went`);
 }
 
@@ -49,11 +53,11 @@ function isKeyGone({ held, view, leader }: Context): boolean {
 }
 
 function whileStandby(ctx: Context, takenMs: number): LeaseVerdict {
-  if (ctx.config.standbyCluster !== undefined) return RENEW;
+  const isPromoted = ctx.obs.job?.job.kind === 'promote';
+  if (ctx.config.standbyCluster !== undefined && !isPromoted) return RENEW;
   const bound = Math.max(LIMITS.takeUpMs, ctx.config.primaryStartTimeoutMs);
-  // It receives nothing any more, so its replay has an end.
-  const replayedMs = ctx.obs.job?.job.kind === 'promote' ? ctx.mem.progress?.atMs : undefined;
-  const sinceMs = Math.max(takenMs, ctx.mem.standbyLedMs ?? 0, replayedMs ?? 0);
+  // What is promoted receives nothing any more, so its replay has an end.
+  const sinceMs = Math.max(takenMs, (isPromoted ? ctx.mem.progress?.atMs : ctx.mem.standbyLedMs) ?? 0);
   return ctx.nowMs - sinceMs <= bound ? RENEW : withhold('not promoted in time');
 }
 
@@ -72,8 +76,8 @@ function judge(ctx: Context): LeaseVerdict {
 
 /** A recovery that is killed begins again. */
 function mayRecoverOn(ctx: Context, forMs: number): boolean {
-  if (ctx.obs.postgres.recovers !== true) return false;
-  return !isFailoverPossible(ctx) || (forMs <= ctx.config.primaryStartTimeoutMs && !prefersStandby(ctx));
+  if (ctx.nowMs - (ctx.mem.recoveringMs ?? -Infinity) > ctx.config.healthTimeoutMs) return false;
+  return isIrreplaceable(ctx) || (forMs <= ctx.config.primaryStartTimeoutMs && !prefersStandby(ctx));
 }
 
 function whileSilent(ctx: Context): LeaseVerdict {

@@ -113,6 +113,8 @@ export interface Memory {
   readonly silentSinceMs: number | undefined;
   /** Boot-clock time at which PostgreSQL last answered. */
   readonly answeredMs: number;
+  /** When it was last seen to recover from the crash of one of its processes. */
+  readonly recoveringMs: number | undefined;
   /** When the WAL's end was last seen elsewhere than before: a slow disk moves, a stalled one does not. */
   readonly walMoved: { readonly flushLsn: Lsn; readonly atMs: number } | undefined;
   /** What is wrong with server and storage, as last told to people; '' where nothing is. */
@@ -274,6 +276,7 @@ export function initialMemory(nowMs: number): Memory {
     loginRefused: undefined,
     silentSinceMs: undefined,
     answeredMs: nowMs,
+    recoveringMs: undefined,
     walMoved: undefined,
     healthTold: '',
     yielding: undefined,

@@ -21,6 +21,8 @@ export class ProgramPauses {
   readonly counts = new Map<string, number>();
   private readonly cluster: Cluster;
   private readonly chance: Chance;
+  /** The healing lets every process run again, and knows nothing of servers that were made deaf here. */
+  private readonly deaf = new Set<() => void>();
   private isOver = false;
 
   constructor(cluster: Cluster, chance: Chance) {
@@ -31,6 +33,7 @@ export class ProgramPauses {
 
   end(): void {
     this.isOver = true;
+    for (const goOn of this.deaf) goOn();
   }
 
   private schedule(everyMs: number): void {
@@ -60,10 +63,12 @@ export class ProgramPauses {
     const { cluster } = this;
     const goOn = program === 'guard' && isKill ? cluster.killGuard(victim) : PAUSES[program](cluster, victim);
     if (goOn === undefined) return;
+    if (program === 'postgres') this.deaf.add(goOn);
     const lengthMs = Math.max(LENGTH_MS_MIN, this.chance.wait(cluster.options.faultLengthMs));
     cluster.agenda.after(lengthMs, () => {
       if (this.isOver) return;
       cluster.trace.note('FAULT', () => `${program} (${victim.name}) goes on`);
+      this.deaf.delete(goOn);
       goOn();
     });
   }

@@ -34,6 +34,11 @@ const mark = (name: string, reign = 10): UnguardedMark => ({ name, reign, revisi
 const noted = <T extends object>(it: T): T & { pauseNoted: true } => ({ ...it, pauseNoted: true });
 const pausedView = (more: Partial<ClusterView> = {}): ClusterView => view({ ...PAUSED, ...more });
 const members = (b: Member): readonly Member[] => [member('a'), b, member('c')];
+const replaced = {
+  reign: { value: { name: 'b', timeline: 2, from: { timeline: 1, lsn: at(900) } }, revision: 10 },
+  members: [member('a')],
+  unguarded: [mark('a')],
+};
 const armed: GuardView = { kind: 'armed', reign: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 };
 const unguarded = held(10, { unguarded: true });
 const rest = noted({ ...down(), health: { ...NO_HEALTH, leftovers: 2 } });
@@ -160,6 +165,40 @@ describe('a primary in pause', () => {
       },
       rule: 'Y45',
       steps: [],
+    },
+    {
+      name: 'that was replaced leaves the key alone when its successor is gone (soak seed 102272)',
+      obs: { postgres: noted(primary()), cluster: pausedView(replaced) },
+      rule: 'Y45',
+      steps: [],
+    },
+    {
+      name: 'also where the key of that successor was created again',
+      obs: {
+        postgres: noted(primary()),
+        cluster: pausedView({
+          ...replaced,
+          reign: { value: { name: 'b', timeline: 3 }, revision: 10 },
+          last: { value: { name: 'b', reign: 10, timeline: 2, lsn: at(900), final: false }, revision: 11 },
+        }),
+      },
+      rule: 'Y45',
+      steps: [],
+    },
+    {
+      name: 'that was replaced takes it by order',
+      obs: {
+        postgres: noted(primary()),
+        cluster: pausedView({ ...replaced, failover: { value: { candidate: 'a' }, revision: 9 } }),
+      },
+      rule: 'Y45',
+      steps: ['takeKey'],
+    },
+    {
+      name: 'that people promoted after that successor takes it',
+      obs: { postgres: noted(primary({ timeline: 3 })), cluster: pausedView(replaced) },
+      rule: 'Y45',
+      steps: ['takeKey'],
     },
     {
       name: 'leaves the free key to whom a request names',

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
-import { seen } from '../../../src/core/model/seen.ts';
+import { seen, unknown } from '../../../src/core/model/seen.ts';
 import {
   at,
   configKey,
@@ -59,6 +59,23 @@ test.each([
   const mem = { answeredMs: NOW_MS - forMs, synchronousCommit: 'on' };
   expect(leading({ postgres: postgres({ recovers: true }) }, cluster, mem).plan.verdict.kind).toBe(verdict);
 });
+
+test('a recovery is not given up for one look that came late', () => {
+  const first = leading({ postgres: postgres({ recovers: true }) }, {}, { answeredMs: NOW_MS - 60_000 });
+  const verdictAfter = (ms: number) =>
+    leading({ postgres: postgres(), nowMs: NOW_MS + ms }, {}, first.memory).plan.verdict.kind;
+  expect([1_000, 6_000].map(verdictAfter)).toEqual(['renew', 'withhold']);
+});
+
+test.each([{ recovers: true }, { starting: true }])(
+  'who does not hear the store is not the only one that could lead: %j',
+  (state) => {
+    const longAgo = { answeredMs: NOW_MS - 301_000, startingSinceMs: NOW_MS - 301_000 };
+    expect(leading({ postgres: postgres(state), cluster: unknown('silent') }, {}, longAgo).plan.verdict.kind).toBe(
+      'withhold',
+    );
+  },
+);
 
 test('a promotion with much to replay has as long as the replay gets on', () => {
   const positions = { receivedLsn: at(1e10), replayedLsn: at(1e9) };

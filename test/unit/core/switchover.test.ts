@@ -68,7 +68,9 @@ function run({ request, cluster, more, mem }: Case) {
 
 test('the leader stops without waiting for what archives slowly (known failure 68)', () => {
   const { plan } = run({ name: '', request: { leader: 'a', candidate: 'b' }, rule: 'S40' });
-  expect(plan.steps).toMatchObject([{ kind: 'startJob', job: { kind: 'stop', leavesArchiver: true } }]);
+  expect(plan.steps).toMatchObject([
+    { kind: 'startJob', job: { kind: 'stop', leavesArchiver: true, patience: { totalMs: 3_600_000 } } },
+  ]);
 });
 
 function table(cases: readonly Case[]): void {
