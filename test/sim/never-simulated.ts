@@ -9,10 +9,6 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['D52', 'a simulated directory is whole or marked; test/unit/core/healing.test.ts has the rule'],
   ['D15', 'needs a recovery longer than primary_start_timeout; test/unit/core/healing.test.ts has the rule'],
   ['D17', 'simulated clusters have the default primary_start_timeout; test/unit/core/healing.test.ts has the rule'],
-  [
-    'B65',
-    'a simulated disk is not lost whole while /sync counts on it; test/unit/core/leave-sync.test.ts has the rule',
-  ],
   ['M10', 'a simulated directory holds a cluster or nothing; test/unit/core/healing.test.ts has the rule'],
   ['M30', 'a simulated standby comes up on the WAL that it has; test/unit/core/healing.test.ts has the rule'],
   ['R57', 'nobody pauses replay in a simulated PostgreSQL; a unit test of the rules does'],
@@ -46,5 +42,6 @@ export const SELDOM_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['Y20', 'a leader in pause whose data are of another cluster'],
   ['S18', 'a switchover is taken back while the outcome of a write of /sync is unknown'],
   ['W30', 'a required watchdog breaks after the key was taken'],
+  ['B65', 'a directory is empty while /sync names its member'],
   ['T70', 'the restart of a leader fails'],
 ]);

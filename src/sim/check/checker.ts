@@ -64,6 +64,7 @@ export class Checker implements Witness {
   private readonly hosts: ReadonlyMap<string, PgHost>;
   private readonly beginnings: Beginning[] = [];
   private readonly timelines = new Set<number>([1]);
+  private readonly byHand = new Map<string, { readonly timeline: number; readonly reign: number | undefined }>();
   /** The last commit acknowledged under synchronous replication: whoever has it has all before. */
   private newest: WalEnd | undefined;
 
@@ -109,7 +110,7 @@ export class Checker implements Witness {
     const log = host.disk.files?.log;
     if (log === undefined) return;
     if (how.kind === 'promoted') this.checkPromotion(host, how, log);
-    if (how.kind === 'byHand') this.timelines.add(log.branch.timeline);
+    if (how.kind === 'byHand') this.noteByHand(host, log);
     const { newest } = this;
     // An old leader inside its deadline may start again on its old timeline: that is no later primary, and I1 watches what it says.
     if (how.kind === 'started' && newest !== undefined && log.branch.timeline < newest.branch.timeline) return;
@@ -119,6 +120,23 @@ export class Checker implements Witness {
         `${host.name} serves from ${walEndToText(log)} without the acknowledged commit at ${walEndToText(newest)}`,
       );
     }
+  }
+
+  private noteByHand({ name }: PgHost, { branch: { timeline } }: WalEnd): void {
+    this.timelines.add(timeline);
+    this.byHand.set(name, { timeline, reign: this.ledger().lastReignOf(name)?.reign });
+  }
+
+  /** Still on the timeline that people gave it, restarted or not, and it has not led on it. */
+  private strayed(name: string, log: WalEnd): boolean {
+    const made = this.byHand.get(name);
+    return made?.timeline === log.branch.timeline && made.reign === this.ledger().lastReignOf(name)?.reign;
+  }
+
+  /** Its agent refuses such data: it neither votes nor leads. */
+  private isForeign(name: string, leader: string): boolean {
+    const [own, theirs] = [name, leader].map((each) => this.hosts.get(each)?.disk.files?.systemId);
+    return own !== undefined && theirs !== undefined && own !== theirs;
   }
 
   private isThawedStranger(host: PgHost): boolean {
@@ -226,7 +244,8 @@ export class Checker implements Witness {
     const { sync } = this.ledger();
     if (newest === undefined || sync.leader === undefined) return;
     const union = [...new Set([sync.leader, ...sync.voters])];
-    const lacking = union.filter((name) => !this.holds(name, newest));
+    const { leader } = sync;
+    const lacking = union.filter((name) => !this.holds(name, newest) && !this.isForeign(name, leader));
     if (lacking.length < sync.quorum + 1) return;
     this.fail(
       'I6',
@@ -311,10 +330,9 @@ export class Checker implements Witness {
     const other = this.hosts.get(name);
     const log = other === undefined ? undefined : heldBy(other.disk);
     // Another cluster's data copied over its own are no position at all.
-    const isForeign = other?.disk.files?.systemId !== host.disk.files?.systemId;
+    if (log === undefined || name === host.name || this.isForeign(name, host.name)) return;
     // What people promote with its pledge standing goes beyond it; that is between them and who they paused.
-    const isByHand = other?.server?.isByHand === true;
-    if (log === undefined || name === host.name || isForeign || isByHand) return;
+    if (other?.server?.isByHand === true || this.strayed(name, log)) return;
     if (comparePositions(positionOf(log), positionOf(from)) <= 0) return;
     this.fail(
       'I5',

@@ -45,7 +45,8 @@ test.for([12, 13, 14, 16, 17, 18])(
     expect(await first.log()).toContain('scratch start: passed');
 
     await cluster.synchronous();
-    expect((await first.api('/switchover', { method: 'POST', body: { leader: first.name } })).status).toBe(200);
+    const answer = await first.api('/switchover', { method: 'POST', body: { leader: first.name } });
+    expect(answer.status, `${answer.text}\n${await cluster.lastWords()}`).toBe(200);
     const second = await cluster.streaming();
     await cluster.synchronous();
     await second.sql('create table kept as select 1 as it');

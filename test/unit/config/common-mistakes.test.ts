@@ -148,7 +148,7 @@ const MISTAKES: readonly (readonly [what: string, text: string, message: string]
   [
     'client certificates without TLS',
     below('restapi', 'verify_client: required'),
-    'warning: restapi.verify_client: protects nothing without TLS',
+    'warning: restapi.verify_client: required: protects nothing without TLS',
   ],
   [
     'a directory of the log that is not there',
