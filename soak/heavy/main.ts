@@ -8,7 +8,7 @@ import { fill, keepLoaded } from './load.ts';
 
 const USAGE = `usage: npm run soak:heavy -- [--scale N] [--mode on|quorum] [--logs]
 A switchover, a crash, a dead node and a restart under pgbench, on a database of N times 15 MiB. A row is added to
-docs/explain/heavy-ledger.jsonl; exit 1 if anything is refused, lost or cloned again. --logs prints the agents' logs at the end.`;
+docs/explain/heavy-ledger.jsonl; exit 1 if anything is refused, lost or cloned again. Then, or with --logs, the agents' logs are printed.`;
 const WHOLE_MS = 300_000;
 /** Of load before each act, so that there is something to checkpoint and to recover. */
 const DIRTY_MS = 15_000;
@@ -79,6 +79,6 @@ for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => void made.sto
 try {
   process.exitCode = (await holds(made)) ? 0 : 1;
 } finally {
-  if (values.logs === true) say(await logsOf(made));
+  if (values.logs === true || process.exitCode !== 0) say(await logsOf(made));
   await made.stop();
 }
