@@ -319,11 +319,11 @@ export class Checker implements Witness {
     if (why !== undefined) this.fail('I3', why);
   }
 
-  /** It is back, and for so long that it could have taken the key like everybody else. */
+  /** It is back: for so long that it could have taken the key like everybody else, or to say that it will not. */
   private hadItsTurn(name: string, nowMs: number): boolean {
     const startedAtMs = this.agentStarts.get(name);
     const isBack = startedAtMs !== undefined && nowMs - startedAtMs > LIMITS.betterWaitMs;
-    return isBack && this.hosts.get(name)?.server?.role === 'standby';
+    return (isBack || this.ledger().declines(name)) && this.hosts.get(name)?.server?.role === 'standby';
   }
 
   private checkCounted(host: PgHost, name: string, from: WalEnd): void {

@@ -3,6 +3,8 @@ import { decodeSync, NO_SYNC } from '../../core/layout/sync-key.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import { type Keys, nameBelow } from '../../core/layout/keys.ts';
 import { decodeFailover } from '../../core/layout/failover-key.ts';
+import { decodeMember } from '../../core/layout/member-key.ts';
+import { isNeverLeader } from '../../core/model/tags.ts';
 import { containsName, unionOf } from '../../core/election/union.ts';
 import type { FailoverRequest, SyncState } from '../../core/model/cluster.ts';
 import { isStandbyCluster } from '../../core/settings/is-standby-cluster.ts';
@@ -52,6 +54,7 @@ export class Ledger {
   isStandbyCluster = false;
   /** Whom /failover names, without a time. */
   named: string | undefined;
+  private readonly memberTexts = new Map<string, string | undefined>();
   /** Members whose mark says that nothing guards their PostgreSQL. */
   readonly marks = new Set<string>();
   private readonly leases: ReadonlyMap<string, Lease>;
@@ -61,6 +64,11 @@ export class Ledger {
     this.keys = keys;
     this.leases = leases;
     this.clockRateOf = clockRateOf;
+  }
+
+  /** It has published tags that keep it from leading. */
+  declines(name: string): boolean {
+    return isNeverLeader(decodeMember(this.memberTexts.get(name) ?? '{}').value.tags);
   }
 
   /** The last reign of a member, over or not. */
@@ -121,6 +129,12 @@ export class Ledger {
       const request = value === undefined ? undefined : decodeFailover(value).value;
       this.named = request?.scheduledAt === undefined ? request?.candidate : undefined;
     }
+    this.noteOfMember(key, value);
+  }
+
+  private noteOfMember(key: string, value: string | undefined): void {
+    const member = nameBelow(this.keys.members, key);
+    if (member !== undefined) this.memberTexts.set(member, value);
     const marked = nameBelow(this.keys.unguardedMarks, key);
     if (marked === undefined) return;
     if (value === undefined) this.marks.delete(marked);
