@@ -46,7 +46,7 @@ function copyOutlived(ctx: Context, copy: Copy, startedMs: number): string | und
     return remoteTarget(ctx)?.member === from.member ? undefined : `${from.member} is not followed any more`;
   if (isSpared(ctx, copy, startedMs)) return undefined;
   if (kind === 'clone') return cloneOutlived(ctx, from);
-  return leadsNoMore(ctx, copy.from);
+  return leadsNoMore(ctx, from);
 }
 
 /** Whoever led and leads no more may have WAL that nobody follows; a replica goes on being as good a source as it was. */

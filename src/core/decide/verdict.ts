@@ -53,11 +53,11 @@ function isKeyGone({ held, view, leader }: Context): boolean {
 }
 
 function whileStandby(ctx: Context, takenMs: number): LeaseVerdict {
-  const isPromoted = ctx.obs.job?.job.kind === 'promote';
-  if (ctx.config.standbyCluster !== undefined && !isPromoted) return RENEW;
+  const isPromoting = ctx.obs.job?.job.kind === 'promote';
+  if (ctx.config.standbyCluster !== undefined && !isPromoting) return RENEW;
   const bound = Math.max(LIMITS.takeUpMs, ctx.config.primaryStartTimeoutMs);
   // What is promoted receives nothing any more, so its replay has an end.
-  const sinceMs = Math.max(takenMs, (isPromoted ? ctx.mem.progress?.atMs : ctx.mem.standbyLedMs) ?? 0);
+  const sinceMs = Math.max(takenMs, (isPromoting ? ctx.mem.progress?.atMs : ctx.mem.standbyLedMs) ?? 0);
   return ctx.nowMs - sinceMs <= bound ? RENEW : withhold('not promoted in time');
 }
 

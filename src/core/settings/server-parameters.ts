@@ -52,7 +52,7 @@ export interface FixedParameters {
 }
 
 /** PostgreSQL 13 replaced wal_keep_segments by wal_keep_size; a segment has 16 MB. */
-const WAL_KEEP_SIZE_SINCE = 13;
+export const WAL_KEEP_SIZE_SINCE = 13;
 const SEGMENT_MB = 16;
 
 /** What PostgreSQL is to run with: our defaults, over them the dynamic configuration within its bounds, over it the local file. */

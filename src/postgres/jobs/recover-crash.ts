@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { JobFacts } from '../../core/model/job.ts';
+import { WAL_KEEP_SIZE_SINCE } from '../../core/settings/server-parameters.ts';
 import { archiveReady } from '../archive-ready.ts';
 import { JobFailure } from '../job-failure.ts';
 import { confPathOf } from '../options.ts';
@@ -7,8 +8,6 @@ import { programFailure, runProgram } from '../run-program.ts';
 import { putStandbySignal, removeSignals } from '../signal-files.ts';
 import { exists } from '../write-file.ts';
 import { assertStopped, type JobContext, tool } from './job-context.ts';
-
-const KEEP_SIZE_SINCE = 13;
 
 /**
  * Crash recovery without a server that anyone could reach, so that pg_control tells where a crashed primary ended and
@@ -29,7 +28,9 @@ export async function recoverCrash(context: JobContext): Promise<JobFacts> {
     archive_mode: 'on',
     archive_command: 'false',
     // Its checkpoints would remove what pg_rewind reads: all since the last checkpoint that both sides have.
-    ...(context.binaries.majorVersion < KEEP_SIZE_SINCE ? { wal_keep_segments: '65536' } : { wal_keep_size: '1TB' }),
+    ...(context.binaries.majorVersion < WAL_KEEP_SIZE_SINCE
+      ? { wal_keep_segments: '65536' }
+      : { wal_keep_size: '1TB' }),
   };
   const args = Object.entries(settings).flatMap(([name, text]) => ['-c', `${name}=${text}`]);
   await removeSignals(options);

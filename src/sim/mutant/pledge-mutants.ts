@@ -77,7 +77,6 @@ export const streamedUnderPledge: Mutant = {
 
 export const bestOfThoseWhoMay: Mutant = {
   name: 'best-of-those-who-may-lead',
-  isSlow: true,
   without: 'the positions of members that may not lead',
   options: (options) =>
     contested(options, { 'tags-changed': 6, 'machine-crash': 3, 'lease-revoked': 2, 'link-cut': 3 }),

@@ -28,7 +28,6 @@ export const promisedUnwritten: Mutant = {
 
 export const lossUnnoticed: Mutant = {
   name: 'lost-promises-unnoticed',
-  isSlow: true,
   without: 'the wait of an agent that cannot read back what it promised',
   options: (options) => bridged(options, { 'promises-lost': 4 }),
   promiseFile: (file) => ({

@@ -78,7 +78,6 @@ function withoutHigherQuorum(plan: Plan, { cluster }: Observation): Plan {
 
 export const promotedForTooFew: Mutant = {
   name: 'promoted-for-too-few',
-  isSlow: true,
   without: 'one of the standbys that a new reign must wait for from its first commit on',
   options: (options) =>
     byQuorum(options, { 'machine-crash': 3, 'lease-revoked': 2, 'link-cut': 2, 'link-cut-one-way': 1 }),

@@ -148,6 +148,8 @@ test('an agent whose log nobody reads can end', async () => {
   const source = new URL('../../../src/agent/log/agent-log.ts', import.meta.url).href;
   const script = `
     const { AgentLog } = await import(${JSON.stringify(source)});
+    // Whatever touches process.stderr makes it non-blocking, and then no write hangs.
+    process.stderr._handle.setBlocking(true);
     const log = new AgentLog({ level: 'INFO', type: 'plain' });
     for (let line = 0; line < 900; line += 1) log.log('INFO', 'x'.repeat(2_000));
     await log.end(100);
