@@ -31,6 +31,21 @@ test('a promise of everybody in /failsafe lets the leader write for five sixths 
   expect(ledger.current?.promisedUntilMs).toBe(6_000);
 });
 
+test('promises carry a leader that has not heard that its key was created again (soak seed 104976)', () => {
+  const ledger = ledWithFailsafe();
+  put(ledger, keys.leader, LEADER, REIGN + 1);
+  ledger.notePromise('bob', asked(6_000), 1_000);
+  expect(ledger.current?.promisedUntilMs).toBe(6_000);
+});
+
+test('but not across the reign of another', () => {
+  const ledger = ledWithFailsafe();
+  put(ledger, keys.leader, 'bob', REIGN + 1);
+  put(ledger, keys.leader, LEADER, REIGN + 2);
+  ledger.notePromise('bob', asked(6_000), 1_000);
+  expect(ledger.current?.promisedUntilMs).toBe(Number.NEGATIVE_INFINITY);
+});
+
 test('nonsense in /failsafe ends nothing: who is cut off does not see it, and the others go on promising', () => {
   const ledger = ledWithFailsafe();
   put(ledger, keys.failsafe, '{"leader":7}', REIGN + 1);

@@ -1,9 +1,9 @@
 import { type Contender, contenders } from '../election/contenders.ts';
 import { elect, type ElectionResult, standingPledges, unionOf } from '../election/election.ts';
-import { bytesBehind, clusterTimeline, holdsEverything } from '../election/remembered.ts';
+import { bytesBehind, clusterTimeline, holdsEverything, isOnOldTimeline } from '../election/remembered.ts';
 import { containsName } from '../election/union.ts';
 import type { ClusterView, Pledge } from '../model/cluster.ts';
-import { positionToText } from '../model/lsn.ts';
+import { comparePositions, positionToText } from '../model/lsn.ts';
 import type { PeerStatus } from '../model/observation.ts';
 import type { Seen } from '../model/seen.ts';
 import { sizeText } from '../model/size-text.ts';
@@ -53,6 +53,13 @@ function isNamed(ctx: Context, view: ClusterView): boolean {
   return view.failover.value?.candidate === ctx.me;
 }
 
+/** It has pledged no more than is here, or is there to lead with it. A pledge alone may have outlived its owner. */
+function isAccountedFor({ obs }: Context, { view, standby }: Vacant, name: string): boolean {
+  const pledge = standingPledges(view).find((each) => each.name === name);
+  if (pledge === undefined) return false;
+  return comparePositions(pledge.position, positionOf(standby)) <= 0 || obs.peers.get(name)?.kind !== 'unknown';
+}
+
 /**
  * After an outage of everything the first who is back may not be the one who has most. With synchronous replication the pledges
  * tell; without, only who led last surely has everything, and it is waited for as long as a primary may take to start.
@@ -63,9 +70,8 @@ function awaitLastLeader(ctx: Context): Ruling | undefined {
   const last = it.view.reign.value?.name;
   const leftMs = ctx.config.primaryStartTimeoutMs - it.waitedMs;
   if (last === undefined || last === ctx.me || leftMs <= 0) return undefined;
-  const pledges = standingPledges(it.view);
-  if (holdsEverything(it.view, positionOf(it.standby)) || pledges.some((pledge) => pledge.name === last))
-    return undefined;
+  if (holdsEverything(it.view, positionOf(it.standby)) || isAccountedFor(ctx, it, last)) return undefined;
+  const pledges = standingPledges(it.view).filter((pledge) => pledge.name !== last);
   const behind = [positionOf(it.standby), ...pledges.map((pledge) => pledge.position)]
     .map((position) => bytesBehind(it.view, position))
     .reduce((least, each) => (each < least ? each : least));
@@ -115,7 +121,7 @@ function onOldTimeline(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || !ctx.config.checkTimeline || isNamed(ctx, it.view)) return undefined;
   const [own, cluster] = [it.standby.timeline, clusterTimeline(it.view)];
-  if (own >= cluster) return undefined;
+  if (!isOnOldTimeline(ctx.me, it.view, own)) return undefined;
   return {
     why: `on timeline ${own}, while the cluster is on ${cluster}: check_timeline`,
     wakeInMs: LIMITS.primaryQuietMs,

@@ -38,7 +38,7 @@ function withdraw(ctx: Context): Ruling | undefined {
     why: [whyNotMe(ctx), `${ctx.leader.name} leads: the pledge is withdrawn`]
       .filter((part) => part !== undefined)
       .join('; '),
-    steps: [{ kind: 'withdrawPledge' }],
+    steps: [{ kind: 'withdrawPledge', reign: ctx.leader.reign }],
     wakeInMs: LIMITS.paceMs,
   };
 }

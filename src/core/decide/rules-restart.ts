@@ -162,7 +162,7 @@ function restartWhenDue(ctx: Context): Ruling | undefined {
 function giveUp(ctx: Context): Ruling | undefined {
   const { held, mem, obs } = ctx;
   if (held === undefined || ctx.primary !== undefined || mem.restartFailedReign !== held.reign) return undefined;
-  if (obs.job !== undefined) return undefined;
+  if (obs.job !== undefined || ctx.paused) return undefined;
   const other = betterOff(ctx, { kind: 'hung', why: 'its restart failed' })[0]?.name;
   if (other === undefined) return undefined;
   if (obs.postgres.postmaster !== undefined) {

@@ -20,7 +20,7 @@ export function isStartOverdue(ctx: Context): boolean {
 /** A recovery without end would keep the lock from everybody (known failure 74). */
 function endRecovery(ctx: Context): Ruling | undefined {
   const { postmaster, starting } = ctx.obs.postgres;
-  if (postmaster === undefined || !starting || !isStartOverdue(ctx)) return undefined;
+  if (ctx.paused || postmaster === undefined || !starting || !isStartOverdue(ctx)) return undefined;
   const forS = Math.round((ctx.nowMs - (downSinceMs(ctx) ?? ctx.nowMs)) / 1000);
   const why = `PostgreSQL has been starting for ${forS} s, longer than primary_start_timeout, and another member can lead`;
   return {

@@ -4,7 +4,7 @@ import type { PeerStatus } from '../model/observation.ts';
 import { known, type Seen } from '../model/seen.ts';
 import { failoverPriority, neverLeaderBecause } from '../model/tags.ts';
 import { compareRanked } from './order.ts';
-import { bytesBehind, clusterTimeline } from './remembered.ts';
+import { bytesBehind, clusterTimeline, isOnOldTimeline } from './remembered.ts';
 import { containsName, standingPledges, unionOf } from './union.ts';
 
 /** What the standing of everybody is worked out from. */
@@ -130,7 +130,7 @@ function barsOf(name: string, facts: Facts, judged: Judged): readonly string[] {
   const isAskedFor = input.view.failover.value?.candidate === name;
   const bars = [neverLeaderBecause(facts.tags), watchdogBar(facts), unfitBar(facts), stateBar(facts, judged)];
   if (position === undefined) bars.push('how far its WAL reaches is not known');
-  else if (input.checkTimeline && position.timeline < clusterTimeline(input.view))
+  else if (input.checkTimeline && isOnOldTimeline(name, input.view, position.timeline))
     bars.push(`on timeline ${position.timeline}, while the cluster is on ${clusterTimeline(input.view)}`);
   if (!isAskedFor) bars.push(lossBar(name, judged));
   return bars.filter((bar) => bar !== undefined);

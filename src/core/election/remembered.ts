@@ -80,3 +80,14 @@ export function clusterTimeline({ last, history }: ClusterView): number {
   const ended = (history.value ?? []).map((entry) => entry.timeline);
   return Math.max(last.value?.timeline ?? 0, ...ended.map((timeline) => timeline + 1));
 }
+
+/**
+ * What `check_timeline` bars. Not whom /sync names as its leader since it took the key from this very timeline and that has not been
+ * promoted yet: only an order let it, and there may be nobody else left who may lead.
+ */
+export function isOnOldTimeline(name: string, view: ClusterView, timeline: number): boolean {
+  const newest = clusterTimeline(view);
+  const reign = view.reign.value;
+  const isYetToPromote = reign?.name === name && reign.from?.timeline === timeline && reign.timeline > newest;
+  return timeline < newest && !(isYetToPromote && view.sync.value.leader === name);
+}

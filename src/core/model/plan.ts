@@ -119,8 +119,8 @@ export type Step =
   | { readonly kind: 'notePause'; readonly paused: boolean }
   | { readonly kind: 'resumeReplay' }
   | { readonly kind: 'putPledge'; readonly reign: number; readonly position: WalPosition }
-  /** Done only when the deletion is confirmed. */
-  | { readonly kind: 'withdrawPledge' }
+  /** Done only when the deletion is confirmed. Compares the leader key: `reign` is the one that is to be followed. */
+  | { readonly kind: 'withdrawPledge'; readonly reign: number }
   /** Compares the leader key (our reign) and the revision of /sync that was read. */
   | { readonly kind: 'writeSync'; readonly reign: number; readonly value: SyncState; readonly revision: number }
   | { readonly kind: 'deleteSync'; readonly reign: number; readonly revision: number }

@@ -23,13 +23,17 @@ export const putPledge: Perform<'putPledge'> = async ({ reign, position }, hands
   return settledBy(outcome, hands);
 };
 
-export const withdrawPledge: Perform<'withdrawPledge'> = async (_step, hands) => {
+/** Of a withdrawal and a take-over that counts the pledge only one can be done: each compares the key that the other writes. */
+export const withdrawPledge: Perform<'withdrawPledge'> = async ({ reign }, hands) => {
   const { keys, publisher, self, transactor } = hands;
   await publisher.idle();
   const leaseId = await publisher.memberLease();
   const member = leaseId === undefined ? undefined : publisher.write(undefined, leaseId);
   if (member === undefined) return notDone('there is no lease to write the member key on');
-  const outcome = await transactor.commit([], [{ kind: 'delete', key: keys.pledge(self.name) }, member]);
+  const outcome = await transactor.commit(
+    [{ target: 'mod', key: keys.leader, revision: reign }],
+    [{ kind: 'delete', key: keys.pledge(self.name) }, member],
+  );
   return settledBy(outcome, hands);
 };
 

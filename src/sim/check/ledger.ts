@@ -110,7 +110,11 @@ export class Ledger {
     const untilMs = sentAtMs + (promiseMs * 5) / 6 / this.clockRateOf(leader);
     reign.promises.set(member, Math.max(untilMs, reign.promises.get(member) ?? untilMs));
     const all = this.failsafe.filter((name) => name !== leader).map((name) => reign.promises.get(name) ?? 0);
-    reign.promisedUntilMs = Math.max(reign.promisedUntilMs, Math.min(...all));
+    // A promise is given to a member, which may not have heard yet that it has created its key again.
+    for (const each of this.reigns.slice(this.reigns.indexOf(reign))) {
+      if (each.name !== leader) break;
+      each.promisedUntilMs = Math.max(each.promisedUntilMs, Math.min(...all));
+    }
   }
 
   /** Nonsense in the key changes nothing for a leader that does not see it, nor for those who go on promising. */

@@ -231,6 +231,23 @@ describe('who may not lead', () => {
       },
       rule: 'V72',
     },
+    ...[
+      {
+        name: 'check_timeline does not undo the order by which a member took the key (soak seed 105031)',
+        ledOn: 2,
+        rule: 'V80',
+      },
+      { name: 'check_timeline bars it once it has led on a later timeline', ledOn: 3, rule: 'V72' },
+    ].map(({ name, ledOn, rule }) => ({
+      name,
+      cluster: {
+        config: configKey({ check_timeline: true }),
+        history: { value: [{ timeline: ledOn - 1, lsn: at(2_000), reason: 'r' }], revision: 6 },
+        reign: { value: { name: 'a', timeline: 3, from: { timeline: 1, lsn: at(1000) } }, revision: 10 },
+        sync: { value: syncOf('a', []), revision: 10 },
+      },
+      rule,
+    })),
     {
       name: 'an asynchronous member in a synchronous cluster (known failure 61)',
       cluster: {
@@ -427,6 +444,13 @@ describe('after an outage of everything', () => {
       more: back,
       mem: { ...longAgo, candidateSinceMs: NOW_MS - 60_000 },
       rule: 'V78',
+    },
+    {
+      name: 'a pledge that has outlived it does not show that it is back (soak seed 104894)',
+      cluster: { ...alone, last: last(false), pledges: both(1000, 1100) },
+      more: { ...back, peers: new Map([['c', unknown('no answer')]]) },
+      mem: { ...longAgo, better: { name: 'c', sinceMs: NOW_MS - 60_000 } },
+      rule: 'V55',
     },
     {
       name: 'it does not wait out its own deadline',

@@ -170,6 +170,20 @@ describe('a leader whose restart failed', () => {
     expect([made.rule, made.plan.steps[0]?.kind]).toEqual(['T70', 'fence']);
   });
 
+  test.each([
+    { after: 'the time of the restart (soak seed 105261)', mem: failed },
+    { after: 'primary_start_timeout', mem: { ...serving, startingSinceMs: NOW_MS - 400_000 } },
+  ])('in pause lets a server go on starting after $after', ({ mem }) => {
+    const unguarded = [{ name: 'a', reign: 10, revision: 60 }];
+    const obs = leading({
+      cluster: { ...leaderView, config: configKey({ pause: true }), unguarded },
+      lease: held(10, { unguarded: true }),
+      guard: { kind: 'disarmed' },
+      postgres: postgres({ starting: true, pauseNoted: true }),
+    });
+    expect(decide(obs, mem).plan.steps).toEqual([]);
+  });
+
   test('goes on trying where nobody else can lead', () => {
     const alone = { ...leaderView, members: [member('a')] };
     const made = decide(leading({ cluster: alone, postgres: down({ state: 'shut down' }) }), failed);

@@ -434,7 +434,7 @@ describe('a suspicion ends, and the pledge is withdrawn by R10', () => {
     const obs = observation({ postgres: { ...standby(), pauseNoted: paused }, cluster, leaderSigns: signs });
     const decision = decide(obs, memory({ role: 'replica', ...mem }));
     expect(decision.memory.suspicion).toBeUndefined();
-    expect(decision.plan.steps).toEqual([{ kind: 'withdrawPledge' }]);
+    expect(decision.plan.steps).toEqual([{ kind: 'withdrawPledge', reign: cluster.leader?.reign }]);
     expect(decision.rule).toBe('R10');
   });
 

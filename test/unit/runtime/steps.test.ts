@@ -280,6 +280,19 @@ test('a /sync that has moved since it was read is not overwritten, and nothing i
   expect(store.keys.get(keys.sync)?.value).toContain('bob');
 });
 
+function reignOf(name: string): number {
+  store.write(keys.leader, name);
+  return store.keys.get(keys.leader)?.modRevision ?? 0;
+}
+
+test('a pledge is not withdrawn for a leader that has been replaced on the strength of it (soak seed 104778)', async () => {
+  const reign = reignOf('bob');
+  await execute([{ kind: 'putPledge', reign, position: { timeline: 1, lsn: lsn(9) } }], hands);
+  reignOf('cyd');
+  expect(await execute([{ kind: 'withdrawPledge', reign }], hands)).toBeDefined();
+  expect(store.keys.has(keys.pledge('ada'))).toBe(true);
+});
+
 test('a pledge put whose answer was lost cannot land after its withdrawal', async () => {
   const pledge = { kind: 'putPledge', reign: 3, position: { timeline: 1, lsn: lsn(9) } } as const;
   store.writeTroubles.push('lost answer, not done');
@@ -287,7 +300,7 @@ test('a pledge put whose answer was lost cannot land after its withdrawal', asyn
   const late = store.txns.length;
   expect(await execute([pledge], hands)).toBeUndefined();
   const put = store.txns[late];
-  expect(await execute([{ kind: 'withdrawPledge' }], hands)).toBeUndefined();
+  expect(await execute([{ kind: 'withdrawPledge', reign: reignOf('bob') }], hands)).toBeUndefined();
   expect(hands.unsettled.all().has('pledge')).toBe(false);
   if (put !== undefined) store.apply(put, clock.nowMs);
   expect(store.keys.has(keys.pledge('ada'))).toBe(false);
@@ -296,7 +309,7 @@ test('a pledge put whose answer was lost cannot land after its withdrawal', asyn
 test('a withdrawal without an answer is no withdrawal', async () => {
   await execute([{ kind: 'putPledge', reign: 3, position: { timeline: 1, lsn: lsn(9) } }], hands);
   store.writeTroubles.push('lost answer, done');
-  expect(await execute([{ kind: 'withdrawPledge' }], hands)).toBeDefined();
+  expect(await execute([{ kind: 'withdrawPledge', reign: reignOf('bob') }], hands)).toBeDefined();
   expect(hands.unsettled.all().has('pledge')).toBe(true);
 });
 
