@@ -12,6 +12,8 @@ export class Network {
   lossRate = 0;
   /** Messages that take far longer than usual. */
   slowRate = 0;
+  /** Deliveries of a watch that do, besides. */
+  lateWatchRate = 0;
 
   constructor(agenda: Agenda, chance: Chance) {
     this.agenda = agenda;
@@ -33,6 +35,7 @@ export class Network {
     this.blocked.clear();
     this.lossRate = 0;
     this.slowRate = 0;
+    this.lateWatchRate = 0;
   }
 
   isOpen(from: string, to: string): boolean {
@@ -42,7 +45,12 @@ export class Network {
   /** How long a message takes this time. */
   oneWayMs(): number {
     const usual = this.delayMs * (0.5 + this.chance.next());
-    return this.slowRate > 0 && this.chance.happens(this.slowRate) ? usual + this.chance.between(50, 2500) : usual;
+    return usual + this.lateMs(this.slowRate);
+  }
+
+  /** How long a watch takes to bring a change this time. */
+  watchMs(): number {
+    return this.oneWayMs() + this.lateMs(this.lateWatchRate);
   }
 
   /** A message that may get lost: never sent again, and nobody is told. */
@@ -50,5 +58,9 @@ export class Network {
     const isLost = this.lossRate > 0 && this.chance.happens(this.lossRate);
     if (isLost || !this.isOpen(from, to)) return;
     this.agenda.after(this.oneWayMs(), arrive);
+  }
+
+  private lateMs(rate: number): number {
+    return rate > 0 && this.chance.happens(rate) ? this.chance.between(50, 2500) : 0;
   }
 }

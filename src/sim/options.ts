@@ -31,6 +31,8 @@ export interface Options {
   readonly networkDelayMs: number;
   readonly lossRate: number;
   readonly slowRate: number;
+  /** Of what watches bring, while questions are answered as ever; absent: no more than of other messages. */
+  readonly lateWatchRate?: number;
   /** Of the store's answers. */
   readonly lostAnswerRate: number;
   readonly habits: PgHabits;

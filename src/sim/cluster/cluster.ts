@@ -78,6 +78,7 @@ export class Cluster {
     this.network.delayMs = options.networkDelayMs;
     this.network.lossRate = options.lossRate;
     this.network.slowRate = options.slowRate;
+    this.network.lateWatchRate = options.lateWatchRate ?? 0;
     this.store = new StoreServer(this.agenda, this.chance.fork(), this.trace, (change) => {
       const before = this.ledger.current;
       const wasSynchronous = this.ledger.isSynchronous;

@@ -85,7 +85,7 @@ export class SimWatch implements Watch, Feed {
     this.isPumping = true;
     const isStalled = !this.isReachable();
     if (isStalled) this.stall();
-    const delayMs = isStalled ? RETRY_MS : network.oneWayMs();
+    const delayMs = isStalled ? RETRY_MS : network.watchMs();
     process.machine.agenda.after(delayMs, () => {
       if (isStalled) {
         this.isPumping = false;

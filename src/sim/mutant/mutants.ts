@@ -19,7 +19,7 @@ import { clearedTooEarly, markIgnored, unmarkedPause } from './pause-mutants.ts'
 import { longLeaseUnheeded } from './upgrade-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { firstBackLeads, handedOverUnchecked, lagUnjudged } from './outage-mutants.ts';
-import { bestOfThoseWhoMay, streamedUnderPledge, votesForPledges } from './pledge-mutants.ts';
+import { bestOfThoseWhoMay, streamedUnderPledge, votesForPledges, withdrawnBlindly } from './pledge-mutants.ts';
 import { countLoweredFirst, promotedForTooFew, quorumLoweredFirst, votersUnmarked } from './quorum-mutants.ts';
 import {
   revokedAsynchronous,
@@ -107,6 +107,7 @@ export const MUTANTS: readonly Mutant[] = [
   revokedInPause,
   votesForPledges,
   streamedUnderPledge,
+  withdrawnBlindly,
   bestOfThoseWhoMay,
   longLeaseUnheeded,
 ];

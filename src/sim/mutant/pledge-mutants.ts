@@ -7,6 +7,7 @@ import type { FaultKind } from '../fault/kinds.ts';
 import type { Options } from '../options.ts';
 import { troubled } from './bias.ts';
 import type { Mutant } from './mutant.ts';
+import { withTxn } from './renewal-txn.ts';
 
 /** Commits wait for one of two, and leaders lose their power often. */
 function contested(options: Options, faults: Partial<Record<FaultKind, number>>): Options {
@@ -73,6 +74,25 @@ export const streamedUnderPledge: Mutant = {
     const seen = { ...cluster, value: { ...cluster.value, pledges } };
     return decide({ ...observation, cluster: seen }, { ...memory, pledge: undefined });
   },
+};
+
+export const withdrawnBlindly: Mutant = {
+  name: 'withdrawn-without-comparing',
+  without: 'the comparison of the leader key in the withdrawal of a pledge',
+  isSlow: true,
+  options: (options) => ({
+    ...contested(options, { 'machine-freeze': 8, isolation: 8 }),
+    leaderBias: 0.9,
+    leaderTtlMs: 6000,
+    faultLengthMs: 2500,
+    lateWatchRate: 0.5,
+  }),
+  store: (store) =>
+    withTxn(store, (txn, budgetMs) => {
+      const [first] = txn.success;
+      const isWithdrawal = first?.kind === 'delete' && first.key.includes('/pledge/');
+      return store.txn(isWithdrawal ? { ...txn, compares: [] } : txn, { budgetMs });
+    }),
 };
 
 export const bestOfThoseWhoMay: Mutant = {
