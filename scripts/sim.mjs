@@ -1,6 +1,7 @@
 // Runs the simulation: `--seed N [--trace]` one seed, `--seeds N [--from M]` many on all cores (`--options-of MUTANT`: under its options), `--mutants [NAME]` each removed
-// mechanism until a seed catches it (with `--all` also those that take many), `--soak [--hours H]` hours of simulated time with a ledger. `--json` prints what machines read. Exit 1: an invariant broke, or a mutant escaped.
+// mechanism until a seed catches it (with `--all` also those that take many; `--remember` notes the seeds, to be tried first next time), `--soak [--hours H]` hours of simulated time with a ledger. `--json` prints what machines read. Exit 1: an invariant broke, or a mutant escaped.
 import { spawnSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -9,6 +10,8 @@ import { isMainThread, parentPort, Worker } from 'node:worker_threads';
 
 const root = resolve(import.meta.dirname, '..');
 const MUTANT_SEEDS_MAX = 500;
+/** By mutant, the seed that last caught it. Only a shortcut: where it does no more, the others are tried. */
+const CAUGHT_BY = resolve(root, 'scripts/mutant-seeds.json');
 
 /**
  * For a program that lives a minute on as many cores as there are workers: compiled sooner and with less inlining it saves more than
@@ -79,21 +82,33 @@ async function manySeeds(from, count, { mutant, isSoak }) {
   return summarize(results.toSorted((a, b) => a.seed - b.seed));
 }
 
+const caughtBy = () => JSON.parse(readFileSync(CAUGHT_BY, 'utf8'));
+
+function remember(rows) {
+  const found = rows.filter(({ caught }) => caught !== undefined).map(({ name, caught }) => [name, caught.seed]);
+  writeFileSync(CAUGHT_BY, `${JSON.stringify({ ...caughtBy(), ...Object.fromEntries(found) }, null, 2)}\n`);
+}
+
+function seedsFrom(first = 1) {
+  return [...new Set([first, ...Array.from({ length: MUTANT_SEEDS_MAX }, (_, at) => at + 1)])];
+}
+
 async function allMutants(only, isWhole) {
   const { MUTANTS } = await load('mutant/mutants.js');
   const isMeant = ({ name, isSlow }) => (only === undefined ? isWhole || isSlow !== true : name === only);
-  const rows = MUTANTS.filter(isMeant).map(({ name, without }) => ({
-    name,
-    without,
-    next: 1,
-    tried: 0,
-    caught: undefined,
-  }));
-  const isOpen = (row) => row.caught === undefined && row.next <= MUTANT_SEEDS_MAX;
+  const first = caughtBy();
+  const rows = MUTANTS.filter(isMeant).map(({ name, without }) => ({ name, without, tried: 0, caught: undefined }));
+  const seeds = new Map(rows.map((row) => [row, seedsFrom(first[row.name])]));
+  const asked = new Set();
+  const isOpen = (row) => row.caught === undefined && seeds.get(row).length > 0;
   await pool(
     () => {
-      const row = rows.find(isOpen);
-      if (row !== undefined) return { seed: row.next++, mutant: row.name };
+      // Each has its first seed before any has a second, which is seldom needed.
+      const row = rows.find((each) => !asked.has(each)) ?? rows.find(isOpen);
+      if (row !== undefined) {
+        asked.add(row);
+        return { seed: seeds.get(row).shift(), mutant: row.name };
+      }
       // What catches a mutant must find nothing while the mechanism is there.
       const caught = rows.find((each) => each.caught !== undefined && each.control === undefined);
       if (caught !== undefined) caught.control = 'asked';
@@ -106,8 +121,8 @@ async function allMutants(only, isWhole) {
         return;
       }
       row.tried += 1;
-      if (result.violation !== undefined && (row.caught === undefined || result.seed < row.caught.seed))
-        row.caught = { seed: result.seed, text: result.violation.text, invariant: result.violation.invariant };
+      if (result.violation !== undefined)
+        row.caught ??= { seed: result.seed, text: result.violation.text, invariant: result.violation.invariant };
     },
   );
   return rows;
@@ -158,6 +173,7 @@ async function main(args) {
   const startedMs = performance.now();
   if (args.includes('--mutants')) {
     const rows = await allMutants(value('--mutants'), args.includes('--all'));
+    if (args.includes('--remember')) remember(rows);
     if (args.includes('--json')) console.log(JSON.stringify(rows));
     else printMutants(rows);
     return rows.every(({ caught, control }) => caught !== undefined && control === 'clean');

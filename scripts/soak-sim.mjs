@@ -1,6 +1,7 @@
 // `npm run soak:sim [-- --hours H]`, the same as `npm run sim -- --soak`: goes on where the last soak ended. The ledger's last row is
 // brought up to date after every batch, so that it may be stopped at any moment. Exit 1: an invariant broke; the row names the seeds.
 import { execFileSync, spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -11,13 +12,14 @@ const ledger = resolve(root, 'docs/explain/soak-ledger.md');
 const FIRST_SEED = 100_001;
 /** Each batch is compiled anew, which costs as much as five seeds. */
 const BATCH_MAX = 100;
+const SIMULATED = ['src/core', 'src/ports', 'src/runtime', 'src/sim'];
 const SEED_HOURS = 2;
 const HOUR_MS = 3_600_000;
 const HEADER = `
 ## Soaks by the hour
 
 Each seed is two hours of faults at a pace of its own, then healing. \`npm run soak:sim -- --hours H\` goes on after the last row; hours
-count per state of \`src/\`.
+count per state of the sources that are simulated.
 
 | date | src | seeds | hours | violations | faults | leader changes | acknowledged commits | minutes |
 | ---- | --- | ----- | ----- | ---------- | ------ | -------------- | -------------------- | ------- |
@@ -27,10 +29,11 @@ function git(...args) {
   return execFileSync('git', ['-C', root, ...args], { encoding: 'utf8' }).trim();
 }
 
-/** Hash of the tree \`src/\`, with \`+\` where it has changes that are not committed. */
+/** Hash of the sources that the simulation runs, with `+` where they have changes that are not committed. */
 function sourceState() {
-  const isDirty = git('status', '--porcelain', '--', 'src') !== '';
-  return git('rev-parse', '--short=10', 'HEAD:src') + (isDirty ? '+' : '');
+  const isDirty = git('status', '--porcelain', '--', ...SIMULATED) !== '';
+  const trees = git('rev-parse', ...SIMULATED.map((folder) => `HEAD:${folder}`));
+  return createHash('sha1').update(trees).digest('hex').slice(0, 10) + (isDirty ? '+' : '');
 }
 
 function batch(from, count) {
@@ -52,6 +55,7 @@ const before = existsSync(ledger) ? readFileSync(ledger, 'utf8') : '# Soak ledge
 const kept = before.includes('## Soaks by the hour') ? before : `${before.trimEnd()}\n${HEADER}`;
 const last = [...kept.matchAll(/^\| [\d-]+ \| [0-9a-f]+\+? \| \d+–(\d+) /gm)].at(-1);
 const from = last === undefined ? FIRST_SEED : Number(last[1]) + 1;
+const state = sourceState();
 const startedMs = performance.now();
 const sum = { runs: 0, simulatedMs: 0, faults: 0, leaderChanges: 0, acknowledged: 0 };
 const violations = [];
@@ -59,7 +63,7 @@ const violations = [];
 function row() {
   const cells = [
     new Date().toISOString().slice(0, 10),
-    sourceState(),
+    state,
     `${from}–${from + sum.runs - 1}`,
     Math.round(sum.simulatedMs / HOUR_MS),
     violations.length === 0 ? '0' : `${violations.length}: ${violations.map(({ seed }) => `seed ${seed}`).join(', ')}`,

@@ -16,6 +16,11 @@ const GROWTH_MAX = 0.15;
 /** Pools keep connections for a while, and a look that is under way has some. */
 const DESCRIPTORS_MORE_MAX = 4;
 
+const MEASURES = {
+  'resident memory': ({ rssMiB }: Holding) => rssMiB,
+  'heap without compiled code': ({ heapMiB, codeMiB }: Holding) => heapMiB - codeMiB,
+};
+
 function growth(from: number, to: number): number {
   return to / from - 1;
 }
@@ -31,13 +36,10 @@ function percent(share: number): string {
 /** What is not as it should be; empty: all is. */
 export function complaintsOf({ member, start, warm, late, end }: MemberStory): readonly string[] {
   const complaints: string[] = [];
-  for (const [what, key] of [
-    ['resident memory', 'rssMiB'],
-    ['heap', 'heapMiB'],
-  ] as const) {
-    const more = growth(warm[key], late[key]);
+  for (const [what, of] of Object.entries(MEASURES)) {
+    const more = growth(of(warm), of(late));
     if (more > GROWTH_MAX)
-      complaints.push(`${member}: ${what} ${warm[key].toFixed(1)} → ${late[key].toFixed(1)} MiB (${percent(more)})`);
+      complaints.push(`${member}: ${what} ${of(warm).toFixed(1)} → ${of(late).toFixed(1)} MiB (${percent(more)})`);
   }
   const fds = total(end.descriptors) - total(start.descriptors);
   if (fds > DESCRIPTORS_MORE_MAX)
@@ -55,6 +57,6 @@ function countsText(counts: Readonly<Record<string, number>>): string {
     .join(', ');
 }
 
-export function holdingText({ rssMiB, heapMiB, descriptors, active }: Holding): string {
-  return `RSS ${rssMiB.toFixed(1)} MiB, heap ${heapMiB.toFixed(1)} MiB; ${countsText(descriptors)}; active: ${countsText(active)}`;
+export function holdingText({ rssMiB, heapMiB, codeMiB, descriptors, active }: Holding): string {
+  return `RSS ${rssMiB.toFixed(1)} MiB, heap ${heapMiB.toFixed(1)} MiB (code ${codeMiB.toFixed(1)}); ${countsText(descriptors)}; active: ${countsText(active)}`;
 }

@@ -1,6 +1,6 @@
 import type { PostmasterId } from '../core/model/local-postgres.ts';
 import type { Clock } from '../ports/clock.ts';
-import { bytesWritten, childrenOf, title } from './process-table.ts';
+import { bytesWritten, childrenOf } from './process-table.ts';
 
 /** Whether the checkpointer of a server that answers nobody any more gets on: it writes, or waits for the disk. */
 export class CheckpointWork {
@@ -17,7 +17,7 @@ export class CheckpointWork {
 
   /** Since the last of these calls that found it at work. */
   idleMs(): number {
-    const checkpointer = childrenOf(this.#postmaster).find(({ pid }) => /: checkpointer( |$)/.test(title(pid)));
+    const [checkpointer] = childrenOf(this.#postmaster, (title) => /: checkpointer( |$)/.test(title));
     const written = checkpointer && bytesWritten(checkpointer.pid);
     if (written !== this.#written || checkpointer?.state === 'D') this.#workedMs = this.#clock.bootMs();
     this.#written = written;

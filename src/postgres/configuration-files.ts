@@ -91,8 +91,11 @@ export class ConfigurationFiles {
 async function writeConfiguration(options: PostgresOptions, wanted: Configuration): Promise<WrittenConfiguration> {
   const { settings, role } = wanted;
   const confPath = confPathOf(options);
-  await prepareBaseConf(options);
-  const majorVersion = (await directoryVersion(options.dataDir)) ?? 0;
+  const [majorVersion = 0, target] = await allEnded([
+    directoryVersion(options.dataDir),
+    targetIn(options),
+    prepareBaseConf(options),
+  ]);
   const upstream = role.kind === 'keep' ? await upstreamIn(confPath) : followedIn(role)?.upstream;
   if (upstream !== undefined) await writePgpass(options, pgpassFileOf(options), upstream, options.replication);
   const followed = await upstreamTextsFor(role, options, { confPath, majorVersion });
@@ -101,9 +104,12 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
   const texts = [...parameters.values()].map((found) => withMinimum(found, wanted.minimums));
   const files = filesOf(options, parameters);
   const lines = followed === undefined ? primaryLines() : recoveryLines(options, recovery, followed, settings.recovery);
-  await writeConf(options, [...texts.map(({ name, text }) => [name, text] as const), ...files.parameters], lines);
-  await writeAccessFiles(options, wanted, ofRole, files);
-  await stripAutoConf(options, isSyncOurs);
+  const named = [...texts.map(({ name, text }) => [name, text] as const), ...files.parameters];
+  await allEnded([
+    writeConf(options, target(configDirOf(options), confNamesOf(options).conf), named, lines),
+    writeAccessFiles(options, wanted, { ofRole, files, target }),
+    stripAutoConf(target(options.dataDir, 'postgresql.auto.conf'), isSyncOurs),
+  ]);
   return {
     confPath,
     commandLine: texts.filter((found) => found.onCommandLine).map(({ name, text }) => `--${name}=${text}`),
@@ -111,13 +117,19 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
   };
 }
 
+/** Side by side, for a promotion waits for it. A failure is told once all has ended: the next writing must not begin beside the rest. */
+async function allEnded<const Works extends readonly Promise<unknown>[]>(works: Works) {
+  await Promise.allSettled(works);
+  return Promise.all(works);
+}
+
 async function writeConf(
   options: PostgresOptions,
+  target: FileTarget,
   parameters: ConfText['parameters'],
   lines: readonly string[],
 ): Promise<void> {
-  const { conf, base } = confNamesOf(options);
-  const target = (await targetIn(options, configDirOf(options)))(conf);
+  const { base } = confNamesOf(options);
   const text = confText({ include: options.customConf ?? base, parameters, recoveryLines: lines });
   // Debian's psql finds the port there, whoever runs it.
   const isPublic = configDirOf(options) !== options.dataDir && masked(text) === text;
@@ -127,13 +139,16 @@ async function writeConf(
 async function writeAccessFiles(
   options: PostgresOptions,
   { settings, isNew }: Configuration,
-  ofRole: RoleSettings | undefined,
-  files: ReturnType<typeof filesOf>,
+  { ofRole, files, target }: { ofRole: RoleSettings | undefined; files: ReturnType<typeof filesOf>; target: TargetIn },
 ): Promise<void> {
-  const target = await targetIn(options, configDirOf(options));
-  const keeps = isNew !== true || configDirOf(options) !== options.dataDir;
-  const hba = { ...target('pg_hba.conf'), keeps, lines: ofRole?.pgHba ?? options.pgHba ?? settings.pgHba };
-  const ident = { ...target('pg_ident.conf'), keeps, lines: ofRole?.pgIdent ?? options.pgIdent ?? settings.pgIdent };
+  const dir = configDirOf(options);
+  const keeps = isNew !== true || dir !== options.dataDir;
+  const hba = { ...target(dir, 'pg_hba.conf'), keeps, lines: ofRole?.pgHba ?? options.pgHba ?? settings.pgHba };
+  const ident = {
+    ...target(dir, 'pg_ident.conf'),
+    keeps,
+    lines: ofRole?.pgIdent ?? options.pgIdent ?? settings.pgIdent,
+  };
   if (files.isHbaOurs) await writeAccessFile(options, hba);
   if (files.isIdentOurs) await writeAccessFile(options, ident);
 }
@@ -221,21 +236,19 @@ function filesOf(options: PostgresOptions, parameters: ReadonlyMap<string, Serve
   };
 }
 
-async function targetIn(
-  options: PostgresOptions,
-  dir: string,
-): Promise<<Name extends string>(name: Name) => FileTarget & { readonly name: Name }> {
+type TargetIn = <Name extends string>(dir: string, name: Name) => FileTarget & { readonly name: Name };
+
+async function targetIn(options: PostgresOptions): Promise<TargetIn> {
   // A data directory that its group may read has files that its group may read.
   const isGroupReadable = ((await stat(options.dataDir)).mode & 0o050) === 0o050;
-  return (name) => ({ name, path: join(dir, name), mode: isGroupReadable ? 0o640 : 0o600, owner: options.runAs });
+  return (dir, name) => ({ name, path: join(dir, name), mode: isGroupReadable ? 0o640 : 0o600, owner: options.runAs });
 }
 
 /**
  * ALTER SYSTEM and `pg_basebackup -R` leave an upstream there that would go before ours. So would whom commits wait for: every
  * clone would inherit it, and none could be promoted.
  */
-async function stripAutoConf(options: PostgresOptions, isSyncOurs: boolean): Promise<void> {
-  const target = (await targetIn(options, options.dataDir))('postgresql.auto.conf');
+async function stripAutoConf(target: FileTarget, isSyncOurs: boolean): Promise<void> {
   const text = await readIfPresent(target.path);
   if (text === undefined) return;
   const isUnwanted = (name: string): boolean =>

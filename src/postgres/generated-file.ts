@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { keepReplaced } from './keep-replaced.ts';
 import type { PostgresOptions } from './options.ts';
-import { type FileTarget, readIfPresent, writeFileIfChanged } from './write-file.ts';
+import { type FileTarget, readIfPresent, replaceIfChanged } from './write-file.ts';
 
 const SUM = / \[([0-9a-f]{8})\]$/m;
 
@@ -10,7 +10,7 @@ export async function writeGenerated(options: PostgresOptions, target: FileTarge
   const before = (await readIfPresent(target.path)) ?? '';
   const told = SUM.exec(before)?.[1];
   if (told !== undefined && told !== sumOf(before.replace(SUM, ''))) await keepReplaced(options, target.path);
-  await writeFileIfChanged(target, text.replace('\n', ` [${sumOf(text)}]\n`));
+  await replaceIfChanged(target, before, text.replace('\n', ` [${sumOf(text)}]\n`));
 }
 
 function sumOf(text: string): string {

@@ -1,5 +1,5 @@
 /** What /proc tells about processes. Reading it never blocks, so it is read at once. */
-import { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readlinkSync, readSync } from 'node:fs';
 import type { PostmasterId } from '../core/model/local-postgres.ts';
 
 export interface ProcessStat extends PostmasterId {
@@ -8,63 +8,78 @@ export interface ProcessStat extends PostmasterId {
   readonly state: string;
 }
 
-/** Far more than the line takes. */
-const STAT = Buffer.alloc(1_024);
+const CHUNK = Buffer.alloc(16_384);
+const KTHREADD = 2;
 
-/** Undefined: there is no such process. In three calls: the whole table is read while a failover waits for it. */
+/** Undefined: there is no such process. */
 export function readProcess(pid: number): ProcessStat | undefined {
-  let file: number | undefined;
-  try {
-    file = openSync(`/proc/${pid}/stat`, 'r');
-    return processStatFromText(STAT.toString('latin1', 0, readSync(file, STAT, 0, STAT.length, 0)));
-  } catch {
-    return undefined; // It ended meanwhile.
-  } finally {
-    if (file !== undefined) closeSync(file);
-  }
+  const text = readProc(`${pid}/stat`, 'at once');
+  return text === undefined ? undefined : processStatFromText(text);
 }
 
 /** Reads a line of /proc/PID/stat. The name in parentheses may hold anything, parentheses too. */
 export function processStatFromText(text: string): ProcessStat | undefined {
   const nameEnd = text.lastIndexOf(')');
   const pid = Number.parseInt(text, 10);
-  const [state, parentPid, ...rest] = text.slice(nameEnd + 2).split(' ');
+  const [state, parentPid, ...rest] = text.slice(nameEnd + 2).split(' ', 20);
   const startTicks = Number(rest[17]);
   if (nameEnd < 0 || state === undefined || !Number.isInteger(pid) || !Number.isFinite(startTicks)) return undefined;
   return { pid, startTicks, state, parentPid: Number(parentPid) };
 }
 
+/** Without the kernel's own threads, which are most of the table on a machine with many processors. */
 export function allProcesses(): readonly ProcessStat[] {
-  return readdirSync('/proc')
-    .filter((name) => /^\d+$/.test(name))
+  const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
+  const ofKernel = new Set(kernelThreads());
+  return pids
+    .filter((name) => !ofKernel.has(name))
     .map((name) => readProcess(Number(name)))
     .filter((found) => found !== undefined);
+}
+
+/** In a container that number is an ordinary process's. */
+function kernelThreads(): readonly string[] {
+  if (!/^2 \(kthreadd\) \S 0 /.test(readProc(`${KTHREADD}/stat`, 'at once') ?? '')) return [];
+  return readProc(childrenPath(KTHREADD))?.match(/\d+/g) ?? [];
+}
+
+function childrenPath(pid: number): string {
+  return `${pid}/task/${pid}/children`;
 }
 
 export function isSameProcess(one: PostmasterId | undefined, other: PostmasterId | undefined): boolean {
   return one?.pid === other?.pid && one?.startTicks === other?.startTicks;
 }
 
-/** Those that live. */
-export function childrenOf(parent: PostmasterId): readonly ProcessStat[] {
-  const among = listedChildren(parent) ?? allProcesses();
-  return among.filter((found) => found.parentPid === parent.pid && isRunning(found));
+/** Those that live, and whose title fits. */
+export function childrenOf(parent: PostmasterId, fits: (title: string) => boolean): readonly ProcessStat[] {
+  const isChild = (found: ProcessStat): boolean => found.parentPid === parent.pid && isRunning(found);
+  const among =
+    listedChildren(parent) ??
+    allProcesses()
+      .filter(isChild)
+      .map(({ pid }) => pid);
+  return among
+    .filter((pid) => fits(title(pid)))
+    .map((pid) => readProcess(pid))
+    .filter((found) => found !== undefined)
+    .filter(isChild);
 }
 
 /**
  * Of a process with one thread, without reading the whole table. The kernel may skip a child when one that it has just listed ends,
  * so only a list that reads the same twice counts. Undefined: it does not, or this kernel keeps none.
  */
-function listedChildren({ pid }: PostmasterId): readonly ProcessStat[] | undefined {
-  const path = `${pid}/task/${pid}/children`;
+function listedChildren({ pid }: PostmasterId): readonly number[] | undefined {
+  const path = childrenPath(pid);
   const listed = readProc(path);
   if (listed === undefined || listed !== readProc(path)) return undefined;
-  return (listed.match(/\d+/g) ?? []).map((child) => readProcess(Number(child))).filter((found) => found !== undefined);
+  return (listed.match(/\d+/g) ?? []).map(Number);
 }
 
 /** Time that it has had a processor for, in ticks of some 10 ms. */
 export function cpuTicks(pid: number): number | undefined {
-  const text = readProc(`${pid}/stat`);
+  const text = readProc(`${pid}/stat`, 'at once');
   const fields = text?.slice(text.lastIndexOf(')') + 2).split(' ');
   return fields === undefined ? undefined : Number(fields[11]) + Number(fields[12]);
 }
@@ -113,11 +128,24 @@ export function hasPendingSignal(pid: number, signalNumber: number): boolean {
   );
 }
 
-function readProc(path: string): string | undefined {
+/**
+ * With few calls and no buffer of its own: a failover waits for hundreds of these. `at once`: a short file that the kernel makes
+ * in one piece, so that its end need not be asked for.
+ */
+function readProc(path: string, how: 'at once' | 'to its end' = 'to its end'): string | undefined {
+  let file: number | undefined;
   try {
-    return readFileSync(`/proc/${path}`, 'latin1');
+    file = openSync(`/proc/${path}`, 'r');
+    let text = '';
+    for (;;) {
+      const bytes = readSync(file, CHUNK, 0, CHUNK.length, null);
+      text += CHUNK.toString('latin1', 0, bytes);
+      if (bytes === 0 || how === 'at once') return text;
+    }
   } catch {
     return undefined; // It ended meanwhile.
+  } finally {
+    if (file !== undefined) closeSync(file);
   }
 }
 

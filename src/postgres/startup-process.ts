@@ -1,6 +1,7 @@
 import type { PostmasterId } from '../core/model/local-postgres.ts';
 import { type Deadline, poll } from './deadline.ts';
-import { childrenOf, cpuTicks, hasPendingSignal, isSameProcess, readProcess, title } from './process-table.ts';
+import { signal } from './kill-server.ts';
+import { childrenOf, cpuTicks, hasPendingSignal, isSameProcess, readProcess } from './process-table.ts';
 
 const SIGHUP = 1;
 const LOOK_EVERY_MS = 2;
@@ -29,6 +30,15 @@ export async function startupHasRead(postmaster: PostmasterId, deadline: Deadlin
   return (await poll(hasRead, LOOK_EVERY_MS, deadline)) === true;
 }
 
+/**
+ * Ends its sleep between two tries of a source of WAL. Told to stop just before that, PostgreSQL 12 sleeps out the whole
+ * `wal_retrieve_retry_interval`, and a postmaster that shuts down passes no reload on.
+ */
+export function wakeStartup(postmaster: PostmasterId): void {
+  const startup = startupOf(postmaster);
+  if (startup !== undefined) signal(startup.pid, 'SIGHUP');
+}
+
 function startupOf(postmaster: PostmasterId): PostmasterId | undefined {
-  return childrenOf(postmaster).find(({ pid }) => /^postgres: (?:.*: )?startup\b/.test(title(pid)));
+  return childrenOf(postmaster, (title) => /^postgres: (?:.*: )?startup\b/.test(title))[0];
 }

@@ -21,7 +21,12 @@ let count = 0;
  * was written. The temporary file is made exclusively, so a link planted in its place is never followed.
  */
 export async function writeFileIfChanged(target: FileTarget, text: string): Promise<boolean> {
-  if ((await readIfPresent(target.path)) === text && (await hasMode(target))) return false;
+  return replaceIfChanged(target, await readIfPresent(target.path), text);
+}
+
+/** The same for whoever has just read the file; undefined: there is none. */
+export async function replaceIfChanged(target: FileTarget, before: string | undefined, text: string): Promise<boolean> {
+  if (before === text && (await hasMode(target))) return false;
   await put(target, text);
   return true;
 }

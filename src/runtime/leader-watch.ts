@@ -180,11 +180,14 @@ class Vigil {
       const before = this.lease;
       this.lease = leaseAgeAfter(before, { askedMs, answeredMs, grantedMs, remainingMs });
       // A lease that was not renewed in the last second: each further answer may be the one that tells enough.
-      if (this.lease.minAgeMs > 0 || (before?.minAgeMs ?? 0) > 0)
-        wake('the store was asked for the lease of a silent leader');
+      if (isUnrenewed(this.lease) || isUnrenewed(before)) wake('the store was asked for the lease of a silent leader');
     }
     this.later('lease', this.pauseMs(sinceMs), () => void this.askLease(sinceMs));
   }
+}
+
+function isUnrenewed(lease: LeaseAgeSeen | undefined): boolean {
+  return lease !== undefined && (lease.minAgeMs > 0 || lease.rearmedMs !== undefined);
 }
 
 export class LeaderWatch {

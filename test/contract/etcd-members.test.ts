@@ -54,6 +54,20 @@ describe('three members', () => {
     expect(kinds).toEqual(['ok', 'done', 'alive', 'alive', 'alive']);
   });
 
+  it('a lease has more than its grant after an election, and less after a renewal', async () => {
+    const { leaseId } = expectKind(await store.grantLease(60_000, budget), 'alive');
+    const remainingMs = async (): Promise<number> => {
+      const answer = await store.leaseRemaining(leaseId, shortBudget);
+      return answer.kind === 'alive' ? answer.remainingMs : 0;
+    };
+    expect(await remainingMs()).toBeLessThan(60_000);
+    await Promise.all(cluster.members.map((member) => member.kill()));
+    for (const member of cluster.members) member.start();
+    await eventually('the lease is given a new life', async () => (await remainingMs()) === 60_000);
+    expectKind(await store.keepAlive(leaseId, budget), 'alive');
+    expect(expectKind(await store.leaseRemaining(leaseId, budget), 'alive').remainingMs).toBeLessThan(60_000);
+  });
+
   it('freeze of one: a write on it is unknown before the budget is spent, the next goes elsewhere', async () => {
     preferred().freeze();
     const { answer, tookMs } = await timed(store.txn(putTxn(`${prefix}k`, '1'), shortBudget));

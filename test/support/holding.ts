@@ -7,6 +7,8 @@ import { type AgentCommand, kornakCommand, type TestMember, until } from './korn
 export interface Holding {
   readonly rssMiB: number;
   readonly heapMiB: number;
+  /** Of the heap: what V8 has compiled. It grows with the paths that have run, and is bounded by the program. */
+  readonly codeMiB: number;
   /** By kind: sockets, pipes, files. */
   readonly descriptors: Readonly<Record<string, number>>;
   /** By type: timers, sockets, servers, processes. */
@@ -34,11 +36,12 @@ export async function holdingOf(member: TestMember): Promise<Holding> {
   await rm(file, { force: true });
   member.signal('SIGWINCH');
   const text = await until(`${member.name} tells what it holds`, () => readFile(file, 'utf8'), TELLS_MS);
-  const { heapUsed, active } = JSON.parse(text) as { readonly heapUsed: number; readonly active: readonly string[] };
+  const { heapUsed, codeUsed, active } = JSON.parse(text) as { heapUsed: number; codeUsed: number; active: string[] };
   const { rssMiB } = await memoryOf(member.agentPid);
   return {
     rssMiB,
     heapMiB: heapUsed / MIB,
+    codeMiB: codeUsed / MIB,
     descriptors: await descriptorsOf(member.agentPid),
     active: counted(active),
   };

@@ -1,6 +1,6 @@
 // Preloaded into an agent: on SIGWINCH it collects garbage and tells what is left, in the file that SOAK_WITNESS names.
 import { renameSync, writeFileSync } from 'node:fs';
-import { setFlagsFromString } from 'node:v8';
+import { getHeapCodeStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
 /** What the agent starts inherits the options, and has nothing to tell. */
@@ -12,7 +12,9 @@ if (process.argv[1]?.endsWith('/bin/kornak')) {
     collect();
     collect();
     const { heapUsed } = process.memoryUsage();
-    writeFileSync(`${file}.new`, JSON.stringify({ heapUsed, active: process.getActiveResourcesInfo() }));
+    const code = getHeapCodeStatistics();
+    const codeUsed = code.code_and_metadata_size + code.bytecode_and_metadata_size;
+    writeFileSync(`${file}.new`, JSON.stringify({ heapUsed, codeUsed, active: process.getActiveResourcesInfo() }));
     renameSync(`${file}.new`, file);
   });
 }

@@ -16,6 +16,8 @@ export const LIMITS = {
   revocableRenewMs: 1_000,
   /** What a renewal may take over that. */
   renewalLateMs: 250,
+  /** A leader whose renewals failed during an election in the store has come through so long after it. */
+  afterElectionMs: 400,
   /** Only an answer of the store as young as this tells that a lease is overdue. */
   leaseToldMs: 1_500,
   /** WAL that arrived so long ago tells of a leader that still writes. */

@@ -31,11 +31,20 @@ function walMs({ nowMs, standby }: Context): number {
   return ageMs === undefined || ageMs < 0 ? Number.NEGATIVE_INFINITY : nowMs - ageMs;
 }
 
+/** What the store has just told of the lease, if that was after the last sign of life. */
+function leaseSince({ nowMs }: Context, { lease }: LeaderSigns, heardMs: number): LeaseAge | undefined {
+  const isFresh = lease !== undefined && lease.askedMs > heardMs && nowMs - lease.askedMs <= LIMITS.leaseToldMs;
+  return isFresh ? lease : undefined;
+}
+
 /** It should have been renewed since, if anybody renewed it: whoever cannot reach the leader alone is told so by this. */
-function isLeaseOverdue(ctx: Context, signs: LeaderSigns, renewMs: number, sinceMs: number): boolean {
-  const { lease } = signs;
-  if (lease === undefined || lease.askedMs <= sinceMs || ctx.nowMs - lease.askedMs > LIMITS.leaseToldMs) return false;
-  return lease.minAgeMs >= renewMs + LIMITS.renewalLateMs;
+function isOverdue(lease: LeaseAge | undefined, renewMs: number): boolean {
+  return lease !== undefined && lease.minAgeMs >= renewMs + LIMITS.renewalLateMs;
+}
+
+/** The machine of a leader often takes the leader of the store with it, and an election makes every lease look young. */
+function isLeftAfterElection(lease: LeaseAge | undefined): boolean {
+  return lease?.rearmedMs !== undefined && lease.askedMs - lease.rearmedMs >= LIMITS.afterElectionMs;
 }
 
 /** Its machine itself says that neither agent nor PostgreSQL is there. */
@@ -58,6 +67,11 @@ function countsAtOnce({ view }: Revocable, silentMs: number): boolean {
 
 const REFUSES = 'refuses connections to agent and PostgreSQL';
 const SILENT = 'is silent: no heartbeat, PostgreSQL does not answer';
+const REST = {
+  age: 'no WAL arrives, and its lease is not renewed',
+  election: 'no WAL arrives, and its lease is not renewed since an election in the store',
+  refusal: 'and no WAL arrives',
+} as const;
 
 function isLong(silentMs: number, isCut: boolean): boolean {
   return isCut || silentMs >= LIMITS.silentLeaderMs;
@@ -72,17 +86,23 @@ function grounds(ctx: Context, it: Revocable, standby: StandbyStatus): Memory['s
   const silentMs = ctx.nowMs - heardMs;
   const isCut = isCutOff(signs, standby);
   if (!isDeaf(signs, heardMs) || !isLong(silentMs, isCut)) return undefined;
-  const isOverdue = isLeaseOverdue(ctx, signs, signs.beat.renewMs, heardMs);
-  const isAtOnce = !isOverdue && isCut && countsAtOnce(it, silentMs);
-  if (!isOverdue && !isAtOnce) return undefined;
-  const looks = isCut ? REFUSES : SILENT;
-  const rest = isAtOnce ? 'and no WAL arrives' : 'no WAL arrives, and its lease is not renewed';
-  const why = `${leader.name} ${looks}, ${rest}; last heard of ${Math.round(silentMs)} ms ago`;
-  return { leader: leader.name, reign: leader.reign, sinceMs: ctx.nowMs, heardMs, isAtOnce, why };
+  const by = decidedBy(leaseSince(ctx, signs, heardMs), signs.beat.renewMs, isCut && countsAtOnce(it, silentMs));
+  if (by === undefined) return undefined;
+  const why = `${leader.name} ${isCut ? REFUSES : SILENT}, ${REST[by]}; last heard of ${Math.round(silentMs)} ms ago`;
+  return { leader: leader.name, reign: leader.reign, sinceMs: ctx.nowMs, heardMs, isAtOnce: by !== 'age', why };
+}
+
+/** What tells that it is not this member alone that is cut off; undefined: nothing does. */
+function decidedBy(lease: LeaseAge | undefined, renewMs: number, isRefused: boolean): keyof typeof REST | undefined {
+  if (isOverdue(lease, renewMs)) return 'age';
+  if (isLeftAfterElection(lease)) return 'election';
+  return isRefused ? 'refusal' : undefined;
 }
 
 /** What the store tells of a lease is up to a second older than it says, unless it was overdue already. */
-function isRenewedSince({ askedMs, minAgeMs }: LeaseAge, { sinceMs, isAtOnce }: Suspicion, renewMs: number): boolean {
+function isRenewedSince(lease: LeaseAge, { sinceMs, isAtOnce }: Suspicion, renewMs: number): boolean {
+  const { askedMs, minAgeMs, rearmedMs } = lease;
+  if (rearmedMs !== undefined) return false;
   return isAtOnce ? askedMs - minAgeMs - LEASE_ROUNDING_MS > sinceMs : askedMs > sinceMs && minAgeMs < renewMs;
 }
 

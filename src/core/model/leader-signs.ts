@@ -27,6 +27,8 @@ export interface LeaseAge {
   readonly askedMs: number;
   /** The last renewal is older than this. */
   readonly minAgeMs: number;
+  /** Since when every answer has shown more life than was granted: an election in the store gave it that, and no renewal came since. */
+  readonly rearmedMs?: number | undefined;
 }
 
 /** What was last heard of the leader. All times are of this member's boot clock. */

@@ -29,5 +29,12 @@ export function leaseAgeAfter(before: LeaseAgeSeen | undefined, answer: LeaseAns
     told > 0 &&
     askedMs - before.answeredMs <= GAP_MS_MAX;
   const grown = isUnbroken ? before.minAgeMs + Math.max(0, askedMs - before.answeredMs) : 0;
-  return { askedMs, answeredMs, minAgeMs: Math.max(told, grown) };
+  return { askedMs, answeredMs, minAgeMs: Math.max(told, grown), rearmedMs: rearmedSince(before, answer) };
+}
+
+/** A new leader of etcd gives each lease its grant and an election timeout on top; after a renewal less than the grant is told. */
+function rearmedSince(before: LeaseAgeSeen | undefined, answer: LeaseAnswerSeen): number | undefined {
+  if (answer.remainingMs < answer.grantedMs) return undefined;
+  const isUnbroken = before !== undefined && answer.askedMs - before.answeredMs <= GAP_MS_MAX;
+  return (isUnbroken ? before.rearmedMs : undefined) ?? answer.answeredMs;
 }

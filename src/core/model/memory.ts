@@ -69,7 +69,7 @@ export interface Suspicion {
   readonly sinceMs: number;
   /** When the last sign of life came. */
   readonly heardMs: number;
-  /** By the word of its machine, before the age of its lease could tell anything. */
+  /** Before the age of its lease could tell anything: by the word of its machine, or after an election in the store. */
   readonly isAtOnce: boolean;
   readonly why: string;
 }

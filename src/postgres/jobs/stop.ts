@@ -9,6 +9,7 @@ import { isAlive } from '../process-table.ts';
 import { requestCheckpoint } from './checkpoint.ts';
 import { archiveEnd } from '../archive-ready.ts';
 import { putStandbySignal } from '../signal-files.ts';
+import { wakeStartup } from '../startup-process.ts';
 import { runHook } from './hook.ts';
 import { assertNotCancelled, type JobContext } from './job-context.ts';
 
@@ -87,6 +88,7 @@ async function endsOrIsLeft(
   const work = new CheckpointWork(patient.clock, postmaster);
   while (!isOver(patient) && work.idleMs() < (job.patience?.idleMs ?? Infinity)) {
     if ((await poll(hasEnded, LOOK_EVERY_MS, atMost(patient, ARCHIVER_EVERY_MS))) === true) return true;
+    wakeStartup(postmaster);
     if (job.leavesArchiver !== true || !(await isOnlyArchiving(context, postmaster))) continue;
     context.options.note?.('PostgreSQL is shut down, and still archives WAL: it is left to that');
     context.postmaster.leave(postmaster);

@@ -194,6 +194,17 @@ export class Checker implements Witness {
     if (later === undefined && !isSynchronous) this.losses.acknowledged(host, at, this.agenda.nowMs);
     if (later !== undefined) this.checkLate(host, { at, acceptedAtMs, isSynchronous }, later);
     if (isSynchronous) this.protect(at);
+    if (isSynchronous) this.checkPledges(host, at);
+  }
+
+  /** Whoever counts a pledge takes its owner to confirm nothing beyond it: that it is not counted in this run is luck. */
+  private checkPledges(host: PgHost, at: WalEnd): void {
+    for (const [name, other] of this.hosts) {
+      const pledged = this.ledger().pledgedAt(name);
+      if (pledged === undefined || comparePositions(positionOf(at), pledged) <= 0) continue;
+      if (other.server?.receiver?.target.upstream.host !== host.name || !this.holds(name, at)) continue;
+      this.fail('I5', `${name} confirms ${walEndToText(at)} while its pledge of ${positionToText(pledged)} stands`);
+    }
   }
 
   fenced(host: PgHost): void {

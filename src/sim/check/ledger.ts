@@ -6,7 +6,9 @@ import { decodeFailover } from '../../core/layout/failover-key.ts';
 import { decodeMember } from '../../core/layout/member-key.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import { containsName, unionOf } from '../../core/election/union.ts';
-import type { FailoverRequest, SyncState } from '../../core/model/cluster.ts';
+import { decodePledge } from '../../core/layout/own-keys.ts';
+import type { FailoverRequest, Pledge, SyncState } from '../../core/model/cluster.ts';
+import type { WalPosition } from '../../core/model/lsn.ts';
 import { isStandbyCluster } from '../../core/settings/is-standby-cluster.ts';
 import type { PromiseRequest } from '../../ports/peers.ts';
 import type { Txn } from '../../ports/store.ts';
@@ -55,6 +57,8 @@ export class Ledger {
   /** Whom /failover names, without a time. */
   named: string | undefined;
   private readonly memberTexts = new Map<string, string | undefined>();
+  /** What stands in the store, by member. */
+  private readonly pledges = new Map<string, Pick<Pledge, 'reign' | 'position'> | undefined>();
   /** Members whose mark says that nothing guards their PostgreSQL. */
   readonly marks = new Set<string>();
   private readonly leases: ReadonlyMap<string, Lease>;
@@ -69,6 +73,12 @@ export class Ledger {
   /** It has published tags that keep it from leading. */
   declines(name: string): boolean {
     return isNeverLeader(decodeMember(this.memberTexts.get(name) ?? '{}').value.tags);
+  }
+
+  /** The position that a member's pledge against the present reign tells; undefined: none stands. */
+  pledgedAt(name: string): WalPosition | undefined {
+    const pledge = this.pledges.get(name);
+    return pledge?.reign === this.current?.reign ? pledge?.position : undefined;
   }
 
   /** The last reign of a member, over or not. */
@@ -139,6 +149,8 @@ export class Ledger {
   private noteOfMember(key: string, value: string | undefined): void {
     const member = nameBelow(this.keys.members, key);
     if (member !== undefined) this.memberTexts.set(member, value);
+    const pledging = nameBelow(this.keys.pledges, key);
+    if (pledging !== undefined) this.pledges.set(pledging, decodePledge(value ?? '').value);
     const marked = nameBelow(this.keys.unguardedMarks, key);
     if (marked === undefined) return;
     if (value === undefined) this.marks.delete(marked);

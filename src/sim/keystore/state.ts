@@ -1,5 +1,6 @@
 import type { Compare, KeyValue, LeaseId, Op, Revision, Txn, WatchEvent } from '../../ports/store.ts';
 
+const ELECTION_TIMEOUT_MS = 1000;
 /** Shortest life that etcd grants with stock election settings. */
 const TTL_MS_MIN = 2000;
 
@@ -82,9 +83,9 @@ export class StoreState {
     });
   }
 
-  /** A store leader newly elected gives every lease its whole life again. */
+  /** A store leader newly elected gives every lease its whole life again, and an election timeout on top. */
   rearm(nowMs: number): void {
-    for (const lease of this.leases.values()) lease.endsAtMs = nowMs + lease.ttlMs;
+    for (const lease of this.leases.values()) lease.endsAtMs = nowMs + lease.ttlMs + ELECTION_TIMEOUT_MS;
   }
 
   private commit(txn: Txn | undefined, change: (revision: Revision, events: WatchEvent[]) => void): void {

@@ -64,12 +64,18 @@ export const votesForPledges: Mutant = {
 export const streamedUnderPledge: Mutant = {
   name: 'streamed-under-a-pledge',
   without: 'the withdrawal of a pledge before its owner streams again',
-  options: (options) => contested(options, { 'machine-freeze': 6, isolation: 4, 'store-cut': 3, 'link-cut': 2 }),
+  // A leader is silent for a moment while a voter cannot pledge: the pledge of the other stands, and the reign goes on.
+  options: (options) => ({
+    ...contested(options, { 'machine-freeze': 12, 'store-cut': 12 }),
+    leaderBias: 0.4,
+    leaderTtlMs: 10_000,
+    faultEveryMs: 4000,
+    faultLengthMs: 3000,
+  }),
   decide: (decide) => (observation, memory) => {
     const { cluster, self } = observation;
-    const leader = cluster.kind === 'seen' ? cluster.value.leader?.name : undefined;
-    if (cluster.kind !== 'seen' || leader === undefined || leader === self.name || memory.suspicion !== undefined)
-      return decide(observation, memory);
+    const decision = decide(observation, memory);
+    if (cluster.kind !== 'seen' || !decision.plan.steps.some(({ kind }) => kind === 'withdrawPledge')) return decision;
     const pledges = cluster.value.pledges.filter(({ name }) => name !== self.name);
     const seen = { ...cluster, value: { ...cluster.value, pledges } };
     return decide({ ...observation, cluster: seen }, { ...memory, pledge: undefined });

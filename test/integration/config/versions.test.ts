@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { prepareCluster, until } from '../../support/kornak-cluster.ts';
+import { PostgresBench, SETTINGS } from '../../support/postgres-member.ts';
 import { patchConfig } from '../../support/sync-cluster.ts';
 
 const PARAMETERS = {
@@ -12,12 +13,15 @@ const PARAMETERS = {
   archive_timeout: -5,
 };
 
+function binDirOf(version: number): string | undefined {
+  const places = [`/usr/lib/postgresql/${version}/bin`, `/opt/kornak-test/postgresql-${version}/bin`];
+  return places.find((dir) => existsSync(`${dir}/postgres`));
+}
+
 test.for([12, 13, 14, 16, 17, 18])(
   'PostgreSQL %d is configured, streams, hands over, fails over and stops',
   async (version, { skip, onTestFinished }) => {
-    const binDir = [`/usr/lib/postgresql/${version}/bin`, `/opt/kornak-test/postgresql-${version}/bin`].find((dir) =>
-      existsSync(`${dir}/postgres`),
-    );
+    const binDir = binDirOf(version);
     skip(binDir === undefined, 'it is not installed');
     const cluster = await prepareCluster({
       members: ['a', 'b'],
@@ -57,3 +61,18 @@ test.for([12, 13, 14, 16, 17, 18])(
     expect([await first.exited(), await first.postgresPids()]).toEqual([0, []]);
   },
 );
+
+test('a standby of PostgreSQL 12 whose upstream is gone does not sleep through its stop', async (context) => {
+  const binDir = binDirOf(12) ?? context.skip('it is not installed');
+  const bench = new PostgresBench();
+  context.onTestFinished(() => bench.close());
+  const [member, gone] = [await bench.member('a', { binDir }), await bench.member('gone')];
+  await member.done({ kind: 'bootstrap', settings: SETTINGS });
+  // Whether it falls asleep depends on where the signal finds it. It would be killed after four seconds, and sleeps for five.
+  for (let round = 0; round < 5; round += 1) {
+    await member.done({ kind: 'startStandby', follow: gone.asTarget(undefined), settings: SETTINGS });
+    await until('it has tried to connect', async () => (await member.observe()).trouble?.kind === 'unreachable');
+    await member.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' }, { withinMs: 5_000 });
+    expect((await member.observe()).data).toMatchObject({ control: { state: 'shut down in recovery' } });
+  }
+});

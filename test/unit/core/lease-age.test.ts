@@ -2,15 +2,15 @@ import { expect, test } from 'vitest';
 import { type LeaseAgeSeen, leaseAgeAfter } from '../../../src/core/model/lease-age.ts';
 
 /** The store's answers to questions that take 10 ms each: when asked, and the whole seconds that were left of three. */
-function ageAfter(answers: readonly (readonly [askedMs: number, leftS: number])[]): number {
+function ageAfter(answers: readonly (readonly [askedMs: number, leftS: number])[]): LeaseAgeSeen | undefined {
   let age: LeaseAgeSeen | undefined;
   for (const [askedMs, leftS] of answers)
     age = leaseAgeAfter(age, { askedMs, answeredMs: askedMs + 10, grantedMs: 3_000, remainingMs: leftS * 1_000 });
-  return age?.minAgeMs ?? -1;
+  return age;
 }
 
 test.each<{ name: string; answers: readonly (readonly [number, number])[]; minAgeMs: number }>([
-  { name: 'just renewed', answers: [[0, 3]], minAgeMs: 0 },
+  { name: 'just given a new life by an election', answers: [[0, 3]], minAgeMs: 0 },
   { name: 'up to a second ago', answers: [[0, 2]], minAgeMs: 0 },
   { name: 'more than a second ago', answers: [[0, 1]], minAgeMs: 1_000 },
   { name: 'more than two', answers: [[0, 0]], minAgeMs: 2_000 },
@@ -60,5 +60,14 @@ test.each<{ name: string; answers: readonly (readonly [number, number])[]; minAg
     minAgeMs: 1_000,
   },
 ])('$name: $minAgeMs ms', ({ answers, minAgeMs }) => {
-  expect(ageAfter(answers)).toBe(minAgeMs);
+  expect(ageAfter(answers)?.minAgeMs).toBe(minAgeMs);
+});
+
+test.each([
+  { name: 'counts from the first answer that shows it', leftS: [1, 3, 3], everyMs: 100, rearmedMs: 110 },
+  { name: 'is over once less than the grant is told', leftS: [3, 3, 2], everyMs: 100, rearmedMs: undefined },
+  { name: 'counts anew after a renewal', leftS: [3, 2, 3], everyMs: 100, rearmedMs: 210 },
+  { name: 'counts anew after a gap', leftS: [3, 3], everyMs: 600, rearmedMs: 610 },
+])('the life that an election gave $name', ({ leftS, everyMs, rearmedMs }) => {
+  expect(ageAfter(leftS.map((left, at) => [at * everyMs, left]))?.rearmedMs).toBe(rearmedMs);
 });

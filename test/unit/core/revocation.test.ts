@@ -143,6 +143,18 @@ describe('a leader is suspected', () => {
     );
   });
 
+  test('V10: its lease, which an election in the store made young, is left as it is', () => {
+    const signs = silent({ lease: { askedMs: NOW_MS - 50, minAgeMs: 0, rearmedMs: NOW_MS - 450 } });
+    const decision = run({ signs, cluster: led(alone) });
+    expect(decision.rule).toBe('V10');
+    expect(decision.events[0]?.text).toContain('not renewed since an election in the store');
+  });
+
+  test('an election in the store is no renewal, and ends no suspicion', () => {
+    const signs = silent({ lease: { askedMs: NOW_MS - 50, minAgeMs: 0, rearmedMs: NOW_MS - 40 } });
+    expect(run({ ...cutOff, signs }).memory.suspicion).toEqual(suspicion);
+  });
+
   test('the other members are asked what they are at once', () => {
     expect(run({}).plan.probe.map(({ name }) => name)).toEqual(['b', 'c']);
   });
@@ -159,6 +171,10 @@ describe('a leader is suspected', () => {
       signs: silent({ postgres: { kind: 'silent', askedMs: NOW_MS - 1_001 } }),
     },
     { name: 'WAL or a keepalive came to the receiver', status: streaming(400) },
+    {
+      name: 'it has had no time to renew since an election in the store',
+      signs: silent({ lease: { askedMs: NOW_MS - 50, minAgeMs: 0, rearmedMs: NOW_MS - 400 } }),
+    },
     { name: 'the age of its lease is not known', signs: silent({ lease: undefined }) },
     {
       name: 'F25: its lease was renewed lately: this member is the one cut off',

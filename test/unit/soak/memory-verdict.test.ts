@@ -5,6 +5,7 @@ import { complaintsOf, type MemberStory } from '../../../soak/memory/verdict.ts'
 const HOLDING: Holding = {
   rssMiB: 100,
   heapMiB: 20,
+  codeMiB: 0,
   descriptors: { socket: 20, file: 10 },
   active: { Timeout: 5, TCPSocketWrap: 4 },
 };
@@ -16,6 +17,12 @@ test('15 % more is borne, more is not', () => {
     'a: resident memory 100.0 → 116.0 MiB (+16.0 %)',
   ]);
   expect(complaintsOf({ ...STORY, late: { ...HOLDING, heapMiB: 24 } })).toHaveLength(1);
+});
+
+test('compiled code is no leak, and hides none', () => {
+  expect(complaintsOf({ ...STORY, late: { ...HOLDING, heapMiB: 25, codeMiB: 4 } })).toEqual([]);
+  const warm = { ...HOLDING, codeMiB: 10 };
+  expect(complaintsOf({ ...STORY, warm, late: { ...warm, heapMiB: 22 } })).toHaveLength(1);
 });
 
 test('descriptors and timers are compared with the beginning', () => {
