@@ -187,7 +187,9 @@ class Vigil {
 }
 
 function isUnrenewed(lease: LeaseAgeSeen | undefined): boolean {
-  return lease !== undefined && (lease.minAgeMs > 0 || lease.rearmedMs !== undefined);
+  return (
+    lease !== undefined && (lease.minAgeMs > 0 || (lease.rearm !== undefined && lease.rearm.endedMs === undefined))
+  );
 }
 
 export class LeaderWatch {

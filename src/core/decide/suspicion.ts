@@ -44,7 +44,8 @@ function isOverdue(lease: LeaseAge | undefined, renewMs: number): boolean {
 
 /** The machine of a leader often takes the leader of the store with it, and an election makes every lease look young. */
 function isLeftAfterElection(lease: LeaseAge | undefined): boolean {
-  return lease?.rearmedMs !== undefined && lease.askedMs - lease.rearmedMs >= LIMITS.afterElectionMs;
+  if (lease?.rearm === undefined || lease.rearm.endedMs !== undefined) return false;
+  return lease.askedMs - lease.rearm.sinceMs >= lease.rearm.grantedMs * LIMITS.renewalRetryShare;
 }
 
 /** Its machine itself says that neither agent nor PostgreSQL is there. */
@@ -101,9 +102,10 @@ function decidedBy(lease: LeaseAge | undefined, renewMs: number, isRefused: bool
 
 /** What the store tells of a lease is up to a second older than it says, unless it was overdue already. */
 function isRenewedSince(lease: LeaseAge, { sinceMs, isAtOnce }: Suspicion, renewMs: number): boolean {
-  const { askedMs, minAgeMs, rearmedMs } = lease;
-  if (rearmedMs !== undefined) return false;
-  return isAtOnce ? askedMs - minAgeMs - LEASE_ROUNDING_MS > sinceMs : askedMs > sinceMs && minAgeMs < renewMs;
+  const { askedMs, minAgeMs, rearm } = lease;
+  const earliestMs = askedMs - minAgeMs - LEASE_ROUNDING_MS;
+  if (rearm !== undefined && earliestMs <= (rearm.endedMs ?? Infinity)) return false;
+  return isAtOnce ? earliestMs > sinceMs : askedMs > sinceMs && minAgeMs < renewMs;
 }
 
 /** A sign of life since. */

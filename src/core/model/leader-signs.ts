@@ -27,8 +27,15 @@ export interface LeaseAge {
   readonly askedMs: number;
   /** The last renewal is older than this. */
   readonly minAgeMs: number;
-  /** Since when every answer has shown more life than was granted: an election in the store gave it that, and no renewal came since. */
-  readonly rearmedMs?: number | undefined;
+  readonly rearm?: Rearm | undefined;
+}
+
+/** A spell in which every answer showed more life than was granted: an election in the store gave it that, and no renewal came. */
+export interface Rearm {
+  readonly grantedMs: number;
+  readonly sinceMs: number;
+  /** When less was first told again: the lease then looks as if just renewed, whether it was or not. */
+  readonly endedMs?: number;
 }
 
 /** What was last heard of the leader. All times are of this member's boot clock. */

@@ -1,4 +1,4 @@
-import type { LeaseAge } from './leader-signs.ts';
+import type { LeaseAge, Rearm } from './leader-signs.ts';
 
 /** The store tells the remaining time in whole seconds, rounded down. */
 export const LEASE_ROUNDING_MS = 1_000;
@@ -29,12 +29,14 @@ export function leaseAgeAfter(before: LeaseAgeSeen | undefined, answer: LeaseAns
     told > 0 &&
     askedMs - before.answeredMs <= GAP_MS_MAX;
   const grown = isUnbroken ? before.minAgeMs + Math.max(0, askedMs - before.answeredMs) : 0;
-  return { askedMs, answeredMs, minAgeMs: Math.max(told, grown), rearmedMs: rearmedSince(before, answer) };
+  return { askedMs, answeredMs, minAgeMs: Math.max(told, grown), rearm: rearmAfter(before, answer) };
 }
 
 /** A new leader of etcd gives each lease its grant and an election timeout on top; after a renewal less than the grant is told. */
-function rearmedSince(before: LeaseAgeSeen | undefined, answer: LeaseAnswerSeen): number | undefined {
-  if (answer.remainingMs < answer.grantedMs) return undefined;
-  const isUnbroken = before !== undefined && answer.askedMs - before.answeredMs <= GAP_MS_MAX;
-  return (isUnbroken ? before.rearmedMs : undefined) ?? answer.answeredMs;
+function rearmAfter(before: LeaseAgeSeen | undefined, answer: LeaseAnswerSeen): Rearm | undefined {
+  const { askedMs, answeredMs, grantedMs, remainingMs } = answer;
+  const last = before?.rearm;
+  if (remainingMs < grantedMs) return last && { endedMs: answeredMs, ...last };
+  const isUnbroken = before !== undefined && askedMs - before.answeredMs <= GAP_MS_MAX;
+  return isUnbroken && last !== undefined && last.endedMs === undefined ? last : { grantedMs, sinceMs: answeredMs };
 }

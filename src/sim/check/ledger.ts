@@ -75,10 +75,10 @@ export class Ledger {
     return isNeverLeader(decodeMember(this.memberTexts.get(name) ?? '{}').value.tags);
   }
 
-  /** The position that a member's pledge against the present reign tells; undefined: none stands. */
+  /** The position that a member's pledge against the last reign tells; undefined: none stands. */
   pledgedAt(name: string): WalPosition | undefined {
     const pledge = this.pledges.get(name);
-    return pledge?.reign === this.current?.reign ? pledge?.position : undefined;
+    return pledge?.reign === this.reigns.at(-1)?.reign ? pledge?.position : undefined;
   }
 
   /** The last reign of a member, over or not. */

@@ -64,10 +64,10 @@ test.each<{ name: string; answers: readonly (readonly [number, number])[]; minAg
 });
 
 test.each([
-  { name: 'counts from the first answer that shows it', leftS: [1, 3, 3], everyMs: 100, rearmedMs: 110 },
-  { name: 'is over once less than the grant is told', leftS: [3, 3, 2], everyMs: 100, rearmedMs: undefined },
-  { name: 'counts anew after a renewal', leftS: [3, 2, 3], everyMs: 100, rearmedMs: 210 },
-  { name: 'counts anew after a gap', leftS: [3, 3], everyMs: 600, rearmedMs: 610 },
-])('the life that an election gave $name', ({ leftS, everyMs, rearmedMs }) => {
-  expect(ageAfter(leftS.map((left, at) => [at * everyMs, left]))?.rearmedMs).toBe(rearmedMs);
+  { name: 'counts from the first answer that shows it', leftS: [1, 3, 3], everyMs: 100, rearm: { sinceMs: 110 } },
+  { name: 'ends with the first that shows less', leftS: [3, 2, 2], everyMs: 100, rearm: { sinceMs: 10, endedMs: 110 } },
+  { name: 'counts anew after a renewal', leftS: [3, 2, 3], everyMs: 100, rearm: { sinceMs: 210 } },
+  { name: 'counts anew after a gap', leftS: [3, 3], everyMs: 600, rearm: { sinceMs: 610 } },
+])('the life that an election gave $name', ({ leftS, everyMs, rearm }) => {
+  expect(ageAfter(leftS.map((left, at) => [at * everyMs, left]))?.rearm).toEqual({ grantedMs: 3_000, ...rearm });
 });

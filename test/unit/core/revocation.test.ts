@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView, Member, MemberData } from '../../../src/core/model/cluster.ts';
-import type { LeaderSigns } from '../../../src/core/model/leader-signs.ts';
+import type { LeaderSigns, Rearm } from '../../../src/core/model/leader-signs.ts';
 import type { StandbyStatus } from '../../../src/core/model/local-postgres.ts';
 import type { Memory, Suspicion } from '../../../src/core/model/memory.ts';
 import type { Observation } from '../../../src/core/model/observation.ts';
@@ -66,6 +66,11 @@ function silent(more: Partial<LeaderSigns> = {}): LeaderSigns {
     lease: { askedMs: NOW_MS - 50, minAgeMs: 1_300 },
     ...more,
   };
+}
+
+/** Silent, and an election in the store has made its lease of three seconds young. */
+function rearmed(rearm: Partial<Rearm> & Pick<Rearm, 'sinceMs'>): LeaderSigns {
+  return silent({ lease: { askedMs: NOW_MS - 50, minAgeMs: 0, rearm: { grantedMs: 3_000, ...rearm } } });
 }
 
 /** Its machine says that nobody is there any more. */
@@ -144,15 +149,18 @@ describe('a leader is suspected', () => {
   });
 
   test('V10: its lease, which an election in the store made young, is left as it is', () => {
-    const signs = silent({ lease: { askedMs: NOW_MS - 50, minAgeMs: 0, rearmedMs: NOW_MS - 450 } });
+    const signs = rearmed({ sinceMs: NOW_MS - 650 });
     const decision = run({ signs, cluster: led(alone) });
     expect(decision.rule).toBe('V10');
     expect(decision.events[0]?.text).toContain('not renewed since an election in the store');
   });
 
-  test('an election in the store is no renewal, and ends no suspicion', () => {
-    const signs = silent({ lease: { askedMs: NOW_MS - 50, minAgeMs: 0, rearmedMs: NOW_MS - 40 } });
-    expect(run({ ...cutOff, signs }).memory.suspicion).toEqual(suspicion);
+  test.each([
+    { ends: false, name: 'while it shows', rearm: { sinceMs: NOW_MS - 60 } },
+    { ends: false, name: 'when what it gave is used up', rearm: { sinceMs: NOW_MS - 2_000, endedMs: NOW_MS - 1_050 } },
+    { ends: true, name: 'but a renewal after it is', rearm: { sinceMs: NOW_MS - 2_000, endedMs: NOW_MS - 1_051 } },
+  ])('an election in the store is no sign of life: $name', ({ rearm, ends }) => {
+    expect(run({ ...cutOff, signs: rearmed(rearm) }).memory.suspicion).toEqual(ends ? undefined : suspicion);
   });
 
   test('the other members are asked what they are at once', () => {
@@ -173,8 +181,10 @@ describe('a leader is suspected', () => {
     { name: 'WAL or a keepalive came to the receiver', status: streaming(400) },
     {
       name: 'it has had no time to renew since an election in the store',
-      signs: silent({ lease: { askedMs: NOW_MS - 50, minAgeMs: 0, rearmedMs: NOW_MS - 400 } }),
+      signs: rearmed({ sinceMs: NOW_MS - 600 }),
     },
+    { name: 'nor at the pace of a longer lease', signs: rearmed({ sinceMs: NOW_MS - 1_000, grantedMs: 6_000 }) },
+    { name: 'it may have renewed since an election', signs: rearmed({ sinceMs: NOW_MS - 900, endedMs: NOW_MS - 500 }) },
     { name: 'the age of its lease is not known', signs: silent({ lease: undefined }) },
     {
       name: 'F25: its lease was renewed lately: this member is the one cut off',
