@@ -117,8 +117,10 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
   };
 }
 
+type Results<Works> = { -readonly [At in keyof Works]: Awaited<Works[At]> };
+
 /** Side by side, for a promotion waits for it. A failure is told once all has ended: the next writing must not begin beside the rest. */
-async function allEnded<const Works extends readonly Promise<unknown>[]>(works: Works) {
+async function allEnded<const Works extends readonly Promise<unknown>[]>(works: Works): Promise<Results<Works>> {
   await Promise.allSettled(works);
   return Promise.all(works);
 }
