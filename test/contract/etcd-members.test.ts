@@ -54,21 +54,6 @@ describe('three members', () => {
     expect(kinds).toEqual(['ok', 'done', 'alive', 'alive', 'alive']);
   });
 
-  it('a lease has more than its grant after an election, and less after a renewal', async () => {
-    const { leaseId } = expectKind(await store.grantLease(60_000, budget), 'alive');
-    const remainingMs = async (): Promise<number> => {
-      const answer = await store.leaseRemaining(leaseId, { budgetMs: 250 });
-      return answer.kind === 'alive' ? answer.remainingMs : 0;
-    };
-    expect(await remainingMs()).toBeLessThan(60_000);
-    await Promise.all(cluster.members.map((member) => member.kill()));
-    for (const member of cluster.members) member.start();
-    // It shows for a second, so it is asked with little patience.
-    await eventually('the lease is given a new life', async () => (await remainingMs()) === 60_000);
-    expectKind(await store.keepAlive(leaseId, budget), 'alive');
-    expect(expectKind(await store.leaseRemaining(leaseId, budget), 'alive').remainingMs).toBeLessThan(60_000);
-  });
-
   it('freeze of one: a write on it is unknown before the budget is spent, the next goes elsewhere', async () => {
     preferred().freeze();
     const { answer, tookMs } = await timed(store.txn(putTxn(`${prefix}k`, '1'), shortBudget));
@@ -114,6 +99,21 @@ describe('three members', () => {
     );
     expect(calls.answer.map(({ kind }) => kind)).toEqual(['unanswered', 'notDone']);
     expect(calls.tookMs).toBeLessThanOrEqual(shortBudget.budgetMs + latenessMs);
+  });
+
+  it('a lease has more than its grant after an election, and less after a renewal', async () => {
+    const { leaseId } = expectKind(await store.grantLease(60_000, budget), 'alive');
+    const remainingMs = async (): Promise<number> => {
+      const answer = await store.leaseRemaining(leaseId, { budgetMs: 250 });
+      return answer.kind === 'alive' ? answer.remainingMs : 0;
+    };
+    expect(await remainingMs()).toBeLessThan(60_000);
+    await Promise.all(cluster.members.map((member) => member.kill()));
+    for (const member of cluster.members) member.start();
+    // It shows for a second, so it is asked with little patience.
+    await eventually('the lease is given a new life', async () => (await remainingMs()) === 60_000);
+    expectKind(await store.keepAlive(leaseId, budget), 'alive');
+    expect(expectKind(await store.leaseRemaining(leaseId, budget), 'alive').remainingMs).toBeLessThan(60_000);
   });
 
   it('a member cut off from both others confirms no comparison (known failure 87)', async () => {
