@@ -6,7 +6,7 @@ describe('a synchronous cluster of three loses nothing it acknowledged', () => {
   let cluster: TestCluster;
   beforeAll(async () => {
     // An agent needs seconds to start here; the short lease of failsafe mode would not see it back.
-    cluster = await prepareCluster({ dcs: { synchronous_mode: true, kornak: { leader_ttl: 6 } } });
+    cluster = await prepareCluster({ dcs: { synchronous_mode: true, kornak: { leader_ttl: 10 } } });
     cluster.startAll();
     await cluster.streaming();
     await cluster.synchronous();

@@ -54,6 +54,8 @@ test.for([12, 13, 14, 16, 17, 18])(
     const second = await cluster.streaming();
     await cluster.synchronous();
     await second.sql('create table kept as select 1 as it');
+    // A standby that came back in the very moment in which it was dropped was still named above.
+    await cluster.synchronous();
     await second.killNode();
     expect(await cluster.primary(60_000, second)).toBe(first);
     expect(await first.sql('table kept')).toEqual([{ it: 1 }]);

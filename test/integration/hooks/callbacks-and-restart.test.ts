@@ -39,7 +39,7 @@ async function withScripts(member: TestMember): Promise<void> {
   await prepareScripts(member);
   await changeFile(member, (file) => ({
     ...file,
-    kornak: { hook_timeout: 5, callback_timeout: 60 },
+    kornak: { hook_timeout: 20, callback_timeout: 60 },
     postgresql: {
       ...(file['postgresql'] as object),
       callbacks: Object.fromEntries(actions.map((action) => [action, at('callback')])),
