@@ -68,6 +68,9 @@ export async function runMemory(order: MemoryOrder): Promise<MemoryResult> {
   const cluster = await standUp(order);
   try {
     return await worn(cluster, order);
+  } catch (error) {
+    order.say(await cluster.lastWords());
+    throw error;
   } finally {
     await cluster.stop();
   }

@@ -22,6 +22,7 @@ const SIGNS: readonly (readonly [ServerTroubleKind, RegExp])[] = [
   ['credentials', /must be superuser or replication role|permission denied to start WAL sender/],
   ['slotMissing', /replication slot ".*" does not exist/],
   ['slotBusy', /replication slot ".*" is active for PID/],
+  ['noSpace', /could not write to (?:log |WAL )?(?:file|segment) .*(?:No space left on device|Disk quota exceeded)/],
   ['unreachable', /could not connect to the primary server/],
   ['broken', /could not locate a valid checkpoint record|invalid primary checkpoint record/],
   ['broken', /WAL ends before (?:consistent recovery point|end of online backup)/],

@@ -22,6 +22,7 @@ export type ServerTroubleKind =
   | 'credentials'
   | 'slotMissing'
   | 'slotBusy'
+  | 'noSpace'
   | 'unreachable'
   | 'foreign'
   /** The data directory cannot be recovered from as it is. */

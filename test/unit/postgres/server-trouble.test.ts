@@ -29,6 +29,7 @@ describe('what a server’s log says about why it does not follow', () => {
       'FATAL:  could not connect to the primary server: connection to server at "127.0.0.1", port 5432 failed: FATAL:  password authentication failed for user "replicator"',
     ],
     ['slotMissing', 'FATAL:  could not start WAL streaming: ERROR:  replication slot "a" does not exist'],
+    ['noSpace', 'FATAL:  could not write to file "pg_wal/xlogtemp.29325": No space left on device'],
     ['slotBusy', 'FATAL:  could not start WAL streaming: ERROR:  replication slot "a" is active for PID 77'],
     [
       'unreachable',
