@@ -22,6 +22,8 @@ import { sweepLeftovers } from './sweep.ts';
 
 /** Longer silences are kept to be looked at, although most faults may cause them. */
 const SILENCE_MS_KEPT = 8_000;
+/** Each timeline leaves a segment of WAL behind, and some thirty of them fill a host's disk. */
+const ROUNDS_OF_A_CLUSTER = 12;
 
 export interface NetOrder {
   readonly which: RoundsOf;
@@ -64,7 +66,7 @@ class NetRun {
     this.#state = state;
   }
 
-  /** Takes its seeds from the list, until that is empty or a round was not as it should be. */
+  /** Takes its seeds from the list, until that is empty, the cluster has had its rounds or one was not as it should be. */
   async all(seeds: number[]): Promise<boolean> {
     const { mode } = this.#which;
     const cluster = await NetCluster.prepare({
@@ -77,11 +79,12 @@ class NetRun {
     process.once('SIGINT', stop).once('SIGTERM', stop);
     try {
       const arena = await this.#standUp(cluster);
-      for (let round = 1; ; round += 1) {
+      for (let round = 1; round <= ROUNDS_OF_A_CLUSTER; round += 1) {
         const seed = seeds.shift();
         if (seed === undefined) return true;
         if (!(await this.#one(arena, seed, round))) return false;
       }
+      return true;
     } finally {
       process.off('SIGINT', stop).off('SIGTERM', stop);
       if (!this.isStopped) await cluster.stop();

@@ -38,7 +38,8 @@ const WAL_ARRIVES = /restored log file "[0-9A-F]{24}"|started streaming WAL/;
 /** What a line of the server's log says about why it does not follow or come up; undefined: nothing of that kind. */
 export function troubleFromLine(line: string): ServerTrouble | undefined {
   const match = /^.*?\b(?:LOG|FATAL|ERROR|PANIC|WARNING|DETAIL):\s+(.*)$/.exec(line);
-  const text = (match?.[1] ?? '').trim();
+  // The number is another with each try, and what reads differently is told again.
+  const text = (match?.[1] ?? '').trim().replace(/xlogtemp\.\d+/, 'xlogtemp');
   if (text === '') return undefined;
   const kind = SIGNS.find(([, pattern]) => pattern.test(text))?.[0];
   return kind === undefined ? undefined : { kind, text: text.slice(0, TEXT_MAX) };

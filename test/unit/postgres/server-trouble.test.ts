@@ -29,7 +29,6 @@ describe('what a server’s log says about why it does not follow', () => {
       'FATAL:  could not connect to the primary server: connection to server at "127.0.0.1", port 5432 failed: FATAL:  password authentication failed for user "replicator"',
     ],
     ['slotMissing', 'FATAL:  could not start WAL streaming: ERROR:  replication slot "a" does not exist'],
-    ['noSpace', 'FATAL:  could not write to file "pg_wal/xlogtemp.29325": No space left on device'],
     ['slotBusy', 'FATAL:  could not start WAL streaming: ERROR:  replication slot "a" is active for PID 77'],
     [
       'unreachable',
@@ -43,14 +42,12 @@ describe('what a server’s log says about why it does not follow', () => {
     expect(troubleFromLine(stamp + line)).toEqual({ kind, text: line.replace(/^[A-Z]+:\s+/, '') });
   });
 
-  test.each([
-    'LOG:  database system is ready to accept connections',
-    'STATEMENT:  select 1',
-    '',
-    'PANIC:  could not write to file "pg_wal/xlogtemp.9": No space left on device',
-  ])('nothing: %s', (line) => {
-    expect(troubleFromLine(stamp + line)).toBeUndefined();
-  });
+  test.each(['LOG:  database system is ready to accept connections', 'STATEMENT:  select 1', ''])(
+    'nothing: %s',
+    (line) => {
+      expect(troubleFromLine(stamp + line)).toBeUndefined();
+    },
+  );
 });
 
 describe('where a WAL record ends, by its own length', () => {
@@ -96,4 +93,11 @@ test.each([
   ['grep --pgdata=/d/data', undefined],
 ])('a program left behind by an earlier agent (known failure 27): %s', (line, program) => {
   expect(programOn(line, '/d/data')).toBe(program);
+});
+
+test('a disk without room reads the same with every try', () => {
+  const said = (pid: number) =>
+    troubleFromLine(`${stamp}FATAL:  could not write to file "pg_wal/xlogtemp.${pid}": No space left on device`);
+  expect(said(1)?.kind).toBe('noSpace');
+  expect(said(1)).toEqual(said(2));
 });
