@@ -13,6 +13,8 @@ const FIRST_SEED = 100_001;
 /** Each batch is compiled anew, which costs as much as five seeds. */
 const BATCH_MAX = 100;
 const SIMULATED = ['src/core', 'src/ports', 'src/runtime', 'src/sim'];
+/** No soak runs them. */
+const MUTANTS = 'src/sim/mutant/';
 const SEED_HOURS = 2;
 const HOUR_MS = 3_600_000;
 const HEADER = `
@@ -31,9 +33,10 @@ function git(...args) {
 
 /** Hash of the sources that the simulation runs, with `+` where they have changes that are not committed. */
 function sourceState() {
-  const isDirty = git('status', '--porcelain', '--', ...SIMULATED) !== '';
-  const trees = git('rev-parse', ...SIMULATED.map((folder) => `HEAD:${folder}`));
-  return createHash('sha1').update(trees).digest('hex').slice(0, 10) + (isDirty ? '+' : '');
+  const paths = [...SIMULATED, `:!${MUTANTS}`];
+  const isDirty = git('status', '--porcelain', '--', ...paths) !== '';
+  const files = git('ls-files', '--stage', '--', ...paths);
+  return createHash('sha1').update(files).digest('hex').slice(0, 10) + (isDirty ? '+' : '');
 }
 
 function batch(from, count) {

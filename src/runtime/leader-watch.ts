@@ -1,7 +1,7 @@
 // Listens to the leader's heartbeat, and while it is overdue finds out by other ways whether the leader lives: asks its PostgreSQL
 // for an answer and the store for the age of its lease. It only tells; what follows from it the core decides.
 import type { Beat, LeaderSigns, LeaderToWatch, LinkState } from '../core/model/leader-signs.ts';
-import { type LeaseAgeSeen, leaseAgeAfter } from '../core/model/lease-age.ts';
+import { type LeaseAgeSeen, leaseAgeAfter, standingRearm } from '../core/model/lease-age.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { Peers } from '../ports/peers.ts';
 import type { Store } from '../ports/store.ts';
@@ -187,9 +187,7 @@ class Vigil {
 }
 
 function isUnrenewed(lease: LeaseAgeSeen | undefined): boolean {
-  return (
-    lease !== undefined && (lease.minAgeMs > 0 || (lease.rearm !== undefined && lease.rearm.endedMs === undefined))
-  );
+  return lease !== undefined && (lease.minAgeMs > 0 || standingRearm(lease) !== undefined);
 }
 
 export class LeaderWatch {

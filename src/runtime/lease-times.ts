@@ -1,3 +1,5 @@
+import { type RenewalTry, renewalTry } from '../core/model/renewal-try.ts';
+
 /** Time it takes from the decision to kill until no process of PostgreSQL works. */
 const KILL_MS = 200;
 
@@ -18,18 +20,15 @@ export function deadlineMs(sentAtMs: number, ttlMs: number): number {
  */
 const LOOP_SILENT_MS = 5_000;
 
-export interface RenewalPace {
+export interface RenewalPace extends RenewalTry {
   /** From the sending of one renewal to the next. */
   readonly intervalMs: number;
-  /** For each of a renewal's two requests, so that two tries fit before the deadline. */
-  readonly requestMs: number;
-  /** Between a failed try and the next. */
-  readonly pauseMs: number;
   /** A verdict older than this says that the loop hangs. */
   readonly verdictAgeMaxMs: number;
 }
 
 export function renewalPace(ttlMs: number): RenewalPace {
   const verdictAgeMaxMs = Math.max((ttlMs * 2) / 3, LOOP_SILENT_MS);
-  return { intervalMs: ttlMs / 3, requestMs: ttlMs / 6, pauseMs: ttlMs / 30, verdictAgeMaxMs };
+  const { requestMs, pauseMs } = renewalTry(ttlMs);
+  return { intervalMs: ttlMs / 3, requestMs, pauseMs, verdictAgeMaxMs };
 }

@@ -17,6 +17,8 @@ export interface Options {
   readonly leaderTtlMs: number;
   /** Mean time between two agents that are asked to make way; absent: none is. */
   readonly upgradesEveryMs?: number;
+  /** Mean time between two restarts of all agents that are bound by a promise; absent: only chance brings one about. */
+  readonly restartsUnderPromiseEveryMs?: number;
   readonly divergence: 'keep' | 'hold';
   readonly isFailsafe: boolean;
   readonly maximumLagBytes: number;

@@ -5,6 +5,7 @@ import { Cluster } from './cluster/cluster.ts';
 import { Injector } from './fault/injector.ts';
 import { ProgramPauses } from './fault/program-pauses.ts';
 import { RareFaults } from './fault/rare.ts';
+import { restartsUnderPromise } from './fault/restarts-under-promise.ts';
 import { StandbySpells } from './fault/standby-spells.ts';
 import { upgrades } from './fault/upgrades.ts';
 import { type FaultKind, ONE_WAY_CUTS } from './fault/kinds.ts';
@@ -84,6 +85,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   const spells = mutant === undefined ? new StandbySpells(cluster, new Chance(options.seed ^ 0x27d4eb2f)) : undefined;
   const pauses = new ProgramPauses(cluster, new Chance(options.seed ^ 0x165667b1));
   const upgrading = upgrades(cluster, new Chance(options.seed ^ 0x1f83d9ab));
+  const restarts = restartsUnderPromise(cluster, new Chance(options.seed ^ 0x5be0cd19));
   if (options.leaderHangsMsMax !== undefined) watchHangs(cluster, options.leaderHangsMsMax);
   const events = {
     count: 0,
@@ -94,6 +96,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   spells?.end();
   pauses.end();
   upgrading.end();
+  restarts.end();
   injector.heal();
   const healedAtMs = cluster.agenda.nowMs;
   await untilWhole(cluster, healedAtMs + options.healingMs, events);

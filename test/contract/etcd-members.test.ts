@@ -101,7 +101,7 @@ describe('three members', () => {
     expect(calls.tookMs).toBeLessThanOrEqual(shortBudget.budgetMs + latenessMs);
   });
 
-  it('a lease has more than its grant after an election, and less after a renewal', async () => {
+  it('a lease shows its whole grant after an election, and less after a renewal', async () => {
     const { leaseId } = expectKind(await store.grantLease(60_000, budget), 'alive');
     const remainingMs = async (): Promise<number> => {
       const answer = await store.leaseRemaining(leaseId, { budgetMs: 250 });

@@ -16,8 +16,6 @@ export const LIMITS = {
   revocableRenewMs: 1_000,
   /** What a renewal may take over that. */
   renewalLateMs: 250,
-  /** Share of its lease within which a leader whose renewal fails has begun the next: a request and the pause after it. */
-  renewalRetryShare: 1 / 5,
   /** Only an answer of the store as young as this tells that a lease is overdue. */
   leaseToldMs: 1_500,
   /** WAL that arrived so long ago tells of a leader that still writes. */

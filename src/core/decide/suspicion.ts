@@ -1,9 +1,10 @@
 // Whether the leader may be taken for dead before its lease has run out (safety.md 4). Never against a leader that lives as far as
 // anything tells: its word, its PostgreSQL, its WAL or its lease.
 import type { LeaderSigns, LeaseAge } from '../model/leader-signs.ts';
-import { LEASE_ROUNDING_MS } from '../model/lease-age.ts';
+import { LEASE_ROUNDING_MS, standingRearm } from '../model/lease-age.ts';
 import type { StandbyStatus } from '../model/local-postgres.ts';
 import type { Memory, Suspicion } from '../model/memory.ts';
+import { renewalTry } from '../model/renewal-try.ts';
 import { epochMsOf } from '../model/timestamp.ts';
 import type { Context } from './context.ts';
 import { boundMs } from './failsafe.ts';
@@ -44,8 +45,11 @@ function isOverdue(lease: LeaseAge | undefined, renewMs: number): boolean {
 
 /** The machine of a leader often takes the leader of the store with it, and an election makes every lease look young. */
 function isLeftAfterElection(lease: LeaseAge | undefined): boolean {
-  if (lease?.rearm === undefined || lease.rearm.endedMs !== undefined) return false;
-  return lease.askedMs - lease.rearm.sinceMs >= lease.rearm.grantedMs * LIMITS.renewalRetryShare;
+  const rearm = standingRearm(lease);
+  if (lease === undefined || rearm === undefined) return false;
+  // A leader whose renewal failed in the election has begun the next by then.
+  const { requestMs, pauseMs } = renewalTry(rearm.grantedMs);
+  return lease.askedMs - rearm.sinceMs >= requestMs + pauseMs;
 }
 
 /** Its machine itself says that neither agent nor PostgreSQL is there. */

@@ -30,7 +30,7 @@ export interface LeaseAge {
   readonly rearm?: Rearm | undefined;
 }
 
-/** A spell in which every answer showed more life than was granted: an election in the store gave it that, and no renewal came. */
+/** A spell in which every answer showed the whole grant, as none does after a renewal: an election in the store gave it that. */
 export interface Rearm {
   readonly grantedMs: number;
   readonly sinceMs: number;

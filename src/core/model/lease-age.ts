@@ -38,5 +38,10 @@ function rearmAfter(before: LeaseAgeSeen | undefined, answer: LeaseAnswerSeen): 
   const last = before?.rearm;
   if (remainingMs < grantedMs) return last && { endedMs: answeredMs, ...last };
   const isUnbroken = before !== undefined && askedMs - before.answeredMs <= GAP_MS_MAX;
-  return isUnbroken && last !== undefined && last.endedMs === undefined ? last : { grantedMs, sinceMs: answeredMs };
+  return (isUnbroken ? standingRearm(before) : undefined) ?? { grantedMs, sinceMs: answeredMs };
+}
+
+/** What an election gave the lease, if the last answer still showed it. */
+export function standingRearm(lease: LeaseAge | undefined): Rearm | undefined {
+  return lease?.rearm?.endedMs === undefined ? lease?.rearm : undefined;
 }

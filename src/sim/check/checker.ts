@@ -1,6 +1,6 @@
 import { LIMITS } from '../../core/decide/limits.ts';
 import { comparePositions, positionToText } from '../../core/model/lsn.ts';
-import { heldBy } from '../database/disk.ts';
+import { heldBy, holds } from '../database/disk.ts';
 import { type Branch, contains, normalized, positionOf, type WalEnd, walEndToText } from '../database/wal.ts';
 import type { PgHost, Witness } from '../database/world.ts';
 import type { Agenda } from '../time/agenda.ts';
@@ -10,6 +10,7 @@ import { BUDGETS } from '../../runtime/budgets.ts';
 import type { Options } from '../options.ts';
 import { LossCheck } from './loss.ts';
 import { PauseCheck } from './pause-check.ts';
+import { brokenPledge } from './pledge-check.ts';
 import { type Fencers, GuardWatch, THAW_MS } from './guard-watch.ts';
 import { RefusalWatch } from './refusal-watch.ts';
 import { Violation } from './violation.ts';
@@ -193,18 +194,10 @@ export class Checker implements Witness {
     if (isSynchronous) this.tally.acknowledgedSynchronously += 1;
     if (later === undefined && !isSynchronous) this.losses.acknowledged(host, at, this.agenda.nowMs);
     if (later !== undefined) this.checkLate(host, { at, acceptedAtMs, isSynchronous }, later);
-    if (isSynchronous) this.protect(at);
-    if (isSynchronous) this.checkPledges(host, at);
-  }
-
-  /** Whoever counts a pledge takes its owner to confirm nothing beyond it: that it is not counted in this run is luck. */
-  private checkPledges(host: PgHost, at: WalEnd): void {
-    for (const [name, other] of this.hosts) {
-      const pledged = this.ledger().pledgedAt(name);
-      if (pledged === undefined || comparePositions(positionOf(at), pledged) <= 0) continue;
-      if (other.server?.receiver?.target.upstream.host !== host.name || !this.holds(name, at)) continue;
-      this.fail('I5', `${name} confirms ${walEndToText(at)} while its pledge of ${positionToText(pledged)} stands`);
-    }
+    if (!isSynchronous) return;
+    this.protect(at);
+    const broken = brokenPledge(this.ledger(), this.hosts.values(), host, at);
+    if (broken !== undefined) this.fail('I5', broken);
   }
 
   fenced(host: PgHost): void {
@@ -289,8 +282,7 @@ export class Checker implements Witness {
 
   private holds(name: string, commit: WalEnd): boolean {
     const host = this.hosts.get(name);
-    const log = host === undefined ? undefined : heldBy(host.disk);
-    return log !== undefined && contains(log, commit);
+    return host !== undefined && holds(host.disk, commit);
   }
 
   private checkPromotion(host: PgHost, how: { readonly reign: number; readonly from: WalEnd }, log: WalEnd): void {

@@ -15,9 +15,11 @@ export class RevocationCheck {
   count = 0;
   private readonly cluster: Cluster;
   private reign: Reign | undefined;
+  private leader: SimMember | undefined;
   private wellSinceMs: number | undefined;
   /** By the name of who asks: since when the leader's PostgreSQL would have answered. */
   private readonly answersSinceMs = new Map<string, number>();
+  private readonly lookAgain = (): void => this.look();
 
   constructor(cluster: Cluster) {
     this.cluster = cluster;
@@ -44,12 +46,12 @@ export class RevocationCheck {
     const { agenda, ledger, members } = this.cluster;
     if (this.reign !== ledger.current) {
       this.reign = ledger.current;
+      this.leader = members.find(({ name }) => name === this.reign?.name);
       this.wellSinceMs = undefined;
       this.answersSinceMs.clear();
     }
-    const leader = members.find(({ name }) => name === this.reign?.name);
-    if (leader !== undefined) this.lookAt(leader);
-    agenda.after(LOOK_MS, () => this.look());
+    if (this.leader !== undefined) this.lookAt(this.leader);
+    agenda.after(LOOK_MS, this.lookAgain);
   }
 
   private lookAt(leader: SimMember): void {

@@ -2,7 +2,7 @@ import type { FollowTarget, ServerSettings } from '../../core/model/job.ts';
 import type { ControlState, UnfinishedWork } from '../../core/model/local-postgres.ts';
 import type { SimSlot } from './slots.ts';
 import type { DiskFault } from './disk-fault.ts';
-import type { WalEnd } from './wal.ts';
+import { contains, type WalEnd } from './wal.ts';
 
 /** What a data directory holds. WAL here is flushed WAL: it survives every crash. */
 export interface ClusterFiles {
@@ -82,4 +82,9 @@ export function newFiles(systemId: string, log: WalEnd, settings: ServerSettings
 /** WAL that a voter could be asked for; a directory that is half made counts for nothing. */
 export function heldBy(disk: Disk): WalEnd | undefined {
   return disk.unfinished === undefined ? disk.files?.log : undefined;
+}
+
+export function holds(disk: Disk, commit: WalEnd): boolean {
+  const log = heldBy(disk);
+  return log !== undefined && contains(log, commit);
 }

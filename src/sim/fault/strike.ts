@@ -115,14 +115,7 @@ const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
     const other = another(blow);
     return cutLinks(blow, [blow.chance.happens(0.5) ? [blow.victim.name, other] : [other, blow.victim.name]]);
   },
-  isolation: (blow) => {
-    const { cluster, victim } = blow;
-    const others = ['store', ...cluster.members.map((each) => each.name).filter((name) => name !== victim.name)];
-    return cutLinks(
-      blow,
-      others.flatMap((other) => bothWays(victim.name, other)),
-    );
-  },
+  isolation: ({ cluster, victim }) => isolate(cluster, victim),
   'client-cut': (blow) => {
     const client = blow.chance.pick(blow.cluster.clientNames) ?? '';
     return cutLinks(blow, [blow.chance.happens(0.5) ? [blow.victim.name, client] : [client, blow.victim.name]]);
@@ -152,7 +145,7 @@ const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
       const victim = cluster.members.find((each) => each.name === name);
       if (isOver || victim === undefined) return;
       cluster.agenda.after(chance.between(0, 100), () => {
-        if (!isOver) cuts.push(cutLinks({ cluster, chance, victim }, bothWays(name, 'store')));
+        if (!isOver) cuts.push(cutLinks({ cluster }, bothWays(name, 'store')));
       });
       cluster.agenda.after(chance.between(100, 600), () => cluster.operator.deleteLeaderKey());
     };
@@ -271,7 +264,14 @@ function bothWays(one: string, other: string): readonly Link[] {
   ];
 }
 
-function cutLinks({ cluster }: Blow, links: readonly Link[]): Undo {
+/** From the store and from every other member, until what it returns is called. */
+export function isolate(cluster: Cluster, { name }: SimMember): () => void {
+  const others = ['store', ...cluster.members.map((each) => each.name).filter((other) => other !== name)];
+  const links = others.flatMap((other) => bothWays(name, other));
+  return cutLinks({ cluster }, links);
+}
+
+function cutLinks({ cluster }: Pick<Blow, 'cluster'>, links: readonly Link[]): () => void {
   for (const [from, to] of links) cluster.network.cut(from, to);
   return () => {
     for (const [from, to] of links) cluster.network.repair(from, to);

@@ -18,11 +18,15 @@ export function bridged(options: Options, weights: Partial<Readonly<Record<Fault
   };
 }
 
+/** With a long lease: a short promise is over before an agent that has just started could lead. */
+export function restartedUnderPromise(options: Options): Options {
+  return { ...bridged(options, {}), leaderTtlMs: 10_000, faultEveryMs: 60_000, restartsUnderPromiseEveryMs: 15_000 };
+}
+
 export const promiseNotOnDisk: Mutant = {
   name: 'promise-not-on-disk',
   without: 'the record of a promise: an agent that starts anew knows of none',
-  isSlow: true,
-  options: (options) => bridged(options, { 'agent-kill': 3 }),
+  options: restartedUnderPromise,
   promiseFile: (file) => ({
     ...file,
     read: () => Promise.resolve({ kind: 'read', promises: [] }),

@@ -1,4 +1,4 @@
-import { bridged } from './failsafe-mutants.ts';
+import { bridged, restartedUnderPromise } from './failsafe-mutants.ts';
 import type { Mutant } from './mutant.ts';
 
 export const promisedForLess: Mutant = {
@@ -15,8 +15,7 @@ const WRITTEN_AFTER_MS = 3000;
 export const promisedUnwritten: Mutant = {
   name: 'promise-told-before-it-is-written',
   without: 'the promise on the disk before it is told',
-  isSlow: true,
-  options: (options) => bridged(options, { 'agent-kill': 3 }),
+  options: restartedUnderPromise,
   promiseFile: (file, process) => ({
     ...file,
     write: (promises) => {
