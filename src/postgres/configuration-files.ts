@@ -7,6 +7,7 @@ import type { SettingMap } from '../core/settings/read-settings.ts';
 import type { RoleSettings } from '../core/settings/role-settings.ts';
 import { isRecoveryParameter } from '../core/settings/recovery-parameters.ts';
 import { type ServerParameter, serverParameters } from '../core/settings/server-parameters.ts';
+import { allEnded } from './all-ended.ts';
 import { writeAccessFile } from './access-files.ts';
 import { prepareBaseConf } from './base-conf.ts';
 import { primaryConninfo, upstreamFromConninfo, withLoginOf } from './conninfo.ts';
@@ -105,6 +106,7 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
   const files = filesOf(options, parameters);
   const lines = followed === undefined ? primaryLines() : recoveryLines(options, recovery, followed, settings.recovery);
   const named = [...texts.map(({ name, text }) => [name, text] as const), ...files.parameters];
+  // Side by side, for a promotion waits for it.
   await allEnded([
     writeConf(options, target(configDirOf(options), confNamesOf(options).conf), named, lines),
     writeAccessFiles(options, wanted, { ofRole, files, target }),
@@ -115,14 +117,6 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
     commandLine: texts.filter((found) => found.onCommandLine).map(({ name, text }) => `--${name}=${text}`),
     directories: directoriesOf(parameters),
   };
-}
-
-type Results<Works> = { -readonly [At in keyof Works]: Awaited<Works[At]> };
-
-/** Side by side, for a promotion waits for it. A failure is told once all has ended: the next writing must not begin beside the rest. */
-async function allEnded<const Works extends readonly Promise<unknown>[]>(works: Works): Promise<Results<Works>> {
-  await Promise.allSettled(works);
-  return Promise.all(works);
 }
 
 async function writeConf(

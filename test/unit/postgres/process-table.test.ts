@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { isReceiverTitle } from '../../../src/postgres/receiver-process.ts';
-import { isAlive, processStatFromText, readProcess } from '../../../src/postgres/process-table.ts';
+import { allProcesses, isAlive, processStatFromText, readProcess } from '../../../src/postgres/process-table.ts';
 
 test('a name in /proc/PID/stat may hold spaces and parentheses', () => {
   const fields = Array.from({ length: 48 }, (_, index) => String(index + 5)).join(' ');
@@ -18,6 +18,18 @@ test('a process is told from another that got its number', () => {
   expect(own?.parentPid).toBe(process.ppid);
   expect(own === undefined ? false : isAlive(own)).toBe(true);
   expect(isAlive({ pid: process.pid, startTicks: (own?.startTicks ?? 0) + 1 })).toBe(false);
+});
+
+// A container shows none, and its number 2 may be anybody's.
+const showsKernel = readProcess(2)?.parentPid === 0;
+
+test('the table has every program', () => {
+  expect(allProcesses().map(({ pid }) => pid)).toEqual(expect.arrayContaining([1, process.ppid, process.pid]));
+});
+
+test.runIf(showsKernel)('the table leaves out the threads of the kernel', () => {
+  // The kernel starts workers at any time; those of its boot have the lowest numbers.
+  expect(allProcesses().filter(({ pid, parentPid }) => parentPid === 2 && pid < 20)).toEqual([]);
 });
 
 test.each([

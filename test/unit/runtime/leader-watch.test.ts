@@ -93,6 +93,17 @@ test('the age of a lease that is not renewed grows with each answer', async () =
   expect(watch.signs()?.lease?.minAgeMs).toBe(1_300);
 });
 
+test.each([
+  { name: 'that was just renewed wakes nobody', remainingMs: 2_000, wakes: false },
+  { name: 'that is not renewed wakes', remainingMs: 1_000, wakes: true },
+  { name: 'that an election has made young again wakes', remainingMs: 3_000, wakes: true },
+])('a lease $name', async ({ remainingMs, wakes }) => {
+  sink().onBeat(BEAT);
+  remaining = { kind: 'alive', remainingMs, grantedMs: 3_000, sentAtMs: 0 };
+  await clock.advance(300);
+  expect(woken.includes('the store was asked for the lease of a silent leader')).toBe(wakes);
+});
+
 test('a beat that comes after all ends the questions', async () => {
   sink().onBeat(BEAT);
   await clock.advance(500);
