@@ -12,7 +12,11 @@ export interface Witness {
 }
 
 /** What the members decided since then, in the order of time: how it came to take that long. */
-export async function chainOf(witnesses: readonly Witness[], since: string): Promise<readonly string[]> {
+export async function chainOf(
+  witnesses: readonly Witness[],
+  since: string,
+  linesMax = CHAIN_MAX,
+): Promise<readonly string[]> {
   const logs = await Promise.all(
     witnesses.map(async (member) =>
       (await member.log())
@@ -23,7 +27,7 @@ export async function chainOf(witnesses: readonly Witness[], since: string): Pro
         .map((line) => `  ${line.slice(0, since.length)} ${member.name} ${line.slice(since.length + 1, LINE_MAX)}`),
     ),
   );
-  return logs.flat().toSorted().slice(0, CHAIN_MAX);
+  return logs.flat().toSorted().slice(0, linesMax);
 }
 
 /** Returns where. `more`: further files by their names. */

@@ -4,8 +4,10 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { resolve } from 'node:path';
+import { chainOf, type Witness } from './evidence.ts';
 import type { NetFaultKind } from './net/net-schedule.ts';
 import type { RoundResult } from './round.ts';
+import { slowestLinks } from './slowest-links.ts';
 import type { Mode } from './strike.ts';
 
 const ROOT = resolve(import.meta.dirname, '..');
@@ -31,6 +33,11 @@ interface Entry {
   readonly cloned: boolean;
   /** Of the machine, over the last minute: times of a machine with other things to do say little. */
   readonly load?: number;
+  /** Members that differ from the primary, and earlier rounds whose rows have changed; absent in rows of before it was written down. */
+  readonly unequal?: number;
+  /** Of a round that was whole later than it should: where the time went. */
+  readonly slowest?: readonly string[];
+  /** The round did not come to its count: its zeros say nothing. */
   readonly failed?: string;
   /** On hosts of their own. What follows is told of those only. */
   readonly net?: true;
@@ -58,8 +65,10 @@ export interface RoundsOf {
   readonly only: NetFaultKind | undefined;
 }
 
-export type NetFindings = Pick<
+export type Findings = Pick<
   Entry,
+  | 'unequal'
+  | 'slowest'
   | 'resurrected'
   | 'listFaults'
   | 'bothAcceptMs'
@@ -96,7 +105,7 @@ function marks({ net, only }: RoundsOf): Pick<Entry, 'net' | 'only'> {
   return { ...(net ? { net } : {}), ...(only === undefined ? {} : { only }) };
 }
 
-export function appendResult(state: SourceState, which: RoundsOf, result: RoundResult, net: NetFindings = {}): void {
+export function appendResult(state: SourceState, which: RoundsOf, result: RoundResult, findings: Findings): void {
   const entry: Entry = {
     at: new Date().toISOString(),
     ...state,
@@ -112,9 +121,16 @@ export function appendResult(state: SourceState, which: RoundsOf, result: RoundR
     wholeMs: Math.round(result.wholeMs),
     cloned: result.hasCloned,
     load: machineLoad(),
-    ...net,
+    ...findings,
   };
   appendFileSync(LEDGER, `${JSON.stringify(entry)}\n`);
+}
+
+/** Nothing for a round that was whole in time. */
+export async function lateness(witnesses: readonly Witness[], { wholeMs, healedAt }: RoundResult): Promise<Findings> {
+  return wholeMs > WHOLE_MS_AIM
+    ? { slowest: slowestLinks(await chainOf(witnesses, healedAt, Infinity), healedAt) }
+    : {};
 }
 
 export function appendFailure(state: SourceState, which: RoundsOf, seed: number, failed: string): void {
@@ -173,7 +189,8 @@ function summary(list: readonly Entry[]): string {
     `${sum((entry) => entry.lost)} lost`,
     `${sum((entry) => entry.overlaps)} overlaps (${sum((entry) => entry.heldOverlaps)} of held answers)`,
     `${late.length} later than ${WHOLE_MS_AIM / 1000} s (seeds ${late.map((entry) => entry.seed).join(', ') || 'none'})`,
-    `${list.filter((entry) => entry.failed !== undefined).length} failed`,
+    `${list.filter((entry) => entry.failed !== undefined).length} failed and not counted`,
+    `${sum((entry) => entry.unequal ?? 0)} unequal in ${list.filter((entry) => entry.unequal !== undefined).length} rounds that tell`,
     ...(list.some((entry) => entry.net === true)
       ? [
           `${sum((entry) => entry.resurrected ?? 0)} resurrected`,

@@ -3,6 +3,7 @@ import { prepareCluster, type TestCluster } from '../test/support/kornak-cluster
 import {
   appendFailure,
   appendResult,
+  lateness,
   nextSeed,
   type RoundsOf,
   type SourceState,
@@ -108,7 +109,8 @@ async function runOne(cluster: TestCluster, how: RoundOrder, state: SourceState)
   const { seed, mode } = how;
   try {
     const result = await runRound(cluster, how);
-    appendResult(state, { mode, net: false, only: undefined }, result);
+    const findings = { unequal: result.unequal.length, ...(await lateness(cluster.members, result)) };
+    appendResult(state, { mode, net: false, only: undefined }, result, findings);
     process.stdout.write(`${roundToText(result)}\n`);
     const isGood = !isBroken(mode, result);
     if (!isGood || result.wholeMs > WHOLE_MS_AIM) {

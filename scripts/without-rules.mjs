@@ -11,7 +11,7 @@ const rulesDir = join(root, 'src/core/decide');
 function allRules() {
   const files = readdirSync(rulesDir).filter((name) => name.startsWith('rules-'));
   const texts = files.map((name) => readFileSync(join(rulesDir, name), 'utf8'));
-  return texts.flatMap((text) => [...text.matchAll(/\{ id: '([A-Z]\d\d)'/g)].map((match) => match[1])).toSorted();
+  return texts.flatMap((text) => [...text.matchAll(/\{\s+id: '([A-Z]\d\d)'/g)].map((match) => match[1])).toSorted();
 }
 
 /** True if the tests fail without it, as they should. */

@@ -4,8 +4,9 @@ import { chainOf, keepLogs } from '../evidence.ts';
 import {
   appendFailure,
   appendResult,
+  type Findings,
+  lateness,
   machineLoad,
-  type NetFindings,
   type RoundsOf,
   type SourceState,
   WHOLE_MS_AIM,
@@ -104,7 +105,10 @@ class NetRun {
     const order: NetRoundOrder = { seed, only, round, mode, ids, settled: this.#settled };
     try {
       const result = await runNetRound(arena, order);
-      appendResult(this.#state, this.#which, result, findings(mode, result));
+      appendResult(this.#state, this.#which, result, {
+        ...findings(mode, result),
+        ...(await lateness(arena.cluster.hosts, result)),
+      });
       process.stdout.write(`${roundToText(result)}\n`);
       const wrong = wrongs(mode, result);
       if (wrong.length > 0 || result.wholeMs > WHOLE_MS_AIM) await this.#tell(arena, result, wrong);
@@ -144,8 +148,10 @@ class NetRun {
   }
 }
 
-function findings(mode: Mode, { resurrected, lists, bothAcceptMs, roles, mayMove, loss }: NetRoundResult): NetFindings {
+function findings(mode: Mode, result: NetRoundResult): Findings {
+  const { resurrected, lists, bothAcceptMs, roles, mayMove, loss, unequal, changedSince } = result;
   return {
+    unequal: unequal.length + changedSince.length,
     ...(mode === 'off'
       ? { lostBytes: loss.lostBytes, promisedBytes: loss.promisedBytes, beyond: loss.beyond.length }
       : {}),

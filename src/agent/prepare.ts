@@ -7,6 +7,7 @@ import type { LocalConfig } from '../config/local-config.ts';
 import { isHandWritten } from '../postgres/base-conf.ts';
 import { postmasterAtWork } from '../postgres/find-postmaster.ts';
 import type { SystemAccount } from '../postgres/options.ts';
+import { requireOversight } from './oversight.ts';
 import { Refusal } from './refusal.ts';
 import { accountFor } from './run-as.ts';
 import { canonicalPath, lockDataDir, makeStateDir } from './state-dir.ts';
@@ -43,6 +44,7 @@ export async function prepare({ config, place }: Loaded & { readonly config: Loc
   const isNew = !existsSync(stateDir);
   // A second agent would otherwise be told of ports in use, which is true and does not help.
   if (!isNew) lockDataDir(stateDir, dataDir);
+  requireOversight(dataDir);
   const found = await checkEnvironment(config, { env: process.env, isStrict: false, ignoresPorts: false, place });
   if (found.some(({ severity }) => severity === 'error')) throw refusalFor(found);
   const runAs = accountFor(dataDir);

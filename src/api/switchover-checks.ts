@@ -1,5 +1,6 @@
 // What the cluster has to say to a request for a switchover or failover before it is written: steps 9 to 14 of the contract's
 // evaluation order. Positions are not compared here; the leader does that when it steps down.
+import { unlistedBar } from '../core/explain/candidates.ts';
 import type { ClusterView, Member } from '../core/model/cluster.ts';
 import { isNeverLeader } from '../core/model/tags.ts';
 import type { DynamicConfig } from '../core/settings/dynamic-config.ts';
@@ -10,7 +11,7 @@ import type { Wanted } from './switchover-request.ts';
 /** undefined: the request may be written. */
 export async function clusterRefusal(wanted: Wanted, view: ClusterView, desk: Desk): Promise<Answer | undefined> {
   const isSynchronous = isPriorityMode(view.config.value);
-  const refusal = namesRefusal(wanted, view, isSynchronous);
+  const refusal = namesRefusal(wanted, view, isSynchronous) ?? failsafeRefusal(wanted, view);
   if (refusal !== undefined) return text(412, refusal);
   const eligible = eligibleMembers(wanted, view, isSynchronous);
   if (eligible.length === 0) return text(412, `${wanted.action} is not possible: ${nobody(wanted, isSynchronous)}`);
@@ -27,6 +28,13 @@ function namesRefusal(wanted: Wanted, view: ClusterView, isSynchronous: boolean)
   if (action === 'switchover' && isSynchronous && !isVoter(view, candidate))
     return 'candidate name does not match with sync_standby';
   return view.members.some(({ name }) => name === candidate) ? undefined : 'candidate does not exists';
+}
+
+/** Only while nobody leads: a leader that hands over takes /failsafe away with its key. */
+function failsafeRefusal({ action, candidate, scheduledAt }: Wanted, view: ClusterView): string | undefined {
+  if (candidate === undefined || view.leader !== undefined || scheduledAt !== undefined) return undefined;
+  const bar = unlistedBar(view, candidate);
+  return bar === undefined ? undefined : `${action} is not possible: ${candidate} is ${bar}`;
 }
 
 function eligibleMembers({ candidate }: Wanted, view: ClusterView, isSynchronous: boolean): readonly Member[] {

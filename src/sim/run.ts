@@ -105,7 +105,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
 
 function optionsFor({ seed, isSoak, mutant }: RunRequest): Options {
   const chosen = isSoak === true ? soakOptionsOf(optionsOf(seed)) : optionsOf(seed);
-  return mutant === undefined ? withUpgrades(withPauses(chosen)) : (mutant.options?.(chosen) ?? chosen);
+  return mutant === undefined ? withRestarts(withUpgrades(withPauses(chosen))) : (mutant.options?.(chosen) ?? chosen);
 }
 
 /** In two seeds of eight, which have neither rare faults nor spells as a standby cluster. */
@@ -117,6 +117,12 @@ function withPauses(options: Options): Options {
 /** In one seed of nine, so that they meet all else that has seeds of its own. */
 function withUpgrades(options: Options): Options {
   return options.seed % 9 === 4 ? { ...options, upgradesEveryMs: options.faultEveryMs } : options;
+}
+
+/** In one seed of eleven, where there are promises. */
+function withRestarts(options: Options): Options {
+  const isChosen = options.seed % 11 === 7 && options.isFailsafe;
+  return isChosen ? { ...options, restartsUnderPromiseEveryMs: 2 * options.faultEveryMs } : options;
 }
 
 /** Lets things happen until a time, or until an invariant does not hold. */

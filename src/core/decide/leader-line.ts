@@ -1,3 +1,4 @@
+import type { ClusterView, LeaderKey } from '../model/cluster.ts';
 import type { LeaderLine } from '../recovery/divergence.ts';
 import type { Context } from './context.ts';
 import { leaderServes, memberOf } from './context.ts';
@@ -12,8 +13,14 @@ export function leaderLine(ctx: Context): LeaderLine | undefined {
   const { timeline, role } = memberOf(ctx, leader.name)?.data ?? {};
   // Those of a standby cluster's leader come and go with the other cluster's, and /history tells nothing of them.
   if (timeline === undefined || role === 'standby_leader') return undefined;
-  const current = timeline === 1 || view.history.revision > leader.reign;
+  const current = timeline === 1 || isHistoryOf(view, leader, timeline);
   return current ? { timeline, history: view.history.value ?? [] } : undefined;
+}
+
+/** Patroni, which makes no record of a reign, writes its key anew with each lease, and /history only with a new timeline. */
+function isHistoryOf({ history, reign }: ClusterView, leader: LeaderKey, timeline: number): boolean {
+  if (history.revision > leader.reign) return true;
+  return reign.revision < leader.reign && history.value?.at(-1)?.timeline === timeline - 1;
 }
 
 /** What leads is itself a standby: where its timelines come from only its server can tell. */

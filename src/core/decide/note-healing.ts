@@ -1,3 +1,4 @@
+import { leaderMember } from '../layout/decode-cluster.ts';
 import { revised } from '../model/changed.ts';
 import type { FinishedJob } from '../model/job.ts';
 import type { StandbyStatus } from '../model/local-postgres.ts';
@@ -20,16 +21,25 @@ const WELL: HealingFacts = {
   progress: undefined,
 };
 
-/** How a standby gets on. Whoever leads, or streams and replays, is well: what was done about it before counts no more. */
+/** How a standby gets on. Whoever leads, or follows and replays, is well: what was done about it before counts no more. */
 export function noteHealing(mem: Memory, obs: Observation): Memory {
   const sql = known(obs.postgres.sql);
   if (sql?.kind === 'primary') return revised(mem, WELL);
   const progress = sql === undefined ? mem.progress : progressOf(mem, sql, obs.nowMs);
-  const streams = sql?.receiver?.status === 'streaming';
-  if (!streams) return revised(mem, { progress, notStreamingSinceMs: sinceMs(mem, obs) });
+  if (sql === undefined || !follows(obs)) return revised(mem, { progress, notStreamingSinceMs: sinceMs(mem, obs) });
   const isAsked = mem.reclone?.cause === 'reinitialize';
   if (isReplayStuck(sql, progress, obs.nowMs)) return revised(mem, { progress, notStreamingSinceMs: undefined });
   return revised(mem, { ...WELL, progress, ...(isAsked ? { reclone: mem.reclone } : {}) });
+}
+
+/** It streams; or it is tagged never to, and has got onto the timeline of the leader by the archive. */
+export function follows({ postgres, self, cluster }: Observation): boolean {
+  const sql = known(postgres.sql);
+  if (sql?.kind !== 'standby') return false;
+  if (sql.receiver?.status === 'streaming') return true;
+  const view = known(cluster);
+  if (self.tags['nostream'] !== true || view === undefined || postgres.trouble?.kind === 'diverged') return false;
+  return leaderMember(view)?.data.timeline === sql.timeline;
 }
 
 function sinceMs(mem: Memory, obs: Observation): number | undefined {

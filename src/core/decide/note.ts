@@ -13,7 +13,7 @@ import { noteCrash } from './note-crash.ts';
 import { noteSyncNames } from './note-sync-names.ts';
 import { noteHealth } from './note-health.ts';
 import { isSlotStep } from './slot-chores.ts';
-import { noteHealing } from './note-healing.ts';
+import { follows, noteHealing } from './note-healing.ts';
 import { type Noted, noteEnded } from './note-ended.ts';
 
 function roleNow(postgres: LocalPostgres, mem: Memory): RoleSeen {
@@ -74,7 +74,7 @@ function noteServer(mem: Memory, obs: Observation): Memory {
     loginRefused: loginRefusal(mem, postgres, answered),
     pause: notePause(mem, obs),
     startingSinceMs: busy ? (mem.startingSinceMs ?? obs.nowMs) : undefined,
-    rewindTries: streams(postgres) ? 0 : mem.rewindTries,
+    rewindTries: follows(obs) ? 0 : mem.rewindTries,
     received: noteReceived(mem, obs),
     connectingSinceMs: connectingSince(mem, obs),
     hasStreamed: mem.hasStreamed || streams(postgres),

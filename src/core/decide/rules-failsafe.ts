@@ -1,3 +1,4 @@
+import { unlistedText } from '../election/unlisted.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import type { Context, HeldLease, Rule, Ruling } from './context.ts';
 import { boundMs, failsafeListed, wasKornaks, whyNotAgain } from './failsafe.ts';
@@ -70,10 +71,7 @@ function notListed(ctx: Context): Ruling | undefined {
   if (ctx.view.nonsense.some(({ key }) => key.endsWith('/failsafe'))) return unreadableMap(ctx, ctx.view);
   const listed = failsafeListed(ctx);
   if (listed === undefined || listed.has(ctx.me)) return undefined;
-  return {
-    why: `not in /failsafe (${[...listed].join(', ')}): may not lead`,
-    wakeInMs: LIMITS.primaryQuietMs,
-  };
+  return { why: unlistedText([...listed]), wakeInMs: LIMITS.primaryQuietMs };
 }
 
 /** A leader without the store may go on by the leave of members that nobody else knows; only that leader itself is not bound. */

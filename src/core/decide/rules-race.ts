@@ -175,9 +175,9 @@ function resultOf(ctx: Context, it: Vacant): ElectionResult {
     },
     {
       pledgesOver: waitedMs >= LIMITS.pledgeWaitMs,
-      betterOver: (name) => {
+      turnsOver: (best) => {
         const { better } = ctx.mem;
-        return better?.name === name && ctx.nowMs - better.sinceMs >= betterWaitMs(ctx, it);
+        return better?.name === best ? Math.floor((ctx.nowMs - better.sinceMs) / betterWaitMs(ctx, it)) : 0;
       },
     },
   );

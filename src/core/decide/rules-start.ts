@@ -21,6 +21,8 @@ export function isStartOverdue(ctx: Context): boolean {
 function endRecovery(ctx: Context): Ruling | undefined {
   const { postmaster, starting } = ctx.obs.postgres;
   if (ctx.paused || postmaster === undefined || !starting || !isStartOverdue(ctx)) return undefined;
+  // A restart that people asked for has a time of its own, and T70 when that is over.
+  if (ctx.obs.job?.job.kind === 'restart') return undefined;
   const forS = Math.round((ctx.nowMs - (downSinceMs(ctx) ?? ctx.nowMs)) / 1000);
   const why = `PostgreSQL has been starting for ${forS} s, longer than primary_start_timeout, and another member can lead`;
   return {

@@ -6,6 +6,7 @@ import { failoverPriority, neverLeaderBecause } from '../model/tags.ts';
 import { compareRanked } from './order.ts';
 import { bytesBehind, clusterTimeline, isOnOldTimeline } from './remembered.ts';
 import { containsName, standingPledges, unionOf } from './union.ts';
+import { unlistedBar } from './unlisted.ts';
 
 /** What the standing of everybody is worked out from. */
 export interface RaceInput {
@@ -133,6 +134,7 @@ function barsOf(name: string, facts: Facts, judged: Judged): readonly string[] {
   else if (input.checkTimeline && isOnOldTimeline(name, input.view, position.timeline))
     bars.push(`on timeline ${position.timeline}, while the cluster is on ${clusterTimeline(input.view)}`);
   if (!isAskedFor) bars.push(lossBar(name, judged));
+  bars.push(unlistedBar(input.view, name));
   return bars.filter((bar) => bar !== undefined);
 }
 

@@ -28,14 +28,15 @@ export type ElectionResult =
   | { readonly kind: 'take'; readonly counted: readonly Pledge[]; readonly why: string }
   /** Not yet: somebody's pledge or answer, or a better candidate, is waited for. */
   | { readonly kind: 'wait'; readonly for: 'pledges'; readonly why: string }
+  /** `name`: the best of all, from whose time on the others' are counted. */
   | { readonly kind: 'wait'; readonly for: 'better'; readonly name: string; readonly why: string }
   | { readonly kind: 'no'; readonly why: string };
 
 export interface Patience {
   /** Pledges and answers of members that are up are waited for no longer. */
   readonly pledgesOver: boolean;
-  /** A better candidate has had its time. */
-  readonly betterOver: (name: string) => boolean;
+  /** How many better candidates have had their time, one after the other, since this one was the best. */
+  readonly turnsOver: (best: string) => number;
 }
 
 interface Race {
@@ -62,9 +63,16 @@ export function elect(view: ClusterView, me: Candidate, patience: Patience): Ele
   const missing = patience.pledgesOver ? [] : missingOf(race);
   if (missing.length > 0)
     return { kind: 'wait', for: 'pledges', why: `waiting for the pledge of ${missing.join(', ')}` };
-  const better = isAskedFor ? undefined : betterThanMe(race);
-  if (better === undefined || patience.betterOver(better.name)) return result;
-  return { kind: 'wait', for: 'better', name: better.name, why: precedence(better, me) };
+  return (isAskedFor ? undefined : waitForBetter(race, patience)) ?? result;
+}
+
+/** The best may stand aside: then it is the turn of the second, not of whoever is quickest. */
+function waitForBetter(race: Race, patience: Patience): ElectionResult | undefined {
+  const better = betterThanMe(race);
+  const [best] = better;
+  const next = best && better[patience.turnsOver(best.name)];
+  if (best === undefined || next === undefined) return undefined;
+  return { kind: 'wait', for: 'better', name: best.name, why: precedence(next, race.me) };
 }
 
 function raceOf(view: ClusterView, me: Candidate, mine: Pledge): Race {
@@ -87,8 +95,8 @@ function missingOf({ view, me, pledges }: Race): readonly string[] {
   return union.length === 0 ? missing : missing.filter((name) => containsName(union, name));
 }
 
-/** The first of those who may lead and stand before this member. */
-function betterThanMe({ me, pledges, polled }: Race): Ranked | undefined {
+/** Those who may lead and stand before this member, best first. */
+function betterThanMe({ me, pledges, polled }: Race): readonly Ranked[] {
   const own = { name: me.name, position: me.position, priority: me.priority };
   const known = me.field.flatMap((each) => {
     const pledge = pledges.find((one) => one.name === each.name);
@@ -98,7 +106,7 @@ function betterThanMe({ me, pledges, polled }: Race): Ranked | undefined {
   const isLeft = (each: Ranked): boolean =>
     each.name === me.leaving && comparePositions(each.position, me.position) <= 0;
   const before = known.filter((each) => !isLeft(each) && compareRanked(each, own) < 0);
-  return before.toSorted(compareRanked)[0];
+  return before.toSorted(compareRanked);
 }
 
 /** A Patroni member promotes before it writes /sync. Of a voter whose key has run out nobody can tell whether it is one. */

@@ -1,6 +1,7 @@
 import { compareRanked } from '../election/order.ts';
 import { bytesBehind, holdsEverything, wasPutBack } from '../election/remembered.ts';
 import { containsName, unionOf } from '../election/union.ts';
+import { unlistedBar } from '../election/unlisted.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import { positionToText, type WalPosition } from '../model/lsn.ts';
 import { sizeText } from '../model/size-text.ts';
@@ -51,7 +52,21 @@ export function planRecovery(all: readonly RecoveryFacts[], view: ClusterView | 
       fallback: undefined,
     };
   if (view === undefined) return withoutStore(fit);
-  return unionOf(view).length > 0 ? synchronous(fit, view) : asynchronous(fit, view);
+  return withBars(unionOf(view).length > 0 ? synchronous(fit, view) : asynchronous(fit, view), view);
+}
+
+/** Whose data would do may be kept from the key all the same. */
+function withBars(plan: RecoveryPlan, view: ClusterView): RecoveryPlan {
+  const told = (text: string, name: string | undefined): string => {
+    const bar = name === undefined ? undefined : unlistedBar(view, name);
+    return bar === undefined ? text : `${text}. But ${name} is ${bar}`;
+  };
+  const { why, winner, fallback } = plan;
+  return {
+    ...plan,
+    why: told(why, winner),
+    fallback: fallback && { ...fallback, price: told(fallback.price, fallback.name) },
+  };
 }
 
 function settled(winner: string, why: string): RecoveryPlan {

@@ -61,8 +61,13 @@ export class AgentRig {
   }
 
   run(...args: string[]): Running {
-    const node = ['--input-type=module', '-e', launch, '--', ...args];
-    const agent = spawn(process.execPath, node, { cwd: '/', stdio: ['ignore', 'ignore', 'pipe'] });
+    return this.runUnder([], ...args);
+  }
+
+  /** `wrapper`: a command that runs the rest of its line. */
+  runUnder(wrapper: readonly string[], ...args: string[]): Running {
+    const [program = '', ...rest] = [...wrapper, process.execPath, '--input-type=module', '-e', launch, '--', ...args];
+    const agent = spawn(program, rest, { cwd: '/', stdio: ['ignore', 'ignore', 'pipe'] });
     this.#agents.push(agent);
     let stderr = '';
     agent.stderr.setEncoding('utf8').on('data', (chunk: string) => (stderr += chunk));

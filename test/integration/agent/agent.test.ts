@@ -3,8 +3,13 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { findPrey } from '../../../src/guard/kill-directory.ts';
+import { ran } from '../../support/ran.ts';
 import { eventually } from '../../support/real-clock.ts';
 import { AgentRig, type Member, postmasterPid, statusOf } from './agent-rig.ts';
+
+const OVERSIGHT = new URL('../../../dist/agent/oversight.js', import.meta.url).href;
+const ASK_OVERSIGHT = `const { requireOversight } = await import(${JSON.stringify(OVERSIGHT)});
+  process.setgid(process.argv[1]); process.setuid('postgres'); requireOversight(process.argv[2]);`;
 
 let rig: AgentRig;
 beforeEach(async () => {
@@ -70,6 +75,30 @@ test('refuses a data directory that another agent works on, and a name that a li
   expect(twin.stderr).toContain('A member called one is alive already');
   expect(readdirSync(join(rig.root, 'data')).toSorted()).toEqual(['one', 'one.kornak']);
 });
+
+test.runIf(process.getuid?.() === 0).each(['sys_ptrace', 'kill'])(
+  'as root without the capability %s it could fence nothing: it does not start',
+  async (capability) => {
+    const member = await rig.member('one');
+    const { code, stderr } = await rig.runUnder(['setpriv', `--bounding-set=-${capability}`], member.file).ended;
+    expect([code, stderr]).toEqual([1, expect.stringContaining(`CAP_${capability.toUpperCase()}`)]);
+    expect(readdirSync(join(rig.root, 'data'))).toEqual([]);
+  },
+);
+
+test.runIf(process.getuid?.() === 0)(
+  'a running PostgreSQL that is hidden from its own account is refused',
+  async () => {
+    const member = await rig.member('one');
+    rig.run(member.file);
+    await serves(member);
+    // The kernel hides the directory of a process from whoever has another group.
+    const askAs = (group: string) =>
+      ran([process.execPath, '--input-type=module', '-e', ASK_OVERSIGHT, '--', group, member.dataDir]);
+    expect(await askAs('postgres')).toMatchObject({ code: 0 });
+    expect((await askAs('nogroup')).stderr).toContain(`PostgreSQL runs with pid ${postmasterPid(member)}, but`);
+  },
+);
 
 test('refuses what is wrong on one screen, with the place, and changes nothing', async () => {
   const foreign = await rig.member('foreign');

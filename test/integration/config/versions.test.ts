@@ -1,8 +1,8 @@
 // Other versions of PostgreSQL than 15, where they are installed: by PGDG's packages, or as .ci/run does it.
-import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { prepareCluster, until } from '../../support/kornak-cluster.ts';
 import { PostgresBench, SETTINGS } from '../../support/postgres-member.ts';
+import { binDirOf } from '../../support/postgres-versions.ts';
 import { patchConfig } from '../../support/sync-cluster.ts';
 
 const PARAMETERS = {
@@ -12,11 +12,6 @@ const PARAMETERS = {
   summarize_wal: 'off',
   archive_timeout: -5,
 };
-
-function binDirOf(version: number): string | undefined {
-  const places = [`/usr/lib/postgresql/${version}/bin`, `/opt/kornak-test/postgresql-${version}/bin`];
-  return places.find((dir) => existsSync(`${dir}/postgres`));
-}
 
 test.for([12, 13, 14, 16, 17, 18])(
   'PostgreSQL %d is configured, streams, hands over, fails over and stops',

@@ -81,6 +81,11 @@ describe('failsafe mode from one member to three', () => {
     expect(await cluster.storeDump()).not.toContain(`/service/${cluster.scope}/leader `);
   });
 
+  test('nor by an order, which is refused with the way out', async () => {
+    const { status, text } = await b.api('/failover', { method: 'POST', body: { candidate: 'b' } });
+    expect([status, text]).toEqual([412, expect.stringContaining('delete /failsafe once a is surely down')]);
+  });
+
   test('with the leader back both are in /failsafe (F4)', async () => {
     a.start();
     expect(await cluster.streaming(1)).toBe(a);

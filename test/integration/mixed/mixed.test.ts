@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CountingWriter } from '../../support/counting-writer.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { fitForPatroni, patroniCommand, patroniMissing } from '../../support/patroni-member.ts';
-import { retag, syncKey } from '../../support/sync-cluster.ts';
+import { patchConfig, retag, syncKey } from '../../support/sync-cluster.ts';
 
 const missing = patroniMissing();
 const title = `one member of Patroni's among ours${missing === undefined ? '' : ` (skipped: ${missing})`}`;
@@ -73,6 +73,25 @@ async function isSynced({ cluster, leader, standby }: Handover): Promise<void> {
   );
 }
 
+/** Patroni writes its key anew with another lease, and /history only with a promotion: ours must not wait for a newer one. */
+async function followsUnderNewKey(cluster: TestCluster, leader: TestMember, standby: TestMember): Promise<void> {
+  await standby.killNode();
+  await patchConfig(leader, { ttl: TTL_S + 1 });
+  await until('Patroni has written its key anew', async () => {
+    const [key, history] = [await revisionOf(cluster, 'leader'), await revisionOf(cluster, 'history')];
+    return history > 0 && key > history;
+  });
+  standby.start();
+  await cluster.streaming();
+}
+
+async function revisionOf({ etcd, scope }: TestCluster, key: string): Promise<number> {
+  const body = JSON.stringify({ key: Buffer.from(`/service/${scope}/${key}`).toString('base64') });
+  const answer = await fetch(`${etcd.endpoints[0]}/v3/kv/range`, { method: 'POST', body });
+  const { kvs } = (await answer.json()) as { kvs?: { mod_revision: string }[] };
+  return Number(kvs?.[0]?.mod_revision ?? 0);
+}
+
 async function allHave(cluster: TestCluster, rows: number): Promise<void> {
   for (const member of cluster.members)
     await until(`${member.name} has ${rows} rows`, async () => {
@@ -127,11 +146,9 @@ describe.skipIf(missing !== undefined)(title, () => {
       rows += BATCH;
       await allHave(cluster, rows);
     };
-    for (const [leader, standby] of [
-      [k1, p1],
-      [p1, k1],
-    ] as const)
-      await handsOver({ cluster, leader, standby }, () => more(leader));
+    await handsOver({ cluster, leader: k1, standby: p1 }, () => more(k1));
+    await followsUnderNewKey(cluster, p1, k1);
+    await handsOver({ cluster, leader: p1, standby: k1 }, () => more(p1));
     await more(k1);
   }
 

@@ -161,6 +161,25 @@ describe('what diverged', () => {
     const cluster = ledByB({ history: { value: [{ timeline: 1, lsn: at(900), reason: 'r' }], revision: 9 } });
     expect(ruled({ postgres: diverged, cluster }).rule).toBe('D53');
   });
+
+  test.each([
+    { name: 'is judged by a history older than the key of a Patroni leader', timeline: 2, rule: 'D55' },
+    { name: 'but not by one that ends before its timeline', timeline: 3, rule: 'D53' },
+  ])('$name', ({ timeline, rule }) => {
+    const members = [member('a'), member('b', { role: 'primary', timeline })];
+    expect(ruled({ postgres: diverged, cluster: ledByB({ leader: leaderKey('b', 40), members }) }).rule).toBe(rule);
+  });
+});
+
+test.each([
+  { name: 'is well once it is on the timeline of the leader', timeline: 2, isWell: true },
+  { name: 'and not before', timeline: 1, isWell: false },
+])('a member that never streams $name', ({ timeline, isWell }) => {
+  const self = { ...observation().self, tags: { nostream: true } };
+  const healing = { rung: 'rewind', tries: 1, why: 'diverged', sinceMs: LONG_AGO } as const;
+  const mended = standby({ timeline, receivedLsn: at(800), replayedLsn: at(800) });
+  const after = ruled({ self, postgres: mended }, { healing, rewindTries: 1 }).memory;
+  expect([after.healing, after.rewindTries]).toEqual(isWell ? [undefined, 0] : [healing, 1]);
 });
 
 describe('data that cannot be put aside', () => {
@@ -573,5 +592,14 @@ describe('a primary that went while it led', () => {
     expect(ruled({ ...leading(), postgres: recovering, job }, { ...led, startingSinceMs: NOW_MS - 100 }).rule).toBe(
       'J20',
     );
+  });
+
+  test('is not killed in a restart that people asked for, which has a time of its own', () => {
+    const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
+    const starting = { ...gone, postmaster: { pid: 42, startTicks: 1 }, starting: true };
+    const times = { patience: { idleMs: 1_000, totalMs: 1_000 }, startWithinMs: 600_000 };
+    const job = running({ kind: 'restart', role: 'primary', follow: undefined, settings, ...times }, 400_000);
+    const late = { ...led, startingSinceMs: NOW_MS - 400_000 };
+    expect(ruled({ ...leading(), postgres: starting, job }, late).rule).toBe('J20');
   });
 });

@@ -64,6 +64,10 @@ function table(cases: readonly Case[]): void {
 
 const both = (own: number, other: number) => [pledgeOf('a', own), pledgeOf('c', other)];
 const tagged = (tags: Tags) => [member('a'), member('c', { tags })];
+const THIRD = {
+  members: ['a', 'c', 'd'].map((name) => member(name)),
+  pledges: [...both(1000, 1200), pledgeOf('d', 1100)],
+};
 
 describe('the order of candidates', () => {
   table([
@@ -106,6 +110,28 @@ describe('the order of candidates', () => {
       cluster: { pledges: both(1000, 1100), sync: { value: syncOf('c', ['a']), revision: 30 } },
       more: { vacancy: { ...RELEASED, previous: { name: 'c', reign: 10, leaseTtlMs: 6_000 } } },
       mem: { better: { name: 'c', sinceMs: NOW_MS - 2_000 } },
+      rule: 'V80',
+    },
+    {
+      name: 'where the best does not take the key, the next has its time before the third',
+      cluster: THIRD,
+      mem: { better: { name: 'c', sinceMs: NOW_MS - 3_999 } },
+      rule: 'V78',
+      why: 'd ',
+    },
+    {
+      name: 'and then the third leads',
+      cluster: THIRD,
+      mem: { better: { name: 'c', sinceMs: NOW_MS - 4_000 } },
+      rule: 'V80',
+    },
+    {
+      name: 'nobody waits for a better one that /failsafe does not name',
+      cluster: {
+        pledges: both(1000, 1100),
+        config: configKey({ failsafe_mode: true }),
+        failsafe: { value: { a: 'http://a', b: 'http://b' }, revision: 12 },
+      },
       rule: 'V80',
     },
     {

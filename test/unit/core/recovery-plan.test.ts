@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { planRecovery, type RecoveryFacts } from '../../../src/core/explain/recovery-plan.ts';
-import { at, SYSTEM_ID, syncOf, view } from '../../support/core-builders.ts';
+import { at, configKey, SYSTEM_ID, syncOf, view } from '../../support/core-builders.ts';
 
 function facts(name: string, lsn: number, more: Partial<RecoveryFacts> = {}): RecoveryFacts {
   return {
@@ -43,6 +43,14 @@ describe('the safe winner after an outage', () => {
     const plan = planRecovery([facts('b', 900, { isExact: false, server: 'down' })], view({ sync: sync() }));
     expect(plan.winner).toBeUndefined();
     expect(plan.missing).toContain('PostgreSQL running on b');
+  });
+
+  test('is told to be barred where /failsafe does not name it', () => {
+    const failsafe = { value: { a: 'http://a' }, revision: 12 };
+    const config = configKey({ failsafe_mode: true });
+    const whole = planRecovery([facts('b', 1000)], view({ last: last(true), config, failsafe }));
+    const behind = planRecovery([facts('b', 900)], view({ last: last(false), config, failsafe }));
+    for (const told of [whole.why, behind.fallback?.price]) expect(told).toContain('b is not in /failsafe (a)');
   });
 
   test('without synchronous replication is who led last', () => {

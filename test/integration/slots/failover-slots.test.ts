@@ -1,0 +1,51 @@
+// Logical slots that PostgreSQL 17 keeps in step by itself: scenarios I2 and I3 of the contract.
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
+import { binDirOf } from '../../support/postgres-versions.ts';
+import { slotsOf } from '../../support/slots-of.ts';
+
+const binDir = binDirOf(17);
+const PARAMETERS = { wal_level: 'logical', hot_standby_feedback: 'on', sync_replication_slots: 'on' };
+
+describe.skipIf(binDir === undefined)('failover slots of PostgreSQL 17', () => {
+  let cluster: TestCluster;
+  beforeAll(async () => {
+    const dcs = { loop_wait: 2, kornak: { leader_ttl: 10 }, postgresql: { parameters: PARAMETERS } };
+    cluster = await prepareCluster({ members: ['a', 'b'], dcs });
+    for (const member of cluster.members) await member.edit({ postgresql: { bin_dir: binDir } });
+    cluster.startAll();
+  });
+  afterAll(() => cluster.stop());
+
+  /** A copy lasts only once the slot of the primary has been read up to where the standby is. */
+  async function isSyncedTo(primary: TestMember): Promise<void> {
+    const [standby] = cluster.others(primary);
+    const synced = "select from pg_replication_slots where slot_name = 'feed' and synced and not temporary";
+    const isThere = async (): Promise<boolean> => {
+      await primary.sql('select pg_log_standby_snapshot()');
+      await primary.sql("select from pg_logical_slot_get_changes('feed', null, null)");
+      // Whoever copies sleeps for up to half a minute, or until a reload.
+      await standby?.sql('select pg_reload_conf()');
+      return (await standby?.sql(synced))?.length === 1;
+    };
+    await until('the standby has its copy', isThere, 60_000);
+  }
+
+  test('I2: one that no configuration names outlasts a restart, while an ordinary one is dropped', async () => {
+    const primary = await cluster.streaming();
+    await primary.sql("select pg_create_logical_replication_slot('feed', 'test_decoding', failover => true)");
+    expect((await primary.api('/restart', { method: 'POST', body: {} })).status).toBe(200);
+    await primary.sql("select pg_create_logical_replication_slot('stray', 'test_decoding')");
+    await until('the ordinary one is dropped', async () => !(await slotsOf(primary)).has('stray'));
+    expect((await slotsOf(primary)).has('feed')).toBe(true);
+  });
+
+  test('I3: after a switchover the new leader has it, and the old one a copy in place of its own', async () => {
+    const first = await cluster.streaming();
+    await isSyncedTo(first);
+    expect((await first.api('/switchover', { method: 'POST', body: { leader: first.name } })).status).toBe(200);
+    const second = await cluster.streaming();
+    expect(second).not.toBe(first);
+    await isSyncedTo(second);
+  });
+});

@@ -1,0 +1,86 @@
+// Ways in which synchronous replication has gone wrong elsewhere, on one real cluster whose names need quotes and have capitals.
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Client, type ClientConfig } from 'pg';
+import { PASSWORDS, prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
+import { patchConfig, retag, settled, syncKey, waitsFor } from '../../support/sync-cluster.ts';
+
+describe('pitfalls of synchronous replication', () => {
+  let cluster: TestCluster;
+  let first: TestMember;
+  let keyword: TestMember;
+  let capital: TestMember;
+  beforeAll(async () => {
+    const dcs = { synchronous_mode: true, loop_wait: 2, kornak: { leader_ttl: 10 } };
+    cluster = await prepareCluster({ members: ['one', 'any', 'Node-B'], dcs });
+    [first, keyword, capital] = cluster.members as [TestMember, TestMember, TestMember];
+    first.start();
+    await cluster.primary();
+  });
+  afterAll(() => cluster.stop());
+
+  const states = async (): Promise<Record<string, unknown>> => {
+    const rows = await first.sql(
+      "select application_name, sync_state from pg_stat_replication where state = 'streaming'",
+    );
+    return Object.fromEntries(rows.map((row) => [String(row['application_name']), row['sync_state']]));
+  };
+
+  test('a standby named like a keyword is waited for by PostgreSQL (known failure 35)', async () => {
+    keyword.start();
+    await settled(cluster, first, { voters: ['any'], quorum: 0, names: '"any"' });
+    expect(await states()).toEqual({ any: 'sync' });
+  });
+
+  test('who may not lead gives its place as the only synchronous standby to one who may (known failure 71)', async () => {
+    await retag(keyword, { nofailover: true });
+    capital.start();
+    await settled(cluster, first, { voters: ['Node-B'], quorum: 0, names: '"Node-B"' });
+    await retag(keyword, {});
+    await until('its tag is gone', async () => !(await first.api('/cluster')).text.includes('nofailover'));
+  });
+
+  test('what streams under the name of the leader is not counted, though a place is free (known failure 36)', async ({
+    onTestFinished,
+  }) => {
+    const login = { host: '127.0.0.1', port: first.port, user: 'replicator', password: PASSWORDS.replication };
+    const stranger = new Client({ ...login, application_name: first.name, replication: 'true' } as ClientConfig);
+    onTestFinished(() => void stranger.end().catch(() => undefined));
+    stranger.on('error', () => undefined);
+    await stranger.connect();
+    const [at] = await first.sql('select pg_current_wal_flush_lsn()::text as lsn');
+    stranger.query(`START_REPLICATION ${String(at?.['lsn'])}`).catch(() => undefined);
+    await until('it streams', async () => first.name in (await states()));
+    await patchConfig(first, { synchronous_node_count: 2 });
+    await cluster.synchronous(2);
+    expect(await states()).toEqual({ one: 'async', any: 'sync', 'Node-B': 'sync' });
+    await patchConfig(first, { synchronous_node_count: null });
+    await retag(capital, { sync_priority: 2 });
+    await settled(cluster, first, { voters: ['Node-B'], quorum: 0, names: '"Node-B"' });
+  });
+
+  test('a setting that was changed by hand is put right, and /sync with it (known failure 46)', async () => {
+    await first.sql(`alter system set synchronous_standby_names = '"any"'`);
+    await first.sql('select pg_reload_conf()');
+    const byHand =
+      "select from pg_file_settings where name = 'synchronous_standby_names' and sourcefile like '%.auto.conf'";
+    await until('it is taken back', async () => (await first.sql(byHand)).length === 0);
+    await settled(cluster, first, { voters: ['Node-B'], quorum: 0, names: '"Node-B"' });
+  });
+
+  test('a switchover that names nobody goes to the synchronous standby, capitals and all (known failures 61, 78)', async () => {
+    await retag(keyword, { nosync: true, failover_priority: 9 });
+    await until('its priority is told', async () => (await first.api('/cluster')).text.includes('failover_priority'));
+    const answer = await first.api('/switchover', { method: 'POST', body: { leader: first.name } });
+    expect(answer.text).toBe('Successfully switched over to "Node-B"');
+    expect(await cluster.streaming()).toBe(capital);
+  });
+
+  test('with the mode off, whom people have commits wait for is left alone (known failure 39)', async () => {
+    const parameters = { synchronous_standby_names: 'ANY 1 (*)' };
+    await patchConfig(capital, { synchronous_mode: false, postgresql: { parameters } });
+    await until('their setting is in force', async () => (await waitsFor(capital)) === 'ANY 1 (*)');
+    await patchConfig(capital, { postgresql: { parameters: { work_mem: '7MB' } } });
+    await until('a later change is in force', async () => (await capital.show('work_mem')) === '7MB');
+    expect([await waitsFor(capital), await syncKey(cluster)]).toEqual(['ANY 1 (*)', undefined]);
+  });
+});

@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest';
+import { slowestLinks } from '../../../chaos/slowest-links.ts';
+
+test('the three longest gaps of a chain are told in their order, the first counted from the healing', () => {
+  const chain = [
+    '  2026-11-26 08:00:02,000 a INFO: the store answers',
+    '  2026-11-26 08:00:02,100 a INFO: pledged',
+    '  2026-11-26 08:00:03,100 b WARNING: rewind is under way',
+    '  2026-11-26 08:00:09,600 b INFO: rewound',
+    '  2026-11-26 08:00:09,900 b INFO: follows a',
+  ];
+  expect(slowestLinks(chain, '2026-11-26 08:00:00,000')).toEqual([
+    '2.0 s until a: the store answers',
+    '1.0 s until b: rewind is under way',
+    '6.5 s until b: rewound',
+  ]);
+});
