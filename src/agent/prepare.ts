@@ -4,9 +4,10 @@ import { findBinDir } from '../config/find-bin-dir.ts';
 import { type Finding, formatFinding } from '../config/finding.ts';
 import { loadAtStart, type Loaded } from '../config/load.ts';
 import type { LocalConfig } from '../config/local-config.ts';
-import { isHandWritten } from '../postgres/base-conf.ts';
 import { postmasterAtWork } from '../postgres/find-postmaster.ts';
 import type { SystemAccount } from '../postgres/options.ts';
+import { isWrittenByUs } from '../postgres/postgresql-conf.ts';
+import { readIfPresent } from '../postgres/write-file.ts';
 import { requireOversight } from './oversight.ts';
 import { Refusal } from './refusal.ts';
 import { accountFor } from './run-as.ts';
@@ -19,7 +20,7 @@ export interface Place {
   readonly binDir: string | undefined;
   readonly runAs: SystemAccount | undefined;
   readonly warnings: readonly Finding[];
-  /** Of a server that runs with a configuration that no agent has written. */
+  /** Of a server that runs with a configuration that no agent of ours has written: by hand, or by Patroni. */
   readonly unmanagedPid: number | undefined;
   /** This start made the state directory. */
   readonly isNew: boolean;
@@ -63,8 +64,8 @@ export async function prepare({ config, place }: Loaded & { readonly config: Loc
 }
 
 async function unmanagedPid({ postgresql }: LocalConfig, dataDir: string): Promise<number | undefined> {
-  const isPeoples = await isHandWritten(`${postgresql.configDir}/${postgresql.configBaseName}.conf`).catch(() => false);
-  return isPeoples ? postmasterAtWork(dataDir)?.pid : undefined;
+  const conf = await readIfPresent(`${postgresql.configDir}/${postgresql.configBaseName}.conf`).catch(() => undefined);
+  return conf === undefined || isWrittenByUs(conf) ? undefined : postmasterAtWork(dataDir)?.pid;
 }
 
 /** A start that was refused after all leaves no trace. */

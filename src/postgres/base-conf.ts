@@ -29,7 +29,7 @@ export async function prepareBaseConf(options: PostgresOptions): Promise<void> {
 }
 
 /** It is there, and no agent wrote it. */
-export async function isHandWritten(path: string): Promise<boolean> {
+async function isHandWritten(path: string): Promise<boolean> {
   const text = await readIfPresent(path);
   return text !== undefined && !isGenerated(text) && !/^\s*include\w*\s*=?\s*'[^']*\.base\.conf'/m.test(text);
 }

@@ -1,5 +1,6 @@
 import type { StandbyStatus } from '../model/local-postgres.ts';
 import type { LogicalSlotCopy } from '../model/logical-slot.ts';
+import { epochMsOf } from '../model/timestamp.ts';
 import { slotsToCopy } from '../slots/plan-slots.ts';
 import type { WantedSlot } from '../slots/wanted-slots.ts';
 import {
@@ -56,8 +57,16 @@ function slotsWanted(ctx: Context, standby: StandbyStatus): readonly LogicalSlot
   });
 }
 
+/** One that is scheduled for later than a copy may take would else find this member without the slots. */
+function isSwitchoverNear({ view, obs }: Context): boolean {
+  const request = view?.failover.value;
+  if (request === undefined) return false;
+  const atMs = request.scheduledAt === undefined ? undefined : epochMsOf(request.scheduledAt);
+  return atMs === undefined || atMs - obs.wallMs <= LIMITS.copySlotsMs;
+}
+
 function reasonToWait(ctx: Context, wantedMs: number): string | undefined {
-  if (ctx.view?.failover.value !== undefined) return 'a switchover is asked for';
+  if (isSwitchoverNear(ctx)) return 'a switchover is asked for';
   const turnMs = wantedMs + turnOf(ctx) * LIMITS.copyTurnMs - ctx.nowMs;
   if (turnMs > 0) return 'others first';
   if (ctx.nowMs < ctx.mem.slots.copyHoldOffMs) return 'the last copy was not long ago';

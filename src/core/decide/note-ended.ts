@@ -86,6 +86,8 @@ function noteClone(mem: Memory, ended: FinishedJob): Noted {
     recorded: undefined,
     role: 'replica' as RoleSeen,
     startTries: 0,
+    // The time of the copy is not that of its start.
+    startingSinceMs: undefined,
     // A fresh copy looks like a crashed primary, but its WAL ends where the backup says.
     crashRecovered: true,
   };

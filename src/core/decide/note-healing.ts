@@ -39,7 +39,9 @@ export function follows({ postgres, self, cluster }: Observation): boolean {
   if (sql.receiver?.status === 'streaming') return true;
   const view = known(cluster);
   if (self.tags['nostream'] !== true || view === undefined || postgres.trouble?.kind === 'diverged') return false;
-  return leaderMember(view)?.data.timeline === sql.timeline;
+  const leader = leaderMember(view);
+  // The leader of a standby cluster streams whatever its tags say.
+  return leader?.name !== self.name && leader?.data.timeline === sql.timeline;
 }
 
 function sinceMs(mem: Memory, obs: Observation): number | undefined {

@@ -26,7 +26,7 @@ export function noteRestarts(mem: Memory, obs: Observation): Memory {
   const sql = known(obs.postgres.sql);
   return revised(mem, {
     restart: restartNow(mem, obs),
-    restartFailedReign: sql?.kind === 'primary' ? undefined : mem.restartFailedReign,
+    restartFailedReign: sql === undefined ? mem.restartFailedReign : undefined,
     pendingRestart: pendingNow(mem, sql, obs.self),
   });
 }

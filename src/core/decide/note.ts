@@ -59,7 +59,9 @@ function worksHere({ job, ended }: Observation): boolean {
 
 function notePause({ pause }: Memory, obs: Observation): Memory['pause'] {
   const gone = obs.postgres.postmaster === undefined;
-  return changed(pause, { downByUs: gone && (pause.downByUs || worksHere(obs)) });
+  // What failed is not tried again in a pause: people may be mending that very directory.
+  const hasFailed = obs.job === undefined && obs.ended?.outcome.kind === 'failed';
+  return changed(pause, { downByUs: gone && !hasFailed && (pause.downByUs || worksHere(obs)) });
 }
 
 function noteServer(mem: Memory, obs: Observation): Memory {

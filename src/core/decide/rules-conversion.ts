@@ -1,9 +1,10 @@
-// A server that ran before any agent did. It has promised nothing and may serve people's clients: it is not killed for want of a
+// A server that ran before any agent of ours did. It has promised nothing and may serve people's clients: it is not killed for want of a
 // lease that it never had, and a standby of it is not promoted beside it.
 import type { ClusterView } from '../model/cluster.ts';
 import type { Context, Rule, Ruling } from './context.ts';
 import { LIMITS } from './limits.ts';
 import { isSystemId, localSystemId } from './rules-identity.ts';
+import { watchdogLacks } from './rules-watchdog.ts';
 import { takeOverOf } from './take-over.ts';
 
 function isUnmanaged({ obs, paused }: Context): boolean {
@@ -47,6 +48,8 @@ function objection(ctx: Context, view: ClusterView): string | undefined {
   if (!isBlank(view) || ctx.mem.lastConfig !== undefined) return undefined;
   if (ctx.config.standbyCluster !== undefined)
     return ctx.primary && 'it is a primary, and standby_cluster is configured';
+  const lack = watchdogLacks(ctx);
+  if (ctx.primary !== undefined && lack !== undefined) return `the watchdog is required and cannot be used: ${lack}`;
   return ctx.standby && 'it is a standby, and the store knows no cluster; start the agent of its primary first';
 }
 

@@ -21,6 +21,11 @@ function leading(ctx: Context): Leading | undefined {
 
 function historyChore({ ctx, held, primary }: Leading): Chore | undefined {
   const { value: entries = [], revision } = ctx.view?.history ?? { revision: 0 };
+  if (primary.timeline === 1 && entries.length > 0) {
+    // After pg_upgrade: check_timeline would hold every standby to the old cluster's number.
+    const steps = [{ kind: 'writeHistory', reign: held.reign, entries: [], revision }] as const;
+    return { why: 'timeline 1 has no history: /history is emptied', steps, soon: true };
+  }
   // Whoever has diverged waits for it: what somebody made of it meanwhile is looked at as well.
   if (primary.timeline === 1 || (revision > held.reign && entries.length > 0)) {
     if (ctx.mem.historyReign === held.reign) return undefined;

@@ -1,5 +1,6 @@
 // A paused cluster: nothing happens by itself. The leader stands down its guard once a mark in the store says so, and holds its
 // key on a lease that nothing enforces (docs/adr/0012).
+import { hasPatroniLedBeyond } from '../election/remembered.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import type { Step, TakeOver } from '../model/plan.ts';
 import { parseSyncNames } from '../sync/sync-names.ts';
@@ -23,9 +24,22 @@ function soon(why: string, steps: readonly Step[]): Ruling {
   return { why: `PAUSE: ${why}`, steps, wakeInMs: LIMITS.paceMs };
 }
 
+/** A note that the disk refuses is tried every other cycle, so that it keeps nothing else from being done. */
+function lacksNote({ obs }: Context): boolean {
+  return !obs.postgres.pauseNoted && obs.undone !== 'notePause';
+}
+
+/** No later rule is asked of such a member: who wants something of it is told why nothing comes of that. */
+function refusing({ obs, mem }: Context, why: string): Ruling {
+  const steps = obs.requests
+    .filter(({ kind, id }) => (kind === 'reinitialize' || kind === 'restart') && id !== mem.restart?.requestId)
+    .map(({ id }) => ({ kind: 'answer', requestId: id, ok: false, text: why }) as const);
+  return { ...nothing(why), steps };
+}
+
 /** What must stand before the guard is disarmed, in this order. */
 function markSteps(ctx: Context, view: ClusterView): readonly Step[] {
-  const note: readonly Step[] = ctx.obs.postgres.pauseNoted ? [] : [{ kind: 'notePause', paused: true }];
+  const note: readonly Step[] = lacksNote(ctx) ? [{ kind: 'notePause', paused: true }] : [];
   if (ctx.mark !== undefined && ctx.mark.reign === view.reign.revision) return note;
   return [
     ...note,
@@ -81,7 +95,7 @@ function warnForeign(ctx: Context): Ruling | undefined {
   if (!ctx.paused || ctx.view === undefined || localSystemId(ctx) === undefined || !isForeign(ctx, ctx.view))
     return undefined;
   const why = `the data directory belongs to another cluster: its system identifier is ${localSystemId(ctx)}, /initialize says ${ctx.view.initialize.value}; this member is refused when the pause ends`;
-  if (ctx.held === undefined) return nothing(why);
+  if (ctx.held === undefined) return refusing(ctx, `${why}, unless its data directory is emptied`);
   return soon(why, [releaseStep(ctx, ctx.held.reign, undefined)]);
 }
 
@@ -133,11 +147,12 @@ function whoComesFirst(ctx: Context, view: ClusterView): string | undefined {
 /** Whoever was promoted in this primary's place may have acknowledged what it lacks: only people may give that up. */
 function whoReplacedIt({ me }: Context, view: ClusterView, timeline: number): string | undefined {
   const reign = view.reign.value;
-  if (reign === undefined || reign.name === me || namedInPause(view) === me) return undefined;
+  if (namedInPause(view) === me) return undefined;
+  const remedy = `has led since; bring it back, or give up its commits by a failover to ${me}`;
+  if (hasPatroniLedBeyond(view, timeline)) return `a member of Patroni ${remedy}`;
+  if (reign === undefined || reign.name === me) return undefined;
   const isLeftBehind = timeline <= (reign.from?.timeline ?? 0) || timeline < (view.last.value?.timeline ?? 0);
-  return isLeftBehind
-    ? `${reign.name} has led since; bring it back, or give up its commits by a failover to ${me}`
-    : undefined;
+  return isLeftBehind ? `${reign.name} ${remedy}` : undefined;
 }
 
 /** Whom a request names; one with a time waits for the end of the pause. */
@@ -186,7 +201,10 @@ function stayPrimary(ctx: Context): Ruling | undefined {
   if (leader === undefined || leader.name === ctx.me)
     return nothing('a primary that is about to hold the leader key again');
   return {
-    ...nothing(`a parallel primary: ${leader.name} holds the leader key, and PostgreSQL here is a primary as well`),
+    ...refusing(
+      ctx,
+      `a parallel primary: ${leader.name} holds the leader key, and PostgreSQL here is a primary as well`,
+    ),
     ...parallelNotice(ctx, leader.name),
   };
 }
@@ -237,7 +255,7 @@ export const PAUSED_PRIMARY_RULES: readonly Rule[] = [
 ];
 
 function notePause(ctx: Context): Ruling | undefined {
-  if (!ctx.paused || ctx.view === undefined || ctx.obs.postgres.pauseNoted) return undefined;
+  if (!ctx.paused || ctx.view === undefined || !lacksNote(ctx)) return undefined;
   return soon('noted beside the data directory', [{ kind: 'notePause', paused: true }]);
 }
 

@@ -1,4 +1,5 @@
 // A pause that has ended: the guard is armed before the mark goes, and what the mark kept from others is held anew first.
+import { hasPatroniLedBeyond } from '../election/remembered.ts';
 import type { Context, Rule, Ruling } from './context.ts';
 import { UNKNOWN_MAP } from './failsafe.ts';
 import { LIMITS } from './limits.ts';
@@ -50,6 +51,7 @@ function clearGuarded(ctx: Context): Ruling | undefined {
 function returning(ctx: Context): boolean {
   const { view, obs } = ctx;
   if (ctx.paused || view === undefined || ctx.primary === undefined || ctx.mark === undefined) return false;
+  if (hasPatroniLedBeyond(view, ctx.primary.timeline)) return false;
   return obs.lease.kind === 'none' && obs.guard.kind !== 'armed' && view.reign.value?.name === ctx.me;
 }
 
@@ -100,6 +102,8 @@ export const RESUME_RULES: readonly Rule[] = [
 /** Not while a primary here is unguarded: then the note says so to an agent that starts while the store is silent. */
 function forgetPause(ctx: Context): Ruling | undefined {
   if (ctx.paused || ctx.view === undefined || !ctx.obs.postgres.pauseNoted || ctx.mark !== undefined) return undefined;
+  // A disk that refuses must not keep this member from all else.
+  if (ctx.obs.undone === 'notePause') return undefined;
   return {
     why: 'the pause is over: its note goes',
     steps: [{ kind: 'notePause', paused: false }],

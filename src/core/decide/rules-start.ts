@@ -17,12 +17,17 @@ export function isStartOverdue(ctx: Context): boolean {
   return (limitMs === 0 || ctx.nowMs - sinceMs > limitMs) && isFailoverPossible(ctx);
 }
 
+/** Nothing has failed: a restart that people asked for, or the start after a switchover was taken back. Each has a time of its own. */
+function isPlannedStart({ obs, mem }: Context): boolean {
+  const kind = obs.job?.job.kind;
+  return kind === 'restart' || (kind === 'startPrimary' && mem.jobRule === 'S20');
+}
+
 /** A recovery without end would keep the lock from everybody (known failure 74). */
 function endRecovery(ctx: Context): Ruling | undefined {
   const { postmaster, starting } = ctx.obs.postgres;
   if (ctx.paused || postmaster === undefined || !starting || !isStartOverdue(ctx)) return undefined;
-  // A restart that people asked for has a time of its own, and T70 when that is over.
-  if (ctx.obs.job?.job.kind === 'restart') return undefined;
+  if (isPlannedStart(ctx)) return undefined;
   const forS = Math.round((ctx.nowMs - (downSinceMs(ctx) ?? ctx.nowMs)) / 1000);
   const why = `PostgreSQL has been starting for ${forS} s, longer than primary_start_timeout, and another member can lead`;
   return {

@@ -63,22 +63,31 @@ function withClashes(work: SlotChore, clashes: string): SlotChore {
   };
 }
 
-/** With pauses between tries, so that one that cannot be dropped keeps nothing from being done. */
+function isReshaping(kind: StepKind | undefined): boolean {
+  return kind === 'createSlot' || kind === 'dropSlot';
+}
+
+/** One that cannot be made or dropped ends its plan: the others are moved on in the next, or they would keep WAL for ever. */
+function stepsToTry({ obs, mem, nowMs }: Context, planned: readonly Step[]): readonly Step[] {
+  const moves = planned.filter((step) => !isReshaping(step.kind));
+  if (isReshaping(obs.undone) && moves.length > 0) return moves;
+  return isSlotStep(obs.undone) && nowMs - mem.slots.triedMs < LIMITS.slotPauseMs ? [] : planned;
+}
+
 function workOn(ctx: Context, input: SlotInput): SlotChore | undefined {
   const { slots } = ctx.mem;
-  if (isSlotStep(ctx.obs.undone) && ctx.nowMs - slots.triedMs < LIMITS.slotPauseMs) return undefined;
   const plan = planSlots(input);
   const isTending = ctx.nowMs - slots.tendedMs < LIMITS.logicalPauseMs;
-  const steps = (plan?.steps ?? []).filter((step) => step.kind !== 'tendLogicalSlots' || !isTending);
+  const steps = stepsToTry(ctx, plan?.steps ?? []).filter((step) => step.kind !== 'tendLogicalSlots' || !isTending);
   if (plan === undefined || steps.length === 0) return undefined;
   const isTended = steps.some((step) => step.kind === 'tendLogicalSlots');
   const isDrop = steps.some((step) => step.kind === 'dropSlot') && ctx.obs.undone !== 'dropSlot';
   return {
-    why: plan.why === '' ? 'slots moved on' : plan.why,
+    why: plan.why === '' || steps[0] !== plan.steps[0] ? 'slots moved on' : plan.why,
     steps,
     memory: { slots: { ...slots, triedMs: ctx.nowMs, tendedMs: isTended ? ctx.nowMs : slots.tendedMs } },
     events: isDrop ? [{ kind: 'slots.dropped', text: `${ctx.me}: ${plan.why}` }] : [],
-    soon: steps.some((step) => step.kind === 'createSlot' || step.kind === 'dropSlot'),
+    soon: steps.some((step) => isReshaping(step.kind)),
   };
 }
 

@@ -1,4 +1,4 @@
-import type { ClusterStatus } from '../model/cluster.ts';
+import type { ClusterStatus, ClusterView } from '../model/cluster.ts';
 import { LSN_ZERO } from '../model/lsn.ts';
 import { isStandbyCluster } from '../settings/is-standby-cluster.ts';
 import type { SlotInput } from '../slots/plan-slots.ts';
@@ -45,6 +45,12 @@ function recentlyGone(ctx: Context): ReadonlySet<string> {
   return new Set(recent.map(([name]) => name));
 }
 
+/** With use_slots off people keep slots of their own; those of members, and a standby's copies, would keep WAL for ever. */
+function leftBehind({ config, standby }: Context, { members, status }: ClusterView): ReadonlySet<string> {
+  const copies = standby === undefined ? [] : Object.keys(config.permanentSlots);
+  return new Set([...members.map(({ name }) => slotNameOf(name)), ...status.retainSlots, ...copies]);
+}
+
 /** Slots as they are and as they should be; undefined: the server does not answer. */
 export function slotInputOf(ctx: Context, keepsAll: boolean): SlotInput | undefined {
   const server = ctx.primary ?? ctx.standby;
@@ -55,8 +61,7 @@ export function slotInputOf(ctx: Context, keepsAll: boolean): SlotInput | undefi
     ignored: ctx.config.ignoreSlots,
     isPrimary: server.kind === 'primary',
     keepsAll: keepsAll || ctx.paused,
-    // With use_slots off people keep slots of their own; those that members left would keep WAL for ever.
-    droppable: ctx.config.useSlots ? undefined : new Set(ctx.view.members.map(({ name }) => slotNameOf(name))),
+    droppable: ctx.config.useSlots ? undefined : leftBehind(ctx, ctx.view),
     reachedLsn: ctx.primary?.flushLsn ?? ctx.standby?.replayedLsn ?? LSN_ZERO,
     broken: ctx.obs.postgres.brokenSlots ?? {},
   };

@@ -32,6 +32,11 @@ export function hasPatroniTold({ last, status }: ClusterView): boolean {
   return (status.optime ?? LSN_ZERO) > (last.value?.lsn ?? LSN_ZERO);
 }
 
+/** It makes no record of its reign: only /status and /history tell that one of Patroni was promoted past this timeline. */
+export function hasPatroniLedBeyond(view: ClusterView, timeline: number): boolean {
+  return hasPatroniTold(view) && timeline < clusterTimeline(view);
+}
+
 /** A crash cuts off a record that was not whole; no record is as long. */
 const LAST_RECORD_MAX = 16n * 1024n * 1024n;
 

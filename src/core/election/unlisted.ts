@@ -1,4 +1,5 @@
 import type { ClusterView } from '../model/cluster.ts';
+import { hasPatroniTold } from './remembered.ts';
 
 /** Why whom /failsafe does not name may not lead, even by an order, and the way out (docs/adr/0013). */
 export function unlistedText(listed: readonly string[]): string {
@@ -8,8 +9,12 @@ export function unlistedText(listed: readonly string[]): string {
 }
 
 /** As far as the store alone tells; undefined: /failsafe does not keep this member from leading. */
-export function unlistedBar({ config, failsafe, reign }: ClusterView, name: string): string | undefined {
+export function unlistedBar(view: ClusterView, name: string): string | undefined {
+  const { config, failsafe, reign } = view;
   const listed = Object.keys(failsafe.value ?? {});
-  if (config.value?.failsafeMode !== true || listed.length === 0) return undefined;
-  return listed.includes(name) || reign.value?.name === name ? undefined : unlistedText(listed);
+  const lastLeader = hasPatroniTold(view) ? undefined : reign.value?.name;
+  // A leader of ours may not know yet that the mode is off; one of Patroni's leaves the map behind.
+  const binds = config.value?.failsafeMode === true || lastLeader !== undefined;
+  if (!binds || listed.length === 0) return undefined;
+  return listed.includes(name) || lastLeader === name ? undefined : unlistedText(listed);
 }

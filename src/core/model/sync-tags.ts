@@ -1,11 +1,7 @@
-import { booleanFromWord } from '../settings/boolean-word.ts';
 import type { Tags } from './cluster.ts';
+import { flagOf } from './tags.ts';
 
 const PRIORITY_DEFAULT = 1;
-
-function flagOf(value: unknown): boolean | undefined {
-  return value === undefined || value === null ? undefined : booleanFromWord(value);
-}
 
 /** `sync_priority`: of the members that may be synchronous standbys, the higher is chosen first. 1 where nothing is said. */
 export function syncPriority(tags: Tags | undefined): number {

@@ -3,7 +3,8 @@ import type { Tags } from './cluster.ts';
 
 const PRIORITY_DEFAULT = 1;
 
-function flagOf(value: unknown): boolean | undefined {
+/** A tag as a flag, also where a member spells it as a word or a number; undefined: not set, or no such word. */
+export function flagOf(value: unknown): boolean | undefined {
   return value === undefined || value === null ? undefined : booleanFromWord(value);
 }
 

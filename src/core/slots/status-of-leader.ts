@@ -19,7 +19,8 @@ export function statusOfLeader(
     const isTold = tellsAll || Object.hasOwn(permanent, slot.name);
     if (at !== undefined && slot.isFailover !== true && isTold) slots[slot.name] = at;
   }
-  if (tellsAll) slots[slotNameOf(scene.me)] = leader.flushLsn;
+  const own = slotNameOf(scene.me);
+  if (tellsAll || Object.hasOwn(permanent, own)) slots[own] = leader.flushLsn;
   const retainSlots = tellsAll ? retained(seen, permanent) : [];
   return { optime: leader.flushLsn, slots, retainSlots };
 }

@@ -127,8 +127,8 @@ function addPermanent(
   if (slot.kind === 'physical') {
     if (name === slotNameOf(me) || !isPhysicalKept(scene, slot.clusterType)) return undefined;
     const owner = topology.members.find((member) => slotNameOf(member.name) === name);
-    const isExpectedActive = owner === undefined ? topology.leader === me : whomToFollow(topology, owner.name) === me;
-    slots.set(name, slots.get(name) ?? { kind: 'physical', name, isExpectedActive, position });
+    const ofNobody = { kind: 'physical', name, isExpectedActive: topology.leader === me, position } as const;
+    slots.set(name, slots.get(name) ?? (owner === undefined ? ofNobody : memberSlot(scene, owner)));
     return undefined;
   }
   if (topology.members.some((member) => slotNameOf(member.name) === name) || slots.has(name))

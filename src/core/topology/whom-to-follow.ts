@@ -1,4 +1,5 @@
 import type { Member, Tags } from '../model/cluster.ts';
+import { flagOf } from '../model/tags.ts';
 
 /** Members as they stand to each other by their tags. */
 export interface Topology {
@@ -11,7 +12,7 @@ export function tagsOf({ members }: Topology, name: string): Tags {
 }
 
 export function isNostream(topology: Topology, name: string): boolean {
-  return tagsOf(topology, name)['nostream'] === true;
+  return flagOf(tagsOf(topology, name)['nostream']) === true;
 }
 
 /** Whom `replicatefrom` names, if that is another member that there is. */

@@ -17,6 +17,11 @@ function unmanaged(given: Parameters<typeof observation>[0], more: Partial<Obser
   return { ...obs, self: { ...obs.self, unmanagedPid: obs.postgres.postmaster?.pid }, ...more };
 }
 
+function withoutWatchdog(obs: Observation): Observation {
+  const self = { ...obs.self, watchdog: { mode: 'required', safetyMarginS: 5 } } as const;
+  return { ...obs, self, watchdog: { kind: 'unusable', why: 'permission denied' } };
+}
+
 describe('a server that ran before any agent did', () => {
   const silent = { cluster: unknown('no answer') };
   ruleTable([
@@ -41,6 +46,12 @@ describe('a server that ran before any agent did', () => {
     {
       name: 'nor for a scope that is taken',
       obs: unmanaged({ postgres: primary(), cluster: view({ initialize: { value: '1234567890123', revision: 2 } }) }),
+      rule: 'F04',
+      steps: ['exit'],
+    },
+    {
+      name: 'nor for a watchdog that is required and cannot be used',
+      obs: withoutWatchdog(unmanaged({ postgres: primary(), cluster: BLANK })),
       rule: 'F04',
       steps: ['exit'],
     },

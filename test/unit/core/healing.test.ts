@@ -171,6 +171,12 @@ describe('what diverged', () => {
   });
 });
 
+test('a leader on timeline 1 empties the history of the cluster that it was upgraded from', () => {
+  const cluster = ledByB({ leader: leaderKey('a') });
+  const { plan } = ruled({ cluster, postgres: primary(), lease: held() }, { servingReign: 10 });
+  expect(plan.steps).toContainEqual({ kind: 'writeHistory', reign: 10, entries: [], revision: 11 });
+});
+
 test.each([
   { name: 'is well once it is on the timeline of the leader', timeline: 2, isWell: true },
   { name: 'and not before', timeline: 1, isWell: false },
@@ -592,6 +598,15 @@ describe('a primary that went while it led', () => {
     expect(ruled({ ...leading(), postgres: recovering, job }, { ...led, startingSinceMs: NOW_MS - 100 }).rule).toBe(
       'J20',
     );
+  });
+
+  test('is not killed in the start after a switchover that was taken back', () => {
+    const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
+    const starting = { ...gone, postmaster: { pid: 42, startTicks: 1 }, starting: true };
+    const obs = { ...leading(), postgres: starting, job: running({ kind: 'startPrimary', settings }, 100) };
+    const cluster = { ...obs.cluster, config: configKey({ primary_start_timeout: 0 }) };
+    expect(ruled({ ...obs, cluster }, { ...led, jobRule: 'S20' }).rule).toBe('J20');
+    expect(ruled({ ...obs, cluster }, { ...led, jobRule: 'D20' }).rule).toBe('D15');
   });
 
   test('is not killed in a restart that people asked for, which has a time of its own', () => {

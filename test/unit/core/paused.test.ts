@@ -702,3 +702,69 @@ describe('a pause that has ended', () => {
     expect(stepOf(decision, 'takeKey').takeOver.lastLeaderMark).toEqual({ name: 'b', revision: 0 });
   });
 });
+
+describe('what goes wrong beside a pause', () => {
+  const leading = { postgres: primary(), lease: held(), guard: armed, cluster: pausedView({ leader: leaderKey('a') }) };
+  const follows = pausedView({ leader: leaderKey('b'), members: members(member('b', { role: 'primary' })) });
+  const failed = {
+    ...exited({ kind: 'startStandby', follow: undefined, settings }),
+    outcome: { kind: 'failed', why: 'no' },
+  } as const;
+  const reinitialize = [{ kind: 'reinitialize', id: 3, force: false, fromLeader: false }] as const;
+  const patroniLed = {
+    unguarded: [mark('a')],
+    history: { value: [{ timeline: 1, lsn: at(900), reason: 'r' }], revision: 70 },
+    status: { optime: at(2000), slots: {}, retainSlots: [] },
+  };
+  table([
+    {
+      name: 'a member whose start has failed is left to people',
+      obs: { postgres: noted(down({ state: 'shut down in recovery' }, true)), cluster: follows, ended: failed },
+      mem: { pause: { downByUs: true, parallelOf: undefined } },
+      rule: 'Y75',
+      steps: [],
+    },
+    {
+      name: 'a note that cannot be written keeps no guard armed',
+      obs: { ...leading, undone: 'notePause' },
+      rule: 'Y10',
+      steps: ['markUnguarded', 'standDown'],
+    },
+    {
+      name: 'nor a standby from anything',
+      obs: { postgres: standby(), cluster: pausedView(), undone: 'notePause' },
+      rule: 'Y80',
+      steps: [],
+    },
+    {
+      name: 'nor one that cannot be taken away',
+      obs: { postgres: noted(standby()), cluster: view(), undone: 'notePause' },
+      rule: 'V30',
+      steps: ['putPledge'],
+    },
+    {
+      name: 'a member with the data of another cluster answers who asks for a copy',
+      obs: { postgres: noted(down({ systemId: '1234567890123' })), cluster: follows, requests: reinitialize },
+      rule: 'Y20',
+      steps: ['answer'],
+    },
+    {
+      name: 'so does a parallel primary',
+      obs: { postgres: noted(primary()), cluster: { ...follows, unguarded: [mark('a')] }, requests: reinitialize },
+      rule: 'Y50',
+      steps: ['answer'],
+    },
+    {
+      name: 'a primary that one of Patroni has replaced does not take the key',
+      obs: { postgres: noted(primary()), cluster: pausedView(patroniLed) },
+      rule: 'Y45',
+      steps: [],
+    },
+    {
+      name: 'and is fenced when the pause is over',
+      obs: { postgres: noted(primary()), cluster: view(patroniLed) },
+      rule: 'F30',
+      steps: ['fence'],
+    },
+  ]);
+});

@@ -45,9 +45,9 @@ describe('the safe winner after an outage', () => {
     expect(plan.missing).toContain('PostgreSQL running on b');
   });
 
-  test('is told to be barred where /failsafe does not name it', () => {
+  test.each([true, false])('is told to be barred where /failsafe does not name it, with failsafe_mode %s', (isOn) => {
     const failsafe = { value: { a: 'http://a' }, revision: 12 };
-    const config = configKey({ failsafe_mode: true });
+    const config = configKey({ failsafe_mode: isOn });
     const whole = planRecovery([facts('b', 1000)], view({ last: last(true), config, failsafe }));
     const behind = planRecovery([facts('b', 900)], view({ last: last(false), config, failsafe }));
     for (const told of [whole.why, behind.fallback?.price]) expect(told).toContain('b is not in /failsafe (a)');

@@ -321,6 +321,11 @@ describe('logical slots on a replica', () => {
     expect(steps(decision)).not.toContain('copySlots');
   });
 
+  test('are copied although a switchover is scheduled for another day', () => {
+    const failover = { value: { leader: 'b', scheduledAt: '2026-11-30T00:00:00+00:00' }, revision: 60 };
+    expect(copied(replica({ failover }))).toEqual(['R55', ['copySlots']]);
+  });
+
   test('are copied by one member after the other', () => {
     const first = replica({ members: [member('0'), ...members()] }, fed, {
       slots: ['0', 'b', 'c'].map((name) => physicalSlot(name)),
@@ -380,6 +385,24 @@ describe('logical slots on a replica', () => {
       fed,
     );
     expect([decision.rule, steps(decision)]).toEqual(['J10', ['cancelJob']]);
+  });
+});
+
+describe('slots that would keep WAL for ever', () => {
+  const streaming = { status: 'streaming', upstream: upstream('b'), slot: 'a', timeline: 1 } as const;
+  const streams = { upstream: upstream('b'), receiver: streaming, receiverRuns: true };
+
+  test('move on although another cannot be made', () => {
+    const lacking = { ...streams, slots: [physicalSlot('b', { restartLsn: at(800) })] };
+    expect(steps(following({ standby: lacking }))).toEqual(['createSlot', 'advanceSlots']);
+    expect(steps(following({ standby: lacking, more: { undone: 'createSlot' } }))).toEqual(['advanceSlots']);
+  });
+
+  test('go from a standby with use_slots: copies of permanent ones too, but none of people', () => {
+    const config = { postgresql: { use_slots: false }, slots: { x: { type: 'physical' } } };
+    const slots = ['x', 'theirs'].map((name) => physicalSlot(name));
+    const { plan } = following({ config, standby: { ...streams, receiver: { ...streaming, slot: undefined }, slots } });
+    expect(plan.steps).toEqual([{ kind: 'dropSlot', name: 'x' }]);
   });
 });
 

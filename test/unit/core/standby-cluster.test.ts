@@ -584,6 +584,33 @@ const copying = (from: string) => ({
   cancelled: false,
 });
 
+describe('the leader of a standby cluster', () => {
+  test('has the whole time of a start after a copy that took longer than that', () => {
+    const ended = {
+      job: copying('far:5433').job,
+      outcome: { kind: 'done', facts: {} },
+      startedMs: 0,
+      endedMs: NOW_MS,
+    } as const;
+    const copied = leads({ postgres: down({ state: 'in archive recovery' }, true), ended });
+    expect(decide(copied, memory({ startingSinceMs: 0 })).plan.verdict.kind).toBe('renew');
+  });
+
+  test('is not ended for a restart that failed once it has come up after all', () => {
+    const after = decide(leads({ cluster: ofStandby(quiet) }), memory({ ...settled, restartFailedReign: 10 }));
+    expect([after.plan.steps.map(({ kind }) => kind).includes('fence'), after.memory.restartFailedReign]).toEqual([
+      false,
+      undefined,
+    ]);
+  });
+
+  test('is not well without its stream, though it is tagged nostream', () => {
+    const self = { ...observation().self, tags: { nostream: true } };
+    const after = decide(leads({ self, postgres: following({ receiver: undefined }) }), memory(settled));
+    expect(after.memory.notStreamingSinceMs).toBe(NOW_MS);
+  });
+});
+
 describe('the first member', () => {
   ruleTable(BIRTH);
 

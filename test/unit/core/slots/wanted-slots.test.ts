@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Member, MemberData } from '../../../../src/core/model/cluster.ts';
 import { needsFeedback } from '../../../../src/core/slots/needs-feedback.ts';
+import { statusOfLeader } from '../../../../src/core/slots/status-of-leader.ts';
 import { type SlotScene, wantedSlots } from '../../../../src/core/slots/wanted-slots.ts';
 import { at, config, member } from '../../../support/core-builders.ts';
 
@@ -181,5 +182,24 @@ describe('hot_standby_feedback is wanted', () => {
     ['not in a standby cluster', { me: 'b', config: { slots: L }, isStandbyCluster: true }, false],
   ])('%s', (_name, given, expected) => {
     expect(needsFeedback(scene(given))).toBe(expected);
+  });
+});
+
+test('a member that spells nostream as a word has no slot either', () => {
+  expect(names({ members: { c: tagged({ nostream: 'true' }) } })).toEqual(['b']);
+});
+
+describe('permanent slots named after members, where no others are kept', () => {
+  const named = { ...AT_ONCE, slots: { a: { type: 'physical' }, c: { type: 'physical' } } };
+
+  test('the leader tells how far its own may move', () => {
+    const told = statusOfLeader(scene({ config: named }), { flushLsn: at(1000), slots: [] }, undefined);
+    expect(told.slots).toEqual({ a: at(1000) });
+  });
+
+  test('that of a member in a cascade moves by what the member tells', () => {
+    const members = { c: { ...cascade.c, xlogLocation: at(950) } };
+    const { slots } = wantedSlots(scene({ config: named, members, told: { c: at(100) } }));
+    expect(slots.get('c')).toMatchObject({ isExpectedActive: false, position: at(950) });
   });
 });
