@@ -32,7 +32,7 @@ function lacksNote({ obs }: Context): boolean {
 /** No later rule is asked of such a member: who wants something of it is told why nothing comes of that. */
 function refusing({ obs, mem }: Context, why: string): Ruling {
   const steps = obs.requests
-    .filter(({ kind, id }) => (kind === 'reinitialize' || kind === 'restart') && id !== mem.restart?.requestId)
+    .filter(({ kind, id }) => kind !== 'shutdown' && id !== mem.restart?.requestId)
     .map(({ id }) => ({ kind: 'answer', requestId: id, ok: false, text: why }) as const);
   return { ...nothing(why), steps };
 }
@@ -149,8 +149,8 @@ function whoReplacedIt({ me }: Context, view: ClusterView, timeline: number): st
   const reign = view.reign.value;
   if (namedInPause(view) === me) return undefined;
   const remedy = `has led since; bring it back, or give up its commits by a failover to ${me}`;
-  if (hasPatroniLedBeyond(view, timeline)) return `a member of Patroni ${remedy}`;
-  if (reign === undefined || reign.name === me) return undefined;
+  if (reign === undefined || reign.name === me)
+    return hasPatroniLedBeyond(view, timeline) ? `a member of Patroni ${remedy}` : undefined;
   const isLeftBehind = timeline <= (reign.from?.timeline ?? 0) || timeline < (view.last.value?.timeline ?? 0);
   return isLeftBehind ? `${reign.name} ${remedy}` : undefined;
 }

@@ -34,7 +34,8 @@ export function hasPatroniTold({ last, status }: ClusterView): boolean {
 
 /** It makes no record of its reign: only /status and /history tell that one of Patroni was promoted past this timeline. */
 export function hasPatroniLedBeyond(view: ClusterView, timeline: number): boolean {
-  return hasPatroniTold(view) && timeline < clusterTimeline(view);
+  const isToldSince = hasPatroniTold(view) || view.history.revision > view.last.revision;
+  return isToldSince && timeline < clusterTimeline(view);
 }
 
 /** A crash cuts off a record that was not whole; no record is as long. */

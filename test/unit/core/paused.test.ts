@@ -761,6 +761,12 @@ describe('what goes wrong beside a pause', () => {
       steps: [],
     },
     {
+      name: 'nor where that one lagged, and has written less than this one told',
+      obs: { postgres: noted(primary()), cluster: pausedView({ ...patroniLed, status: view().status }) },
+      rule: 'Y45',
+      steps: [],
+    },
+    {
       name: 'and is fenced when the pause is over',
       obs: { postgres: noted(primary()), cluster: view(patroniLed) },
       rule: 'F30',

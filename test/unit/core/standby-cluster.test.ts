@@ -604,6 +604,16 @@ describe('the leader of a standby cluster', () => {
     ]);
   });
 
+  test('keeps its permanent slots with use_slots off: they are no copies', () => {
+    const config = configKey({ ...RAW, postgresql: { use_slots: false }, slots: { barman: { type: 'physical' } } });
+    const obs = leads({
+      cluster: ofStandby({ ...quiet, config }),
+      postgres: following({ slots: [physicalSlot('barman'), physicalSlot('b')] }),
+    });
+    const dropped = decide(obs, memory(settled)).plan.steps.filter((step) => step.kind === 'dropSlot');
+    expect(dropped).toEqual([{ kind: 'dropSlot', name: 'b' }]);
+  });
+
   test('is not well without its stream, though it is tagged nostream', () => {
     const self = { ...observation().self, tags: { nostream: true } };
     const after = decide(leads({ self, postgres: following({ receiver: undefined }) }), memory(settled));
