@@ -608,9 +608,14 @@ describe('the leader of a standby cluster', () => {
     const config = configKey({ ...RAW, postgresql: { use_slots: false }, slots: { barman: { type: 'physical' } } });
     const obs = leads({
       cluster: ofStandby({ ...quiet, config }),
-      postgres: following({ slots: [physicalSlot('barman'), physicalSlot('b')] }),
+      postgres: following({
+        receiver: { ...streaming, slot: undefined },
+        slots: [physicalSlot('barman'), physicalSlot('b')],
+      }),
     });
-    const dropped = decide(obs, memory(settled)).plan.steps.filter((step) => step.kind === 'dropSlot');
+    const dropped = decide(obs, memory({ ...settled, remoteGiven: 'far:5433 ' })).plan.steps.filter(
+      (step) => step.kind === 'dropSlot',
+    );
     expect(dropped).toEqual([{ kind: 'dropSlot', name: 'b' }]);
   });
 
