@@ -27,7 +27,7 @@ test.each([
   expect((await simulate({ seed })).violation).toBeUndefined();
 });
 
-test.each([
+test.concurrent.each([
   { seed: 101_066, found: 'the checkers held an asynchronous leader that thawed to the /sync of its successor' },
   { seed: 103_168, found: 'the checkers took a member with the data of another cluster for electable' },
   { seed: 104_343, found: 'the checkers waited for a last leader that had come back with nofailover' },
