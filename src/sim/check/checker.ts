@@ -95,7 +95,7 @@ export class Checker implements Witness {
       nowMs: () => this.agenda.nowMs,
       hosts,
       guardOf,
-      isAgentSettled: (name, lengthMs) => this.guards.isAgentSettled(name, lengthMs),
+      isSettled: (name, lengthMs) => this.guards.isSettled(name, lengthMs),
       fail,
     });
     this.isGuarded = scene.options.isGuarded !== false;

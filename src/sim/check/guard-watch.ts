@@ -25,7 +25,8 @@ export class GuardWatch {
   private readonly nowMs: () => number;
   /** When a member was last without both: the other of the two that begins, or goes on, ends that. */
   private readonly aloneUntil = new Map<string, number>();
-  private readonly agentUp = new Map<string, number>();
+  /** When agent or guard last began or went on. */
+  private readonly lastUp = new Map<string, number>();
 
   constructor(of: (name: string) => Fencers | undefined, nowMs: () => number) {
     this.of = of;
@@ -36,16 +37,16 @@ export class GuardWatch {
   noteUp(name: string, program: 'agent' | 'guard'): void {
     const member = this.of(name);
     if (member === undefined) return;
-    if (program === 'agent') this.agentUp.set(name, this.nowMs());
+    this.lastUp.set(name, this.nowMs());
     const isOtherDown = program === 'agent' ? isGuardAway(member) : isAgentDown(member);
     if (isOtherDown) this.aloneUntil.set(name, this.nowMs());
   }
 
-  /** The agent has been able to do what it wants for so long. */
-  isAgentSettled(name: string, lengthMs: number): boolean {
+  /** The agent has been able to do what it wants for so long, and its guard has not just gone on. */
+  isSettled(name: string, lengthMs: number): boolean {
     const member = this.of(name);
     if (member === undefined || isAgentDown(member) || member.machine.frozen) return false;
-    const sinceMs = Math.max(this.agentUp.get(name) ?? Number.NEGATIVE_INFINITY, member.machine.thawedAtMs);
+    const sinceMs = Math.max(this.lastUp.get(name) ?? Number.NEGATIVE_INFINITY, member.machine.thawedAtMs);
     return this.nowMs() - sinceMs >= lengthMs;
   }
 

@@ -12,8 +12,8 @@ export interface PauseScene {
   readonly hosts: ReadonlyMap<string, PgHost>;
   /** away: it was killed, and what it was told has not run out yet. */
   readonly guardOf: (name: string) => GuardState['kind'] | 'away';
-  /** For so long the agent of a member has run without a stop. */
-  readonly isAgentSettled: (name: string, lengthMs: number) => boolean;
+  /** For so long the agent of a member has run without a stop, and its guard has not just gone on. */
+  readonly isSettled: (name: string, lengthMs: number) => boolean;
   readonly fail: (invariant: string, text: string) => void;
 }
 
@@ -53,8 +53,8 @@ export class PauseCheck {
     const { isPaused, marks } = ledger();
     this.notePause(isPaused);
     if (!isPaused || !marks.has(host.name) || host.server?.role !== 'primary') return;
-    // Whoever stood still between the mark and its word to the guard has a guard that knows of no pause.
-    const isSettled = this.scene.isAgentSettled(host.name, SETTLED_MS);
+    // Where agent or guard stood still between the mark and the word to the guard, that knows of no pause.
+    const isSettled = this.scene.isSettled(host.name, SETTLED_MS);
     if (!isSettled || nowMs() - (this.pausedSinceMs ?? nowMs()) < SETTLED_MS) return;
     fail('I9', `${host.name} is fenced in pause`);
   }
