@@ -1,9 +1,9 @@
 // Agent and guard know PostgreSQL by what /proc tells of its processes, and fence it by signals. Without the rights for both they
 // would take a running primary for one that is down.
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pidFrom } from '../postgres/find-postmaster.ts';
-import { isRunning, readProcess, workingDirectory } from '../postgres/process-table.ts';
+import { isRunning, readProcess, statusField, workingDirectory } from '../postgres/process-table.ts';
+import { readIfPresent } from '../postgres/write-file.ts';
 import { Refusal } from './refusal.ts';
 
 /** What root needs for the processes of another account, by the bits of capabilities(7). */
@@ -13,9 +13,9 @@ const CAPABILITIES = [
 ] as const;
 
 /** Throws a refusal where this agent could not see or end the PostgreSQL of `dataDir`. */
-export function requireOversight(dataDir: string): void {
+export async function requireOversight(dataDir: string): Promise<void> {
   if (process.getuid?.() === 0) return requireCapabilities();
-  const pid = pidFrom(textOf(join(dataDir, 'postmaster.pid')));
+  const pid = pidFrom(await readIfPresent(join(dataDir, 'postmaster.pid')).catch(() => undefined));
   if (pid === undefined || !isHiddenServer(pid)) return;
   throw new Refusal(
     `PostgreSQL runs with pid ${pid}, but /proc/${pid}/cwd may not be read, so that it could not be fenced.\n` +
@@ -24,13 +24,13 @@ export function requireOversight(dataDir: string): void {
 }
 
 function requireCapabilities(): void {
-  const mask = statusField('self', 'CapEff');
+  const mask = statusField(process.pid, 'CapEff');
   if (mask === undefined) return;
   const lacking = CAPABILITIES.filter(({ bit }) => ((BigInt(`0x${mask}`) >> bit) & 1n) === 0n);
   if (lacking.length === 0) return;
   throw new Refusal(
     `As root without ${lacking.map(({ name }) => name).join(' and ')}, kornak could not fence PostgreSQL, which runs under another account.\n` +
-      'Start kornak as the account that owns the data directory, or give it that (docker run --cap-add, CapabilityBoundingSet=).',
+      'Start kornak as the account that owns the data directory, or grant what is missing (docker run --cap-add, CapabilityBoundingSet=).',
   );
 }
 
@@ -41,17 +41,4 @@ function isHiddenServer(pid: number): boolean {
   if (!isOurs || workingDirectory(pid) !== undefined) return false;
   const found = readProcess(pid);
   return found !== undefined && isRunning(found);
-}
-
-/** Its first word. */
-function statusField(pid: number | 'self', field: string): string | undefined {
-  return new RegExp(`^${field}:\\s*(\\S+)`, 'm').exec(textOf(`/proc/${pid}/status`) ?? '')?.[1];
-}
-
-function textOf(path: string): string | undefined {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return undefined;
-  }
 }

@@ -45,7 +45,7 @@ export async function prepare({ config, place }: Loaded & { readonly config: Loc
   const isNew = !existsSync(stateDir);
   // A second agent would otherwise be told of ports in use, which is true and does not help.
   if (!isNew) lockDataDir(stateDir, dataDir);
-  requireOversight(dataDir);
+  await requireOversight(dataDir);
   const found = await checkEnvironment(config, { env: process.env, isStrict: false, ignoresPorts: false, place });
   if (found.some(({ severity }) => severity === 'error')) throw refusalFor(found);
   const runAs = accountFor(dataDir);

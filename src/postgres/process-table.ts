@@ -120,6 +120,11 @@ export function title(pid: number): string {
   return readProc(`${pid}/cmdline`)?.replaceAll('\0', ' ').trim() ?? '';
 }
 
+/** The first word of a line of /proc/PID/status. */
+export function statusField(pid: number, field: string): string | undefined {
+  return new RegExp(`^${field}:\\s*(\\S+)`, 'm').exec(readProc(`${pid}/status`) ?? '')?.[1];
+}
+
 /** Whether a signal was sent that the process has not taken yet, for all that can be read. */
 export function hasPendingSignal(pid: number, signalNumber: number): boolean {
   const masks = [...(readProc(`${pid}/status`)?.matchAll(/^(?:SigPnd|ShdPnd):\s*([0-9a-f]+)$/gm) ?? [])];

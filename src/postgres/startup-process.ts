@@ -32,7 +32,7 @@ export async function startupHasRead(postmaster: PostmasterId, deadline: Deadlin
 
 /**
  * Ends its sleep between two tries of a source of WAL. Told to stop just before that, PostgreSQL 12 was seen to sleep on for 5 s,
- * whatever `wal_retrieve_retry_interval` says, and a postmaster that shuts down passes no reload on. Later versions only read their
+ * also with a `wal_retrieve_retry_interval` of 1 s, and a postmaster that shuts down passes no reload on. Later versions only read their
  * configuration once more.
  */
 export function wakeStartup(postmaster: PostmasterId): void {

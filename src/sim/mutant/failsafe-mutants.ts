@@ -18,7 +18,6 @@ export function bridged(options: Options, weights: Partial<Readonly<Record<Fault
   };
 }
 
-/** With a long lease: a short promise is over before an agent that has just started could lead. */
 export function restartedUnderPromise(options: Options): Options {
   return { ...bridged(options, {}), leaderTtlMs: 10_000, faultEveryMs: 60_000, restartsUnderPromiseEveryMs: 15_000 };
 }

@@ -9,7 +9,7 @@ import { AgentRig, type Member, postmasterPid, statusOf } from './agent-rig.ts';
 
 const OVERSIGHT = new URL('../../../dist/agent/oversight.js', import.meta.url).href;
 const ASK_OVERSIGHT = `const { requireOversight } = await import(${JSON.stringify(OVERSIGHT)});
-  process.setgid(process.argv[1]); process.setuid('postgres'); requireOversight(process.argv[2]);`;
+  process.setgid(process.argv[1]); process.setuid('postgres'); await requireOversight(process.argv[2]);`;
 
 let rig: AgentRig;
 beforeEach(async () => {

@@ -5,9 +5,10 @@ import { binDirOf } from '../../support/postgres-versions.ts';
 import { slotsOf } from '../../support/slots-of.ts';
 
 const binDir = binDirOf(17);
+const title = `failover slots of PostgreSQL 17${binDir === undefined ? ' (skipped: it is not installed)' : ''}`;
 const PARAMETERS = { wal_level: 'logical', hot_standby_feedback: 'on', sync_replication_slots: 'on' };
 
-describe.skipIf(binDir === undefined)('failover slots of PostgreSQL 17', () => {
+describe.skipIf(binDir === undefined)(title, () => {
   let cluster: TestCluster;
   beforeAll(async () => {
     const dcs = { loop_wait: 2, kornak: { leader_ttl: 10 }, postgresql: { parameters: PARAMETERS } };

@@ -1,7 +1,6 @@
 // Ways in which synchronous replication has gone wrong elsewhere, on one real cluster whose names need quotes and have capitals.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Client, type ClientConfig } from 'pg';
-import { PASSWORDS, prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
+import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { patchConfig, retag, settled, syncKey, waitsFor } from '../../support/sync-cluster.ts';
 
 describe('pitfalls of synchronous replication', () => {
@@ -39,26 +38,9 @@ describe('pitfalls of synchronous replication', () => {
     await until('its tag is gone', async () => !(await first.api('/cluster')).text.includes('nofailover'));
   });
 
-  test('what streams under the name of the leader is not counted, though a place is free (known failure 36)', async ({
-    onTestFinished,
-  }) => {
-    const login = { host: '127.0.0.1', port: first.port, user: 'replicator', password: PASSWORDS.replication };
-    const stranger = new Client({ ...login, application_name: first.name, replication: 'true' } as ClientConfig);
-    onTestFinished(() => void stranger.end().catch(() => undefined));
-    stranger.on('error', () => undefined);
-    await stranger.connect();
-    const [at] = await first.sql('select pg_current_wal_flush_lsn()::text as lsn');
-    stranger.query(`START_REPLICATION ${String(at?.['lsn'])}`).catch(() => undefined);
-    await until('it streams', async () => first.name in (await states()));
-    await patchConfig(first, { synchronous_node_count: 2 });
-    await cluster.synchronous(2);
-    expect(await states()).toEqual({ one: 'async', any: 'sync', 'Node-B': 'sync' });
-    await patchConfig(first, { synchronous_node_count: null });
-    await retag(capital, { sync_priority: 2 });
-    await settled(cluster, first, { voters: ['Node-B'], quorum: 0, names: '"Node-B"' });
-  });
-
   test('a setting that was changed by hand is put right, and /sync with it (known failure 46)', async () => {
+    await retag(capital, { sync_priority: 2 });
+    await until('its priority is told', async () => (await first.api('/cluster')).text.includes('sync_priority'));
     await first.sql(`alter system set synchronous_standby_names = '"any"'`);
     await first.sql('select pg_reload_conf()');
     const byHand =

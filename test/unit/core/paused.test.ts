@@ -767,6 +767,18 @@ describe('what goes wrong beside a pause', () => {
       steps: [],
     },
     {
+      name: 'nor where /status alone is newer than what this one told',
+      obs: {
+        postgres: noted(primary()),
+        cluster: pausedView({
+          ...patroniLed,
+          last: { value: { name: 'a', reign: 10, timeline: 1, lsn: at(1000), final: false }, revision: 80 },
+        }),
+      },
+      rule: 'Y45',
+      steps: [],
+    },
+    {
       name: 'and is fenced when the pause is over',
       obs: { postgres: noted(primary()), cluster: view(patroniLed) },
       rule: 'F30',

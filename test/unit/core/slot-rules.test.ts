@@ -398,7 +398,7 @@ describe('slots that would keep WAL for ever', () => {
     expect(steps(following({ standby: lacking, more: { undone: 'createSlot' } }))).toEqual(['advanceSlots']);
   });
 
-  test('go from a standby with use_slots: copies of permanent ones too, but none of people', () => {
+  test('go from a standby with use_slots off: copies of permanent ones too, but none of people', () => {
     const config = { postgresql: { use_slots: false }, slots: { x: { type: 'physical' } } };
     const slots = ['x', 'theirs'].map((name) => physicalSlot(name));
     const { plan } = following({ config, standby: { ...streams, receiver: { ...streaming, slot: undefined }, slots } });
