@@ -19,6 +19,8 @@ export interface Options {
   readonly upgradesEveryMs?: number;
   /** Mean time between two restarts of all agents that are bound by a promise; absent: only chance brings one about. */
   readonly restartsUnderPromiseEveryMs?: number;
+  /** Mean time between two voters that come back with an empty disk; absent: none does. */
+  readonly disksLostEveryMs?: number;
   readonly divergence: 'keep' | 'hold';
   readonly isFailsafe: boolean;
   readonly maximumLagBytes: number;

@@ -3,6 +3,7 @@ import type { Violation } from './check/violation.ts';
 import { watchHangs } from './check/hang-watch.ts';
 import { Cluster } from './cluster/cluster.ts';
 import { Injector } from './fault/injector.ts';
+import { lostDisks } from './fault/lost-disks.ts';
 import { ProgramPauses } from './fault/program-pauses.ts';
 import { RareFaults } from './fault/rare.ts';
 import { restartsUnderPromise } from './fault/restarts-under-promise.ts';
@@ -86,6 +87,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   const pauses = new ProgramPauses(cluster, new Chance(options.seed ^ 0x165667b1));
   const upgrading = upgrades(cluster, new Chance(options.seed ^ 0x1f83d9ab));
   const restarts = restartsUnderPromise(cluster, new Chance(options.seed ^ 0x5be0cd19));
+  const losses = lostDisks(cluster, new Chance(options.seed ^ 0x9b05688c));
   if (options.leaderHangsMsMax !== undefined) watchHangs(cluster, options.leaderHangsMsMax);
   const events = {
     count: 0,
@@ -97,6 +99,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   pauses.end();
   upgrading.end();
   restarts.end();
+  losses.end();
   injector.heal();
   const healedAtMs = cluster.agenda.nowMs;
   await untilWhole(cluster, healedAtMs + options.healingMs, events);
@@ -105,7 +108,8 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
 
 function optionsFor({ seed, isSoak, mutant }: RunRequest): Options {
   const chosen = isSoak === true ? soakOptionsOf(optionsOf(seed)) : optionsOf(seed);
-  return mutant === undefined ? withRestarts(withUpgrades(withPauses(chosen))) : (mutant.options?.(chosen) ?? chosen);
+  if (mutant !== undefined) return mutant.options?.(chosen) ?? chosen;
+  return withLostDisks(withRestarts(withUpgrades(withPauses(chosen))));
 }
 
 /** In two seeds of eight, which have neither rare faults nor spells as a standby cluster. */
@@ -123,6 +127,12 @@ function withUpgrades(options: Options): Options {
 function withRestarts(options: Options): Options {
   const isChosen = options.seed % 11 === 7 && options.isFailsafe;
   return isChosen ? { ...options, restartsUnderPromiseEveryMs: 2 * options.faultEveryMs } : options;
+}
+
+/** In one seed of thirteen, where there are voters. */
+function withLostDisks(options: Options): Options {
+  const isChosen = options.seed % 13 === 5 && options.isSynchronous;
+  return isChosen ? { ...options, disksLostEveryMs: 4 * options.faultEveryMs } : options;
 }
 
 /** Lets things happen until a time, or until an invariant does not hold. */

@@ -32,6 +32,7 @@ test.concurrent.each([
   { seed: 103_168, found: 'the checkers took a member with the data of another cluster for electable' },
   { seed: 104_343, found: 'the checkers waited for a last leader that had come back with nofailover' },
   { seed: 106_386, found: 'the checkers took a guard that had stood still since before a pause to know of it' },
+  { seed: 108_220, found: 'who was ordered to lead and had told nothing yet was held to the position given up' },
   { seed: 101_101, found: 'ordinary promotions caught up with the number that a promotion by hand was given' },
 ])('seed $seed of a soak: $found', async ({ seed }) => {
   const args = [join(import.meta.dirname, '../../scripts/sim.mjs'), '--long', '--seed', String(seed)];

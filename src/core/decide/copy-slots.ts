@@ -1,6 +1,5 @@
 import type { StandbyStatus } from '../model/local-postgres.ts';
 import type { LogicalSlotCopy } from '../model/logical-slot.ts';
-import { epochMsOf } from '../model/timestamp.ts';
 import { slotsToCopy } from '../slots/plan-slots.ts';
 import type { WantedSlot } from '../slots/wanted-slots.ts';
 import {
@@ -12,6 +11,7 @@ import {
   settingsWith,
   startJob,
 } from './context.ts';
+import { scheduledMs } from './due.ts';
 import { LIMITS } from './limits.ts';
 import { slotInputOf, targetToFollow } from './slot-scene.ts';
 
@@ -61,7 +61,7 @@ function slotsWanted(ctx: Context, standby: StandbyStatus): readonly LogicalSlot
 function isSwitchoverNear({ view, obs }: Context): boolean {
   const request = view?.failover.value;
   if (request === undefined) return false;
-  const atMs = request.scheduledAt === undefined ? undefined : epochMsOf(request.scheduledAt);
+  const atMs = scheduledMs(request);
   return atMs === undefined || atMs - obs.wallMs <= LIMITS.copySlotsMs;
 }
 

@@ -1,3 +1,4 @@
+import { lsnToText } from '../model/lsn.ts';
 import type { Memory } from '../model/memory.ts';
 import type { Step } from '../model/plan.ts';
 import { syncChore } from './chore-sync.ts';
@@ -7,6 +8,9 @@ import type { Chore, Leading } from './leading.ts';
 import { failsafeChore } from './failsafe-chore.ts';
 import { LIMITS } from './limits.ts';
 import { slotChore, statusChore } from './slot-chores.ts';
+
+/** Of a history that is emptied, the newest so many ends of timelines stay in the events. */
+const ENDS_RECORDED = 20;
 
 function leading(ctx: Context): Leading | undefined {
   if (
@@ -24,7 +28,10 @@ function historyChore({ ctx, held, primary }: Leading): Chore | undefined {
   if (primary.timeline === 1 && entries.length > 0) {
     // After pg_upgrade: check_timeline would hold every standby to the old cluster's number.
     const steps = [{ kind: 'writeHistory', reign: held.reign, entries: [], revision }] as const;
-    return { why: 'timeline 1 has no history: /history is emptied', steps, soon: true };
+    const why = 'timeline 1 has no history: /history is emptied';
+    const ends = entries.slice(-ENDS_RECORDED).map(({ timeline, lsn }) => `${timeline} at ${lsnToText(lsn)}`);
+    const record = { kind: 'history.emptied', text: why, evidence: { ends: ends.join('; ') } } as const;
+    return { why, steps, events: ctx.obs.undone === 'writeHistory' ? [] : [record], soon: true };
   }
   // Whoever has diverged waits for it: what somebody made of it meanwhile is looked at as well.
   if (primary.timeline === 1 || (revision > held.reign && entries.length > 0)) {

@@ -95,7 +95,7 @@ function warnForeign(ctx: Context): Ruling | undefined {
   if (!ctx.paused || ctx.view === undefined || localSystemId(ctx) === undefined || !isForeign(ctx, ctx.view))
     return undefined;
   const why = `the data directory belongs to another cluster: its system identifier is ${localSystemId(ctx)}, /initialize says ${ctx.view.initialize.value}; this member is refused when the pause ends`;
-  if (ctx.held === undefined) return refusing(ctx, `${why}, unless its data directory is emptied`);
+  if (ctx.held === undefined) return refusing(ctx, `${why}, unless its data directory is moved aside`);
   return soon(why, [releaseStep(ctx, ctx.held.reign, undefined)]);
 }
 

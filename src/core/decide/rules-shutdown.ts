@@ -28,9 +28,12 @@ function leaveSync(ctx: Context): Ruling | undefined {
 function stop(ctx: Context): Ruling | undefined {
   if (!asked(ctx) || ctx.obs.postgres.postmaster === undefined) return undefined;
   const checkpointFirst = ctx.primary !== undefined;
+  const why = 'the agent is shutting down';
+  // Nobody serves while the key waits for a slow archive.
+  const leavesArchiver = ctx.held !== undefined;
   return {
     why: 'shutting down: PostgreSQL is stopped',
-    steps: [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst, why: 'the agent is shutting down' })],
+    steps: [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst, leavesArchiver, why })],
     wakeInMs: LIMITS.paceMs,
   };
 }

@@ -18,9 +18,9 @@ export function isStartOverdue(ctx: Context): boolean {
 }
 
 /** Nothing has failed: a restart that people asked for, or the start after a switchover was taken back. Each has a time of its own. */
-function isPlannedStart({ obs, mem }: Context): boolean {
-  const kind = obs.job?.job.kind;
-  return kind === 'restart' || (kind === 'startPrimary' && mem.jobRule === 'S20');
+function isPlannedStart({ obs }: Context): boolean {
+  const job = obs.job?.job;
+  return job?.kind === 'restart' || (job?.kind === 'startPrimary' && job.isPlanned === true);
 }
 
 /** A recovery without end would keep the lock from everybody (known failure 74). */

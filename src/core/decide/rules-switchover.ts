@@ -253,7 +253,7 @@ function takeBack(ctx: Context): Ruling | undefined {
       ...(mem.switchover.revision === 0 || mem.switchover.revision !== view.failover.revision
         ? []
         : [{ kind: 'writeFailover', value: undefined, revision: view.failover.revision } as const]),
-      startJob(ctx, { kind: 'startPrimary', settings: settingsWith(ctx, syncNames) }, LIMITS.takeUpMs),
+      startJob(ctx, { kind: 'startPrimary', settings: settingsWith(ctx, syncNames), isPlanned: true }, LIMITS.takeUpMs),
     ],
     memory: { switchover: undefined, syncNamesSet: syncNames, ...settingsGiven(ctx) },
     events: [{ kind: 'switchover.refused', text: why }],

@@ -46,8 +46,8 @@ function recentlyGone(ctx: Context): ReadonlySet<string> {
 }
 
 /** With use_slots off people keep slots of their own; those of members, and a standby's copies, would keep WAL for ever. */
-function leftBehind({ config, standby, held }: Context, { members, status }: ClusterView): ReadonlySet<string> {
-  const copies = standby === undefined || held !== undefined ? [] : Object.keys(config.permanentSlots);
+function leftBehind({ config, standby, mem }: Context, { members, status }: ClusterView): ReadonlySet<string> {
+  const copies = standby !== undefined && mem.slots.hasCopies ? Object.keys(config.permanentSlots) : [];
   return new Set([...members.map(({ name }) => slotNameOf(name)), ...status.retainSlots, ...copies]);
 }
 

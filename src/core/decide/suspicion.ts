@@ -5,8 +5,8 @@ import { LEASE_ROUNDING_MS, standingRearm } from '../model/lease-age.ts';
 import type { StandbyStatus } from '../model/local-postgres.ts';
 import type { Memory, Suspicion } from '../model/memory.ts';
 import { renewalTry } from '../model/renewal-try.ts';
-import { epochMsOf } from '../model/timestamp.ts';
 import type { Context } from './context.ts';
+import { scheduledMs } from './due.ts';
 import { boundMs } from './failsafe.ts';
 import { LIMITS } from './limits.ts';
 import { type Revocable, revocableLeader } from './revocable.ts';
@@ -17,7 +17,7 @@ function isAtWork(ctx: Context, { view, data }: Revocable): boolean {
   if (ctx.obs.leaderSigns?.said === 'stopping' || boundMs(ctx) > 0) return true;
   const request = view.failover.value;
   if (request === undefined) return false;
-  const atMs = request.scheduledAt === undefined ? undefined : epochMsOf(request.scheduledAt);
+  const atMs = scheduledMs(request);
   return atMs === undefined || atMs <= ctx.obs.wallMs;
 }
 

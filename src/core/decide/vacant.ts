@@ -2,9 +2,9 @@ import { rememberedOf } from '../election/remembered.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import type { StandbyStatus } from '../model/local-postgres.ts';
 import type { WalPosition } from '../model/lsn.ts';
-import { epochMsOf } from '../model/timestamp.ts';
 import type { Suspicion } from '../model/memory.ts';
 import type { Context } from './context.ts';
+import { scheduledMs } from './due.ts';
 import { suspected } from './suspicion.ts';
 
 export interface Vacant {
@@ -54,7 +54,7 @@ function withoutLossyRequest(ctx: Context, view: ClusterView, standby: StandbySt
 /** Whom a switchover names that is scheduled for later has nothing to do with an outage now. */
 function withoutFutureRequest({ obs }: Context, view: ClusterView): ClusterView {
   const { value, revision } = view.failover;
-  const atMs = value?.scheduledAt === undefined ? undefined : epochMsOf(value.scheduledAt);
+  const atMs = value === undefined ? undefined : scheduledMs(value);
   return atMs !== undefined && atMs > obs.wallMs ? { ...view, failover: { value: undefined, revision } } : view;
 }
 

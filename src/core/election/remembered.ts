@@ -51,9 +51,20 @@ export function bytesBehind(view: ClusterView, position: WalPosition): bigint {
   const remembered = rememberedOf(view);
   if (remembered === undefined) return 0n;
   const { lsn, timeline } = remembered;
-  const ahead = timeline !== undefined && position.timeline > timeline ? (view.status.optime ?? lsn) : lsn;
+  const ahead = timeline !== undefined && position.timeline > timeline ? reachOfNewer(view, position, lsn) : lsn;
   const behind = ahead - sharedReach(view, position, timeline);
   return behind > 0n ? behind : 0n;
+}
+
+/**
+ * On a timeline that began after `told` was told. Where the newest reign began that one, or began on it, whatever lay behind its
+ * beginning was given up with it, by the race or by an order.
+ */
+function reachOfNewer(view: ClusterView, { timeline }: WalPosition, told: Lsn): Lsn {
+  const reach = view.status.optime ?? told;
+  const { timeline: claimed, from } = view.reign.value ?? {};
+  if (from === undefined || hasPatroniTold(view)) return reach;
+  return (timeline === claimed || timeline === from.timeline) && from.lsn < reach ? from.lsn : reach;
 }
 
 /** Of a tail on an older timeline only what lies before the fork is part of the newer one. */

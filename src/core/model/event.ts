@@ -32,6 +32,7 @@ export type EventKind =
   | 'switchover.cancelled'
   | 'restart.started'
   | 'restart.dropped'
+  | 'history.emptied'
   | 'job.failed'
   | 'bootstrap.failed'
   | 'cluster.demoted'

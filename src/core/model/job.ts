@@ -54,7 +54,8 @@ export type Job =
       /** Names of the ways to make it, instead of those that the local file lists. */
       readonly methods?: readonly string[];
     }
-  | { readonly kind: 'startPrimary'; readonly settings: ServerSettings }
+  /** `isPlanned`: it was stopped on purpose, so `primary_start_timeout` does not count. */
+  | { readonly kind: 'startPrimary'; readonly settings: ServerSettings; readonly isPlanned?: true }
   /** Starts read-only; with an upstream it streams from there. Done once connections are accepted. */
   | {
       readonly kind: 'startStandby';

@@ -14,6 +14,8 @@ export interface SlotMemory {
   /** Copies made or tried not long ago: each next one waits longer. */
   readonly copies: number;
   readonly copyHoldOffMs: number;
+  /** It has followed with `use_slots` on and not led since: its permanent slots are copies. */
+  readonly hasCopies: boolean;
   /** Contradictions that people have been told of. */
   readonly clashesTold: string;
   /** Of a standby's copies; undefined: there are none. */
@@ -27,6 +29,7 @@ export const NO_SLOT_MEMORY: SlotMemory = {
   copyWantedMs: undefined,
   copies: 0,
   copyHoldOffMs: 0,
+  hasCopies: false,
   clashesTold: '',
   readiness: undefined,
 };

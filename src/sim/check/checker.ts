@@ -11,7 +11,7 @@ import type { Options } from '../options.ts';
 import { LossCheck } from './loss.ts';
 import { PauseCheck } from './pause-check.ts';
 import { brokenPledge } from './pledge-check.ts';
-import { type Fencers, GuardWatch, THAW_MS } from './guard-watch.ts';
+import { type Fencers, GuardWatch, type Program, THAW_MS } from './guard-watch.ts';
 import { RefusalWatch } from './refusal-watch.ts';
 import { Violation } from './violation.ts';
 
@@ -134,6 +134,12 @@ export class Checker implements Witness {
     return made?.timeline === log.branch.timeline && made.reign === this.ledger().lastReignOf(name)?.reign;
   }
 
+  /** With nothing in its directory it cannot pledge; from the first byte of a copy on, only /sync keeps it from that. */
+  private isEmpty(name: string): boolean {
+    const disk = this.hosts.get(name)?.disk;
+    return disk !== undefined && disk.files === undefined && disk.unfinished === undefined;
+  }
+
   /** Its agent refuses such data: it neither votes nor leads. */
   private isForeign(name: string, leader: string): boolean {
     const [own, theirs] = [name, leader].map((each) => this.hosts.get(each)?.disk.files?.systemId);
@@ -156,7 +162,7 @@ export class Checker implements Witness {
   }
 
   /** To be called before a program that may end PostgreSQL begins or goes on. */
-  noteUp(name: string, program: 'agent' | 'guard'): void {
+  noteUp(name: string, program: Program): void {
     this.guards.noteUp(name, program);
     if (program === 'agent') this.refusals.forget(name);
   }
@@ -249,7 +255,9 @@ export class Checker implements Witness {
     if (newest === undefined || sync.leader === undefined) return;
     const union = [...new Set([sync.leader, ...sync.voters])];
     const { leader } = sync;
-    const lacking = union.filter((name) => !this.holds(name, newest) && !this.isForeign(name, leader));
+    const lacking = union.filter(
+      (name) => !this.holds(name, newest) && !this.isForeign(name, leader) && !this.isEmpty(name),
+    );
     if (lacking.length < sync.quorum + 1) return;
     this.fail(
       'I6',
@@ -313,6 +321,7 @@ export class Checker implements Witness {
 
   private checkLoss(host: PgHost, reign: Reign, from: WalEnd): void {
     const { reigns, isSynchronous } = this.ledger();
+    if (isSynchronous || reign.isOrdered) this.losses.gaveUp(from);
     if (isSynchronous) return;
     const previous = reigns.findLast((each) => each.reign < reign.reign);
     const agentStartedAtMs = this.agentStarts.get(host.name) ?? 0;

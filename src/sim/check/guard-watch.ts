@@ -9,6 +9,9 @@ const AGENT_MS = 6_000;
 /** The agent's own reaction to a deadline that has passed. */
 const FENCE_MS = 250;
 
+/** `guard` goes on after a stop, with what it was told before; a `new guard` was told nothing. */
+export type Program = 'agent' | 'guard' | 'new guard';
+
 /** The programs on one machine that may end a PostgreSQL. */
 export interface Fencers {
   readonly guard: GuardProgram;
@@ -25,7 +28,7 @@ export class GuardWatch {
   private readonly nowMs: () => number;
   /** When a member was last without both: the other of the two that begins, or goes on, ends that. */
   private readonly aloneUntil = new Map<string, number>();
-  /** When agent or guard last began or went on. */
+  /** When the agent last began or went on, or the guard went on. */
   private readonly lastUp = new Map<string, number>();
 
   constructor(of: (name: string) => Fencers | undefined, nowMs: () => number) {
@@ -34,10 +37,10 @@ export class GuardWatch {
   }
 
   /** To be called before it begins or goes on. */
-  noteUp(name: string, program: 'agent' | 'guard'): void {
+  noteUp(name: string, program: Program): void {
     const member = this.of(name);
     if (member === undefined) return;
-    this.lastUp.set(name, this.nowMs());
+    if (program !== 'new guard') this.lastUp.set(name, this.nowMs());
     const isOtherDown = program === 'agent' ? isGuardAway(member) : isAgentDown(member);
     if (isOtherDown) this.aloneUntil.set(name, this.nowMs());
   }

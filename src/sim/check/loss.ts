@@ -1,4 +1,4 @@
-import { commonLsn, contains, type WalEnd, walEndToText } from '../database/wal.ts';
+import { commonLsn, contains, cutAt, type WalEnd, walEndToText } from '../database/wal.ts';
 import type { PgHost } from '../database/world.ts';
 import type { Reign } from './ledger.ts';
 
@@ -49,6 +49,11 @@ export class LossCheck {
     this.newest = at;
     this.newestBy = host.name;
     this.newestAtMs = nowMs;
+  }
+
+  /** A promotion that no bound on the lag applies to: what it lacks is gone, and nobody after it answers for that. */
+  gaveUp(from: WalEnd): void {
+    if (this.published !== undefined) this.published = cutAt(this.published, commonLsn(from, this.published));
   }
 
   /** What is wrong with a promotion; undefined: nothing. */

@@ -185,7 +185,7 @@ export class Cluster {
     if (!guard.process.alive) {
       this.agenda.after(GUARD_START_MS, () => {
         if (member.guard !== guard || !member.machine.up) return;
-        this.checker.noteUp(member.name, 'guard');
+        this.checker.noteUp(member.name, 'new guard');
         member.guard = this.newGuard(member.host, guard.dutyUntilMs);
       });
     }

@@ -39,6 +39,19 @@ export const givenUpAsVoter: Mutant = {
   decide: (decide) => (observation, memory) => decide(withoutOwnVote(observation), memory),
 };
 
+export const filledAsVoter: Mutant = {
+  name: 'empty-disk-filled-while-voter',
+  without: 'the wait to be out of /sync before a disk that was lost is filled again',
+  options: (options) => ({
+    ...troubled(options, { 'machine-crash': 2, 'store-cut': 2, 'link-cut': 1 }),
+    isSynchronous: true,
+    memberCount: Math.max(3, options.memberCount),
+    disksLostEveryMs: 30_000,
+  }),
+  decide: (decide) => (observation, memory) =>
+    decide(observation.postgres.data.kind === 'empty' ? withoutOwnVote(observation) : observation, memory),
+};
+
 /** While its server is down, a member does not see its own name in /sync. */
 function withoutOwnVote(observation: Observation): Observation {
   const { cluster, postgres, self } = observation;

@@ -6,7 +6,7 @@ import { connectingUnseen, pledgedBeforeReplay, timelineOfUpstream } from './pos
 import { lossUnnoticed, promisedForLess, promisedUnwritten } from './promise-mutants.ts';
 import { configUncompared, syncWrittenBlindly, timelineUnclaimed } from './transaction-mutants.ts';
 import { compareOnly, deadlineFromReply, guardOff, keepAliveAlone, refusalBorne } from './lease-mutants.ts';
-import { givenUpAsVoter, givenUpUnrecorded, halfDoneStarted } from './healing-mutants.ts';
+import { filledAsVoter, givenUpAsVoter, givenUpUnrecorded, halfDoneStarted } from './healing-mutants.ts';
 import {
   acceptedByMost,
   ledUnlisted,
@@ -83,6 +83,7 @@ export const MUTANTS: readonly Mutant[] = [
   moreNamedThanWait,
   givenUpUnrecorded,
   givenUpAsVoter,
+  filledAsVoter,
   halfDoneStarted,
   firstBackLeads,
   lagUnjudged,

@@ -173,8 +173,10 @@ describe('what diverged', () => {
 
 test('a leader on timeline 1 empties the history of the cluster that it was upgraded from', () => {
   const cluster = ledByB({ leader: leaderKey('a') });
-  const { plan } = ruled({ cluster, postgres: primary(), lease: held() }, { servingReign: 10 });
+  const { plan, events } = ruled({ cluster, postgres: primary(), lease: held() }, { servingReign: 10 });
   expect(plan.steps).toContainEqual({ kind: 'writeHistory', reign: 10, entries: [], revision: 11 });
+  const record = events.find(({ kind }) => kind === 'history.emptied');
+  expect(record?.evidence['ends']).toMatch(/^1 at \w+\/\w+/);
 });
 
 test.each([
@@ -603,10 +605,11 @@ describe('a primary that went while it led', () => {
   test('is not killed in the start after a switchover that was taken back', () => {
     const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
     const starting = { ...gone, postmaster: { pid: 42, startTicks: 1 }, starting: true };
-    const obs = { ...leading(), postgres: starting, job: running({ kind: 'startPrimary', settings }, 100) };
-    const cluster = { ...obs.cluster, config: configKey({ primary_start_timeout: 0 }) };
-    expect(ruled({ ...obs, cluster }, { ...led, jobRule: 'S20' }).rule).toBe('J20');
-    expect(ruled({ ...obs, cluster }, { ...led, jobRule: 'D20' }).rule).toBe('D15');
+    const cluster = { ...leading().cluster, config: configKey({ primary_start_timeout: 0 }) };
+    const obs = { ...leading(), postgres: starting, cluster };
+    const start = { kind: 'startPrimary', settings } as const;
+    expect(ruled({ ...obs, job: running({ ...start, isPlanned: true }, 100) }, led).rule).toBe('J20');
+    expect(ruled({ ...obs, job: running(start, 100) }, led).rule).toBe('D15');
   });
 
   test('is not killed in a restart that people asked for, which has a time of its own', () => {

@@ -193,6 +193,25 @@ describe('who may not lead', () => {
       cluster: { status: { optime: at(1000 + 1_048_577), slots: {}, retainSlots: [] } },
       rule: 'V70',
     },
+    ...[
+      {
+        name: 'not who was ordered to lead, was promoted and told nothing (soak seed 108220)',
+        timeline: 3,
+        rule: 'V80',
+      },
+      { name: 'but who is yet to be promoted by that order', timeline: 1, rule: 'V70' },
+    ].map(({ name, timeline, rule }) => ({
+      name,
+      cluster: {
+        members: [member('a')],
+        pledges: [{ ...pledgeOf('a', 1000), position: { timeline, lsn: at(1000) } }],
+        status: { optime: at(3_000_000), slots: {}, retainSlots: [] },
+        last: { value: { name: 'b', reign: 4, timeline: 2, lsn: at(3_000_000), final: false }, revision: 5 },
+        reign: { value: { name: 'a', timeline: 3, from: { timeline: 1, lsn: at(900) } }, revision: 10 },
+      },
+      more: { postgres: standby({ timeline }) },
+      rule,
+    })),
     {
       name: 'also where a switchover for later names it: nobody has asked for a loss today',
       cluster: {

@@ -401,8 +401,15 @@ describe('slots that would keep WAL for ever', () => {
   test('go from a standby with use_slots off: copies of permanent ones too, but none of people', () => {
     const config = { postgresql: { use_slots: false }, slots: { x: { type: 'physical' } } };
     const slots = ['x', 'theirs'].map((name) => physicalSlot(name));
-    const { plan } = following({ config, standby: { ...streams, receiver: { ...streaming, slot: undefined }, slots } });
-    expect(plan.steps).toEqual([{ kind: 'dropSlot', name: 'x' }]);
+    const off = { config, standby: { ...streams, receiver: { ...streaming, slot: undefined }, slots } };
+    expect(following(off, following({}).memory).plan.steps).toEqual([{ kind: 'dropSlot', name: 'x' }]);
+  });
+
+  test('stay with use_slots off on a standby that has led since it kept copies: they are the originals', () => {
+    const config = { postgresql: { use_slots: false }, slots: { x: { type: 'physical' } } };
+    const led = leading({ mem: { slots: following({}).memory.slots } }).memory;
+    const idle = { ...streams, receiver: { ...streaming, slot: undefined }, slots: [physicalSlot('x')] };
+    expect(following({ config, standby: idle }, { ...settled, slots: led.slots }).plan.steps).toEqual([]);
   });
 });
 

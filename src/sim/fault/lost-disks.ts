@@ -1,0 +1,24 @@
+import type { Cluster } from '../cluster/cluster.ts';
+import type { Chance } from '../time/chance.ts';
+import { Recurring } from './recurring.ts';
+
+/**
+ * A voter comes back with an empty disk, where the options say how often. Only beside a leader that serves by /sync, and so holds all
+ * that was acknowledged: no protocol survives the loss of every copy.
+ */
+export function lostDisks(cluster: Cluster, chance: Chance): Recurring {
+  const { disksLostEveryMs } = cluster.options;
+  const recurring = new Recurring(cluster, chance, disksLostEveryMs ?? 0, (next) => {
+    const { sync } = cluster.ledger;
+    const leader = cluster.leader();
+    const victim = chance.pick(cluster.members.filter((each) => each !== leader && sync.voters.includes(each.name)));
+    const serves = leader?.host.server?.role === 'primary' && sync.leader === leader.name;
+    if (serves && victim !== undefined) {
+      cluster.trace.note('FAULT', () => `disk-lost (${victim.name})`);
+      cluster.emptyDisk(victim);
+    }
+    next();
+  });
+  if (disksLostEveryMs !== undefined) recurring.begin();
+  return recurring;
+}
