@@ -63,7 +63,8 @@ export function bytesBehind(view: ClusterView, position: WalPosition): bigint {
 function reachOfNewer(view: ClusterView, { timeline }: WalPosition, told: Lsn): Lsn {
   const reach = view.status.optime ?? told;
   const { timeline: claimed, from } = view.reign.value ?? {};
-  if (from === undefined || hasPatroniTold(view)) return reach;
+  // Ours tell both keys alike: one of Patroni has led since.
+  if (from === undefined || reach !== told) return reach;
   return (timeline === claimed || timeline === from.timeline) && from.lsn < reach ? from.lsn : reach;
 }
 

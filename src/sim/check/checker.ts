@@ -294,8 +294,10 @@ export class Checker implements Witness {
   }
 
   private checkPromotion(host: PgHost, how: { readonly reign: number; readonly from: WalEnd }, log: WalEnd): void {
-    const { current } = this.ledger();
+    const { current, reigns, isSynchronous } = this.ledger();
     const { timeline } = log.branch;
+    if (isSynchronous || reigns.some(({ reign, isOrdered }) => reign === how.reign && isOrdered))
+      this.losses.gaveUp(how.from);
     if (this.timelines.has(timeline))
       this.fail('I5', `${host.name} starts timeline ${timeline}, which was used before`);
     this.timelines.add(timeline);
@@ -321,7 +323,6 @@ export class Checker implements Witness {
 
   private checkLoss(host: PgHost, reign: Reign, from: WalEnd): void {
     const { reigns, isSynchronous } = this.ledger();
-    if (isSynchronous || reign.isOrdered) this.losses.gaveUp(from);
     if (isSynchronous) return;
     const previous = reigns.findLast((each) => each.reign < reign.reign);
     const agentStartedAtMs = this.agentStarts.get(host.name) ?? 0;

@@ -3,7 +3,7 @@ import type { Chance } from '../time/chance.ts';
 import { Recurring } from './recurring.ts';
 
 /**
- * A voter comes back with an empty disk, where the options say how often. Only beside a leader that serves by /sync, and so holds all
+ * A voter comes back with an empty disk, where the options say how often. One at a time, and only beside a leader that serves by /sync, and so holds all
  * that was acknowledged: no protocol survives the loss of every copy.
  */
 export function lostDisks(cluster: Cluster, chance: Chance): Recurring {
@@ -11,9 +11,10 @@ export function lostDisks(cluster: Cluster, chance: Chance): Recurring {
   const recurring = new Recurring(cluster, chance, disksLostEveryMs ?? 0, (next) => {
     const { sync } = cluster.ledger;
     const leader = cluster.leader();
-    const victim = chance.pick(cluster.members.filter((each) => each !== leader && sync.voters.includes(each.name)));
+    const voters = cluster.members.filter((each) => each !== leader && sync.voters.includes(each.name));
+    const victim = chance.pick(voters);
     const serves = leader?.host.server?.role === 'primary' && sync.leader === leader.name;
-    if (serves && victim !== undefined) {
+    if (serves && voters.every(({ host }) => host.disk.files !== undefined) && victim !== undefined) {
       cluster.trace.note('FAULT', () => `disk-lost (${victim.name})`);
       cluster.emptyDisk(victim);
     }

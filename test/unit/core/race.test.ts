@@ -200,12 +200,13 @@ describe('who may not lead', () => {
         rule: 'V80',
       },
       { name: 'but who is yet to be promoted by that order', timeline: 1, rule: 'V70' },
-    ].map(({ name, timeline, rule }) => ({
+      { name: 'and who lags behind a Patroni leader that came after it', timeline: 3, optime: 2_000_000, rule: 'V70' },
+    ].map(({ name, timeline, optime = 3_000_000, rule }) => ({
       name,
       cluster: {
         members: [member('a')],
         pledges: [{ ...pledgeOf('a', 1000), position: { timeline, lsn: at(1000) } }],
-        status: { optime: at(3_000_000), slots: {}, retainSlots: [] },
+        status: { optime: at(optime), slots: {}, retainSlots: [] },
         last: { value: { name: 'b', reign: 4, timeline: 2, lsn: at(3_000_000), final: false }, revision: 5 },
         reign: { value: { name: 'a', timeline: 3, from: { timeline: 1, lsn: at(900) } }, revision: 10 },
       },
