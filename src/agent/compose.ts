@@ -49,6 +49,8 @@ export interface Agent {
   start(isOver: () => boolean): Promise<void>;
   /** Puts the own file in force as it was read again. Rejects where that cannot be done, and then nothing has changed. */
   readonly reconfigure: (document: ConfigDocument) => Promise<void>;
+  /** After a shutdown, which releases the key without waiting for the archive. */
+  awaitArchiver(): Promise<void>;
   /** Lets go of everything; PostgreSQL and the guard go on as they are. */
   close(): Promise<void>;
 }
@@ -123,6 +125,7 @@ export function compose(outset: Outset, owner: Owner): Agent {
       await putInForce(outset, document, api, ports.peers);
       gate.reloaded();
     },
+    awaitArchiver: () => ports.postgres.awaitArchiver(),
     async close() {
       await Promise.all([api.close(), ports.callbacks.close(callbacksEndMs)]);
       for (const part of [ports.postgres, ports.guard, store]) part.close();

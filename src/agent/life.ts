@@ -40,6 +40,7 @@ export async function live(paths: readonly string[], outset: Outset): Promise<nu
     const code = await ended.promise;
     // The agent that follows a broken one is to be there within the leader lease: nothing is waited for.
     if (code !== exitBroken) await agent.close();
+    if (code === exitStopped) await agent.awaitArchiver();
     return code;
   } catch (error) {
     if (error instanceof Refusal) leavePlace(place);

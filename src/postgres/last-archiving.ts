@@ -1,9 +1,10 @@
 import type { Job } from '../core/model/job.ts';
 import type { PostmasterId } from '../core/model/local-postgres.ts';
-import { atMost, deadlineIn, poll, remainingMs } from './deadline.ts';
+import { atMost, type Deadline, deadlineIn, poll, remainingMs } from './deadline.ts';
 import { JobFailure } from './job-failure.ts';
 import type { JobContext } from './jobs/job-context.ts';
 import { killServer } from './kill-server.ts';
+import type { PostgresOptions } from './options.ts';
 import { allProcesses, isAlive, isRunning, title } from './process-table.ts';
 
 const LOOK_EVERY_MS = 50;
@@ -45,10 +46,20 @@ export async function endArchiving(context: JobContext, job: Job): Promise<void>
   if (left === undefined) return;
   const { options, deadline } = context;
   context.progress('waiting until the PostgreSQL that was stopped has archived its WAL');
-  const patient = atMost(deadline, Math.min(patienceMs(job), remainingMs(deadline) / 2));
+  await awaitOrKill(options, left, atMost(deadline, Math.min(patienceMs(job), remainingMs(deadline) / 2)));
+}
+
+/** Before the agent ends: nobody else would know that such a server only archives, nor end it. */
+export async function endArchivingAtExit(options: PostgresOptions, left: PostmasterId | undefined): Promise<void> {
+  if (left === undefined) return;
+  options.note?.('waiting until the PostgreSQL that was stopped has archived its WAL');
+  await awaitOrKill(options, left, deadlineIn(options.clock, ARCHIVING_MS));
+}
+
+async function awaitOrKill(options: PostgresOptions, left: PostmasterId, patient: Deadline): Promise<void> {
   if ((await poll(() => (isAlive(left) ? undefined : true), LOOK_EVERY_MS, patient)) === true) return;
-  if (deadline.signal.aborted) throw new JobFailure('cancelled');
+  if (patient.signal.aborted) throw new JobFailure('cancelled');
   options.note?.(`PostgreSQL in ${options.dataDir} did not end archiving in time; ended by SIGKILL`);
-  if (await killServer(options.dataDir, left, deadlineIn(deadline.clock, KILL_MS))) return;
+  if (await killServer(options.dataDir, left, deadlineIn(patient.clock, KILL_MS))) return;
   throw new JobFailure(`the archiver in ${options.dataDir} does not end, not even by SIGKILL; is its disk stuck?`);
 }

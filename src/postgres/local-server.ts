@@ -31,7 +31,7 @@ import { isReady, isStarting } from './server-phase.ts';
 import { OneAtATime } from './one-at-a-time.ts';
 import { isSameProcess } from './process-table.ts';
 import { putStandbySignal } from './signal-files.ts';
-import { endArchiving } from './last-archiving.ts';
+import { endArchiving, endArchivingAtExit } from './last-archiving.ts';
 import { LogicalSlotTender } from './logical-slot-tender.ts';
 import { advancePhysicalSlots, createPhysicalSlot, dropSlot } from './slots.ts';
 import { isPauseNoted, notePause } from './pause-note.ts';
@@ -268,6 +268,11 @@ export class LocalServer implements Postgres {
     const discarded = await this.#discards.run(() => discardRecord(this.#options, id), deadline);
     if (discarded === undefined) throw new Error(`it is not done after ${DISCARD_MS / 60_000} minutes; it goes on`);
     return discarded.value;
+  }
+
+  /** Of a server that a stop has left to its archiver: two minutes at most. Rejects where it cannot be ended. */
+  awaitArchiver(): Promise<void> {
+    return endArchivingAtExit(this.#options, this.#postmaster.left());
   }
 
   /** Lets go of the server, which runs on. */

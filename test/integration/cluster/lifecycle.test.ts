@@ -1,4 +1,4 @@
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CountingWriter } from '../../support/counting-writer.ts';
@@ -7,7 +7,13 @@ import { PASSWORDS, prepareCluster, type TestCluster, until } from '../../suppor
 describe('an asynchronous cluster of three', () => {
   let cluster: TestCluster;
   beforeAll(async () => {
-    cluster = await prepareCluster();
+    // The archive takes everything at once, but not while a member has a file `hold` beside its data.
+    const parameters = {
+      wal_log_hints: 'on',
+      archive_mode: 'on',
+      archive_command: 'while [ -e ../hold ]; do sleep 0.1; done',
+    };
+    cluster = await prepareCluster({ dcs: { postgresql: { use_pg_rewind: true, parameters } } });
     cluster.startAll();
   });
   afterAll(() => cluster.stop());
@@ -89,6 +95,24 @@ describe('an asynchronous cluster of three', () => {
     expect(await before.exited()).toBe(0);
     expect(await before.postgresPids()).toEqual([]);
     await cluster.primary(15_000, before);
+    before.start();
+    await cluster.streaming();
+  });
+
+  test('also while its archive hangs, for which its agent then waits', async () => {
+    const before = await cluster.streaming();
+    const hold = join(before.dir, 'hold');
+    await writeFile(hold, '');
+    await before.sql('create table to_be_archived (); select pg_switch_wal()');
+    before.signal('SIGTERM');
+    await cluster.primary(30_000, before);
+    await until('the agent waits', async () => (await before.log()).includes('has archived its WAL'));
+    expect(before.exitCode).toBeUndefined();
+    await rm(hold);
+    expect(await before.exited()).toBe(0);
+    expect(await before.postgresPids()).toEqual([]);
+    const states = await readdir(join(before.dataDir, 'pg_wal/archive_status'));
+    expect(states.filter((name) => name.endsWith('.ready'))).toEqual([]);
     before.start();
     await cluster.streaming();
   });

@@ -171,6 +171,12 @@ describe('the key ran out while the members carried the lead', () => {
     expect(callOf(decision)?.mayLeadAgain).toBe(true);
   });
 
+  test('F25: the record of the reign goes on telling where its timeline began', () => {
+    const from = { timeline: 1, lsn: at(500) };
+    const cluster = { ...gone, reign: { value: { name: 'a', timeline: 2, from }, revision: 10 } };
+    expect(decided({ ...back, cluster }, SERVING).plan.steps).toMatchObject([{ takeOver: { timeline: 2, from } }]);
+  });
+
   const synchronous = leads({ leader: undefined, sync: { value: syncOf('a', ['b']), revision: 20 } });
   const early = { ...back, cluster: synchronous, lease: { ...held(), ttlMs: 3_000, isEnded: true } } as const;
 

@@ -448,6 +448,7 @@ describe('handing over', () => {
       mem: { switchover: { ...stopped.switchover, stoppedMs: NOW_MS - 6_000 } },
     });
     expect(decision.plan.steps.map((step) => step.kind)).toEqual(steps);
+    expect(decision.plan.steps.at(-1)).toMatchObject({ job: { kind: 'startPrimary', isPlanned: true } });
   });
 
   test.each([
