@@ -78,7 +78,8 @@ export class Node implements Place {
     const inside = this.namespace === undefined ? [] : ['ip', 'netns', 'exec', this.namespace];
     const [program = '', ...args] = [...inside, ...this.product.agent(this.file)];
     const log = openSync(join(this.dir, 'agent.log'), 'a');
-    const child = spawn(program, args, { stdio: ['ignore', log, log], cwd: '/' });
+    // In a session of its own, as PostgreSQL is: the kernel shares processors by session, and ours has the clients in it.
+    const child = spawn(program, args, { stdio: ['ignore', log, log], cwd: '/', detached: true });
     closeSync(log);
     this.#hasEnded = false;
     child.once('exit', () => {
