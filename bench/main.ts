@@ -12,6 +12,7 @@ import { measureClusters } from './cost/clusters.ts';
 import { measureIdle } from './cost/idle.ts';
 import { measureList } from './cost/list.ts';
 import { measureRest } from './cost/rest.ts';
+import { measureSupervise } from './cost/supervise.ts';
 import { outage } from './outage.ts';
 import { writeReport } from './report/write-report.ts';
 
@@ -22,6 +23,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- list     [--peer patroni] [--runs N]
        npm run bench -- clusters [--seconds S] [--sizes 1,10,50]
        npm run bench -- outage   [--runs N] [--seconds S]
+       npm run bench -- supervise [--runs N]
        npm run bench -- report
 Measures clusters that it starts on this machine, and removes them. Each figure is added to --journal
 (docs/explain/benchmarks/runs.jsonl), of which report makes docs/explain/benchmarks.md; --json FILE writes those of this run.
@@ -114,6 +116,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   outage: async () => {
     for (const row of await outage(runs, seconds)) journal.add('outage', PRODUCTS.kornak, { ...row });
   },
+  supervise: () => measureSupervise({ runs, journal, say }),
   report: () => writeReport(values.journal),
 };
 

@@ -73,10 +73,11 @@ export class Node implements Place {
     this.#isRetired = true;
   }
 
-  start(): void {
+  /** `flags` go before the file. */
+  start(flags: readonly string[] = []): void {
     if (this.#isRetired) return;
     const inside = this.namespace === undefined ? [] : ['ip', 'netns', 'exec', this.namespace];
-    const [program = '', ...args] = [...inside, ...this.product.agent(this.file)];
+    const [program = '', ...args] = [...inside, ...this.product.agent(...flags, this.file)];
     const log = openSync(join(this.dir, 'agent.log'), 'a');
     // In a session of its own, as PostgreSQL is: the kernel shares processors by session, and ours has the clients in it.
     const child = spawn(program, args, { stdio: ['ignore', log, log], cwd: '/', detached: true });

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { kornakCommand } from '../../test/support/kornak-cluster.ts';
+import { type AgentCommand, kornakCommand } from '../../test/support/kornak-cluster.ts';
 import { PATRONI, patroniCommand, patroniMissing } from '../../test/support/patroni-member.ts';
 
 const HOUSE = resolve(import.meta.dirname, '../..');
@@ -11,8 +11,7 @@ export type ProductName = 'kornak' | 'patroni';
 
 export interface Product {
   readonly name: ProductName;
-  /** The agent on this file. */
-  readonly agent: (file: string) => readonly string[];
+  readonly agent: AgentCommand;
   readonly ctl: (file: string, ...args: string[]) => readonly string[];
   /** Where PostgreSQL writes its log, below the directory of the member. */
   readonly serverLog: string;

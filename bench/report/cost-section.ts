@@ -195,8 +195,7 @@ export function apiSection(journal: readonly Entry[]): Section {
     ...table(
       ['', 'from start to end of the program: median (min–max)'],
       lists.map((group) => {
-        const { n, min, median: middle, max } = summarise(numbersOf(group, 'tookMs'));
-        return [group[0]?.product ?? '', `${secondsText(middle)} (${secondsText(min)}–${secondsText(max)}), n = ${n}`];
+        return [group[0]?.product ?? '', spreadText(group, 'tookMs')];
       }),
     ),
     '',
@@ -204,6 +203,25 @@ export function apiSection(journal: readonly Entry[]): Section {
     '',
   ];
   return { charts: {}, lines: [...(runs.length === 0 ? [] : apiLines), ...(lists.length === 0 ? [] : listLines)] };
+}
+
+function spreadText(group: readonly Entry[], field: string): string {
+  const { n, min, median: middle, max } = summarise(numbersOf(group, field));
+  return `${secondsText(middle)} (${secondsText(min)}–${secondsText(max)}), n = ${n}`;
+}
+
+export function superviseSection(journal: readonly Entry[]): Section {
+  const [runs] = grouped(
+    journal.filter(({ figure }) => figure === 'supervise'),
+    ['product'],
+  );
+  if (runs === undefined) return { charts: {}, lines: [] };
+  const rows = [
+    ['the next agent is started', spreadText(runs, 'startedMs')],
+    ['it answers `/primary` with 200', spreadText(runs, 'leadsMs')],
+  ];
+  const head = ["after `kill -9` of the leader's agent", 'median (min–max)'];
+  return { charts: {}, lines: ['## `--supervise`', '', ...table(head, rows), '', `Figures: ${sourceText(runs)}.`] };
 }
 
 /** The store away as a whole. */

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { type Entry, readJournal } from '../journal.ts';
-import { apiSection, clustersSection, idleSection, outageSection } from './cost-section.ts';
+import { apiSection, clustersSection, idleSection, outageSection, superviseSection } from './cost-section.ts';
 import { failoverSection } from './failover-section.ts';
 import type { Section } from './markdown.ts';
 import { restSection } from './rest-section.ts';
@@ -18,6 +18,7 @@ export async function writeReport(journal: string): Promise<void> {
   const sections = [
     failoverSection(entries),
     outageSection(entries),
+    superviseSection(entries),
     idleSection(entries),
     clustersSection(entries),
     restSection(entries),

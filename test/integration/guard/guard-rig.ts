@@ -79,6 +79,11 @@ export class GuardRig {
     return this.#start(server, ['-c', `${inside} (cd / && exec sleep 600) & ${before}; wait`], this.dataDir);
   }
 
+  /** One more in the data directory, which descends from no tree; after `startTree`. */
+  startAnother(): PostmasterId {
+    return this.#start(join(this.#root, 'postgres-child'), ['600'], this.dataDir);
+  }
+
   /** A process that works somewhere else. */
   startStranger(): PostmasterId {
     return this.#start('sleep', ['600'], this.#root);

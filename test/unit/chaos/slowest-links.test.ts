@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { chainOf } from '../../../chaos/evidence.ts';
 import { slowestLinks } from '../../../chaos/slowest-links.ts';
 
 test('the three longest gaps of a chain are told in their order, the first counted from the healing', () => {
@@ -14,4 +15,10 @@ test('the three longest gaps of a chain are told in their order, the first count
     '1.0 s until b: rewind is under way',
     '6.5 s until b: rewound',
   ]);
+});
+
+test('what an agent wrote while its clock was ahead is in no later chain', async () => {
+  const log = ['2020-01-01 00:00:01,000 INFO: follows', '2999-01-01 00:00:00,000 INFO: leads'].join('\n');
+  const chain = await chainOf([{ name: 'a', log: () => Promise.resolve(log) }], '2020-01-01 00:00:00,000');
+  expect(chain).toEqual(['  2020-01-01 00:00:01,000 a INFO: follows']);
 });

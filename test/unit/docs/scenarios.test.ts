@@ -82,6 +82,23 @@ describe('each has its row, with a test or the reason why there is none', () => 
   });
 });
 
+describe('the rules that are taken away in the sources', () => {
+  const removals = JSON.parse(read('scripts/removals.json')) as readonly Readonly<
+    Record<'rule' | 'how' | 'file' | 'from' | 'test' | 'name', string>
+  >[];
+
+  test('are all that have no mutant', () => {
+    const rules = rowsOf('docs/explain/safety-findings.md').filter(([id = '']) => !/^F\d+$/.test(id));
+    const without = rules.filter(([, mutant = '']) => !mutant.startsWith('`')).map(([rule]) => rule);
+    expect(new Set(removals.map(({ rule }) => rule))).toEqual(new Set(without));
+  });
+
+  test.each(removals)('$rule: $how: stands in one place, and has its test', ({ file, from, test: tests, name }) => {
+    expect(read(file).split(from)).toHaveLength(2);
+    expect(read(tests)).toContain(name);
+  });
+});
+
 test.each(rowsOf('docs/explain/scenarios.md').filter(([first]) => first?.startsWith('`')))(
   'the text %s is looked for by its test',
   (text = '', cell = '') => {

@@ -1,0 +1,65 @@
+// `npm run soak:removals [-- WORD]`: the rules of safety that no simulated run can miss are taken out of a copy of the sources, one at a
+// time (removals.json), and the test named there must fail; with the rule in place it must pass. Exit 1: one did not.
+import { execFileSync, spawnSync } from 'node:child_process';
+import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+
+const root = resolve(import.meta.dirname, '..');
+const STEP_MS = 600_000;
+
+function copyOfSources() {
+  const copy = mkdtempSync(join(tmpdir(), 'kornak-removals-'));
+  // PostgreSQL's account runs programs from here.
+  chmodSync(copy, 0o755);
+  const files = execFileSync('git', ['ls-files', '-zco', '--exclude-standard'], { cwd: root, encoding: 'utf8' });
+  for (const file of files.split('\0').filter(Boolean)) cpSync(join(root, file), join(copy, file));
+  symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'));
+  return copy;
+}
+
+function node(copy, ...args) {
+  return spawnSync(process.execPath, args, { cwd: copy, stdio: 'ignore', timeout: STEP_MS }).status;
+}
+
+/** `passes`, `fails`, or why it says nothing: a test that cannot be loaded has not missed anything. */
+function outcomeOf(copy, { test, name }) {
+  if (test.startsWith('test/integration/') && node(copy, 'scripts/build.mjs') !== 0) return 'does not build';
+  const report = join(copy, 'report.json');
+  const pattern = name.replaceAll(/[^\w ]/g, '.');
+  const flags = ['--retry=0', '--reporter=json', `--outputFile=${report}`];
+  writeFileSync(report, '{}');
+  node(copy, 'node_modules/vitest/vitest.mjs', 'run', test, '-t', pattern, ...flags);
+  const { numPassedTests, numFailedTests } = JSON.parse(readFileSync(report, 'utf8'));
+  if (numFailedTests > 0) return 'fails';
+  return numPassedTests > 0 ? 'passes' : 'does not run';
+}
+
+function outcomeWithout(copy, removal) {
+  const path = join(copy, removal.file);
+  const source = readFileSync(path, 'utf8');
+  // What is left over may be unused or unreachable now.
+  writeFileSync(path, `// @ts-nocheck\n${source.replace(removal.from, () => removal.to)}`);
+  const outcome = outcomeOf(copy, removal);
+  writeFileSync(path, source);
+  return outcome;
+}
+
+const [word = ''] = process.argv.slice(2);
+const all = JSON.parse(readFileSync(join(root, 'scripts/removals.json'), 'utf8'));
+const removals = all.filter(({ rule, how }) => `${rule}: ${how}`.includes(word));
+const copy = copyOfSources();
+let caught = 0;
+try {
+  for (const removal of removals) {
+    const [before, after] = [outcomeOf(copy, removal), outcomeWithout(copy, removal)];
+    const isCaught = before === 'passes' && after === 'fails';
+    if (isCaught) caught += 1;
+    const verdict = isCaught ? 'caught' : `NOT CAUGHT (with the rule its test ${before}, without it ${after})`;
+    console.log(`${verdict}  ${removal.rule}: ${removal.how}`);
+  }
+} finally {
+  rmSync(copy, { recursive: true, force: true });
+}
+console.log(`${caught} of ${removals.length} removals caught`);
+process.exitCode = caught > 0 && caught === removals.length ? 0 : 1;
