@@ -2,74 +2,13 @@
 // mechanism until a seed catches it (with `--all` also those that take many; `--remember` notes the seeds, to be tried first next time), `--soak [--hours H]` hours of simulated time with a ledger. `--json` prints what machines read. Exit 1: an invariant broke, or a mutant escaped.
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { setFlagsFromString } from 'node:v8';
-import { isMainThread, parentPort, Worker } from 'node:worker_threads';
+import { atRest, build, load, pool } from './sim-pool.mjs';
 
 const root = resolve(import.meta.dirname, '..');
 const MUTANT_SEEDS_MAX = 500;
 /** By mutant, the seed that last caught it. Only a shortcut: where it does no more, the others are tried. */
 const CAUGHT_BY = resolve(root, 'scripts/mutant-seeds.json');
-
-/**
- * For a program that lives a minute on as many cores as there are workers: compiled sooner and with less inlining it saves more than
- * it runs slower, and what one cycle leaves behind is gone before it is moved anywhere.
- */
-const ENGINE_FLAGS = ['--always-sparkplug', '--max-inlined-bytecode-size-cumulative=150', '--max-semi-space-size=32'];
-
-const load = (file) => import(pathToFileURL(resolve(root, 'dist/sim', file)).href);
-
-/** A tick that is asked for by a promise comes when no promise is left. */
-const atRest = (callback) => void Promise.resolve().then(() => process.nextTick(callback));
-
-function build() {
-  const tsc = resolve(root, 'node_modules/typescript/bin/tsc');
-  const { status } = spawnSync(process.execPath, [tsc, '-b', resolve(root, 'src/sim')], { stdio: ['ignore', 2, 2] });
-  if (status !== 0) process.exit(1);
-}
-
-async function work() {
-  const { simulate } = await load('run.js');
-  const { MUTANTS } = await load('mutant/mutants.js');
-  const answer = async ({ seed, mutant, isControl, isSoak }) => {
-    const result = await simulate({
-      seed,
-      isControl,
-      isSoak,
-      atRest,
-      mutant: MUTANTS.find((each) => each.name === mutant),
-    });
-    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker's port has no origin
-    parentPort.postMessage(result);
-  };
-  // A run that throws ends the worker, and with it everything: it is a defect of the simulation itself.
-  parentPort.on('message', (job) => void answer(job));
-}
-
-/** Hands out jobs to one worker per core until there are none; `next` returns undefined when it has none now. */
-function pool(next, done) {
-  const size = Math.max(1, Math.min(availableParallelism(), 8));
-  const workers = Array.from({ length: size }, () => new Worker(new URL(import.meta.url)));
-  const run = (worker) =>
-    new Promise((finish, fail) => {
-      let job;
-      const take = () => {
-        job = next();
-        if (job === undefined) finish(worker.terminate());
-        // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker has no origin
-        else worker.postMessage(job);
-      };
-      worker.on('error', fail);
-      worker.on('message', (result) => {
-        done(job, result);
-        take();
-      });
-      take();
-    });
-  return Promise.all(workers.map(run));
-}
 
 async function manySeeds(from, count, { mutant, isSoak }) {
   const { summarize } = await load('summary.js');
@@ -212,6 +151,4 @@ async function main(args) {
   return summary.violations.length === 0;
 }
 
-if (isMainThread) ENGINE_FLAGS.forEach((flag) => setFlagsFromString(flag));
-if (isMainThread) process.exitCode = (await main(process.argv.slice(2))) ? 0 : 1;
-else await work();
+process.exitCode = (await main(process.argv.slice(2))) ? 0 : 1;

@@ -1,17 +1,16 @@
 // `npm run soak:sim [-- --hours H]`, the same as `npm run sim -- --soak`: goes on where the last soak ended. The ledger's last row is
-// brought up to date after every batch, so that it may be stopped at any moment. Exit 1: an invariant broke; the row names the seeds.
-import { execFileSync, spawnSync } from 'node:child_process';
+// brought up to date after every seed, so that it may be stopped at any moment. Exit 1: an invariant broke; the row names the seeds.
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { build, pool } from './sim-pool.mjs';
 
 const root = resolve(import.meta.dirname, '..');
 const ledger = resolve(root, 'docs/explain/soak-ledger.md');
 /** `npm run check` takes the seeds below. */
 const FIRST_SEED = 100_001;
-/** Each batch is compiled anew, which costs as much as five seeds. */
-const BATCH_MAX = 100;
 const SIMULATED = ['src/core', 'src/ports', 'src/runtime', 'src/sim'];
 /** No soak runs them. */
 const MUTANTS = 'src/sim/mutant/';
@@ -39,15 +38,6 @@ function sourceState() {
   return createHash('sha1').update(files).digest('hex').slice(0, 10) + (isDirty ? '+' : '');
 }
 
-function batch(from, count) {
-  const { stdout } = spawnSync(
-    process.execPath,
-    [resolve(root, 'scripts/sim.mjs'), '--long', '--seeds', String(count), '--from', String(from), '--json'],
-    { encoding: 'utf8', maxBuffer: 1 << 28, stdio: ['ignore', 'pipe', 'inherit'] },
-  );
-  return JSON.parse(stdout);
-}
-
 const { values } = parseArgs({ options: { hours: { type: 'string', default: '100' } } });
 const hoursWanted = Number(values.hours);
 if (!(hoursWanted > 0)) {
@@ -60,7 +50,7 @@ const last = [...kept.matchAll(/^\| [\d-]+ \| [0-9a-f]+\+? \| \d+–(\d+) /gm)].
 const from = last === undefined ? FIRST_SEED : Number(last[1]) + 1;
 const state = sourceState();
 const startedMs = performance.now();
-const sum = { runs: 0, simulatedMs: 0, faults: 0, leaderChanges: 0, acknowledged: 0 };
+const sum = { runs: 0, simulatedMs: 0, faultCount: 0, leaderChanges: 0, acknowledged: 0 };
 const violations = [];
 
 function row() {
@@ -70,7 +60,7 @@ function row() {
     `${from}–${from + sum.runs - 1}`,
     Math.round(sum.simulatedMs / HOUR_MS),
     violations.length === 0 ? '0' : `${violations.length}: ${violations.map(({ seed }) => `seed ${seed}`).join(', ')}`,
-    Math.round(sum.faults),
+    Math.round(sum.faultCount),
     Math.round(sum.leaderChanges),
     Math.round(sum.acknowledged),
     ((performance.now() - startedMs) / 60_000).toFixed(1),
@@ -78,15 +68,34 @@ function row() {
   return `| ${cells.join(' | ')} |`;
 }
 
-while (sum.simulatedMs < hoursWanted * HOUR_MS) {
-  const seedsLeft = Math.ceil((hoursWanted - sum.simulatedMs / HOUR_MS) / SEED_HOURS);
-  const summary = batch(from + sum.runs, Math.min(BATCH_MAX, seedsLeft));
-  sum.runs += summary.runs;
-  for (const name of ['simulatedMs', 'faults', 'leaderChanges', 'acknowledged'])
-    sum[name] += summary.perRun[name] * summary.runs;
-  violations.push(...summary.violations);
-  for (const { seed, text } of summary.violations) console.log(`seed ${seed}: ${text}`);
-  writeFileSync(ledger, `${kept.trimEnd()}\n${row()}\n`);
+function count(result) {
+  sum.runs += 1;
+  for (const name of ['simulatedMs', 'faultCount', 'leaderChanges', 'acknowledged']) sum[name] += result[name];
+  if (result.violation !== undefined) {
+    violations.push(result);
+    console.log(`seed ${result.seed}: ${result.violation.text}`);
+  }
+  writeFileSync(`${ledger}.new`, `${kept.trimEnd()}\n${row()}\n`);
+  renameSync(`${ledger}.new`, ledger);
 }
+
+/** A row is of seeds without a gap: one that ends early waits here for those before it. */
+const early = new Map();
+let next = from;
+
+function nextJob() {
+  const underWayMs = (next - from - sum.runs) * SEED_HOURS * HOUR_MS;
+  const isEnough = sum.simulatedMs + underWayMs >= hoursWanted * HOUR_MS;
+  return isEnough ? undefined : { seed: next++, isControl: true, isSoak: true };
+}
+
+build();
+await pool(nextJob, (_job, result) => {
+  early.set(result.seed, result);
+  for (let seed = from + sum.runs; early.has(seed); seed += 1) {
+    count(early.get(seed));
+    early.delete(seed);
+  }
+});
 console.log(row());
 process.exit(violations.length === 0 ? 0 : 1);
