@@ -123,7 +123,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
 const [name = ''] = positionals;
 const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;
 if (command === undefined || positionals.length > 1) refuse(`no such benchmark: ${positionals.join(' ')}`);
-for (const signal of ['SIGINT', 'SIGTERM'] as const)
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
   process.once(signal, () => void BenchCluster.stopAll().finally(() => process.exit(130)));
 try {
   await command();

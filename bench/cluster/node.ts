@@ -1,6 +1,6 @@
 // One member: its agent, its PostgreSQL, and the signals that faults are made of.
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, openSync } from 'node:fs';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Client } from 'pg';
@@ -40,6 +40,7 @@ export class Node implements Place {
   #agent: ChildProcess | undefined;
   #hasEnded = true;
   #isRetired = false;
+  #isSupervised = false;
 
   constructor(place: Place, product: Product) {
     this.name = place.name;
@@ -83,6 +84,7 @@ export class Node implements Place {
     const child = spawn(program, args, { stdio: ['ignore', log, log], cwd: '/', detached: true });
     closeSync(log);
     this.#hasEnded = false;
+    this.#isSupervised = flags.includes('--supervise');
     child.once('exit', () => {
       if (this.#agent === child) this.#hasEnded = true;
     });
@@ -90,8 +92,18 @@ export class Node implements Place {
     this.#agent = child;
   }
 
+  /** The agent below a supervisor; undefined: there is none just now. */
+  supervised(): number | undefined {
+    if (!this.#isSupervised || this.#hasEnded) return undefined;
+    const [pid] = readFileSync(`/proc/${this.agentPid}/task/${this.agentPid}/children`, 'latin1').match(/\d+/) ?? [];
+    return pid === undefined ? undefined : Number(pid);
+  }
+
+  /** With its supervisor, where it has one. */
   async killAgent(): Promise<void> {
+    const below = this.supervised();
     this.#agent?.kill('SIGKILL');
+    if (below !== undefined) signal(below, 'SIGKILL');
     await until(`the agent of ${this.name} is gone`, () => this.#hasEnded);
   }
 
@@ -112,8 +124,8 @@ export class Node implements Place {
   /** Agent, guard, and all of PostgreSQL. */
   async #everything(): Promise<readonly number[]> {
     const [guard, server] = await Promise.all([this.guardPid(), processesIn(this.dataDir)]);
-    const own = this.#hasEnded ? [] : [this.agentPid];
-    return [...own, ...(guard === undefined ? [] : [guard]), ...server];
+    const own = this.#hasEnded ? [] : [this.agentPid, this.supervised()];
+    return [...own, guard, ...server].filter((pid) => pid !== undefined);
   }
 
   async #signalAll(name: NodeJS.Signals): Promise<void> {

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from '../cluster/cluster.ts';
 import type { Node } from '../cluster/node.ts';
@@ -17,14 +16,12 @@ export interface SuperviseOrder {
   readonly say: (line: string) => void;
 }
 
-/** The one child of the supervisor. */
-function agentOf({ agentPid: supervisor }: Node): number | undefined {
-  const [pid] = readFileSync(`/proc/${supervisor}/task/${supervisor}/children`, 'latin1').match(/\d+/) ?? [];
-  return pid === undefined ? undefined : Number(pid);
-}
-
 async function leads(node: Node): Promise<boolean> {
   return (await node.api('/primary').catch(() => undefined))?.status === 200;
+}
+
+async function serverStart(node: Node): Promise<unknown> {
+  return (await node.sql('select pg_postmaster_start_time()::text as at'))[0]?.['at'];
 }
 
 /** By `performance.now()`. */
@@ -40,12 +37,15 @@ async function momentOf(what: string, holds: () => boolean | Promise<boolean>): 
 async function crash(leader: Node): Promise<{ readonly startedMs: number; readonly leadsMs: number }> {
   await momentOf('the agent leads', () => leads(leader));
   await sleep(SETTLE_MS);
-  const killed = agentOf(leader);
+  const before = await serverStart(leader);
+  const killed = leader.supervised();
   if (killed === undefined) throw new Error('the supervisor has no agent');
   const killedMs = performance.now();
   process.kill(killed, 'SIGKILL');
-  const startedMs = (await momentOf('another agent runs', () => (agentOf(leader) ?? killed) !== killed)) - killedMs;
-  return { startedMs, leadsMs: (await momentOf('it leads', () => leads(leader))) - killedMs };
+  const startedMs = (await momentOf('another agent runs', () => (leader.supervised() ?? killed) !== killed)) - killedMs;
+  const leadsMs = (await momentOf('it leads', () => leads(leader))) - killedMs;
+  if ((await serverStart(leader)) !== before) throw new Error('PostgreSQL was not adopted: it has been started again');
+  return { startedMs, leadsMs };
 }
 
 /** From `kill -9` of the leader's agent to the next one, each time under a new supervisor: one waits longer with each crash in a row. */
@@ -58,11 +58,8 @@ export async function measureSupervise({ runs, journal, say }: SuperviseOrder): 
     await leader.killAgent();
     for (let run = 0; run < runs; run += 1) {
       leader.start(['--supervise']);
-      const took = await crash(leader).finally(async () => {
-        const agent = agentOf(leader);
-        await leader.killAgent();
-        if (agent !== undefined) process.kill(agent, 'SIGKILL');
-      });
+      const took = await crash(leader);
+      await leader.killAgent();
       times.push(took);
       journal.add('supervise', PRODUCTS.kornak, took);
     }

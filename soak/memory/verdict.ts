@@ -47,7 +47,7 @@ export function complaintsOf({ member, start, warm, late, end }: MemberStory): r
       `${member}: ${fds} descriptors more: ${countsText(start.descriptors)} → ${countsText(end.descriptors)}`,
     );
   const timers = (end.active['Timeout'] ?? 0) - (start.active['Timeout'] ?? 0);
-  if (timers > DESCRIPTORS_MORE_MAX) complaints.push(`${member}: ${timers} timers more: ${countsText(end.active)}`);
+  if (timers > 0) complaints.push(`${member}: ${timers} timers more: ${countsText(end.active)}`);
   return complaints;
 }
 

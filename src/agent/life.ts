@@ -38,6 +38,8 @@ export async function live(paths: readonly string[], outset: Outset): Promise<nu
     stopping.isStarted = true;
     started.resolve(undefined);
     const code = await ended.promise;
+    // A reload would have what is closed listen again; without any listener the signal would end the wait for the archiver.
+    process.on('SIGHUP', () => undefined).off('SIGHUP', readAgain);
     // The agent that follows a broken one is to be there within the leader lease: nothing is waited for.
     if (code !== exitBroken) await agent.close();
     if (code === exitStopped) await agent.awaitArchiver();

@@ -108,8 +108,10 @@ describe('an asynchronous cluster of three', () => {
     await cluster.primary(30_000, before);
     await until('the agent waits', async () => (await before.log()).includes('has archived its WAL'));
     expect(before.exitCode).toBeUndefined();
+    before.signal('SIGHUP');
     await rm(hold);
     expect(await before.exited()).toBe(0);
+    expect((await before.log()).split('has archived its WAL').at(-1)).not.toContain('reloaded');
     expect(await before.postgresPids()).toEqual([]);
     const states = await readdir(join(before.dataDir, 'pg_wal/archive_status'));
     expect(states.filter((name) => name.endsWith('.ready'))).toEqual([]);

@@ -29,6 +29,14 @@ test('a process that came by the pid gets no signal, not even to stop', () => {
   expect(sent.mock.calls).toEqual([]);
 });
 
+test('another server of this directory that came by the pid is killed like any there, but not taken for the postmaster', () => {
+  const other = rig.startTree(0);
+  const sent = vi.spyOn(process, 'kill');
+  killRound({ dataDir: rig.dataDir, postmaster: { ...other, startTicks: other.startTicks - 1 } });
+  expect(sent.mock.calls).toContainEqual([other.pid, 'SIGKILL']);
+  expect(sent.mock.calls).not.toContainEqual([other.pid, 'SIGSTOP']);
+});
+
 test('who comes to work in the directory during the first round is killed by the next', async () => {
   const order = rig.order(rig.startTree(), 50);
   const late: number[] = [];

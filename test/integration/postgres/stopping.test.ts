@@ -1,6 +1,8 @@
 import { chownSync, existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { endArchivingAtExit } from '../../../src/postgres/last-archiving.ts';
 import { allProcesses, title } from '../../../src/postgres/process-table.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { processesIn } from '../../support/processes.ts';
@@ -132,6 +134,27 @@ describe('ending a server', () => {
     expect(await standby).toMatchObject({ kind: 'done' });
     expect(segments().length).toBeGreaterThan(0);
     expect((await a.standbyStatus()).kind).toBe('standby');
+  });
+
+  test('an archiver that still hangs when the agent has waited for it at its end is killed', async () => {
+    const parameters = { ...SETTINGS.parameters, archive_mode: 'on', archive_command: 'sleep 600' };
+    const hung = await bench.primary('hung');
+    await hung.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
+    await hung.done({ kind: 'startPrimary', settings: { ...SETTINGS, parameters } });
+    const left = await postmasterOf(hung);
+    await hung.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, leavesArchiver: true, why: 'test' });
+    expect(await processesIn(hung.options.dataDir)).not.toEqual([]);
+    const { clock } = hung.options;
+    const beganMs = clock.bootMs();
+    // Three minutes pass at once, a moment after the wait has begun.
+    const skippedMs = (): number => (clock.bootMs() - beganMs > 200 ? 180_000 : 0);
+    const hurried: Clock = {
+      bootMs: () => clock.bootMs() + skippedMs(),
+      wallAt: () => clock.wallAt(),
+      after: (delayMs, fire) => clock.after(delayMs, fire),
+    };
+    await endArchivingAtExit({ ...hung.options, clock: hurried }, left);
+    expect(await processesIn(hung.options.dataDir)).toEqual([]);
   });
 
   test.each([
