@@ -294,10 +294,9 @@ export class Checker implements Witness {
   }
 
   private checkPromotion(host: PgHost, how: { readonly reign: number; readonly from: WalEnd }, log: WalEnd): void {
-    const { current, reigns, isSynchronous } = this.ledger();
+    const { current } = this.ledger();
     const { timeline } = log.branch;
-    if (isSynchronous || reigns.some(({ reign, isOrdered }) => reign === how.reign && isOrdered))
-      this.losses.gaveUp(how.from);
+    if (this.mayLagAtWill(how.reign)) this.losses.gaveUp(how.from);
     if (this.timelines.has(timeline))
       this.fail('I5', `${host.name} starts timeline ${timeline}, which was used before`);
     this.timelines.add(timeline);
@@ -314,6 +313,12 @@ export class Checker implements Witness {
     this.beginnings.push({ branch: log.branch, host, atMs: this.agenda.nowMs, gaveUp: isLossy(current) });
     for (const name of current.counted) this.checkCounted(host, name, how.from);
     this.checkLoss(host, current, how.from);
+  }
+
+  /** `maximum_lag_on_failover` binds neither a synchronous member nor one that people named. */
+  private mayLagAtWill(reign: number): boolean {
+    const { reigns, isSynchronous } = this.ledger();
+    return isSynchronous || reigns.some((each) => each.reign === reign && each.isOrdered);
   }
 
   /** Whoever follows another cluster ends that reign before it is promoted in another. */
