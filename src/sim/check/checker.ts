@@ -110,7 +110,7 @@ export class Checker implements Witness {
   ): void {
     const log = host.disk.files?.log;
     if (log === undefined) return;
-    if (how.kind === 'promoted') this.checkPromotion(host, how, log);
+    if (how.kind === 'promoted') this.notePromotion(host, how, log);
     if (how.kind === 'byHand') this.noteByHand(host, log);
     const { newest } = this;
     // An old leader inside its deadline may start again on its old timeline: that is no later primary, and I1 watches what it says.
@@ -293,10 +293,17 @@ export class Checker implements Witness {
     return host !== undefined && holds(host.disk, commit);
   }
 
+  private notePromotion(host: PgHost, how: { readonly reign: number; readonly from: WalEnd }, log: WalEnd): void {
+    const { reigns, isSynchronous } = this.ledger();
+    // `maximum_lag_on_failover` binds neither a synchronous member nor one that people named.
+    const mayLag = isSynchronous || reigns.some(({ reign, isOrdered }) => reign === how.reign && isOrdered);
+    if (mayLag) this.losses.gaveUp(how.from);
+    this.checkPromotion(host, how, log);
+  }
+
   private checkPromotion(host: PgHost, how: { readonly reign: number; readonly from: WalEnd }, log: WalEnd): void {
     const { current } = this.ledger();
     const { timeline } = log.branch;
-    if (this.mayLagAtWill(how.reign)) this.losses.gaveUp(how.from);
     if (this.timelines.has(timeline))
       this.fail('I5', `${host.name} starts timeline ${timeline}, which was used before`);
     this.timelines.add(timeline);
@@ -313,12 +320,6 @@ export class Checker implements Witness {
     this.beginnings.push({ branch: log.branch, host, atMs: this.agenda.nowMs, gaveUp: isLossy(current) });
     for (const name of current.counted) this.checkCounted(host, name, how.from);
     this.checkLoss(host, current, how.from);
-  }
-
-  /** `maximum_lag_on_failover` binds neither a synchronous member nor one that people named. */
-  private mayLagAtWill(reign: number): boolean {
-    const { reigns, isSynchronous } = this.ledger();
-    return isSynchronous || reigns.some((each) => each.reign === reign && each.isOrdered);
   }
 
   /** Whoever follows another cluster ends that reign before it is promoted in another. */
