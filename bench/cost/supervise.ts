@@ -50,7 +50,8 @@ async function crash(leader: Node): Promise<{ readonly startedMs: number; readon
 
 /** From `kill -9` of the leader's agent to the next one, each time under a new supervisor: one waits longer with each crash in a row. */
 export async function measureSupervise({ runs, journal, say }: SuperviseOrder): Promise<void> {
-  const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'on' });
+  // Between two runs a supervisor starts as well, which the usual lease does not always outlast.
+  const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'on', dcs: { kornak: { leader_ttl: 10 } } });
   const times = [];
   try {
     cluster.startAll();
