@@ -27,6 +27,9 @@ test.each([
   expect((await simulate({ seed })).violation).toBeUndefined();
 });
 
+/** They share two cores with each other and with the swarm. */
+const LONG_RUNS_MS = 400_000;
+
 test.concurrent.each([
   { seed: 101_066, found: 'the checkers held an asynchronous leader that thawed to the /sync of its successor' },
   { seed: 103_168, found: 'the checkers took a member with the data of another cluster for electable' },
@@ -34,7 +37,11 @@ test.concurrent.each([
   { seed: 106_386, found: 'the checkers took a guard that had stood still since before a pause to know of it' },
   { seed: 108_220, found: 'who was ordered to lead and had told nothing yet was held to the position given up' },
   { seed: 101_101, found: 'ordinary promotions caught up with the number that a promotion by hand was given' },
-])('seed $seed of a soak: $found', async ({ seed }) => {
-  const args = [join(import.meta.dirname, '../../scripts/sim.mjs'), '--long', '--seed', String(seed)];
-  await expect(promisify(execFile)(process.execPath, args)).resolves.toMatchObject({ stderr: '' });
-});
+])(
+  'seed $seed of a soak: $found',
+  async ({ seed }) => {
+    const args = [join(import.meta.dirname, '../../scripts/sim.mjs'), '--long', '--seed', String(seed)];
+    await expect(promisify(execFile)(process.execPath, args)).resolves.toMatchObject({ stderr: '' });
+  },
+  LONG_RUNS_MS,
+);
