@@ -1,6 +1,9 @@
-// What the journal has, by rows of the report. A row is made of runs of one version only: the newest that has any.
+// What the journal has, by rows of the report. A row is made of runs of one version, one command and one sitting only: the newest.
 import type { Entry } from '../journal.ts';
 import { isRecord } from '../../src/core/layout/fields.ts';
+
+/** The same command later than this is another measurement. */
+const SITTING_MS = 3 * 3_600_000;
 
 export function numberOf(entry: Entry, field: string): number | undefined {
   const value = entry[field];
@@ -29,8 +32,11 @@ export function grouped(entries: readonly Entry[], fields: readonly string[]): r
 }
 
 function newest(entries: readonly Entry[]): readonly Entry[] {
-  const version = entries.at(-1)?.version;
-  return entries.filter((entry) => entry.version === version);
+  const last = entries.at(-1);
+  return entries.filter(
+    ({ version, command, at }) =>
+      version === last?.version && command === last.command && Date.parse(last.at) - Date.parse(at) < SITTING_MS,
+  );
 }
 
 /** Where, when and by which command figures were taken, and how busy the machine was. */
