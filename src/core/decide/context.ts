@@ -12,6 +12,7 @@ import { effectiveConfig } from '../settings/effective-config.ts';
 import { isStandbyCluster } from '../settings/is-standby-cluster.ts';
 import { recoveryOf } from '../settings/standby-recovery.ts';
 import { needsFeedback } from '../slots/needs-feedback.ts';
+import { tagsInForce } from '../topology/detour.ts';
 import type { Topology } from '../topology/whom-to-follow.ts';
 import { slotNameOf } from '../layout/slot-name.ts';
 import { upstreamOf } from './upstream.ts';
@@ -99,8 +100,9 @@ function areUntagged(told: Tags | undefined, own: Tags): boolean {
   return told === undefined && Object.keys(own).length === 0;
 }
 
-function topologyOf(obs: Observation, view: ClusterView | undefined): Topology {
-  const { name, tags } = obs.self;
+function topologyOf(obs: Observation, mem: Memory, view: ClusterView | undefined): Topology {
+  const { name } = obs.self;
+  const tags = tagsInForce(obs.self.tags, mem.detour);
   const members = (view?.members ?? []).map((member) =>
     member.name === name && !areUntagged(member.data.tags, tags)
       ? { ...member, data: { ...member.data, tags } }
@@ -124,7 +126,7 @@ export function makeContext(obs: Observation, mem: Memory): Context {
   const view = known(obs.cluster);
   const shared = view?.config.value ?? mem.lastConfig ?? decodeDynamicConfig(obs.self.initialConfig).config;
   const sql = known(obs.postgres.sql);
-  const topology = topologyOf(obs, view);
+  const topology = topologyOf(obs, mem, view);
   const config = effectiveConfig(shared, obs.self.overrides);
   const scene = { me: obs.self.name, topology, settings: config, isStandbyCluster: isStandbyCluster(config.raw) };
   const held = obs.lease.kind === 'held' && obs.nowMs < obs.lease.deadlineMs ? obs.lease : undefined;

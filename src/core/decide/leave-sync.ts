@@ -2,6 +2,7 @@ import type { MemberData } from '../model/cluster.ts';
 import type { Memory } from '../model/memory.ts';
 import { isNeverSync } from '../model/sync-tags.ts';
 import { isSameName } from '../sync/sync-names.ts';
+import { tagsInForce } from '../topology/detour.ts';
 import type { Context, Ruling } from './context.ts';
 import { LIMITS } from './limits.ts';
 
@@ -44,7 +45,7 @@ export function isLeavingSync({ mem, nowMs }: Context): boolean {
 
 /** Member data of one that asks to be left out: as if it were tagged so. */
 export function withLeaving(ctx: Context): Pick<MemberData, 'tags'> {
-  const { tags } = ctx.obs.self;
+  const tags = tagsInForce(ctx.obs.self.tags, ctx.mem.detour);
   if (isLeavingSync(ctx)) return { tags: { ...tags, nosync: true, sync_priority: 0 } };
   return Object.keys(tags).length > 0 ? { tags } : {};
 }

@@ -1,7 +1,9 @@
 import { leaderMember } from '../layout/decode-cluster.ts';
 import { revised } from '../model/changed.ts';
+import type { Detour } from '../model/healing.ts';
 import type { FinishedJob } from '../model/job.ts';
 import type { StandbyStatus } from '../model/local-postgres.ts';
+import { LSN_ZERO } from '../model/lsn.ts';
 import type { Memory } from '../model/memory.ts';
 import type { Observation } from '../model/observation.ts';
 import { known } from '../model/seen.ts';
@@ -22,7 +24,8 @@ const WELL: HealingFacts = {
 };
 
 /** How a standby gets on. Whoever leads, or follows and replays, is well: what was done about it before counts no more. */
-export function noteHealing(mem: Memory, obs: Observation): Memory {
+export function noteHealing(before: Memory, obs: Observation): Memory {
+  const mem = before.detour !== undefined && isOver(before.detour, obs) ? { ...before, detour: undefined } : before;
   const sql = known(obs.postgres.sql);
   if (sql?.kind === 'primary') return revised(mem, WELL);
   const progress = sql === undefined ? mem.progress : progressOf(mem, sql, obs.nowMs);
@@ -30,6 +33,17 @@ export function noteHealing(mem: Memory, obs: Observation): Memory {
   const isAsked = mem.reclone?.cause === 'reinitialize';
   if (isReplayStuck(sql, progress, obs.nowMs)) return revised(mem, { progress, notStreamingSinceMs: undefined });
   return revised(mem, { ...WELL, progress, ...(isAsked ? { reclone: mem.reclone } : {}) });
+}
+
+/** Measured by where the upstream is now: it may keep no slot for a member that does not name it. */
+function isOver({ reign, hasFailed }: Detour, { postgres, cluster, self }: Observation): boolean {
+  const view = known(cluster);
+  if (view === undefined) return false;
+  if (view.leader?.reign !== reign) return true;
+  const sql = known(postgres.sql);
+  if (sql?.kind !== 'standby' || sql.receiver?.status !== 'streaming') return false;
+  const upstream = view.members.find(({ name }) => name === self.tags['replicatefrom']);
+  return hasFailed || sql.receivedLsn >= (upstream?.data.xlogLocation ?? LSN_ZERO);
 }
 
 /** It streams; or it is tagged never to, and has got onto the timeline of the leader by the archive. */

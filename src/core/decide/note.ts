@@ -163,7 +163,8 @@ function copyHoldOff({ slots, reignSeen }: Memory, { nowMs }: Observation, { rei
 function slotsNow(mem: Memory, obs: Observation, view: ClusterView): Memory['slots'] {
   const isOfStandby = view.config.value?.standbyCluster !== undefined;
   const pace = isOfStandby ? { copies: 0, copyHoldOffMs: 0 } : { copyHoldOffMs: copyHoldOff(mem, obs, view) };
-  const hasCopies = obs.lease.kind !== 'held' && (mem.slots.hasCopies || view.config.value?.useSlots === true);
+  const hasOriginals = obs.lease.kind === 'held' || known(obs.postgres.sql)?.kind === 'primary';
+  const hasCopies = !hasOriginals && (mem.slots.hasCopies || view.config.value?.useSlots === true);
   return changed(mem.slots, { membersSeen: membersSeen(mem, obs, view), hasCopies, ...pace });
 }
 

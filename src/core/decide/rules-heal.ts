@@ -1,7 +1,8 @@
-import type { ServerTrouble } from '../model/healing.ts';
+import type { Detour, ServerTrouble } from '../model/healing.ts';
 import type { StandbyStatus } from '../model/local-postgres.ts';
 import { judgeDivergence, localEndOf } from '../recovery/divergence.ts';
 import { troubleText } from '../recovery/trouble.ts';
+import { whomToFollow } from '../topology/whom-to-follow.ts';
 import type { Context, Rule, Ruling } from './context.ts';
 import { isBackground, startJob } from './context.ts';
 import { healing, isVoter, recordedHere } from './healing.ts';
@@ -10,6 +11,7 @@ import { askToLeaveSync } from './leave-sync.ts';
 import { LIMITS } from './limits.ts';
 import { mendSource } from './mend-source.ts';
 import { isReplayStuck } from './note-healing.ts';
+import { targetToFollow } from './slot-scene.ts';
 
 type Asked = Extract<Context['obs']['requests'][number], { kind: 'reinitialize' }>;
 
@@ -142,11 +144,36 @@ function lastingTrouble(ctx: Context): ServerTrouble | undefined {
   return trouble?.kind === 'walRemoved' || trouble?.kind === 'diverged' ? trouble : undefined;
 }
 
+/** For so long that the next rung of the ladder is due. */
+function isGivenUp(ctx: Context): boolean {
+  return !ctx.paused && (notStreaming(ctx)?.forMs ?? 0) >= LIMITS.walGoneMs;
+}
+
+function turn(ctx: Context, detour: Detour, why: string): Ruling {
+  const { memory, events } = healing(ctx, 'stream', 1, why);
+  return { why, memory: { ...memory, detour, notStreamingSinceMs: ctx.nowMs }, events, wakeInMs: 0 };
+}
+
+/**
+ * A copy of everything is dear: what the upstream of a cascade has removed, the leader may have still. It is tried once, for
+ * it may as well be out of this member's reach.
+ */
+function makeDetour(ctx: Context): Ruling | undefined {
+  const { leader } = ctx;
+  const { detour } = ctx.mem;
+  if (leader === undefined || detour?.hasFailed === true || !isGivenUp(ctx)) return undefined;
+  if (detour !== undefined) return turn(ctx, { ...detour, hasFailed: true }, `${leader.name} gives no WAL either`);
+  const upstream = whomToFollow(ctx.topology, ctx.me) ?? leader.name;
+  if (upstream === leader.name || lastingTrouble(ctx)?.kind !== 'walRemoved') return undefined;
+  const why = `${upstream} has removed WAL that this member needs; it is taken from ${leader.name}`;
+  return turn(ctx, { reign: leader.reign, hasFailed: false }, why);
+}
+
 /** Neither the leader nor an archive gives what it lacks. */
 function leaveForClone(ctx: Context): Ruling | undefined {
   const it = notStreaming(ctx);
   const trouble = lastingTrouble(ctx);
-  if (it === undefined || trouble === undefined || it.forMs < LIMITS.walGoneMs || ctx.paused) return undefined;
+  if (it === undefined || trouble === undefined || !isGivenUp(ctx)) return undefined;
   const cause = trouble.kind === 'walRemoved' ? 'walRemoved' : 'refused';
   const why = trouble.text;
   if (isVoter(ctx) && ctx.held === undefined)
@@ -176,7 +203,7 @@ function reasonNotToFollow(ctx: Context): string | undefined {
   const { trouble } = ctx.obs.postgres;
   if (it !== undefined && it.forMs >= LIMITS.tellMs) {
     if (trouble !== undefined) return troubleText(trouble);
-    return `not streaming from ${mendSource(ctx)?.name}, and the server does not say why; its log is where logging_collector or log_destination put it`;
+    return `not streaming from ${targetToFollow(ctx)?.member ?? mendSource(ctx)?.name}, and the server does not say why; its log is where logging_collector or log_destination put it`;
   }
   const { standby } = ctx;
   if (standby === undefined || !isReplayStuck(standby, ctx.mem.progress, ctx.nowMs)) return undefined;
@@ -194,6 +221,7 @@ export const HEAL_RULES: readonly Rule[] = [
   { id: 'M10', title: 'put aside what is no cluster, where an operator says so', match: setAsideForeign },
   { id: 'M20', title: 'stop what is to be cloned anew', match: stopToMend },
   { id: 'M30', title: 'stop a standby that cannot come up', match: stopStarting },
+  { id: 'M35', title: 'take from the leader what the upstream of a cascade lacks', match: makeDetour },
   { id: 'M40', title: 'clone anew what lacks WAL that nobody has', match: leaveForClone },
   { id: 'M50', title: 'tell why it does not follow', match: tell },
 ];

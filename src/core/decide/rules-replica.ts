@@ -1,6 +1,9 @@
 import type { StandbyStatus } from '../model/local-postgres.ts';
 import type { LeaderKey } from '../model/cluster.ts';
+import type { FollowTarget } from '../model/job.ts';
+import type { Memory } from '../model/memory.ts';
 import { judgeDivergence } from '../recovery/divergence.ts';
+import { whomToFollow } from '../topology/whom-to-follow.ts';
 import type { Context, Rule, Ruling } from './context.ts';
 import { hasNewSettings, isTagged, leaderServes, memberOf, settingsGiven, settingsWith, startJob } from './context.ts';
 import { dueOf } from './due.ts';
@@ -24,6 +27,10 @@ function following(ctx: Context): Following | undefined {
   const { leader, standby } = ctx;
   if (leader === undefined || leader.name === ctx.me || standby === undefined) return undefined;
   return { leader, standby };
+}
+
+function upstreamName({ topology, me }: Context, { leader }: Following): string {
+  return whomToFollow(topology, me) ?? leader.name;
 }
 
 /** Confirmed before anything is streamed again (safety-findings F7c). */
@@ -102,6 +109,11 @@ function leave(ctx: Context): Ruling | undefined {
   };
 }
 
+/** What the server said of its last upstream is not held against the next before that has had its time. */
+function timeForUpstream({ nowMs }: Context, { upstream }: StandbyStatus, target: FollowTarget): Partial<Memory> {
+  return upstream === undefined || sameUpstream(upstream, target.upstream) ? {} : { notStreamingSinceMs: nowMs };
+}
+
 function follow(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined) return undefined;
@@ -117,7 +129,7 @@ function follow(ctx: Context): Ruling | undefined {
   return {
     why: `following ${target.member}`,
     steps: [startJob(ctx, { kind: 'follow', follow: target, settings: settingsWith(ctx, undefined) }, LIMITS.followMs)],
-    memory: { ...settingsGiven(ctx), role: 'replica' },
+    memory: { ...settingsGiven(ctx), ...timeForUpstream(ctx, it.standby, target), role: 'replica' },
     events: [{ kind: 'member.following', text: `${ctx.me} follows ${target.member}` }],
     wakeInMs: LIMITS.paceMs,
   };
@@ -174,7 +186,7 @@ function nudge(ctx: Context): Ruling | undefined {
     return undefined;
   if (ctx.nowMs - ctx.mem.nudgedMs < LIMITS.nudgeMs) return undefined;
   return {
-    why: `not connected to ${it.leader.name}: asked to try again at once`,
+    why: `not connected to ${upstreamName(ctx, it)}: asked to try again at once`,
     steps: [{ kind: 'applySettings', settings: settingsWith(ctx, undefined) }],
     memory: { nudgedMs: ctx.nowMs },
     wakeInMs: LIMITS.nudgeMs,
@@ -206,7 +218,7 @@ function secondary(ctx: Context): Ruling | undefined {
   const streaming = it.standby.receiver?.status === 'streaming';
   if (isTagged(ctx, ctx.me, 'nostream'))
     return { why: `no action. I am (${ctx.me}), a secondary without streaming, and ${it.leader.name} leads` };
-  if (!streaming) return { why: `not streaming from ${it.leader.name} yet`, wakeInMs: LIMITS.nudgeMs };
+  if (!streaming) return { why: `not streaming from ${upstreamName(ctx, it)} yet`, wakeInMs: LIMITS.nudgeMs };
   return { why: `no action. I am (${ctx.me}), a secondary, and following a leader (${it.leader.name})` };
 }
 

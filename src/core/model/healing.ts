@@ -45,6 +45,14 @@ export interface Reclone {
   readonly fromLeader: boolean;
 }
 
+/** A member of a cascade takes from the leader what its upstream has no more. */
+export interface Detour {
+  /** Another leader is worth another try. */
+  readonly reign: number;
+  /** The leader gave nothing: the member is back with its upstream, and is cloned if that still lacks the WAL. */
+  readonly hasFailed: boolean;
+}
+
 /** What came of recording the data that are to be given up. */
 export interface Recorded {
   readonly id: string;

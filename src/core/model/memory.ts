@@ -1,5 +1,5 @@
 import type { UnfitKind } from './health.ts';
-import type { Healing, Reclone, Recorded } from './healing.ts';
+import type { Detour, Healing, Reclone, Recorded } from './healing.ts';
 import type { PendingRestart, ScheduledRestart } from './restart.ts';
 import type { RuleId } from './rule.ts';
 import type { Lsn, WalPosition } from './lsn.ts';
@@ -189,6 +189,7 @@ export interface Memory {
   /** What is being done about this member while it does not follow; undefined: it follows, or leads. */
   readonly healing: Healing | undefined;
   readonly reclone: Reclone | undefined;
+  readonly detour: Detour | undefined;
   /** Of the present recovery: what is to be given up is written down. */
   readonly recorded: Recorded | undefined;
   /** Of a standby cluster's leader: the other cluster could not be asked where the histories part. */
@@ -307,6 +308,7 @@ export function initialMemory(nowMs: number): Memory {
     checkpointReign: undefined,
     healing: undefined,
     reclone: undefined,
+    detour: undefined,
     recorded: undefined,
     asideRefused: undefined,
     notStreamingSinceMs: undefined,

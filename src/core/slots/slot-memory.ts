@@ -14,7 +14,7 @@ export interface SlotMemory {
   /** Copies made or tried not long ago: each next one waits longer. */
   readonly copies: number;
   readonly copyHoldOffMs: number;
-  /** It has followed with `use_slots` on and not led since: its permanent slots are copies. */
+  /** It has followed with `use_slots` on and has neither led nor been a primary since: its permanent slots are copies. */
   readonly hasCopies: boolean;
   /** Contradictions that people have been told of. */
   readonly clashesTold: string;

@@ -1,7 +1,5 @@
-import { LIMITS } from '../../core/decide/limits.ts';
-import { comparePositions, positionToText } from '../../core/model/lsn.ts';
-import { heldBy, holds } from '../database/disk.ts';
-import { type Branch, contains, normalized, positionOf, type WalEnd, walEndToText } from '../database/wal.ts';
+import { holds } from '../database/disk.ts';
+import { contains, normalized, type WalEnd, walEndToText } from '../database/wal.ts';
 import type { PgHost, Witness } from '../database/world.ts';
 import type { Agenda } from '../time/agenda.ts';
 import type { Ledger, Reign } from './ledger.ts';
@@ -11,6 +9,7 @@ import type { Options } from '../options.ts';
 import { LossCheck } from './loss.ts';
 import { PauseCheck } from './pause-check.ts';
 import { brokenPledge } from './pledge-check.ts';
+import { type Beginning, isForeign, isLossy, PromotionCheck } from './promotion-check.ts';
 import { type Fencers, GuardWatch, type Program, THAW_MS } from './guard-watch.ts';
 import { RefusalWatch } from './refusal-watch.ts';
 import { Violation } from './violation.ts';
@@ -22,15 +21,6 @@ import { Violation } from './violation.ts';
 const PROMOTE_MS = 260;
 /** The guard's own reaction: timer, kill. */
 const KILL_MS = 15;
-
-/** A timeline that began: where it forked, and when. */
-interface Beginning {
-  readonly branch: Branch;
-  readonly host: PgHost;
-  readonly atMs: number;
-  /** People had somebody lead who lacks what only others hold: they gave up what those others acknowledge. */
-  readonly gaveUp: boolean;
-}
 
 /** What is to be watched over. */
 export interface Scene {
@@ -63,9 +53,6 @@ export class Checker implements Witness {
   private readonly agenda: Agenda;
   private readonly ledger: () => Ledger;
   private readonly hosts: ReadonlyMap<string, PgHost>;
-  private readonly beginnings: Beginning[] = [];
-  private readonly timelines = new Set<number>([1]);
-  private readonly byHand = new Map<string, { readonly timeline: number; readonly reign: number | undefined }>();
   /** The last commit acknowledged under synchronous replication: whoever has it has all before. */
   private newest: WalEnd | undefined;
 
@@ -73,8 +60,7 @@ export class Checker implements Witness {
   private readonly promoteMs: number;
   private readonly isGuarded: boolean;
   readonly losses: LossCheck;
-  /** When the agent of a member was started last. */
-  readonly agentStarts = new Map<string, number>();
+  readonly promotions: PromotionCheck;
 
   /** Who could end the PostgreSQL of a member. */
   private readonly guards: GuardWatch;
@@ -98,6 +84,14 @@ export class Checker implements Witness {
       isSettled: (name, lengthMs) => this.guards.isSettled(name, lengthMs),
       fail,
     });
+    this.promotions = new PromotionCheck({
+      ledger: this.ledger,
+      nowMs: () => this.agenda.nowMs,
+      hosts,
+      losses: this.losses,
+      excuses: (host, reign) => this.excusePromotion(host, reign),
+      fail,
+    });
     this.isGuarded = scene.options.isGuarded !== false;
     this.promoteMs = PROMOTE_MS + (scene.options.slowRate > 0 ? BUDGETS.confirm : 0);
   }
@@ -110,8 +104,8 @@ export class Checker implements Witness {
   ): void {
     const log = host.disk.files?.log;
     if (log === undefined) return;
-    if (how.kind === 'promoted') this.notePromotion(host, how, log);
-    if (how.kind === 'byHand') this.noteByHand(host, log);
+    if (how.kind === 'promoted') this.promotions.promoted(host, how, log);
+    if (how.kind === 'byHand') this.promotions.promotedByHand(host, log);
     const { newest } = this;
     // An old leader inside its deadline may start again on its old timeline: that is no later primary, and I1 watches what it says.
     if (how.kind === 'started' && newest !== undefined && log.branch.timeline < newest.branch.timeline) return;
@@ -123,27 +117,10 @@ export class Checker implements Witness {
     }
   }
 
-  private noteByHand({ name }: PgHost, { branch: { timeline } }: WalEnd): void {
-    this.timelines.add(timeline);
-    this.byHand.set(name, { timeline, reign: this.ledger().lastReignOf(name)?.reign });
-  }
-
-  /** Still on the timeline that people gave it, restarted or not, and it has not led on it. */
-  private strayed(name: string, log: WalEnd): boolean {
-    const made = this.byHand.get(name);
-    return made?.timeline === log.branch.timeline && made.reign === this.ledger().lastReignOf(name)?.reign;
-  }
-
   /** With nothing in its directory it cannot pledge; from the first byte of a copy on, only /sync keeps it from that. */
   private isEmpty(name: string): boolean {
     const disk = this.hosts.get(name)?.disk;
     return disk !== undefined && disk.files === undefined && disk.unfinished === undefined;
-  }
-
-  /** Its agent refuses such data: it neither votes nor leads. */
-  private isForeign(name: string, leader: string): boolean {
-    const [own, theirs] = [name, leader].map((each) => this.hosts.get(each)?.disk.files?.systemId);
-    return own !== undefined && theirs !== undefined && own !== theirs;
   }
 
   private isThawedStranger(host: PgHost): boolean {
@@ -191,10 +168,7 @@ export class Checker implements Witness {
 
   acknowledged(host: PgHost, at: WalEnd, acceptedAtMs: number): void {
     this.tally.acknowledged += 1;
-    const without = this.beginnings.filter(
-      (each) =>
-        each.branch.timeline > at.branch.timeline && !contains({ branch: each.branch, lsn: each.branch.end }, at),
-    );
+    const without = this.promotions.begunWithout(at);
     const later = without.at(-1);
     const isSynchronous = this.isProtected(host) && !without.some((each) => each.gaveUp);
     if (isSynchronous) this.tally.acknowledgedSynchronously += 1;
@@ -254,9 +228,9 @@ export class Checker implements Witness {
     const { sync } = this.ledger();
     if (newest === undefined || sync.leader === undefined) return;
     const union = [...new Set([sync.leader, ...sync.voters])];
-    const { leader } = sync;
+    const leader = this.hosts.get(sync.leader);
     const lacking = union.filter(
-      (name) => !this.holds(name, newest) && !this.isForeign(name, leader) && !this.isEmpty(name),
+      (name) => !this.holds(name, newest) && !isForeign(this.hosts.get(name), leader) && !this.isEmpty(name),
     );
     if (lacking.length < sync.quorum + 1) return;
     this.fail(
@@ -280,10 +254,6 @@ export class Checker implements Witness {
     return this.missingAt(log) === undefined;
   }
 
-  lastTimeline(): number {
-    return Math.max(...this.timelines);
-  }
-
   fail(invariant: string, text: string): void {
     this.violation ??= new Violation(invariant, text);
   }
@@ -293,70 +263,10 @@ export class Checker implements Witness {
     return host !== undefined && holds(host.disk, commit);
   }
 
-  private notePromotion(host: PgHost, how: { readonly reign: number; readonly from: WalEnd }, log: WalEnd): void {
-    const { reigns, isSynchronous } = this.ledger();
-    // `maximum_lag_on_failover` binds neither a synchronous member nor one that people named.
-    const mayLag = isSynchronous || reigns.some(({ reign, isOrdered }) => reign === how.reign && isOrdered);
-    if (mayLag) this.losses.gaveUp(how.from);
-    this.checkPromotion(host, how, log);
-  }
-
-  private checkPromotion(host: PgHost, how: { readonly reign: number; readonly from: WalEnd }, log: WalEnd): void {
-    const { current } = this.ledger();
-    const { timeline } = log.branch;
-    if (this.timelines.has(timeline))
-      this.fail('I5', `${host.name} starts timeline ${timeline}, which was used before`);
-    this.timelines.add(timeline);
-    if (current?.name !== host.name || current.reign !== how.reign) {
-      if (this.hasJustThawed(host) || this.hasJustGone(how.reign)) this.tally.excusedAfterThaw += 1;
-      else
-        this.fail(
-          'I5',
-          `${host.name} promotes under reign ${how.reign} while ${current?.name ?? 'nobody'} holds the key, reign ${current?.reign ?? 0}`,
-        );
-      return;
-    }
-    this.checkKind(host, current);
-    this.beginnings.push({ branch: log.branch, host, atMs: this.agenda.nowMs, gaveUp: isLossy(current) });
-    for (const name of current.counted) this.checkCounted(host, name, how.from);
-    this.checkLoss(host, current, how.from);
-  }
-
-  /** Whoever follows another cluster ends that reign before it is promoted in another. */
-  private checkKind(host: PgHost, { ofStandby }: Reign): void {
-    if (ofStandby) this.fail('I5', `${host.name} promotes under a reign of a standby cluster`);
-  }
-
-  private checkLoss(host: PgHost, reign: Reign, from: WalEnd): void {
-    const { reigns, isSynchronous } = this.ledger();
-    if (isSynchronous) return;
-    const previous = reigns.findLast((each) => each.reign < reign.reign);
-    const agentStartedAtMs = this.agentStarts.get(host.name) ?? 0;
-    const nowMs = this.agenda.nowMs;
-    const isPreviousBack = previous !== undefined && this.hadItsTurn(previous.name, nowMs);
-    const why = this.losses.judge({ host, from, reign, previous, agentStartedAtMs, isPreviousBack, nowMs });
-    if (why !== undefined) this.fail('I3', why);
-  }
-
-  /** It is back: for so long that it could have taken the key like everybody else, or to say that it will not. */
-  private hadItsTurn(name: string, nowMs: number): boolean {
-    const startedAtMs = this.agentStarts.get(name);
-    const isBack = startedAtMs !== undefined && nowMs - startedAtMs > LIMITS.betterWaitMs;
-    return (isBack || this.ledger().declines(name)) && this.hosts.get(name)?.server?.role === 'standby';
-  }
-
-  private checkCounted(host: PgHost, name: string, from: WalEnd): void {
-    const other = this.hosts.get(name);
-    const log = other === undefined ? undefined : heldBy(other.disk);
-    // Another cluster's data copied over its own are no position at all.
-    if (log === undefined || name === host.name || this.isForeign(name, host.name)) return;
-    // What people promote with its pledge standing goes beyond it; that is between them and who they paused.
-    if (other?.server?.isByHand === true || this.strayed(name, log)) return;
-    if (comparePositions(positionOf(log), positionOf(from)) <= 0) return;
-    this.fail(
-      'I5',
-      `${host.name} promotes from ${positionToText(positionOf(from))}, below ${name}, which it counted and which is at ${positionToText(positionOf(log))}`,
-    );
+  private excusePromotion(host: PgHost, reign: number): boolean {
+    const isExcused = this.hasJustThawed(host) || this.hasJustGone(reign);
+    if (isExcused) this.tally.excusedAfterThaw += 1;
+    return isExcused;
   }
 
   private checkLate(
@@ -396,11 +306,6 @@ export class Checker implements Witness {
   private hasJustThawed(host: PgHost): boolean {
     return this.agenda.nowMs - host.machine.thawedAtMs <= THAW_MS;
   }
-}
-
-/** By order of people, whatever only the synchronous members hold. */
-export function isLossy({ isOutsider, isOrdered }: Reign): boolean {
-  return isOutsider && isOrdered;
 }
 
 /** Why the holder of a reign must not write any more; undefined: it may. */

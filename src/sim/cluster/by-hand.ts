@@ -58,7 +58,8 @@ export class ByHand {
     this.note(member, 'promote');
     // PostgreSQL would take the next number, and a reign that does not know of it the same one: people's risk, not looked for here.
     const ahead = Math.ceil(this.cluster.options.faultyMs / PROMOTION_MS);
-    const timeline = ahead + Math.max(checker.lastTimeline(), this.claimed(), normalized(server.log()).branch.timeline);
+    const timeline =
+      ahead + Math.max(checker.promotions.lastTimeline(), this.claimed(), normalized(server.log()).branch.timeline);
     server.process.run(() => server.promote(timeline, undefined));
   }
 

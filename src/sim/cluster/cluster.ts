@@ -1,6 +1,7 @@
 import { decodeStatus } from '../../core/layout/status-key.ts';
 import { type Keys, keysBelow } from '../../core/layout/keys.ts';
-import { Checker, isLossy } from '../check/checker.ts';
+import { Checker } from '../check/checker.ts';
+import { isLossy } from '../check/promotion-check.ts';
 import { Ledger, type Reign } from '../check/ledger.ts';
 import { RevocationCheck } from '../check/revocation-check.ts';
 import { Client } from '../client.ts';
@@ -144,7 +145,7 @@ export class Cluster {
   startAgent(member: SimMember): void {
     if (!member.machine.up || member.agent?.process.alive === true) return;
     this.trace.note(member.name, () => 'agent starts');
-    this.checker.agentStarts.set(member.name, this.agenda.nowMs);
+    this.checker.promotions.agentStarts.set(member.name, this.agenda.nowMs);
     this.checker.noteUp(member.name, 'agent');
     const agent = new Agent(this, member);
     agent.process.onUp = () => this.checker.noteUp(member.name, 'agent');

@@ -28,6 +28,23 @@ export function victimOf(cluster: Cluster, chance: Chance): SimMember {
   return victim;
 }
 
+/** A member of a cascade falls behind, and its upstream removes what it lacks; the leader has that still. */
+function leaveBehind(blow: Blow): Undo {
+  const { cluster, chance } = blow;
+  const leader = cluster.leader()?.name;
+  const member = cluster.members.find(({ host }) => (host.server?.receiver?.target.member ?? leader) !== leader);
+  const receiver = member?.host.server?.receiver;
+  if (member === undefined || receiver === undefined || chance.happens(0.3)) return undefined;
+  const upstream = receiver.target.member;
+  const mend = cutLinks(blow, bothWays(member.name, upstream));
+  receiver.end('connection reset');
+  return () => {
+    const server = cluster.world.hosts.get(upstream)?.server;
+    if (server !== undefined) server.files.walFrom = server.log().lsn;
+    mend();
+  };
+}
+
 const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
   'machine-crash': ({ cluster, victim }) => {
     cluster.crash(victim);
@@ -175,8 +192,10 @@ const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
     cluster.operator.changeConfig({ synchronous_node_count: chance.integer(1, 3) });
     return undefined;
   },
-  'wal-removed': ({ cluster }) => {
-    const server = cluster.leader()?.host.server;
+  'wal-removed': (blow) => {
+    const inCascade = leaveBehind(blow);
+    if (inCascade !== undefined) return inCascade;
+    const server = blow.cluster.leader()?.host.server;
     if (server !== undefined) server.files.walFrom = server.log().lsn;
     return undefined;
   },

@@ -405,11 +405,76 @@ describe('slots that would keep WAL for ever', () => {
     expect(following(off, following({}).memory).plan.steps).toEqual([{ kind: 'dropSlot', name: 'x' }]);
   });
 
+  test('stay with use_slots off on a standby that was a primary in a pause, without the key', () => {
+    const paused = following({ config: { pause: true }, postgres: primary({}) }, following({}).memory).memory;
+    const config = { postgresql: { use_slots: false }, slots: { x: { type: 'physical' } } };
+    const idle = { ...streams, receiver: { ...streaming, slot: undefined }, slots: [physicalSlot('x')] };
+    expect(following({ config, standby: idle }, { ...settled, slots: paused.slots }).plan.steps).toEqual([]);
+  });
+
   test('stay with use_slots off on a standby that has led since it kept copies: they are the originals', () => {
     const config = { postgresql: { use_slots: false }, slots: { x: { type: 'physical' } } };
     const led = leading({ mem: { slots: following({}).memory.slots } }).memory;
     const idle = { ...streams, receiver: { ...streaming, slot: undefined }, slots: [physicalSlot('x')] };
     expect(following({ config, standby: idle }, { ...settled, slots: led.slots }).plan.steps).toEqual([]);
+  });
+});
+
+describe('a member of a cascade whose upstream has removed its WAL', () => {
+  const LONG_AGO = NOW_MS - 60_000;
+  const cascade = { tags: { replicatefrom: 'c' }, members: members({ c: { xlogLocation: at(2000) } }) };
+  const stuck = memory({
+    role: 'replica',
+    notStreamingSinceMs: LONG_AGO,
+    progress: { receivedLsn: at(1000), replayedLsn: at(1000), atMs: LONG_AGO },
+  });
+  const lacking = (host: string): Observation['postgres'] => ({
+    ...standby({ upstream: upstream(host), receiverRuns: true }),
+    trouble: { kind: 'walRemoved', text: 'requested WAL segment has already been removed' },
+  });
+  const fromLeader = (lsn: number): Partial<StandbyStatus> => ({
+    receiver: { status: 'streaming', upstream: upstream('b'), slot: 'a', timeline: 1 },
+    receivedLsn: at(lsn),
+    replayedLsn: at(lsn),
+  });
+  const begun = (): Decision => following({ ...cascade, postgres: lacking('c') }, stuck);
+  const follows = (name: string): object => [{ job: { kind: 'follow', follow: { member: name } } }];
+
+  test('is not cloned: it follows the leader, and tells so', () => {
+    expect([begun().rule, begun().memory.reclone]).toEqual(['M35', undefined]);
+    const { plan } = following({ ...cascade, postgres: lacking('c') }, begun().memory);
+    expect(plan.steps).toMatchObject(follows('b'));
+    expect(plan.publish?.tags).toEqual({ nosync: true, sync_priority: 0 });
+  });
+
+  test('goes back once it has reached what the upstream has', () => {
+    expect(steps(following({ ...cascade, standby: fromLeader(1999) }, begun().memory))).not.toContain('follow');
+    const back = following({ ...cascade, standby: fromLeader(2000) }, begun().memory);
+    expect(back.plan.steps).toMatchObject(follows('c'));
+    expect(back.plan.publish?.tags).toEqual(cascade.tags);
+  });
+
+  test.each(['walRemoved', 'unreachable'] as const)(
+    'goes back and is cloned where the leader gives nothing: %s',
+    (kind) => {
+      const there = { ...cascade, postgres: { ...lacking('b'), trouble: { kind, text: 'no' } } };
+      expect(following(there, begun().memory).memory.detour).toMatchObject({ hasFailed: false });
+      const failed = following(there, { ...begun().memory, notStreamingSinceMs: LONG_AGO }).memory;
+      expect(following(there, failed).plan.steps).toMatchObject(follows('c'));
+      const back = { ...cascade, postgres: lacking('c') };
+      expect(following(back, { ...failed, notStreamingSinceMs: LONG_AGO }).memory.reclone?.cause).toBe('walRemoved');
+    },
+  );
+
+  test('gives the leader its time from when it is turned to it', () => {
+    const late = { ...begun().memory, notStreamingSinceMs: LONG_AGO };
+    const turned = following({ ...cascade, postgres: lacking('c') }, late).memory;
+    expect(following({ ...cascade, postgres: lacking('b') }, turned).memory.detour).toMatchObject({ hasFailed: false });
+  });
+
+  test('tries again under another leader', () => {
+    const detour = { reign: 1, hasFailed: true };
+    expect(following({ ...cascade, postgres: lacking('c') }, { ...stuck, detour }).rule).toBe('M35');
   });
 });
 
