@@ -3,18 +3,12 @@ import type { Context, Rule, Ruling } from './context.ts';
 import { isCloneSource } from './clone-source.ts';
 import { isBackground, memberOf } from './context.ts';
 import { LIMITS } from './limits.ts';
+import { needsLease } from './needs-lease.ts';
 import { remoteTarget } from './remote.ts';
 import { leaderToStartWith } from './rules-down.ts';
 import { cannotComeUp } from './rules-heal.ts';
 
 type Copy = Extract<Job, { kind: 'clone' | 'rewind' }>;
-
-const LEADERS_WORK: ReadonlySet<Job['kind']> = new Set(['promote', 'prePromote', 'startPrimary']);
-
-/** Work whose end means leading. */
-export function needsLease(job: Job): boolean {
-  return job.kind === 'restart' ? job.role === 'primary' : LEADERS_WORK.has(job.kind);
-}
 
 /** Work that only makes sense under the lease, or only while somebody else holds it. */
 function outlived(ctx: Context): string | undefined {

@@ -9,7 +9,7 @@ import { memberOf } from './context.ts';
 import { UNKNOWN_MAP } from './failsafe.ts';
 import { LIMITS } from './limits.ts';
 import { releaseStep } from './release.ts';
-import { needsLease } from './rules-busy.ts';
+import { needsLease } from './needs-lease.ts';
 import { isSystemId, localSystemId } from './rules-identity.ts';
 import { takeOverOf } from './take-over.ts';
 import { tellOutcome } from './rules-restart.ts';

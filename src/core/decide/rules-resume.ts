@@ -4,7 +4,6 @@ import type { Context, Rule, Ruling } from './context.ts';
 import { UNKNOWN_MAP } from './failsafe.ts';
 import { LIMITS } from './limits.ts';
 import { isReignOfStandby } from './remote.ts';
-import { needsLease } from './rules-busy.ts';
 import { syncOfPrimary } from './rules-paused.ts';
 import { isSystemId, localSystemId } from './rules-identity.ts';
 import { takeOverOf } from './take-over.ts';
@@ -14,7 +13,6 @@ import { surelyWritesNothing } from './writes-nothing.ts';
 function clearIdle(ctx: Context): Ruling | undefined {
   if (ctx.mark === undefined || !surelyWritesNothing(ctx)) return undefined;
   if (ctx.held?.unguarded === true && (ctx.paused || ctx.config.standbyCluster === undefined)) return undefined;
-  if (ctx.obs.job !== undefined && needsLease(ctx.obs.job.job)) return undefined;
   return {
     why: 'nothing here accepts writes: the mark of an unguarded PostgreSQL goes',
     steps: [{ kind: 'clearUnguarded', revision: ctx.mark.revision, configRevision: ctx.view?.config.revision ?? 0 }],

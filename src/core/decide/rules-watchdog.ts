@@ -3,6 +3,7 @@ import { watchdogTimeout } from '../settings/watchdog-timeout.ts';
 import type { Context, Rule, Ruling } from './context.ts';
 import { startJob } from './context.ts';
 import { LIMITS } from './limits.ts';
+import { mayBecomePrimary } from './needs-lease.ts';
 import { releaseStep } from './release.ts';
 import { surelyWritesNothing } from './writes-nothing.ts';
 
@@ -32,7 +33,8 @@ export function watchdogLacks(ctx: Context): string | undefined {
 function isQuiet({ obs, held, mayWrite }: Context): boolean {
   const { postmaster, health } = obs.postgres;
   const isStandby = postmaster !== undefined && !mayWrite;
-  return held === undefined && (isStandby || (postmaster === undefined && health.leftovers === 0));
+  const isGone = postmaster === undefined && health.leftovers === 0;
+  return held === undefined && !mayBecomePrimary(obs) && (isStandby || isGone);
 }
 
 function disarm(ctx: Context): Ruling | undefined {

@@ -78,12 +78,13 @@ function sharedReach(view: ClusterView, position: WalPosition, timeline: number 
 /**
  * No later than there the line of who led last parted from that timeline. What began last may not be in /history yet, but in the
  * record of the reign. A timeline that is not in the line has forked twice or more, nobody here knows where: it is taken to share
- * no more than any other.
+ * no more than any other, and nothing where all that is known of the line begins after it.
  */
 function leftOlderAt({ history, reign }: ClusterView, timeline: number): Lsn | undefined {
   const { from } = reign.value ?? {};
   const ends = [...(history.value ?? []), ...(from === undefined ? [] : [from])];
-  return (ends.findLast((end) => end.timeline === timeline) ?? ends[0])?.lsn;
+  const end = ends.findLast((each) => each.timeline === timeline) ?? ends[0];
+  return end !== undefined && end.timeline > timeline ? LSN_ZERO : end?.lsn;
 }
 
 /** WAL that reaches to `position` holds everything that who led last has written. */

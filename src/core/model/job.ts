@@ -70,7 +70,8 @@ export type Job =
   | { readonly kind: 'cutOff'; readonly settings: ServerSettings }
   /**
    * The receiver is off. Makes the server choose a timeline above `aboveTimeline`, re-checks leadership through
-   * JobControl.mayPromote right before the signal, waits until it is out of recovery.
+   * JobControl.mayPromote right before the signal, waits until it is out of recovery. Where it fails with the signal out, it
+   * ends only when the server is killed.
    */
   | {
       readonly kind: 'promote';

@@ -21,8 +21,6 @@ const LOOK_EVERY_MS = 4;
 /** How long the checkpointer may be busy with a leisurely restartpoint before it is asked to hurry. */
 const UNHURRIED_MS = 100;
 const KILL_MS = 1_000;
-/** Before version 13 the signal alone promotes. */
-const FILE_DECIDES_SINCE = 13;
 
 /** Out of recovery, on a timeline number above all that were claimed, with commits waiting for whom the settings name. */
 export async function promote(context: JobContext, job: Promote): Promise<JobFacts> {
@@ -72,18 +70,18 @@ async function putInForce(context: JobContext, postmaster: PostmasterId, { setti
 }
 
 /**
- * A promotion must not happen later, when nobody asks any more whether it may. One whose file the server has not taken yet is
- * called back by removing that; any other ends with the server alone, which then comes up as a standby.
+ * A promotion must not happen later, when nobody asks any more whether it may. Removing its file proves nothing, for the server
+ * looks at that before it removes it: one that is out ends with the server alone, which then comes up as a standby.
  */
 async function takeBack(context: JobContext, postmaster: PostmasterId, isOut: boolean): Promise<void> {
-  const { options, binaries, deadline } = context;
+  const { options, deadline } = context;
   const { dataDir } = options;
-  const wasPending = await removeFile(join(dataDir, 'promote'));
-  if (isOut && (!wasPending || binaries.majorVersion < FILE_DECIDES_SINCE)) {
+  if (isOut) {
     options.note?.('a promotion that did not end in time is ended with the server');
     await killServer(dataDir, postmaster, deadlineIn(deadline.clock, KILL_MS));
     await putStandbySignal(options);
   }
+  await removeFile(join(dataDir, 'promote'));
   await removeIdlePlaceholders(dataDir);
 }
 

@@ -150,7 +150,11 @@ export class Cluster {
     const agent = new Agent(this, member);
     agent.process.onUp = () => this.checker.noteUp(member.name, 'agent');
     member.agent = agent;
-    agent.process.run(() => agent.start());
+    const isLate = member.machine.frozen;
+    agent.process.run(() => {
+      if (isLate) this.checker.noteUp(member.name, 'agent');
+      agent.start();
+    });
   }
 
   killAgent(member: SimMember): void {

@@ -150,12 +150,16 @@ async function promote(job: JobOf<'promote'>, run: JobRun, place: JobPlace): Pro
   const history = forksOf(server.log()).map((fork) => fork.timeline);
   const used = Math.max(normalized(server.log()).branch.timeline, ...history);
   if (used > job.aboveTimeline) return failed(`timeline ${used} has begun here`);
-  // From here on the signal is out: nothing calls it back.
+  // From here on the signal is out: only the end of the server calls it back.
   const timeline = job.aboveTimeline + 1;
   server.process.after(world.chance.between(20, 180), () => {
     if (server.phase === 'up' && server.role === 'standby') server.promote(timeline, job.reign);
   });
-  if (!(await run.until(() => server.role === 'primary' || !server.process.alive))) return run.end();
+  if (!(await run.until(() => server.role === 'primary' || !server.process.alive))) {
+    server.kill();
+    server.files.standbySignal = true;
+    return run.end();
+  }
   return server.process.alive
     ? { kind: 'done', facts: { timeline } }
     : failed('the server ended while it was promoted');

@@ -110,6 +110,23 @@ describe('the watchdog is disarmed', () => {
     expect(kinds(decide(seen('automatic', { ...gone, postgres: left }), memory()))).not.toContain('disarmWatchdog');
   });
 
+  test('nor is the guard, while a promotion or a start that was called off may yet go through (soak seed 108960)', () => {
+    const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: true };
+    const promote = { kind: 'promote', reign: 10, aboveTimeline: 1, settings } as const;
+    const job = { job: promote, startedMs: 0, deadlineMs: Infinity, progress: undefined, cancelled: true };
+    const lease = { kind: 'lost', reign: 10, why: 'revoked' } as const;
+    const calledOff = { cluster: view({}), lease, postgres: standby(), job };
+    expect(kinds(decide(seen('automatic', { ...calledOff, watchdog: armed }), memory()))).toEqual([]);
+    expect(kinds(decide(seen('off', calledOff), memory()))).toEqual([]);
+    const starting = {
+      ...calledOff,
+      postgres: down(),
+      job: { ...job, job: { kind: 'startPrimary', settings } },
+    } as const;
+    expect(kinds(decide(seen('automatic', { ...starting, watchdog: armed }), memory()))).toEqual([]);
+    expect(kinds(decide(seen('off', { ...calledOff, job: undefined }), memory()))).toEqual(['disarmGuard']);
+  });
+
   test('not while the lease is held: a leader that restarts keeps it', () => {
     const made = decide(seen('automatic', { postgres: down(), watchdog: armed }), serving);
     expect(kinds(made)).not.toContain('disarmWatchdog');
