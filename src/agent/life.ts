@@ -9,6 +9,7 @@ import { Refusal } from './refusal.ts';
 import { reload } from './settings/reload.ts';
 
 const exitStopped = 0;
+const exitLeftBehind = 1;
 const exitBroken = 70;
 const flushMs = 1_000;
 
@@ -42,12 +43,22 @@ export async function live(paths: readonly string[], outset: Outset): Promise<nu
     process.on('SIGHUP', () => undefined).off('SIGHUP', readAgain);
     // The agent that follows a broken one is to be there within the leader lease: nothing is waited for.
     if (code !== exitBroken) await agent.close();
-    if (code === exitStopped) await agent.awaitArchiver();
-    return code;
+    return code === exitStopped ? await afterArchiving(agent, log) : code;
   } catch (error) {
     if (error instanceof Refusal) leavePlace(place);
     await agent.close();
     throw error;
+  }
+}
+
+/** The exit code of an agent that has stopped. */
+async function afterArchiving(agent: Agent, log: AgentLog): Promise<number> {
+  try {
+    await agent.awaitArchiver();
+    return exitStopped;
+  } catch (error) {
+    log.log('ERROR', `${reasonOf(error)} It accepts no writes; mend the disk or restart this machine before kornak`);
+    return exitLeftBehind;
   }
 }
 

@@ -12,6 +12,9 @@ beforeAll(async () => {
     dcs: { postgresql: { use_slots: false, parameters: { wal_keep_size: '1GB' } } },
     more: (name) => ({ tags: name === 'n2' ? { replicatefrom: 'n1' } : {} }),
   });
+  cluster.members[0]?.start();
+  await cluster.primary();
+  for (const member of cluster.members.slice(1)) member.start();
 });
 afterAll(() => cluster.stop());
 
@@ -24,9 +27,6 @@ async function streamsFrom(member: TestMember, upstream: TestMember): Promise<vo
 
 test('WAL that its upstream has removed a member of a cascade takes from the leader, and is not cloned', async () => {
   const [n0, n1, n2] = cluster.members as [TestMember, TestMember, TestMember];
-  n0.start();
-  await cluster.primary();
-  for (const member of [n1, n2]) member.start();
   await streamsFrom(n2, n1);
   const [{ segment } = {}] = await n0.sql('select pg_walfile_name(pg_current_wal_lsn()) as segment');
   await n2.killNode();

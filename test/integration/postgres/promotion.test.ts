@@ -122,4 +122,15 @@ describe('a promotion that does not end in time', () => {
     await b.done({ kind: 'startStandby', follow: undefined, settings: SETTINGS });
     expect(await b.standbyStatus()).toMatchObject({ kind: 'standby' });
   });
+
+  test('ends with the server though its file is still there: that may have been seen already', async () => {
+    const c = await bench.standby('c', await bench.primary('other'));
+    await c.done({ kind: 'cutOff', settings: SETTINGS });
+    const [{ pid } = {}] = await c.sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'");
+    const mayPromote = (): Promise<boolean> => Promise.resolve(process.kill(Number(pid), 'SIGSTOP'));
+    const job = { kind: 'promote', reign: 7, aboveTimeline: 1, settings: SETTINGS } as const;
+    expect(await c.failure(job, { mayPromote, withinMs: 2_500 })).toContain('still in recovery');
+    expect((await c.observe()).postmaster).toBeUndefined();
+    expect(existsSync(join(c.options.dataDir, 'promote'))).toBe(false);
+  });
 });

@@ -260,6 +260,16 @@ describe('who may not lead', () => {
       rule: 'V70',
     },
     {
+      name: 'without /history, a timeline from before the last fork may have parted anywhere (soak seed 109061)',
+      cluster: {
+        pledges: [pledgeOf('a', 3_000_000, { timeline: 2 })],
+        last: { value: { name: 'b', reign: 10, timeline: 5, lsn: at(3_000_500), final: false }, revision: 5 },
+        reign: { value: { name: 'b', timeline: 5, from: { timeline: 4, lsn: at(3_000_100) } }, revision: 10 },
+      },
+      more: { postgres: standby({ timeline: 2, receivedLsn: at(3_000_000) }) },
+      rule: 'V70',
+    },
+    {
       name: 'a long tail on an older timeline before /history tells of the newer one',
       cluster: {
         pledges: [pledgeOf('a', 5_000_000)],

@@ -1,0 +1,83 @@
+// What the checkers excuse, and where each excuse ends: one that reaches too far makes every soak worthless.
+import { describe, expect, test } from 'vitest';
+import { Checker } from '../../src/sim/check/checker.ts';
+import { Ledger, type Reign } from '../../src/sim/check/ledger.ts';
+import { LossCheck } from '../../src/sim/check/loss.ts';
+import { keysBelow } from '../../src/core/layout/keys.ts';
+import { emptyDisk, newFiles } from '../../src/sim/database/disk.ts';
+import { cutAt, Forest, type WalEnd } from '../../src/sim/database/wal.ts';
+import type { PgHost } from '../../src/sim/database/world.ts';
+import { optionsOf } from '../../src/sim/swarm.ts';
+import { Agenda } from '../../src/sim/time/agenda.ts';
+import { Chance } from '../../src/sim/time/chance.ts';
+import { Machine } from '../../src/sim/time/machine.ts';
+
+const SETTINGS = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: true };
+const keys = keysBelow('/service/sim/');
+const agenda = new Agenda();
+const written = new Forest().root(1, 10_000);
+
+function hostWith(name: string, log: WalEnd | undefined, unfinished?: 'clone'): PgHost {
+  const disk = { ...emptyDisk(), files: log && newFiles('7', log, SETTINGS), unfinished };
+  return { name, machine: new Machine(name, agenda, new Chance(1), 1), disk, server: undefined, orphans: undefined };
+}
+
+function ledgerWith(values: Readonly<Record<string, string>>): Ledger {
+  const ledger = new Ledger(keys, new Map(), () => 1);
+  for (const [key, value] of Object.entries(values)) {
+    const keyValue = { key, value, createRevision: 7, modRevision: 7, leaseId: undefined };
+    ledger.note({ revision: 7, events: [{ kind: 'put', keyValue }], txn: undefined }, 0);
+  }
+  return ledger;
+}
+
+describe('I6: a voter without an acknowledged commit', () => {
+  test.each([
+    { voter: 'has an empty directory', bob: hostWith('bob', undefined), broken: undefined },
+    { voter: 'has begun a copy', bob: hostWith('bob', undefined, 'clone'), broken: 'I6' },
+    { voter: 'has older data', bob: hostWith('bob', cutAt(written, 9_000)), broken: 'I6' },
+    { voter: 'has it after all', bob: hostWith('bob', written), broken: undefined },
+  ])('that $voter breaks $broken', ({ bob, broken }) => {
+    const ada = hostWith('ada', written);
+    const ledger = ledgerWith({
+      [keys.config]: '{"synchronous_mode":true}',
+      [keys.leader]: 'ada',
+      [keys.sync]: '{"leader":"ada","sync_standby":"bob"}',
+    });
+    const hosts = new Map([ada, bob].map((host) => [host.name, host]));
+    const checker = new Checker({ agenda, ledger, options: optionsOf(1) }, hosts, () => undefined);
+    checker.acknowledged(ada, written, 0);
+    expect(checker.violation?.invariant).toBe(broken);
+  });
+});
+
+describe('I3: a promotion behind the published position', () => {
+  const reign = ledgerWith({ [keys.leader]: 'bob' }).current as Reign;
+
+  function judged(fromLsn: number, givenUpFromLsn?: number): string | undefined {
+    const losses = new LossCheck({ maximumLagBytes: 1_000, primaryStartTimeoutMs: 0 });
+    losses.told(hostWith('ada', written), written.lsn);
+    if (givenUpFromLsn !== undefined) losses.gaveUp(cutAt(written, givenUpFromLsn));
+    const from = cutAt(written, fromLsn);
+    const host = hostWith('bob', from);
+    return losses.judge({
+      host,
+      from,
+      reign,
+      previous: undefined,
+      agentStartedAtMs: 0,
+      isPreviousBack: false,
+      nowMs: 0,
+    });
+  }
+
+  test('may lose the lag that is allowed, and no byte more', () => {
+    expect(judged(9_000)).toBeUndefined();
+    expect(judged(8_999)).toContain('without the last 1001 bytes');
+  });
+
+  test('does not answer for what an order has given up, but for all before it', () => {
+    expect(judged(4_000, 5_000)).toBeUndefined();
+    expect(judged(3_999, 5_000)).toContain('without the last 1001 bytes');
+  });
+});
