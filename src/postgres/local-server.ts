@@ -26,6 +26,7 @@ import { endLeftOvers } from './left-overs.ts';
 import type { PostgresOptions } from './options.ts';
 import { Postmaster } from './postmaster.ts';
 import { ReceiverWatch } from './receiver-process.ts';
+import { RefusedReceiver } from './refused-receiver.ts';
 import { TroubleReader } from './server-trouble.ts';
 import { isReady, isStarting } from './server-phase.ts';
 import { OneAtATime } from './one-at-a-time.ts';
@@ -81,6 +82,7 @@ export class LocalServer implements Postgres {
   #takesNobody = false;
   #hasTidied = false;
   readonly #trouble: TroubleReader;
+  readonly #refused: RefusedReceiver;
 
   constructor(options: PostgresOptions) {
     this.#options = options;
@@ -92,6 +94,7 @@ export class LocalServer implements Postgres {
     this.#directory = new DataDirectoryReader(options);
     this.#configuration = new ConfigurationFiles(options);
     this.#trouble = new TroubleReader(options);
+    this.#refused = new RefusedReceiver(options.clock);
     this.#logicalSlots = new LogicalSlotTender(options, () => this.#tell('logical slots were tended'));
     const isWatched = options.diskProgram !== undefined;
     const postmasterNow = (): PostmasterId | undefined => this.#postmaster.find();
@@ -111,7 +114,8 @@ export class LocalServer implements Postgres {
     const [data, first] = await Promise.all([this.#data(before, deadline), this.#sql(before, deadline)]);
     // One that nobody knew of yet is found by its pid file, which has just been read; what one said that is gone holds no more.
     const postmaster = this.#postmaster.find();
-    const sql = isSameProcess(before, postmaster) ? first : await this.#sql(postmaster, deadline);
+    const told = isSameProcess(before, postmaster) ? first : await this.#sql(postmaster, deadline);
+    const sql = this.#refused.believed(told, await this.#trouble.lookAgain());
     if (postmaster !== undefined && sql.kind === 'seen') this.#catchUp.consider(postmaster, sql.value);
     const starting = postmaster !== undefined && sql.kind === 'unknown' && isStarting(this.#pidFile);
     const brokenSlots = this.#logicalSlots.broken(postmaster);

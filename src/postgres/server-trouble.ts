@@ -70,6 +70,11 @@ export class TroubleReader {
     return this.#last;
   }
 
+  /** The same where it has said anything; the log of a server that is well is not read. */
+  async lookAgain(): Promise<ServerTrouble | undefined> {
+    return this.#last === undefined ? undefined : this.look();
+  }
+
   /** All is well, or the data are others: what it said counts no more. */
   async forget(): Promise<void> {
     this.#last = undefined;

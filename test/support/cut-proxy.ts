@@ -1,5 +1,10 @@
 // A way to a local port that a test can cut: so that nothing comes through and nobody is told, or so that everything is refused.
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
+import { Transform } from 'node:stream';
+
+function late(delayMs: number): Transform {
+  return new Transform({ transform: (chunk, _encoding, done) => void setTimeout(done, delayMs, undefined, chunk) });
+}
 
 export class CutProxy {
   readonly #server: Server;
@@ -7,14 +12,14 @@ export class CutProxy {
   #isSilent = false;
   #port = 0;
 
-  /** Listens on a port of its own. */
-  static async to(port: number): Promise<CutProxy> {
-    const proxy = new CutProxy(port);
+  /** Listens on a port of its own; what it carries takes `oneWayMs`. */
+  static async to(port: number, oneWayMs = 0): Promise<CutProxy> {
+    const proxy = new CutProxy(port, oneWayMs);
     await proxy.#listen(0);
     return proxy;
   }
 
-  private constructor(target: number) {
+  private constructor(target: number, oneWayMs: number) {
     this.#server = createServer((client) => {
       this.#keep(client);
       if (this.#isSilent) {
@@ -23,9 +28,14 @@ export class CutProxy {
       }
       const server = connect(target, '127.0.0.1');
       this.#keep(server);
+      client.on('close', () => server.destroy());
+      if (oneWayMs > 0) {
+        client.pipe(late(oneWayMs)).pipe(server);
+        server.pipe(late(oneWayMs)).pipe(client);
+        return;
+      }
       client.pipe(server);
       server.pipe(client);
-      client.on('close', () => server.destroy());
       server.on('close', () => client.destroy());
     });
   }

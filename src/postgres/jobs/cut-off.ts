@@ -7,7 +7,7 @@ import { namelessChildren, receiverProcesses } from '../receiver-process.ts';
 import { startupHasRead } from '../startup-process.ts';
 import { follow, RELOADABLE_SINCE } from './follow.ts';
 import { type JobContext, runningPostmaster } from './job-context.ts';
-import { reload, upstreamSettings, waitInForce } from './reload.ts';
+import { notInForce, reload, upstreamSettings, waitInForce } from './reload.ts';
 
 type CutOff = Extract<Job, { kind: 'cutOff' }>;
 
@@ -19,13 +19,14 @@ const LOOK_EVERY_MS = 5;
  * on acknowledging. And the view of receivers hides one that is still connecting, so processes are looked at.
  */
 export async function cutOff(context: JobContext, job: CutOff): Promise<JobFacts> {
-  if (context.binaries.majorVersion < RELOADABLE_SINCE)
+  const wanted = upstreamSettings(context, undefined);
+  // Not again where it was started so: a start that outlasts this job would be begun anew for ever.
+  if (context.binaries.majorVersion < RELOADABLE_SINCE && (await notInForce(context, wanted)).length > 0)
     return follow(context, { kind: 'follow', follow: undefined, settings: job.settings });
   const postmaster = runningPostmaster(context);
   context.progress('cutting the receiver off');
   await context.configuration.write({ settings: job.settings, role: { kind: 'standby', follow: undefined } });
   reload(postmaster);
-  const wanted = upstreamSettings(context, undefined);
   await waitInForce(context, wanted);
   if (!(await startupHasRead(postmaster, context.deadline)))
     throw new JobFailure('the startup process did not read the new upstream in time; it may ask for a receiver yet');

@@ -14,24 +14,28 @@ export function reload(postmaster: PostmasterId): void {
   if (!signal(postmaster.pid, 'SIGHUP')) throw new JobFailure('PostgreSQL ended before it could be reloaded');
 }
 
+/** The names of those settings that the server runs with another value of. */
+export async function notInForce(
+  { options, deadline }: JobContext,
+  wanted: Readonly<Record<string, string>>,
+): Promise<string[]> {
+  const names = Object.keys(wanted);
+  const text = `SELECT ${names.map((name) => `current_setting('${name}') AS ${name}`).join(', ')}`;
+  const [found] = await withConnection(localPlace(options), 'reload', deadline, (sql) => sql.query(text, deadline));
+  return names.filter((name) => found?.[name] !== wanted[name]);
+}
+
 /**
  * Waits until the server runs with these values. Asked over a new connection each time: the postmaster forks it only after it
  * has signalled the reload to all of its children, so an answer says too that they have been told.
  */
 export async function waitInForce(context: JobContext, wanted: Readonly<Record<string, string>>): Promise<void> {
-  const names = Object.keys(wanted);
-  const text = `SELECT ${names.map((name) => `current_setting('${name}') AS ${name}`).join(', ')}`;
-  let found: Record<string, unknown> = {};
+  let wrong = Object.keys(wanted);
   const isInForce = async (): Promise<true | undefined> => {
-    const { deadline } = context;
-    const rows = await withConnection(localPlace(context.options), 'reload', deadline, (sql) =>
-      sql.query(text, deadline),
-    );
-    found = rows[0] ?? {};
-    return names.every((name) => found[name] === wanted[name]) ? true : undefined;
+    wrong = await notInForce(context, wanted);
+    return wrong.length === 0 ? true : undefined;
   };
   if ((await poll(isInForce, LOOK_EVERY_MS, context.deadline)) === true) return;
-  const wrong = names.filter((name) => found[name] !== wanted[name]);
   const { stateDir, dataDir } = context.options;
   throw new JobFailure(
     `after a reload the server still runs with another ${wrong.join(', ')}; ` +

@@ -12,8 +12,15 @@ type StartStandby = Extract<Job, { kind: 'startStandby' }>;
 export async function startPrimary(context: JobContext, job: StartPrimary): Promise<JobFacts> {
   await assertStartable(context);
   const written = await context.configuration.write({ settings: job.settings, role: { kind: 'primary' } });
-  await removeSignals(context.options);
-  await startServer(context, written);
+  try {
+    await removeSignals(context.options);
+    await startServer(context, written);
+  } catch (error) {
+    // A fence that came meanwhile has left its standby.signal, which must not be gone for a start that never was.
+    if (context.deadline.signal.aborted && context.postmaster.find() === undefined)
+      await putStandbySignal(context.options);
+    throw error;
+  }
   return {};
 }
 

@@ -73,3 +73,17 @@ test('a standby of PostgreSQL 12 whose upstream is gone does not sleep through i
     expect((await member.observe()).data).toMatchObject({ control: { state: 'shut down in recovery' } });
   }
 });
+
+test('a standby of PostgreSQL 12 is restarted to be cut off only once: its start may outlast the job', async (context) => {
+  const binDir = binDirOf(12) ?? context.skip('it is not installed');
+  const bench = new PostgresBench();
+  context.onTestFinished(() => bench.close());
+  const [member, gone] = [await bench.member('a', { binDir }), await bench.member('gone')];
+  await member.done({ kind: 'bootstrap', settings: SETTINGS });
+  await member.done({ kind: 'startStandby', follow: gone.asTarget(undefined), settings: SETTINGS });
+  await member.done({ kind: 'cutOff', settings: SETTINGS });
+  const { startedAt, upstream } = await member.standbyStatus();
+  expect(upstream).toBeUndefined();
+  await member.done({ kind: 'cutOff', settings: SETTINGS });
+  expect(await member.standbyStatus()).toMatchObject({ startedAt, upstream: undefined, receiverRuns: false });
+});

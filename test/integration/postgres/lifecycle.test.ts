@@ -79,3 +79,15 @@ describe('one server, then a copy of it', () => {
     expect(data).toMatchObject({ kind: 'cluster', control: { state: 'shut down', checkpointLsn: facts.shutdownLsn } });
   });
 });
+
+test('a start that a fence has ended leaves the directory to come up read-only', async ({ onTestFinished }) => {
+  const bench = new PostgresBench();
+  onTestFinished(() => bench.close());
+  const member = await bench.member('a');
+  await member.done({ kind: 'bootstrap', settings: SETTINGS });
+  await member.server.kill(5_000);
+  const start = member.run({ kind: 'startPrimary', settings: SETTINGS });
+  await member.server.kill(5_000);
+  expect(await start).toMatchObject({ kind: 'failed' });
+  expect(await member.observe()).toMatchObject({ postmaster: undefined, data: { standbySignal: true } });
+});
