@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { Checker } from '../../src/sim/check/checker.ts';
 import { Ledger, type Reign } from '../../src/sim/check/ledger.ts';
 import { LossCheck } from '../../src/sim/check/loss.ts';
+import { PauseCheck } from '../../src/sim/check/pause-check.ts';
 import { keysBelow } from '../../src/core/layout/keys.ts';
 import { emptyDisk, newFiles } from '../../src/sim/database/disk.ts';
 import { cutAt, Forest, type WalEnd } from '../../src/sim/database/wal.ts';
@@ -79,5 +80,26 @@ describe('I3: a promotion behind the published position', () => {
   test('does not answer for what an order has given up, but for all before it', () => {
     expect(judged(4_000, 5_000)).toBeUndefined();
     expect(judged(3_999, 5_000)).toContain('without the last 1001 bytes');
+  });
+});
+
+describe('I9: a key taken in pause by a member whose server is down', () => {
+  test.each([
+    { who: 'was an unguarded primary', marked: 'bob', broken: [] },
+    { who: 'was none', marked: 'ada', broken: ['I9'] },
+  ])('that $who breaks $broken', ({ marked, broken }) => {
+    const ledger = ledgerWith({ [keys.config]: '{"pause":true}', [keys.unguarded(marked)]: '{"reign":3}' });
+    const failed: string[] = [];
+    const check = new PauseCheck({
+      ledger: () => ledger,
+      nowMs: () => 0,
+      hosts: new Map([['bob', hostWith('bob', written)]]),
+      guardOf: () => 'disarmed',
+      isSettled: () => true,
+      fail: (invariant) => failed.push(invariant),
+    });
+    const keyValue = { key: keys.leader, value: 'bob', createRevision: 8, modRevision: 8, leaseId: undefined };
+    check.checkReign({ revision: 8, events: [{ kind: 'put', keyValue }], txn: undefined });
+    expect(failed).toEqual(broken);
   });
 });

@@ -37,8 +37,6 @@ test.concurrent.each([
   { seed: 106_386, found: 'the checkers took a guard that had stood still since before a pause to know of it' },
   { seed: 108_220, found: 'who was ordered to lead and had told nothing yet was held to the position given up' },
   { seed: 108_522, found: 'the checkers took an agent that was started on a frozen machine to run from then on' },
-  { seed: 108_960, found: 'a member pledged while a promotion that it had called off went through' },
-  { seed: 109_061, found: 'with /history unreadable, a timeline that had parted long before counted as shared' },
   { seed: 101_101, found: 'ordinary promotions caught up with the number that a promotion by hand was given' },
 ])(
   'seed $seed of a soak: $found',

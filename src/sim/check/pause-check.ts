@@ -67,7 +67,9 @@ export class PauseCheck {
   private checkTaker(name: string, ledger: Ledger): void {
     if (ledger.named === name || this.isPrimary(name)) return;
     const { fail } = this.scene;
-    if (ledger.isPaused) fail('I9', `${name} takes the key in pause, a standby that nobody has named`);
+    // People may stop a primary while its request is on its way: its mark still tells that it was one.
+    const wasPrimary = ledger.marks.has(name) && this.scene.hosts.get(name)?.server === undefined;
+    if (ledger.isPaused && !wasPrimary) fail('I9', `${name} takes the key in pause, a standby that nobody has named`);
     const last = ledger.reigns.at(-1)?.name;
     if (last !== undefined && last !== name && ledger.marks.has(last) && this.isPrimary(last))
       fail('I9', `${name} takes the key while ${last}, unguarded, runs as a primary`);
