@@ -28,19 +28,28 @@ should be. --from: the first seed of the rounds. FAULT is one of
 ${wrapped(NET_FAULTS)}
 `;
 
-const { values } = parseArgs({
-  options: {
-    mode: { type: 'string', default: 'on' },
-    rounds: { type: 'string', default: '20' },
-    seed: { type: 'string' },
-    dry: { type: 'boolean', default: false },
-    totals: { type: 'boolean', default: false },
-    net: { type: 'boolean', default: false },
-    only: { type: 'string' },
-    from: { type: 'string' },
-    'go-on': { type: 'boolean', default: false },
-  },
-});
+const OPTIONS = {
+  mode: { type: 'string', default: 'on' },
+  rounds: { type: 'string', default: '20' },
+  seed: { type: 'string' },
+  dry: { type: 'boolean', default: false },
+  totals: { type: 'boolean', default: false },
+  net: { type: 'boolean', default: false },
+  only: { type: 'string' },
+  from: { type: 'string' },
+  'go-on': { type: 'boolean', default: false },
+} as const;
+
+function readFlags() {
+  try {
+    return parseArgs({ options: OPTIONS }).values;
+  } catch (error) {
+    process.stderr.write(`${String(error)}\n${USAGE}`);
+    return process.exit(2);
+  }
+}
+
+const values = readFlags();
 
 function wrapped(words: readonly string[]): string {
   return words.map((word, at) => `${word}${(at + 1) % 8 === 0 ? '\n' : ' '}`).join('');
