@@ -11,6 +11,7 @@ import { LiveConfig } from './settings/live-config.ts';
 import { ownVersion } from './member-version.ts';
 import { openStore, storedConfig } from './open-store.ts';
 import { loadConfig, prepare } from './prepare.ts';
+import { rememberNames } from './remembered-names.ts';
 import { SystemClock } from './system-clock.ts';
 
 const flushMs = 1_000;
@@ -18,6 +19,7 @@ const firstReadMs = 1_000;
 const nodeMajorMin = 22;
 
 export async function run(paths: readonly string[]): Promise<number> {
+  rememberNames();
   const loaded = await loadConfig(paths);
   const { config, findings } = loaded;
   const log = new AgentLog(config.log);

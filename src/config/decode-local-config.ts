@@ -54,10 +54,16 @@ function decodeIfSound<T>(
 /** Patroni's stand-in for a missing standby; a member of that name would be taken for one. */
 const RESERVED_NAME = '__patroni_strict_sync_replica_placeholder__';
 
+/** PostgreSQL cuts and rewrites other application names, and /sync parts its list at commas. */
+const SYNCHRONOUS_NAME = /^(?!\*$| |.* $|.*,)[ -~]{1,63}$/;
+const NEVER_SYNCHRONOUS =
+  'does not work with synchronous replication; take up to 63 ASCII characters, without a comma or blanks at the ends, and not *';
+
 function reviewName(name: string, report: Report): void {
   if (name === RESERVED_NAME) refuse(report, { path: ['name'], reason: 'is reserved' });
   // Members are found in the store by what follows the last slash of their key.
   if (/[/\p{C}]/u.test(name)) refuse(report, { path: ['name'], reason: 'may hold neither a slash nor a line break' });
+  else if (!SYNCHRONOUS_NAME.test(name)) warn(report, { path: ['name'], reason: NEVER_SYNCHRONOUS });
 }
 
 function assemble(input: LocalSchema, report: Report): LocalConfig {

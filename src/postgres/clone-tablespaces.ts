@@ -44,8 +44,8 @@ export async function forgetTablespaces(options: PostgresOptions): Promise<void>
   await removeFile(fileOf(options));
 }
 
-export async function emptyDirectory(path: string): Promise<void> {
-  const names = (await readdir(path)).filter((name) => !isForeignEntry(name));
+export async function emptyDirectory(path: string, isSpared = isForeignEntry): Promise<void> {
+  const names = (await readdir(path)).filter((name) => !isSpared(name));
   for (const name of names) await rm(join(path, name), { recursive: true, force: true });
 }
 

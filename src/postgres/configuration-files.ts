@@ -16,7 +16,13 @@ import { writeGenerated } from './generated-file.ts';
 import { configDirOf, confNamesOf, confPathOf, pgpassFileOf, type PostgresOptions } from './options.ts';
 import { writePgpass } from './pgpass.ts';
 import { type ConfText, confText, recoveryLinesOf, settingIn, withoutSettings } from './postgresql-conf.ts';
-import { primaryLines, recoveryLines, upstreamTexts, type UpstreamTexts } from './recovery-settings.ts';
+import {
+  primaryLines,
+  recoveryLines,
+  type RemoteRecovery,
+  upstreamTexts,
+  type UpstreamTexts,
+} from './recovery-settings.ts';
 import { type FileTarget, readIfPresent, writeFileIfChanged } from './write-file.ts';
 
 /** keep: whom the server follows stays as the files have it. */
@@ -104,7 +110,10 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
   const { parameters, recovery, isSyncOurs } = parametersOf(options, settings, majorVersion, ofRole?.parameters);
   const texts = [...parameters.values()].map((found) => withMinimum(found, wanted.minimums));
   const files = filesOf(options, parameters);
-  const lines = followed === undefined ? primaryLines() : recoveryLines(options, recovery, followed, settings.recovery);
+  const lines =
+    followed === undefined
+      ? primaryLines()
+      : recoveryLines(options, recovery, followed, await remoteRecovery(wanted, confPath));
   const named = [...texts.map(({ name, text }) => [name, text] as const), ...files.parameters];
   // Side by side, for a promotion waits for it.
   await allEnded([
@@ -117,6 +126,11 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
     commandLine: texts.filter((found) => found.onCommandLine).map(({ name, text }) => `--${name}=${text}`),
     directories: directoriesOf(parameters),
   };
+}
+
+async function remoteRecovery({ settings, role, isNew }: Configuration, confPath: string): Promise<RemoteRecovery> {
+  const goesOn = isNew !== true && followedIn(role) === undefined;
+  return { overrides: settings.recovery, before: goesOn ? recoveryLinesOf((await readIfPresent(confPath)) ?? '') : [] };
 }
 
 async function writeConf(

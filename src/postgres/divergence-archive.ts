@@ -20,6 +20,13 @@ export function walDirOf(options: PostgresOptions, id: string): string {
   return join(archiveDir(options), id);
 }
 
+/** Of tries that broke off: nothing was given up after those. */
+export async function removePartialCopies(options: PostgresOptions): Promise<void> {
+  const names = await readdir(archiveDir(options)).catch(() => []);
+  for (const name of names.filter((each) => each.endsWith('.partial')))
+    await rm(join(archiveDir(options), name), { recursive: true, force: true });
+}
+
 /** Oldest first. What cannot be read is left out. */
 export async function readRecords(options: PostgresOptions): Promise<readonly DivergenceRecord[]> {
   const names = await readdir(archiveDir(options)).catch(() => []);

@@ -115,11 +115,11 @@ export class LocalServer implements Postgres {
     // One that nobody knew of yet is found by its pid file, which has just been read; what one said that is gone holds no more.
     const postmaster = this.#postmaster.find();
     const told = isSameProcess(before, postmaster) ? first : await this.#sql(postmaster, deadline);
-    const sql = this.#refused.believed(told, await this.#trouble.lookAgain());
+    const sql = this.#refused.believed(told, await this.#trouble.lookAgain(deadline));
     if (postmaster !== undefined && sql.kind === 'seen') this.#catchUp.consider(postmaster, sql.value);
     const starting = postmaster !== undefined && sql.kind === 'unknown' && isStarting(this.#pidFile);
     const brokenSlots = this.#logicalSlots.broken(postmaster);
-    const trouble = await this.#troubleIn(sql);
+    const trouble = await this.#troubleIn(sql, deadline);
     return {
       data,
       postmaster,
@@ -167,7 +167,8 @@ export class LocalServer implements Postgres {
       await endArchiving(context, job);
       return { kind: 'done', facts: await runJob(context, job) };
     });
-    if (outcome.kind === 'done' && (job.kind === 'clone' || job.kind === 'rewind')) await this.#trouble.forget();
+    if (outcome.kind === 'done' && (job.kind === 'clone' || job.kind === 'rewind'))
+      await this.#trouble.forget(deadlineIn(clock, LOOK_MS));
     const isStart = ['startPrimary', 'startStandby', 'restart'].includes(job.kind);
     if (isStart) this.#lastError = outcome.kind === 'failed' ? outcome.why : undefined;
     return outcome;
@@ -292,10 +293,10 @@ export class LocalServer implements Postgres {
   }
 
   /** A primary, and a standby that streams, are not troubled by what they once said. */
-  async #troubleIn(sql: Seen<SqlStatus>): Promise<ServerTrouble | undefined> {
+  async #troubleIn(sql: Seen<SqlStatus>, deadline: Deadline): Promise<ServerTrouble | undefined> {
     const isWell = sql.kind === 'seen' && (sql.value.kind === 'primary' || sql.value.receiver?.status === 'streaming');
-    if (!isWell) return this.#trouble.look();
-    await this.#trouble.forget();
+    if (!isWell) return this.#trouble.look(deadline);
+    await this.#trouble.forget(deadline);
     return undefined;
   }
 

@@ -1,9 +1,9 @@
-import { lstat, readdir, rm } from 'node:fs/promises';
+import { lstat, readdir, rename, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { JobFailure } from './job-failure.ts';
 import type { JobContext } from './jobs/job-context.ts';
 import { programFailure, runProgram } from './run-program.ts';
-import { ensureDirectory, syncDirectory } from './write-file.ts';
+import { ensureDirectory, syncAll, syncDirectory } from './write-file.ts';
 
 /** What PostgreSQL itself, or this agent before each start, puts at the top of a data directory. */
 const NOT_OWN =
@@ -20,14 +20,18 @@ const COPY = ['--archive', '--remove-destination'];
 export async function saveOwnFiles(context: JobContext): Promise<void> {
   const { dataDir, runAs, note } = context.options;
   await forgetOwnFiles(context);
-  await ensureDirectory(placeOf(context), runAs);
+  // Under another name until all is there: stumps that a full disk leaves would be restored over a good copy.
+  const partial = partialOf(context);
+  await ensureDirectory(partial, runAs);
   const paths = (await readdir(dataDir)).filter((name) => !NOT_OWN.test(name)).map((name) => join(dataDir, name));
   const kept: string[] = [];
   for (const path of paths) {
     if ((await sizeOf(path)) <= BYTES_MAX) kept.push(path);
     else note?.(`${path} is too large for a configuration: the rewind makes it like its source's`);
   }
-  await copy(context, kept, placeOf(context));
+  await copy(context, kept, partial);
+  await rename(partial, placeOf(context));
+  await syncDirectory(context.options.stateDir);
   // What root once made there would keep pg_rewind from removing it, half-way.
   if (runAs !== undefined)
     await run(context, 'chown', ['--recursive', '--no-dereference', `${runAs.uid}:${runAs.gid}`], paths);
@@ -49,14 +53,12 @@ async function copy(context: JobContext, paths: readonly string[], dir: string):
   await syncDirectory(dir);
 }
 
-async function syncAll(path: string): Promise<void> {
-  const found = await lstat(path);
-  if (found.isDirectory()) for (const name of await readdir(path)) await syncAll(join(path, name));
-  if (found.isDirectory() || found.isFile()) await syncDirectory(path);
+export async function forgetOwnFiles(context: JobContext): Promise<void> {
+  for (const path of [partialOf(context), placeOf(context)]) await rm(path, { recursive: true, force: true });
 }
 
-export async function forgetOwnFiles(context: JobContext): Promise<void> {
-  await rm(placeOf(context), { recursive: true, force: true });
+function partialOf(context: JobContext): string {
+  return `${placeOf(context)}.partial`;
 }
 
 function placeOf({ options }: JobContext): string {

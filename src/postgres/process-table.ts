@@ -120,6 +120,12 @@ export function title(pid: number): string {
   return readProc(`${pid}/cmdline`)?.replaceAll('\0', ' ').trim() ?? '';
 }
 
+/** Whether it was started with that in its environment, for all that can be read. */
+export function hasVariable(pid: number, name: string, value: string): boolean {
+  const wanted = Buffer.from(`${name}=${value}`).toString('latin1');
+  return readProc(`${pid}/environ`)?.split('\0').includes(wanted) === true;
+}
+
 /** The first word of a line of /proc/PID/status. */
 export function statusField(pid: number, field: string): string | undefined {
   return new RegExp(`^${field}:\\s*(\\S+)`, 'm').exec(readProc(`${pid}/status`) ?? '')?.[1];

@@ -3,7 +3,7 @@ import { parameterText } from '../core/settings/parameter-text.ts';
 import { isRecoveryParameter } from '../core/settings/recovery-parameters.ts';
 import { primaryConninfo } from './conninfo.ts';
 import type { PostgresOptions } from './options.ts';
-import { confLine } from './postgresql-conf.ts';
+import { confLine, settingIn } from './postgresql-conf.ts';
 
 /** A target in an included file would stop a standby short of following. */
 export const NO_TARGET: Readonly<Record<string, string>> = {
@@ -27,19 +27,36 @@ export function upstreamTexts(
   return { conninfo, slot: follow?.slot ?? '' };
 }
 
+/** Of a standby cluster. */
+export interface RemoteRecovery {
+  /** What its section sets, which goes before what is configured here; undefined: there is none. */
+  readonly overrides: Readonly<Record<string, string>> | undefined;
+  /** The recovery block so far; none, where it is another server's or this one is given a member to follow. */
+  readonly before: readonly string[];
+}
+
+/** A comment to PostgreSQL. */
+const REMOTE_ARCHIVE = '# standby_cluster.restore_command';
+
 /**
  * The recovery block of a standby. Without an upstream primary_conninfo is written empty, so that one in another file does
- * not come to life. `overrides` go before what is configured here.
+ * not come to life. The other cluster's archive outlasts the section that named it: a promotion is to take all that is there.
  */
 export function recoveryLines(
   options: PostgresOptions,
   fromParameters: ReadonlyMap<string, string>,
   { conninfo, slot }: UpstreamTexts,
-  overrides: Readonly<Record<string, string>> = {},
+  { overrides, before }: RemoteRecovery = { overrides: undefined, before: [] },
 ): readonly string[] {
   const given = fromParameters.size > 0 ? fromParameters : textsOf(options.recoveryConf ?? {});
   const lines = new Map([...given].filter(([name]) => isRecoveryParameter(name) && !OURS.test(name)));
-  for (const [name, text] of Object.entries(overrides)) lines.set(name, text);
+  for (const [name, text] of Object.entries(overrides ?? {})) lines.set(name, text);
+  const remote = overrides === undefined ? settingIn(before, REMOTE_ARCHIVE) : overrides['restore_command'];
+  if (remote !== undefined) {
+    const own = lines.get('restore_command') ?? '';
+    lines.set('restore_command', own === '' || own === remote ? remote : `(${remote}) || (${own})`);
+    lines.set(REMOTE_ARCHIVE, remote);
+  }
   for (const [name, text] of Object.entries(NO_TARGET)) lines.set(name, text);
   lines.set('primary_conninfo', conninfo);
   lines.set('primary_slot_name', slot);

@@ -86,11 +86,11 @@ export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
 }
 
 function watchEnd(child: Child, deadline: Deadline, onEnd: (why: 'timedOut' | 'cancelled') => void): () => void {
-  let cancelKill = (): void => {};
   const end = (why: 'timedOut' | 'cancelled'): void => {
     onEnd(why);
     signalGroup(child, 'SIGTERM');
-    cancelKill = deadline.clock.after(GRACE_MS, () => {
+    // Never called off: a child that holds no pipe may outlast the request, and the program itself.
+    deadline.clock.after(GRACE_MS, () => {
       signalGroup(child, 'SIGKILL');
       // A grandchild that left the group may hold the pipes for ever.
       child.stdout.destroy();
@@ -103,7 +103,6 @@ function watchEnd(child: Child, deadline: Deadline, onEnd: (why: 'timedOut' | 'c
   else deadline.signal.addEventListener('abort', onAbort, { once: true });
   return () => {
     cancelTimer();
-    cancelKill();
     deadline.signal.removeEventListener('abort', onAbort);
   };
 }

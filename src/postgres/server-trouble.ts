@@ -1,6 +1,8 @@
 import { open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ServerTrouble, ServerTroubleKind } from '../core/model/healing.ts';
+import type { Deadline } from './deadline.ts';
+import { OneAtATime } from './one-at-a-time.ts';
 import type { PostgresOptions } from './options.ts';
 
 /** Of what was written since the last look, so much of its end is read. */
@@ -48,37 +50,45 @@ export function troubleFromLine(line: string): ServerTrouble | undefined {
 /** Follows the end of the server's log while something is wrong. What was there before the first look is another story. */
 export class TroubleReader {
   readonly #path: string;
+  readonly #looks = new OneAtATime();
   #offset: number | undefined;
   #last: ServerTrouble | undefined;
 
-  constructor({ stateDir }: PostgresOptions) {
+  constructor({ stateDir }: Pick<PostgresOptions, 'stateDir'>) {
     this.#path = join(stateDir, 'postgres.log');
   }
 
-  /** What it last said. */
-  async look(): Promise<ServerTrouble | undefined> {
+  /** What it last said, as far as its disk answers in time. */
+  async look(deadline: Deadline): Promise<ServerTrouble | undefined> {
+    await this.#looks.run(() => this.#readOn(), deadline);
+    return this.#last;
+  }
+
+  /** The same where it has said anything; the log of a server that is well is not read. */
+  async lookAgain(deadline: Deadline): Promise<ServerTrouble | undefined> {
+    return this.#last === undefined ? undefined : this.look(deadline);
+  }
+
+  /** All is well, or the data are others: what it said counts no more. */
+  async forget(deadline: Deadline): Promise<void> {
+    this.#last = undefined;
+    await this.#looks.run(async () => {
+      this.#offset = await this.#size();
+      this.#last = undefined;
+    }, deadline);
+  }
+
+  async #readOn(): Promise<void> {
     const size = await this.#size();
     const from = this.#offset ?? size;
     this.#offset = size;
-    if (from === size) return this.#last;
+    if (from === size) return;
     // Shorter than before: another file took its place.
     const text = await this.#read(from > size ? 0 : from, size);
     for (const line of text.split('\n')) {
       if (this.#last?.kind === 'walRemoved' && WAL_ARRIVES.test(line)) this.#last = undefined;
       this.#last = troubleFromLine(line) ?? this.#last;
     }
-    return this.#last;
-  }
-
-  /** The same where it has said anything; the log of a server that is well is not read. */
-  async lookAgain(): Promise<ServerTrouble | undefined> {
-    return this.#last === undefined ? undefined : this.look();
-  }
-
-  /** All is well, or the data are others: what it said counts no more. */
-  async forget(): Promise<void> {
-    this.#last = undefined;
-    this.#offset = await this.#size();
   }
 
   async #size(): Promise<number> {

@@ -214,6 +214,11 @@ function isStatementError(error: unknown): boolean {
   return code !== undefined && /^[0-9A-Z]{5}$/.test(code) && !/^(08|57P)/.test(code);
 }
 
+/** The server answers, and has no connection left. */
+export function isCrowded(error: unknown): boolean {
+  return error instanceof SqlFailure && error.code === '53300';
+}
+
 /** The postmaster answers, and turns everybody away: it starts, stops or recovers. */
 export function cannotConnectNow(error: unknown): boolean {
   return error instanceof SqlFailure && error.code === '57P03';

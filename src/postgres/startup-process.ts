@@ -40,6 +40,15 @@ export function wakeStartup(postmaster: PostmasterId): void {
   if (startup !== undefined) signal(startup.pid, 'SIGHUP');
 }
 
+/**
+ * Whether it runs `restore_command` for a history file. Once the server is open, it looks for newer timelines only where every
+ * source of WAL has just failed.
+ */
+export function looksForTimelines(startupPid: number): boolean {
+  const startup = readProcess(startupPid);
+  return startup !== undefined && childrenOf(startup, (title) => /[0-9A-F]{8}\.history/.test(title)).length > 0;
+}
+
 function startupOf(postmaster: PostmasterId): PostmasterId | undefined {
   return childrenOf(postmaster, (title) => /^postgres: (?:.*: )?startup\b/.test(title))[0];
 }

@@ -23,8 +23,8 @@ const ACTIVITY = `(SELECT coalesce(json_agg(json_build_object('kind', backend_ty
 /**
  * A promotion may happen while it runs. Whether the server is a standby is read once, and what is asked after it works on a
  * server that has just ceased to be one. The timeline is taken from the WAL being written: pg_control lags behind it.
- * Positions come after what they are judged by: what was received after whether a receiver is there, what was flushed after
- * whom the walsenders take for synchronous.
+ * Positions come after what they are judged by: what was received after whether a receiver is there, what was replayed
+ * after whether replay is at its end, what was flushed after whom the walsenders take for synchronous.
  */
 export const STATUS_QUERY = `WITH role AS MATERIALIZED (SELECT pg_is_in_recovery() AS standby)
 SELECT json_build_object(
@@ -38,6 +38,7 @@ SELECT json_build_object(
   'conninfo', current_setting('primary_conninfo', true),
   'restoreCommand', current_setting('restore_command', true),
   'walFile', CASE WHEN NOT standby THEN pg_walfile_name(pg_current_wal_insert_lsn()) END,
+  'activity', ${ACTIVITY},
   'receiver', ${RECEIVER},
   'receivedLsn', CASE WHEN standby THEN pg_last_wal_receive_lsn()::text END,
   'replayedLsn', CASE WHEN standby THEN pg_last_wal_replay_lsn()::text END,
@@ -45,6 +46,5 @@ SELECT json_build_object(
   'isPaused', CASE WHEN standby THEN pg_is_wal_replay_paused() END,
   'senders', ${SENDERS},
   'flushLsn', CASE WHEN NOT standby THEN pg_current_wal_flush_lsn()::text END,
-  'slots', ${SLOTS},
-  'activity', ${ACTIVITY}
+  'slots', ${SLOTS}
 )::text AS status FROM role`;

@@ -8,6 +8,7 @@ import { assertServedBy } from './served-by.ts';
 import { SqlConnection, SqlFailure, type SqlPlace } from './sql-connection.ts';
 import { type HeldWal, StandbyTimeline } from './standby-timeline.ts';
 import { StartupParameters } from './startup-parameters.ts';
+import { looksForTimelines } from './startup-process.ts';
 import { activityOf, type StatusAnswer, statusAnswerFromText } from './status-answer.ts';
 import { STATUS_QUERY } from './status-query.ts';
 import { WalsendersRead } from './walsenders-read.ts';
@@ -180,6 +181,9 @@ export class StatusReader {
     if (startup === undefined) return false;
     const isAtEnd = answer.receivedLsn !== undefined || WAITS_FOR_MORE.has(startup.waitsFor ?? '');
     if (isAtEnd) this.#replayedAllBy = startup.pid;
-    return this.#replayedAllBy === startup.pid;
+    if (this.#replayedAllBy === startup.pid) return true;
+    // With an archive that fails slowly it never waits. That counts from the next answer on: this one's positions are older.
+    if ((answer.restoreCommand ?? '') !== '' && looksForTimelines(startup.pid)) this.#replayedAllBy = startup.pid;
+    return false;
   }
 }

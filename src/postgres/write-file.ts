@@ -1,6 +1,6 @@
 import { constants } from 'node:fs';
-import { mkdir, open, readFile, rename, rm, stat } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { lstat, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 
 export interface FileOwner {
   readonly uid: number;
@@ -119,6 +119,13 @@ export async function syncDirectory(path: string): Promise<void> {
   } finally {
     await dir.close();
   }
+}
+
+/** The same for a file, or a directory with all that is in it. No link is followed. */
+export async function syncAll(path: string): Promise<void> {
+  const found = await lstat(path);
+  if (found.isDirectory()) for (const name of await readdir(path)) await syncAll(join(path, name));
+  if (found.isDirectory() || found.isFile()) await syncDirectory(path);
 }
 
 async function hasMode(target: FileTarget): Promise<boolean> {

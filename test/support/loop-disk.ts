@@ -94,6 +94,20 @@ export class LoopDisk {
     this.#mount();
   }
 
+  /** What a power cut now would leave of it, mounted at `path` while `look` runs: what is only in memory is not there. */
+  async afterPowerCut<T>(path: string, look: () => T): Promise<T> {
+    const image = `${this.#image}.cut`;
+    await run('cp', ['--sparse=always', this.#image, image]);
+    mkdirSync(path, { recursive: true });
+    await run('mount', ['-o', 'loop', image, path]);
+    try {
+      return look();
+    } finally {
+      await run('umount', ['-l', path]);
+      rmSync(image);
+    }
+  }
+
   /** Leaves a few MiB, less than a WAL segment. */
   async fill(): Promise<void> {
     const { stdout } = await run('stat', ['-f', '-c', '%a %S', this.path]);

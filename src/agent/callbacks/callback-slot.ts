@@ -15,15 +15,18 @@ export interface CallbackProgram {
 const OUTPUT_CHARS_MAX = 2_000;
 /** What it left open may hold its output for ever. */
 const OUTPUT_WAIT_MS = 200;
+/** What SIGKILL has not ended by then hangs on a disk, or is another user's. */
+const KILL_MS = 1_000;
 
 interface Running {
   readonly title: string;
   readonly pid: number | undefined;
   /** Why it was ended; undefined: it was not. */
   ended: string | undefined;
+  readonly giveUp: () => void;
 }
 
-/** Runs one program at a time: the next ends the one before it, and waits until that is gone. */
+/** Runs one program at a time: the next ends the one before it, and waits a moment until that is gone. */
 export class CallbackSlot {
   readonly #log: Log;
   #running: Running | undefined;
@@ -60,6 +63,7 @@ export class CallbackSlot {
     if (running?.pid === undefined) return;
     running.ended ??= why;
     killTree(running.pid);
+    setTimeout(running.giveUp, KILL_MS).unref();
   }
 
   #startNext(): void {
@@ -81,7 +85,8 @@ export class CallbackSlot {
       this.#log.log('WARNING', `callback ${title}: could not be started: ${child}`);
       return this.#startNext();
     }
-    const running: Running = { title, pid: child.pid, ended: undefined };
+    const giveUp = (): void => settle(`could not be ended (pid ${child.pid}); it is not waited for any more`, false);
+    const running: Running = { title, pid: child.pid, ended: undefined, giveUp };
     this.#running = running;
     this.#log.log('INFO', `callback ${title}: starts`, { program: command });
     let said = '';

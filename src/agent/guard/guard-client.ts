@@ -71,10 +71,13 @@ export class GuardClient implements Guard {
       return { kind: 'unanswered', why: `the guard could not be reached within ${budgetMs} ms` };
     const reply = await this.#exchange(socket, question, patience);
     if (reply === undefined) return { kind: 'unanswered', why: `the guard gave no answer within ${budgetMs} ms` };
-    if (reply.dataDir !== this.#place.dataDir)
-      return { kind: 'unanswered', why: `the guard here watches ${reply.dataDir}` };
+    if (reply.dataDir !== this.#place.dataDir) return { kind: 'unanswered', why: this.#ofAnother(reply.dataDir) };
     if (reply.refused !== undefined) this.#onTrouble(`the guard refused to ${question.op}: ${reply.refused}`);
     return { kind: 'ok', state: reply.state };
+  }
+
+  #ofAnother(dataDir: string): string {
+    return `the guard here watches ${dataDir}; if no agent uses that any more, end it: its pid is in ${this.#place.stateDir}/guard.lock`;
   }
 
   /** A guard that died leaves PostgreSQL to one without orders; an agent that freezes now would be fenced by nobody. */

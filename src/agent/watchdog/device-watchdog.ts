@@ -36,10 +36,9 @@ export class DeviceWatchdog implements Watchdog {
   }
 
   state(): WatchdogState {
-    const { device, driver } = this.#parts.wanted();
+    const { device } = this.#parts.wanted();
     const open = this.#open;
-    // Another device is wanted now: this one is armed anew.
-    if (open !== undefined && (open.device !== device || open.driver !== driver)) return { kind: 'idle' };
+    // Also where another one is wanted now: only what is told as armed is kept alive, and put away.
     if (open !== undefined) return { kind: 'armed', timeoutS: open.timeoutS };
     if (this.#refused !== undefined && performance.now() - this.#refused.atMs < TRY_AGAIN_MS)
       return { kind: 'unusable', why: this.#refused.why };
@@ -48,10 +47,9 @@ export class DeviceWatchdog implements Watchdog {
   }
 
   async arm(timeoutS: number): Promise<WatchdogState> {
-    const wanted = this.#parts.wanted();
+    const wanted = this.#open ?? this.#parts.wanted();
     const ioctl = wanted.driver === 'testing' ? undefined : await this.#parts.ioctl();
     if (typeof ioctl === 'string') return this.#refuse(ioctl);
-    if (this.state().kind === 'idle') this.disarm();
     try {
       this.#open = told(this.#open?.fd ?? openDevice(wanted), wanted, timeoutS, ioctl);
     } catch (error) {

@@ -5,7 +5,7 @@ import { type Deadline, deadlineIn } from '../deadline.ts';
 import { isLoginRefusal } from '../login-refusal.ts';
 import { isAlive, readProcess } from '../process-table.ts';
 import { assertServedBy } from '../served-by.ts';
-import { cannotConnectNow, SqlConnection, type SqlPlace, withConnection } from '../sql-connection.ts';
+import { cannotConnectNow, isCrowded, SqlConnection, type SqlPlace, withConnection } from '../sql-connection.ts';
 
 const EVERY_MS = 2_000;
 /** For one connection with its statement. Whether a silence of that length is too long is not judged here. */
@@ -17,7 +17,8 @@ const SLOW_MS = 1_000;
 const QUESTION = `SELECT
   CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn()::text END AS flushed,
   CASE WHEN NOT pg_is_in_recovery() THEN
-    (SELECT count(*)::text FROM pg_stat_activity WHERE wait_event IN ('WALWrite', 'WALSync', 'WALInitWrite', 'WALInitSync'))
+    (SELECT count(*)::text FROM pg_stat_activity
+      WHERE lower(wait_event) IN ('walwrite', 'walwritelock', 'walsync', 'walinitwrite', 'walinitsync'))
   END AS waiting,
   current_setting('log_directory') AS logs`;
 /** Waits for no standby, and changes nothing. */
@@ -103,7 +104,7 @@ export class ServerProbe {
     const isToldElsewhere = isLoginRefusal(error) || cannotConnectNow(error);
     this.#health = {
       ...this.#health,
-      answeredMs,
+      answeredMs: isCrowded(error) ? this.#clock.bootMs() : answeredMs,
       silentSinceMs: isSilence ? (silentSinceMs ?? sentMs) : undefined,
       refusal: isSilence || isToldElsewhere ? undefined : why,
     };

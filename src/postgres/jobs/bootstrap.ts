@@ -1,10 +1,11 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Job, JobFacts } from '../../core/model/job.ts';
+import { endFilling, runFilling } from '../copy-programs.ts';
 import { isEmptyDirectory } from '../data-directory.ts';
 import { JobFailure } from '../job-failure.ts';
 import { configDirOf } from '../options.ts';
-import { programFailure, runProgram } from '../run-program.ts';
+import { programFailure } from '../run-program.ts';
 import { forgetSharedConfig } from '../shared-config-file.ts';
 import { clearUnfinished, markUnfinished } from '../unfinished-mark.ts';
 import { ensureDirectory, readIfPresent, writeFileIfChanged } from '../write-file.ts';
@@ -19,6 +20,7 @@ type Bootstrap = Extract<Job, { kind: 'bootstrap' }>;
 export async function bootstrap(context: JobContext, job: Bootstrap): Promise<JobFacts> {
   const { options } = context;
   assertStopped(context);
+  await endFilling(context);
   if (!(await isEmptyDirectory(options.dataDir))) {
     throw new JobFailure(`${options.dataDir} is not empty; a new cluster needs an empty data directory`);
   }
@@ -27,6 +29,7 @@ export async function bootstrap(context: JobContext, job: Bootstrap): Promise<Jo
   try {
     await (options.bootstrapMethod === undefined ? initdb(context) : customBootstrap(context, options.bootstrapMethod));
   } catch (error) {
+    await endFilling(context);
     // initdb takes back what it made; where it did, nothing is unfinished.
     if (await isEmptyDirectory(options.dataDir)) await clearUnfinished(options);
     throw error;
@@ -47,7 +50,7 @@ export async function bootstrap(context: JobContext, job: Bootstrap): Promise<Jo
 }
 
 async function initdb(context: JobContext): Promise<void> {
-  const { options, deadline } = context;
+  const { options } = context;
   context.progress('running initdb');
   const { username, password } = options.superuser;
   const passwordFile = join(options.stateDir, 'initdb-password');
@@ -57,7 +60,7 @@ async function initdb(context: JobContext): Promise<void> {
       await writeFileIfChanged({ path: passwordFile, mode: 0o600, owner: options.runAs }, `${password.reveal()}\n`);
       args.push(`--pwfile=${passwordFile}`);
     }
-    const result = await runProgram({ program: tool(context, 'initdb'), args, runAs: options.runAs, deadline });
+    const result = await runFilling(context, { program: tool(context, 'initdb'), args });
     if (result.kind === 'exited' && result.code === 0) return;
     throw new JobFailure(
       `${programFailure('initdb', result)}\nCheck bootstrap.initdb and the permissions of ${options.dataDir}.`,

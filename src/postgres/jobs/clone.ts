@@ -1,3 +1,4 @@
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FollowTarget, Job, JobFacts } from '../../core/model/job.ts';
 import {
@@ -8,6 +9,7 @@ import {
   noteTablespaces,
 } from '../clone-tablespaces.ts';
 import { sessionAttributes } from '../conninfo.ts';
+import { endFilling, runFilling, syncCopy } from '../copy-programs.ts';
 import { isEmptyDirectory } from '../data-directory.ts';
 import { isOver, pause } from '../deadline.ts';
 import { JobFailure } from '../job-failure.ts';
@@ -15,9 +17,9 @@ import type { ReplicaMethod } from '../../core/model/user-programs.ts';
 import type { PostgresOptions } from '../options.ts';
 import { forgetOwnFiles, restoreOwnFiles } from '../own-files.ts';
 import { forgetSharedConfig } from '../shared-config-file.ts';
-import { type ProgramResult, programFailure, runProgram } from '../run-program.ts';
+import { type ProgramResult, programFailure } from '../run-program.ts';
 import { putStandbySignal } from '../signal-files.ts';
-import { clearUnfinished, markUnfinished } from '../unfinished-mark.ts';
+import { clearUnfinished, markUnfinished, unfinishedWork } from '../unfinished-mark.ts';
 import { ensureDirectory, exists } from '../write-file.ts';
 import { accessRemedy } from './access-remedy.ts';
 import { assertNotCancelled, assertStopped, type JobContext, tool } from './job-context.ts';
@@ -33,9 +35,12 @@ const BASEBACKUP_ONLY = ['basebackup'] as const;
 export async function clone(context: JobContext, job: Clone): Promise<JobFacts> {
   const { options } = context;
   assertStopped(context);
+  await endFilling(context);
   if (!(await isEmptyDirectory(options.dataDir))) {
     throw new JobFailure(`${options.dataDir} is not empty; set aside what it holds before it is cloned anew`);
   }
+  // The data directory is cleared first, and whoever did that may have died before the rest.
+  if ((await unfinishedWork(options)) === 'clone') await emptyTablespaces(options);
   // Never those of an earlier copy under this one's mark.
   await forgetTablespaces(options);
   await markUnfinished(options, 'clone');
@@ -95,11 +100,12 @@ function methodNamed(options: PostgresOptions, name: string): 'basebackup' | Rep
 /** undefined: it worked. What it left is removed: the directory was empty before. */
 async function copyByBasebackup(context: JobContext, from: FollowTarget): Promise<string | undefined> {
   for (let attempt = 1; ; attempt += 1) {
+    const before = await readdir(context.options.dataDir);
     const result = await basebackup(context, from);
     if (result.kind === 'exited' && result.code === 0) return undefined;
     const filled = filledDirectory(result.stderr);
     if (filled !== undefined) await disclaimTablespace(context.options, filled);
-    await takeBack(context);
+    await takeBack(context, before);
     if (attempt === ATTEMPTS || isOver(context.deadline)) return failureText(context, from, result);
     context.progress(`trying again: ${programFailure('pg_basebackup', result)}`);
     await pause(BETWEEN_ATTEMPTS_MS, context.deadline);
@@ -112,40 +118,51 @@ async function copyByMethod(
   from: FollowTarget | undefined,
   method: ReplicaMethod,
 ): Promise<string | undefined> {
-  const { options, deadline } = context;
+  const { options } = context;
   const { name, words, extras, withParams } = method;
   const [program = '', ...args] = words;
   const run = ({ dsn, env }: ToolLogin): Promise<ProgramResult> => {
     const own = [`--scope=${options.scope}`, '--role=replica', `--datadir=${options.dataDir}`, `--connstring=${dsn}`];
     const all = [...args, ...extras, ...(withParams ? own : [])];
-    return runProgram({ program, args: all, env, runAs: options.runAs, deadline });
+    return runFilling(context, { program, args: all, env });
   };
   context.progress(`copying from ${from?.member ?? 'a backup'} by ${name}`);
   const pairs = { dbname: options.database };
+  const before = await readdir(options.dataDir);
   const result = await (from === undefined
     ? run({ dsn: '', env: {} })
     : withToolLogin(context, { login: options.replication, upstream: from.upstream, pairs }, run));
-  const hasCluster = await exists(join(options.dataDir, 'global/pg_control'));
-  if (result.kind === 'exited' && result.code === 0 && hasCluster) return undefined;
-  await takeBack(context);
-  const what = programFailure(`create_replica_methods: ${name}`, result);
-  return result.code === 0 ? `${name} ended well, yet ${options.dataDir} holds no cluster` : what;
+  const failure = (await methodFailure(options, name, result)) ?? (await syncCopy(context));
+  if (failure !== undefined) await takeBack(context, before);
+  return failure;
 }
 
-async function takeBack(context: JobContext): Promise<void> {
-  await emptyDirectory(context.options.dataDir);
+async function methodFailure(
+  options: PostgresOptions,
+  name: string,
+  result: ProgramResult,
+): Promise<string | undefined> {
+  if (result.kind !== 'exited' || result.code !== 0) return programFailure(`create_replica_methods: ${name}`, result);
+  const hasCluster = await exists(join(options.dataDir, 'global/pg_control'));
+  return hasCluster ? undefined : `${name} ended well, yet ${options.dataDir} holds no cluster`;
+}
+
+/** `before`: what stood in the data directory. Hidden files that were copied would be in the way of the next copy. */
+async function takeBack(context: JobContext, before: readonly string[]): Promise<void> {
+  await endFilling(context);
+  await emptyDirectory(context.options.dataDir, (name) => before.includes(name));
   await emptyTablespaces(context.options);
   await clearUnfinished(context.options);
   assertNotCancelled(context);
 }
 
 async function basebackup(context: JobContext, from: FollowTarget): Promise<ProgramResult> {
-  const { options, deadline } = context;
+  const { options } = context;
   const { member, upstream, slot } = from;
   const pairs = { target_session_attrs: sessionAttributes(from, context.binaries.majorVersion) };
   context.progress(`copying from ${member}`, 0);
   return withToolLogin(context, { login: options.replication, upstream, pairs }, ({ dsn, env }) =>
-    runProgram({
+    runFilling(context, {
       program: tool(context, 'pg_basebackup'),
       args: [
         `--pgdata=${options.dataDir}`,
@@ -158,8 +175,6 @@ async function basebackup(context: JobContext, from: FollowTarget): Promise<Prog
         ...options.basebackupOptions,
       ],
       env: { ...env, PGCONNECT_TIMEOUT: '10' },
-      runAs: options.runAs,
-      deadline,
       onStderr: (chunk) => tellProgress(context, member, chunk),
     }),
   );
@@ -185,7 +200,8 @@ function failureText(context: JobContext, from: FollowTarget, result: ProgramRes
   const { host, port } = from.upstream;
   const what = programFailure(`pg_basebackup from ${from.member} (${host}:${port})`, result);
   const filled = filledDirectory(result.stderr);
-  if (filled !== undefined && filled !== context.options.dataDir)
+  if (filled === context.options.dataDir) return `${what}; move what it holds elsewhere, hidden files too`;
+  if (filled !== undefined)
     return `${what}; move what ${filled} holds to another place: the copy needs it for a tablespace or the WAL`;
   return `${what}${accessRemedy(result.stderr, context.options.replication, 'replication')}`;
 }

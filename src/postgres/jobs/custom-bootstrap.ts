@@ -1,12 +1,13 @@
 import { chmod, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
+import { runFilling, syncCopy } from '../copy-programs.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { BootstrapMethod } from '../../core/model/user-programs.ts';
 import { confPathOf } from '../options.ts';
 import { confLine, withoutSettings } from '../postgresql-conf.ts';
 import { NO_TARGET } from '../recovery-settings.ts';
-import { programFailure, runProgram } from '../run-program.ts';
+import { programFailure } from '../run-program.ts';
 import { removeSignals } from '../signal-files.ts';
 import { exists, readIfPresent, removeFile, writeFileIfChanged } from '../write-file.ts';
 import type { JobContext } from './job-context.ts';
@@ -19,6 +20,8 @@ export async function customBootstrap(context: JobContext, method: BootstrapMeth
   if (!(await exists(join(options.dataDir, 'global/pg_control'))))
     throw new JobFailure(`bootstrap method ${method.name} ended well, yet ${options.dataDir} holds no cluster`);
   await closeToOthers(options.dataDir);
+  const failure = await syncCopy(context);
+  if (failure !== undefined) throw new JobFailure(failure);
   await recover(context, method);
 }
 
@@ -31,12 +34,12 @@ async function closeToOthers(dataDir: string): Promise<void> {
 }
 
 async function runMethod(context: JobContext, { name, words, extras, withParams }: BootstrapMethod): Promise<void> {
-  const { options, deadline } = context;
+  const { options } = context;
   const [program = '', ...args] = words;
   const standard = withParams ? [`--scope=${options.scope}`, `--datadir=${options.dataDir}`] : [];
   context.progress(`running bootstrap method ${name}`);
   const all = [...args, ...standard, ...extras];
-  const result = await runProgram({ program, args: all, runAs: options.runAs, deadline });
+  const result = await runFilling(context, { program, args: all });
   if (result.kind !== 'exited' || result.code !== 0)
     throw new JobFailure(programFailure(`bootstrap method ${name}`, result));
 }

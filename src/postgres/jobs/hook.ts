@@ -1,6 +1,9 @@
-import { atMost, type Deadline } from '../deadline.ts';
+import { atMost, type Deadline, deadlineIn, within } from '../deadline.ts';
 import type { Hook } from '../options.ts';
 import { programFailure, runProgram } from '../run-program.ts';
+
+/** Beyond the time that a program has between being asked to end and being killed. */
+const END_MS = 3_000;
 
 /** Runs a program of the user's to its end, or ends it with its children when its time is up. Why it failed; undefined: it did not. */
 export async function runHook(
@@ -9,6 +12,10 @@ export async function runHook(
   deadline: Deadline,
 ): Promise<string | undefined> {
   const [program = '', ...args] = words;
-  const result = await runProgram({ program, args, runAs: undefined, deadline: atMost(deadline, timeoutMs) });
+  const limit = atMost(deadline, timeoutMs);
+  const running = runProgram({ program, args, runAs: undefined, deadline: limit });
+  const result = (await within(running, limit)) ?? (await within(running, deadlineIn(deadline.clock, END_MS)));
+  // It hangs on a disk, or is another user's.
+  if (result === undefined) return `${name} did not end in time and could not be ended; it is not waited for any more`;
   return result.kind === 'exited' && result.code === 0 ? undefined : programFailure(name, result);
 }

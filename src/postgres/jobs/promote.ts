@@ -78,7 +78,9 @@ async function takeBack(context: JobContext, postmaster: PostmasterId, isOut: bo
   const { dataDir } = options;
   if (isOut) {
     options.note?.('a promotion that did not end in time is ended with the server');
-    await killServer(dataDir, postmaster, deadlineIn(deadline.clock, KILL_MS));
+    // Whatever is left has SIGKILL waiting for it, and runs no further than out of the call in which it hangs.
+    if (!(await killServer(dataDir, postmaster, deadlineIn(deadline.clock, KILL_MS))))
+      options.note?.(`processes of PostgreSQL in ${dataDir} do not end, not even by SIGKILL; is its disk stuck?`);
     await putStandbySignal(options);
   }
   await removeFile(join(dataDir, 'promote'));

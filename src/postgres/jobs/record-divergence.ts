@@ -1,5 +1,5 @@
 import { constants } from 'node:fs';
-import { copyFile, rename, rm, stat, statfs } from 'node:fs/promises';
+import { copyFile, rename, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HistoryEntry } from '../../core/model/cluster.ts';
 import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
@@ -7,7 +7,7 @@ import type { FollowTarget, Job, JobFacts } from '../../core/model/job.ts';
 import type { ControlData } from '../../core/model/local-postgres.ts';
 import { LSN_ZERO, type Lsn, lsnToText, maxLsn } from '../../core/model/lsn.ts';
 import { type Divergence, judgeDivergence, type LeaderLine, localEndOf } from '../../core/recovery/divergence.ts';
-import { archiveDir, newId, readRecords, walDirOf, writeRecord } from '../divergence-archive.ts';
+import { archiveDir, newId, readRecords, removePartialCopies, walDirOf, writeRecord } from '../divergence-archive.ts';
 import { atMost } from '../deadline.ts';
 import { historyFileName, historyFromText, readHistory } from '../history-file.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
@@ -16,7 +16,7 @@ import { withConnection } from '../sql-connection.ts';
 import { replicationPlace } from '../sql-places.ts';
 import { segmentSize, segmentsOf, type WalStretch } from '../wal-segments.ts';
 import { summarize, WalSummary } from '../wal-summary.ts';
-import { ensureDirectory, exists, syncDirectory } from '../write-file.ts';
+import { ensureDirectory, exists, syncAll, syncDirectory } from '../write-file.ts';
 import { assertStopped, type JobContext, tool } from './job-context.ts';
 import { rewindLogin } from './rewind-login.ts';
 import { sharesEnd } from './shares-end.ts';
@@ -187,8 +187,9 @@ async function newRecord(context: JobContext, job: RecordDivergence, found: Foun
   const stretches = isDiverged ? stretchesAfter(local, fork) : [];
   const id = await newId(options);
   await ensureDirectory(options.stateDir, options.runAs);
-  const copy = await keepWal(context, walDir, stretches, id);
   const told = await summaryOf(context, walDir, stretches, job.from);
+  // Right before the record: nobody would find a copy that has none.
+  const copy = await keepWal(context, walDir, stretches, id);
   const record: DivergenceRecord = {
     id,
     member: options.memberName,
@@ -248,6 +249,7 @@ async function keepWal(
   for (const name of wanted) if (await exists(join(walDir, name))) there.push(name);
   const sizes = await Promise.all(there.map(async (name) => (await stat(join(walDir, name))).size));
   const bytes = sizes.reduce((sum, size) => sum + size, 0);
+  await removePartialCopies(options);
   const { bavail, bsize } = await statfs(options.stateDir);
   const most = Math.min(KEPT_BYTES_MAX, bavail * bsize * KEPT_SHARE_MAX);
   const missing = wanted.length - there.length;
@@ -269,7 +271,7 @@ async function historiesOf(walDir: string, stretches: readonly WalStretch[]): Pr
   return found;
 }
 
-/** Under another name until all of it is there. */
+/** Under another name until all of it is on disk: the original goes next. */
 async function copyWhole(
   options: JobContext['options'],
   walDir: string,
@@ -278,9 +280,9 @@ async function copyWhole(
 ): Promise<void> {
   const partial = `${directory}.partial`;
   await ensureDirectory(archiveDir(options), options.runAs);
-  await rm(partial, { recursive: true, force: true });
   await ensureDirectory(partial, options.runAs);
   for (const file of files) await copyFile(join(walDir, file), join(partial, file), constants.COPYFILE_FICLONE);
+  await syncAll(partial);
   await rename(partial, directory);
   await syncDirectory(archiveDir(options));
 }

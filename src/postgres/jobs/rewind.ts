@@ -1,11 +1,12 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import { readyRemote } from './remote-source.ts';
 import { archiveReady, fetchFromArchive, serverSetting } from '../archive-ready.ts';
+import { runFilling } from '../copy-programs.ts';
 import { readRecord } from '../divergence-archive.ts';
 import { JobFailure, Unreached } from '../job-failure.ts';
 import { confPathOf } from '../options.ts';
 import { forgetOwnFiles, restoreOwnFiles, saveOwnFiles } from '../own-files.ts';
-import { type ProgramResult, programFailure, runProgram } from '../run-program.ts';
+import { type ProgramResult, programFailure } from '../run-program.ts';
 import { putStandbySignal } from '../signal-files.ts';
 import { clearUnfinished, markUnfinished } from '../unfinished-mark.ts';
 import { accessRemedy } from './access-remedy.ts';
@@ -46,7 +47,7 @@ export async function rewind(context: JobContext, job: Rewind): Promise<JobFacts
 }
 
 async function runRewind(context: JobContext, job: Rewind, { dsn, env }: ToolLogin): Promise<void> {
-  const { options, deadline } = context;
+  const { options } = context;
   const { member, upstream } = job.from;
   const login = rewindLogin(context);
   context.progress(`rewinding to ${member}`);
@@ -59,12 +60,10 @@ async function runRewind(context: JobContext, job: Rewind, { dsn, env }: ToolLog
     ...(options.rewindOptions ?? []),
   ];
   const once = (): Promise<ProgramResult> =>
-    runProgram({
+    runFilling(context, {
       program: tool(context, 'pg_rewind'),
       args,
       env: { ...env, PGCONNECT_TIMEOUT: '10', PGOPTIONS: '-c statement_timeout=0', LC_ALL: 'C' },
-      runAs: options.runAs,
-      deadline,
       onStderr: (chunk) => tellProgress(context, member, chunk),
     });
   const result = await withArchive(context, once);

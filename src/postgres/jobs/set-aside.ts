@@ -2,6 +2,7 @@ import { readdir, rename } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import { emptyDirectory, emptyTablespaces, forgetTablespaces } from '../clone-tablespaces.ts';
+import { endFilling } from '../copy-programs.ts';
 import { isEmptyDirectory } from '../data-directory.ts';
 import { isOurs, readRecords, writeRecord } from '../divergence-archive.ts';
 import { fileTime } from '../file-time.ts';
@@ -27,6 +28,7 @@ const SET_ASIDE_MAX = 3;
 export async function setAside(context: JobContext, job: SetAside): Promise<JobFacts> {
   const { options } = context;
   assertStopped(context);
+  await endFilling(context);
   // Of a link, what it leads to moves, so that the new directory lies on the same disk.
   const dataDir = realPath(options.dataDir);
   const hasData = !(await isEmptyDirectory(dataDir));

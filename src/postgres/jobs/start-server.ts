@@ -1,11 +1,11 @@
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { isLoginRefusal, loginRefusal } from '../login-refusal.ts';
 import { saveBackupCopies } from '../backup-copies.ts';
 import type { WrittenConfiguration } from '../configuration-files.ts';
 import { atMost, isOver, pause, poll, remainingMs } from '../deadline.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import { killServer, serverProcesses } from '../kill-server.ts';
-import { isAlive } from '../process-table.ts';
+import { executable, isAlive } from '../process-table.ts';
 import type { StartedServer } from '../postmaster.ts';
 import { assertServedBy } from '../served-by.ts';
 import { makeServerDirectories } from '../server-directories.ts';
@@ -35,7 +35,7 @@ export async function startServer(context: JobContext, written: WrittenConfigura
   const started = await context.postmaster.start(tool(context, 'postgres'), args, context.deadline.signal);
   for (;;) {
     const refusal = await connectionRefusal(context, started);
-    if (refusal === undefined) return saveBackupCopies(context.options);
+    if (refusal === undefined) break;
     if (!isAlive(started.postmaster)) throw await startFailure(context, started);
     if (refusal.isFinal) throw new JobFailure(refusal.why);
     if (isOver(context.deadline))
@@ -43,6 +43,18 @@ export async function startServer(context: JobContext, written: WrittenConfigura
     if (refusal.isRecovering) context.progress('recovering');
     await untilOpen(context, started);
   }
+  await assertGuardable(context, started);
+  await saveBackupCopies(context.options);
+}
+
+/** The guard knows a server by the name of its program, and behind a link or a script that may be any. */
+async function assertGuardable({ options, deadline }: JobContext, { postmaster }: StartedServer): Promise<void> {
+  const program = executable(postmaster.pid);
+  if (program === undefined || basename(program).includes('postgres')) return;
+  await killServer(options.dataDir, postmaster, deadline);
+  throw new JobFailure(
+    `the server's program is ${program}, and was ended: the guard knows only one with postgres in its name`,
+  );
 }
 
 /** Its own word for being open comes sooner than connections that are tried could tell, and fills no log. */

@@ -5,6 +5,7 @@ import { atMost, type Deadline, deadlineIn, isOver, poll, remainingMs } from '..
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import { killServer, signal } from '../kill-server.ts';
 import { isOnlyArchiving } from '../last-archiving.ts';
+import { endLogicalSenders, logicalSenders } from '../logical-senders.ts';
 import { isAlive } from '../process-table.ts';
 import { requestCheckpoint } from './checkpoint.ts';
 import { archiveEnd } from '../archive-ready.ts';
@@ -20,6 +21,8 @@ const LOOK_EVERY_MS = 5;
 const ARCHIVER_EVERY_MS = 250;
 /** Kept back from the deadline for ending by force what does not end by itself. */
 const KILL_MS = 1_000;
+/** Consumers of logical slots have so long to confirm the last changes, while nobody can write. */
+const CONSUMERS_MS = 10_000;
 
 /** Down at the deadline in any case: what does not end when asked is killed. */
 export async function stop(context: JobContext, job: Stop): Promise<JobFacts> {
@@ -29,13 +32,26 @@ export async function stop(context: JobContext, job: Stop): Promise<JobFacts> {
     if (job.checkpointFirst) await checkpointWhileServing(serving);
     if (context.deadline.signal.aborted) throw new JobFailure('cancelled before PostgreSQL was stopped');
     await beforeStop(serving);
-    context.progress(`stopping PostgreSQL (${job.mode}): ${job.why}`);
-    signal(postmaster.pid, job.mode === 'fast' ? 'SIGINT' : 'SIGQUIT');
-    await waitOrKill(context, postmaster, job);
+    await shutDown(context, postmaster, job);
   }
   const facts = await shutdownFacts(context);
   if (job.asStandby === true) await leaveAsStandby(context, facts);
   return facts;
+}
+
+async function shutDown(context: JobContext, postmaster: PostmasterId, job: Stop): Promise<void> {
+  const { deadline } = context;
+  const senders = job.mode === 'fast' ? await logicalSenders(context, postmaster) : [];
+  assertNotCancelled(context);
+  context.progress(`stopping PostgreSQL (${job.mode}): ${job.why}`);
+  signal(postmaster.pid, job.mode === 'fast' ? 'SIGINT' : 'SIGQUIT');
+  const untilKillMs = Math.min(
+    remainingMs(deadline),
+    job.patience?.idleMs ?? Infinity,
+    job.patience?.totalMs ?? Infinity,
+  );
+  const callOff = endLogicalSenders(context, senders, Math.min(CONSUMERS_MS, untilKillMs / 3));
+  await waitOrKill(context, postmaster, job).finally(callOff);
 }
 
 /** The signal first: once the archive has the end of its WAL, nothing may be written behind that on this timeline. */

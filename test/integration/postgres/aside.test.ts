@@ -136,6 +136,16 @@ describe('data that are put aside', () => {
     await clear();
   });
 
+  test('nor does one whose agent died between clearing the data directory and clearing the tablespace', async () => {
+    mkdirSync(join(space, 'PG_15_half'));
+    writeFileSync(join(b.options.stateDir, 'unfinished'), 'clone\n');
+    writeFileSync(join(b.options.stateDir, 'clone-tablespaces'), space);
+    await b.done(copy());
+    expect(readdirSync(space)).not.toContain('PG_15_half');
+    await b.done({ kind: 'setAside', work: 'diverged' });
+    await clear();
+  });
+
   test('a copy that did not end in time takes back what it left in a tablespace', async () => {
     const slow = await bench.member('slow', { basebackupOptions: [...b.options.basebackupOptions, '--max-rate=32'] });
     const cut = slow.run(copy(), { withinMs: 4_000 });

@@ -133,3 +133,45 @@ describe('slots', () => {
     expect((await b.standbyStatus()).startedAt).toBe(started);
   });
 });
+
+describe('slots that cannot all be copied', () => {
+  const bench = new PostgresBench();
+  const few: ServerSettings = {
+    ...SETTINGS,
+    parameters: { ...SETTINGS.parameters, wal_level: 'logical', max_replication_slots: 5 },
+  };
+  let a: PostgresMember;
+  let b: PostgresMember;
+  const create = (name: string) => a.sql(`SELECT pg_create_logical_replication_slot('${name}', 'test_decoding')`);
+  const copying = (...names: readonly string[]): Job => ({
+    kind: 'copySlots',
+    from: a.asTarget('b'),
+    slots: names.map((name) => ({ ...DECO, name, isThere: false })),
+    follow: a.asTarget('b'),
+    settings: few,
+  });
+
+  beforeAll(async () => {
+    a = await bench.primary('a', few);
+    await create('early');
+    b = await bench.standby('b', a, few);
+    for (const name of ['one', 'two', 'three']) await create(name);
+  });
+  afterAll(() => bench.close());
+
+  test('one that cannot be keeps no other from it', async () => {
+    expect(await b.failure(copying('absent', 'one'))).toBe('copied: one; the leader has no logical slot absent yet');
+    expect(await slotOf(b, 'one')).toMatchObject({ kind: 'logical' });
+  });
+
+  test('a first copy that lacks its WAL is made, and told at once', async () => {
+    expect(await b.failure(copying('early'))).toContain('the WAL that the slot early begins with is not here');
+    expect(await slotOf(b, 'early')).toMatchObject({ kind: 'logical' });
+  });
+
+  test('no more are copied than the standby can start with', async () => {
+    for (const name of ['x', 'y']) await b.server.createSlot(name, 3_000);
+    expect(await b.failure(copying('two', 'three'))).toContain('copied: two; there is no room for the slot three');
+    await b.streams();
+  });
+});

@@ -1,10 +1,12 @@
-import { chownSync, existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { chownSync, copyFileSync, existsSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Clock } from '../../../src/ports/clock.ts';
 import { endArchivingAtExit } from '../../../src/postgres/last-archiving.ts';
 import { allProcesses, title } from '../../../src/postgres/process-table.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
+import { binDirOf } from '../../support/postgres-versions.ts';
 import { processesIn } from '../../support/processes.ts';
 import { eventually } from '../../support/real-clock.ts';
 
@@ -87,6 +89,49 @@ describe('ending a server', () => {
     const stop = { kind: 'stop', mode: 'fast', checkpointFirst: true, why: 'test' } as const;
     const { shutdownLsn } = await a.done(stop);
     expect(await a.done(stop)).toEqual({ shutdownLsn, timeline: 1 });
+  });
+
+  test('a consumer of a logical slot that confirms nothing does not keep the shutdown from being clean', async () => {
+    const settings = { ...SETTINGS, parameters: { ...SETTINGS.parameters, wal_level: 'logical' } };
+    const source = await bench.primary('source', settings);
+    await source.sql("SELECT pg_create_logical_replication_slot('cdc', 'test_decoding')");
+    const { port, superuser } = source.options;
+    const dsn = `host=127.0.0.1 port=${port} user=postgres dbname=postgres`;
+    const consumer = spawn('pg_recvlogical', ['-d', dsn, '--slot=cdc', '--start', '--no-loop', '--file=/dev/null'], {
+      env: { PATH: binDirOf(15), PGPASSWORD: superuser.password?.reveal() },
+      stdio: 'ignore',
+    });
+    onTestFinished(() => void consumer.kill('SIGKILL'));
+    const streaming = "SELECT 1 FROM pg_stat_replication WHERE state = 'streaming'";
+    await eventually('it consumes', async () => (await source.sql(streaming)).length === 1);
+    consumer.kill('SIGSTOP');
+    await source.sql(
+      'CREATE TABLE unconfirmed AS SELECT 1 AS n',
+      "SELECT pg_logical_emit_message(true, 'x', repeat('x', 30000000))",
+    );
+    const isFull = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'WalSenderWriteData'";
+    await eventually('its socket is full', async () => (await source.sql(isFull)).length === 1);
+    const patience = { idleMs: 6_000, totalMs: 15_000 };
+    const facts = await source.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, patience, why: 'test' });
+    expect(facts.shutdownLsn).toBeDefined();
+    await source.done({ kind: 'startPrimary', settings });
+    const changes = await source.sql(
+      "SELECT data FROM pg_logical_slot_peek_changes('cdc', NULL, NULL) WHERE length(data) < 99",
+    );
+    expect(changes).toContainEqual({ data: 'table public.unconfirmed: INSERT: n[integer]:1' });
+  });
+
+  test('a server whose program the guard would not know does not stay', async () => {
+    const dir = bench.directory('renamed');
+    const real = binDirOf(15) ?? '';
+    execFileSync('cp', ['-as', real, join(dir, 'bin')]);
+    symlinkSync(join(real, '../lib'), join(dir, 'lib'));
+    copyFileSync(join(real, 'postgres'), join(dir, 'bin/engine'));
+    rmSync(join(dir, 'bin/postgres'));
+    symlinkSync('engine', join(dir, 'bin/postgres'));
+    const renamed = await bench.member('by-link', { ...a.options, binDir: join(dir, 'bin') });
+    expect(await renamed.failure({ kind: 'startPrimary', settings: SETTINGS })).toContain('postgres in its name');
+    expect(await processesIn(a.options.dataDir)).toEqual([]);
   });
 
   test('what is killed while it starts stays down', async () => {

@@ -1,6 +1,7 @@
 // Logical slots that PostgreSQL 17 keeps in step by itself: scenarios I2 and I3 of the contract.
+import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
+import { PASSWORDS, prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 import { slotsOf } from '../../support/slots-of.ts';
 
@@ -48,5 +49,23 @@ describe.skipIf(binDir === undefined)(title, () => {
     const second = await cluster.streaming();
     expect(second).not.toBe(first);
     await isSyncedTo(second);
+  });
+
+  test('a permanent one that became a failover slot stays once it is out of the configuration, and its copy goes', async () => {
+    const primary = await cluster.streaming();
+    const standby = cluster.others(primary)[0] ?? primary;
+    const configure = (deco: object | null) => primary.api('/config', { method: 'PATCH', body: { slots: { deco } } });
+    const has = async (member: TestMember, kind: string): Promise<boolean> =>
+      (await member.sql(`select from pg_replication_slots where slot_name = 'deco' and ${kind}`)).length === 1;
+    await configure({ type: 'logical', database: 'postgres', plugin: 'test_decoding' });
+    await until('it is copied', () => has(standby, 'not failover'), 60_000);
+    const [{ port } = {}] = await primary.sql('show port');
+    const dsn = `host=127.0.0.1 port=${String(port)} user=postgres dbname=postgres replication=database`;
+    execFileSync(`${binDir}/psql`, ['-X', dsn, '-c', 'ALTER_REPLICATION_SLOT deco (FAILOVER true)'], {
+      env: { PGPASSWORD: PASSWORDS.superuser },
+    });
+    await configure(null);
+    await until('the copy is dropped', async () => !(await has(standby, 'not failover')));
+    expect(await has(primary, 'failover')).toBe(true);
   });
 });

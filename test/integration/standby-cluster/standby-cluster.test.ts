@@ -234,21 +234,31 @@ describe('two clusters change places', () => {
   test('D7: a primary cluster follows by the archive, without a rewind', async () => {
     const fetch = `cp ${archive}/%f %p`;
     const n1 = near.member('n1');
-    const archiveOnly = { host: null, port: null, primary_slot_name: null, restore_command: fetch };
+    const archiveOnly = {
+      host: null,
+      port: null,
+      primary_slot_name: null,
+      restore_command: fetch,
+      recovery_min_apply_delay: '1h',
+    };
     expect(await patch(n1, { standby_cluster: archiveOnly })).toBe(200);
     await until(
       'in archive recovery',
       async () => (await n1.api('/patroni')).json['replication_state'] === 'in archive recovery',
       60_000,
     );
+    await until(
+      'the delay is in force',
+      async () => (await n1.sql('show recovery_min_apply_delay'))[0]?.['recovery_min_apply_delay'] === '1h',
+    );
+    await source.sql('create table held_back as select 1 as one');
+    await source.sql('select pg_switch_wal()');
     await source.sql('create table before_the_change as select 1 as one');
     const told = await far.ctl('demote-cluster', 'far', '--restore-command', fetch, '--force');
     expect(told.stdout).toMatch(/cluster is successfully demoted/);
     expect(await withRole(far, 'standby_leader')).toBe(source);
     expect(await codes(source, ['/primary', '/standby_leader'])).toEqual([503, 200]);
     expect(await source.log()).not.toContain('pg_rewind');
-    // Its last segment came by the archive, the shutdown checkpoint with it.
-    await has(n1, 'before_the_change');
     await expect(source.sql('create table never as select 1')).rejects.toThrow('read-only');
   });
 
@@ -258,6 +268,8 @@ describe('two clusters change places', () => {
     expect(told.stderr).toContain('Nothing stops the other cluster');
     const leader = await near.streaming();
     expect(await codes(leader, ['/primary', '/standby_leader'])).toEqual([200, 503]);
+    // The last segment of the other had not been fetched: it came with the promotion, and the shutdown checkpoint with it.
+    expect(await leader.sql('select one from before_the_change')).toEqual([{ one: 1 }]);
     await near.synchronous();
     await leader.sql('create table of_near as select 1 as one');
     await leader.sql('select pg_switch_wal()');

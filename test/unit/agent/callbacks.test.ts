@@ -2,7 +2,7 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { CallbackSlot } from '../../../src/agent/callbacks/callback-slot.ts';
 import { until } from '../../support/kornak-cluster.ts';
 
@@ -102,4 +102,17 @@ test('closing ends what runs after a bounded wait', async () => {
   const pid = await until('it runs', async () => Number(await written('pid')) || undefined);
   await slot.close(50);
   await until('it is gone', () => !isAlive(pid));
+});
+
+test('one that no signal reaches does not keep the next from being called', async () => {
+  const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
+  onTestFinished(() => {
+    const [group] = kill.mock.lastCall ?? [];
+    kill.mockRestore();
+    if (group !== undefined) process.kill(group, 'SIGKILL');
+  });
+  call('on_start', ['sleep', '60']);
+  call('on_stop', ['true']);
+  await until('the next has run', () => Promise.resolve(says('callback on_stop: exit code 0')), 10_000);
+  expect(says('callback on_start: could not be ended')).toBe(true);
 });

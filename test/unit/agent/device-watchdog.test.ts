@@ -85,12 +85,13 @@ test('one that cannot be disarmed gets a last keepalive, and that is told', asyn
   expect(notes.at(-1)).toMatch(/will reset the machine/);
 });
 
-test('another device in the configuration is opened in its place', async () => {
+test('a device stays armed, and so is kept alive, when another is configured; that is opened next time', async () => {
   await watchdog.arm(4);
   const first = wanted.device;
   wanted = { device: join(dir, 'other'), driver: 'testing' };
   await writeFile(wanted.device, '');
-  expect(watchdog.state()).toEqual({ kind: 'idle' });
+  expect(watchdog.state()).toEqual({ kind: 'armed', timeoutS: 4 });
+  watchdog.disarm();
   expect(await watchdog.arm(4)).toEqual({ kind: 'armed', timeoutS: 4 });
   expect(await readFile(first, 'utf8')).toMatch(/V$/);
   expect(await written()).toBe('Ctimeout=4\n1');

@@ -124,6 +124,9 @@ const REMARKED: readonly (readonly [string, string, string])[] = [
     'Conflicting configuration between nofailover: False and failover_priority: 0. Defaulting to nofailover: False',
   ],
   ['a target of recovery', 'postgresql: {recovery_conf: {recovery_target_time: x}}', 'set by the agent itself'],
+  ...['db-zürich', 'a,b', '*', ' a', 'x'.repeat(64)].map(
+    (name) => [`the name "${name}"`, `name: "${name}"`, 'does not work with synchronous replication'] as const,
+  ),
   ['a relative data directory', 'postgresql: {data_dir: pg}', `write ${process.cwd()}/pg`],
   ['both forms of pg_hba', 'postgresql: {pg_hba: [a], pg_hba.conf: [b]}', 'ignored, because pg_hba is there too'],
   ['the same key twice', 'log: {level: INFO, level: DEBUG}', 'stands here for the second time'],

@@ -1,12 +1,14 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { majorVersionFromText } from '../../../src/postgres/binaries.ts';
 import { childEnvironment } from '../../../src/postgres/child-environment.ts';
 import { asAccount } from '../../../src/postgres/command.ts';
 import { deadlineIn } from '../../../src/postgres/deadline.ts';
 import { percentFromText } from '../../../src/postgres/jobs/clone.ts';
 import { fileTime } from '../../../src/postgres/file-time.ts';
+import { runHook } from '../../../src/postgres/jobs/hook.ts';
+import { title } from '../../../src/postgres/process-table.ts';
 import { programFailure, runProgram } from '../../../src/postgres/run-program.ts';
-import { realClock } from '../../support/real-clock.ts';
+import { eventually, realClock } from '../../support/real-clock.ts';
 
 test('neither our secrets nor libpq’s variables reach a child', () => {
   const own = {
@@ -39,6 +41,31 @@ test('a program that does not end is ended with its children', async () => {
   const result = await runProgram(run);
   expect(result).toMatchObject({ kind: 'timedOut', stderr: 'begun\n' });
   expect(programFailure('sh', result)).toContain('did not end in time');
+});
+
+test('also with one that ignores the request and holds no pipe', async () => {
+  const cancel = new AbortController();
+  const child = `(trap '' TERM; sh -c 'echo $$; exec sleep 60 >/dev/null 2>&1' & exec >/dev/null 2>&1; wait) & wait`;
+  const { stdout } = await runProgram({
+    program: '/bin/sh',
+    args: ['-c', child],
+    runAs: undefined,
+    deadline: deadlineIn(realClock, 15_000, cancel.signal),
+    onStdout: () => cancel.abort(),
+  });
+  expect(Number(stdout)).toBeGreaterThan(1);
+  await eventually('it has ended', () => title(Number(stdout)) === '', 5_000);
+});
+
+test('a hook that no signal reaches is not waited for', async () => {
+  const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
+  onTestFinished(() => {
+    const [group] = kill.mock.lastCall ?? [];
+    kill.mockRestore();
+    if (group !== undefined) process.kill(group, 'SIGKILL');
+  });
+  const hook = { words: ['sleep', '60'], timeoutMs: 50 };
+  expect(await runHook('pre_promote', hook, deadlineIn(realClock, 60_000))).toContain('could not be ended');
 });
 
 test('a program that leaves something in the background has ended, and that runs on', async () => {

@@ -1,8 +1,14 @@
-import { describe, expect, test } from 'vitest';
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { deadlineIn } from '../../../src/postgres/deadline.ts';
 import { programOn } from '../../../src/postgres/left-overs.ts';
-import { troubleFromLine } from '../../../src/postgres/server-trouble.ts';
+import { troubleFromLine, TroubleReader } from '../../../src/postgres/server-trouble.ts';
 import { endOf } from '../../../src/postgres/wal-segments.ts';
 import { WalSummary } from '../../../src/postgres/wal-summary.ts';
+import { realClock } from '../../support/real-clock.ts';
 
 const stamp = '2026-11-26 04:10:00.123 UTC [4711] ';
 
@@ -100,4 +106,22 @@ test('a disk without room reads the same with every try', () => {
     troubleFromLine(`${stamp}FATAL:  could not write to file "pg_wal/xlogtemp.${pid}": No space left on device`);
   expect(said(1)?.kind).toBe('noSpace');
   expect(said(1)).toEqual(said(2));
+});
+
+test('a log that cannot be opened holds up no look: what it said last stands', async () => {
+  const stateDir = mkdtempSync(join(tmpdir(), 'kornak-log-'));
+  const log = join(stateDir, 'postgres.log');
+  const reader = new TroubleReader({ stateDir });
+  await reader.look(deadlineIn(realClock, 5_000));
+  appendFileSync(log, `${stamp}PANIC:  could not locate a valid checkpoint record\n`);
+  await reader.look(deadlineIn(realClock, 5_000));
+  // Opening a pipe waits for its other end, as opening a file waits for a disk that hangs.
+  rmSync(log);
+  execFileSync('mkfifo', [log]);
+  onTestFinished(() => {
+    closeSync(openSync(log, 'r+'));
+    rmSync(stateDir, { recursive: true });
+  });
+  expect(await reader.look(deadlineIn(realClock, 100))).toMatchObject({ kind: 'broken' });
+  expect(await reader.lookAgain(deadlineIn(realClock, 100))).toMatchObject({ kind: 'broken' });
 });

@@ -1,0 +1,143 @@
+// Copies that something cuts short: the end of the agent, a full disk, a power cut.
+import { execFileSync, spawn } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import type { Job } from '../../../src/core/model/job.ts';
+import { title } from '../../../src/postgres/process-table.ts';
+import { LoopDisk, loopDisksRefused } from '../../support/loop-disk.ts';
+import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
+import { eventually } from '../../support/real-clock.ts';
+
+const refused = loopDisksRefused();
+const STOP = { kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'a test' } as const;
+const BY_METHOD = { kind: 'clone', from: undefined, settings: SETTINGS } as const;
+
+const bench = new PostgresBench();
+const disks: LoopDisk[] = [];
+let a: PostgresMember;
+let cold: string;
+
+beforeAll(async () => {
+  a = await bench.primary('a');
+  await a.done(STOP);
+  cold = join(bench.dir, 'cold');
+  execFileSync('cp', ['-a', a.options.dataDir, cold]);
+  await a.done({ kind: 'startPrimary', settings: SETTINGS });
+});
+
+afterAll(async () => {
+  for (const disk of disks) disk.dispose();
+  await bench.close();
+});
+
+/** A member that is cloned by a shell script, whose `$1` is the data directory. */
+function clonedBy(name: string, script: string): Promise<PostgresMember> {
+  const words = ['/bin/sh', '-c', script, 'sh', join(bench.dir, name, 'data')];
+  return bench.member(name, { replicaMethods: [{ name, words, extras: [], withParams: false, needsNoLeader: true }] });
+}
+
+describe('a program of the user’s that fills the data directory', () => {
+  test('and has outlived its agent is ended before the directory is used again', async () => {
+    const member = await clonedBy('orphan', 'echo $$ > "$1/pid.new"; mv "$1/pid.new" "$1/pid"; exec sleep 60');
+    const file = join(member.options.dataDir, 'pid');
+    void member.run(BY_METHOD);
+    await eventually('it runs', () => existsSync(file));
+    const env = Object.fromEntries(
+      readFileSync(`/proc/${readFileSync(file, 'utf8').trim()}/environ`, 'utf8')
+        .split('\0')
+        .map((pair) => [pair.slice(0, pair.indexOf('=')), pair.slice(pair.indexOf('=') + 1)] as const),
+    );
+    await member.server.kill(2_000);
+    await eventually('the copy is taken back', () => !existsSync(join(member.options.stateDir, 'unfinished')));
+    // The same once more, as nobody's child: no agent is there to take it back.
+    const orphan = spawn('sleep', ['60'], { env, stdio: 'ignore' });
+    const bystander = spawn('sleep', ['60'], { stdio: 'ignore' });
+    onTestFinished(() => [orphan, bystander].forEach((each) => each.kill('SIGKILL')));
+    writeFileSync(file, '');
+    writeFileSync(join(member.options.stateDir, 'unfinished'), 'clone\n');
+    member.restartAgent();
+    await member.done({ kind: 'setAside', work: 'clone' });
+    expect([orphan, bystander].map(({ pid }) => title(pid ?? 0))).toEqual(['', 'sleep 60']);
+  });
+
+  test('and fails leaves nothing at work, and no hidden file that was not there', async () => {
+    const script = 'touch "$1/.copied"; setsid sleep 60 >/dev/null 2>&1 & echo "pid $!"; exit 1';
+    const member = await clonedBy('failing', script);
+    const dataDir = bench.directory('failing/data');
+    writeFileSync(join(dataDir, '.mine'), '');
+    const pid = Number(/pid (\d+)/.exec(await member.failure(BY_METHOD))?.[1]);
+    expect(pid).toBeGreaterThan(1);
+    expect.soft(title(pid)).toBe('');
+    expect(readdirSync(dataDir)).toEqual(['.mine']);
+  });
+});
+
+describe.skipIf(refused !== undefined)(`on disks of their own (${refused ?? 'loop devices'})`, () => {
+  const diskAt = (name: string): LoopDisk => {
+    const image = join(bench.dir, `${disks.length}.img`);
+    const disk = new LoopDisk(image, join(bench.dir, name), 'postgres');
+    disks.push(disk);
+    // By default ext4 writes out some files that nobody asked it to; no file system has to.
+    execFileSync('mount', ['-o', 'remount,noauto_da_alloc', disk.path]);
+    return disk;
+  };
+  const afterPowerCut = (disk: LoopDisk, path: string): Promise<Buffer> => {
+    const cut = join(bench.dir, 'cut');
+    return disk.afterPowerCut(cut, () => readFileSync(join(cut, relative(disk.path, path))));
+  };
+  const recording = (): Job => ({
+    kind: 'recordDivergence',
+    from: a.asTarget(undefined),
+    cause: 'rewind',
+    reason: 'a test',
+    hold: false,
+    mayBeAcknowledged: true,
+  });
+  let diverged: PostgresMember;
+  let stateDisk: LoopDisk;
+
+  beforeAll(async () => {
+    stateDisk = diskAt('diverged/kornak');
+    diverged = await bench.standby('diverged', a);
+    await diverged.done({ kind: 'cutOff', settings: SETTINGS });
+    await diverged.done({ kind: 'promote', reign: 2, aboveTimeline: 1, settings: SETTINGS });
+    await diverged.sql('CREATE TABLE only_here AS SELECT 1 AS n');
+    await diverged.done(STOP);
+  });
+
+  test('a copy by cp that counts as whole outlasts a power cut', async () => {
+    const disk = diskAt('copied');
+    const member = await clonedBy('copied', `cp -a ${cold}/. "$1"`);
+    await member.done(BY_METHOD);
+    const catalog = 'base/1/1259';
+    const kept = await afterPowerCut(disk, join(member.options.dataDir, catalog));
+    expect(kept.equals(readFileSync(join(cold, catalog)))).toBe(true);
+  });
+
+  test('WAL that is recorded as kept outlasts a power cut, and what an earlier try left is gone', async () => {
+    const left = join(diverged.options.stateDir, 'divergence/20200101T000000.partial');
+    mkdirSync(left, { recursive: true });
+    await diverged.done(recording());
+    expect.soft(existsSync(left)).toBe(false);
+    const [record] = await diverged.server.divergences();
+    const segment = record?.kept?.files[0] ?? '';
+    const kept = await afterPowerCut(stateDisk, join(record?.kept?.directory ?? '', segment));
+    expect(kept.equals(readFileSync(join(diverged.options.dataDir, 'pg_wal', segment)))).toBe(true);
+  });
+
+  test('own files that a full disk cut short are not restored over the next copy', async () => {
+    const record = (await diverged.done(recording())).recorded?.id ?? '';
+    const [own, source] = [diverged, a].map(({ options }) => join(options.dataDir, 'large.conf'));
+    writeFileSync(source ?? '', '#'.repeat(15_000_000));
+    cpSync(source ?? '', own ?? '');
+    await stateDisk.fill();
+    const from = a.asTarget(undefined);
+    expect(await diverged.failure({ kind: 'rewind', from, settings: SETTINGS, record })).toContain('No space left');
+    stateDisk.unfill();
+    execFileSync('chown', ['postgres:', source ?? '']);
+    await diverged.done({ kind: 'setAside', work: 'diverged' });
+    await diverged.done({ kind: 'clone', from, settings: SETTINGS });
+    expect(readFileSync(own ?? '').length).toBe(15_000_000);
+  });
+});

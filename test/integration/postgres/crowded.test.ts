@@ -1,0 +1,24 @@
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { ServerProbe } from '../../../src/postgres/health/server-probe.ts';
+import { localPlace } from '../../../src/postgres/sql-places.ts';
+import { PostgresBench, SETTINGS } from '../../support/postgres-member.ts';
+import { eventually, realClock } from '../../support/real-clock.ts';
+
+const bench = new PostgresBench();
+afterAll(() => bench.close());
+
+test('a server that has no connection left, not even for superusers, counts as one that answers', async () => {
+  const a = await bench.primary('a', { ...SETTINGS, parameters: { ...SETTINGS.parameters, max_connections: 25 } });
+  const { postmaster } = await a.observe();
+  const isFull = (): Promise<boolean> =>
+    a.connect().then(
+      () => false,
+      () => true,
+    );
+  await eventually('all are taken', isFull);
+  const probe = new ServerProbe(realClock, localPlace(a.options), () => postmaster);
+  onTestFinished(() => probe.close());
+  await eventually('it is turned away', () => probe.health().refusal !== undefined);
+  expect(probe.health().refusal).toContain('too many');
+  expect(probe.health().answeredMs).toBeDefined();
+});

@@ -1,0 +1,42 @@
+import dns, { type LookupAddress } from 'node:dns';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { httpGet } from '../../../src/agent/http-peers.ts';
+import { rememberNames } from '../../../src/agent/remembered-names.ts';
+
+const at = (address: string) => (): Promise<LookupAddress[]> => Promise.resolve([{ address, family: 4 }]);
+const failing = (code: string) => (): Promise<never> => Promise.reject(Object.assign(new Error(code), { code }));
+const hanging = (): Promise<never> => new Promise(() => {});
+
+/** Asks a listener on 127.0.0.1 by a name, for which the name service does these things in turn. */
+async function askingBy(...turns: readonly (() => Promise<LookupAddress[]>)[]) {
+  const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { lookup } = dns;
+  onTestFinished(() => {
+    Object.assign(dns, { lookup });
+    server.close();
+  });
+  const service = { lookups: 0 };
+  rememberNames(() => (turns[service.lookups++] ?? hanging)());
+  const url = `http://member.invalid:${(server.address() as AddressInfo).port}/`;
+  return { service, ask: async () => (await httpGet(url, 5_000)).kind };
+}
+
+test('a member is reached while the name service hangs, and lookups do not pile up', async () => {
+  const { service, ask } = await askingBy(at('127.0.0.1'), hanging);
+  expect([await ask(), await ask(), await ask(), await ask()]).toEqual(['ok', 'ok', 'ok', 'ok']);
+  expect(service.lookups).toBe(2);
+});
+
+test('and while it fails, but not once it has said that the name is gone', async () => {
+  const { ask } = await askingBy(at('127.0.0.1'), failing('EAI_AGAIN'), failing('ENOTFOUND'), failing('EAI_AGAIN'));
+  expect([await ask(), await ask(), await ask(), await ask()]).toEqual(['ok', 'ok', 'silent', 'silent']);
+});
+
+test('an address that has changed counts at once', async () => {
+  const { ask } = await askingBy(at('127.0.0.2'), at('127.0.0.1'));
+  expect([await ask(), await ask()]).toEqual(['silent', 'ok']);
+});
