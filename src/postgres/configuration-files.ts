@@ -17,6 +17,7 @@ import { configDirOf, confNamesOf, confPathOf, pgpassFileOf, type PostgresOption
 import { writePgpass } from './pgpass.ts';
 import { type ConfText, confText, recoveryLinesOf, settingIn, withoutSettings } from './postgresql-conf.ts';
 import {
+  namesRemoteArchive,
   primaryLines,
   recoveryLines,
   type RemoteRecovery,
@@ -48,6 +49,8 @@ export interface WrittenConfiguration {
   readonly commandLine: readonly string[];
   /** Where the server is told to put its sockets and statistics. */
   readonly directories: readonly string[];
+  /** WAL is taken from the archive of a cluster that this one follows, or followed. */
+  readonly hasRemoteArchive: boolean;
 }
 
 const SYNC_NAMES = 'synchronous_standby_names';
@@ -113,7 +116,7 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
   const lines =
     followed === undefined
       ? primaryLines()
-      : recoveryLines(options, recovery, followed, await remoteRecovery(wanted, confPath));
+      : recoveryLines(options, recovery, followed, await remoteRecovery(options, wanted));
   const named = [...texts.map(({ name, text }) => [name, text] as const), ...files.parameters];
   // Side by side, for a promotion waits for it.
   await allEnded([
@@ -125,11 +128,16 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
     confPath,
     commandLine: texts.filter((found) => found.onCommandLine).map(({ name, text }) => `--${name}=${text}`),
     directories: directoriesOf(parameters),
+    hasRemoteArchive: namesRemoteArchive(lines),
   };
 }
 
-async function remoteRecovery({ settings, role, isNew }: Configuration, confPath: string): Promise<RemoteRecovery> {
-  const goesOn = isNew !== true && followedIn(role) === undefined;
+async function remoteRecovery(
+  options: PostgresOptions,
+  { settings, role, isNew }: Configuration,
+): Promise<RemoteRecovery> {
+  const goesOn = isNew !== true && options.isNostream !== true && followedIn(role) === undefined;
+  const confPath = confPathOf(options);
   return { overrides: settings.recovery, before: goesOn ? recoveryLinesOf((await readIfPresent(confPath)) ?? '') : [] };
 }
 

@@ -62,6 +62,8 @@ export interface PostgresOptions {
   readonly recoveryConf?: Readonly<Record<string, unknown>> | undefined;
   /** What goes before all of those while the server is a primary, or is none. */
   readonly roleSettings?: (isPrimary: boolean) => RoleSettings;
+  /** Tagged so: it is never given a member to follow. */
+  readonly isNostream?: boolean;
   /** Asked before a promotion, and run before a stop. */
   readonly prePromote?: Hook | undefined;
   readonly beforeStop?: Hook | undefined;

@@ -52,15 +52,23 @@ export function recoveryLines(
   const lines = new Map([...given].filter(([name]) => isRecoveryParameter(name) && !OURS.test(name)));
   for (const [name, text] of Object.entries(overrides ?? {})) lines.set(name, text);
   const remote = overrides === undefined ? settingIn(before, REMOTE_ARCHIVE) : overrides['restore_command'];
-  if (remote !== undefined) {
-    const own = lines.get('restore_command') ?? '';
-    lines.set('restore_command', own === '' || own === remote ? remote : `(${remote}) || (${own})`);
-    lines.set(REMOTE_ARCHIVE, remote);
-  }
+  if (remote !== undefined) lines.set(REMOTE_ARCHIVE, remote);
+  if (remote !== undefined && overrides === undefined)
+    lines.set('restore_command', firstOf([remote, lines.get('restore_command') ?? '']));
   for (const [name, text] of Object.entries(NO_TARGET)) lines.set(name, text);
   lines.set('primary_conninfo', conninfo);
   lines.set('primary_slot_name', slot);
   return linesOf(lines);
+}
+
+/** Each as it is, apart from the others. What one ends with is not passed on: above 125, as of ssh to a lost site, would end the server. */
+function firstOf(commands: readonly string[]): string {
+  const apart = commands.filter((text) => text !== '').map((text) => `(eval '${text.replaceAll("'", `'"'"'`)}')`);
+  return [...new Set(apart), 'exit 1'].join(' || ');
+}
+
+export function namesRemoteArchive(lines: readonly string[]): boolean {
+  return settingIn(lines, REMOTE_ARCHIVE) !== undefined;
 }
 
 /**

@@ -1,18 +1,55 @@
 // Finds out that the endpoint of an open watch hangs. A watch on a member that is stopped or unreachable is silent for
 // ever, and silence is also what a quiet store sounds like.
 import type { CancelTimer, Clock } from '../ports/clock.ts';
+import { concernsOneMember } from './gateway-error.ts';
 import type { Gateway } from './gateway.ts';
+import { prefixRange } from './key-range.ts';
 
 const ANSWER_MS_MAX = 700;
+/** Outlasts an election of etcd's. */
+const CONSENSUS_MS_MAX = 3_000;
 
 export interface ProbeTimes {
   readonly clock: Clock;
-  /** Any other answer from the endpoint within this time makes the question needless. */
+  /** Any other sign of the same within this time makes the question needless. */
   readonly everyMs: number;
+}
+
+export interface Question {
+  readonly answeredAtMs: () => number;
+  /** What is wrong; undefined: nothing. */
+  readonly ask: (nowMs: number) => Promise<string | undefined>;
+}
+
+/** Whether its process and the network to it are there. */
+export function isItAlive(gateway: Gateway): Question {
+  return {
+    answeredAtMs: () => gateway.line.heardAtMs,
+    ask: async (nowMs) => {
+      const exchange = await gateway.isAlive(nowMs + ANSWER_MS_MAX);
+      return exchange.kind === 'answered' ? undefined : exchange.why;
+    },
+  };
+}
+
+/** Whether it learns of changes: one whose disk has stalled answers all else, and goes on believing in its leader. */
+export function isItCurrent(gateway: Gateway, key: string): Question {
+  return {
+    answeredAtMs: () => gateway.currentAtMs,
+    ask: async (nowMs) => {
+      const body = { key: prefixRange(key).key, count_only: true };
+      const reply = await gateway.call('/kv/range', body, nowMs + CONSENSUS_MS_MAX);
+      if (reply.kind === 'failed' || (reply.kind === 'rejected' && concernsOneMember(reply.why)))
+        return `it does not keep up with the others: ${reply.why}`;
+      gateway.currentAtMs = nowMs;
+      return undefined;
+    },
+  };
 }
 
 export class EndpointProbe {
   readonly #gateway: Gateway;
+  readonly #question: Question;
   readonly #times: ProbeTimes;
   readonly #onSilent: (why: string) => void;
   readonly #stopListening: () => void;
@@ -20,8 +57,9 @@ export class EndpointProbe {
   #isAsking = false;
   #isOver = false;
 
-  constructor(gateway: Gateway, times: ProbeTimes, onSilent: (why: string) => void) {
+  constructor(gateway: Gateway, question: Question, times: ProbeTimes, onSilent: (why: string) => void) {
     this.#gateway = gateway;
+    this.#question = question;
     this.#times = times;
     this.#onSilent = onSilent;
     this.#stopListening = gateway.line.whenInTrouble(() => void this.#ask());
@@ -36,13 +74,13 @@ export class EndpointProbe {
 
   #schedule(): void {
     const { clock, everyMs } = this.#times;
-    const dueMs = this.#gateway.line.heardAtMs + everyMs - clock.bootMs();
+    const dueMs = this.#question.answeredAtMs() + everyMs - clock.bootMs();
     this.#cancelTimer = clock.after(Math.min(Math.max(dueMs, 1), everyMs), () => this.#whenDue());
   }
 
   #whenDue(): void {
     const { clock, everyMs } = this.#times;
-    if (clock.bootMs() - this.#gateway.line.heardAtMs < everyMs) return this.#schedule();
+    if (clock.bootMs() - this.#question.answeredAtMs() < everyMs) return this.#schedule();
     void this.#ask();
   }
 
@@ -50,11 +88,11 @@ export class EndpointProbe {
     if (this.#isAsking || this.#isOver) return;
     this.#isAsking = true;
     this.#cancelTimer();
-    const exchange = await this.#gateway.isAlive(this.#times.clock.bootMs() + ANSWER_MS_MAX);
+    const why = await this.#question.ask(this.#times.clock.bootMs());
     this.#isAsking = false;
     if (this.#isOver) return;
-    if (exchange.kind === 'answered') return this.#schedule();
+    if (why === undefined) return this.#schedule();
     this.stop();
-    this.#onSilent(`${this.#gateway.name}: ${exchange.why}`);
+    this.#onSilent(`${this.#gateway.name}: ${why}`);
   }
 }

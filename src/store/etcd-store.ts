@@ -16,7 +16,7 @@ import type {
 import { headerFrom, keyValuesFrom, leaseTimesFrom, txnAnswerFrom } from './answers.ts';
 import type { EtcdOptions } from './etcd-options.ts';
 import { EtcdWatch } from './etcd-watch.ts';
-import { isLeaseNotFound } from './gateway-error.ts';
+import { concernsOneMember, isLeaseNotFound, isOverQuota } from './gateway-error.ts';
 import { Gateway } from './gateway.ts';
 import { HttpLine } from './http-line.ts';
 import { isRecord, type JsonRecord } from './json-record.ts';
@@ -192,8 +192,7 @@ export class EtcdStore implements Store {
     deadlineMs: number,
   ): Promise<Try<Asked<T>>> {
     const reply = await gateway.call(call.path, call.body, deadlineMs);
-    if (reply.kind === 'rejected')
-      return { kind: 'final', value: { kind: 'rejected', why: `${gateway.name}: ${reply.why}` } };
+    if (reply.kind === 'rejected') return afterRejection(call, gateway, reply.why);
     if (reply.kind === 'failed') return { kind: 'next', sent: reply.sent, why: reply.why };
     // A keepalive is a stream of one answer to etcd.
     const body = isRecord(reply.body['result']) ? reply.body['result'] : reply.body;
@@ -210,9 +209,18 @@ export class EtcdStore implements Store {
         why: `on the wrong side of a partition (raft term ${header.raftTerm} is over)`,
       };
     }
-    if (call.isLinearizable) this.#terms.learn(header, nowMs);
+    if (call.isLinearizable) {
+      this.#terms.learn(header, nowMs);
+      gateway.currentAtMs = nowMs;
+    }
     return { kind: 'final', value: { kind: 'answer', value, revision: header.revision, sentAtMs: reply.sentAtMs } };
   }
+}
+
+function afterRejection(call: Call, gateway: Gateway, why: string): Try<Asked<never>> {
+  if (concernsOneMember(why)) return { kind: 'next', sent: false, why };
+  if (!call.mayRepeat && isOverQuota(why)) return { kind: 'next', sent: true, why };
+  return { kind: 'final', value: { kind: 'rejected', why: `${gateway.name}: ${why}` } };
 }
 
 function unanswered(why: string): Unanswered {

@@ -2,7 +2,7 @@
 // What may have lost changes, or may hang again, ends the watch, and its owner reads everything anew.
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { Revision, Watch, WatchEvent, WatchSink } from '../ports/store.ts';
-import { EndpointProbe } from './endpoint-probe.ts';
+import { EndpointProbe, isItAlive, isItCurrent } from './endpoint-probe.ts';
 import type { Gateway } from './gateway.ts';
 import type { Rotation } from './rotation.ts';
 import { revisionOf, type WatchMessage } from './watch-message.ts';
@@ -32,7 +32,7 @@ export class EtcdWatch implements Watch {
   #breaks = 0;
   #openedAtMs = 0;
   #stream: WatchStream | undefined;
-  #probe: EndpointProbe | undefined;
+  #probes: readonly EndpointProbe[] = [];
   #cancelPause: CancelTimer = () => undefined;
   #isOver = false;
 
@@ -62,7 +62,7 @@ export class EtcdWatch implements Watch {
   #disconnect(): void {
     this.#cancelPause();
     this.#stream?.close();
-    this.#probe?.stop();
+    for (const probe of this.#probes) probe.stop();
   }
 
   #onMessage(gateway: Gateway, message: WatchMessage): void {
@@ -70,6 +70,7 @@ export class EtcdWatch implements Watch {
       case 'created':
         return this.#onCreated(gateway, message.header.revision);
       case 'events':
+        gateway.currentAtMs = this.#tools.clock.bootMs();
         return this.#deliver(message.events, message.revision);
       case 'idle':
         return;
@@ -85,11 +86,17 @@ export class EtcdWatch implements Watch {
     if (storeRevision < this.#deliveredRevision) {
       return this.#onBreak(gateway, `${gateway.name}: at revision ${storeRevision}, before ${this.#deliveredRevision}`);
     }
-    const times = { clock: this.#tools.clock, everyMs: this.#tools.probeEveryMs };
-    this.#probe = new EndpointProbe(gateway, times, (why) => {
-      this.#tools.rotation.moveFrom(gateway);
+    const { clock, probeEveryMs, rotation } = this.#tools;
+    const onSilent = (why: string): void => {
+      rotation.moveFrom(gateway);
       this.#end('silent', why);
-    });
+    };
+    // The first question is due as after an answer.
+    gateway.currentAtMs = clock.bootMs();
+    this.#probes = [
+      new EndpointProbe(gateway, isItAlive(gateway), { clock, everyMs: probeEveryMs }, onSilent),
+      new EndpointProbe(gateway, isItCurrent(gateway, this.#prefix), { clock, everyMs: 2 * probeEveryMs }, onSilent),
+    ];
   }
 
   #deliver(events: readonly WatchEvent[], revision: Revision): void {

@@ -35,6 +35,16 @@ export function wantsNewToken(message: string): boolean {
   return /invalid auth token|user name is empty|revision of auth store is old/.test(message);
 }
 
+/** Another may serve it: this one is still joining, or behind with applying. */
+export function concernsOneMember(message: string): boolean {
+  return /not supported for learner|too many requests/.test(message);
+}
+
+/** Whatever its code says: the write that crosses the quota is applied, and then answered so. */
+export function isOverQuota(message: string): boolean {
+  return message.includes('database space exceeded');
+}
+
 export function isAuthOff(message: string): boolean {
   return message.includes('authentication is not enabled');
 }

@@ -11,6 +11,8 @@ type Failure = Exclude<Reply, { kind: 'ok' }>;
 
 export class Gateway {
   readonly line: HttpLine;
+  /** When it last showed that it learns of changes, by an answer that needs consensus or by a change that it told. */
+  currentAtMs = 0;
   readonly #login: Login;
   #prefix: string | undefined;
 

@@ -31,6 +31,8 @@ export interface EtcdClusterOptions {
   readonly protocol?: 'http' | 'https';
   /** More of them for each member, without the dashes. */
   readonly flags?: Readonly<Record<string, string>>;
+  /** Where the first member keeps its data, in place of a directory beside the others'. */
+  readonly firstDataDir?: string;
   /** Replaces the check over plain HTTP that a member serves. */
   readonly isServing?: (endpoint: string) => Promise<boolean>;
 }
@@ -62,7 +64,7 @@ async function newCluster(options: EtcdClusterOptions): Promise<EtcdCluster> {
     const endpoint = `${protocol}://127.0.0.1:${ports[index] ?? 0}`;
     const args = Object.entries({
       name,
-      'data-dir': join(dir, name),
+      'data-dir': (index === 0 ? options.firstDataDir : undefined) ?? join(dir, name),
       'log-level': 'fatal',
       logger: 'zap',
       'listen-client-urls': endpoint,

@@ -30,6 +30,7 @@ export function serverOptions(config: LocalConfig, around: ServerSurroundings, l
     served,
     localParameters: postgresql.parameters,
     roleSettings: (isPrimary) => postgresql.byRole[isPrimary ? 'primary' : leadsStandby ? 'standby_leader' : 'replica'],
+    isNostream: config.tags['nostream'] === true,
     prePromote: hookOf(config, 'prePromote'),
     beforeStop: hookOf(config, 'beforeStop'),
     // Whether to rewind is decided before: here it is only done.

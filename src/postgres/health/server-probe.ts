@@ -12,6 +12,8 @@ const EVERY_MS = 2_000;
 const PATIENCE_MS = 5_000;
 /** An answer that takes no longer is only a busy server's. */
 const SLOW_MS = 1_000;
+/** No connection left is an answer for so long: backends that hang take them all, too. */
+const CROWDED_MS = 60_000;
 
 /** A commit that others wait in line for does no harm that theirs would not do; on an idle server nothing is written. */
 const QUESTION = `SELECT
@@ -33,6 +35,7 @@ export class ServerProbe {
   #server: string | undefined;
   #sentMs: number | undefined;
   #health: ServerHealth = NO_SERVER_HEALTH;
+  #crowdedSinceMs: number | undefined;
   #flushed: string | undefined;
   #stuckBackend: PostmasterId | undefined;
   #logDirectory: string | undefined;
@@ -72,6 +75,7 @@ export class ServerProbe {
       this.#server = server;
       this.#health = NO_SERVER_HEALTH;
       this.#flushed = undefined;
+      this.#crowdedSinceMs = undefined;
     }
     if (postmaster !== undefined) await this.#ask(postmaster);
     if (this.#cancelTimer !== undefined) this.#later(this.#health.silentSinceMs === undefined ? EVERY_MS : 0);
@@ -87,6 +91,7 @@ export class ServerProbe {
         return (await connection.query(QUESTION, deadline))[0] ?? {};
       });
       this.#health = { ...NO_SERVER_HEALTH, stuckSinceMs: this.#health.stuckSinceMs, answeredMs: this.#clock.bootMs() };
+      this.#crowdedSinceMs = undefined;
       if (typeof row['logs'] === 'string') this.#logDirectory = row['logs'];
       this.#sentMs = undefined;
       await this.#judgeCommits(row);
@@ -102,9 +107,10 @@ export class ServerProbe {
     const why = error instanceof Error ? error.message : String(error);
     // Starting, stopping, or not letting us in is told elsewhere.
     const isToldElsewhere = isLoginRefusal(error) || cannotConnectNow(error);
+    const isAnswer = isCrowded(error) && sentMs - (this.#crowdedSinceMs ??= sentMs) <= CROWDED_MS;
     this.#health = {
       ...this.#health,
-      answeredMs: isCrowded(error) ? this.#clock.bootMs() : answeredMs,
+      answeredMs: isAnswer ? sentMs : answeredMs,
       silentSinceMs: isSilence ? (silentSinceMs ?? sentMs) : undefined,
       refusal: isSilence || isToldElsewhere ? undefined : why,
     };

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
+import type { WrittenConfiguration } from '../configuration-files.ts';
 import { deadlineIn, isOver, poll, within } from '../deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import { killServer, signal } from '../kill-server.ts';
@@ -33,17 +34,19 @@ export async function promote(context: JobContext, job: Promote): Promise<JobFac
   opening.catch(() => {}); // Told where it is waited for.
   const request = { isOut: false };
   try {
-    await putInForce(context, postmaster, job);
+    const { hasRemoteArchive } = await putInForce(context, postmaster, job);
     await putPlaceholders(options, await heldTimeline(context, postmaster), job.aboveTimeline);
     const connection = await opening;
     const sentMs = await sendPromotion(context, postmaster, request);
     // Not reloaded: a primary does not read what this removes, and a reload would make the checkpointer's proof void.
-    const written = context.configuration.write({ settings: job.settings, role: { kind: 'primary' } });
-    written.catch(() => {}); // Told where it is waited for.
+    const write = () => context.configuration.write({ settings: job.settings, role: { kind: 'primary' } });
+    // Where the other cluster's archive takes too long, the next try is to go on with it.
+    const written = hasRemoteArchive ? undefined : write();
+    written?.catch(() => {}); // Told where it is waited for.
     const timeline = await waitUntilPrimary(context, connection, job.aboveTimeline);
     const promotion = { sentMs, openMs: deadline.clock.bootMs() };
     request.isOut = false;
-    await written;
+    await (written ?? write());
     return { timeline, promotion };
   } catch (error) {
     await takeBack(context, postmaster, request.isOut);
@@ -57,8 +60,16 @@ export async function promote(context: JobContext, job: Promote): Promise<JobFac
 }
 
 /** Streams from nobody, and commits will wait for whom they are to wait for from the first on. */
-async function putInForce(context: JobContext, postmaster: PostmasterId, { settings }: Promote): Promise<void> {
-  await context.configuration.write({ settings, role: { kind: 'standby', follow: undefined }, isToBePromoted: true });
+async function putInForce(
+  context: JobContext,
+  postmaster: PostmasterId,
+  { settings }: Promote,
+): Promise<WrittenConfiguration> {
+  const written = await context.configuration.write({
+    settings,
+    role: { kind: 'standby', follow: undefined },
+    isToBePromoted: true,
+  });
   reload(postmaster);
   const syncNames = settings.syncNames ?? '';
   const isOurs = settings.managesSync || syncNames !== '';
@@ -67,6 +78,7 @@ async function putInForce(context: JobContext, postmaster: PostmasterId, { setti
   if (receiverProcesses(postmaster).length > 0)
     throw new JobFailure('a WAL receiver still runs; cut it off before promoting');
   if (syncNames !== '') await waitForCheckpointer(context, postmaster);
+  return written;
 }
 
 /**

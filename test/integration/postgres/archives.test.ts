@@ -1,5 +1,5 @@
 // Standbys that take WAL from an archive.
-import { readdirSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ServerSettings } from '../../../src/core/model/job.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
@@ -57,6 +57,38 @@ test.each([
     });
   },
 );
+
+test('a promotion for which that archive takes too long is tried again with it', async () => {
+  const slow = `${archive}/slow`;
+  const restore_command = `while [ -e ${slow} ]; do sleep 0.1; done; cp '${archive}/%f' %p # the other site`;
+  const member = await copyOf('late', { ...SETTINGS, recovery: { restore_command } });
+  await member.done({ kind: 'cutOff', settings: SETTINGS });
+  writeFileSync(slow, '');
+  await archived('CREATE TABLE late AS SELECT 1 AS n');
+  const promote = { kind: 'promote', reign: 2, aboveTimeline: 1, settings: SETTINGS } as const;
+  expect(await member.failure(promote, { withinMs: 2_000 })).toContain('still in recovery');
+  rmSync(slow);
+  await member.done({ kind: 'startStandby', follow: undefined, settings: SETTINGS });
+  await member.done(promote);
+  expect(await member.sql('SELECT n FROM late')).toEqual([{ n: 1 }]);
+});
+
+test('one whose command ends as ssh to a lost site does keeps no server from starting', async () => {
+  const member = await bench.member('lost');
+  const settings = { ...SETTINGS, recovery: { restore_command: 'exit 255' } };
+  await member.done({ kind: 'clone', from: a.asTarget(undefined), settings });
+  await member.done({ kind: 'startStandby', follow: undefined, settings: SETTINGS });
+  await member.done({ kind: 'promote', reign: 2, aboveTimeline: 1, settings: SETTINGS });
+  expect((await member.primaryStatus()).timeline).toBe(2);
+});
+
+test('a member tagged nostream, which follows nobody, forgets it at once', async () => {
+  const member = await bench.member('nostream', { isNostream: true });
+  const settings = { ...SETTINGS, recovery: { restore_command: 'false' } };
+  await member.done({ kind: 'clone', from: a.asTarget(undefined), settings });
+  await member.done({ kind: 'startStandby', follow: undefined, settings: SETTINGS });
+  expect(await member.sql('SHOW restore_command')).toEqual([{ restore_command: '' }]);
+});
 
 test('a standby is known to have replayed all though its archive fails too slowly for it ever to rest', async () => {
   const settings = withParameters({ restore_command: 'sleep 0.3; false %f', wal_retrieve_retry_interval: '100ms' });

@@ -7,7 +7,7 @@ import { eventually, realClock } from '../../support/real-clock.ts';
 const bench = new PostgresBench();
 afterAll(() => bench.close());
 
-test('a server that has no connection left, not even for superusers, counts as one that answers', async () => {
+test('a server that has no connection left, not even for superusers, counts as one that answers, for a minute', async () => {
   const a = await bench.primary('a', { ...SETTINGS, parameters: { ...SETTINGS.parameters, max_connections: 25 } });
   const { postmaster } = await a.observe();
   const isFull = (): Promise<boolean> =>
@@ -16,9 +16,15 @@ test('a server that has no connection left, not even for superusers, counts as o
       () => true,
     );
   await eventually('all are taken', isFull);
-  const probe = new ServerProbe(realClock, localPlace(a.options), () => postmaster);
+  let skippedMs = 0;
+  const clock = { ...realClock, bootMs: () => realClock.bootMs() + skippedMs };
+  const probe = new ServerProbe(clock, localPlace(a.options), () => postmaster);
   onTestFinished(() => probe.close());
   await eventually('it is turned away', () => probe.health().refusal !== undefined);
   expect(probe.health().refusal).toContain('too many');
-  expect(probe.health().answeredMs).toBeDefined();
+  const first = probe.health();
+  expect(first.answeredMs).toBeDefined();
+  skippedMs = 61_000;
+  await eventually('it is turned away again', () => probe.health() !== first);
+  expect(probe.health().answeredMs).toBe(first.answeredMs);
 });

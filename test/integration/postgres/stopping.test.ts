@@ -129,9 +129,10 @@ describe('ending a server', () => {
     copyFileSync(join(real, 'postgres'), join(dir, 'bin/engine'));
     rmSync(join(dir, 'bin/postgres'));
     symlinkSync('engine', join(dir, 'bin/postgres'));
-    const renamed = await bench.member('by-link', { ...a.options, binDir: join(dir, 'bin') });
+    const renamed = await bench.member('by-link', { binDir: join(dir, 'bin') });
+    await renamed.done({ kind: 'bootstrap', settings: SETTINGS });
     expect(await renamed.failure({ kind: 'startPrimary', settings: SETTINGS })).toContain('postgres in its name');
-    expect(await processesIn(a.options.dataDir)).toEqual([]);
+    expect(await processesIn(renamed.options.dataDir)).toEqual([]);
   });
 
   test('what is killed while it starts stays down', async () => {

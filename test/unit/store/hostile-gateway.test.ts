@@ -85,6 +85,23 @@ describe.concurrent('a gateway that answers nonsense', () => {
     expect((await store.leaseRemaining('7', shortBudget)).kind).toBe('unanswered');
   });
 
+  it.each([
+    [9, 'etcdserver: rpc not supported for learner'],
+    [8, 'etcdserver: too many requests'],
+  ])('code %i, %s: another member is asked', async (code, message) => {
+    const first = await answering((_, response) => json(response, 400, { code, message }));
+    const second = await answering((_, response) => json(response, 200, { header, succeeded: true, responses: [{}] }));
+    expect((await storeOn([first.endpoint, second.endpoint]).txn(write, { budgetMs: 5_000 })).kind).toBe('done');
+  });
+
+  it('a write that is told that the database is full may have been done', async () => {
+    const full = { code: 8, message: 'etcdserver: mvcc: database space exceeded' };
+    const gateway = await answering((_, response) => json(response, 429, full));
+    const outcome = await storeOn([gateway.endpoint]).txn(write, { budgetMs: 5_000 });
+    expect(outcome).toMatchObject({ kind: 'unknown', why: textWith('space exceeded') });
+    expect(gateway.paths).toHaveLength(1);
+  });
+
   it('a lease of another number is not taken for ours', async () => {
     const gateway = await answering((_, response) =>
       json(response, 200, { result: { header, ID: '8' }, header, ID: '8', TTL: '-1' }),
