@@ -94,4 +94,5 @@ test('a standby is known to have replayed all though its archive fails too slowl
   const settings = withParameters({ restore_command: 'sleep 0.3; false %f', wal_retrieve_retry_interval: '100ms' });
   const member = await copyOf('slow', settings);
   await eventually('all is replayed', async () => (await member.standbyStatus()).replayedAll);
+  await member.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'a test' });
 });

@@ -22,6 +22,7 @@ describe('priorities and requests', () => {
     cluster = await prepareCluster({ more: (name) => ({ tags: TAGS[name] ?? {} }) });
     wayOfB = await BreakingProxy.to(Number(etcdOf(cluster).split(':')[1]), Number.POSITIVE_INFINITY);
     await redirect(cluster.member('b'), etcdOf(cluster), `127.0.0.1:${wayOfB.port}`);
+    cluster.member('a').start();
   }, 60_000);
   afterAll(async () => {
     await cluster.stop();
@@ -37,7 +38,6 @@ describe('priorities and requests', () => {
 
   test('a leader alone has nobody to hand over to (A1)', async () => {
     const a = cluster.member('a');
-    a.start();
     await cluster.primary(60_000);
     await until('the agent says so', async () => (await a.api('/primary')).status === 200);
     const codes = await Promise.all(
