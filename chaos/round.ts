@@ -24,6 +24,7 @@ export interface RoundResult {
 
 const WHOLE_MS_MAX = 120_000;
 const CALM_MS = 300;
+const UNDER_WAY = "select from pg_stat_activity where query like 'insert into chaos%'";
 
 const pause = (ms: number): Promise<void> => new Promise((wake) => setTimeout(wake, Math.max(0, ms)));
 
@@ -101,6 +102,15 @@ async function unequalMembers(cluster: TestCluster, primary: TestMember): Promis
   return unequal;
 }
 
+/** An insert whose writer has hung up may commit between the two looks: only what stays unequal is. */
+async function lastinglyUnequal(cluster: TestCluster, primary: TestMember): Promise<readonly string[]> {
+  const first = await unequalMembers(cluster, primary);
+  if (first.length === 0) return first;
+  process.stdout.write(`at first sight ${first.join('; ')}\n`);
+  await until('no insert is under way', async () => (await primary.sql(UNDER_WAY)).length === 0, 30_000);
+  return unequalMembers(cluster, primary);
+}
+
 async function logSizes(cluster: TestCluster): Promise<ReadonlyMap<TestMember, number>> {
   return new Map(
     await Promise.all(cluster.members.map(async (member) => [member, (await member.log()).length] as const)),
@@ -152,7 +162,7 @@ export async function runRound(cluster: TestCluster, how: RoundOrder): Promise<R
       healedAt,
       wholeMs,
       hasCloned: await hasClonedSince(cluster, sizes),
-      unequal: await unequalMembers(cluster, primary),
+      unequal: await lastinglyUnequal(cluster, primary),
     };
   } finally {
     await Promise.all(writers.map((writer) => writer.stop()));

@@ -359,6 +359,7 @@ export class LocalServer implements Postgres {
     try {
       // Who is behind is told apart by files of pg_wal.
       const answer = await this.#asks.run(() => this.#reader.read(postmaster, deadline), deadline);
+      if (answer !== undefined) this.#probe?.noteAnswer();
       return answer === undefined ? unknown(LATE) : seen(answer.value, this.#options.clock.bootMs());
     } catch (error) {
       this.#takesNobody = cannotConnectNow(error);

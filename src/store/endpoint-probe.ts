@@ -8,6 +8,7 @@ import { prefixRange } from './key-range.ts';
 const ANSWER_MS_MAX = 700;
 /** Outlasts an election of etcd's. */
 const CONSENSUS_MS_MAX = 3_000;
+const AGAIN_MS = 300;
 
 export interface ProbeTimes {
   readonly clock: Clock;
@@ -33,18 +34,20 @@ export function isItAlive(gateway: Gateway): Question {
 }
 
 /** Whether it learns of changes: one whose disk has stalled answers all else, and goes on believing in its leader. */
-export function isItCurrent(gateway: Gateway, key: string): Question {
-  return {
-    answeredAtMs: () => gateway.currentAtMs,
-    ask: async (nowMs) => {
-      const body = { key: prefixRange(key).key, count_only: true };
-      const reply = await gateway.call('/kv/range', body, nowMs + CONSENSUS_MS_MAX);
-      if (reply.kind === 'failed' || (reply.kind === 'rejected' && concernsOneMember(reply.why)))
-        return `it does not keep up with the others: ${reply.why}`;
-      gateway.currentAtMs = nowMs;
+export function isItCurrent(gateway: Gateway, key: string, clock: Clock): Question {
+  const body = { key: prefixRange(key).key, count_only: true };
+  const ask = async (endMs: number): Promise<string | undefined> => {
+    const reply = await gateway.call('/kv/range', body, endMs);
+    if (reply.kind === 'ok' || (reply.kind === 'rejected' && !concernsOneMember(reply.why))) {
+      gateway.currentAtMs = clock.bootMs();
       return undefined;
-    },
+    }
+    if (clock.bootMs() + AGAIN_MS >= endMs) return `it does not keep up with the others: ${reply.why}`;
+    // In an election it says at once that it has no leader.
+    await new Promise<void>((resolve) => clock.after(AGAIN_MS, resolve));
+    return ask(endMs);
   };
+  return { answeredAtMs: () => gateway.currentAtMs, ask: (nowMs) => ask(nowMs + CONSENSUS_MS_MAX) };
 }
 
 export class EndpointProbe {

@@ -16,7 +16,7 @@ import type {
 import { headerFrom, keyValuesFrom, leaseTimesFrom, txnAnswerFrom } from './answers.ts';
 import type { EtcdOptions } from './etcd-options.ts';
 import { EtcdWatch } from './etcd-watch.ts';
-import { concernsOneMember, isLeaseNotFound, isOverQuota } from './gateway-error.ts';
+import { concernsOneMember, isLeaseNotFound } from './gateway-error.ts';
 import { Gateway } from './gateway.ts';
 import { HttpLine } from './http-line.ts';
 import { isRecord, type JsonRecord } from './json-record.ts';
@@ -26,7 +26,7 @@ import { Rotation, type Try } from './rotation.ts';
 import { TermGuard } from './term-guard.ts';
 import { isReadOnly, txnRequest } from './txn-request.ts';
 
-/** Rare enough for an idle member to stay below fifteen requests a minute, its own included. */
+/** Rare enough for an idle member to make few requests. Whether the endpoint is current is asked half as often. */
 const PROBE_EVERY_MS = 5_000;
 
 interface Call {
@@ -192,7 +192,7 @@ export class EtcdStore implements Store {
     deadlineMs: number,
   ): Promise<Try<Asked<T>>> {
     const reply = await gateway.call(call.path, call.body, deadlineMs);
-    if (reply.kind === 'rejected') return afterRejection(call, gateway, reply.why);
+    if (reply.kind === 'rejected') return afterRejection(gateway, reply.why);
     if (reply.kind === 'failed') return { kind: 'next', sent: reply.sent, why: reply.why };
     // A keepalive is a stream of one answer to etcd.
     const body = isRecord(reply.body['result']) ? reply.body['result'] : reply.body;
@@ -217,9 +217,8 @@ export class EtcdStore implements Store {
   }
 }
 
-function afterRejection(call: Call, gateway: Gateway, why: string): Try<Asked<never>> {
+function afterRejection(gateway: Gateway, why: string): Try<Asked<never>> {
   if (concernsOneMember(why)) return { kind: 'next', sent: false, why };
-  if (!call.mayRepeat && isOverQuota(why)) return { kind: 'next', sent: true, why };
   return { kind: 'final', value: { kind: 'rejected', why: `${gateway.name}: ${why}` } };
 }
 

@@ -95,7 +95,12 @@ export class EtcdWatch implements Watch {
     gateway.currentAtMs = clock.bootMs();
     this.#probes = [
       new EndpointProbe(gateway, isItAlive(gateway), { clock, everyMs: probeEveryMs }, onSilent),
-      new EndpointProbe(gateway, isItCurrent(gateway, this.#prefix), { clock, everyMs: 2 * probeEveryMs }, onSilent),
+      new EndpointProbe(
+        gateway,
+        isItCurrent(gateway, this.#prefix, clock),
+        { clock, everyMs: 2 * probeEveryMs },
+        onSilent,
+      ),
     ];
   }
 

@@ -40,11 +40,6 @@ export function concernsOneMember(message: string): boolean {
   return /not supported for learner|too many requests/.test(message);
 }
 
-/** Whatever its code says: the write that crosses the quota is applied, and then answered so. */
-export function isOverQuota(message: string): boolean {
-  return message.includes('database space exceeded');
-}
-
 export function isAuthOff(message: string): boolean {
   return message.includes('authentication is not enabled');
 }

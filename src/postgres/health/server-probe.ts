@@ -59,6 +59,11 @@ export class ServerProbe {
     return { ...this.#health, silentSinceMs: sentMs };
   }
 
+  /** Over a connection that stands: however long it has been full, it was at work until now. */
+  noteAnswer(): void {
+    this.#crowdedSinceMs = undefined;
+  }
+
   close(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;

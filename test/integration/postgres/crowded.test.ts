@@ -27,4 +27,6 @@ test('a server that has no connection left, not even for superusers, counts as o
   skippedMs = 61_000;
   await eventually('it is turned away again', () => probe.health() !== first);
   expect(probe.health().answeredMs).toBe(first.answeredMs);
+  probe.noteAnswer();
+  await eventually('the minute begins anew', () => probe.health().answeredMs !== first.answeredMs);
 });

@@ -94,12 +94,11 @@ describe.concurrent('a gateway that answers nonsense', () => {
     expect((await storeOn([first.endpoint, second.endpoint]).txn(write, { budgetMs: 5_000 })).kind).toBe('done');
   });
 
-  it('a write that is told that the database is full may have been done', async () => {
+  it('a write to a full database is not done: as unknown, no later write could settle it', async () => {
     const full = { code: 8, message: 'etcdserver: mvcc: database space exceeded' };
     const gateway = await answering((_, response) => json(response, 429, full));
     const outcome = await storeOn([gateway.endpoint]).txn(write, { budgetMs: 5_000 });
-    expect(outcome).toMatchObject({ kind: 'unknown', why: textWith('space exceeded') });
-    expect(gateway.paths).toHaveLength(1);
+    expect(outcome).toMatchObject({ kind: 'notDone', why: textWith('space exceeded') });
   });
 
   it('a lease of another number is not taken for ours', async () => {

@@ -138,6 +138,17 @@ describe.concurrent('a watch on a gateway that misbehaves', () => {
     expect(sink.seen).toEqual([]);
   });
 
+  it('goes on through an election of etcd’s', async () => {
+    let reads = 0;
+    const { sink } = await watching((asked, response) => {
+      if (asked.path.endsWith('/watch')) say(response, created);
+      else if ((reads += 1) <= 2) json(response, 503, { error: 'etcdserver: no leader', code: 14 });
+      else json(response, 200, { header });
+    }, 100);
+    await eventually('it is asked again after it', () => reads >= 4 || sink.ends.length > 0);
+    expect(sink.ends).toEqual([]);
+  });
+
   it('asks a quiet endpoint for a sign of life, and only a quiet one', async () => {
     const { gateway, store } = await watching((asked, response) => {
       if (asked.path.endsWith('/watch')) say(response, created);
