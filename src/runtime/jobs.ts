@@ -5,6 +5,8 @@ import type { JobControl, Postgres } from '../ports/postgres.ts';
 
 /** A job that has not ended this long after it was told to will never do: whatever follows would work beside it. */
 const OVERRUN_MAX_MS = 60_000;
+/** Counted from when that is noticed: the machine may have stood still all the while, and the job with it. */
+const LAST_CHANCE_MS = 5_000;
 
 export interface JobRunnerOptions {
   readonly postgres: Postgres;
@@ -65,10 +67,11 @@ export class JobRunner {
     this.watchOverrun(work);
   }
 
-  private watchOverrun(work: Work): void {
-    this.options.clock.after(OVERRUN_MAX_MS, () => {
+  private watchOverrun(work: Work, isLastChance = false): void {
+    this.options.clock.after(isLastChance ? LAST_CHANCE_MS : OVERRUN_MAX_MS, () => {
       if (this.work !== work) return;
       if (this.options.isStalled()) this.watchOverrun(work);
+      else if (!isLastChance) this.watchOverrun(work, true);
       else this.options.onOverrun(`the job ${work.running.job.kind} does not end although it was cancelled`);
     });
   }

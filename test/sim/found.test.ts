@@ -37,6 +37,7 @@ test.concurrent.each([
   { seed: 106_386, found: 'the checkers took a guard that had stood still since before a pause to know of it' },
   { seed: 108_220, found: 'who was ordered to lead and had told nothing yet was held to the position given up' },
   { seed: 108_522, found: 'the checkers took an agent that was started on a frozen machine to run from then on' },
+  { seed: 112_090, found: 'an agent whose machine thawed took a job that had stood still with it for one that hangs' },
   { seed: 101_101, found: 'ordinary promotions caught up with the number that a promotion by hand was given' },
 ])(
   'seed $seed of a soak: $found',

@@ -103,9 +103,9 @@ test('past its deadline a job is cancelled', async () => {
   expect(control?.isCancelled()).toBe(true);
 });
 
-test('a job that does not end although it was cancelled is a broken invariant', async () => {
+test('a job that does not end although it was cancelled is a broken invariant, after a last chance (seed 112090)', async () => {
   jobs.start(checkpoint, clock.nowMs + 1_000);
-  await clock.advance(60_000);
+  await clock.advance(65_000);
   expect(overruns).toEqual([]);
   await clock.advance(1_001);
   expect(overruns).toHaveLength(1);
@@ -185,5 +185,6 @@ test('a job that hangs in a disk that does not answer is waited for as long as t
   expect(overruns).toEqual([]);
   isStalled = false;
   await clock.advance(61_000);
+  await clock.advance(5_000);
   expect(overruns).toHaveLength(1);
 });
