@@ -28,9 +28,24 @@ function countTests(report, status) {
   return [numPassedTests, status === 0 ? 0 : Math.max(1, numFailedTests)];
 }
 
+/** The simulation only computes, to the same results, and a newer Node.js takes half the time for it: `KORNAK_SIM_PATH` names its directory. */
+function simulated(step) {
+  const { KORNAK_SIM_PATH, PATH } = process.env;
+  return KORNAK_SIM_PATH ? { ...step, env: { ...process.env, PATH: `${KORNAK_SIM_PATH}:${PATH}` } } : step;
+}
+
 /** Steps of one group run side by side: those that only read the sources each keep a single core busy. */
-const check = [['types', 'lint', 'format:check', 'dead-code'].map(script), [tests('test:unit')], [tests('test:sim')]];
-const rest = [[tests('test:launch')], [tests('test:contract')], [script('sim:mutants')], [tests('test:integration')]];
+const check = [
+  ['types', 'lint', 'format:check', 'dead-code'].map(script),
+  [tests('test:unit')],
+  [simulated(tests('test:sim'))],
+];
+const rest = [
+  [tests('test:launch')],
+  [tests('test:contract')],
+  [simulated(script('sim:mutants'))],
+  [tests('test:integration')],
+];
 const plans = { check, all: [...check, ...rest] };
 
 function endGroup(child, signal) {
@@ -42,10 +57,11 @@ function endGroup(child, signal) {
 }
 
 /** Its exit code. The step gets a process group of its own, so that one that hangs is ended with all that it started. */
-function run(args, deadlineMs) {
+function run({ args, env }, deadlineMs) {
   return new Promise((resolve) => {
     const child = spawn('npm', ['run', '--silent', ...args], {
       cwd: root,
+      env,
       stdio: ['ignore', 'inherit', 'inherit'],
       detached: true,
     });
@@ -68,7 +84,7 @@ function run(args, deadlineMs) {
 async function runStep(step, deadlineMs) {
   const startedMs = performance.now();
   if (step.report !== undefined) rmSync(step.report, { force: true });
-  const [passed, failed] = step.count(await run(step.args, deadlineMs));
+  const [passed, failed] = step.count(await run(step, deadlineMs));
   const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
   return { name: step.name, passed, failed, seconds };
 }

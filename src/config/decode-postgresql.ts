@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { isServerProgram } from '../core/model/server-program.ts';
 import { parameterText } from '../core/settings/parameter-text.ts';
 import { isRecoveryParameter } from '../core/settings/recovery-parameters.ts';
 import { SETTINGS_ROLES } from '../core/settings/role-settings.ts';
@@ -60,7 +61,7 @@ export function decodePostgresql(input: PostgresqlSchema, report: Report): Postg
 }
 
 function decodeBinNames(names: PostgresqlSchema['bin_name'], report: Report): PostgresqlConfig['binNames'] {
-  if (names?.['postgres']?.includes('postgres') === false) {
+  if (!isServerProgram(names?.['postgres'] ?? 'postgres')) {
     const reason = 'must have postgres in it: by that the guard knows what to end';
     refuse(report, { path: ['postgresql', 'bin_name', 'postgres'], reason });
   }

@@ -20,20 +20,29 @@ export type Gathered =
   | { readonly kind: 'silent'; readonly url: string; readonly name: string | undefined; readonly why: string };
 
 /** Asks a member what it could lead from. */
-export async function gather(name: string | undefined, apiUrl: string, { callApi }: Session): Promise<Gathered> {
+export async function gather(
+  { cluster, name }: { readonly cluster: string; readonly name?: string },
+  apiUrl: string,
+  { callApi }: Session,
+): Promise<Gathered> {
   const url = withPath(apiUrl, '/kornak/recovery');
   if (url === undefined) return { kind: 'silent', url: apiUrl, name, why: 'it is no URL' };
   const reply = await callApi({ method: 'GET', url, budgetMs: BUDGET_MS });
-  const facts = factsFrom(reply);
+  const facts = factsFrom(reply, cluster);
   return typeof facts === 'string' ? { kind: 'silent', url, name, why: facts } : { kind: 'facts', url, facts };
 }
 
-function factsFrom(reply: ApiReply): RecoveryFacts | string {
+function factsFrom(reply: ApiReply, cluster: string): RecoveryFacts | string {
   if (reply.kind !== 'answered') return reply.why;
   const record = reply.status === 200 ? recordFromJson(reply.body) : undefined;
   const name = record && textField(record, 'member');
   if (record === undefined || name === undefined)
     return `status ${reply.status}: it is no agent of Kornak, or an older one`;
+  const scope = textField(record, 'scope') ?? cluster;
+  return scope === cluster ? factsOf(name, record) : `it is a member of cluster ${scope}`;
+}
+
+function factsOf(name: string, record: JsonRecord): RecoveryFacts {
   const control = fieldOf(record, 'control');
   const timeline = countField(record, 'timeline');
   const lsn = lsnField(record, 'lsn');

@@ -1,5 +1,6 @@
 import { realpathSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
+import { isServerProgram } from '../core/model/server-program.ts';
 import type { PostmasterId } from '../core/model/local-postgres.ts';
 import {
   allProcesses,
@@ -44,7 +45,7 @@ export function pidFrom(pidFile: string | undefined): number | undefined {
  * of a working directory is compared with it, because asking the directory itself would wait for a disk that does not answer.
  */
 export function worksIn(pid: number, dataDir: string): boolean {
-  if (!basename(executable(pid) ?? '').includes('postgres')) return false;
+  if (!isServerProgram(basename(executable(pid) ?? ''))) return false;
   if (!sharesMounts(pid)) return isSameFile(`/proc/${pid}/cwd`, dataDir);
   const found = workingDirectory(pid);
   return found === dataDir || found === `${dataDir} (deleted)`;

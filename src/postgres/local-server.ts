@@ -169,6 +169,8 @@ export class LocalServer implements Postgres {
     });
     if (outcome.kind === 'done' && (job.kind === 'clone' || job.kind === 'rewind'))
       await this.#trouble.forget(deadlineIn(clock, LOOK_MS));
+    // That the old data did not start says nothing of the new ones.
+    if (outcome.kind === 'done' && job.kind === 'clone') this.#lastError = undefined;
     const isStart = ['startPrimary', 'startStandby', 'restart'].includes(job.kind);
     if (isStart) this.#lastError = outcome.kind === 'failed' ? outcome.why : undefined;
     return outcome;

@@ -135,3 +135,6 @@ export async function askProgram(run: ProgramRun): Promise<string | undefined> {
   const result = await runProgram({ ...run, deadline: atMost(run.deadline, 5_000) });
   return result.kind === 'exited' && result.code === 0 ? result.stdout : undefined;
 }
+
+/** The remedy for a program of the user's that SIGKILL does not end. */
+export const UNKILLABLE = 'It hangs on a disk, or runs as another user (sudo): mend that disk, or end it by hand';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { buildScratchPackage, type Outcome, type ScratchPackage } from './scratch-package.ts';
 
 /** Stands for vitest: writes the report that it was asked for, unless it is told to fail before. */
@@ -19,6 +19,7 @@ beforeEach(() => {
 });
 
 afterEach(() => {
+  vi.unstubAllEnvs();
   scratch.remove();
 });
 
@@ -51,4 +52,12 @@ test('a run of vitest that dies without a report has failed', () => {
 test('the closing line stands alone and once', () => {
   const { stdout } = check({ types: 'true' });
   expect(stdout.match(/^\d+ passed, \d+ failed$/gm)).toEqual(['1 passed, 0 failed']);
+});
+
+test('only the simulation is run by the programs of KORNAK_SIM_PATH', () => {
+  scratch.write('other/mark', '');
+  vi.stubEnv('KORNAK_SIM_PATH', join(scratch.root, 'other'));
+  const tell = 'echo "$npm_lifecycle_event $PATH" | grep /other: | cut -d" " -f1 | sed s/^/saw:/; node runner.mjs 1 0';
+  const { stdout } = check({ 'test:unit': tell, 'test:sim': tell });
+  expect(stdout.match(/^saw:.*$/gm)).toEqual(['saw:test:sim']);
 });

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import type { Log } from '../../ports/log.ts';
 import { childEnvironment } from '../../postgres/child-environment.ts';
+import { UNKILLABLE } from '../../postgres/run-program.ts';
 import { spawned } from '../../postgres/spawned.ts';
 import { killTree } from './kill-tree.ts';
 
@@ -85,7 +86,8 @@ export class CallbackSlot {
       this.#log.log('WARNING', `callback ${title}: could not be started: ${child}`);
       return this.#startNext();
     }
-    const giveUp = (): void => settle(`could not be ended (pid ${child.pid}); it is not waited for any more`, false);
+    const giveUp = (): void =>
+      settle(`could not be ended (pid ${child.pid}); it is not waited for any more. ${UNKILLABLE}`, false);
     const running: Running = { title, pid: child.pid, ended: undefined, giveUp };
     this.#running = running;
     this.#log.log('INFO', `callback ${title}: starts`, { program: command });

@@ -90,7 +90,7 @@ function record(ctx: Context): Ruling | undefined {
           cause: it.cause,
           reason: it.why,
           hold: ctx.config.divergence === 'hold',
-          mayBeAcknowledged: ctx.config.synchronousMode === 'off',
+          mayBeAcknowledged: ctx.config.synchronousMode === 'off' || ctx.config.standbyCluster !== undefined,
         },
         LIMITS.recordMs,
       ),

@@ -1,6 +1,6 @@
 // A paused cluster: nothing happens by itself. The leader stands down its guard once a mark in the store says so, and holds its
 // key on a lease that nothing enforces (docs/adr/0012).
-import { hasPatroniLedBeyond } from '../election/remembered.ts';
+import { whoLedSince } from '../election/remembered.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import type { Step, TakeOver } from '../model/plan.ts';
 import { parseSyncNames } from '../sync/sync-names.ts';
@@ -146,13 +146,8 @@ function whoComesFirst(ctx: Context, view: ClusterView): string | undefined {
 
 /** Whoever was promoted in this primary's place may have acknowledged what it lacks: only people may give that up. */
 function whoReplacedIt({ me }: Context, view: ClusterView, timeline: number): string | undefined {
-  const reign = view.reign.value;
-  if (namedInPause(view) === me) return undefined;
-  const remedy = `has led since; bring it back, or give up its commits by a failover to ${me}`;
-  if (reign === undefined || reign.name === me)
-    return hasPatroniLedBeyond(view, timeline) ? `a member of Patroni ${remedy}` : undefined;
-  const isLeftBehind = timeline <= (reign.from?.timeline ?? 0) || timeline < (view.last.value?.timeline ?? 0);
-  return isLeftBehind ? `${reign.name} ${remedy}` : undefined;
+  const who = namedInPause(view) === me ? undefined : whoLedSince(me, view, timeline);
+  return who && `${who} has led since; bring it back, or give up its commits by a failover to ${me}`;
 }
 
 /** Whom a request names; one with a time waits for the end of the pause. */

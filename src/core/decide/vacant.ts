@@ -24,7 +24,7 @@ export function vacant(ctx: Context): Vacant | undefined {
   if (view === undefined || standby === undefined || ctx.held !== undefined) return undefined;
   if (ctx.leader !== undefined && suspicion === undefined) return undefined;
   const sinceMs = suspicion?.sinceMs ?? ctx.mem.candidateSinceMs ?? ctx.nowMs;
-  const asked = withoutFutureRequest(ctx, withoutPledgeOf(suspicion?.leader, view));
+  const asked = withoutUnbegunRequest(ctx, withoutPledgeOf(suspicion?.leader, view));
   return { view: withoutLossyRequest(ctx, asked, standby), standby, suspicion, sinceMs, waitedMs: ctx.nowMs - sinceMs };
 }
 
@@ -51,11 +51,21 @@ function withoutLossyRequest(ctx: Context, view: ClusterView, standby: StandbySt
   return hasAll ? view : { ...view, failover: { value: undefined, revision } };
 }
 
-/** Whom a switchover names that is scheduled for later has nothing to do with an outage now. */
-function withoutFutureRequest({ obs }: Context, view: ClusterView): ClusterView {
+/**
+ * A switchover that its leader has not carried out has nothing to do with an outage: whom it names would lead with a lag, and the
+ * leader, back with more than anybody, would stand aside. Only a candidate who was named for now is taken at people's word.
+ */
+function withoutUnbegunRequest(ctx: Context, view: ClusterView): ClusterView {
   const { value, revision } = view.failover;
-  const atMs = value === undefined ? undefined : scheduledMs(value);
-  return atMs !== undefined && atMs > obs.wallMs ? { ...view, failover: { value: undefined, revision } } : view;
+  if (value === undefined || (value.scheduledAt === undefined && value.candidate !== undefined)) return view;
+  const isBegun = (scheduledMs(value) ?? 0) <= ctx.obs.wallMs && hasLetGo(ctx, view);
+  return isBegun ? view : { ...view, failover: { value: undefined, revision } };
+}
+
+/** One of Patroni says that it has stopped only later; but its two keys share a lease, so one does not run out without the other. */
+function hasLetGo({ obs: { vacancy } }: Context, view: ClusterView): boolean {
+  if (vacancy?.manner === 'released' || rememberedOf(view)?.final === true) return true;
+  return view.members.some(({ name, data }) => name === vacancy?.previous?.name && data.kornak === undefined);
 }
 
 export function positionOf(standby: StandbyStatus): WalPosition {

@@ -38,6 +38,15 @@ export function hasPatroniLedBeyond(view: ClusterView, timeline: number): boolea
   return isToldSince && timeline < clusterTimeline(view);
 }
 
+/** Who was promoted in the place of a primary on this timeline, as people are told; undefined: nobody that the store knows of. */
+export function whoLedSince(name: string, view: ClusterView, timeline: number): string | undefined {
+  const reign = view.reign.value;
+  if (reign === undefined || reign.name === name)
+    return hasPatroniLedBeyond(view, timeline) ? 'a member of Patroni' : undefined;
+  const isLeftBehind = timeline <= (reign.from?.timeline ?? 0) || timeline < (view.last.value?.timeline ?? 0);
+  return isLeftBehind ? reign.name : undefined;
+}
+
 /** A crash cuts off a record that was not whole; no record is as long. */
 const LAST_RECORD_MAX = 16n * 1024n * 1024n;
 

@@ -1,5 +1,5 @@
 import { compareRanked } from '../election/order.ts';
-import { bytesBehind, holdsEverything, wasPutBack } from '../election/remembered.ts';
+import { bytesBehind, hasPatroniTold, holdsEverything, wasPutBack, whoLedSince } from '../election/remembered.ts';
 import { containsName, unionOf } from '../election/union.ts';
 import { unlistedBar } from '../election/unlisted.ts';
 import type { ClusterView } from '../model/cluster.ts';
@@ -38,9 +38,9 @@ export interface RecoveryPlan {
 
 type Candidate = RecoveryFacts & { readonly position: WalPosition };
 
-/** The safe winner among those who answered. Pure; without the store it goes by what the data directories tell. */
+/** The safe winner among those who answered. Pure; without the store only a primary that serves is one. */
 export function planRecovery(all: readonly RecoveryFacts[], view: ClusterView | undefined): RecoveryPlan {
-  const serving = all.find((each) => each.server === 'primary');
+  const serving = all.find((each) => each.server === 'primary' && isOfNewestLine(each, all, view));
   if (serving !== undefined)
     return settled(serving.name, `${serving.name} serves as primary: nothing is to be recovered`);
   const fit = candidatesOf(all, view).toSorted(compareRanked);
@@ -53,6 +53,14 @@ export function planRecovery(all: readonly RecoveryFacts[], view: ClusterView | 
     };
   if (view === undefined) return withoutStore(fit);
   return withBars(unionOf(view).length > 0 ? synchronous(fit, view) : asynchronous(fit, view), view);
+}
+
+/** A primary that was replaced may run on, in pause or without its agent. */
+function isOfNewestLine(one: RecoveryFacts, all: readonly RecoveryFacts[], view: ClusterView | undefined): boolean {
+  const timeline = one.position?.timeline ?? 0;
+  if (view === undefined) return all.every(({ position }) => (position?.timeline ?? 0) <= timeline);
+  if (view.leader !== undefined) return view.leader.name === one.name;
+  return !isForeign(one, view) && whoLedSince(one.name, view, timeline) === undefined;
 }
 
 /** Whose data would do may be kept from the key all the same. */
@@ -75,22 +83,25 @@ function settled(winner: string, why: string): RecoveryPlan {
 
 /** Data of another cluster are no candidate's. */
 function candidatesOf(all: readonly RecoveryFacts[], view: ClusterView | undefined): readonly Candidate[] {
-  const systemId = view?.initialize.value;
-  return all.flatMap((each) => {
-    const isForeign = systemId !== undefined && systemId !== '' && each.systemId !== systemId;
-    return each.position === undefined || each.neverLeader !== undefined || isForeign
+  return all.flatMap((each) =>
+    each.position === undefined || each.neverLeader !== undefined || isForeign(each, view)
       ? []
-      : [{ ...each, position: each.position }];
-  });
+      : [{ ...each, position: each.position }],
+  );
+}
+
+function isForeign({ systemId }: RecoveryFacts, view: ClusterView | undefined): boolean {
+  const own = view?.initialize.value;
+  return own !== undefined && own !== '' && systemId !== own;
 }
 
 function synchronous(fit: readonly Candidate[], view: ClusterView): RecoveryPlan {
   const union = unionOf(view);
   const { leader, quorum } = view.sync.value;
-  const voters = fit.filter((each) => containsName(union, each.name));
+  const voters = fit.filter((each) => containsName(union, each.name) && isAsRemembered(each, view));
   const [best] = voters;
   const inexact = voters.filter((each) => !each.isExact).map((each) => each.name);
-  const last = voters.find((each) => each.name === leader && !isPutBack(each, view));
+  const last = voters.find((each) => each.name === leader);
   if (best !== undefined && voters.length > quorum && inexact.length === 0)
     return settled(
       best.name,
@@ -116,16 +127,21 @@ function synchronous(fit: readonly Candidate[], view: ClusterView): RecoveryPlan
 }
 
 function asynchronous(fit: readonly Candidate[], view: ClusterView): RecoveryPlan {
-  const last = view.reign.value?.name;
+  const ours = fit.find((each) => each.name === view.reign.value?.name);
   const whole = fit.find((each) => each.isExact && holdsEverything(view, each.position));
   if (whole !== undefined)
     return settled(
       whole.name,
       `it has everything up to the clean shutdown of ${view.last.value?.name ?? 'the last leader'}`,
     );
-  const leader = fit.find((each) => each.name === last && !isPutBack(each, view));
-  if (leader !== undefined) return settled(leader.name, `${leader.name} led last: nobody can have more`);
-  const [best] = fit;
+  if (hasPatroniTold(view)) return withoutLastLeader(fit, view, 'a member of Patroni');
+  if (ours !== undefined && isAsRemembered(ours, view))
+    return settled(ours.name, `${ours.name} led last: nobody can have more`);
+  const since = ours && whoLedSince(ours.name, view, ours.position.timeline);
+  return withoutLastLeader(fit, view, since ?? view.reign.value?.name);
+}
+
+function withoutLastLeader([best]: readonly Candidate[], view: ClusterView, last: string | undefined): RecoveryPlan {
   if (best === undefined) return { winner: undefined, why: 'nobody answered', missing: last, fallback: undefined };
   const behind = bytesBehind(view, best.position);
   const price =
@@ -140,27 +156,26 @@ function asynchronous(fit: readonly Candidate[], view: ClusterView): RecoveryPla
   };
 }
 
-function isPutBack({ name, position, isExact }: Candidate, view: ClusterView): boolean {
-  return isExact && wasPutBack(name, view, position);
+/** Its data were not put back; and if it passes for the leader, nobody has replaced it. */
+function isAsRemembered({ name, position, isExact, server }: Candidate, view: ClusterView): boolean {
+  if (isExact && wasPutBack(name, view, position)) return false;
+  const passesForLeader = server === 'primary' || [view.reign.value?.name, view.sync.value.leader].includes(name);
+  return !passesForLeader || whoLedSince(name, view, position.timeline) === undefined;
 }
 
+/** Only the store knows who led last: whoever does not answer may have. */
 function withoutStore(fit: readonly Candidate[]): RecoveryPlan {
   const newest = Math.max(...fit.map((each) => each.position.timeline));
-  const primaries = fit.filter((each) => each.wasPrimary && each.position.timeline === newest);
-  const [primary] = primaries;
-  if (primary !== undefined && primaries.length === 1)
-    return settled(
-      primary.name,
-      `the store does not answer; by their data directories ${primary.name} was the primary of the newest timeline, ${newest}`,
-    );
-  const [best] = fit;
+  const primary = fit.find((each) => each.wasPrimary && each.position.timeline === newest);
+  const best = primary ?? fit[0];
+  const merit = primary === undefined ? 'reaches furthest' : 'was the primary of the newest timeline';
   return {
     winner: undefined,
-    why: 'the store does not answer, and of those who answered none is seen to have led last',
-    missing: 'the store, or the member that led last (give its address with --url)',
+    why: 'the store does not answer, and only it knows who led last',
+    missing: 'the store',
     fallback: best && {
       name: best.name,
-      price: `it reaches furthest of those who answered, ${positionToText(best.position)}; more may be elsewhere`,
+      price: `of those who answered it ${merit}, ${positionToText(best.position)}; more may be elsewhere (add members with --url)`,
     },
   };
 }

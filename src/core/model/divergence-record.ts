@@ -25,7 +25,10 @@ export interface DivergenceRecord {
   readonly end: string;
   /** WAL between fork and end. */
   readonly bytes: number;
-  /** Some of it may have been acknowledged to clients: no synchronous standby had to have it. */
+  /**
+   * Some of it may have been acknowledged to clients: whoever leads did not have to have it. False does not know of a failover that
+   * was forced or made by hand, nor of sessions that wait for no standby.
+   */
   readonly mayBeAcknowledged: boolean;
   readonly transactions: { readonly committed: number; readonly aborted: number } | null;
   readonly relations: readonly TouchedRelation[];

@@ -115,10 +115,15 @@ async function chosen(
   throw new Refusal(`say which one, as CLUSTER MEMBER ID: ${names}`);
 }
 
-async function show(member: Member, id: string, { isJson }: DivergenceOptions, session: Session): Promise<number> {
+async function recordOf(member: Member, id: string, session: Session): Promise<JsonRecord> {
   const reply = await session.callApi({ method: 'GET', url: urlOf(member, id), budgetMs: BUDGET_MS });
   const record = reply.kind === 'answered' && reply.status === 200 ? recordFromJson(reply.body) : undefined;
   if (record === undefined) throw new Refusal(`${member.name} does not tell of ${id}`);
+  return record;
+}
+
+async function show(member: Member, id: string, { isJson }: DivergenceOptions, session: Session): Promise<number> {
+  const record = await recordOf(member, id, session);
   if (isJson) session.terminal.out(spacedJson(record));
   else for (const each of linesOf(record)) session.terminal.out(each);
   return 0;
@@ -133,12 +138,19 @@ function linesOf(record: JsonRecord): readonly string[] {
     line('Why', record['reason']),
     line('State', record['state']),
     ...positionLines(record),
-    line('May be acknowledged', record['mayBeAcknowledged'] === true ? 'yes' : 'no'),
+    line('May be acknowledged', acknowledgedText(record)),
     ...keptLines(record),
     ...(isList(notes) ? notes.map((note) => line('Note', note)) : []),
     ...(isList(relations) && relations.length > 0 ? ['Relations touched (WAL records):'] : []),
     ...(isList(relations) ? relations.filter(isRecord).map(relationLine) : []),
   ];
+}
+
+/** The member knows the mode of the cluster, not how its leader came to lead. */
+function acknowledgedText({ mayBeAcknowledged, verdict }: JsonRecord): string {
+  if (mayBeAcknowledged === true) return 'yes';
+  if (verdict === 'none') return 'no';
+  return 'only if a failover was forced or made by hand, or to sessions with synchronous_commit off or local';
 }
 
 function line(label: string, value: unknown): string {
@@ -175,14 +187,19 @@ function relationLine(relation: JsonRecord): string {
 
 async function discard(member: Member, id: string, { isForced }: DivergenceOptions, session: Session): Promise<number> {
   const { terminal } = session;
-  const question = `Delete what ${member.name} keeps of divergence ${id}, for good?`;
-  if (!isForced && !(await terminal.confirm(question))) return 0;
+  if (!isForced && !(await terminal.confirm(await discardQuestion(member, id, session)))) return 0;
   const reply = await session.callApi({ method: 'DELETE', url: urlOf(member, id), budgetMs: DISCARD_MS });
   if (reply.kind !== 'answered')
     throw new Refusal(`${member.name} does not answer: ${reply.why}; whether it is discarded is not known`);
   if (reply.status !== 200) throw new Refusal(`${member.name} refuses: ${reply.body} (status ${reply.status})`);
   terminal.out(`${member.name}: ${reply.body}`);
   return 0;
+}
+
+async function discardQuestion(member: Member, id: string, session: Session): Promise<string> {
+  const aside = textField(await recordOf(member, id, session), 'setAside');
+  const withData = aside === undefined ? '' : `, with the data directory ${aside}`;
+  return `Delete what ${member.name} keeps of divergence ${id}${withData}, for good?`;
 }
 
 function urlOf({ name, data }: Member, id: string): string {

@@ -45,10 +45,13 @@ async function find(cluster: string, urls: readonly string[], session: Session):
   const { view, storeWhy } =
     'why' in reading ? { view: undefined, storeWhy: reading.why } : { view: reading.view, storeWhy: undefined };
   const members = (view?.members ?? []).flatMap(({ name, data }) =>
-    data.apiUrl === undefined ? [] : [gather(name, data.apiUrl, session)],
+    data.apiUrl === undefined ? [] : [gather({ cluster, name }, data.apiUrl, session)],
   );
   const own = session.ownApiUrl === undefined ? [] : [session.ownApiUrl];
-  const gathered = await Promise.all([...members, ...[...own, ...urls].map((url) => gather(undefined, url, session))]);
+  const gathered = await Promise.all([
+    ...members,
+    ...[...own, ...urls].map((url) => gather({ cluster }, url, session)),
+  ]);
   const facts = new Map(
     gathered.flatMap((each) => (each.kind === 'facts' ? [[each.facts.name, each.facts] as const] : [])),
   );
@@ -74,7 +77,7 @@ function commandFor(
   view: ClusterView | undefined,
 ): string | undefined {
   const name = winner ?? fallback?.name;
-  if (name === undefined || view?.leader !== undefined) return undefined;
+  if (name === undefined || view === undefined || view.leader !== undefined) return undefined;
   return `kornakctl failover ${cluster} --candidate ${name} --force`;
 }
 

@@ -1,6 +1,6 @@
 import type { ApiReply } from '../../api/client.ts';
-import { countField, isRecord, type JsonRecord, recordFromJson, textField } from '../../core/layout/fields.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
+import { awaitCopies } from '../await-copies.ts';
 import { callMember, notDone } from '../call-member.ts';
 import { printedMembers } from '../print-members.ts';
 import { Refusal } from '../refusal.ts';
@@ -16,9 +16,6 @@ export interface ReinitOptions {
 }
 
 const ASK_MS = 30_000;
-const PACE_MS = 2_000;
-/** A member that has not been heard of for so long is not waited for any more. */
-const SILENT_MS = 120_000;
 const IN_PROGRESS = ' already in progress';
 
 /** Has replicas cloned anew; their data are moved aside. */
@@ -34,7 +31,7 @@ export async function reinit(options: ReinitOptions, session: Session): Promise<
     throw new Refusal('Aborted reinitialize');
   const begun: Member[] = [];
   for (const member of chosen) if (await begin(member, options, session)) begun.push(member);
-  if (options.waits && begun.length > 0) await wait(begun, session);
+  if (options.waits && begun.length > 0) await awaitCopies(begun, session);
   return begun.length === chosen.length ? 0 : refusedExit(session);
 }
 
@@ -91,31 +88,4 @@ function failureText({ name }: Member, reply: ApiReply): string {
 
 function post(member: Member, body: unknown, session: Session): Promise<ApiReply> {
   return callMember(member, { method: 'POST', path: '/reinitialize', body, budgetMs: ASK_MS }, session);
-}
-
-async function wait(members: readonly Member[], session: Session): Promise<void> {
-  const { terminal } = session;
-  terminal.out(`Waiting for reinitialize to complete on: ${members.map(({ name }) => name).join(', ')}`);
-  const open = new Map(members.map((member) => [member, terminal.now().getTime()]));
-  while (open.size > 0) {
-    await terminal.sleep(PACE_MS);
-    for (const [member, heardMs] of open) {
-      const reply = await callMember(member, { method: 'GET', path: '/patroni', budgetMs: ASK_MS }, session);
-      const status = reply.kind === 'answered' ? (recordFromJson(reply.body) ?? {}) : {};
-      const state = textField(status, 'state');
-      showCopy(member, status, session);
-      if (state === undefined && terminal.now().getTime() - heardMs > SILENT_MS)
-        throw new Refusal(`${member.name} does not answer any more; its log has the reason`);
-      if (state !== undefined) open.set(member, terminal.now().getTime());
-      if (state === undefined || state === 'creating replica') continue;
-      open.delete(member);
-      terminal.out(`Reinitialize is completed on: ${member.name}`);
-    }
-  }
-}
-
-function showCopy({ name }: Member, { kornak }: JsonRecord, { terminal }: Session): void {
-  const job = isRecord(kornak) && isRecord(kornak['job']) ? kornak['job'] : {};
-  const percent = countField(job, 'percent');
-  terminal.progress(`${name}: ${textField(job, 'progress') ?? 'creating replica'}`, percent && percent / 100);
 }

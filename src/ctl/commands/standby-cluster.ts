@@ -1,6 +1,7 @@
 // demote-cluster and promote-cluster: one change of the dynamic configuration, and the wait until the cluster is what it says.
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { Member } from '../../core/model/cluster.ts';
+import { lsnToText } from '../../core/model/lsn.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { isStandbyCluster } from '../../core/settings/is-standby-cluster.ts';
 import { callMember, notDone } from '../call-member.ts';
@@ -104,6 +105,7 @@ async function reached(wanted: Change, place: Place, session: Session): Promise<
     if (!('why' in reading) && isReached(wanted, place, reading)) {
       terminal.out(`${localSeconds(terminal.now())} cluster is successfully ${wanted.verb}d`);
       terminal.table(printedMembers({ cluster, view: reading.view, format: 'pretty' }));
+      if (wanted.verb === 'demote') terminal.talk(beforePromoting(leaderMember(reading.view)));
       return true;
     }
     terminal.out(
@@ -116,6 +118,13 @@ async function reached(wanted: Change, place: Place, session: Session): Promise<
       return false;
     }
   }
+}
+
+/** Nothing here can see how far the other cluster has come, and what it lacks at its promotion is rewound here. */
+function beforePromoting(leader: Member | undefined): string {
+  const end = leader?.data.xlogLocation;
+  const upTo = end === undefined ? 'to its end' : `up to ${lsnToText(end)}`;
+  return `If the other cluster is yet to be promoted, see first that it has received the WAL of this one, ${upTo}: what it lacks is lost.`;
 }
 
 function isReached({ verb, role }: Change, { before }: Place, { view }: ClusterReading): boolean {

@@ -1,6 +1,6 @@
 import { atMost, type Deadline, deadlineIn, within } from '../deadline.ts';
 import type { Hook } from '../options.ts';
-import { programFailure, runProgram } from '../run-program.ts';
+import { programFailure, runProgram, UNKILLABLE } from '../run-program.ts';
 
 /** Beyond the time that a program has between being asked to end and being killed. */
 const END_MS = 3_000;
@@ -15,7 +15,7 @@ export async function runHook(
   const limit = atMost(deadline, timeoutMs);
   const running = runProgram({ program, args, runAs: undefined, deadline: limit });
   const result = (await within(running, limit)) ?? (await within(running, deadlineIn(deadline.clock, END_MS)));
-  // It hangs on a disk, or is another user's.
-  if (result === undefined) return `${name} did not end in time and could not be ended; it is not waited for any more`;
+  if (result === undefined)
+    return `${name} did not end in time and could not be ended; it is not waited for any more. ${UNKILLABLE}`;
   return result.kind === 'exited' && result.code === 0 ? undefined : programFailure(name, result);
 }

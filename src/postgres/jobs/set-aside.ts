@@ -123,9 +123,11 @@ async function filledTargets(dataDir: string): Promise<readonly string[]> {
 async function noteWhere(options: PostgresOptions, job: SetAside, aside: string): Promise<Undo> {
   if (job.work === 'clone' || job.work === 'bootstrap') return () => Promise.resolve();
   const records = await readRecords(options);
+  // A rewind that broke off is known by its mark alone. Other data belong to no record but their own: they would go with it.
   const record =
-    records.find(({ id }) => id === job.record) ??
-    records.findLast(({ setAside: where, cause }) => where === null && cause === 'rewind');
+    job.work === 'rewind'
+      ? records.findLast(({ setAside: where, cause }) => where === null && cause === 'rewind')
+      : records.find(({ id }) => id === job.record);
   if (record === undefined) return () => Promise.resolve();
   await writeRecord(options, { ...record, setAside: aside });
   return () => writeRecord(options, record);

@@ -1,4 +1,5 @@
 import { basename, join } from 'node:path';
+import { isServerProgram } from '../../core/model/server-program.ts';
 import { isLoginRefusal, loginRefusal } from '../login-refusal.ts';
 import { saveBackupCopies } from '../backup-copies.ts';
 import type { WrittenConfiguration } from '../configuration-files.ts';
@@ -50,10 +51,11 @@ export async function startServer(context: JobContext, written: WrittenConfigura
 /** The guard knows a server by the name of its program, and behind a link or a script that may be any. */
 async function assertGuardable({ options, deadline }: JobContext, { postmaster }: StartedServer): Promise<void> {
   const program = executable(postmaster.pid);
-  if (program === undefined || basename(program).includes('postgres')) return;
+  if (program === undefined || isServerProgram(basename(program))) return;
   await killServer(options.dataDir, postmaster, deadline);
   throw new JobFailure(
-    `the server's program is ${program}, and was ended: the guard knows only one with postgres in its name`,
+    `the server's program is ${program}, and was ended: the guard knows only one with postgres in its name. ` +
+      'Rename the program itself, not a link to it, or name another in postgresql.bin_dir and bin_name',
   );
 }
 

@@ -57,8 +57,13 @@ export class Operator {
   switchoverLater(chance: Chance): void {
     const leader = this.cluster.leader()?.name;
     if (leader === undefined) return;
-    const scheduledAt = wallAt(this.cluster.agenda.nowMs + chance.between(-20_000, 30_000));
-    this.write(this.cluster.keys.failover, encodeFailover({ leader, scheduledAt }));
+    const atMs = this.cluster.agenda.nowMs + chance.between(-20_000, 30_000);
+    // Chosen by the time: one more draw would change the course of every seed that a test remembers.
+    const names = this.cluster.members.map(({ name }) => name);
+    const candidate = names[Math.abs(Math.round(atMs)) % names.length];
+    const request = { leader, scheduledAt: wallAt(atMs) };
+    const isNamed = candidate !== undefined && candidate !== leader;
+    this.write(this.cluster.keys.failover, encodeFailover(isNamed ? { ...request, candidate } : request));
     if (chance.happens(0.3)) this.cluster.agenda.after(chance.between(0, 30_000), () => this.withdrawRequest());
   }
 

@@ -210,9 +210,8 @@ describe('a change of roles', () => {
     await cluster.synchronous();
   });
 
-  test('is not held up by a callback that hangs; pre_promote that refuses keeps a member from leading', async () => {
+  test('pre_promote that refuses keeps a member from leading', async () => {
     await writeFile(join(replica.dir, 'refuse'), '');
-    await writeFile(join(replica.dir, 'hang'), '');
     leader.signal('SIGKILL');
     await leader.killPostgres();
     await until('pre_promote has refused', async () =>
@@ -221,5 +220,24 @@ describe('a change of roles', () => {
     expect((await replica.sql('select pg_is_in_recovery() as standby'))[0]).toEqual({ standby: true });
     leader.start();
     expect(await cluster.primary(60_000)).toBe(leader);
+  });
+
+  test('a failover is not held up by a callback that hangs', async () => {
+    await cluster.streaming();
+    await cluster.synchronous();
+    for (const name of ['refuse', 'called']) await rm(join(replica.dir, name));
+    await writeFile(join(replica.dir, 'hang'), '');
+    expect((await replica.api('/restart', { method: 'POST', body: {} })).status).toBe(200);
+    await callsTo(replica, 'on_restart replica batman');
+    await cluster.streaming();
+    await cluster.synchronous();
+    await leader.killNode();
+    expect(await cluster.primary()).toBe(replica);
+    await until('the callback that hung until then is ended', async () =>
+      /callback on_restart.*: ended for on_role_change/.test(await replica.log()),
+    );
+    await rm(join(replica.dir, 'hang'));
+    replica.signal('SIGTERM');
+    await replica.exited();
   });
 });

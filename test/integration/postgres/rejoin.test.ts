@@ -145,6 +145,16 @@ describe('a former primary comes back', () => {
     expect(aside).toHaveLength(1);
   });
 
+  test('foreign data that are put aside are not entered into an older record, with which they would be discarded', async () => {
+    const before = await a.server.divergences();
+    expect(before.map(({ setAside }) => setAside)).toEqual(
+      expect.arrayContaining([null, expect.stringContaining('data.rewind-')]),
+    );
+    writeFileSync(join(a.options.dataDir, 'only-copy'), 'of somebody');
+    await a.done({ kind: 'setAside', work: 'diverged' });
+    expect(await a.server.divergences()).toEqual(before);
+  });
+
   test('a clone with a wrong password names it and leaves the directory empty', async () => {
     const other = await bench.member('other', {
       replication: { username: 'replicator', password: new Redacted('wrong') },

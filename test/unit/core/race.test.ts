@@ -25,6 +25,7 @@ import {
 /** An agent that started when nobody led. */
 const unwatched: Vacancy = { sinceMs: NOW_MS - 7_000, previous: undefined, manner: 'vanished' };
 const longAgo = { candidateSinceMs: NOW_MS - 7_000 };
+const MISSED = { value: { leader: 'b', candidate: 'a', scheduledAt: '2026-11-23T03:00:00+00:00' }, revision: 9 };
 const streaming = { status: 'streaming', upstream: undefined, slot: 'a', timeline: 1 };
 
 function self(tags: Tags): Observation['self'] {
@@ -221,6 +222,24 @@ describe('who may not lead', () => {
       },
       rule: 'V70',
     },
+    ...[
+      {
+        name: 'nor where its time has passed in an outage',
+        vacancy: { ...RELEASED, manner: 'expired' as const },
+        rule: 'V70',
+      },
+      { name: 'but where its leader has let go at that time', vacancy: RELEASED, rule: 'V80' },
+    ].map(({ name, vacancy, rule }) => ({
+      name,
+      cluster: {
+        members: [member('a')],
+        status: { optime: at(1000 + 1_048_577), slots: {}, retainSlots: [] },
+        failover: MISSED,
+      },
+      more: { vacancy },
+      mem: longAgo,
+      rule,
+    })),
     {
       name: 'who is behind the position that outlived /status',
       cluster: {
@@ -631,4 +650,45 @@ test('peers are asked as soon as the stream breaks, and not all the time', () =>
   expect(asked(streaming, 0)).toEqual([]);
   expect(asked(undefined, 0)).toEqual(['b', 'c']);
   expect(asked(undefined, NOW_MS - 500)).toEqual([]);
+});
+
+describe('a switchover whose time came while its leader was away is no order to go on without it', () => {
+  const cluster = {
+    members: [member('a')],
+    reign: { value: { name: 'b', timeline: 1 }, revision: 10 },
+    failover: MISSED,
+  };
+  const afterOutage = { more: { vacancy: unwatched }, mem: { ...longAgo, hasStreamed: false } };
+  table([
+    { name: 'it is waited for', cluster, ...afterOutage, rule: 'V55' },
+    {
+      name: 'nobody leads while it may write unguarded',
+      cluster: { ...cluster, unguarded: [{ name: 'b', reign: 10, revision: 11 }] },
+      ...afterOutage,
+      rule: 'V48',
+    },
+    ...[{ scheduledAt: MISSED.value.scheduledAt }, {}].map((time) => ({
+      name: `nor does it keep that leader, back with more than the others, out of the race: ${JSON.stringify(time)}`,
+      cluster: { pledges: both(1000, 900), failover: { value: { leader: 'a', ...time }, revision: 9 } },
+      ...afterOutage,
+      rule: 'V80',
+    })),
+  ]);
+});
+
+describe('a leader of Patroni has let go for a scheduled switchover before it says that it has stopped', () => {
+  const { kornak: _, ...patroni } = memberData({ state: 'stopping', role: 'demoted' });
+  table([
+    {
+      name: 'whom it names comes first',
+      cluster: {
+        members: [member('a'), { ...member('b'), data: patroni }, member('c')],
+        sync: { value: syncOf('b', ['a', 'c']), revision: 8 },
+        pledges: both(1000, 1000),
+        failover: { ...MISSED, value: { ...MISSED.value, candidate: 'c' } },
+      },
+      more: { vacancy: { ...RELEASED, manner: 'vanished' } },
+      rule: 'V60',
+    },
+  ]);
 });

@@ -68,6 +68,7 @@ describe('the safe winner after an outage', () => {
       fallback: { name: 'b' },
     });
     expect(planRecovery(back, view({ last: told, status, sync: sync(2) })).winner).toBeUndefined();
+    expect(planRecovery(back.slice(0, 1), view({ last: told, status, sync: sync() })).winner).toBeUndefined();
     expect(planRecovery([facts('a', end - 8_192)], view({ last: told, status })).winner).toBe('a');
   });
 
@@ -95,10 +96,36 @@ describe('the safe winner after an outage', () => {
     expect(planRecovery([facts('b', 1000, { server: 'primary' })], view()).why).toContain('nothing is to be recovered');
   });
 
-  test('without the store is the primary of the newest timeline, by what its data directory tells', () => {
-    const old = facts('b', 5000, { wasPrimary: true });
+  test.each([
+    { mode: 'synchronous', more: { sync: sync() } },
+    { mode: 'asynchronous', more: {} },
+  ])('is no primary that was replaced in pause and still runs, $mode', ({ more }) => {
+    const reign = { value: { name: 'b', timeline: 2, from: { timeline: 1, lsn: at(900) } }, revision: 20 };
+    const plan = planRecovery([facts('a', 1000, { server: 'primary' })], view({ reign, ...more }));
+    expect(plan).toMatchObject({ winner: undefined, fallback: { name: 'a' } });
+  });
+
+  test('nor a primary with the data of another cluster', () => {
+    expect(planRecovery([facts('a', 1000, { server: 'primary', systemId: '1' })], view()).winner).toBeUndefined();
+  });
+
+  test.each([1, 2])(
+    'nor the last of ours to lead, now on timeline %i, where one of Patroni has led since',
+    (timeline) => {
+      const history = { value: [{ timeline: 1, lsn: at(1000), reason: 'r' }], revision: 40 };
+      const status = { ...view().status, optime: at(5000) };
+      const plan = planRecovery(
+        [facts('a', 1000, { position: { timeline, lsn: at(1000) } })],
+        view({ last: last(false), history, status }),
+      );
+      expect(plan).toMatchObject({ winner: undefined, missing: 'a member of Patroni', fallback: { name: 'a' } });
+    },
+  );
+
+  test('without the store is nobody: the primary of the newest timeline that answers may have been replaced', () => {
+    const old = facts('b', 5000, { wasPrimary: true, server: 'primary' });
     const one = facts('a', 1000, { wasPrimary: true, position: { timeline: 2, lsn: at(1000) } });
-    expect(planRecovery([old, one], undefined).winner).toBe('a');
+    expect(planRecovery([old, one], undefined)).toMatchObject({ winner: undefined, fallback: { name: 'a' } });
     expect(planRecovery([facts('b', 5000)], undefined)).toMatchObject({ winner: undefined, fallback: { name: 'b' } });
   });
 });

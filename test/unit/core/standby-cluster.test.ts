@@ -654,3 +654,9 @@ describe('a cluster that stands by no more', () => {
 describe('a switchover within it', () => {
   ruleTable(HANDING_OVER);
 });
+
+test('what a demoted cluster gives up may have been acknowledged, by its own synchronous standbys too', () => {
+  const cluster = ofStandby({ config: configKey({ ...RAW, synchronous_mode: true }) });
+  const { plan } = decide(leads({ postgres: wasPrimary, cluster }), memory());
+  expect(plan.steps).toMatchObject([{ job: { kind: 'recordDivergence', mayBeAcknowledged: true } }]);
+});

@@ -44,12 +44,58 @@ describe('reinit', () => {
     );
   });
 
+  const WAITS = { ...NONE, members: ['postgresql1'], isForced: true, waits: true };
+  const answering = (status: () => unknown, events: readonly unknown[] = []) =>
+    session({
+      api: ({ method, url }) =>
+        ok(
+          method === 'POST' ? 'reinitialize started' : JSON.stringify(url.endsWith('/explain') ? { events } : status()),
+        ),
+    });
+  const copying = (tries: number, why: string) => ({
+    state: 'creating replica',
+    kornak: { healing: { try: tries, why } },
+  });
+
+  test.each([
+    { name: 'an agent that was restarted runs on the old data', status: { state: 'running' }, why: 'knows of no copy' },
+    { name: 'the copy does not start', status: { state: 'start failed' }, why: 'postgresql1: start failed' },
+    { name: 'the data cannot be moved', status: copying(1, '/data is a mount point'), why: '/data is a mount point' },
+  ])('does not call it completed, nor wait for ever, where $name', async ({ status, why }) => {
+    await expect(
+      reinit(
+        WAITS,
+        answering(() => status),
+      ),
+    ).rejects.toThrow(why);
+  });
+
+  const atWork = (tries: number) => {
+    const { state, kornak } = copying(tries, 'asked for');
+    return { state, kornak: { ...kornak, job: { progress: 'copying' } } };
+  };
+
+  test('waits for a copy that takes half an hour, however many have failed before', async () => {
+    let left = 900;
+    const status = () => ((left -= 1) > 0 ? atWork(left > 890 ? 1 : 7) : { state: 'running' });
+    expect(await reinit(WAITS, answering(status, [{ kind: 'member.cloned' }]))).toBe(0);
+  });
+
+  test('but not while copy after copy fails', async () => {
+    let tries = 0;
+    await expect(
+      reinit(
+        WAITS,
+        answering(() => atWork((tries += 1))),
+      ),
+    ).rejects.toThrow('does not come to a copy');
+    expect(tries).toBe(4);
+  });
+
   test('waits until the member is no copy in the making any more', async () => {
     const states = ['creating replica', 'creating replica', 'running'];
-    const api = ({ method }: ApiCall): ApiReply =>
-      method === 'POST' ? ok('reinitialize started') : ok(JSON.stringify({ state: states.shift() }));
-    const open = session({ api });
-    await reinit({ ...NONE, members: ['postgresql1'], isForced: true, waits: true }, open);
+    const open = answering(() => ({ state: states.shift() }), [{ kind: 'member.cloned' }]);
+    await reinit(WAITS, open);
     expect(open.terminal.outLines.slice(-2)).toEqual([
       'Waiting for reinitialize to complete on: postgresql1',
       'Reinitialize is completed on: postgresql1',
@@ -109,6 +155,20 @@ describe('divergence', () => {
     const open = session({ api: halfDeaf });
     await expect(divergence('discard', { ...ALL, isForced: true }, open)).rejects.toThrow('say which one');
     expect(open.calls.some(({ method }) => method === 'DELETE')).toBe(false);
+  });
+
+  test('does not vouch that nothing of what parted was acknowledged: a failover may have been forced', async () => {
+    const open = session({ api });
+    await divergence('show', ALL, open);
+    expect(open.terminal.text).toMatch(/May be acknowledged: +only if a failover was forced/);
+  });
+
+  test('names the data directory that goes with a record before it is discarded', async () => {
+    const moved = (call: ApiCall): ApiReply =>
+      call.url.endsWith(LINE.id) ? ok(JSON.stringify({ ...WHOLE, setAside: '/data.diverged-1' })) : api(call);
+    const open = session({ api: moved, answers: ['n'] });
+    await divergence('discard', ALL, open);
+    expect(open.terminal.questions.join()).toContain('the data directory /data.diverged-1');
   });
 
   test('discards only when told so', async () => {

@@ -70,9 +70,10 @@ describe('recover --plan', () => {
       ...session,
       dcs: { ...session.dcs, read: () => Promise.reject(new Refusal('etcd does not answer: refused')) },
     };
-    expect(await recover({ ...options, urls: ['http://127.0.0.1:38008'] }, silent)).toBe(0);
+    expect(await recover({ ...options, urls: ['http://127.0.0.1:38008'] }, silent)).toBe(1);
     expect(session.terminal.text).toContain('etcd does not answer: refused. Nobody can lead before it answers again.');
     expect(session.terminal.text).toContain('was the primary of the newest timeline');
+    expect(session.terminal.text).not.toContain('kornakctl failover');
     expect(session.calls.map(({ url }) => url)).toEqual(['http://127.0.0.1:38008/kornak/recovery']);
   });
 
@@ -83,6 +84,15 @@ describe('recover --plan', () => {
     });
     expect(await recover(options, session)).toBe(0);
     expect(session.terminal.text).toContain('Nothing is to be run.');
+  });
+
+  test('takes no member of another cluster for one of the same name', async () => {
+    const session = aSession({
+      clusters: { batman: DOWN },
+      api: () => answered(200, document('postgresql0', 67108960, ',"scope":"robin"')),
+    });
+    expect(await recover(options, session)).toBe(1);
+    expect(session.terminal.text).toContain('it is a member of cluster robin');
   });
 
   test('does nothing but plan', async () => {

@@ -44,6 +44,13 @@ describe('demote-cluster', () => {
     ]);
   });
 
+  test('tells how far the other cluster must be before it is promoted', async () => {
+    const follows = member('standby_leader').replace('{', '{"xlog_location":67108960,');
+    const one = session([LEADS, { ...LEADS, config: OF_STANDBY, 'members/postgresql0': follows }]);
+    await demoteCluster({ ...OPTIONS, target: TARGET }, one);
+    expect(one.terminal.talkLines.at(-1)).toContain('has received the WAL of this one, up to 0/4000060');
+  });
+
   test('waits for who led before, whoever leads now', async () => {
     const moved = { leader: 'postgresql1', 'members/postgresql1': member('standby_leader'), config: OF_STANDBY };
     const one = session([
