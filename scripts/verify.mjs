@@ -28,10 +28,10 @@ function countTests(report, status) {
   return [numPassedTests, status === 0 ? 0 : Math.max(1, numFailedTests)];
 }
 
-/** The simulation only computes, to the same results, and a newer Node.js takes half the time for it: `KORNAK_SIM_PATH` names its directory. */
+/** The simulation only computes, to the same results, and a newer Node.js takes half the time for it: `SIM_NODE_BIN` names its directory. */
 function simulated(step) {
-  const { KORNAK_SIM_PATH, PATH } = process.env;
-  return KORNAK_SIM_PATH ? { ...step, env: { ...process.env, PATH: `${KORNAK_SIM_PATH}:${PATH}` } } : step;
+  const { SIM_NODE_BIN, PATH } = process.env;
+  return SIM_NODE_BIN ? { ...step, env: { ...process.env, PATH: `${SIM_NODE_BIN}:${PATH}` } } : step;
 }
 
 /** Steps of one group run side by side: those that only read the sources each keep a single core busy. */

@@ -54,9 +54,9 @@ test('the closing line stands alone and once', () => {
   expect(stdout.match(/^\d+ passed, \d+ failed$/gm)).toEqual(['1 passed, 0 failed']);
 });
 
-test('only the simulation is run by the programs of KORNAK_SIM_PATH', () => {
+test('only the simulation is run by the programs of SIM_NODE_BIN', () => {
   scratch.write('other/mark', '');
-  vi.stubEnv('KORNAK_SIM_PATH', join(scratch.root, 'other'));
+  vi.stubEnv('SIM_NODE_BIN', join(scratch.root, 'other'));
   const tell = 'echo "$npm_lifecycle_event $PATH" | grep /other: | cut -d" " -f1 | sed s/^/saw:/; node runner.mjs 1 0';
   const { stdout } = check({ 'test:unit': tell, 'test:sim': tell });
   expect(stdout.match(/^saw:.*$/gm)).toEqual(['saw:test:sim']);

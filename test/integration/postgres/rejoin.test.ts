@@ -189,6 +189,10 @@ describe('a former primary comes back', () => {
     expect(why).toContain('postgresql.listen');
     expect(why).toContain('Address already in use');
     expect((await rival.observe()).lastError).toBe(why);
+    // A new copy has not failed to start.
+    await rival.done({ kind: 'setAside', work: 'diverged' });
+    await rival.done({ kind: 'clone', from: b.asTarget(undefined), settings: SETTINGS });
+    expect((await rival.observe()).lastError).toBeUndefined();
   });
 
   test('a superuser password that is not the cluster’s is named', async () => {
