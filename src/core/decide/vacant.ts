@@ -62,10 +62,15 @@ function withoutUnbegunRequest(ctx: Context, view: ClusterView): ClusterView {
   return isBegun ? view : { ...view, failover: { value: undefined, revision } };
 }
 
-/** One of Patroni says that it has stopped only later; but its two keys share a lease, so one does not run out without the other. */
-function hasLetGo({ obs: { vacancy } }: Context, view: ClusterView): boolean {
-  if (vacancy?.manner === 'released' || rememberedOf(view)?.final === true) return true;
-  return view.members.some(({ name, data }) => name === vacancy?.previous?.name && data.kornak === undefined);
+/**
+ * This member saw the key go, and not in a crash: after a clean shutdown, or in a standby cluster, where a switchover stops nothing.
+ * A leader of Patroni tells of no shutdown; but its two keys share a lease, so one does not run out without the other.
+ */
+function hasLetGo({ obs, config }: Context, view: ClusterView): boolean {
+  const previous = obs.vacancy?.previous;
+  if (previous === undefined) return false;
+  if (rememberedOf(view)?.final === true || config.standbyCluster !== undefined) return true;
+  return view.members.some(({ name, data }) => name === previous.name && data.kornak === undefined);
 }
 
 export function positionOf(standby: StandbyStatus): WalPosition {

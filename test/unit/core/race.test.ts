@@ -146,6 +146,7 @@ describe('the order of candidates', () => {
         pledges: both(1000, 1000),
         members: tagged({ failover_priority: 2 }),
         failover: { value: { leader: 'c' }, revision: 60 },
+        last: { value: { name: 'c', reign: 10, timeline: 1, lsn: at(950), final: true }, revision: 61 },
       },
       rule: 'V80',
     },
@@ -222,23 +223,16 @@ describe('who may not lead', () => {
       },
       rule: 'V70',
     },
-    ...[
-      {
-        name: 'nor where its time has passed in an outage',
-        vacancy: { ...RELEASED, manner: 'expired' as const },
-        rule: 'V70',
-      },
-      { name: 'but where its leader has let go at that time', vacancy: RELEASED, rule: 'V80' },
-    ].map(({ name, vacancy, rule }) => ({
-      name,
+    ...(['expired', 'released'] as const).map((manner) => ({
+      name: `nor where its time has passed after a crash of the leader, whose key counts as ${manner}`,
       cluster: {
         members: [member('a')],
         status: { optime: at(1000 + 1_048_577), slots: {}, retainSlots: [] },
         failover: MISSED,
       },
-      more: { vacancy },
+      more: { vacancy: { ...RELEASED, manner } },
       mem: longAgo,
-      rule,
+      rule: 'V70',
     })),
     {
       name: 'who is behind the position that outlived /status',
@@ -689,6 +683,32 @@ describe('a leader of Patroni has let go for a scheduled switchover before it sa
       },
       more: { vacancy: { ...RELEASED, manner: 'vanished' } },
       rule: 'V60',
+    },
+  ]);
+});
+
+describe('the leader of a scheduled switchover', () => {
+  const cluster = {
+    pledges: both(1000, 900),
+    failover: { ...MISSED, value: { ...MISSED.value, leader: 'a', candidate: 'c' } },
+  };
+  const last = { value: { name: 'a', reign: 10, timeline: 1, lsn: at(950), final: true }, revision: 11 };
+  // Its own release is seen as one only until it tells of itself again.
+  const own: Vacancy = { ...RELEASED, previous: { name: 'a', reign: 10, leaseTtlMs: 6_000 }, manner: 'vanished' };
+  table([
+    { name: 'stands aside once it has let go', cluster: { ...cluster, last }, more: { vacancy: own }, rule: 'V60' },
+    {
+      name: 'in a standby cluster too, where nothing is shut down',
+      cluster: { ...cluster, config: configKey({ standby_cluster: { host: 'far' } }) },
+      more: { vacancy: own },
+      rule: 'V60',
+    },
+    {
+      name: 'but not after a clean shutdown of everything, during which its time came',
+      cluster: { ...cluster, last },
+      more: { vacancy: unwatched },
+      mem: longAgo,
+      rule: 'V80',
     },
   ]);
 });
