@@ -39,7 +39,11 @@ describe('priorities and requests', () => {
   test('a leader alone has nobody to hand over to (A1)', async () => {
     const a = cluster.member('a');
     await cluster.primary(60_000);
-    await until('the agent says so', async () => (await a.api('/primary')).status === 200);
+    // /primary is good a moment earlier, while the start has yet to end.
+    await until(
+      'the agent says so',
+      async () => (await a.api('/health')).status === 200 && (await a.api('/primary')).status === 200,
+    );
     const codes = await Promise.all(
       ['/', '/primary', '/standby_leader', '/health', '/replica'].map(async (path) => (await a.api(path)).status),
     );
