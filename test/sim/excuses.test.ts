@@ -1,6 +1,7 @@
 // What the checkers excuse, and where each excuse ends: one that reaches too far makes every soak worthless.
 import { describe, expect, test } from 'vitest';
 import { Checker } from '../../src/sim/check/checker.ts';
+import { type Fencers, GuardWatch } from '../../src/sim/check/guard-watch.ts';
 import { Ledger, type Reign } from '../../src/sim/check/ledger.ts';
 import { LossCheck } from '../../src/sim/check/loss.ts';
 import { PauseCheck } from '../../src/sim/check/pause-check.ts';
@@ -101,5 +102,25 @@ describe('I9: a key taken in pause by a member whose server is down', () => {
     const keyValue = { key: keys.leader, value: 'bob', createRevision: 8, modRevision: 8, leaseId: undefined };
     check.checkReign({ revision: 8, events: [{ kind: 'put', keyValue }], txn: undefined });
     expect(failed).toEqual(broken);
+  });
+});
+
+describe('I9: a primary that its agent fences in pause (seed 113178 of a soak)', () => {
+  test.each([
+    { guard: 'has stood still since before the pause', isDown: true, kind: 'armed', isHeldAgainstIt: false },
+    { guard: 'was told of the pause, and stands still now', isDown: true, kind: 'disarmed', isHeldAgainstIt: true },
+    { guard: 'runs, and was left armed', isDown: false, kind: 'armed', isHeldAgainstIt: true },
+  ])('whose guard $guard is held against it: $isHeldAgainstIt', ({ isDown, kind, isHeldAgainstIt }) => {
+    const fencers = {
+      guard: { process: { isDown: () => isDown }, state: () => ({ kind }) },
+      agent: { process: { isDown: () => false } },
+      machine: hostWith('bob', written).machine,
+    } as Fencers;
+    expect(
+      new GuardWatch(
+        () => fencers,
+        () => 60_000,
+      ).isSettled('bob', 3_000),
+    ).toBe(isHeldAgainstIt);
   });
 });

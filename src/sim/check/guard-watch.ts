@@ -45,10 +45,12 @@ export class GuardWatch {
     if (isOtherDown) this.aloneUntil.set(name, this.nowMs());
   }
 
-  /** The agent has been able to do what it wants for so long, and its guard has not just gone on. */
+  /** The agent has been able to do what it wants for so long, and its guard neither stands still armed nor has just gone on. */
   isSettled(name: string, lengthMs: number): boolean {
     const member = this.of(name);
     if (member === undefined || isAgentDown(member) || member.machine.frozen) return false;
+    // It cannot be told anything, and `overstayed` holds the agent to its deadline.
+    if (member.guard.process.isDown() && member.guard.state().kind === 'armed') return false;
     const sinceMs = Math.max(this.lastUp.get(name) ?? Number.NEGATIVE_INFINITY, member.machine.thawedAtMs);
     return this.nowMs() - sinceMs >= lengthMs;
   }
