@@ -6,7 +6,7 @@ const ruleRemoval = {
   name: 'without-rule',
   enforce: 'pre' as const,
   transform: (code: string, id: string) =>
-    withoutRule !== undefined && id.includes('/src/core/decide/rules-')
+    withoutRule !== undefined && /\/src\/core\/decide\/[\w-]+\/rules-/.test(id)
       ? code.replace(new RegExp(`(\\{\\s*id: '${withoutRule}',[^{}]*?match: )[\\w.]+`), '$1() => undefined')
       : undefined,
 };

@@ -2,7 +2,7 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname, resolve } from 'node:path';
-import { isRecord } from '../src/core/layout/fields.ts';
+import { isRecord } from '../src/core/model/json-record.ts';
 import { type Product } from './cluster/product.ts';
 import { machine } from './machine.ts';
 

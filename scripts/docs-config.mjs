@@ -1,8 +1,8 @@
 // `npm run docs:config`: writes config.schema.json and docs/reference/config.md from the schema. `--check` only compares.
 import { readFileSync } from 'node:fs';
-import { VARIABLES } from '../src/config/environment-variables.ts';
-import { configJsonSchema } from '../src/config/json-schema.ts';
-import { effectOf } from '../src/config/takes-effect.ts';
+import { VARIABLES } from '../src/config/sources/environment-variables.ts';
+import { configJsonSchema } from '../src/config/settings/json-schema.ts';
+import { effectOf } from '../src/config/settings/takes-effect.ts';
 import {
   COMMAND_LINE_PARAMETERS,
   WAL_KEEP_SEGMENTS,

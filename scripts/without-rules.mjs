@@ -9,7 +9,7 @@ const root = resolve(import.meta.dirname, '..');
 const rulesDir = join(root, 'src/core/decide');
 
 function allRules() {
-  const files = readdirSync(rulesDir).filter((name) => name.startsWith('rules-'));
+  const files = readdirSync(rulesDir, { recursive: true }).filter((name) => /(^|\/)rules-.*\.ts$/.test(name));
   const texts = files.map((name) => readFileSync(join(rulesDir, name), 'utf8'));
   return texts.flatMap((text) => [...text.matchAll(/\{\s+id: '([A-Z]\d\d)'/g)].map((match) => match[1])).toSorted();
 }

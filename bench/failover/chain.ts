@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises';
 import { fieldOf, isList, recordFromJson } from '../../src/core/layout/fields.ts';
 import type { ToldEvent } from '../../src/core/explain/failover-chain.ts';
-import { toldEvents } from '../../src/api/told-event.ts';
+import { toldEvents } from '../../src/api/status/told-event.ts';
 import type { Node } from '../cluster/node.ts';
 import type { KeyMoment } from './leader-key.ts';
 

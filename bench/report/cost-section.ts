@@ -1,4 +1,5 @@
-import { isList, isRecord } from '../../src/core/layout/fields.ts';
+import { isList } from '../../src/core/layout/fields.ts';
+import { isRecord } from '../../src/core/model/json-record.ts';
 import type { Entry } from '../journal.ts';
 import { secondsText, summarise } from '../summary.ts';
 import { grouped, numberOf, numbersOf, recordIn, sourceText } from './entries.ts';

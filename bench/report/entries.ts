@@ -1,6 +1,6 @@
 // What the journal has, by rows of the report. A row is made of runs of one version, one command and one sitting only: the newest.
 import type { Entry } from '../journal.ts';
-import { isRecord } from '../../src/core/layout/fields.ts';
+import { isRecord } from '../../src/core/model/json-record.ts';
 
 /** The same command later than this is another measurement. */
 const SITTING_MS = 3 * 3_600_000;

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { WrongUsage } from './refusal.ts';
+import { WrongUsage } from '../system/refusal.ts';
 
 export type Arguments =
   | { readonly kind: 'help' | 'version' }

@@ -4,14 +4,14 @@ import { request as requestTls } from 'node:https';
 import type { PeerStatus } from '../core/model/observation.ts';
 import { type Seen, seen, unknown } from '../core/model/seen.ts';
 import type { Clock } from '../ports/clock.ts';
-import { patienceOf } from '../api/after-reading.ts';
+import { patienceOf } from '../api/http/after-reading.ts';
 import { apiClient, type ApiClientOptions, httpUrlFrom, trust, withPath } from '../api/client.ts';
-import { heartbeatClient, type HeartbeatStream } from '../api/heartbeat-client.ts';
+import { heartbeatClient, type HeartbeatStream } from '../api/peers/heartbeat-client.ts';
 import type { PostgresSign } from '../core/model/leader-signs.ts';
 import type { Upstream } from '../core/model/local-postgres.ts';
 import type { BeatSink, ForgetRequest, Peers, PromiseAnswer, PromiseRequest } from '../ports/peers.ts';
-import { forgetBody, promiseBody } from '../api/failsafe-body.ts';
-import { peerStatusFrom } from '../api/peer-status.ts';
+import { forgetBody, promiseBody } from '../api/peers/failsafe-body.ts';
+import { peerStatusFrom } from '../api/peers/peer-status.ts';
 import { probePostgres } from './probe-postgres.ts';
 
 const bodyBytesMax = 1_048_576;

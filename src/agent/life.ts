@@ -5,7 +5,7 @@ import { type Agent, compose, type Outset } from './compose.ts';
 import { notifyService } from './notify-service.ts';
 import { oneAfterAnother } from './one-after-another.ts';
 import { leavePlace } from './prepare.ts';
-import { Refusal } from './refusal.ts';
+import { Refusal } from '../system/refusal.ts';
 import { reload } from './settings/reload.ts';
 
 const exitStopped = 0;

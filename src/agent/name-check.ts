@@ -5,7 +5,7 @@ import type { Log } from '../ports/log.ts';
 import type { Store } from '../ports/store.ts';
 import { type ApiClientOptions, withPath } from '../api/client.ts';
 import { httpGet } from './http-peers.ts';
-import { Refusal } from './refusal.ts';
+import { Refusal } from '../system/refusal.ts';
 
 export interface NameCheck {
   readonly store: Store;

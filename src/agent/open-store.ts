@@ -1,7 +1,8 @@
 // From the section etcd3 to a store whose endpoints keep up with etcd's members.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EtcdConfig, LocalConfig } from '../config/local-config.ts';
-import { type JsonRecord, recordFromJson } from '../core/layout/fields.ts';
+import { recordFromJson } from '../core/layout/fields.ts';
+import type { JsonRecord } from '../core/model/json-record.ts';
 import { keysBelow } from '../core/layout/keys.ts';
 import { decodeDynamicConfig } from '../core/settings/dynamic-config.ts';
 import type { Clock } from '../ports/clock.ts';

@@ -1,10 +1,10 @@
 // Agent and guard know PostgreSQL by what /proc tells of its processes, and fence it by signals. Without the rights for both they
 // would take a running primary for one that is down.
 import { join } from 'node:path';
-import { pidFrom } from '../postgres/find-postmaster.ts';
-import { isRunning, readProcess, statusField, workingDirectory } from '../postgres/process-table.ts';
-import { readIfPresent } from '../postgres/write-file.ts';
-import { Refusal } from './refusal.ts';
+import { pidFrom } from '../postgres/control/find-postmaster.ts';
+import { isRunning, readProcess, statusField, workingDirectory } from '../system/process-table.ts';
+import { readIfPresent } from '../system/write-file.ts';
+import { Refusal } from '../system/refusal.ts';
 
 /** What root needs for the processes of another account, by the bits of capabilities(7). */
 const CAPABILITIES = [

@@ -1,15 +1,15 @@
 import { existsSync, rmSync } from 'node:fs';
-import { checkEnvironment } from '../config/check-environment.ts';
-import { findBinDir } from '../config/find-bin-dir.ts';
+import { checkEnvironment } from '../config/checks/check-environment.ts';
+import { findBinDir } from '../config/checks/find-bin-dir.ts';
 import { type Finding, formatFinding } from '../config/finding.ts';
 import { loadAtStart, type Loaded } from '../config/load.ts';
 import type { LocalConfig } from '../config/local-config.ts';
-import { postmasterAtWork } from '../postgres/find-postmaster.ts';
-import type { SystemAccount } from '../postgres/options.ts';
-import { isWrittenByUs } from '../postgres/postgresql-conf.ts';
-import { readIfPresent } from '../postgres/write-file.ts';
+import { postmasterAtWork } from '../postgres/control/find-postmaster.ts';
+import type { SystemAccount } from '../system/as-account.ts';
+import { isWrittenByUs } from '../postgres/conf/postgresql-conf.ts';
+import { readIfPresent } from '../system/write-file.ts';
 import { requireOversight } from './oversight.ts';
-import { Refusal } from './refusal.ts';
+import { Refusal } from '../system/refusal.ts';
 import { accountFor } from './run-as.ts';
 import { canonicalPath, lockDataDir, makeStateDir } from './state-dir.ts';
 

@@ -1,7 +1,7 @@
 // Whether a PostgreSQL lives: asked whether it would speak TLS, which a server that forks no more does not answer. It is not
 // logged in to. Such a question leaves no line in the log of a server without TLS, and one in that of a server with it.
 import { connect } from 'node:net';
-import { afterReading } from '../api/after-reading.ts';
+import { afterReading } from '../api/http/after-reading.ts';
 import type { PostgresSign } from '../core/model/leader-signs.ts';
 import type { Upstream } from '../core/model/local-postgres.ts';
 

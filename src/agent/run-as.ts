@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import type { SystemAccount } from '../postgres/options.ts';
-import { Refusal } from './refusal.ts';
+import type { SystemAccount } from '../system/as-account.ts';
+import { Refusal } from '../system/refusal.ts';
 
 /**
  * PostgreSQL refuses to run as root. An agent that is root runs it as the owner of the data directory; before there is one, as

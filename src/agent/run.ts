@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { formatFinding } from '../config/finding.ts';
 import type { LocalConfig } from '../config/local-config.ts';
-import { READ_AT_START } from '../config/takes-effect.ts';
-import { postgresqlOf } from '../config/with-shared.ts';
-import { readSharedConfig } from '../postgres/shared-config-file.ts';
+import { READ_AT_START } from '../config/settings/takes-effect.ts';
+import { postgresqlOf } from '../config/sources/with-shared.ts';
+import { readSharedConfig } from '../postgres/conf/shared-config-file.ts';
 import { AgentLog } from './log/agent-log.ts';
 import { live } from './life.ts';
 import { LiveConfig } from './settings/live-config.ts';

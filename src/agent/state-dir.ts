@@ -1,8 +1,8 @@
 import { chownSync, existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
 import { takeLock } from '../guard/exclusive-lock.ts';
-import type { SystemAccount } from '../postgres/options.ts';
-import { Refusal } from './refusal.ts';
+import type { SystemAccount } from '../system/as-account.ts';
+import { Refusal } from '../system/refusal.ts';
 
 /** The path without symbolic links, as the kernel tells working directories; also of a directory that is still to be made. */
 export function canonicalPath(path: string): string {

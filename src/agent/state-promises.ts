@@ -1,8 +1,9 @@
 // Promises to leaders without the store, in the agent's own directory.
 import { join } from 'node:path';
+import { isRecord } from '../core/model/json-record.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { PromiseFile, PromiseOrder, PromisesRead, StandingPromise } from '../ports/promises.ts';
-import { readIfPresent, removeFile, writeFileIfChanged } from '../postgres/write-file.ts';
+import { readIfPresent, removeFile, writeFileIfChanged } from '../system/write-file.ts';
 
 const fileMode = 0o600;
 
@@ -56,13 +57,13 @@ async function failureOf(work: () => Promise<unknown>): Promise<string | undefin
 }
 
 function promisesFrom(value: unknown): readonly StandingPromise[] | undefined {
-  if (!isObject(value) || value['version'] !== 1 || !Array.isArray(value['promises'])) return undefined;
+  if (!isRecord(value) || value['version'] !== 1 || !Array.isArray(value['promises'])) return undefined;
   const promises = value['promises'].map(promiseFrom);
   return promises.every((promise) => promise !== undefined) ? promises : undefined;
 }
 
 function promiseFrom(value: unknown): StandingPromise | undefined {
-  if (!isObject(value)) return undefined;
+  if (!isRecord(value)) return undefined;
   const { leader, connUrl, asked, receivedMs, lengthMs } = value;
   if (typeof leader !== 'string' || typeof receivedMs !== 'number' || typeof lengthMs !== 'number') return undefined;
   return {
@@ -75,11 +76,7 @@ function promiseFrom(value: unknown): StandingPromise | undefined {
 }
 
 function orderFrom(value: unknown): PromiseOrder | undefined {
-  if (!isObject(value)) return undefined;
+  if (!isRecord(value)) return undefined;
   const { reign, number } = value;
   return typeof reign === 'number' && typeof number === 'number' ? { reign, number } : undefined;
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

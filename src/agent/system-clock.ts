@@ -1,4 +1,4 @@
-import { afterReading } from '../api/after-reading.ts';
+import { afterReading } from '../api/http/after-reading.ts';
 import { openUptimeClock } from '../guard/uptime-clock.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 

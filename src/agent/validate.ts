@@ -2,13 +2,13 @@
 import { chmod, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findBinDir } from '../config/find-bin-dir.ts';
+import { findBinDir } from '../config/checks/find-bin-dir.ts';
 import { type Finding, finding, formatFinding } from '../config/finding.ts';
 import type { Loaded } from '../config/load.ts';
 import { type ValidateArguments, validateConfig } from '../config/validate-config.ts';
-import { yamlBlock } from '../config/yaml-text.ts';
+import { yamlBlock } from '../config/yaml/yaml-text.ts';
 import { withoutSecrets } from '../core/settings/hidden-secrets.ts';
-import { ServedAddress } from '../postgres/served-address.ts';
+import { ServedAddress } from '../postgres/control/served-address.ts';
 import type { Arguments } from './arguments.ts';
 import { accountFor } from './run-as.ts';
 import { LiveConfig } from './settings/live-config.ts';

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import type { Redacted } from '../core/model/redacted.ts';
-import type { BasicAuthentication } from './access.ts';
+import type { BasicAuthentication } from './security/access.ts';
 
 export interface ApiTls {
   readonly certFile: string;

@@ -5,8 +5,8 @@ import { request as httpsRequest } from 'node:https';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { Redacted } from '../core/model/redacted.ts';
 import { compactJson } from '../core/layout/compact-json.ts';
-import { afterReading } from './after-reading.ts';
-import type { BasicAuthentication } from './access.ts';
+import { afterReading } from './http/after-reading.ts';
+import type { BasicAuthentication } from './security/access.ts';
 
 export interface ApiClientOptions {
   /** Who asks, for the audit of the member that is asked. */

@@ -1,11 +1,11 @@
 // The REST contract as data: whatever answers, checks access or documents it reads this table.
-import { text } from './answer.ts';
-import { getEffectiveConfig, patchConfig, postTrial, putConfig } from './config-handlers.ts';
+import { text } from './http/answer.ts';
+import { getEffectiveConfig, patchConfig, postTrial, putConfig } from './operations/config-handlers.ts';
 import type { Endpoint } from './endpoint.ts';
-import { deleteFailsafe, getFailsafe, postFailsafe } from './failsafe-handlers.ts';
-import { deleteDivergence, getDivergence, postReinitialize } from './healing-handlers.ts';
-import { getHeartbeat } from './heartbeat-handler.ts';
-import { getExplain, getRecovery, postBootstrap } from './own-handlers.ts';
+import { deleteFailsafe, getFailsafe, postFailsafe } from './peers/failsafe-handlers.ts';
+import { deleteDivergence, getDivergence, postReinitialize } from './operations/healing-handlers.ts';
+import { getHeartbeat } from './peers/heartbeat-handler.ts';
+import { getExplain, getRecovery, postBootstrap } from './operations/own-handlers.ts';
 import {
   getCluster,
   getConfig,
@@ -15,9 +15,9 @@ import {
   getMetrics,
   getReadiness,
   getStatus,
-} from './read-handlers.ts';
-import { deleteRestart, postReload, postRestart } from './restart-handlers.ts';
-import { deleteSwitchover, postFailover, postSwitchover } from './switchover-handlers.ts';
+} from './status/read-handlers.ts';
+import { deleteRestart, postReload, postRestart } from './operations/restart-handlers.ts';
+import { deleteSwitchover, postFailover, postSwitchover } from './switchover/switchover-handlers.ts';
 
 const OPEN = { isUnsafe: false, body: 'none' } as const;
 /** Who routes connections by the answer asks every second or two. */

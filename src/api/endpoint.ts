@@ -1,10 +1,10 @@
 import type { ConfigDesk } from '../ports/config-desk.ts';
 import type { Desk } from '../ports/desk.ts';
-import type { Answer } from './answer.ts';
+import type { Answer } from './http/answer.ts';
 import type { Meter } from './metrics/meter.ts';
-import type { Query } from './query.ts';
-import type { JsonObject } from './request-body.ts';
-import type { Situation } from './situation.ts';
+import type { Query } from './http/query.ts';
+import type { JsonObject } from './http/request-body.ts';
+import type { Situation } from './status/situation.ts';
 
 export interface ApiRequest {
   readonly path: string;

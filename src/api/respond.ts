@@ -2,16 +2,16 @@
 import type { IncomingMessage } from 'node:http';
 import type { ConfigDesk } from '../ports/config-desk.ts';
 import type { Desk } from '../ports/desk.ts';
-import type { Admission } from './admission.ts';
-import { type Answer, page, text } from './answer.ts';
-import type { Audit } from './audit.ts';
+import type { Admission } from './http/admission.ts';
+import { type Answer, page, text } from './http/answer.ts';
+import type { Audit } from './security/audit.ts';
 import { endpointFor } from './contract.ts';
 import type { Endpoint, Office } from './endpoint.ts';
 import type { Meter } from './metrics/meter.ts';
-import { queryFrom } from './query.ts';
-import { readBody } from './request-body.ts';
-import { situationOf } from './situation.ts';
-import type { Turnstile } from './turnstile.ts';
+import { queryFrom } from './http/query.ts';
+import { readBody } from './http/request-body.ts';
+import { situationOf } from './status/situation.ts';
+import type { Turnstile } from './http/turnstile.ts';
 
 export interface Responder {
   readonly desk: Desk;

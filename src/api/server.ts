@@ -4,15 +4,15 @@ import type { AuditEntry } from '../core/model/audit-entry.ts';
 import type { ConfigDesk } from '../ports/config-desk.ts';
 import type { Desk } from '../ports/desk.ts';
 import type { Log, LogBacklog } from '../ports/log.ts';
-import { Admission } from './admission.ts';
-import { type Answer, text } from './answer.ts';
+import { Admission } from './http/admission.ts';
+import { type Answer, text } from './http/answer.ts';
 import type { ApiSettings } from './api-settings.ts';
-import { Audit } from './audit.ts';
-import { LineStreams } from './line-stream.ts';
-import { Listener, TRANSFER_MS } from './listener.ts';
+import { Audit } from './security/audit.ts';
+import { LineStreams } from './http/line-stream.ts';
+import { Listener, TRANSFER_MS } from './http/listener.ts';
 import { Meter } from './metrics/meter.ts';
 import { respond, type Responder } from './respond.ts';
-import { Turnstile } from './turnstile.ts';
+import { Turnstile } from './http/turnstile.ts';
 
 export interface ApiOptions extends ApiSettings {
   readonly scope: string;

@@ -5,10 +5,10 @@ import { isSettingMap, type SettingMap } from '../core/settings/read-settings.ts
 import type { SettingsRole } from '../core/settings/role-settings.ts';
 import { serverParameters } from '../core/settings/server-parameters.ts';
 import type { EffectiveValue } from '../ports/config-desk.ts';
-import { type ConfigDocument, locate } from './config-document.ts';
-import { LOCAL_DEFAULTS, SHARED_DEFAULTS } from './defaults.ts';
+import { type ConfigDocument, locate } from './sources/config-document.ts';
+import { LOCAL_DEFAULTS, SHARED_DEFAULTS } from './settings/defaults.ts';
 import { locationToText, type Path } from './finding.ts';
-import { DYNAMIC_KEYS, type KeyTree, KNOWN_KEYS } from './known-keys.ts';
+import { DYNAMIC_KEYS, type KeyTree, KNOWN_KEYS } from './settings/known-keys.ts';
 import type { LocalConfig } from './local-config.ts';
 
 /** The two documents as they are in force, and what was made of them. */

@@ -1,19 +1,19 @@
 import { existsSync } from 'node:fs';
 import { mergePatch } from '../core/settings/merge-patch.ts';
-import { type ConfigDocument, locate } from './config-document.ts';
-import { decodeLocalConfig } from './decode-local-config.ts';
-import { configFromEnvironment, type Environment, wholeConfiguration } from './environment.ts';
+import { type ConfigDocument, locate } from './sources/config-document.ts';
+import { decodeLocalConfig } from './decode/decode-local-config.ts';
+import { configFromEnvironment, type Environment, wholeConfiguration } from './sources/environment.ts';
 import { type Finding, finding, type Location, type Path } from './finding.ts';
 import type { LocalConfig } from './local-config.ts';
-import { withoutOlderForms } from './older-forms.ts';
-import { readConfigPath } from './read-config-path.ts';
+import { withoutOlderForms } from './sources/older-forms.ts';
+import { readConfigPath } from './sources/read-config-path.ts';
 import type { Report } from './report.ts';
-import { reviewIntent } from './review-intent.ts';
-import { reviewKeys } from './review-keys.ts';
-import { reviewStores } from './review-stores.ts';
-import { reviewUnsupported } from './review-unsupported.ts';
-import { takeAsMeant } from './take-as-meant.ts';
-import type { YamlFile } from './yaml-file.ts';
+import { reviewIntent } from './review/review-intent.ts';
+import { reviewKeys } from './review/review-keys.ts';
+import { reviewStores } from './review/review-stores.ts';
+import { reviewUnsupported } from './review/review-unsupported.ts';
+import { takeAsMeant } from './values/take-as-meant.ts';
+import type { YamlFile } from './yaml/yaml-file.ts';
 
 export interface Loaded {
   /** undefined: an error is among the findings, and the agent must not start. */

@@ -1,4 +1,4 @@
-import { type ConfigDocument, findingAt } from './config-document.ts';
+import { type ConfigDocument, findingAt } from './sources/config-document.ts';
 import type { Finding, Path } from './finding.ts';
 
 /** Collects what there is to say about a configuration while it is read. */

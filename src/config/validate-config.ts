@@ -1,8 +1,8 @@
-import { checkEnvironment } from './check-environment.ts';
-import type { Environment } from './environment.ts';
+import { checkEnvironment } from './checks/check-environment.ts';
+import type { Environment } from './sources/environment.ts';
 import type { Finding } from './finding.ts';
 import { errorsFirst, type Loaded, loadAtStart } from './load.ts';
-import { UNKNOWN_KEY } from './suggested-key.ts';
+import { UNKNOWN_KEY } from './review/suggested-key.ts';
 
 export interface ValidateArguments {
   readonly paths: readonly string[];

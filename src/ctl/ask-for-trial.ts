@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import { serverLayer } from '../config/server-layer.ts';
-import { postgresqlOf } from '../config/with-shared.ts';
+import { serverLayer } from '../config/sources/server-layer.ts';
+import { postgresqlOf } from '../config/sources/with-shared.ts';
 import type { ClusterView } from '../core/model/cluster.ts';
 import type { SettingMap } from '../core/settings/read-settings.ts';
 import { firstToTry } from '../core/settings/settings-trial.ts';
-import { callMember, notDone } from './call-member.ts';
-import { listedAnswer } from './listed-answer.ts';
-import { Refusal } from './refusal.ts';
+import { callMember, notDone } from './cluster/call-member.ts';
+import { listedAnswer } from './cluster/listed-answer.ts';
+import { Refusal } from '../system/refusal.ts';
 import type { Session } from './session.ts';
 
 /** A little more than a member gives a trial. */

@@ -1,7 +1,7 @@
 import type { ClusterView } from '../core/model/cluster.ts';
-import { localMinutes, withZone } from './local-time.ts';
-import { Refusal } from './refusal.ts';
-import type { Terminal } from './terminal.ts';
+import { localMinutes, withZone } from './output/local-time.ts';
+import { Refusal } from '../system/refusal.ts';
+import type { Terminal } from './terminal/terminal.ts';
 
 export interface TimeWanted {
   readonly action: 'restart' | 'switchover';

@@ -1,8 +1,10 @@
 // `reinit --wait`: whether the copies that were asked for have been made.
-import { countField, isList, isRecord, type JsonRecord, recordFromJson, textField } from '../core/layout/fields.ts';
+import { countField, isList, recordFromJson, textField } from '../core/layout/fields.ts';
+import type { JsonRecord } from '../core/model/json-record.ts';
+import { isRecord } from '../core/model/json-record.ts';
 import type { Member } from '../core/model/cluster.ts';
-import { callMember } from './call-member.ts';
-import { Refusal } from './refusal.ts';
+import { callMember } from './cluster/call-member.ts';
+import { Refusal } from '../system/refusal.ts';
 import type { Session } from './session.ts';
 
 const ASK_MS = 30_000;

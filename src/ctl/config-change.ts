@@ -1,8 +1,8 @@
 // What edit-config makes of a configuration, apart from asking and writing.
-import { readYaml } from '../config/yaml-file.ts';
+import { readYaml } from '../config/yaml/yaml-file.ts';
 import { formatFinding } from '../config/finding.ts';
 import { isSettingMap, type SettingMap } from '../core/settings/read-settings.ts';
-import { Refusal } from './refusal.ts';
+import { Refusal } from '../system/refusal.ts';
 
 const PARAMETERS = ['postgresql', 'parameters'];
 

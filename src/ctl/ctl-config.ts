@@ -2,18 +2,18 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { decodeEtcd } from '../config/decode-etcd.ts';
-import { configFromEnvironment, type Environment, wholeConfiguration } from '../config/environment.ts';
+import { decodeEtcd } from '../config/decode/decode-etcd.ts';
+import { configFromEnvironment, type Environment, wholeConfiguration } from '../config/sources/environment.ts';
 import { formatFinding } from '../config/finding.ts';
 import type { BasicAuthentication, CtlAccess, EtcdConfig } from '../config/local-config.ts';
-import { readConfigPath } from '../config/read-config-path.ts';
+import { readConfigPath } from '../config/sources/read-config-path.ts';
 import type { Report } from '../config/report.ts';
 import { Redacted } from '../core/model/redacted.ts';
 import { booleanFromWord } from '../core/settings/boolean-word.ts';
 import { mergePatch } from '../core/settings/merge-patch.ts';
 import { isSettingMap, type SettingMap } from '../core/settings/read-settings.ts';
-import { dcsFromUrl } from './dcs-url.ts';
-import { Refusal } from './refusal.ts';
+import { dcsFromUrl } from './cluster/dcs-url.ts';
+import { Refusal } from '../system/refusal.ts';
 
 export interface CtlConfig extends CtlAccess {
   readonly scope: string | undefined;
@@ -123,7 +123,7 @@ function isPlain(value: unknown): value is string | undefined {
 async function etcdSection(section: SettingMap): Promise<EtcdSection> {
   const { host, hosts, ...rest } = section;
   if (isPlain(host) && isPlain(hosts) && Object.keys(rest).length === 0) return { ...NOTHING_ELSE, host, hosts };
-  const { LOCAL_SECTIONS } = await import('../config/schema.ts');
+  const { LOCAL_SECTIONS } = await import('../config/settings/schema.ts');
   const parsed = LOCAL_SECTIONS.etcd3.safeParse(section);
   if (!parsed.success) {
     const [issue] = parsed.error.issues;

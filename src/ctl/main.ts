@@ -3,11 +3,12 @@ import { CommanderError } from 'commander';
 import { ownVersion } from './own-version.ts';
 import { ctlProgram } from './program.ts';
 import type { GlobalOptions, ProgramParts } from './program-parts.ts';
-import { RealTerminal } from './real-terminal.ts';
-import { Aborted, Refusal } from './refusal.ts';
-import { Report } from './report.ts';
+import { RealTerminal } from './terminal/real-terminal.ts';
+import { Aborted } from './terminal/terminal.ts';
+import { Refusal } from '../system/refusal.ts';
+import { Report } from './output/report.ts';
 import type { Session } from './session.ts';
-import type { Terminal } from './terminal.ts';
+import type { Terminal } from './terminal/terminal.ts';
 
 /** Runs kornakctl. 0: done, also where the REST API refused. 1: an error, or nobody answered a prompt. 2: wrong usage. */
 export async function main(argv: readonly string[]): Promise<number> {

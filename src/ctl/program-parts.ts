@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Session } from './session.ts';
-import type { Terminal } from './terminal.ts';
+import type { Terminal } from './terminal/terminal.ts';
 
 export interface GlobalOptions {
   readonly configFile?: string;

@@ -6,7 +6,7 @@ import type { PauseAction } from './commands/pause.ts';
 import type { Action } from './commands/manual-failover.ts';
 import { addCommonOptions } from './common-options.ts';
 import { addEditConfig, addShowConfig } from './config-program.ts';
-import type { Format } from './format.ts';
+import type { Format } from './output/format.ts';
 import { addReading, formatOption } from './reading-program.ts';
 import { addStandbyCluster } from './standby-program.ts';
 import { collected, on, type ProgramParts } from './program-parts.ts';

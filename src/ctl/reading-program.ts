@@ -1,9 +1,9 @@
 // The commands that look at a cluster, or connect to one of its members.
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { MEMBER_ROLES, type OneWanted } from './chosen-members.ts';
+import { MEMBER_ROLES, type OneWanted } from './cluster/chosen-members.ts';
 import type { EventsOptions } from './commands/events.ts';
 import type { QueryOptions } from './commands/query.ts';
-import { type Format, FORMATS } from './format.ts';
+import { type Format, FORMATS } from './output/format.ts';
 import { type GlobalOptions, on, type ProgramParts } from './program-parts.ts';
 
 const WATCH_MS = 2_000;

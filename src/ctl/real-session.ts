@@ -2,11 +2,11 @@ import { apiClient } from '../api/client.ts';
 import { etcdOptionsOf } from '../store/etcd-access.ts';
 import { EtcdStore } from '../store/etcd-store.ts';
 import type { CtlConfig } from './ctl-config.ts';
-import { etcdDcs } from './etcd-dcs.ts';
-import { Refusal } from './refusal.ts';
+import { etcdDcs } from './cluster/etcd-dcs.ts';
+import { Refusal } from '../system/refusal.ts';
 import type { Session } from './session.ts';
-import type { Terminal } from './terminal.ts';
-import { whoAsks } from './who-asks.ts';
+import type { Terminal } from './terminal/terminal.ts';
+import { whoAsks } from './cluster/who-asks.ts';
 
 /** Commands end within seconds: no lease of theirs outlives a sleep of the machine, so the process's clock will do. */
 const CLOCK = {

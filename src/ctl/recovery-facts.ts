@@ -1,16 +1,10 @@
 import { type ApiReply, withPath } from '../api/client.ts';
-import {
-  countField,
-  fieldOf,
-  isRecord,
-  type JsonRecord,
-  lsnField,
-  recordFromJson,
-  textField,
-} from '../core/layout/fields.ts';
+import { countField, fieldOf, lsnField, recordFromJson, textField } from '../core/layout/fields.ts';
+import type { JsonRecord } from '../core/model/json-record.ts';
+import { isRecord } from '../core/model/json-record.ts';
 import { failoverPriority, neverLeaderBecause } from '../core/model/tags.ts';
 import type { RecoveryFacts } from '../core/explain/recovery-plan.ts';
-import { tagsFrom } from '../api/peer-status.ts';
+import { tagsFrom } from '../api/peers/peer-status.ts';
 import type { Session } from './session.ts';
 
 const BUDGET_MS = 5_000;

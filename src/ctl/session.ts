@@ -1,8 +1,8 @@
 import type { CallApi } from '../api/client.ts';
 import type { StoredKey } from '../core/layout/decode-cluster.ts';
-import type { JsonRecord } from '../core/layout/fields.ts';
+import type { JsonRecord } from '../core/model/json-record.ts';
 import type { ClusterView, FailoverRequest } from '../core/model/cluster.ts';
-import type { Terminal } from './terminal.ts';
+import type { Terminal } from './terminal/terminal.ts';
 
 export interface ClusterReading {
   readonly view: ClusterView;

@@ -1,6 +1,6 @@
 // The commands that ask members to do something, or not to after all.
 import { type Command, Option } from 'commander';
-import { MEMBER_ROLES, type MemberRole } from './chosen-members.ts';
+import { MEMBER_ROLES, type MemberRole } from './cluster/chosen-members.ts';
 import { on, type ProgramParts } from './program-parts.ts';
 
 interface WorkFlags {

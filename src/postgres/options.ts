@@ -1,8 +1,9 @@
 import type { Redacted } from '../core/model/redacted.ts';
 import type { BootstrapMethod, ReplicaMethod } from '../core/model/user-programs.ts';
 import type { RoleSettings } from '../core/settings/role-settings.ts';
+import type { SystemAccount } from '../system/as-account.ts';
 import type { Clock } from '../ports/clock.ts';
-import type { ServedAddress } from './served-address.ts';
+import type { ServedAddress } from './control/served-address.ts';
 
 export interface Login {
   readonly username: string;
@@ -11,13 +12,6 @@ export interface Login {
   readonly options?: Readonly<Record<string, string>> | undefined;
   /** Of the key in `sslkey`. */
   readonly sslPassword?: Redacted<string> | undefined;
-}
-
-/** The system account that PostgreSQL runs as, where the agent itself is root. */
-export interface SystemAccount {
-  readonly user: string;
-  readonly uid: number;
-  readonly gid: number;
 }
 
 /** A program of the user's, which runs as the agent does. */

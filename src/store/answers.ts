@@ -1,7 +1,9 @@
 // Decodes what the gateway answers. Fields with their default value are left out by it; anything else that is missing
 // or of the wrong shape makes the whole answer undefined, as if none had come.
 import type { KeyValue, Op, Revision, Txn } from '../ports/store.ts';
-import { int64From, isRecord, listFrom, type JsonRecord } from './json-record.ts';
+import { int64From, listFrom } from './json-record.ts';
+import type { JsonRecord } from '../core/model/json-record.ts';
+import { isRecord } from '../core/model/json-record.ts';
 
 export interface Header {
   readonly clusterId: string;

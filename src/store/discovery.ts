@@ -2,7 +2,7 @@
 import { getServers, Resolver } from 'node:dns/promises';
 import type { EtcdOptions } from './etcd-options.ts';
 import { HttpLine } from './http-line.ts';
-import { isRecord } from './json-record.ts';
+import { isRecord } from '../core/model/json-record.ts';
 
 export interface SrvQuestion extends Pick<EtcdOptions, 'tls' | 'clock'> {
   readonly domain: string;

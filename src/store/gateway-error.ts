@@ -1,6 +1,7 @@
 // Errors of the gateway come in three shapes: {error: text, code} of a call, {error: {grpc_code, message}} in a
 // stream, and {code, message} from etcd 3.6 on.
-import { isRecord, type JsonRecord } from './json-record.ts';
+import type { JsonRecord } from '../core/model/json-record.ts';
+import { isRecord } from '../core/model/json-record.ts';
 
 export interface GatewayError {
   /** Of gRPC; undefined: none was given. */

@@ -1,7 +1,8 @@
 // What one exchange with the gateway means.
 import { gatewayErrorFrom, saysNothingDone } from './gateway-error.ts';
 import type { Exchange } from './http-line.ts';
-import { recordFromText, type JsonRecord } from './json-record.ts';
+import { recordFromText } from './json-record.ts';
+import type { JsonRecord } from '../core/model/json-record.ts';
 
 export type Reply =
   | { readonly kind: 'ok'; readonly body: JsonRecord; readonly sentAtMs: number }

@@ -1,10 +1,6 @@
 // First step of every decoder: nothing an endpoint says is believed before it has been looked at.
 
-export type JsonRecord = Readonly<Record<string, unknown>>;
-
-export function isRecord(value: unknown): value is JsonRecord {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
+import { isRecord, type JsonRecord } from '../core/model/json-record.ts';
 
 /** Undefined: not JSON, or not an object. */
 export function recordFromText(text: string): JsonRecord | undefined {

@@ -1,6 +1,6 @@
 // A transaction as the gateway wants it.
 import type { Compare, Op, Txn } from '../ports/store.ts';
-import type { JsonRecord } from './json-record.ts';
+import type { JsonRecord } from '../core/model/json-record.ts';
 import { base64, prefixRange } from './key-range.ts';
 
 export function txnRequest(txn: Txn): JsonRecord {

@@ -4,11 +4,11 @@ import * as fc from 'fast-check';
 import { logLine } from '../../src/agent/log/log-line.ts';
 import { layersOf, LiveConfig } from '../../src/agent/settings/live-config.ts';
 import { effectiveValues } from '../../src/config/effective-values.ts';
-import { VARIABLES } from '../../src/config/environment-variables.ts';
+import { VARIABLES } from '../../src/config/sources/environment-variables.ts';
 import { formatFinding } from '../../src/config/finding.ts';
-import { type KeyTree, KNOWN_KEYS } from '../../src/config/known-keys.ts';
+import { type KeyTree, KNOWN_KEYS } from '../../src/config/settings/known-keys.ts';
 import { decodeFiles, type Loaded } from '../../src/config/load.ts';
-import { readYaml } from '../../src/config/yaml-file.ts';
+import { readYaml } from '../../src/config/yaml/yaml-file.ts';
 import type { SettingMap } from '../../src/core/settings/read-settings.ts';
 import { REAL_WORLD } from './real-world.ts';
 

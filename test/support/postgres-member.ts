@@ -8,7 +8,8 @@ import type { FollowTarget, Job, JobFacts, JobOutcome, JobProgress, ServerSettin
 import type { LocalPostgres, PrimaryStatus, StandbyStatus } from '../../src/core/model/local-postgres.ts';
 import { Redacted } from '../../src/core/model/redacted.ts';
 import { LocalServer } from '../../src/postgres/local-server.ts';
-import type { PostgresOptions, SystemAccount } from '../../src/postgres/options.ts';
+import type { PostgresOptions } from '../../src/postgres/options.ts';
+import type { SystemAccount } from '../../src/system/as-account.ts';
 import { freePorts } from './free-ports.ts';
 import { processesIn } from './processes.ts';
 import { eventually, realClock } from './real-clock.ts';

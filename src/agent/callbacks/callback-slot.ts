@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import type { Log } from '../../ports/log.ts';
-import { childEnvironment } from '../../postgres/child-environment.ts';
-import { UNKILLABLE } from '../../postgres/run-program.ts';
-import { spawned } from '../../postgres/spawned.ts';
+import { childEnvironment } from '../../system/child-environment.ts';
+import { UNKILLABLE } from '../../system/run-program.ts';
+import { spawned } from '../../system/spawned.ts';
 import { killTree } from './kill-tree.ts';
 
 export interface CallbackProgram {

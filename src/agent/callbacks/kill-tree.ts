@@ -1,5 +1,5 @@
-import { signal } from '../../postgres/kill-server.ts';
-import { allProcesses } from '../../postgres/process-table.ts';
+import { signal } from '../../postgres/control/kill-server.ts';
+import { allProcesses } from '../../system/process-table.ts';
 
 /** Ends a process with its descendants: stopped first, so that none of them starts another meanwhile. */
 export function killTree(pid: number): void {

@@ -6,10 +6,10 @@ import { Redacted } from '../../core/model/redacted.ts';
 import { controlledParameter } from '../../core/settings/controlled-parameters.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { deadlineIn } from '../../postgres/deadline.ts';
-import { pidFrom } from '../../postgres/find-postmaster.ts';
-import { executable } from '../../postgres/process-table.ts';
-import { type SqlPlace, withConnection } from '../../postgres/sql-connection.ts';
+import { deadlineIn } from '../../system/deadline.ts';
+import { pidFrom } from '../../postgres/control/find-postmaster.ts';
+import { executable } from '../../system/process-table.ts';
+import { type SqlPlace, withConnection } from '../../postgres/sql/sql-connection.ts';
 import { placeFromDsn } from './place-from-dsn.ts';
 import { UNKNOWN } from './sample.ts';
 

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { Redacted } from '../../core/model/redacted.ts';
-import { conninfoPairs } from '../../postgres/conninfo.ts';
-import type { SqlPlace } from '../../postgres/sql-connection.ts';
+import { conninfoPairs } from '../../postgres/sql/conninfo.ts';
+import type { SqlPlace } from '../../postgres/sql/sql-connection.ts';
 
 const OPTIONS = [
   'sslmode',

@@ -1,9 +1,9 @@
-import { valueAt } from '../../config/config-document.ts';
+import { valueAt } from '../../config/sources/config-document.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { serverParameters } from '../../core/settings/server-parameters.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { findBinaries } from '../../postgres/binaries.ts';
-import { deadlineIn } from '../../postgres/deadline.ts';
+import { findBinaries } from '../../postgres/control/binaries.ts';
+import { deadlineIn } from '../../system/deadline.ts';
 
 /** Stands for what only people know. */
 export const UNKNOWN = '#FIXME';

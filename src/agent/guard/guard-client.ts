@@ -2,7 +2,7 @@ import { closeSync } from 'node:fs';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { patienceOf } from '../../api/after-reading.ts';
+import { patienceOf } from '../../api/http/after-reading.ts';
 import { LineSplitter } from '../../guard/line-splitter.ts';
 import { replyFrom } from '../../guard/protocol.ts';
 import type { Reply, Request } from '../../guard/protocol.ts';

@@ -1,8 +1,8 @@
 // What has been tried and taken, in the state directory: an agent that starts anew does not start PostgreSQL with what was refused.
 import { join } from 'node:path';
 import { z } from 'zod';
-import { directoryVersion } from '../../postgres/data-directory.ts';
-import { readIfPresent, writeFileIfChanged } from '../../postgres/write-file.ts';
+import { directoryVersion } from '../../postgres/data/data-directory.ts';
+import { readIfPresent, writeFileIfChanged } from '../../system/write-file.ts';
 
 const map = z.record(z.string(), z.unknown());
 const layer = z.object({ asked: map, used: map, corrected: z.array(z.string()) });

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type ConfigDocument, valueAt } from '../../config/config-document.ts';
+import { type ConfigDocument, valueAt } from '../../config/sources/config-document.ts';
 import type { InForce } from '../../config/effective-values.ts';
 import type { LocalConfig } from '../../config/local-config.ts';
-import { serverLayer, withServerLayer } from '../../config/server-layer.ts';
-import { READ_AT_START } from '../../config/takes-effect.ts';
-import { postgresqlOf, withShared } from '../../config/with-shared.ts';
+import { serverLayer, withServerLayer } from '../../config/sources/server-layer.ts';
+import { READ_AT_START } from '../../config/settings/takes-effect.ts';
+import { postgresqlOf, withShared } from '../../config/sources/with-shared.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { isSettingMap, type SettingMap } from '../../core/settings/read-settings.ts';
 

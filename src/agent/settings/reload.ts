@@ -1,5 +1,5 @@
-import { checkFiles } from '../../config/check-environment.ts';
-import type { ConfigDocument } from '../../config/config-document.ts';
+import { checkFiles } from '../../config/checks/check-environment.ts';
+import type { ConfigDocument } from '../../config/sources/config-document.ts';
 import { finding, formatFinding } from '../../config/finding.ts';
 import { load } from '../../config/load.ts';
 import type { Log } from '../../ports/log.ts';

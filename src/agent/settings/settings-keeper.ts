@@ -1,9 +1,9 @@
-import { checkCommands } from '../../config/check-commands.ts';
+import { checkCommands } from '../../config/checks/check-commands.ts';
 import { known } from '../../core/model/seen.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
 import type { Log } from '../../ports/log.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
-import { writeSharedConfig } from '../../postgres/shared-config-file.ts';
+import { writeSharedConfig } from '../../postgres/conf/shared-config-file.ts';
 import { oneAfterAnother } from '../one-after-another.ts';
 import type { Place } from '../prepare.ts';
 import { writeAccepted } from './accepted-file.ts';

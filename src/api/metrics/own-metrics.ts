@@ -1,8 +1,8 @@
 import { type FailoverChain, failoverChain, lastRoleChange } from '../../core/explain/failover-chain.ts';
 import { decodeEvents } from '../../core/layout/own-keys.ts';
 import type { Observation } from '../../core/model/observation.ts';
-import type { Situation } from '../situation.ts';
-import { toldEvents } from '../told-event.ts';
+import type { Situation } from '../status/situation.ts';
+import { toldEvents } from '../status/told-event.ts';
 import { type Metric, metricsOf } from './exposition.ts';
 import type { Meter } from './meter.ts';
 

@@ -1,7 +1,7 @@
 // The metrics that dashboards and alert rules made for Patroni look for: names, types and order are the contract's.
 import type { StandbyStatus } from '../../core/model/local-postgres.ts';
 import { failoverPriority } from '../../core/model/tags.ts';
-import type { Situation } from '../situation.ts';
+import type { Situation } from '../status/situation.ts';
 import { type Metric, metricsOf } from './exposition.ts';
 
 const gauge = metricsOf<Situation>('patroni', 'gauge');

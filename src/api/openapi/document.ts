@@ -4,7 +4,7 @@ import type { Endpoint } from '../endpoint.ts';
 import { DOCUMENTS, type Schema } from './schemas.ts';
 import { HEALTH_SHAPE, type Shape, SHAPES } from './shapes.ts';
 
-/** By the names that are in use; src/api/health.ts takes more. */
+/** By the names that are in use; src/api/status/health.ts takes more. */
 const CHECKS =
   'primary master read-write leader standby-leader replica read-only health sync quorum async read-only-sync read-only-quorum'.split(
     ' ',

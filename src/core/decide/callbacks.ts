@@ -3,7 +3,7 @@ import { changed } from '../model/changed.ts';
 import type { CallbackCall, CallbackRole, CallbacksTold } from '../model/callback.ts';
 import type { PostmasterId } from '../model/local-postgres.ts';
 import type { Context } from './context.ts';
-import { leadsStandby } from './remote.ts';
+import { leadsStandby } from './standby-cluster/remote.ts';
 
 export interface CallbacksDue {
   readonly calls: readonly CallbackCall[];

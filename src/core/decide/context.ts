@@ -15,7 +15,7 @@ import { needsFeedback } from '../slots/needs-feedback.ts';
 import { tagsInForce } from '../topology/detour.ts';
 import type { Topology } from '../topology/whom-to-follow.ts';
 import { slotNameOf } from '../layout/slot-name.ts';
-import { upstreamOf } from './upstream.ts';
+import { upstreamOf } from './replica/upstream.ts';
 
 export type HeldLease = Extract<LeaseState, { kind: 'held' }>;
 

@@ -5,12 +5,12 @@ import type { Memory } from '../model/memory.ts';
 import { replicationStateOf } from '../model/replication-state.ts';
 import { scheduledRestartFields } from '../model/restart.ts';
 import type { Context } from './context.ts';
-import { boundByStartMs } from './failsafe.ts';
-import { withLeaving } from './leave-sync.ts';
-import { leadsStandby } from './remote.ts';
-import { catalogXmins } from './slots-ready.ts';
-import { guardKills, unfencedCount } from './unfenced.ts';
-import { unfitOf, walFreeMiB } from './unfit.ts';
+import { boundByStartMs } from './failsafe/failsafe.ts';
+import { withLeaving } from './leader/leave-sync.ts';
+import { leadsStandby } from './standby-cluster/remote.ts';
+import { catalogXmins } from './slots/slots-ready.ts';
+import { guardKills, unfencedCount } from './lease/unfenced.ts';
+import { unfitOf, walFreeMiB } from './server/unfit.ts';
 
 /** What this version of the protocol between Kornak members can do. */
 const CAPABILITIES = { protocol: 1, can: ['pledge', 'guard', 'promise', 'revoke'] } as const;

@@ -1,6 +1,7 @@
 // A change of leaders as a chain of moments, each with who told it and by which clock. What nobody recorded is left out, never
 // guessed.
-import { fieldOf, type JsonRecord } from '../layout/fields.ts';
+import { fieldOf } from '../layout/fields.ts';
+import type { JsonRecord } from '../model/json-record.ts';
 
 /** An event as a member told it; what this version does not know of it is left as it is. */
 export interface ToldEvent {

@@ -1,7 +1,8 @@
 import type { FailoverRequest } from '../model/cluster.ts';
 import { compactJson, parseJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
-import { isRecord, textField } from './fields.ts';
+import { textField } from './fields.ts';
+import { isRecord } from '../model/json-record.ts';
 
 /** Old tools write `leader:candidate`, either of which may be empty. */
 const LEGACY = /^\s*([^\s:"{}[\]]*)\s*:\s*([^\s:"{}[\]]*)\s*$/;

@@ -1,15 +1,10 @@
 // Reading of single fields of values in the store: whatever is not as it must be counts as not there.
+import { isRecord, type JsonRecord } from '../model/json-record.ts';
 import { type Lsn, lsn } from '../model/lsn.ts';
 import { parseJson } from './compact-json.ts';
 
-export type JsonRecord = Readonly<Record<string, unknown>>;
-
 /** WAL positions have 64 bits. */
 const LSN_MAX = 0xffff_ffff_ffff_ffffn;
-
-export function isRecord(value: unknown): value is JsonRecord {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
 
 export function isList(value: unknown): value is readonly unknown[] {
   return Array.isArray(value);

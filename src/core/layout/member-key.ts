@@ -2,17 +2,9 @@ import type { KornakCapabilities, MemberData, SettingsStanding, Tags } from '../
 import type { UnfitKind } from '../model/health.ts';
 import { compactJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
-import {
-  countField,
-  countFrom,
-  fieldOf,
-  isRecord,
-  type JsonRecord,
-  lsnField,
-  recordFromJson,
-  textField,
-  timelineFrom,
-} from './fields.ts';
+import { countField, countFrom, fieldOf, lsnField, recordFromJson, textField, timelineFrom } from './fields.ts';
+import type { JsonRecord } from '../model/json-record.ts';
+import { isRecord } from '../model/json-record.ts';
 
 /** What is known of a member whose key is absent or means nothing. */
 export const NO_MEMBER_DATA: MemberData = {

@@ -3,7 +3,8 @@ import type { LastPosition, Pledge, ReignRecord, UnguardedMark } from '../model/
 import type { WalPosition } from '../model/lsn.ts';
 import { compactJson, parseJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
-import { countField, fieldOf, type JsonRecord, lsnField, recordFromJson, textField, timelineFrom } from './fields.ts';
+import { countField, fieldOf, lsnField, recordFromJson, textField, timelineFrom } from './fields.ts';
+import type { JsonRecord } from '../model/json-record.ts';
 
 export function decodeReign(text: string): Decoded<ReignRecord | undefined> {
   const record = recordFromJson(text);

@@ -2,7 +2,9 @@ import type { ClusterStatus } from '../model/cluster.ts';
 import type { Lsn } from '../model/lsn.ts';
 import { compactJson, parseJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
-import { fieldOf, isList, isRecord, type JsonRecord, lsnField, lsnFrom, recordFromJson } from './fields.ts';
+import { fieldOf, isList, lsnField, lsnFrom, recordFromJson } from './fields.ts';
+import type { JsonRecord } from '../model/json-record.ts';
+import { isRecord } from '../model/json-record.ts';
 
 export const NO_STATUS: ClusterStatus = { optime: undefined, slots: {}, retainSlots: [] };
 

@@ -1,9 +1,11 @@
 import { type ApiReply, withPath } from '../../api/client.ts';
-import { countField, isList, isRecord, type JsonRecord, recordFromJson, textField } from '../../core/layout/fields.ts';
-import { Refusal } from '../refusal.ts';
+import { countField, isList, recordFromJson, textField } from '../../core/layout/fields.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+import { Refusal } from '../../system/refusal.ts';
 import type { Session } from '../session.ts';
 import type { ToldEvent } from '../../core/explain/failover-chain.ts';
-import { toldEvents } from '../../api/told-event.ts';
+import { toldEvents } from '../../api/status/told-event.ts';
 
 export interface BootstrapOptions {
   readonly cluster: string;

@@ -1,10 +1,12 @@
 import { withPath } from '../../api/client.ts';
-import { countField, isList, isRecord, type JsonRecord, recordFromJson, textField } from '../../core/layout/fields.ts';
+import { countField, isList, recordFromJson, textField } from '../../core/layout/fields.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 import { spacedJson } from '../../core/layout/compact-json.ts';
 import type { Member } from '../../core/model/cluster.ts';
-import { namedCluster } from '../named-cluster.ts';
-import { optionalCell, printedRows } from '../print-rows.ts';
-import { Refusal } from '../refusal.ts';
+import { namedCluster } from '../cluster/named-cluster.ts';
+import { optionalCell, printedRows } from '../output/print-rows.ts';
+import { Refusal } from '../../system/refusal.ts';
 import type { Session } from '../session.ts';
 
 export type DivergenceAction = 'list' | 'show' | 'discard';

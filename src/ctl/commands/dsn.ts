@@ -1,6 +1,6 @@
 import { spacedJson } from '../../core/layout/compact-json.ts';
-import { oneMember, type OneWanted } from '../chosen-members.ts';
-import { Refusal } from '../refusal.ts';
+import { oneMember, type OneWanted } from '../cluster/chosen-members.ts';
+import { Refusal } from '../../system/refusal.ts';
 import type { Session } from '../session.ts';
 
 /** Prints where a member's PostgreSQL is, as libpq reads it. */

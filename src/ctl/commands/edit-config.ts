@@ -7,16 +7,16 @@ import { newRefusals } from '../../core/settings/new-refusals.ts';
 import { settingProblemToText } from '../../core/settings/setting-problem.ts';
 import { tooManyStandbys } from '../../core/settings/too-many-standbys.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
-import { firstFew } from '../../config/first-few.ts';
-import { unusedDynamicKeys } from '../../config/unused-dynamic-keys.ts';
+import { firstFew } from '../../config/review/first-few.ts';
+import { unusedDynamicKeys } from '../../config/review/unused-dynamic-keys.ts';
 import { askForTrial } from '../ask-for-trial.ts';
 import { mapFromYaml, withPair } from '../config-change.ts';
-import { namedCluster } from '../named-cluster.ts';
-import { Refusal } from '../refusal.ts';
+import { namedCluster } from '../cluster/named-cluster.ts';
+import { Refusal } from '../../system/refusal.ts';
 import type { Session } from '../session.ts';
-import type { Terminal } from '../terminal.ts';
-import { unifiedDiff } from '../unified-diff.ts';
-import { yamlBlock } from '../../config/yaml-text.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+import { unifiedDiff } from '../output/unified-diff.ts';
+import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 
 export interface EditConfigOptions {
   readonly cluster: string | undefined;

@@ -1,12 +1,12 @@
-import { toldEvents } from '../../api/told-event.ts';
+import { toldEvents } from '../../api/status/told-event.ts';
 import type { ToldEvent } from '../../core/explain/failover-chain.ts';
 import { spacedJson } from '../../core/layout/compact-json.ts';
 import { decodeEvents } from '../../core/layout/own-keys.ts';
-import { eventFields, factsOf } from '../event-text.ts';
-import { localSeconds } from '../local-time.ts';
-import { namedCluster } from '../named-cluster.ts';
+import { eventFields, factsOf } from '../output/event-text.ts';
+import { localSeconds } from '../output/local-time.ts';
+import { namedCluster } from '../cluster/named-cluster.ts';
 import type { ClusterReading, Session } from '../session.ts';
-import { tryRead } from '../try-read.ts';
+import { tryRead } from '../cluster/try-read.ts';
 
 export interface EventsOptions {
   readonly cluster: string | undefined;

@@ -1,5 +1,5 @@
 // Who would lead, in which order, and why (not): by the function that the members elect with.
-import { peerStatusFrom } from '../../api/peer-status.ts';
+import { peerStatusFrom } from '../../api/peers/peer-status.ts';
 import { spacedJson } from '../../core/layout/compact-json.ts';
 import { type Contender, contenders, standingPledges } from '../../core/explain/candidates.ts';
 import type { ClusterView, Member, Tags } from '../../core/model/cluster.ts';
@@ -8,8 +8,8 @@ import type { PeerStatus } from '../../core/model/observation.ts';
 import { seen, type Seen, unknown } from '../../core/model/seen.ts';
 import { sizeText } from '../../core/model/size-text.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
-import { namedCluster } from '../named-cluster.ts';
-import { prettyTable } from '../pretty-table.ts';
+import { namedCluster } from '../cluster/named-cluster.ts';
+import { prettyTable } from '../output/pretty-table.ts';
 import type { Session } from '../session.ts';
 
 const BUDGET_MS = 2_000;

@@ -1,3 +1,4 @@
+import { isRecord } from '../../core/model/json-record.ts';
 import { withPath } from '../../api/client.ts';
 import { spacedJson } from '../../core/layout/compact-json.ts';
 import {
@@ -11,11 +12,11 @@ import { fieldOf, isList, recordFromJson } from '../../core/layout/fields.ts';
 import { historyRow } from '../../core/layout/history-key.ts';
 import { decodeEvents } from '../../core/layout/own-keys.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
-import { chainFields, chainLines } from '../chain-lines.ts';
-import { eventFields, factsOf } from '../event-text.ts';
-import { namedCluster } from '../named-cluster.ts';
+import { chainFields, chainLines } from '../output/chain-lines.ts';
+import { eventFields, factsOf } from '../output/event-text.ts';
+import { namedCluster } from '../cluster/named-cluster.ts';
 import type { Session } from '../session.ts';
-import { toldEvents } from '../../api/told-event.ts';
+import { toldEvents } from '../../api/status/told-event.ts';
 
 export interface ExplainOptions {
   readonly cluster: string | undefined;
@@ -87,10 +88,6 @@ function failsafeLine(name: string, failsafe: unknown): string | undefined {
   return leads === true
     ? `Failsafe mode: ${name} has led without the store for ${seconds(sinceMs)}, as every member in /failsafe agrees`
     : `Failsafe mode: ${name} has promised ${String(leader)} not to lead for ${seconds(promisedMs)} more`;
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function headline(cluster: string, { leader }: ClusterView, change: RoleChange | undefined): readonly string[] {

@@ -1,7 +1,7 @@
 import type { Member } from '../../core/model/cluster.ts';
-import { callMember, notDone } from '../call-member.ts';
-import { chosenMembers, type MembersWanted, named } from '../chosen-members.ts';
-import { Refusal } from '../refusal.ts';
+import { callMember, notDone } from '../cluster/call-member.ts';
+import { chosenMembers, type MembersWanted, named } from '../cluster/chosen-members.ts';
+import { Refusal } from '../../system/refusal.ts';
 import { refusedExit, type Session } from '../session.ts';
 
 const BUDGET_MS = 15_000;

@@ -1,7 +1,7 @@
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
-import { callMember } from '../call-member.ts';
-import { localStamp } from '../local-time.ts';
+import { callMember } from '../cluster/call-member.ts';
+import { localStamp } from '../output/local-time.ts';
 import { refusedExit, type Session } from '../session.ts';
 
 const BUDGET_MS = 15_000;

@@ -1,6 +1,6 @@
-import { namedCluster } from '../named-cluster.ts';
-import type { Format } from '../format.ts';
-import { cell, printedRows } from '../print-rows.ts';
+import { namedCluster } from '../cluster/named-cluster.ts';
+import type { Format } from '../output/format.ts';
+import { cell, printedRows } from '../output/print-rows.ts';
 import type { Session } from '../session.ts';
 
 export interface HistoryOptions {

@@ -1,8 +1,8 @@
-import { localSeconds } from '../local-time.ts';
-import { printedMembers } from '../print-members.ts';
-import type { Format } from '../format.ts';
+import { localSeconds } from '../output/local-time.ts';
+import { printedMembers } from '../output/print-members.ts';
+import type { Format } from '../output/format.ts';
 import type { Session } from '../session.ts';
-import { watched } from '../watched.ts';
+import { watched } from '../terminal/watched.ts';
 
 export interface ListOptions {
   /** Empty: the one of the configuration. */

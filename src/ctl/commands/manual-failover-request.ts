@@ -2,8 +2,8 @@
 import type { ClusterView, FailoverRequest } from '../../core/model/cluster.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import { askedTime } from '../asked-time.ts';
-import { Refusal } from '../refusal.ts';
-import type { Terminal } from '../terminal.ts';
+import { Refusal } from '../../system/refusal.ts';
+import type { Terminal } from '../terminal/terminal.ts';
 import type { Action, ManualFailoverOptions } from './manual-failover.ts';
 
 export interface Settled {

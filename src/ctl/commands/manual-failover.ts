@@ -3,11 +3,11 @@ import { type ApiReply, withPath } from '../../api/client.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { isStandbyCluster } from '../../core/settings/is-standby-cluster.ts';
-import { localStamp } from '../local-time.ts';
-import { namedCluster } from '../named-cluster.ts';
-import { printedMembers } from '../print-members.ts';
+import { localStamp } from '../output/local-time.ts';
+import { namedCluster } from '../cluster/named-cluster.ts';
+import { printedMembers } from '../output/print-members.ts';
 import { refusedExit, type Session } from '../session.ts';
-import { tryRead } from '../try-read.ts';
+import { tryRead } from '../cluster/try-read.ts';
 import { settledRequest, type Settled } from './manual-failover-request.ts';
 
 export type Action = 'switchover' | 'failover';

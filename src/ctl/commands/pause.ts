@@ -2,12 +2,12 @@
 import type { ApiReply } from '../../api/client.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import type { Member } from '../../core/model/cluster.ts';
-import { callMember } from '../call-member.ts';
-import { named } from '../chosen-members.ts';
-import { namedCluster } from '../named-cluster.ts';
-import { Refusal } from '../refusal.ts';
+import { callMember } from '../cluster/call-member.ts';
+import { named } from '../cluster/chosen-members.ts';
+import { namedCluster } from '../cluster/named-cluster.ts';
+import { Refusal } from '../../system/refusal.ts';
 import { type ClusterReading, refusedExit, type Session } from '../session.ts';
-import { tryRead } from '../try-read.ts';
+import { tryRead } from '../cluster/try-read.ts';
 
 export interface PauseOptions {
   readonly cluster: string | undefined;

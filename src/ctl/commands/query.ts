@@ -1,12 +1,12 @@
 import { type Client, DatabaseError } from 'pg';
-import { type MemberRole, oneMember, type OneWanted } from '../chosen-members.ts';
-import type { Format } from '../format.ts';
-import { localSeconds } from '../local-time.ts';
-import { type Cell, cell, printedRows, type Rows } from '../print-rows.ts';
-import { Refusal } from '../refusal.ts';
+import { type MemberRole, oneMember, type OneWanted } from '../cluster/chosen-members.ts';
+import type { Format } from '../output/format.ts';
+import { localSeconds } from '../output/local-time.ts';
+import { type Cell, cell, printedRows, type Rows } from '../output/print-rows.ts';
+import { Refusal } from '../../system/refusal.ts';
 import { refusedExit, type Session } from '../session.ts';
-import { connected } from '../sql-client.ts';
-import { watched } from '../watched.ts';
+import { connected } from '../cluster/sql-client.ts';
+import { watched } from '../terminal/watched.ts';
 
 export interface QueryOptions extends OneWanted {
   readonly command?: string;

@@ -3,12 +3,12 @@ import { spacedJson } from '../../core/layout/compact-json.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { positionToText } from '../../core/model/lsn.ts';
 import { planRecovery, type RecoveryFacts, type RecoveryPlan } from '../../core/explain/recovery-plan.ts';
-import { namedCluster } from '../named-cluster.ts';
-import { prettyTable } from '../pretty-table.ts';
+import { namedCluster } from '../cluster/named-cluster.ts';
+import { prettyTable } from '../output/pretty-table.ts';
 import { type Gathered, gather } from '../recovery-facts.ts';
-import { Refusal } from '../refusal.ts';
+import { Refusal } from '../../system/refusal.ts';
 import type { Session } from '../session.ts';
-import { tryRead } from '../try-read.ts';
+import { tryRead } from '../cluster/try-read.ts';
 
 export interface RecoverOptions {
   readonly cluster: string | undefined;

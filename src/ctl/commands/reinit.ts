@@ -1,9 +1,9 @@
 import type { ApiReply } from '../../api/client.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { awaitCopies } from '../await-copies.ts';
-import { callMember, notDone } from '../call-member.ts';
-import { printedMembers } from '../print-members.ts';
-import { Refusal } from '../refusal.ts';
+import { callMember, notDone } from '../cluster/call-member.ts';
+import { printedMembers } from '../output/print-members.ts';
+import { Refusal } from '../../system/refusal.ts';
 import { refusedExit, type Session } from '../session.ts';
 
 export interface ReinitOptions {

@@ -1,6 +1,6 @@
-import type { Format } from '../format.ts';
-import { printedMembers } from '../print-members.ts';
-import { Refusal } from '../refusal.ts';
+import type { Format } from '../output/format.ts';
+import { printedMembers } from '../output/print-members.ts';
+import { Refusal } from '../../system/refusal.ts';
 import type { Session } from '../session.ts';
 
 const AWARE = 'Yes I am aware';

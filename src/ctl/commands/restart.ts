@@ -1,10 +1,10 @@
 // restart: the questions that patronictl asks, then one request to each member.
 import type { ApiReply } from '../../api/client.ts';
 import type { Member } from '../../core/model/cluster.ts';
-import { callMember, notDone } from '../call-member.ts';
-import { chosenMembers, type MembersWanted, named } from '../chosen-members.ts';
+import { callMember, notDone } from '../cluster/call-member.ts';
+import { chosenMembers, type MembersWanted, named } from '../cluster/chosen-members.ts';
 import { askedTime } from '../asked-time.ts';
-import { Refusal } from '../refusal.ts';
+import { Refusal } from '../../system/refusal.ts';
 import { refusedExit, type Session } from '../session.ts';
 
 export interface RestartOptions extends MembersWanted {

@@ -1,10 +1,12 @@
 // restart --rolling. The store keeps when each server had been started at the outset: who still runs since then is due.
-import { isRecord, type JsonRecord, recordFromJson, textField } from '../../core/layout/fields.ts';
+import { recordFromJson, textField } from '../../core/layout/fields.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { durationMsFromText } from '../../core/settings/quantity.ts';
-import { callMember, notDone } from '../call-member.ts';
-import { chosenMembers, named } from '../chosen-members.ts';
-import { Refusal } from '../refusal.ts';
+import { callMember, notDone } from '../cluster/call-member.ts';
+import { chosenMembers, named } from '../cluster/chosen-members.ts';
+import { Refusal } from '../../system/refusal.ts';
 import { nextStep, type Standing, type Step } from '../rolling/next-step.ts';
 import { type Awaited, heirsIn, whenWhole, type Whole } from '../rolling/when-whole.ts';
 import type { Session } from '../session.ts';

@@ -1,10 +1,10 @@
-import { yamlBlock } from '../../config/yaml-text.ts';
+import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 import { spacedJson } from '../../core/layout/compact-json.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
-import { callMember, notDone } from '../call-member.ts';
-import { listedAnswer } from '../listed-answer.ts';
-import { namedCluster } from '../named-cluster.ts';
-import { Refusal } from '../refusal.ts';
+import { callMember, notDone } from '../cluster/call-member.ts';
+import { listedAnswer } from '../cluster/listed-answer.ts';
+import { namedCluster } from '../cluster/named-cluster.ts';
+import { Refusal } from '../../system/refusal.ts';
 import type { Session } from '../session.ts';
 
 const BUDGET_MS = 15_000;

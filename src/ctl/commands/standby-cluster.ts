@@ -4,13 +4,13 @@ import type { Member } from '../../core/model/cluster.ts';
 import { lsnToText } from '../../core/model/lsn.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { isStandbyCluster } from '../../core/settings/is-standby-cluster.ts';
-import { callMember, notDone } from '../call-member.ts';
-import { localSeconds } from '../local-time.ts';
-import { namedCluster } from '../named-cluster.ts';
-import { printedMembers } from '../print-members.ts';
-import { Refusal } from '../refusal.ts';
+import { callMember, notDone } from '../cluster/call-member.ts';
+import { localSeconds } from '../output/local-time.ts';
+import { namedCluster } from '../cluster/named-cluster.ts';
+import { printedMembers } from '../output/print-members.ts';
+import { Refusal } from '../../system/refusal.ts';
 import { type ClusterReading, refusedExit, type Session } from '../session.ts';
-import { tryRead } from '../try-read.ts';
+import { tryRead } from '../cluster/try-read.ts';
 
 export interface StandbyTarget {
   readonly host: string | undefined;

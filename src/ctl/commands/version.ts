@@ -1,7 +1,8 @@
-import { countField, isRecord, recordFromJson, textField } from '../../core/layout/fields.ts';
+import { countField, recordFromJson, textField } from '../../core/layout/fields.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 import type { Member } from '../../core/model/cluster.ts';
 import type { Session } from '../session.ts';
-import type { Terminal } from '../terminal.ts';
+import type { Terminal } from '../terminal/terminal.ts';
 
 /** Our own version needs no configuration. */
 export interface Opening {

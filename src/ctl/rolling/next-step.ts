@@ -1,5 +1,6 @@
 // Whose turn it is in a rolling restart. It follows from how the members stand, so that another run can go on anywhere.
-import { isRecord, type JsonRecord } from '../../core/layout/fields.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 
 export interface Standing {
   readonly name: string;

@@ -1,12 +1,14 @@
 // Before each step of a rolling restart: no second member goes down while another is not back.
 import { isDeepStrictEqual } from 'node:util';
-import { isList, isRecord, type JsonRecord, lsnField, recordFromJson, textField } from '../../core/layout/fields.ts';
+import { isList, lsnField, recordFromJson, textField } from '../../core/layout/fields.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
-import { callMember } from '../call-member.ts';
-import { Refusal } from '../refusal.ts';
+import { callMember } from '../cluster/call-member.ts';
+import { Refusal } from '../../system/refusal.ts';
 import type { Session } from '../session.ts';
-import { tryRead } from '../try-read.ts';
+import { tryRead } from '../cluster/try-read.ts';
 import type { Standing } from './next-step.ts';
 
 export interface Awaited {

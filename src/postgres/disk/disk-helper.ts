@@ -1,8 +1,8 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import type { Clock } from '../../ports/clock.ts';
-import { childEnvironment } from '../child-environment.ts';
-import { spawned } from '../spawned.ts';
+import { childEnvironment } from '../../system/child-environment.ts';
+import { spawned } from '../../system/spawned.ts';
 import { type DirectoryFacts, type DiskReply, type DiskRequest, LINE_CHARS_MAX, type WriteProbe } from './protocol.ts';
 
 type Child = ChildProcessByStdio<Writable, Readable, null>;

@@ -1,11 +1,11 @@
 import { NO_SERVER_HEALTH, type ServerHealth } from '../../core/model/health.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import type { CancelTimer, Clock } from '../../ports/clock.ts';
-import { type Deadline, deadlineIn } from '../deadline.ts';
-import { isLoginRefusal } from '../login-refusal.ts';
-import { isAlive, readProcess } from '../process-table.ts';
-import { assertServedBy } from '../served-by.ts';
-import { cannotConnectNow, isCrowded, SqlConnection, type SqlPlace, withConnection } from '../sql-connection.ts';
+import { type Deadline, deadlineIn } from '../../system/deadline.ts';
+import { isLoginRefusal } from '../sql/login-refusal.ts';
+import { isAlive, readProcess } from '../../system/process-table.ts';
+import { assertServedBy } from '../control/served-by.ts';
+import { cannotConnectNow, isCrowded, SqlConnection, type SqlPlace, withConnection } from '../sql/sql-connection.ts';
 
 const EVERY_MS = 2_000;
 /** For one connection with its statement. Whether a silence of that length is too long is not judged here. */

@@ -1,7 +1,7 @@
 import type { JobFacts } from '../../core/model/job.ts';
-import type { Deadline } from '../deadline.ts';
-import { withConnection } from '../sql-connection.ts';
-import { localPlace } from '../sql-places.ts';
+import type { Deadline } from '../../system/deadline.ts';
+import { withConnection } from '../sql/sql-connection.ts';
+import { localPlace } from '../sql/sql-places.ts';
 import type { JobContext } from './job-context.ts';
 
 export async function checkpoint(context: JobContext): Promise<JobFacts> {

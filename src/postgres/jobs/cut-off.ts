@@ -1,10 +1,10 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
-import { isOver, pause } from '../deadline.ts';
+import { isOver, pause } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
-import { signal } from '../kill-server.ts';
-import { namelessChildren, receiverProcesses } from '../receiver-process.ts';
-import { startupHasRead } from '../startup-process.ts';
+import { signal } from '../control/kill-server.ts';
+import { namelessChildren, receiverProcesses } from '../status/receiver-process.ts';
+import { startupHasRead } from '../control/startup-process.ts';
 import { follow, RELOADABLE_SINCE } from './follow.ts';
 import { type JobContext, runningPostmaster } from './job-context.ts';
 import { notInForce, reload, upstreamSettings, waitInForce } from './reload.ts';

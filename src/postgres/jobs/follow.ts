@@ -1,7 +1,7 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import { JobFailure } from '../job-failure.ts';
-import { putStandbySignal } from '../signal-files.ts';
-import { exists } from '../write-file.ts';
+import { putStandbySignal } from '../conf/signal-files.ts';
+import { exists } from '../../system/write-file.ts';
 import { type JobContext, runningPostmaster } from './job-context.ts';
 import { reload, upstreamSettings, waitInForce } from './reload.ts';
 import { startStandby } from './start.ts';

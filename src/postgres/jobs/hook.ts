@@ -1,6 +1,6 @@
-import { atMost, type Deadline, deadlineIn, within } from '../deadline.ts';
+import { atMost, type Deadline, deadlineIn, within } from '../../system/deadline.ts';
 import type { Hook } from '../options.ts';
-import { programFailure, runProgram, UNKILLABLE } from '../run-program.ts';
+import { programFailure, runProgram, UNKILLABLE } from '../../system/run-program.ts';
 
 /** Beyond the time that a program has between being asked to end and being killed. */
 const END_MS = 3_000;

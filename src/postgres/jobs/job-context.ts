@@ -1,12 +1,12 @@
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
-import type { Binaries } from '../binaries.ts';
-import type { ConfigurationFiles } from '../configuration-files.ts';
-import type { DataDirectoryReader } from '../data-directory.ts';
-import type { Deadline } from '../deadline.ts';
+import type { Binaries } from '../control/binaries.ts';
+import type { ConfigurationFiles } from '../conf/configuration-files.ts';
+import type { DataDirectoryReader } from '../data/data-directory.ts';
+import type { Deadline } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import { type PostgresOptions, programIn } from '../options.ts';
-import type { StatusReader } from '../status-reader.ts';
-import type { Postmaster } from '../postmaster.ts';
+import type { StatusReader } from '../status/status-reader.ts';
+import type { Postmaster } from '../control/postmaster.ts';
 
 /** What a job works with. Whatever it cannot do it throws as a JobFailure; the adapter makes an outcome of it. */
 export interface JobContext {

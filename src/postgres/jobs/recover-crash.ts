@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import type { JobFacts } from '../../core/model/job.ts';
 import { WAL_KEEP_SIZE_SINCE } from '../../core/settings/server-parameters.ts';
-import { archiveReady } from '../archive-ready.ts';
+import { archiveReady } from '../wal/archive-ready.ts';
 import { JobFailure } from '../job-failure.ts';
 import { confPathOf } from '../options.ts';
-import { programFailure, runProgram } from '../run-program.ts';
-import { putStandbySignal, removeSignals } from '../signal-files.ts';
-import { exists } from '../write-file.ts';
+import { programFailure, runProgram } from '../../system/run-program.ts';
+import { putStandbySignal, removeSignals } from '../conf/signal-files.ts';
+import { exists } from '../../system/write-file.ts';
 import { assertStopped, type JobContext, tool } from './job-context.ts';
 
 /**

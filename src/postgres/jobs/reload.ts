@@ -1,11 +1,11 @@
 import type { FollowTarget } from '../../core/model/job.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
-import { poll } from '../deadline.ts';
+import { poll } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
-import { signal } from '../kill-server.ts';
-import { withConnection } from '../sql-connection.ts';
-import { upstreamTexts } from '../recovery-settings.ts';
-import { localPlace } from '../sql-places.ts';
+import { signal } from '../control/kill-server.ts';
+import { withConnection } from '../sql/sql-connection.ts';
+import { upstreamTexts } from '../conf/recovery-settings.ts';
+import { localPlace } from '../sql/sql-places.ts';
 import type { JobContext } from './job-context.ts';
 
 const LOOK_EVERY_MS = 3;

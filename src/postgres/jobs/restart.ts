@@ -1,5 +1,5 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
-import { atMost } from '../deadline.ts';
+import { atMost } from '../../system/deadline.ts';
 import type { JobContext } from './job-context.ts';
 import { startPrimary, startStandby } from './start.ts';
 import { stop } from './stop.ts';

@@ -1,10 +1,10 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import { JobFailure } from '../job-failure.ts';
-import { removeIdlePlaceholders } from '../placeholders.ts';
-import { putStandbySignal, removeSignals } from '../signal-files.ts';
-import { unfinishedWork } from '../unfinished-mark.ts';
+import { removeIdlePlaceholders } from '../wal/placeholders.ts';
+import { putStandbySignal, removeSignals } from '../conf/signal-files.ts';
+import { unfinishedWork } from '../data/unfinished-mark.ts';
 import { assertStopped, type JobContext } from './job-context.ts';
-import { startServer } from './start-server.ts';
+import { startServer } from '../control/start-server.ts';
 
 type StartPrimary = Extract<Job, { kind: 'startPrimary' }>;
 type StartStandby = Extract<Job, { kind: 'startStandby' }>;

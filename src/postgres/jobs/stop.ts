@@ -1,16 +1,16 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
-import { CheckpointWork } from '../checkpoint-work.ts';
-import { atMost, type Deadline, deadlineIn, isOver, poll, remainingMs } from '../deadline.ts';
+import { CheckpointWork } from '../status/checkpoint-work.ts';
+import { atMost, type Deadline, deadlineIn, isOver, poll, remainingMs } from '../../system/deadline.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
-import { killServer, signal } from '../kill-server.ts';
-import { isOnlyArchiving } from '../last-archiving.ts';
-import { endLogicalSenders, logicalSenders } from '../logical-senders.ts';
-import { isAlive } from '../process-table.ts';
+import { killServer, signal } from '../control/kill-server.ts';
+import { isOnlyArchiving } from '../wal/last-archiving.ts';
+import { endLogicalSenders, logicalSenders } from '../slots/logical-senders.ts';
+import { isAlive } from '../../system/process-table.ts';
 import { requestCheckpoint } from './checkpoint.ts';
-import { archiveEnd } from '../archive-ready.ts';
-import { putStandbySignal } from '../signal-files.ts';
-import { wakeStartup } from '../startup-process.ts';
+import { archiveEnd } from '../wal/archive-ready.ts';
+import { putStandbySignal } from '../conf/signal-files.ts';
+import { wakeStartup } from '../control/startup-process.ts';
 import { runHook } from './hook.ts';
 import { assertNotCancelled, type JobContext } from './job-context.ts';
 

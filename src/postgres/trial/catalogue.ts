@@ -3,9 +3,9 @@ import { z } from 'zod';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
 import { integerFromText } from '../../core/settings/quantity.ts';
-import { atMost } from '../deadline.ts';
-import { withConnection } from '../sql-connection.ts';
-import { localPlace } from '../sql-places.ts';
+import { atMost } from '../../system/deadline.ts';
+import { withConnection } from '../sql/sql-connection.ts';
+import { localPlace } from '../sql/sql-places.ts';
 import type { TrialPlace } from './trial-place.ts';
 
 const entry = z.object({

@@ -2,12 +2,12 @@
 import { createServer } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import type { ServerParameter } from '../../core/settings/server-parameters.ts';
-import { type Deadline, within } from '../deadline.ts';
+import { type Deadline, within } from '../../system/deadline.ts';
 import type { PostgresOptions } from '../options.ts';
-import { runProgram } from '../run-program.ts';
-import { isMadeByRoot } from '../server-directories.ts';
-import { localPlace } from '../sql-places.ts';
-import { exists } from '../write-file.ts';
+import { runProgram } from '../../system/run-program.ts';
+import { isMadeByRoot } from '../control/server-directories.ts';
+import { localPlace } from '../sql/sql-places.ts';
+import { exists } from '../../system/write-file.ts';
 import type { Catalogue } from './catalogue.ts';
 import { type TrialPlace, valueIn } from './trial-place.ts';
 

@@ -2,14 +2,14 @@
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { masked } from '../../core/settings/mask.ts';
-import { atMost, deadlineIn, poll } from '../deadline.ts';
+import { atMost, deadlineIn, poll } from '../../system/deadline.ts';
 import { reasonOf } from '../job-failure.ts';
-import { killServer } from '../kill-server.ts';
+import { killServer } from '../control/kill-server.ts';
 import { programIn } from '../options.ts';
-import { programFailure, type ProgramResult, runProgram } from '../run-program.ts';
-import { isReady } from '../server-phase.ts';
-import { SqlFailure, withConnection } from '../sql-connection.ts';
-import { exists, readIfPresent, removeFile } from '../write-file.ts';
+import { programFailure, type ProgramResult, runProgram } from '../../system/run-program.ts';
+import { isReady } from '../control/server-phase.ts';
+import { SqlFailure, withConnection } from '../sql/sql-connection.ts';
+import { exists, readIfPresent, removeFile } from '../../system/write-file.ts';
 import { PLAIN_WORDS, type TrialPlace } from './trial-place.ts';
 
 export type ScratchOutcome = { readonly outcome: 'passed' | 'skipped' | 'refused'; readonly text: string };

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import type { Binaries } from '../binaries.ts';
-import { atMost, type Deadline } from '../deadline.ts';
+import type { Binaries } from '../control/binaries.ts';
+import { atMost, type Deadline } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import { type PostgresOptions, programIn } from '../options.ts';
-import { programFailure, type ProgramResult, runProgram } from '../run-program.ts';
-import { writeFileIfChanged } from '../write-file.ts';
+import { programFailure, type ProgramResult, runProgram } from '../../system/run-program.ts';
+import { writeFileIfChanged } from '../../system/write-file.ts';
 
 /** Where settings are tried: nothing is written but into `dir`. */
 export interface TrialPlace {

@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises';
-import { findBinaries } from '../binaries.ts';
-import { deadlineIn } from '../deadline.ts';
+import { findBinaries } from '../control/binaries.ts';
+import { deadlineIn } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
-import { ensureDirectory, exists } from '../write-file.ts';
+import { ensureDirectory, exists } from '../../system/write-file.ts';
 import { endScratch } from './scratch-cluster.ts';
 import type { TrialPlace } from './trial-place.ts';
 

@@ -4,7 +4,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync
 import { join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Job } from '../../../src/core/model/job.ts';
-import { title } from '../../../src/postgres/process-table.ts';
+import { title } from '../../../src/system/process-table.ts';
 import { LoopDisk, loopDisksRefused } from '../../support/loop-disk.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { isAlive } from '../../../src/postgres/process-table.ts';
-import { receiverProcesses } from '../../../src/postgres/receiver-process.ts';
+import { isAlive } from '../../../src/system/process-table.ts';
+import { receiverProcesses } from '../../../src/postgres/status/receiver-process.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually, sleep } from '../../support/real-clock.ts';
 

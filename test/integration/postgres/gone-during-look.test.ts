@@ -2,10 +2,10 @@ import { readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { unknown } from '../../../src/core/model/seen.ts';
-import { findBinaries } from '../../../src/postgres/binaries.ts';
-import { deadlineIn } from '../../../src/postgres/deadline.ts';
+import { findBinaries } from '../../../src/postgres/control/binaries.ts';
+import { deadlineIn } from '../../../src/system/deadline.ts';
 import { LocalServer } from '../../../src/postgres/local-server.ts';
-import { isAlive } from '../../../src/postgres/process-table.ts';
+import { isAlive } from '../../../src/system/process-table.ts';
 import { PostgresBench, type PostgresMember } from '../../support/postgres-member.ts';
 import { eventually, realClock } from '../../support/real-clock.ts';
 

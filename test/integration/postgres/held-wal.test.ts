@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { lsn, LSN_ZERO } from '../../../src/core/model/lsn.ts';
 import { judgeDivergence, localEndOf } from '../../../src/core/recovery/divergence.ts';
-import { deadlineIn } from '../../../src/postgres/deadline.ts';
-import { localPlace } from '../../../src/postgres/sql-places.ts';
-import { StandbyTimeline } from '../../../src/postgres/standby-timeline.ts';
-import { segmentName } from '../../../src/postgres/wal-segments.ts';
-import { type StatusAnswer, statusAnswerFromText } from '../../../src/postgres/status-answer.ts';
-import { STATUS_QUERY } from '../../../src/postgres/status-query.ts';
+import { deadlineIn } from '../../../src/system/deadline.ts';
+import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
+import { StandbyTimeline } from '../../../src/postgres/status/standby-timeline.ts';
+import { segmentName } from '../../../src/postgres/wal/wal-segments.ts';
+import { type StatusAnswer, statusAnswerFromText } from '../../../src/postgres/status/status-answer.ts';
+import { STATUS_QUERY } from '../../../src/postgres/status/status-query.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually, realClock } from '../../support/real-clock.ts';
 

@@ -3,8 +3,8 @@ import { appendFileSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import type { StopPatience } from '../../../src/core/model/job.ts';
-import { signal } from '../../../src/postgres/kill-server.ts';
-import { bytesWritten } from '../../../src/postgres/process-table.ts';
+import { signal } from '../../../src/postgres/control/kill-server.ts';
+import { bytesWritten } from '../../../src/system/process-table.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 

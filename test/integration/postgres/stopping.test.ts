@@ -3,8 +3,8 @@ import { chownSync, copyFileSync, existsSync, readdirSync, rmSync, symlinkSync, 
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Clock } from '../../../src/ports/clock.ts';
-import { endArchivingAtExit } from '../../../src/postgres/last-archiving.ts';
-import { allProcesses, title } from '../../../src/postgres/process-table.ts';
+import { endArchivingAtExit } from '../../../src/postgres/wal/last-archiving.ts';
+import { allProcesses, title } from '../../../src/system/process-table.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 import { processesIn } from '../../support/processes.ts';

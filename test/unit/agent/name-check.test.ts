@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { checkName } from '../../../src/agent/name-check.ts';
-import { Refusal } from '../../../src/agent/refusal.ts';
+import { Refusal } from '../../../src/system/refusal.ts';
 import { FakeClock, FakeLog, FakeStore } from '../../support/runtime-ports.ts';
 
 const prefix = '/service/demo/';

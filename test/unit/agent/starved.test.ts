@@ -6,8 +6,8 @@ import { httpGet } from '../../../src/agent/http-peers.ts';
 import { probePostgres } from '../../../src/agent/probe-postgres.ts';
 import { SystemClock } from '../../../src/agent/system-clock.ts';
 import { apiClient } from '../../../src/api/client.ts';
-import { beatLine } from '../../../src/api/heartbeat-body.ts';
-import { heartbeatClient } from '../../../src/api/heartbeat-client.ts';
+import { beatLine } from '../../../src/api/peers/heartbeat-body.ts';
+import { heartbeatClient } from '../../../src/api/peers/heartbeat-client.ts';
 import { EtcdStore } from '../../../src/store/etcd-store.ts';
 import { fakeGateway, header, json } from '../../support/fake-gateway.ts';
 

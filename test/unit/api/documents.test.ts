@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { clusterDocument } from '../../../src/api/cluster-document.ts';
-import { situationOf } from '../../../src/api/situation.ts';
-import { statusDocument } from '../../../src/api/status-document.ts';
+import { clusterDocument } from '../../../src/api/status/cluster-document.ts';
+import { situationOf } from '../../../src/api/status/situation.ts';
+import { statusDocument } from '../../../src/api/status/status-document.ts';
 import { spacedJson } from '../../../src/core/layout/compact-json.ts';
 import type { Sender } from '../../../src/core/model/local-postgres.ts';
 import { aPrimary, aSnapshot, aStandby, aView, HELD, NOW_MS, type Told, TWO } from './snapshots.ts';

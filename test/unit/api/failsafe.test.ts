@@ -1,13 +1,13 @@
 // GET, POST and DELETE /failsafe, and who says that failsafe mode carries the cluster.
 import { describe, expect, test } from 'vitest';
-import type { Answer } from '../../../src/api/answer.ts';
+import type { Answer } from '../../../src/api/http/answer.ts';
 import { endpointFor } from '../../../src/api/contract.ts';
-import { forgetBody, promiseBody } from '../../../src/api/failsafe-body.ts';
-import { isReady } from '../../../src/api/probes.ts';
-import { queryFrom } from '../../../src/api/query.ts';
+import { forgetBody, promiseBody } from '../../../src/api/peers/failsafe-body.ts';
+import { isReady } from '../../../src/api/status/probes.ts';
+import { queryFrom } from '../../../src/api/http/query.ts';
 import { Meter } from '../../../src/api/metrics/meter.ts';
-import { situationOf } from '../../../src/api/situation.ts';
-import { statusDocument } from '../../../src/api/status-document.ts';
+import { situationOf } from '../../../src/api/status/situation.ts';
+import { statusDocument } from '../../../src/api/status/status-document.ts';
 import { lsn } from '../../../src/core/model/lsn.ts';
 import { configDesk, FakeDesk } from './a-desk.ts';
 import { aPrimary, aSnapshot, aStandby, aView, HELD, NOW_MS, type Told, TWO } from './snapshots.ts';

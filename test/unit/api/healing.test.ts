@@ -8,7 +8,7 @@ import { type ApiServer, createApiServer } from '../../../src/api/server.ts';
 import type { DivergenceRecord } from '../../../src/core/model/divergence-record.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import type { DeskOutcome } from '../../../src/ports/desk.ts';
-import { discardRecord, readRecords, walDirOf, writeRecord } from '../../../src/postgres/divergence-archive.ts';
+import { discardRecord, readRecords, walDirOf, writeRecord } from '../../../src/postgres/rewind/divergence-archive.ts';
 import type { PostgresOptions } from '../../../src/postgres/options.ts';
 import { realClock } from '../../support/real-clock.ts';
 import { configDesk, FakeDesk } from './a-desk.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { isHealthy } from '../../../src/api/health.ts';
-import { isAlive, isReady } from '../../../src/api/probes.ts';
-import { queryFrom } from '../../../src/api/query.ts';
-import { situationOf } from '../../../src/api/situation.ts';
+import { isHealthy } from '../../../src/api/status/health.ts';
+import { isAlive, isReady } from '../../../src/api/status/probes.ts';
+import { queryFrom } from '../../../src/api/http/query.ts';
+import { situationOf } from '../../../src/api/status/situation.ts';
 import type { LeaseState } from '../../../src/core/model/observation.ts';
 import { lsn } from '../../../src/core/model/lsn.ts';
 import { aPrimary, aSnapshot, aStandby, aView, HELD, NOW_MS, type Told, TWO } from './snapshots.ts';

@@ -16,10 +16,10 @@ import {
 } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { probePostgres } from '../../../src/agent/probe-postgres.ts';
-import { beatFrom, beatLine } from '../../../src/api/heartbeat-body.ts';
-import { heartbeatClient } from '../../../src/api/heartbeat-client.ts';
-import type { LineSink } from '../../../src/api/answer.ts';
-import { LineStreams } from '../../../src/api/line-stream.ts';
+import { beatFrom, beatLine } from '../../../src/api/peers/heartbeat-body.ts';
+import { heartbeatClient } from '../../../src/api/peers/heartbeat-client.ts';
+import type { LineSink } from '../../../src/api/http/answer.ts';
+import { LineStreams } from '../../../src/api/http/line-stream.ts';
 import type { ApiTls } from '../../../src/api/api-settings.ts';
 import { type ApiServer, createApiServer } from '../../../src/api/server.ts';
 import type { Beat } from '../../../src/core/model/leader-signs.ts';

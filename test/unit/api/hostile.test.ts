@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { createApiServer } from '../../../src/api/server.ts';
-import { Turnstile } from '../../../src/api/turnstile.ts';
+import { Turnstile } from '../../../src/api/http/turnstile.ts';
 import { exchanged } from '../../support/random-requests.ts';
 import { configDesk, FakeDesk } from './a-desk.ts';
 import { aPrimary, aSnapshot, aView, HELD, TWO } from './snapshots.ts';

@@ -3,7 +3,7 @@ import { exposition } from '../../../src/api/metrics/exposition.ts';
 import { Meter } from '../../../src/api/metrics/meter.ts';
 import { OWN_METRICS, readingOf } from '../../../src/api/metrics/own-metrics.ts';
 import { PATRONI_METRICS } from '../../../src/api/metrics/patroni-metrics.ts';
-import { situationOf } from '../../../src/api/situation.ts';
+import { situationOf } from '../../../src/api/status/situation.ts';
 import { aPrimary, aSnapshot, aStandby, aView, HELD, NOW_MS, type Told, TWO } from './snapshots.ts';
 
 const situation = (told: Told) => situationOf(aSnapshot({ view: aView(TWO), ...told }), NOW_MS);

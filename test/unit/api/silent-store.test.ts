@@ -1,11 +1,11 @@
 // What is answered while the store does not: from what was last known, and from PostgreSQL itself.
 import { expect, test } from 'vitest';
-import { clusterDocument } from '../../../src/api/cluster-document.ts';
-import { isHealthy } from '../../../src/api/health.ts';
-import { isAlive, isReady } from '../../../src/api/probes.ts';
-import { queryFrom } from '../../../src/api/query.ts';
-import { type Situation, situationOf } from '../../../src/api/situation.ts';
-import { statusDocument } from '../../../src/api/status-document.ts';
+import { clusterDocument } from '../../../src/api/status/cluster-document.ts';
+import { isHealthy } from '../../../src/api/status/health.ts';
+import { isAlive, isReady } from '../../../src/api/status/probes.ts';
+import { queryFrom } from '../../../src/api/http/query.ts';
+import { type Situation, situationOf } from '../../../src/api/status/situation.ts';
+import { statusDocument } from '../../../src/api/status/status-document.ts';
 import type { LeaseState } from '../../../src/core/model/observation.ts';
 import { lsn } from '../../../src/core/model/lsn.ts';
 import { decodeDynamicConfig } from '../../../src/core/settings/dynamic-config.ts';

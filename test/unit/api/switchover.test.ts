@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
-import type { Answer } from '../../../src/api/answer.ts';
+import type { Answer } from '../../../src/api/http/answer.ts';
 import { endpointFor } from '../../../src/api/contract.ts';
-import { queryFrom } from '../../../src/api/query.ts';
+import { queryFrom } from '../../../src/api/http/query.ts';
 import { Meter } from '../../../src/api/metrics/meter.ts';
-import { situationOf } from '../../../src/api/situation.ts';
+import { situationOf } from '../../../src/api/status/situation.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
 import { configDesk, FakeDesk, PEER } from './a-desk.ts';
 import { aPrimary, aSnapshot, aView, HELD, NOW_MS, TWO } from './snapshots.ts';

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { checkCommands } from '../../../src/config/check-commands.ts';
+import { checkCommands } from '../../../src/config/checks/check-commands.ts';
 import type { LocalConfig } from '../../../src/config/local-config.ts';
 import { decodeOver } from './written-config.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { LOCAL_DEFAULTS, SHARED_DEFAULTS } from '../../../src/config/defaults.ts';
-import { configJsonSchema, type JsonSchema } from '../../../src/config/json-schema.ts';
-import { type KeyTree, KNOWN_KEYS } from '../../../src/config/known-keys.ts';
+import { LOCAL_DEFAULTS, SHARED_DEFAULTS } from '../../../src/config/settings/defaults.ts';
+import { configJsonSchema, type JsonSchema } from '../../../src/config/settings/json-schema.ts';
+import { type KeyTree, KNOWN_KEYS } from '../../../src/config/settings/known-keys.ts';
 import { decodeDynamicConfig } from '../../../src/core/settings/dynamic-config.ts';
 import { REAL_WORLD } from '../../support/real-world.ts';
 import { decodeOver, decodeText } from './written-config.ts';

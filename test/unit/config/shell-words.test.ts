@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { shellWords } from '../../../src/config/shell-words.ts';
+import { shellWords } from '../../../src/config/values/shell-words.ts';
 
 test.each([
   ['/bin/cb.sh', ['/bin/cb.sh']],

@@ -1,6 +1,6 @@
 import { type Loaded, decodeFiles } from '../../../src/config/load.ts';
-import type { Environment } from '../../../src/config/environment.ts';
-import { readYaml } from '../../../src/config/yaml-file.ts';
+import type { Environment } from '../../../src/config/sources/environment.ts';
+import { readYaml } from '../../../src/config/yaml/yaml-file.ts';
 
 /** The least that a member needs, with nothing to remark on but what every such file lacks. */
 export const LEAST = `scope: batman

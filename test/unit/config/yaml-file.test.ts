@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { formatFinding } from '../../../src/config/finding.ts';
-import { readYaml } from '../../../src/config/yaml-file.ts';
+import { readYaml } from '../../../src/config/yaml/yaml-file.ts';
 
 /** Plain scalars as Patroni's loader reads them. */
 const SCALARS: readonly (readonly [string, unknown])[] = [

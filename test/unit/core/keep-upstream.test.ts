@@ -1,7 +1,7 @@
 // Whom a standby streams from while nobody can be asked, and what keeps one that has pledged from streaming.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
-import { note } from '../../../src/core/decide/note.ts';
+import { note } from '../../../src/core/decide/memory/note.ts';
 import type { FinishedJob, FollowTarget, Job, ServerSettings } from '../../../src/core/model/job.ts';
 import type { ControlState } from '../../../src/core/model/local-postgres.ts';
 import { unknown } from '../../../src/core/model/seen.ts';

@@ -3,9 +3,10 @@ import { decodeCluster, type StoredKey } from '../../../src/core/layout/decode-c
 import { recordFromJson } from '../../../src/core/layout/fields.ts';
 import { keysFor } from '../../../src/core/layout/keys.ts';
 import type { FailoverRequest } from '../../../src/core/model/cluster.ts';
-import { Aborted, Refusal } from '../../../src/ctl/refusal.ts';
+import { Aborted } from '../../../src/ctl/terminal/terminal.ts';
+import { Refusal } from '../../../src/system/refusal.ts';
 import type { ClusterReading, Session } from '../../../src/ctl/session.ts';
-import type { Terminal } from '../../../src/ctl/terminal.ts';
+import type { Terminal } from '../../../src/ctl/terminal/terminal.ts';
 
 export class FakeTerminal implements Terminal {
   readonly outLines: string[] = [];

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { loadCtlConfig } from '../../../src/ctl/ctl-config.ts';
-import { dcsFromUrl } from '../../../src/ctl/dcs-url.ts';
+import { dcsFromUrl } from '../../../src/ctl/cluster/dcs-url.ts';
 
 const folders: string[] = [];
 

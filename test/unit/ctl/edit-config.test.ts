@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { editConfig, type EditConfigOptions } from '../../../src/ctl/commands/edit-config.ts';
 import { withPair } from '../../../src/ctl/config-change.ts';
-import { unifiedDiff } from '../../../src/ctl/unified-diff.ts';
+import { unifiedDiff } from '../../../src/ctl/output/unified-diff.ts';
 import { aSession, BATMAN, type FakeSession } from './a-session.ts';
 
 const CONFIG = '{"ttl":30,"loop_wait":10,"postgresql":{"parameters":{"work_mem":"4MB"}}}';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
 import { type Action, manualFailover, type ManualFailoverOptions } from '../../../src/ctl/commands/manual-failover.ts';
-import { withZone } from '../../../src/ctl/local-time.ts';
+import { withZone } from '../../../src/ctl/output/local-time.ts';
 import { aSession, BATMAN, member, STREAMS, type Told } from './a-session.ts';
 
 const NONE = { cluster: 'batman', leader: undefined, candidate: undefined, scheduled: undefined, isForced: false };

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { pause } from '../../../src/ctl/commands/pause.ts';
-import { Refusal } from '../../../src/ctl/refusal.ts';
+import { Refusal } from '../../../src/system/refusal.ts';
 import { aSession, BATMAN, type FakeSession, type Told } from './a-session.ts';
 
 const OPTIONS = { cluster: 'batman', isPatient: false };

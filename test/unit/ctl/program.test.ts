@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import { etcdDcs } from '../../../src/ctl/etcd-dcs.ts';
+import { etcdDcs } from '../../../src/ctl/cluster/etcd-dcs.ts';
 import { exitCodeOf } from '../../../src/ctl/main.ts';
-import { Aborted, Refusal } from '../../../src/ctl/refusal.ts';
+import { Aborted } from '../../../src/ctl/terminal/terminal.ts';
+import { Refusal } from '../../../src/system/refusal.ts';
 import { aSession } from './a-session.ts';
 import { runCtl } from './run-ctl.ts';
 

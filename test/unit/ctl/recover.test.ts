@@ -3,7 +3,7 @@ import type { ApiReply } from '../../../src/api/client.ts';
 import { explainCandidates } from '../../../src/ctl/commands/explain-candidates.ts';
 import { flushSwitchover } from '../../../src/ctl/commands/flush-switchover.ts';
 import { recover } from '../../../src/ctl/commands/recover.ts';
-import { Refusal } from '../../../src/ctl/refusal.ts';
+import { Refusal } from '../../../src/system/refusal.ts';
 import { aSession, BATMAN } from './a-session.ts';
 
 const answered = (status: number, body: string): ApiReply => ({ kind: 'answered', status, body });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { decodeFiles } from '../../../src/config/load.ts';
-import { readYaml } from '../../../src/config/yaml-file.ts';
+import { readYaml } from '../../../src/config/yaml/yaml-file.ts';
 import { newPasswords } from '../../../src/demo/demo-record.ts';
 import { memberFileText } from '../../../src/demo/member-file.ts';
 

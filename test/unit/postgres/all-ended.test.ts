@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { allEnded } from '../../../src/postgres/all-ended.ts';
+import { allEnded } from '../../../src/system/all-ended.ts';
 
 test('results keep the order of the works', async () => {
   expect(await allEnded([nextTurn('late'), Promise.resolve(1)])).toEqual(['late', 1]);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { conninfo, conninfoPairs, upstreamFromConninfo } from '../../../src/postgres/conninfo.ts';
-import { pgpassText } from '../../../src/postgres/pgpass.ts';
+import { conninfo, conninfoPairs, upstreamFromConninfo } from '../../../src/postgres/sql/conninfo.ts';
+import { pgpassText } from '../../../src/postgres/conf/pgpass.ts';
 
 test('what libpq treats specially is escaped, and read back', () => {
   const text = conninfo({

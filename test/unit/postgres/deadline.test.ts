@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { deadlineIn, within } from '../../../src/postgres/deadline.ts';
+import { deadlineIn, within } from '../../../src/system/deadline.ts';
 import { realClock } from '../../support/real-clock.ts';
 
 const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { mountInTheWay, mountPointsFromText } from '../../../src/postgres/mount-points.ts';
+import { mountInTheWay, mountPointsFromText } from '../../../src/system/mount-points.ts';
 
 const TEXT = [
   '22 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw',

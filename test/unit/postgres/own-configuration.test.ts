@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { ConfigurationFiles } from '../../../src/postgres/configuration-files.ts';
+import { ConfigurationFiles } from '../../../src/postgres/conf/configuration-files.ts';
 import type { PostgresOptions } from '../../../src/postgres/options.ts';
 import { realClock } from '../../support/real-clock.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { confLine, confText, recoveryLinesOf, withoutSettings } from '../../../src/postgres/postgresql-conf.ts';
+import { confLine, confText, recoveryLinesOf, withoutSettings } from '../../../src/postgres/conf/postgresql-conf.ts';
 
 const conf = {
   include: 'postgresql.base.conf',

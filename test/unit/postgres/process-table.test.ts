@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { isReceiverTitle } from '../../../src/postgres/receiver-process.ts';
-import { allProcesses, isAlive, processStatFromText, readProcess } from '../../../src/postgres/process-table.ts';
+import { isReceiverTitle } from '../../../src/postgres/status/receiver-process.ts';
+import { allProcesses, isAlive, processStatFromText, readProcess } from '../../../src/system/process-table.ts';
 
 test('a name in /proc/PID/stat may hold spaces and parentheses', () => {
   const fields = Array.from({ length: 48 }, (_, index) => String(index + 5)).join(' ');

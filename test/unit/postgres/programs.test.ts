@@ -1,13 +1,13 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { majorVersionFromText } from '../../../src/postgres/binaries.ts';
-import { childEnvironment } from '../../../src/postgres/child-environment.ts';
-import { asAccount } from '../../../src/postgres/command.ts';
-import { deadlineIn } from '../../../src/postgres/deadline.ts';
-import { percentFromText } from '../../../src/postgres/jobs/clone.ts';
-import { fileTime } from '../../../src/postgres/file-time.ts';
+import { majorVersionFromText } from '../../../src/postgres/control/binaries.ts';
+import { childEnvironment } from '../../../src/system/child-environment.ts';
+import { asAccount } from '../../../src/system/as-account.ts';
+import { deadlineIn } from '../../../src/system/deadline.ts';
+import { percentFromText } from '../../../src/postgres/clone/clone.ts';
+import { fileTime } from '../../../src/system/file-time.ts';
 import { runHook } from '../../../src/postgres/jobs/hook.ts';
-import { title } from '../../../src/postgres/process-table.ts';
-import { programFailure, runProgram } from '../../../src/postgres/run-program.ts';
+import { title } from '../../../src/system/process-table.ts';
+import { programFailure, runProgram } from '../../../src/system/run-program.ts';
 import { eventually, realClock } from '../../support/real-clock.ts';
 
 test('neither our secrets nor libpq’s variables reach a child', () => {

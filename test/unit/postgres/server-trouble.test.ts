@@ -3,11 +3,11 @@ import { appendFileSync, closeSync, mkdtempSync, openSync, rmSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { deadlineIn } from '../../../src/postgres/deadline.ts';
-import { programOn } from '../../../src/postgres/left-overs.ts';
-import { troubleFromLine, TroubleReader } from '../../../src/postgres/server-trouble.ts';
-import { endOf } from '../../../src/postgres/wal-segments.ts';
-import { WalSummary } from '../../../src/postgres/wal-summary.ts';
+import { deadlineIn } from '../../../src/system/deadline.ts';
+import { programOn } from '../../../src/postgres/control/left-overs.ts';
+import { troubleFromLine, TroubleReader } from '../../../src/postgres/status/server-trouble.ts';
+import { endOf } from '../../../src/postgres/wal/wal-segments.ts';
+import { WalSummary } from '../../../src/postgres/rewind/wal-summary.ts';
 import { realClock } from '../../support/real-clock.ts';
 
 const stamp = '2026-11-26 04:10:00.123 UTC [4711] ';

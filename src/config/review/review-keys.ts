@@ -1,0 +1,71 @@
+import { isSettingMap, type SettingMap } from '../../core/settings/read-settings.ts';
+import { locate, valueAt } from '../sources/config-document.ts';
+import { isMethodSection } from '../decode/decode-methods.ts';
+import { NAMED_MAX } from './first-few.ts';
+import { finding, type Path } from '../finding.ts';
+import { KNOWN_KEYS, type KeyTree, type KnownKey, OPEN_SECTIONS } from '../settings/known-keys.ts';
+import { nearestName } from '../../core/settings/nearest-name.ts';
+import { suggestedKey, UNKNOWN_KEY } from './suggested-key.ts';
+import { type Report, warn } from '../report.ts';
+
+/** Says of each key that has no effect why it has none: unknown, or set in the wrong place. */
+export function reviewKeys(report: Report): void {
+  const unknown: Unknown[] = [];
+  reviewLevel({ path: [], tree: KNOWN_KEYS, map: report.document.map }, unknown, report);
+  tellUnknown(unknown, report);
+}
+
+interface Unknown {
+  readonly path: Path;
+  readonly siblings: KeyTree;
+}
+
+interface Level {
+  readonly path: Path;
+  readonly tree: KeyTree;
+  readonly map: SettingMap;
+}
+
+function reviewLevel({ path, tree, map }: Level, found: Unknown[], report: Report): void {
+  for (const [key, value] of Object.entries(map)) {
+    const below = [...path, key];
+    const known = Object.hasOwn(tree, key) ? tree[key] : undefined;
+    if (known === undefined && isMethodSection(below, report)) continue;
+    if (known === undefined) reviewUnknown(below, tree, found);
+    else if (known.use === 'shared') reviewShared(below, known, report);
+    else if (known.inner !== undefined && isSettingMap(value)) {
+      reviewLevel({ path: below, tree: known.inner, map: value }, found, report);
+    }
+  }
+}
+
+function reviewShared(path: Path, known: KnownKey, report: Report): void {
+  const value = valueAt(report.document, path);
+  if (value === null || value === known.fallback) return;
+  warn(report, {
+    path,
+    reason: 'has no effect in the file of one member: the cluster shares it',
+    remedy: 'PATCH /config sets it, or bootstrap.dcs in a new cluster',
+  });
+}
+
+function reviewUnknown(path: Path, siblings: KeyTree, unknown: Unknown[]): void {
+  const key = path.at(-1) ?? '';
+  const section = path.slice(0, -1).join('.');
+  if (OPEN_SECTIONS.includes(section) && nearestName(key, Object.keys(siblings)) === undefined) return;
+  unknown.push({ path, siblings });
+}
+
+function tellUnknown(unknown: readonly Unknown[], report: Report): void {
+  for (const { path, siblings } of unknown.slice(0, NAMED_MAX)) {
+    const remedy = suggestedKey(path.at(-1) ?? '', siblings, KNOWN_KEYS);
+    // Without the value: it may be a password under a misspelt key.
+    const location = locate(report.document, path);
+    report.findings.push(finding({ path, reason: UNKNOWN_KEY, remedy, location, severity: 'warning' }));
+  }
+  const [next] = unknown.slice(NAMED_MAX);
+  if (next === undefined) return;
+  const reason = `and ${unknown.length - NAMED_MAX} more keys that Kornak and Patroni do not know; they have no effect`;
+  const location = locate(report.document, next.path);
+  report.findings.push(finding({ path: [], reason, location, severity: 'warning' }));
+}

@@ -1,0 +1,81 @@
+import type { SettingMap } from '../../core/settings/read-settings.ts';
+import type { ConfigDocument } from './config-document.ts';
+import { VARIABLES, variableNamed } from './environment-variables.ts';
+import { type Finding, finding, type Location, type Path } from '../finding.ts';
+import { nearestName } from '../../core/settings/nearest-name.ts';
+import { variableValue } from './variable-value.ts';
+import { readYaml } from '../yaml/yaml-file.ts';
+import { pathKey } from '../yaml/yaml-places.ts';
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+/** Variables are understood under either prefix; ours wins where both are set. */
+const PREFIXES = ['PATRONI_', 'KORNAK_'] as const;
+/** The whole configuration, read elsewhere. */
+const WHOLE = 'CONFIGURATION';
+
+interface EnvironmentConfig {
+  /** What the variables set, as a patch over the file. */
+  readonly document: ConfigDocument;
+  readonly findings: readonly Finding[];
+}
+
+/** Reads the variables with our prefixes. Empty ones count as not set. */
+export function configFromEnvironment(env: Environment): EnvironmentConfig {
+  const places = new Map<string, Location>();
+  const map: Record<string, unknown> = {};
+  const unknown: string[] = [];
+  for (const { variable, suffix, text } of PREFIXES.flatMap((prefix) => given(env, prefix))) {
+    const known = variableNamed(suffix);
+    if (known === undefined) unknown.push(variable);
+    else {
+      setAt(map, known.path, variableValue(text, known.kind));
+      places.set(pathKey(known.path), { kind: 'variable', variable });
+    }
+  }
+  return { document: { map, places }, findings: unknown.length === 0 ? [] : [notActedOn(unknown)] };
+}
+
+interface Given {
+  readonly variable: string;
+  readonly suffix: string;
+  readonly text: string;
+}
+
+/** In the order of the table, where the later of two for one key counts; unknown ones first. */
+function given(env: Environment, prefix: string): readonly Given[] {
+  const order = Object.keys(VARIABLES);
+  return Object.entries(env)
+    .flatMap(([variable, text]) => {
+      const suffix = variable.startsWith(prefix) ? variable.slice(prefix.length) : '';
+      return ['', WHOLE].includes(suffix) || text === undefined || text === '' ? [] : [{ variable, suffix, text }];
+    })
+    .toSorted((a, b) => order.indexOf(a.suffix) - order.indexOf(b.suffix));
+}
+
+function setAt(map: Record<string, unknown>, path: Path, value: unknown): void {
+  const [key = '', ...rest] = path;
+  if (rest.length === 0) {
+    map[key] = value;
+    return;
+  }
+  const inner = { ...(map[key] as SettingMap | undefined) };
+  setAt(inner, rest, value);
+  map[key] = inner;
+}
+
+function notActedOn(variables: readonly string[]): Finding {
+  const named = variables.toSorted().map((variable) => {
+    const prefix = PREFIXES.find((one) => variable.startsWith(one)) ?? '';
+    const near = nearestName(variable.slice(prefix.length), Object.keys(VARIABLES));
+    return near === undefined ? variable : `${variable} (did you mean ${prefix}${near}?)`;
+  });
+  const reason = `environment variables that are not acted on: ${named.join(', ')}`;
+  return finding({ path: [], reason, severity: 'warning' });
+}
+
+/** The whole configuration as one YAML document in a variable; undefined where it is not set. */
+export function wholeConfiguration(env: Environment): ReturnType<typeof readYaml> | undefined {
+  const variable = PREFIXES.map((prefix) => prefix + WHOLE).findLast((name) => (env[name] ?? '') !== '');
+  return variable === undefined ? undefined : readYaml(env[variable] ?? '', variable);
+}

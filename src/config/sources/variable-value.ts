@@ -1,0 +1,37 @@
+import { parse } from 'yaml';
+import { booleanFromWord } from '../../core/settings/boolean-word.ts';
+import { integerFromText } from '../../core/settings/quantity.ts';
+import { isSettingMap } from '../../core/settings/read-settings.ts';
+import type { VariableKind } from './environment-variables.ts';
+import { YAML_DIALECT } from '../yaml/yaml-dialect.ts';
+
+/**
+ * What the text of a variable stands for: `a, b` is a list and `a: 1, b: 2` a map, each with or without its brackets. Text that
+ * is not of the kind stays text, so that its key is refused with the reason.
+ */
+export function variableValue(text: string, kind: VariableKind): unknown {
+  if (kind === 'number') return integerFromText(text) ?? text;
+  if (kind === 'flag') return booleanFromWord(text) ?? text;
+  if (kind === 'map') return mapFrom(text) ?? text;
+  if (kind === 'list' || (kind === 'format' && !/%\(\w+\)/.test(text))) return listFrom(text) ?? text;
+  return text;
+}
+
+function mapFrom(text: string): unknown {
+  const value = yamlValue(text.trim().startsWith('{') ? text : `{${text}}`);
+  return isSettingMap(value) ? value : undefined;
+}
+
+function listFrom(text: string): unknown {
+  const isList = text.trim().startsWith('-') || text.includes('[');
+  const value = yamlValue(isList ? text : `[${text}]`);
+  return Array.isArray(value) ? value : undefined;
+}
+
+function yamlValue(text: string): unknown {
+  try {
+    return parse(text, YAML_DIALECT);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,63 @@
+// The section `postgresql` of the dynamic configuration beneath a member's own: each key of the file replaces the shared one whole.
+import { isSettingMap, type SettingMap } from '../../core/settings/read-settings.ts';
+import { type ConfigDocument, mapAt } from './config-document.ts';
+import { decodeLocalConfig } from '../decode/decode-local-config.ts';
+import { formatFinding } from '../finding.ts';
+import { LOCAL_ONLY } from '../settings/known-keys.ts';
+import type { LocalConfig } from '../local-config.ts';
+
+export interface Combined {
+  /** undefined: the member's own part is of no use. */
+  readonly config: LocalConfig | undefined;
+  /** The shared keys that count. */
+  readonly taken: SettingMap;
+  /** What is wrong with shared keys. */
+  readonly warnings: readonly string[];
+}
+
+/** The core reads these from /config itself, and parameters are merged one by one. */
+const NOT_TAKEN = /^(parameters|use_slots|use_pg_rewind|remove_data_directory_on_\w+)$/;
+/** They choose programs that run with the agent's own rights, or where it writes. */
+const AS_THE_AGENT = ['callbacks', 'pre_promote', 'before_stop', 'bin_dir', 'bin_name', 'config_base_name'];
+
+export function postgresqlOf(document: SettingMap): SettingMap {
+  return isSettingMap(document['postgresql']) ? document['postgresql'] : {};
+}
+
+/** A shared key that cannot be used is left out. Whoever may write the store must not become root by that. */
+export function withShared(document: ConfigDocument, section: SettingMap, isRoot: boolean): Combined {
+  const own = mapAt(document, ['postgresql']);
+  const offered = Object.keys(section).filter(
+    (key) => section[key] !== null && (own[key] ?? null) === null && !LOCAL_ONLY.includes(key) && !NOT_TAKEN.test(key),
+  );
+  const barred = offered.filter((key) => isRoot && AS_THE_AGENT.includes(key));
+  const decoded = (keys: readonly string[]) => {
+    const taken = Object.fromEntries(keys.map((key) => [key, section[key]]));
+    return {
+      taken,
+      ...decodeLocalConfig({ map: { ...document.map, postgresql: { ...own, ...taken } }, places: new Map() }),
+    };
+  };
+  const warnings = barred.map(
+    (key) =>
+      `postgresql.${key}: is not taken from the store by an agent that runs as root; put it into the member's own file`,
+  );
+  // A key that the schema refuses hides what decoders have against others, so each round leaves some out.
+  for (let keys = offered.filter((key) => !barred.includes(key)); ;) {
+    const { config, taken, findings } = decoded(keys);
+    const ofShared = findings.filter(({ path }) => keys.some((key) => isBelow(path, key)));
+    const errors = ofShared.filter(({ severity }) => severity === 'error');
+    if (errors.length === 0)
+      return {
+        config: config ?? decoded([]).config,
+        taken: config === undefined ? {} : taken,
+        warnings: [...warnings, ...ofShared.map(formatFinding)],
+      };
+    warnings.push(...errors.map((found) => `${formatFinding(found)}; ignored`));
+    keys = keys.filter((key) => !errors.some(({ path }) => isBelow(path, key)));
+  }
+}
+
+function isBelow(path: string, key: string): boolean {
+  return `${path}.`.startsWith(`postgresql.${key}.`);
+}

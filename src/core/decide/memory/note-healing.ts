@@ -1,0 +1,98 @@
+import { leaderMember } from '../../layout/decode-cluster.ts';
+import { revised } from '../../model/changed.ts';
+import type { Detour } from '../../model/healing.ts';
+import type { FinishedJob } from '../../model/job.ts';
+import type { StandbyStatus } from '../../model/local-postgres.ts';
+import { LSN_ZERO } from '../../model/lsn.ts';
+import type { Memory } from '../../model/memory.ts';
+import type { Observation } from '../../model/observation.ts';
+import { known } from '../../model/seen.ts';
+import { LIMITS } from '../limits.ts';
+
+type HealingFacts = Pick<
+  Memory,
+  'healing' | 'reclone' | 'recorded' | 'asideRefused' | 'notStreamingSinceMs' | 'progress'
+>;
+
+const WELL: HealingFacts = {
+  healing: undefined,
+  reclone: undefined,
+  recorded: undefined,
+  asideRefused: undefined,
+  notStreamingSinceMs: undefined,
+  progress: undefined,
+};
+
+/** How a standby gets on. Whoever leads, or follows and replays, is well: what was done about it before counts no more. */
+export function noteHealing(before: Memory, obs: Observation): Memory {
+  const mem = before.detour !== undefined && isOver(before.detour, obs) ? { ...before, detour: undefined } : before;
+  const sql = known(obs.postgres.sql);
+  if (sql?.kind === 'primary') return revised(mem, WELL);
+  const progress = sql === undefined ? mem.progress : progressOf(mem, sql, obs.nowMs);
+  if (sql === undefined || !follows(obs)) return revised(mem, { progress, notStreamingSinceMs: sinceMs(mem, obs) });
+  const isAsked = mem.reclone?.cause === 'reinitialize';
+  if (isReplayStuck(sql, progress, obs.nowMs)) return revised(mem, { progress, notStreamingSinceMs: undefined });
+  return revised(mem, { ...WELL, progress, ...(isAsked ? { reclone: mem.reclone } : {}) });
+}
+
+/** Measured by where the upstream is now: it may keep no slot for a member that does not name it. */
+function isOver({ reign, hasFailed }: Detour, { postgres, cluster, self }: Observation): boolean {
+  const view = known(cluster);
+  if (view === undefined) return false;
+  if (view.leader?.reign !== reign) return true;
+  const sql = known(postgres.sql);
+  if (sql?.kind !== 'standby' || sql.receiver?.status !== 'streaming') return false;
+  const upstream = view.members.find(({ name }) => name === self.tags['replicatefrom']);
+  return hasFailed || sql.receivedLsn >= (upstream?.data.xlogLocation ?? LSN_ZERO);
+}
+
+/** It streams; or it is tagged never to, and has got onto the timeline of the leader by the archive. */
+export function follows({ postgres, self, cluster }: Observation): boolean {
+  const sql = known(postgres.sql);
+  if (sql?.kind !== 'standby') return false;
+  if (sql.receiver?.status === 'streaming') return true;
+  const view = known(cluster);
+  if (self.tags['nostream'] !== true || view === undefined || postgres.trouble?.kind === 'diverged') return false;
+  const leader = leaderMember(view);
+  // The leader of a standby cluster streams whatever its tags say.
+  return leader?.name !== self.name && leader?.data.timeline === sql.timeline;
+}
+
+function sinceMs(mem: Memory, obs: Observation): number | undefined {
+  const leader = known(obs.cluster)?.leader;
+  const followsNobody = leader?.name === obs.self.name && mem.lastConfig?.standbyCluster === undefined;
+  if (leader === undefined || followsNobody) return undefined;
+  return mem.notStreamingSinceMs ?? obs.nowMs;
+}
+
+function progressOf({ progress }: Memory, { receivedLsn, replayedLsn }: StandbyStatus, nowMs: number) {
+  const isSame = progress?.receivedLsn === receivedLsn && progress.replayedLsn === replayedLsn;
+  return isSame ? progress : { receivedLsn, replayedLsn, atMs: nowMs };
+}
+
+/** It has WAL that it does not replay, and has replayed nothing for long. */
+export function isReplayStuck(
+  { receivedLsn, replayedLsn }: StandbyStatus,
+  progress: Memory['progress'],
+  nowMs: number,
+): boolean {
+  if (progress === undefined || replayedLsn >= receivedLsn) return false;
+  return nowMs - progress.atMs > LIMITS.replayStuckMs;
+}
+
+interface AsideNoted {
+  readonly memory: Memory;
+  /** What people have not been told yet. */
+  readonly news: string | undefined;
+}
+
+/** Most often only people can help, so the reason is told once, stays in sight, and is tried at an easy pace. */
+export function noteSetAside(mem: Memory, { outcome, endedMs }: FinishedJob): AsideNoted {
+  if (outcome.kind === 'done') return { memory: { ...mem, holdOffMs: 0, asideRefused: undefined }, news: undefined };
+  const { why } = outcome;
+  const isKnown = mem.asideRefused === why;
+  const before = mem.healing?.why === why ? mem.healing : undefined;
+  const healing = before ?? { rung: 'clone' as const, tries: mem.cloneTries + 1, why, sinceMs: endedMs };
+  const memory = { ...mem, healing, asideRefused: why, holdOffMs: endedMs + LIMITS.holdOffMaxMs };
+  return { memory, news: isKnown ? undefined : why };
+}

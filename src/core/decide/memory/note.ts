@@ -1,0 +1,198 @@
+import { changed, revised } from '../../model/changed.ts';
+import type { JobKind } from '../../model/job.ts';
+import type { LocalPostgres } from '../../model/local-postgres.ts';
+import type { Memory, RoleSeen } from '../../model/memory.ts';
+import type { Observation } from '../../model/observation.ts';
+import { known } from '../../model/seen.ts';
+import type { ClusterView } from '../../model/cluster.ts';
+import { memberSlotsSeen, type MemberSlotsSeen } from '../../slots/member-slots-seen.ts';
+import { failsafeSeen, pledgingVoters } from '../failsafe/failsafe.ts';
+import { LIMITS } from '../limits.ts';
+import { noteRestarts } from './note-restarts.ts';
+import { noteCrash } from './note-crash.ts';
+import { noteSyncNames } from './note-sync-names.ts';
+import { noteHealth } from './note-health.ts';
+import { isSlotStep } from '../slots/slot-chores.ts';
+import { follows, noteHealing } from './note-healing.ts';
+import { type Noted, noteEnded } from './note-ended.ts';
+
+function roleNow(postgres: LocalPostgres, mem: Memory): RoleSeen {
+  const sql = known(postgres.sql);
+  if (sql !== undefined) return sql.kind === 'primary' ? 'primary' : 'replica';
+  if (mem.role !== 'none' || postgres.data.kind !== 'cluster') return mem.role;
+  const { state } = postgres.data.control;
+  if (state === 'in archive recovery' || state === 'shut down in recovery') return 'replica';
+  return state === 'shut down' && postgres.data.standbySignal ? 'replica' : 'primary';
+}
+
+function streams({ sql }: LocalPostgres): boolean {
+  return sql.kind === 'seen' && sql.value.kind === 'standby' && sql.value.receiver?.status === 'streaming';
+}
+
+function loginRefusal(mem: Memory, { loginRefused }: LocalPostgres, answered: boolean): string | undefined {
+  return mem.wasLetIn || answered ? undefined : (loginRefused ?? mem.loginRefused);
+}
+
+/** A plan that ended early may not have come to them. Not without a reason: to be told them again calls on_reload. */
+function mayLackSettings({ gaveSettings }: Memory, { undone, postgres, job }: Observation): boolean {
+  if (postgres.postmaster === undefined && job === undefined) return true;
+  return gaveSettings && undone !== undefined && !isSlotStep(undone);
+}
+
+/** Work that stops the server, or that is done while it is down. */
+const DOWN_JOBS: ReadonlySet<JobKind> = new Set([
+  'stop',
+  'recoverCrash',
+  'recordDivergence',
+  'rewind',
+  'clone',
+  'setAside',
+  'startPrimary',
+  'restart',
+  'copySlots',
+  'startStandby',
+]);
+
+function worksHere({ job, ended }: Observation): boolean {
+  return [job, ended].some((one) => one !== undefined && DOWN_JOBS.has(one.job.kind));
+}
+
+function notePause({ pause }: Memory, obs: Observation): Memory['pause'] {
+  const gone = obs.postgres.postmaster === undefined;
+  // What failed is not tried again in a pause: people may be mending that very directory.
+  const hasFailed = obs.job === undefined && obs.ended?.outcome.kind === 'failed';
+  return changed(pause, { downByUs: gone && !hasFailed && (pause.downByUs || worksHere(obs)) });
+}
+
+function noteServer(mem: Memory, obs: Observation): Memory {
+  const { postgres } = obs;
+  const answered = postgres.sql.kind === 'seen';
+  const gone = postgres.postmaster === undefined;
+  const busy = !answered && (postgres.starting || gone);
+  return revised(mem, {
+    role: roleNow(postgres, mem),
+    answeredMs: answered ? obs.nowMs : mem.answeredMs,
+    wasLetIn: mem.wasLetIn || answered,
+    loginRefused: loginRefusal(mem, postgres, answered),
+    pause: notePause(mem, obs),
+    startingSinceMs: busy ? (mem.startingSinceMs ?? obs.nowMs) : undefined,
+    rewindTries: follows(obs) ? 0 : mem.rewindTries,
+    received: noteReceived(mem, obs),
+    connectingSinceMs: connectingSince(mem, obs),
+    hasStreamed: mem.hasStreamed || streams(postgres),
+    syncMark: gone ? undefined : mem.syncMark,
+    appliedConfig: mayLackSettings(mem, obs) ? undefined : mem.appliedConfig,
+  });
+}
+
+function connectingSince({ connectingSinceMs }: Memory, { postgres, nowMs }: Observation): number | undefined {
+  const sql = known(postgres.sql);
+  const connects = sql?.kind === 'standby' && sql.receiverRuns && sql.receiver === undefined;
+  return connects ? (connectingSinceMs ?? nowMs) : undefined;
+}
+
+function noteReceived({ received }: Memory, { postgres, nowMs }: Observation): Memory['received'] {
+  const sql = known(postgres.sql);
+  if (sql?.kind !== 'standby') return sql === undefined ? received : undefined;
+  return received?.lsn === sql.receivedLsn ? received : { lsn: sql.receivedLsn, movedMs: nowMs };
+}
+
+/** What was stopped for a hand-over of one reign says nothing in the next. Only a release outlives the lease. */
+function noteSwitchover({ switchover }: Memory, { lease }: Observation): Memory['switchover'] {
+  const isOfNow = lease.kind === 'held' ? switchover?.reign === lease.reign : switchover?.releasedMs !== undefined;
+  return isOfNow ? switchover : undefined;
+}
+
+/** A primary that is not demoted yet leads as before. */
+function standbyLedNow({ lastConfig, standbyLedMs }: Memory, { postgres, nowMs }: Observation): number | undefined {
+  const isPrimary = known(postgres.sql)?.kind === 'primary';
+  return lastConfig?.standbyCluster === undefined || isPrimary ? standbyLedMs : nowMs;
+}
+
+/** A reign that is not held any more takes its claims with it. */
+function noteLease(mem: Memory, obs: Observation): Memory {
+  if (obs.lease.kind === 'held') {
+    const { reign } = obs.lease;
+    const sql = known(obs.postgres.sql);
+    const serving = sql?.kind === 'primary' ? reign : mem.servingReign;
+    // The same primary goes on under a key that was created again: there is no promotion to follow up.
+    const goesOn = sql?.kind === 'primary' && mem.servingReign !== undefined && mem.servingReign !== reign;
+    const checkpointed = goesOn && mem.checkpointReign === mem.servingReign;
+    return revised(mem, {
+      checkpointReign: checkpointed ? reign : mem.checkpointReign,
+      servingReign: serving === reign ? reign : undefined,
+      switchover: noteSwitchover(mem, obs),
+      pledge: undefined,
+      candidateSinceMs: undefined,
+      standbyLedMs: standbyLedNow(mem, obs),
+    });
+  }
+  return revised(mem, {
+    standbyLedMs: undefined,
+    servingReign: undefined,
+    switchover: noteSwitchover(mem, obs),
+    syncMark: undefined,
+    promoteTries: 0,
+    historyReign: undefined,
+    checkpointReign: undefined,
+  });
+}
+
+/** Only a leader says whose slots are kept. */
+function membersSeen(mem: Memory, obs: Observation, view: ClusterView): MemberSlotsSeen | undefined {
+  if (obs.lease.kind !== 'held') return undefined;
+  const ttlMs = (view.config.value ?? mem.lastConfig)?.memberSlotsTtlMs;
+  if (ttlMs === undefined) return mem.slots.membersSeen;
+  return memberSlotsSeen(mem.slots.membersSeen, {
+    reign: obs.lease.reign,
+    nowMs: obs.nowMs,
+    ttlMs,
+    topology: { members: view.members, leader: view.leader?.name },
+    retained: view.status.retainSlots,
+    wasSilent: mem.silentSinceMs !== undefined,
+  });
+}
+
+/** Copies that did not last under other leaders say little about this one. */
+function copyHoldOff({ slots, reignSeen }: Memory, { nowMs }: Observation, { reign }: ClusterView): number {
+  const isNewReign = reignSeen?.revision !== reign.revision;
+  return isNewReign ? Math.min(slots.copyHoldOffMs, nowMs + LIMITS.copyPauseOfReignMs) : slots.copyHoldOffMs;
+}
+
+/** In a standby cluster logical slots are dropped on purpose: copying them afterwards is no failure that is repeated. */
+function slotsNow(mem: Memory, obs: Observation, view: ClusterView): Memory['slots'] {
+  const isOfStandby = view.config.value?.standbyCluster !== undefined;
+  const pace = isOfStandby ? { copies: 0, copyHoldOffMs: 0 } : { copyHoldOffMs: copyHoldOff(mem, obs, view) };
+  const hasOriginals = obs.lease.kind === 'held' || known(obs.postgres.sql)?.kind === 'primary';
+  const hasCopies = !hasOriginals && (mem.slots.hasCopies || view.config.value?.useSlots === true);
+  return changed(mem.slots, { membersSeen: membersSeen(mem, obs, view), hasCopies, ...pace });
+}
+
+function noteReign({ reignSeen }: Memory, revision: number, nowMs: number): Memory['reignSeen'] {
+  return reignSeen?.revision === revision ? reignSeen : { revision, sinceMs: nowMs };
+}
+
+function noteView(mem: Memory, obs: Observation): Memory {
+  const view = known(obs.cluster);
+  if (view === undefined) return revised(mem, { silentSinceMs: mem.silentSinceMs ?? obs.nowMs });
+  const other = view.leader !== undefined && view.leader.name !== obs.self.name;
+  return revised(mem, {
+    silentSinceMs: undefined,
+    slots: slotsNow(mem, obs, view),
+    lastConfig: view.config.value ?? mem.lastConfig,
+    pledgingVoters: pledgingVoters(mem, view),
+    failsafe: failsafeSeen(mem, view, obs),
+    candidateSinceMs: view.leader !== undefined ? undefined : (mem.candidateSinceMs ?? obs.nowMs),
+    better: view.leader === undefined || mem.suspicion !== undefined ? mem.better : undefined,
+    reignSeen: noteReign(mem, view.reign.revision, obs.nowMs),
+    switchover: other && mem.switchover?.releasedMs !== undefined ? undefined : mem.switchover,
+  });
+}
+
+/** Takes the facts of an observation into memory before any rule looks at it. */
+export function note(obs: Observation, before: Memory): Noted {
+  const job = noteEnded(before, obs);
+  const server = noteCrash(noteSyncNames(noteServer(job.memory, obs), obs), obs);
+  const health = noteHealth(noteRestarts(noteView(noteLease(server, obs), obs), obs), obs);
+  return { memory: noteHealing(health.memory, obs), events: [...job.events, ...health.events] };
+}

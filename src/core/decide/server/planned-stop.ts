@@ -1,0 +1,17 @@
+// A server that is killed in its shutdown checkpoint needs longer to recover than it would have to end.
+import type { Job, StopPatience } from '../../model/job.ts';
+import type { Step } from '../../model/plan.ts';
+import { type Context, startJob } from '../context.ts';
+import { LIMITS } from '../limits.ts';
+
+/** `primary_stop_timeout` counts only with synchronous replication (contract). */
+export function stopPatience({ config, primary }: Context): StopPatience {
+  const isLimited = primary !== undefined && config.synchronousMode !== 'off' && config.primaryStopTimeoutMs > 0;
+  const totalMs = isLimited ? Math.min(config.primaryStopTimeoutMs, LIMITS.slowWorkMs) : LIMITS.plannedStopMs;
+  return { idleMs: LIMITS.stopMs, totalMs };
+}
+
+export function plannedStop(ctx: Context, job: Extract<Job, { kind: 'stop' }>): Step {
+  const patience = stopPatience(ctx);
+  return startJob(ctx, { ...job, patience }, patience.idleMs + patience.totalMs);
+}

@@ -1,0 +1,22 @@
+import type { ToldEvent } from '../../core/explain/failover-chain.ts';
+
+export function factsOf(evidence: ToldEvent['evidence']): readonly string[] {
+  return Object.entries(evidence).map(([name, value]) => `${name}=${factText(value)}`);
+}
+
+/** Clocks tell more digits than anybody reads. */
+function factText(value: unknown): string {
+  if (typeof value === 'string') return value;
+  return typeof value === 'number' ? String(Math.round(value)) : JSON.stringify(value);
+}
+
+export function eventFields({
+  kind,
+  member,
+  wallAt,
+  rule,
+  text,
+  evidence,
+}: ToldEvent): Readonly<Record<string, unknown>> {
+  return { kind, member, at: wallAt, rule, text, evidence };
+}

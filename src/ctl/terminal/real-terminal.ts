@@ -1,0 +1,145 @@
+import { createInterface, type Interface } from 'node:readline';
+import { readFile } from 'node:fs/promises';
+import { text } from 'node:stream/consumers';
+import colours from 'picocolors';
+import { ProgressLine } from '../output/progress-line.ts';
+import { Aborted } from './terminal.ts';
+import { Refusal } from '../../system/refusal.ts';
+import type { Terminal } from './terminal.ts';
+import { edited, paged } from './user-programs.ts';
+
+const UNCLEAR_MAX = 10;
+
+/** stdin may also be a pipe: scripts answer prompts through one. */
+export class RealTerminal implements Terminal {
+  #lines: AsyncIterator<string> | undefined;
+  #reader: Interface | undefined;
+  #isDeaf = false;
+  #sink: ((line: string) => void) | undefined;
+  readonly #progress = new ProgressLine();
+
+  constructor() {
+    // Such as `| head -1`. What was asked for is done all the same.
+    process.stdout.on('error', () => {
+      this.#isDeaf = true;
+    });
+  }
+
+  get isDeaf(): boolean {
+    return this.#isDeaf;
+  }
+
+  out(line: string): void {
+    this.#progress.wipe();
+    if (this.#sink === undefined) process.stdout.write(`${line}\n`);
+    else this.#sink(line);
+  }
+
+  table(lines: string): void {
+    if (this.#sink === undefined) this.out(lines);
+  }
+
+  divert(sink: ((line: string) => void) | undefined): void {
+    this.#sink = sink;
+  }
+
+  talk(line: string): void {
+    this.#progress.wipe();
+    process.stderr.write(`${line}\n`);
+  }
+
+  progress(what: string | undefined, part?: number): void {
+    this.#progress.set(what, part);
+  }
+
+  async ask(question: string, fallback?: string): Promise<string> {
+    const answer = (await this.#line(fallback === undefined ? question : `${question} [${fallback}]`)).trim();
+    return answer === '' ? (fallback ?? '') : answer;
+  }
+
+  async askSecret(question: string): Promise<string> {
+    if (!process.stdin.isTTY) return this.#line(question);
+    // A reader that takes the keys itself and has nowhere to show them.
+    const reader = createInterface({ input: process.stdin, terminal: true });
+    try {
+      return await this.#line(question, reader[Symbol.asyncIterator]());
+    } finally {
+      reader.close();
+      this.talk('');
+    }
+  }
+
+  async confirm(question: string): Promise<boolean> {
+    for (let tries = 0; tries < UNCLEAR_MAX; tries += 1) {
+      const answer = (await this.#line(`${question} [y/N]`)).trim().toLowerCase();
+      if (['y', 'yes'].includes(answer)) return true;
+      if (['', 'n', 'no'].includes(answer)) return false;
+      this.talk('Error: invalid input');
+    }
+    throw new Aborted();
+  }
+
+  async read(file: string): Promise<string> {
+    if (file === '-') return this.#progress.without(() => text(process.stdin));
+    try {
+      return await readFile(file, 'utf8');
+    } catch (error) {
+      throw new Refusal(`${file} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+    }
+  }
+
+  edit(before: string, name: string): Promise<string> {
+    if (!process.stdin.isTTY)
+      throw new Refusal('an editor needs a terminal: give the changes with -s, -p, --apply or --replace');
+    return this.#progress.without(() => edited(before, name));
+  }
+
+  page(diff: string): Promise<void> {
+    return this.#progress.without(() => {
+      const isWatched = process.stdout.isTTY && this.#sink === undefined;
+      if (!isWatched || !paged(diff.split('\n').map(coloured).join('\n'))) this.out(diff);
+    });
+  }
+
+  clear(): void {
+    if (process.stdout.isTTY) process.stdout.write('\u001B[H\u001B[2J\u001B[3J');
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      setTimeout(resolve, ms);
+    });
+  }
+
+  now(): Date {
+    return new Date();
+  }
+
+  /** Once the results are taken: what waits for a slow reader would be lost when the process ends. */
+  async close(): Promise<void> {
+    this.#progress.close();
+    this.#reader?.close();
+    await new Promise((resolve) => process.stdout.write('', resolve));
+  }
+
+  #typed(): AsyncIterator<string> {
+    this.#reader ??= createInterface({ input: process.stdin, terminal: false });
+    return (this.#lines ??= this.#reader[Symbol.asyncIterator]());
+  }
+
+  async #line(prompt: string, lines = this.#typed()): Promise<string> {
+    const next = await this.#progress.without(() => {
+      process.stderr.write(`${prompt}: `);
+      return lines.next();
+    });
+    if (next.done !== true) return next.value;
+    process.stderr.write('\n');
+    throw new Aborted('nobody answers: give the options that make prompts needless, such as --force');
+  }
+}
+
+function coloured(line: string): string {
+  if (line.startsWith('@@')) return colours.cyan(line);
+  if (line.startsWith('+')) return colours.green(line);
+  return line.startsWith('-') ? colours.red(line) : line;
+}

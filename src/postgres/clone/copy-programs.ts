@@ -1,0 +1,52 @@
+// Programs that fill the data directory: they may be anybody's, outlive the agent, and leave their work in memory.
+import { deadlineIn, poll } from '../../system/deadline.ts';
+import { JobFailure } from '../job-failure.ts';
+import { type JobContext, tool } from '../jobs/job-context.ts';
+import { signal } from '../control/kill-server.ts';
+import { allProcesses, hasVariable, isRunning, sharesMounts } from '../../system/process-table.ts';
+import { type ProgramResult, type ProgramRun, programFailure, runProgram } from '../../system/run-program.ts';
+import { unfinishedWork } from '../data/unfinished-mark.ts';
+
+/** Not `KORNAK_…`: a kornakctl that such a program calls would take it for a setting. */
+const MARK = 'FILLS_FOR_KORNAK';
+const LOOK_AGAIN_MS = 20;
+const END_MS = 10_000;
+
+/** Runs it so that it, and all that it starts, is known by its environment. */
+export function runFilling(
+  { options, deadline }: JobContext,
+  run: Omit<ProgramRun, 'runAs' | 'deadline'>,
+): Promise<ProgramResult> {
+  return runProgram({ ...run, env: { ...run.env, [MARK]: options.dataDir }, runAs: options.runAs, deadline });
+}
+
+/** Ends what still runs of work that broke off, whoever began it: it would write into the next copy. Throws where it does not end. */
+export async function endFilling({ options, deadline }: JobContext): Promise<void> {
+  if ((await unfinishedWork(options)) === undefined) return;
+  const { dataDir } = options;
+  const ended = new Set<number>();
+  const isQuiet = (): true | undefined => {
+    const found = allProcesses()
+      .filter((each) => isRunning(each) && each.pid !== process.pid)
+      .filter(({ pid }) => hasVariable(pid, MARK, dataDir) && sharesMounts(pid));
+    for (const { pid } of found) {
+      signal(pid, 'SIGKILL');
+      ended.add(pid);
+    }
+    return found.length === 0 || undefined;
+  };
+  // Work that was cancelled, or is late, is cleared away all the same.
+  const hasEnded = await poll(isQuiet, LOOK_AGAIN_MS, deadlineIn(deadline.clock, END_MS));
+  const pids = [...ended].join(', ');
+  if (hasEnded === undefined)
+    throw new JobFailure(`programs that fill ${dataDir} (pid ${pids}) do not end by SIGKILL; is its disk stuck?`);
+  if (ended.size > 0) options.note?.(`ended programs that still filled ${dataDir} (pid ${pids})`);
+}
+
+/** Puts a copy on disk, with its tablespaces and its WAL: `cp`, `tar` and `rsync` do not. Returns why that failed. */
+export async function syncCopy(context: JobContext): Promise<string | undefined> {
+  context.progress('writing the copy to disk');
+  const args = ['--sync-only', `--pgdata=${context.options.dataDir}`];
+  const result = await runFilling(context, { program: tool(context, 'initdb'), args });
+  return result.kind === 'exited' && result.code === 0 ? undefined : programFailure('initdb --sync-only', result);
+}

@@ -1,0 +1,18 @@
+import { createHash } from 'node:crypto';
+import { keepReplaced } from './keep-replaced.ts';
+import type { PostgresOptions } from '../options.ts';
+import { type FileTarget, readIfPresent, replaceIfChanged } from '../../system/write-file.ts';
+
+const SUM = / \[([0-9a-f]{8})\]$/m;
+
+/** Writes a file of ours with a sum at the end of its first line. One that somebody has edited since is kept aside first. */
+export async function writeGenerated(options: PostgresOptions, target: FileTarget, text: string): Promise<void> {
+  const before = (await readIfPresent(target.path)) ?? '';
+  const told = SUM.exec(before)?.[1];
+  if (told !== undefined && told !== sumOf(before.replace(SUM, ''))) await keepReplaced(options, target.path);
+  await replaceIfChanged(target, before, text.replace('\n', ` [${sumOf(text)}]\n`));
+}
+
+function sumOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 8);
+}

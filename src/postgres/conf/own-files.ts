@@ -1,0 +1,88 @@
+import { lstat, readdir, rename, rm } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { JobFailure } from '../job-failure.ts';
+import type { JobContext } from '../jobs/job-context.ts';
+import { programFailure, runProgram } from '../../system/run-program.ts';
+import { ensureDirectory, syncAll, syncDirectory } from '../../system/write-file.ts';
+
+/** What PostgreSQL itself, or this agent before each start, puts at the top of a data directory. */
+const NOT_OWN =
+  /^(PG_VERSION|base|global|log|lost\+found|pg_(?!hba\.conf|ident\.conf).*|postmaster\..*|postgresql\.auto\.conf|current_logfiles|backup_(label|manifest).*|tablespace_map.*|(standby|recovery)\.signal|promote|\.kornak.*)$/;
+/** Settings, certificates and keys are small; what is larger is no configuration. */
+const BYTES_MAX = 16 * 1024 * 1024;
+/** With owners, modes and links. */
+const COPY = ['--archive', '--remove-destination'];
+
+/**
+ * pg_rewind makes a data directory like its source's: it replaces the files that people wrote there, such as
+ * postgresql.base.conf, pg_hba.conf or a server's key, and removes those that the source does not have. They are kept beside it.
+ */
+export async function saveOwnFiles(context: JobContext): Promise<void> {
+  const { dataDir, runAs, note } = context.options;
+  await forgetOwnFiles(context);
+  // Under another name until all is there: stumps that a full disk leaves would be restored over a good copy.
+  const partial = partialOf(context);
+  await ensureDirectory(partial, runAs);
+  const paths = (await readdir(dataDir)).filter((name) => !NOT_OWN.test(name)).map((name) => join(dataDir, name));
+  const kept: string[] = [];
+  for (const path of paths) {
+    if ((await sizeOf(path)) <= BYTES_MAX) kept.push(path);
+    else note?.(`${path} is too large for a configuration: the rewind makes it like its source's`);
+  }
+  await copy(context, kept, partial);
+  await rename(partial, placeOf(context));
+  await syncDirectory(context.options.stateDir);
+  // What root once made there would keep pg_rewind from removing it, half-way.
+  if (runAs !== undefined)
+    await run(context, 'chown', ['--recursive', '--no-dereference', `${runAs.uid}:${runAs.gid}`], paths);
+}
+
+/** As they were before, where any were kept. What the source has beside them stays. */
+export async function restoreOwnFiles(context: JobContext): Promise<void> {
+  const place = placeOf(context);
+  // No link: as root it could lead to what the account of PostgreSQL may not read.
+  if ((await lstat(place).catch(() => undefined))?.isDirectory() !== true) return;
+  const kept = (await readdir(place)).map((name) => join(place, name));
+  await copy(context, kept, context.options.dataDir);
+}
+
+/** On disk when it returns: the originals go next. */
+async function copy(context: JobContext, paths: readonly string[], dir: string): Promise<void> {
+  await run(context, 'cp', [...COPY, `--target-directory=${dir}`], paths);
+  for (const path of paths) await syncAll(join(dir, basename(path)));
+  await syncDirectory(dir);
+}
+
+export async function forgetOwnFiles(context: JobContext): Promise<void> {
+  for (const path of [partialOf(context), placeOf(context)]) await rm(path, { recursive: true, force: true });
+}
+
+function partialOf(context: JobContext): string {
+  return `${placeOf(context)}.partial`;
+}
+
+function placeOf({ options }: JobContext): string {
+  return join(options.stateDir, 'before-rewind');
+}
+
+async function run(
+  { deadline }: JobContext,
+  program: string,
+  args: readonly string[],
+  paths: readonly string[],
+): Promise<void> {
+  if (paths.length === 0) return;
+  const result = await runProgram({ program, args: [...args, '--', ...paths], runAs: undefined, deadline });
+  if (result.kind !== 'exited' || result.code !== 0) throw new JobFailure(programFailure(program, result));
+}
+
+async function sizeOf(path: string): Promise<number> {
+  const found = await lstat(path);
+  if (!found.isDirectory()) return found.size;
+  let bytes = 0;
+  for (const name of await readdir(path)) {
+    bytes += await sizeOf(join(path, name));
+    if (bytes > BYTES_MAX) break;
+  }
+  return bytes;
+}

@@ -1,0 +1,32 @@
+// A copy of the dynamic configuration in the data directory, where Patroni has it: a store that was wiped gets it back from there.
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { compactJson } from '../../core/layout/compact-json.ts';
+import { recordFromJson } from '../../core/layout/fields.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { PostgresOptions } from '../options.ts';
+import { unfinishedWork } from '../data/unfinished-mark.ts';
+import { readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
+
+const FILE = 'patroni.dynamic.json';
+
+/** undefined: there is none that is known to be of this cluster. */
+export async function readSharedConfig(
+  where: Pick<PostgresOptions, 'dataDir' | 'stateDir'>,
+): Promise<JsonRecord | undefined> {
+  if ((await unfinishedWork(where)) !== undefined) return undefined;
+  return recordFromJson((await readIfPresent(join(where.dataDir, FILE))) ?? '');
+}
+
+export async function writeSharedConfig(
+  { dataDir, runAs }: Pick<PostgresOptions, 'dataDir' | 'runAs'>,
+  config: JsonRecord,
+): Promise<void> {
+  const mode = (await stat(dataDir)).mode & 0o640;
+  await writeFileIfChanged({ path: join(dataDir, FILE), mode, owner: runAs }, compactJson(config));
+}
+
+/** What came with a copy or a backup may be another cluster's. */
+export async function forgetSharedConfig({ dataDir }: PostgresOptions): Promise<void> {
+  await removeFile(join(dataDir, FILE));
+}

@@ -1,0 +1,128 @@
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Job, JobFacts } from '../../core/model/job.ts';
+import type { LogicalSlotCopy } from '../../core/model/logical-slot.ts';
+import { JobFailure } from '../job-failure.ts';
+import { putSlotFile, type SlotState } from './slot-files.ts';
+import { literal, type SqlConnection, withConnection } from '../sql/sql-connection.ts';
+import { localPlace } from '../sql/sql-places.ts';
+import { assertNotCancelled, type JobContext } from '../jobs/job-context.ts';
+import { rewindLogin } from '../rewind/rewind-login.ts';
+import { startStandby } from '../jobs/start.ts';
+import { stop } from '../jobs/stop.ts';
+
+type CopySlots = Extract<Job, { kind: 'copySlots' }>;
+
+interface Copy {
+  readonly state?: SlotState;
+  readonly flaw?: string;
+}
+
+interface Copies {
+  readonly states: readonly SlotState[];
+  /** Why others are not copied, or of no use yet. */
+  readonly flaws: readonly string[];
+}
+
+/**
+ * Logical slots of the leader, put into this standby's directory while it is stopped for a moment; then it is started again.
+ * One that cannot be copied fails the job, after the others are.
+ */
+export async function copySlots(context: JobContext, job: CopySlots): Promise<JobFacts> {
+  context.progress(`reading the logical slots ${namesOf(job.slots)} from ${job.from.member}`);
+  const { states, flaws } = await readCopies(context, job, await roomForSlots(context, job));
+  if (states.length === 0) throw new JobFailure(flaws.join('; '));
+  assertNotCancelled(context);
+  await stop(context, {
+    kind: 'stop',
+    mode: 'fast',
+    checkpointFirst: false,
+    why: `to copy the logical slots ${namesOf(states)}`,
+  });
+  for (const state of states) await putSlotFile(context.options, state);
+  const facts = await startStandby(context, { kind: 'startStandby', follow: job.follow, settings: job.settings });
+  if (flaws.length > 0) throw new JobFailure([`copied: ${namesOf(states)}`, ...flaws].join('; '));
+  return facts;
+}
+
+function namesOf(slots: readonly { readonly name: string }[]): string {
+  return slots.map(({ name }) => name).join(', ');
+}
+
+/** How many more it may have, now and after the restart: a server that finds too many does not start, and none can be dropped then. */
+async function roomForSlots({ options, deadline }: JobContext, { settings }: CopySlots): Promise<number> {
+  const text = "SELECT current_setting('max_replication_slots') AS most, count(*) AS used FROM pg_replication_slots";
+  const [row] = await withConnection(localPlace(options), 'slots', deadline, (sql) => sql.query(text, deadline));
+  const most = Number(row?.['most']);
+  return Math.min(most, Number(settings.parameters['max_replication_slots'] ?? most)) - Number(row?.['used']);
+}
+
+/** Everything that could speak against it is found out before the server is stopped. */
+async function readCopies(context: JobContext, { from, slots }: CopySlots, room: number): Promise<Copies> {
+  const { options, deadline } = context;
+  const place = { ...from.upstream, database: options.database, login: rewindLogin(context) };
+  return await withConnection(place, 'slots', deadline, async (sql) => {
+    await assertSource(context, from.member, sql);
+    const states: SlotState[] = [];
+    const flaws: string[] = [];
+    let left = room;
+    for (const slot of slots) {
+      const { state, flaw } = slot.isThere || left > 0 ? await readCopy(context, slot, sql) : noRoomFor(slot);
+      if (flaw !== undefined) flaws.push(flaw);
+      if (state === undefined) continue;
+      states.push(state);
+      if (!slot.isThere) left -= 1;
+    }
+    return { states, flaws };
+  });
+}
+
+function noRoomFor({ name }: LogicalSlotCopy): Copy {
+  return { flaw: `there is no room for the slot ${name}; raise max_replication_slots and restart this member` };
+}
+
+async function assertSource(context: JobContext, member: string, sql: SqlConnection): Promise<void> {
+  const { directory, binaries, deadline } = context;
+  const [row] = await sql.query(
+    'SELECT pg_is_in_recovery() AS standby, system_identifier::text AS id FROM pg_control_system()',
+    deadline,
+  );
+  if (row?.['standby'] !== false) throw new JobFailure(`${member} does not lead any more: its slots are not copied`);
+  const own = await directory.control(binaries.dir, 0, deadline);
+  if (typeof own === 'string') throw new JobFailure(own);
+  if (row['id'] !== own.control.systemId)
+    throw new JobFailure(`${member} belongs to another cluster: its slots are not copied`);
+}
+
+/** One that is defined otherwise than it should be would have to be thrown away and copied again for ever. */
+async function readCopy({ options, deadline }: JobContext, slot: LogicalSlotCopy, sql: SqlConnection): Promise<Copy> {
+  const { name, database, plugin } = slot;
+  const text =
+    `SELECT plugin::text AS plugin, database::text AS database, ` +
+    `encode(pg_read_binary_file('pg_replslot/' || slot_name || '/state'), 'base64') AS state, ` +
+    `right(pg_walfile_name(restart_lsn), 16) AS segment ` +
+    `FROM pg_replication_slots WHERE slot_type = 'logical' AND slot_name = ${literal(name)}`;
+  const [row] = await sql.query(text, deadline);
+  if (row === undefined) return { flaw: `the leader has no logical slot ${name} yet` };
+  if (row['plugin'] !== plugin || row['database'] !== database) {
+    const found = `${String(row['plugin'])} in ${String(row['database'])}`;
+    return {
+      flaw: `the leader's slot ${name} is for ${found}, the configuration says ${plugin} in ${database}; it is not copied`,
+    };
+  }
+  const state = { name, bytes: Buffer.from(textOf(row['state']), 'base64') };
+  if (await hasWal(options.dataDir, textOf(row['segment']))) return { state };
+  const flaw = `the WAL that the slot ${name} begins with is not here; it is copied anew once its consumer has moved the leader's on`;
+  // Without any copy a promotion would make the slot anew, and its consumer would miss changes without an error.
+  return slot.isThere ? { flaw } : { state, flaw };
+}
+
+/** A slot decodes from where its oldest transaction began. A standby that was cloned after that has no use for a copy yet. */
+async function hasWal(dataDir: string, segment: string): Promise<boolean> {
+  const files = await readdir(join(dataDir, 'pg_wal'));
+  return segment !== '' && files.some((file) => file.length === 24 && file.endsWith(segment));
+}
+
+function textOf(value: unknown): string {
+  return typeof value === 'string' ? value : '';
+}

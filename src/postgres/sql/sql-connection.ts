@@ -1,0 +1,225 @@
+import { Socket } from 'node:net';
+import type { ConnectionOptions } from 'node:tls';
+import { Client, type ClientConfig } from 'pg';
+import { type Deadline, remainingMs } from '../../system/deadline.ts';
+import { reasonOf } from '../job-failure.ts';
+import { OneAtATime } from '../../system/one-at-a-time.ts';
+import type { Login } from '../options.ts';
+import { tlsOptions, type Transport, transportsFor } from './sql-tls.ts';
+
+export interface SqlPlace {
+  readonly host: string;
+  readonly port: number;
+  readonly database: string;
+  readonly login: Login;
+  /** `database`: a replication connection that pg_hba treats as one to that database; `true`: one that it calls "replication". */
+  readonly replication?: 'database' | 'true';
+}
+
+/** With a name it is planned once for a connection. */
+type Statement = string | { readonly name: string; readonly text: string };
+
+/** What PostgreSQL, or the way to it, answered instead of a result. */
+export class SqlFailure extends Error {
+  override readonly name = 'SqlFailure';
+  /** SQLSTATE or the system's code (ECONNREFUSED, ENOENT); undefined for a missed deadline. */
+  readonly code: string | undefined;
+
+  constructor(message: string, code: string | undefined) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** Longer than any budget of ours: what the server does to a statement whose asker has gone. */
+const STATEMENT_TIMEOUT_MS = 5_000;
+/** Who was refused without TLS and let in with it: each refusal is a line in the server's log. */
+const needsTls = new Set<string>();
+/** Certificates may lie on a disk that does not answer. */
+const certificateReads = new OneAtATime();
+
+/**
+ * One connection, without hidden reconnecting. A question that misses its deadline ends the connection, because the driver
+ * would keep every later one waiting behind it.
+ */
+export class SqlConnection {
+  readonly #client: Client;
+  readonly #socket: Socket;
+  #isOpen = true;
+
+  private constructor(client: Client, socket: Socket) {
+    this.#client = client;
+    this.#socket = socket;
+  }
+
+  static async open(place: SqlPlace, purpose: string, deadline: Deadline): Promise<SqlConnection> {
+    const [first, second] = transportsFor(place.host, place.login);
+    const key = `${place.host} ${place.port} ${place.login.username}`;
+    const [one, other] = second === 'tls' && needsTls.has(key) ? [second, first] : [first, second];
+    try {
+      return await SqlConnection.#openBy(one, place, purpose, deadline);
+    } catch (error) {
+      if (other === undefined || !mayBeTheTransport(error)) throw error;
+      const connection = await SqlConnection.#openBy(other, place, purpose, deadline).catch((again: unknown) => {
+        throw isLoginError(error) ? error : again;
+      });
+      if (other === 'tls') needsTls.add(key);
+      else needsTls.delete(key);
+      return connection;
+    }
+  }
+
+  static async #openBy(
+    transport: Transport,
+    place: SqlPlace,
+    purpose: string,
+    deadline: Deadline,
+  ): Promise<SqlConnection> {
+    const ssl = transport === 'tls' && (await tlsInTime(place, deadline));
+    const socket = new Socket();
+    const client = new Client({ ...clientConfig(place, purpose, socket), ssl });
+    const connection = new SqlConnection(client, socket);
+    client.on('error', () => connection.destroy()); // Lost; whoever asks next is told.
+    client.on('end', () => {
+      connection.#isOpen = false;
+    });
+    await connection.#within(client.connect(), deadline, `connecting to ${place.host}:${place.port}`);
+    return connection;
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  /** The process that serves this connection. */
+  get backendPid(): number | undefined {
+    const client = this.#client;
+    return 'processID' in client && typeof client.processID === 'number' ? client.processID : undefined;
+  }
+
+  /** The rows of a statement, as texts by column. */
+  async query(text: Statement, deadline: Deadline): Promise<readonly Record<string, unknown>[]> {
+    const result = await this.#within(this.#client.query<Record<string, unknown>>(text), deadline, 'a statement');
+    return result.rows;
+  }
+
+  /** The first row's column of that name as text; undefined for NULL or no row. */
+  async value(text: Statement, column: string, deadline: Deadline): Promise<string | undefined> {
+    const found = (await this.query(text, deadline))[0]?.[column];
+    return typeof found === 'string' ? found : undefined;
+  }
+
+  onEnd(listener: () => void): void {
+    this.#client.once('end', listener);
+  }
+
+  destroy(): void {
+    this.#isOpen = false;
+    this.#socket.destroy();
+  }
+
+  async #within<T>(work: Promise<T>, deadline: Deadline, what: string): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const budgetMs = deadline.signal.aborted ? 0 : Math.round(remainingMs(deadline));
+      const onLate = (why: string): void => {
+        settle();
+        this.destroy();
+        reject(new SqlFailure(why, undefined));
+      };
+      const onAbort = (): void => onLate(`${what} was cancelled`);
+      const cancelTimer = deadline.clock.after(budgetMs, () => onLate(`no answer to ${what} within ${budgetMs} ms`));
+      const settle = (): void => {
+        cancelTimer();
+        deadline.signal.removeEventListener('abort', onAbort);
+      };
+      deadline.signal.addEventListener('abort', onAbort);
+      work.then(resolve, (error: unknown) => {
+        if (!isStatementError(error)) this.destroy();
+        reject(failureFrom(error));
+      });
+      work.then(settle, settle);
+    });
+  }
+}
+
+/** Opens a connection for one piece of work and closes it whatever comes of it. */
+export async function withConnection<T>(
+  place: SqlPlace,
+  purpose: string,
+  deadline: Deadline,
+  work: (connection: SqlConnection) => Promise<T>,
+): Promise<T> {
+  const connection = await SqlConnection.open(place, purpose, deadline);
+  try {
+    return await work(connection);
+  } finally {
+    connection.destroy();
+  }
+}
+
+export function literal(text: string): string {
+  return text.includes('\\') ? ` E'${text.replaceAll(/['\\]/g, '$&$&')}'` : `'${text.replaceAll("'", "''")}'`;
+}
+
+function clientConfig(place: SqlPlace, purpose: string, socket: Socket): ClientConfig {
+  const password = place.login.password?.reveal();
+  const config: ClientConfig & { replication?: string | undefined } = {
+    host: place.host,
+    port: place.port,
+    database: place.database,
+    user: place.login.username,
+    // Never undefined: the driver would look into the agent's own environment and home.
+    password: () => password ?? '',
+    application_name: `Kornak ${purpose}`,
+    stream: () => socket,
+    enableChannelBinding: place.login.options?.['channel_binding'] === 'require',
+    statement_timeout: STATEMENT_TIMEOUT_MS,
+    // A standby runs nothing that is serializable.
+    options: String.raw`-c search_path=pg_catalog -c default_transaction_isolation=read\ committed`,
+    replication: place.replication,
+  };
+  return config;
+}
+
+async function tlsInTime({ host, login }: SqlPlace, deadline: Deadline): Promise<ConnectionOptions> {
+  const read = await certificateReads
+    .run(() => tlsOptions(host, login), deadline)
+    .catch((error: unknown) => {
+      throw new SqlFailure(`the files for TLS cannot be read: ${reasonOf(error)}`, codeOf(error));
+    });
+  if (read === undefined) throw new SqlFailure('the files for TLS were not read in time', undefined);
+  return read.value;
+}
+
+function isLoginError(error: unknown): boolean {
+  return codeOf(error)?.startsWith('28') === true;
+}
+
+function mayBeTheTransport(error: unknown): boolean {
+  return isLoginError(error) || /SSL|TLS|certificate/i.test(reasonOf(error));
+}
+
+function failureFrom(error: unknown): SqlFailure {
+  return new SqlFailure(reasonOf(error), codeOf(error));
+}
+
+function codeOf(error: unknown): string | undefined {
+  if (!(error instanceof Error) || !('code' in error)) return undefined;
+  return typeof error.code === 'string' ? error.code : undefined;
+}
+
+/** The connection is still good: the server refused one statement. */
+function isStatementError(error: unknown): boolean {
+  const code = codeOf(error);
+  return code !== undefined && /^[0-9A-Z]{5}$/.test(code) && !/^(08|57P)/.test(code);
+}
+
+/** The server answers, and has no connection left. */
+export function isCrowded(error: unknown): boolean {
+  return error instanceof SqlFailure && error.code === '53300';
+}
+
+/** The postmaster answers, and turns everybody away: it starts, stops or recovers. */
+export function cannotConnectNow(error: unknown): boolean {
+  return error instanceof SqlFailure && error.code === '57P03';
+}

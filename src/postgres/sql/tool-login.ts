@@ -1,0 +1,45 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Upstream } from '../../core/model/local-postgres.ts';
+import { loginConninfo } from './conninfo.ts';
+import type { Login } from '../options.ts';
+import { writePgpass } from '../conf/pgpass.ts';
+import { writeFileIfChanged } from '../../system/write-file.ts';
+import type { JobContext } from '../jobs/job-context.ts';
+
+export interface ToolLogin {
+  /** Without secrets: it stands in the process list. */
+  readonly dsn: string;
+  readonly env: Readonly<Record<string, string>>;
+}
+
+interface Wanted {
+  readonly login: Login;
+  readonly upstream: Upstream;
+  /** Further keywords of libpq. */
+  readonly pairs?: Readonly<Record<string, string | undefined>>;
+}
+
+/** For a program that connects by libpq: its secrets lie in files for as long as the work takes. */
+export async function withToolLogin<T>(
+  { options, binaries }: JobContext,
+  { login, upstream, pairs }: Wanted,
+  work: (given: ToolLogin) => Promise<T>,
+): Promise<T> {
+  const passwords = join(options.stateDir, 'pgpass-tool');
+  const service = { path: join(options.stateDir, 'service-tool'), mode: 0o600, owner: options.runAs };
+  const passphrase = login.sslPassword?.reveal();
+  try {
+    await writePgpass(options, passwords, upstream, login);
+    if (passphrase !== undefined) await writeFileIfChanged(service, `[kornak]\nsslpassword=${passphrase}\n`);
+    return await work({
+      dsn: loginConninfo(login, { ...upstream, krbsrvname: options.krbsrvname, ...pairs }, binaries.majorVersion),
+      env: {
+        ...(login.password !== undefined && { PGPASSFILE: passwords }),
+        ...(passphrase !== undefined && { PGSERVICEFILE: service.path, PGSERVICE: 'kornak' }),
+      },
+    });
+  } finally {
+    for (const path of [passwords, service.path]) await rm(path, { force: true });
+  }
+}

@@ -1,0 +1,140 @@
+import { type ChildProcessByStdio, spawn } from 'node:child_process';
+import type { Readable, Writable } from 'node:stream';
+import { childEnvironment } from './child-environment.ts';
+import { asAccount } from './as-account.ts';
+import { atMost, type Deadline, remainingMs } from './deadline.ts';
+import type { SystemAccount } from './as-account.ts';
+import { spawned } from './spawned.ts';
+
+export interface ProgramRun {
+  readonly program: string;
+  readonly args: readonly string[];
+  readonly runAs: SystemAccount | undefined;
+  readonly deadline: Deadline;
+  readonly env?: Readonly<Record<string, string>>;
+  readonly input?: string;
+  readonly onStdout?: (chunk: string) => void;
+  readonly onStderr?: (chunk: string) => void;
+}
+
+export interface ProgramResult {
+  readonly kind: 'exited' | 'notStarted' | 'timedOut' | 'cancelled';
+  readonly code: number | null;
+  /** The last 64 KiB of each. */
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+type Child = ChildProcessByStdio<Writable, Readable, Readable>;
+
+const OUTPUT_CHARS_MAX = 65_536;
+/** Between asking a program to end and ending it. */
+const GRACE_MS = 2_000;
+/** What a program that has ended said is read until nothing came in so many looks: what it left behind may hold the pipes for ever. */
+const QUIET_LOOKS = 3;
+/** Or talk for ever. */
+const LOOKS_MAX = 20;
+const LOOK_MS = 50;
+
+/** Runs a program to its end, or ends it with all its children at the deadline. What it leaves in the background runs on. Never throws. */
+export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
+  const [program, args] = asAccount(run.runAs, run.program, run.args);
+  const env = childEnvironment(process.env, run.runAs !== undefined, run.env);
+  // In a group of its own, so that its children can be ended with it. Not in the data directory: kill() ends what works there.
+  const child = spawned(() => spawn(program, args, { cwd: '/', env, detached: true, stdio: ['pipe', 'pipe', 'pipe'] }));
+  if (typeof child === 'string') return { kind: 'notStarted', code: null, stdout: '', stderr: child };
+  return new Promise((resolve) => {
+    let [stdout, stderr] = ['', ''];
+    let end: 'exited' | 'timedOut' | 'cancelled' = 'exited';
+    const stop = watchEnd(child, run.deadline, (why) => {
+      end = why;
+    });
+    let [heard, looks] = [0, 0];
+    let cancelLook = (): void => {};
+    const settle = (kind: ProgramResult['kind'], code: number | null): void => {
+      stop();
+      cancelLook();
+      resolve({ kind, code, stdout, stderr });
+    };
+    const hearOut = (code: number | null, before: number, quietLooks: number): void => {
+      if (quietLooks === QUIET_LOOKS || (looks += 1) > LOOKS_MAX) return settle(end, code);
+      cancelLook = run.deadline.clock.after(LOOK_MS, () => hearOut(code, heard, heard === before ? quietLooks + 1 : 0));
+    };
+    child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
+      heard += 1;
+      stdout = (stdout + chunk).slice(-OUTPUT_CHARS_MAX);
+      run.onStdout?.(chunk);
+    });
+    child.stderr.setEncoding('utf8').on('data', (chunk: string) => {
+      heard += 1;
+      stderr = (stderr + chunk).slice(-OUTPUT_CHARS_MAX);
+      run.onStderr?.(chunk);
+    });
+    child.stdin.on('error', () => {}); // It ended without reading: its exit code tells.
+    child.stdin.end(run.input ?? '');
+    child.on('error', (error) => {
+      stderr = error.message;
+      settle('notStarted', null);
+    });
+    child.on('exit', (code) => {
+      if (end !== 'exited') return; // Its children are being ended too.
+      stop();
+      hearOut(code, heard, 0);
+    });
+    child.on('close', (code) => settle(end, code));
+  });
+}
+
+function watchEnd(child: Child, deadline: Deadline, onEnd: (why: 'timedOut' | 'cancelled') => void): () => void {
+  const end = (why: 'timedOut' | 'cancelled'): void => {
+    onEnd(why);
+    signalGroup(child, 'SIGTERM');
+    // Never called off: a child that holds no pipe may outlast the request, and the program itself.
+    deadline.clock.after(GRACE_MS, () => {
+      signalGroup(child, 'SIGKILL');
+      // A grandchild that left the group may hold the pipes for ever.
+      child.stdout.destroy();
+      child.stderr.destroy();
+    });
+  };
+  const onAbort = (): void => end('cancelled');
+  const cancelTimer = deadline.clock.after(remainingMs(deadline), () => end('timedOut'));
+  if (deadline.signal.aborted) onAbort();
+  else deadline.signal.addEventListener('abort', onAbort, { once: true });
+  return () => {
+    cancelTimer();
+    deadline.signal.removeEventListener('abort', onAbort);
+  };
+}
+
+function signalGroup(child: Child, signal: NodeJS.Signals): void {
+  if (child.pid === undefined) return;
+  try {
+    process.kill(-child.pid, signal);
+  } catch {
+    // All of it is gone.
+  }
+}
+
+/** What a failed program said, in a few lines, for a message. */
+export function programFailure(name: string, result: ProgramResult): string {
+  const said = lastLines(result.stderr === '' ? result.stdout : result.stderr, 8);
+  if (result.kind === 'notStarted') return `${name} could not be started: ${said}`;
+  if (result.kind === 'timedOut') return `${name} did not end in time and was ended; it had said: ${said}`;
+  if (result.kind === 'cancelled') return `${name} was cancelled`;
+  return `${name} failed (exit code ${result.code ?? 'none'}): ${said}`;
+}
+
+export function lastLines(text: string, count: number): string {
+  const lines = text.split(/[\r\n]+/).filter((line) => line.trim() !== '');
+  return lines.slice(-count).join('\n');
+}
+
+/** A question to a program that answers at once; undefined where it does not. */
+export async function askProgram(run: ProgramRun): Promise<string | undefined> {
+  const result = await runProgram({ ...run, deadline: atMost(run.deadline, 5_000) });
+  return result.kind === 'exited' && result.code === 0 ? result.stdout : undefined;
+}
+
+/** The remedy for a program of the user's that SIGKILL does not end. */
+export const UNKILLABLE = 'It hangs on a disk, or runs as another user (sudo): mend that disk, or end it by hand';
