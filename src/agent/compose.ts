@@ -148,7 +148,7 @@ function apiOf({ live, store, log }: Outset, desk: Desk, configDesk: ConfigDesk)
 }
 
 function portsOf({ live, store, clock, place: { dataDir, stateDir }, log }: Outset, options: PostgresOptions) {
-  const note = (text: string): void => log.of('watchdog').log('WARNING', text);
+  const note = (text: string, level: 'WARNING' | 'ERROR' = 'WARNING'): void => log.of('watchdog').log(level, text);
   return {
     store,
     postgres: new LocalServer(options),

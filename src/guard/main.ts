@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { DeadlineWatch } from './deadline-watch.ts';
 import { takeLock } from './exclusive-lock.ts';
 import { findPrey, killRound } from './kill-directory.ts';
+import { ALREADY_RUNNING_EXIT_CODE } from './protocol.ts';
 import { openQuietLog } from './quiet-log.ts';
 import { SocketServer } from './socket-server.ts';
 import { leaveStandbySignal } from './standby-signal.ts';
@@ -19,7 +20,7 @@ function main(dataDir: string, stateDir: string): void {
   const lock = takeLock(join(stateDir, 'guard.lock'));
   if (lock.kind !== 'taken') {
     log(lock.kind === 'held' ? `another guard (pid ${lock.byPid}) watches ${dataDir}` : `no lock: ${lock.why}`);
-    process.exitCode = 1;
+    process.exitCode = lock.kind === 'held' ? ALREADY_RUNNING_EXIT_CODE : 1;
     return;
   }
   // Not the directory of whoever started us: it may be one that we are to clear, or one to be unmounted.

@@ -1,6 +1,9 @@
 // What agent and guard say to each other: one JSON object a line, each request answered by a reply of the same id.
 // The types mirror ports/guard.ts; the guard imports nothing of ours, so that no other change can touch it.
 
+/** Exit code of a guard that finds another guard running for its data directory (EX_TEMPFAIL). */
+export const ALREADY_RUNNING_EXIT_CODE = 75;
+
 export interface WatchedPostmaster {
   readonly pid: number;
   readonly startTicks: number;

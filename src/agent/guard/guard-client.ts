@@ -12,6 +12,7 @@ import { startGuard } from './start-guard.ts';
 import type { GuardPlace } from './start-guard.ts';
 
 type Question = { readonly op: 'arm'; readonly order: GuardOrder } | { readonly op: 'disarm' | 'state' };
+type TroubleReporter = (text: string, level: 'WARNING' | 'ERROR') => void;
 
 const connectAgainMs = 20;
 /** A guard takes a tenth of a second to start; one that ends at once must not be started in a circle. */
@@ -24,7 +25,7 @@ const unsentBytesMax = 16_384;
 export class GuardClient implements Guard {
   readonly #place: GuardPlace;
   readonly #stateDirFd: number;
-  readonly #onTrouble: (text: string) => void;
+  readonly #onTrouble: TroubleReporter;
   readonly #waiting = new Map<number, (reply: Reply) => void>();
   #socket: Socket | undefined;
   #startedAt = Number.NEGATIVE_INFINITY;
@@ -33,7 +34,7 @@ export class GuardClient implements Guard {
   /** What the guard has said that it enforces; undefined also while it is being told something else. */
   #inForce: GuardOrder | undefined;
 
-  constructor(place: GuardPlace, onTrouble: (text: string) => void) {
+  constructor(place: GuardPlace, onTrouble: TroubleReporter) {
     this.#place = place;
     this.#onTrouble = onTrouble;
     this.#stateDirFd = openStateDir(place.stateDir);
@@ -72,7 +73,8 @@ export class GuardClient implements Guard {
     const reply = await this.#exchange(socket, question, patience);
     if (reply === undefined) return { kind: 'unanswered', why: `the guard gave no answer within ${budgetMs} ms` };
     if (reply.dataDir !== this.#place.dataDir) return { kind: 'unanswered', why: this.#ofAnother(reply.dataDir) };
-    if (reply.refused !== undefined) this.#onTrouble(`the guard refused to ${question.op}: ${reply.refused}`);
+    if (reply.refused !== undefined)
+      this.#onTrouble(`the guard refused to ${question.op}: ${reply.refused}`, 'WARNING');
     return { kind: 'ok', state: reply.state };
   }
 
@@ -167,8 +169,10 @@ export class GuardClient implements Guard {
     if (this.#isStarting || now - this.#startedAt < startAgainMs) return;
     this.#startedAt = now;
     this.#isStarting = true;
-    startGuard(this.#place, (why) => this.#onTrouble(`the guard could not be started: ${why}`))
-      .catch((error: unknown) => this.#onTrouble(`the guard could not be started: ${String(error)}`))
+    const report = (why: string): void =>
+      this.#onTrouble(`the guard could not be started, so this member cannot become primary: ${why}`, 'ERROR');
+    startGuard(this.#place, report)
+      .catch((error: unknown) => report(String(error)))
       .finally(() => (this.#isStarting = false));
   }
 }

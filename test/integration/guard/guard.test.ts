@@ -130,7 +130,7 @@ describe('the guard', () => {
       stdio: ['ignore', 'ignore', 'pipe'],
     });
     const said = once(present(second.stderr ?? undefined), 'data');
-    expect((await once(second, 'exit'))[0]).toBe(1);
+    expect((await once(second, 'exit'))[0]).toBe(75);
     expect(String((await said)[0])).toContain(`another guard (pid ${first})`);
     expect(await rig.client.state(5_000)).toMatchObject({ kind: 'ok' });
   });
