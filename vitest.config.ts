@@ -1,6 +1,6 @@
 import { defineConfig } from 'vitest/config';
 
-/** For `npm run test:rules`: the rule with this id never applies. */
+/** For scripts/without-rules.mjs: the rule with this id never applies. */
 const withoutRule = process.env['KORNAK_WITHOUT_RULE'];
 const ruleRemoval = {
   name: 'without-rule',
@@ -11,7 +11,7 @@ const ruleRemoval = {
       : undefined,
 };
 
-/** One project per kind of test, because each may take another time: see the scripts of package.json. */
+/** One project per folder of test/. docs/explain/testing.md says which tier runs it. */
 const project = (name: string, timeoutMs: number, { isolate = true, retry = 0 } = {}) => ({
   plugins: [ruleRemoval],
   test: {
@@ -37,8 +37,9 @@ export default defineConfig({
       project('sim', 120_000),
       project('launch', 60_000),
       project('contract', 60_000),
-      // Leases of seconds on a machine that somebody else may keep from running for seconds: the report names what was tried twice.
+      // A busy machine can stall for longer than a lease. The summary names every test that needed its retry.
       project('integration', 240_000, { retry: 1 }),
+      project('long', 240_000, { retry: 1 }),
     ],
   },
 });

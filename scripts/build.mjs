@@ -1,5 +1,5 @@
 // Builds dist/ from src/, and marks it with the moment the build began, so that the launchers can tell a stale build.
-// With --all it also compiles what no program needs: the simulation and the tests.
+// --sources also checks the simulation and the benchmarks; --all checks the tests as well.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
@@ -48,7 +48,7 @@ function bundle() {
   for (const name of readdirSync(bundles)) if (!made.has(join(bundles, name))) rmSync(join(bundles, name));
 }
 
-function build(all) {
+function build(extraProjects) {
   const dist = join(root, 'dist');
   const startedAt = new Date();
   dropOrphans(dist, join(root, 'src'));
@@ -59,7 +59,8 @@ function build(all) {
     writeFileSync(stamp, '');
     utimesSync(stamp, startedAt, startedAt);
   }
-  return all ? Math.max(status, compile(['.'])) : status;
+  return extraProjects.length > 0 ? Math.max(status, compile(extraProjects)) : status;
 }
 
-process.exitCode = build(process.argv.includes('--all'));
+const EXTRA_PROJECTS = { '--sources': ['src/sim', 'bench'], '--all': ['.'] };
+process.exitCode = build(EXTRA_PROJECTS[process.argv[2]] ?? []);

@@ -1,4 +1,4 @@
-// `npm run test:rules [-- ID…]`: takes the rules of the core away one at a time and runs the unit tests of the core, of which at
+// `node scripts/without-rules.mjs [ID…]`: takes the rules of the core away one at a time and runs the unit tests of the core, of which at
 // least one must fail then. Exit 1: a rule that no test misses.
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';

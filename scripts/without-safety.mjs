@@ -1,4 +1,4 @@
-// `npm run soak:removals [-- WORD]`: the rules of safety that no simulated run can miss are taken out of a copy of the sources, one at a
+// `node scripts/without-safety.mjs [WORD]`: the rules of safety that no simulated run can miss are taken out of a copy of the sources, one at a
 // time (removals.json), and the test named there must fail; with the rule in place it must pass. Exit 1: one did not.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -24,7 +24,7 @@ function node(copy, ...args) {
 
 /** `passes`, `fails`, or why it says nothing: a test that cannot be loaded has not missed anything. */
 function outcomeOf(copy, { test, name }) {
-  if (test.startsWith('test/integration/') && node(copy, 'scripts/build.mjs') !== 0) return 'does not build';
+  if (/^test\/(integration|long)\//.test(test) && node(copy, 'scripts/build.mjs') !== 0) return 'does not build';
   const report = join(copy, 'report.json');
   const pattern = name.replaceAll(/[^\w ]/g, '.');
   const flags = ['--retry=0', '--reporter=json', `--outputFile=${report}`];

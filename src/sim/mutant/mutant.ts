@@ -18,7 +18,7 @@ export interface Mutant {
   readonly name: string;
   /** What is gone. */
   readonly without: string;
-  /** It takes many seeds to be caught, as other mechanisms stand in for it: left to `npm run soak:mutants`. */
+  /** It takes many seeds to be caught, as other mechanisms stand in for it: left to `npm run sim -- --mutants --all`. */
   readonly isSlow?: true;
   /** Makes what the mechanism protects from more frequent. */
   readonly options?: (options: Options) => Options;

@@ -4,12 +4,12 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { RULES } from '../../src/core/decide/decide.ts';
-import { PAUSED_PROGRAMS } from '../../src/sim/fault/program-pauses.ts';
-import type { Summary } from '../../src/sim/summary.ts';
+import { RULES } from '../../../src/core/decide/decide.ts';
+import { PAUSED_PROGRAMS } from '../../../src/sim/fault/program-pauses.ts';
+import type { Summary } from '../../../src/sim/summary.ts';
 import { NEVER_SIMULATED, SELDOM_SIMULATED } from './never-simulated.ts';
 
-const root = join(import.meta.dirname, '../..');
+const root = join(import.meta.dirname, '../../..');
 const SEEDS = 500;
 const RUN_MS_MAX = 900_000;
 

@@ -1,0 +1,30 @@
+// The jobs of `npm run test:long`: every test file under test/long, and the programs listed here.
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { program, root, vitest, withPath } from './step.mjs';
+
+const script = (name, ...args) => program(name, 'npm', 'run', '--silent', ...args);
+const node = (name, ...args) => program(name, 'node', ...args);
+
+function testFiles() {
+  return readdirSync(join(root, 'test/long'), { recursive: true })
+    .filter((file) => file.endsWith('.test.ts'))
+    .map((file) => vitest(file.replace(/\.test\.ts$/, ''), '--project', 'long', `test/long/${file}`));
+}
+
+const PROGRAMS = [
+  node('sim/mutants', 'scripts/sim.mjs', '--mutants', '--all'),
+  node('sim/soak', 'scripts/sim.mjs', '--soak'),
+  node('removal/rules', 'scripts/without-rules.mjs'),
+  node('removal/safety', 'scripts/without-safety.mjs'),
+  { ...vitest('property/long', '--project', 'property'), env: { KORNAK_TEST_LONG: '1' } },
+  script('chaos/loopback', 'chaos', '--', '--mode', 'quorum'),
+  script('chaos/network', 'chaos', '--', '--net'),
+  ...['calm', 'config', 'heavy', 'memory'].map((name) => script(`soak/${name}`, `soak:${name}`)),
+];
+
+export function longJobs() {
+  return [...testFiles(), ...PROGRAMS]
+    .map((job) => (job.name.startsWith('sim/') ? withPath(process.env.SIM_NODE_BIN, job) : job))
+    .toSorted((a, b) => a.name.localeCompare(b.name, 'en'));
+}

@@ -1,0 +1,98 @@
+// Runs one step of a test tier and counts its results. A step is `{ name, command, env?, isVitest? }`.
+import { spawn } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { delimiter, join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const root = fileURLToPath(new URL('../..', import.meta.url));
+export const resultsDir = join(root, 'build/results');
+const KILL_GRACE_MS = 20_000;
+
+/** A step that counts as one test and passes if the command exits with 0. */
+export const program = (name, ...command) => ({ name, command });
+
+/** A step that runs vitest and counts its tests. */
+export const vitest = (name, ...args) => ({ name, command: ['vitest', 'run', ...args], isVitest: true });
+
+/** Runs the step with the programs in `directory` first on PATH, if a directory is given. */
+export const withPath = (directory, step) => (directory ? { ...step, path: directory } : step);
+
+function signalGroup(child, signal) {
+  try {
+    process.kill(-child.pid, signal);
+  } catch {
+    // The group has already exited.
+  }
+}
+
+function environmentOf({ env, path }) {
+  const directories = [path, join(root, 'node_modules/.bin'), process.env.PATH];
+  return { ...process.env, ...env, PATH: directories.filter(Boolean).join(delimiter) };
+}
+
+/** The command gets its own process group, so that the deadline and Ctrl-C also stop its children. */
+function execute([file, ...args], env, deadlineMs) {
+  return new Promise((resolve) => {
+    const child = spawn(file, args, { cwd: root, env, stdio: ['ignore', 'inherit', 'inherit'], detached: true });
+    let wasStopped = false;
+    let killTimer;
+    const stop = (signal) => {
+      wasStopped = true;
+      signalGroup(child, signal);
+      killTimer ??= setTimeout(() => signalGroup(child, 'SIGKILL'), KILL_GRACE_MS);
+    };
+    const deadlineTimer = setTimeout(stop, Math.max(0, deadlineMs - performance.now()), 'SIGTERM');
+    process.on('SIGINT', stop).on('SIGTERM', stop);
+    const finish = (status) => {
+      clearTimeout(deadlineTimer);
+      clearTimeout(killTimer);
+      process.off('SIGINT', stop).off('SIGTERM', stop);
+      resolve({ succeeded: status === 0 && !wasStopped, wasStopped });
+    };
+    child.on('error', (error) => {
+      console.error(`cannot run ${file}: ${error.message}`);
+      finish(1);
+    });
+    child.on('exit', finish);
+  });
+}
+
+function countTests(reportFile, succeeded) {
+  if (!existsSync(reportFile)) return { passed: 0, failed: 1 };
+  const report = JSON.parse(readFileSync(reportFile, 'utf8'));
+  const titlesOf = (matches) =>
+    report.testResults.flatMap(({ name, assertionResults }) =>
+      assertionResults.filter(matches).map(({ fullName }) => `${relative(root, name)}: ${fullName}`),
+    );
+  return {
+    passed: report.numPassedTests,
+    // A file that cannot be loaded, or an error outside any test, fails the run without failing a test.
+    failed: succeeded ? 0 : Math.max(1, report.numFailedTests),
+    skipped: report.numPendingTests,
+    failures: titlesOf(({ status }) => status === 'failed'),
+    // vitest keeps the errors of earlier attempts on a test that passed in the end.
+    retried: titlesOf(({ status, failureMessages }) => status === 'passed' && failureMessages.length > 0),
+  };
+}
+
+/** `deadlineMs` is on the clock of `performance.now()`. */
+export async function runStep(step, deadlineMs) {
+  const startedMs = performance.now();
+  const reportFile = join(resultsDir, `${step.name.replaceAll(/\W+/g, '-')}.json`);
+  mkdirSync(resultsDir, { recursive: true });
+  rmSync(reportFile, { force: true });
+  const reporters = step.isVitest ? ['--reporter=default', '--reporter=json', `--outputFile.json=${reportFile}`] : [];
+  const { succeeded, wasStopped } = await execute([...step.command, ...reporters], environmentOf(step), deadlineMs);
+  const counts = step.isVitest
+    ? countTests(reportFile, succeeded)
+    : { passed: Number(succeeded), failed: Number(!succeeded) };
+  const seconds = (performance.now() - startedMs) / 1000;
+  return { name: step.name, skipped: 0, failures: [], retried: [], ...counts, wasStopped, seconds };
+}
+
+/** Returns a function that tells whether SIGINT or SIGTERM has arrived since this call. */
+export function watchForInterrupt() {
+  let isInterrupted = false;
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (isInterrupted = true));
+  return () => isInterrupted;
+}
