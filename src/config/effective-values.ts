@@ -1,7 +1,8 @@
 // Every value that is in force on a member, and where it comes from.
 import { decodeDynamicConfig, type DynamicConfig } from '../core/settings/dynamic-config.ts';
 import { withoutSecrets } from '../core/settings/hidden-secrets.ts';
-import { isSettingMap, type SettingMap } from '../core/settings/read-settings.ts';
+import { isRecord } from '../core/model/json-record.ts';
+import type { SettingMap } from '../core/settings/read-settings.ts';
 import type { SettingsRole } from '../core/settings/role-settings.ts';
 import { serverParameters } from '../core/settings/server-parameters.ts';
 import type { EffectiveValue } from '../ports/config-desk.ts';
@@ -121,8 +122,8 @@ function sourceOf({ document, taken }: InForce, path: Path): string {
 function leaves(map: SettingMap, tree: KeyTree | undefined, path: Path = []): readonly Leaf[] {
   return Object.entries(map).flatMap(([key, value]): readonly Leaf[] => {
     const known = tree?.[key];
-    const isFree = tree === undefined || path[0] === 'tags' || (isSettingMap(value) && 'command' in value);
+    const isFree = tree === undefined || path[0] === 'tags' || (isRecord(value) && 'command' in value);
     if (value === null || (known === undefined ? !isFree : known.use === 'shared')) return [];
-    return isSettingMap(value) ? leaves(value, known?.inner, [...path, key]) : [[[...path, key], value]];
+    return isRecord(value) ? leaves(value, known?.inner, [...path, key]) : [[[...path, key], value]];
   });
 }

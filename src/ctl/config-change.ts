@@ -1,7 +1,8 @@
 // What edit-config makes of a configuration, apart from asking and writing.
 import { readYaml } from '../config/yaml/yaml-file.ts';
 import { formatFinding } from '../config/finding.ts';
-import { isSettingMap, type SettingMap } from '../core/settings/read-settings.ts';
+import { isRecord } from '../core/model/json-record.ts';
+import type { SettingMap } from '../core/settings/read-settings.ts';
 import { Refusal } from '../system/refusal.ts';
 
 const PARAMETERS = ['postgresql', 'parameters'];
@@ -38,6 +39,6 @@ function withValue(config: SettingMap, [key = '', ...rest]: readonly string[], v
   const others = Object.fromEntries(Object.entries(config).filter(([name]) => name !== key));
   if (rest.length === 0) return value === null ? others : { ...others, [key]: value };
   const found = config[key];
-  const inner = withValue(isSettingMap(found) ? found : {}, rest, value);
+  const inner = withValue(isRecord(found) ? found : {}, rest, value);
   return Object.keys(inner).length === 0 ? others : { ...others, [key]: inner };
 }

@@ -11,7 +11,8 @@ import type { Report } from '../config/report.ts';
 import { Redacted } from '../core/model/redacted.ts';
 import { booleanFromWord } from '../core/settings/boolean-word.ts';
 import { mergePatch } from '../core/settings/merge-patch.ts';
-import { isSettingMap, type SettingMap } from '../core/settings/read-settings.ts';
+import { isRecord } from '../core/model/json-record.ts';
+import type { SettingMap } from '../core/settings/read-settings.ts';
 import { dcsFromUrl } from './cluster/dcs-url.ts';
 import { Refusal } from '../system/refusal.ts';
 
@@ -158,7 +159,7 @@ function credentialsOf(section: SettingMap): BasicAuthentication | undefined {
 
 function mapOf(map: SettingMap, key: string): SettingMap {
   const value = map[key];
-  return isSettingMap(value) ? value : {};
+  return isRecord(value) ? value : {};
 }
 
 function textOf(map: SettingMap, key: string): string | undefined {

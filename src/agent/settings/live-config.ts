@@ -6,7 +6,8 @@ import { serverLayer, withServerLayer } from '../../config/sources/server-layer.
 import { READ_AT_START } from '../../config/settings/takes-effect.ts';
 import { postgresqlOf, withShared } from '../../config/sources/with-shared.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
-import { isSettingMap, type SettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+import type { SettingMap } from '../../core/settings/read-settings.ts';
 
 /** What the own file, and what the store, says for the server. */
 export type Layers = Readonly<Record<'local' | 'shared', SettingMap>>;
@@ -79,7 +80,7 @@ export class LiveConfig {
       shared,
       taken,
       config,
-      sharedParameters: isSettingMap(parameters) ? parameters : {},
+      sharedParameters: isRecord(parameters) ? parameters : {},
       warnings: [
         ...warnings.map((text) => `/config: ${text}`),
         ...(late === '' ? [] : [`not in force before a restart of the agent: ${late}`]),

@@ -1,7 +1,8 @@
 // One trial: what the own file or the store says for the server, against what is in use.
 import { isDeepStrictEqual } from 'node:util';
 import { controlledParameter, isFixedParameter } from '../../core/settings/controlled-parameters.ts';
-import { isSettingMap, type SettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { SETTINGS_ROLES, type SettingsRole } from '../../core/settings/role-settings.ts';
 import { serverParameters } from '../../core/settings/server-parameters.ts';
 import { shownValue } from '../../core/settings/setting-problem.ts';
@@ -68,7 +69,7 @@ async function correctLayers(
     if (asked[which] === undefined) continue;
     const layer = { ...asked[which] };
     const lines = [...ruleLines(layer, which, depth === 'start' ? inUse[which] : layer)];
-    for (const key of Object.keys(layer).filter((each) => OF_PARAMETERS.test(each) && isSettingMap(layer[each]))) {
+    for (const key of Object.keys(layer).filter((each) => OF_PARAMETERS.test(each) && isRecord(layer[each]))) {
       const found = await correctParameters(
         place,
         catalogue,
@@ -148,5 +149,5 @@ async function tryRoles(
 }
 
 function mapOf(value: unknown): SettingMap {
-  return isSettingMap(value) ? value : {};
+  return isRecord(value) ? value : {};
 }

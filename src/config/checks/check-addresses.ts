@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { isWildcard } from '../values/address.ts';
-import type { CheckOptions, Observed } from './check-environment.ts';
+import type { Observed } from './observed.ts';
 import type { HostPort, LocalConfig } from '../local-config.ts';
 
 const CONNECT_WAIT_MS = 2000;
@@ -10,7 +10,7 @@ const CONNECT_WAIT_MS = 2000;
 /** Whether the ports to listen on are free, and etcd answers. */
 export async function checkAddresses(
   config: LocalConfig,
-  { ignoresPorts }: Pick<CheckOptions, 'ignoresPorts'>,
+  { ignoresPorts }: { readonly ignoresPorts: boolean },
 ): Promise<readonly Observed[]> {
   const etcd = checkEtcd(config);
   if (ignoresPorts) return etcd;

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import type { Observed } from './check-environment.ts';
+import type { Observed } from './observed.ts';
 import type { Environment } from '../sources/environment.ts';
 import type { LocalConfig } from '../local-config.ts';
 

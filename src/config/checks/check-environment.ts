@@ -4,6 +4,7 @@ import { checkAddresses } from './check-addresses.ts';
 import { checkCommands } from './check-commands.ts';
 import { checkPrograms } from './check-programs.ts';
 import { dataDirectoryMajor } from './find-bin-dir.ts';
+import type { Observed } from './observed.ts';
 import { type Finding, finding, type Location, type Path } from '../finding.ts';
 import type { LocalConfig } from '../local-config.ts';
 
@@ -14,15 +15,6 @@ export interface CheckOptions {
   /** Do not look whether the ports are free. */
   readonly ignoresPorts: boolean;
   readonly place: (path: Path) => Location | undefined;
-}
-
-/** What a check found: without a severity where only `--strict` makes it an error. */
-export interface Observed {
-  readonly path: Path;
-  readonly value: unknown;
-  readonly reason: string;
-  readonly remedy?: string;
-  readonly severity: 'error' | 'warning' | 'unreachable';
 }
 
 /** Compares the configuration with the machine it is on. Changes nothing. */

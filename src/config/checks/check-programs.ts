@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Observed } from './check-environment.ts';
+import type { Observed } from './observed.ts';
 import type { Environment } from '../sources/environment.ts';
 import { dataDirectoryMajor, findBinDir, missingPrograms, PROGRAMS } from './find-bin-dir.ts';
 import type { LocalConfig } from '../local-config.ts';

@@ -1,6 +1,6 @@
 import type { Tags, TagValue } from '../../core/model/cluster.ts';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
-import { isSettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 import { type ConfigDocument, findingAt } from '../sources/config-document.ts';
 import { decodeBootstrap } from './decode-bootstrap.ts';
 import { decodeEtcd } from './decode-etcd.ts';
@@ -145,7 +145,7 @@ function decodeTag(name: string, value: unknown, report: Report): TagValue {
 
 function tagValue(value: unknown): TagValue {
   if (Array.isArray(value)) return value.map(tagValue);
-  if (isSettingMap(value)) {
+  if (isRecord(value)) {
     return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, tagValue(inner)]));
   }
   const isScalar = typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean';

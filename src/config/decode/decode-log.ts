@@ -1,4 +1,4 @@
-import { isSettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 import { DEFAULT_LOG, LOG_LEVELS, type LogConfig, type LogField, type LogLevel } from '../log-config.ts';
 import { type Report, warn } from '../report.ts';
 import type { LocalSchema } from '../settings/schema.ts';
@@ -44,7 +44,7 @@ function fieldsOf(format: string): readonly LogField[] {
 /** An attribute, or a map of attributes and the keys they get. */
 function listedFields(item: unknown, index: number, report: Report): readonly LogField[] {
   if (typeof item === 'string') return [{ attribute: item, key: item }];
-  const pairs = isSettingMap(item) ? Object.entries(item) : [];
+  const pairs = isRecord(item) ? Object.entries(item) : [];
   const fields = pairs.flatMap(([attribute, key]) => (typeof key === 'string' ? [{ attribute, key }] : []));
   if (pairs.length === 0 || fields.length < pairs.length) {
     const reason = 'must be an attribute, or one with the key it gets; left out';

@@ -1,5 +1,6 @@
 import { parameterText } from '../../core/settings/parameter-text.ts';
-import { isSettingMap, type SettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { valueAt } from '../sources/config-document.ts';
 import type { Path } from '../finding.ts';
 import type { BootstrapMethod, ReplicaMethod } from '../../core/model/user-programs.ts';
@@ -18,7 +19,7 @@ export function decodeBootstrapMethod(report: Report): BootstrapMethod | undefin
   const path = ['bootstrap', name];
   const section = valueAt(report.document, path);
   // As in the contract: a method without a section is passed over.
-  if (!isSettingMap(section)) return undefined;
+  if (!isRecord(section)) return undefined;
   const words = wordsOf(section['command'], [...path, 'command'], report);
   if (words === undefined) return undefined;
   const recovery = section['recovery_conf'];
@@ -28,7 +29,7 @@ export function decodeBootstrapMethod(report: Report): BootstrapMethod | undefin
     extras: extrasOf(section, BOOTSTRAP_OWN, path, report),
     withParams: !isTruthy(section['no_params']),
     keepsRecoveryConf: isTruthy(section['keep_existing_recovery_conf']),
-    recoveryConf: isSettingMap(recovery) ? textsOf(recovery, [...path, 'recovery_conf'], report) : undefined,
+    recoveryConf: isRecord(recovery) ? textsOf(recovery, [...path, 'recovery_conf'], report) : undefined,
   };
 }
 
@@ -55,7 +56,7 @@ export function decodeReplicaMethods(report: Report): readonly (typeof BASEBACKU
 /** Sections that say how to copy and are in no list: standby_cluster may name one of them at any time. */
 export function decodeNamedMethods(report: Report): Readonly<Record<string, ReplicaMethod>> {
   const section = valueAt(report.document, ['postgresql']);
-  const names = Object.keys(isSettingMap(section) ? section : {}).filter(
+  const names = Object.keys(isRecord(section) ? section : {}).filter(
     (name) => hasCommand(name, report) && !isListed(name, report),
   );
   const methods = names.map((name) => [name, replicaMethod(name, report)] as const);
@@ -72,13 +73,13 @@ function isListed(name: string, report: Report): boolean {
 
 function hasCommand(name: string, report: Report): boolean {
   const section = valueAt(report.document, ['postgresql', name]);
-  return isSettingMap(section) && Object.hasOwn(section, 'command');
+  return isRecord(section) && Object.hasOwn(section, 'command');
 }
 
 function replicaMethod(name: string, report: Report): ReplicaMethod | undefined {
   const path = ['postgresql', name];
   const section = valueAt(report.document, path);
-  const map = isSettingMap(section) ? section : {};
+  const map = isRecord(section) ? section : {};
   const words = wordsOf(map['command'] ?? name, [...path, 'command'], report);
   if (words === undefined) return undefined;
   const withParams = !isTruthy(map['no_params']);

@@ -1,4 +1,5 @@
-import { isSettingMap, type SettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { locate, valueAt } from '../sources/config-document.ts';
 import { isMethodSection } from '../decode/decode-methods.ts';
 import { NAMED_MAX } from './first-few.ts';
@@ -33,7 +34,7 @@ function reviewLevel({ path, tree, map }: Level, found: Unknown[], report: Repor
     if (known === undefined && isMethodSection(below, report)) continue;
     if (known === undefined) reviewUnknown(below, tree, found);
     else if (known.use === 'shared') reviewShared(below, known, report);
-    else if (known.inner !== undefined && isSettingMap(value)) {
+    else if (known.inner !== undefined && isRecord(value)) {
       reviewLevel({ path: below, tree: known.inner, map: value }, found, report);
     }
   }

@@ -1,4 +1,4 @@
-import { isSettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 import { valueAt } from '../sources/config-document.ts';
 import type { Path } from '../finding.ts';
 import { refuse, type Report } from '../report.ts';
@@ -11,5 +11,5 @@ export function reviewUnsupported(report: Report): void {
 }
 
 function isMap(report: Report, path: Path): boolean {
-  return isSettingMap(valueAt(report.document, path));
+  return isRecord(valueAt(report.document, path));
 }

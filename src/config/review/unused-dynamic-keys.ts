@@ -1,4 +1,5 @@
-import { isSettingMap, type SettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { NAMED_MAX } from './first-few.ts';
 import { DYNAMIC_KEYS, type KeyTree, LOCAL_ONLY } from '../settings/known-keys.ts';
 import { suggestedKey, UNKNOWN_KEY } from './suggested-key.ts';
@@ -13,7 +14,7 @@ const TOLD_ELSEWHERE = ['standby_cluster'];
  * contract has it.
  */
 export function unusedDynamicKeys(document: unknown): readonly string[] {
-  const unused = isSettingMap(document) ? unusedIn(document, DYNAMIC_KEYS, []) : [];
+  const unused = isRecord(document) ? unusedIn(document, DYNAMIC_KEYS, []) : [];
   const more = unused.length - NAMED_MAX;
   // What may have been meant is looked for only where it is told: of thousands that takes seconds.
   const lines = unused.slice(0, NAMED_MAX).map((say) => say());
@@ -26,7 +27,7 @@ function unusedIn(map: SettingMap, tree: KeyTree, path: readonly string[]): read
     const known = Object.hasOwn(tree, key) ? tree[key] : undefined;
     const below = [...path, key];
     if (known === undefined) return unknownAt(below, value, tree);
-    return known.inner !== undefined && isSettingMap(value) ? unusedIn(value, known.inner, below) : [];
+    return known.inner !== undefined && isRecord(value) ? unusedIn(value, known.inner, below) : [];
   });
 }
 
@@ -35,7 +36,7 @@ function unknownAt(path: readonly string[], value: unknown, siblings: KeyTree): 
   const isOfPostgresql = path.length === 2 && path[0] === 'postgresql';
   if (isOfPostgresql && LOCAL_ONLY.includes(key))
     return [() => line(path, "has no effect here: only a member's own file sets it", undefined)];
-  const isMethod = isOfPostgresql && isSettingMap(value) && Object.hasOwn(value, 'command');
+  const isMethod = isOfPostgresql && isRecord(value) && Object.hasOwn(value, 'command');
   return isMethod ? [] : [() => line(path, UNKNOWN_KEY, suggestedKey(key, siblings, DYNAMIC_KEYS))];
 }
 

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { Redacted } from '../../core/model/redacted.ts';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { durationMsFromText, integerFromText } from '../../core/settings/quantity.ts';
-import { isSettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 import { type ListenAddresses, splitHostPort, splitListen } from '../values/address.ts';
 import type { HostPort } from '../local-config.ts';
 import { shellWords } from '../values/shell-words.ts';
@@ -184,7 +184,7 @@ export function freeMap(description: string): z.ZodType<Readonly<Record<string, 
     .optional()
     .transform((value, context) => {
       if (value === undefined || value === null) return {};
-      return isSettingMap(value) ? value : complain(context, 'must be a map');
+      return isRecord(value) ? value : complain(context, 'must be a map');
     })
     .meta({ description, type: 'object' });
 }

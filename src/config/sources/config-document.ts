@@ -1,4 +1,5 @@
-import { isSettingMap, type SettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { type Finding, finding, type FindingDetails, type Location, type Path } from '../finding.ts';
 import { pathKey } from '../yaml/yaml-places.ts';
 
@@ -21,7 +22,7 @@ export function valueAt(document: ConfigDocument, path: Path): unknown {
   let value: unknown = document.map;
   for (const key of path) {
     if (Array.isArray(value)) value = value[Number(key)];
-    else value = isSettingMap(value) && Object.hasOwn(value, key) ? value[key] : undefined;
+    else value = isRecord(value) && Object.hasOwn(value, key) ? value[key] : undefined;
   }
   return value;
 }
@@ -29,7 +30,7 @@ export function valueAt(document: ConfigDocument, path: Path): unknown {
 /** The map at a path; empty where there is none. */
 export function mapAt(document: ConfigDocument, path: Path): SettingMap {
   const value = valueAt(document, path);
-  return isSettingMap(value) ? value : {};
+  return isRecord(value) ? value : {};
 }
 
 /** A finding about the value at a path, with that value and its place. */

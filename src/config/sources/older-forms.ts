@@ -1,10 +1,11 @@
 import { mergePatch } from '../../core/settings/merge-patch.ts';
-import { isSettingMap, type SettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+import type { SettingMap } from '../../core/settings/read-settings.ts';
 
 /** Moves keys from where early versions of Patroni had them, and images still put them, to where they stand today. */
 export function withoutOlderForms(map: SettingMap): SettingMap {
   const { postgresql: section } = map;
-  if (!isSettingMap(section)) return map;
+  if (!isRecord(section)) return map;
   const { name, scope: _, pg_rewind: rewind, ...rest } = section;
   const named = name === undefined ? map : { name, ...map };
   const { superuser, replication, ...others } = rest;

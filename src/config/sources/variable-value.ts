@@ -1,7 +1,7 @@
 import { parse } from 'yaml';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { integerFromText } from '../../core/settings/quantity.ts';
-import { isSettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 import type { VariableKind } from './environment-variables.ts';
 import { YAML_DIALECT } from '../yaml/yaml-dialect.ts';
 
@@ -19,7 +19,7 @@ export function variableValue(text: string, kind: VariableKind): unknown {
 
 function mapFrom(text: string): unknown {
   const value = yamlValue(text.trim().startsWith('{') ? text : `{${text}}`);
-  return isSettingMap(value) ? value : undefined;
+  return isRecord(value) ? value : undefined;
 }
 
 function listFrom(text: string): unknown {

@@ -1,5 +1,6 @@
 // The section `postgresql` of the dynamic configuration beneath a member's own: each key of the file replaces the shared one whole.
-import { isSettingMap, type SettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { type ConfigDocument, mapAt } from './config-document.ts';
 import { decodeLocalConfig } from '../decode/decode-local-config.ts';
 import { formatFinding } from '../finding.ts';
@@ -21,7 +22,7 @@ const NOT_TAKEN = /^(parameters|use_slots|use_pg_rewind|remove_data_directory_on
 const AS_THE_AGENT = ['callbacks', 'pre_promote', 'before_stop', 'bin_dir', 'bin_name', 'config_base_name'];
 
 export function postgresqlOf(document: SettingMap): SettingMap {
-  return isSettingMap(document['postgresql']) ? document['postgresql'] : {};
+  return isRecord(document['postgresql']) ? document['postgresql'] : {};
 }
 
 /** A shared key that cannot be used is left out. Whoever may write the store must not become root by that. */

@@ -1,4 +1,4 @@
-import { isSettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 
 /** Options for one of PostgreSQL's programs as the configuration lists them, turned into arguments. */
 interface OptionList {
@@ -15,7 +15,7 @@ const NAME = /^[A-Za-z][A-Za-z0-9-]*$/;
  */
 export function readOptionList(options: unknown, forbidden: readonly string[]): OptionList {
   const problems: string[] = [];
-  const list = Array.isArray(options) ? options.map((item: unknown) => item) : isSettingMap(options) ? [options] : [];
+  const list = Array.isArray(options) ? options.map((item: unknown) => item) : isRecord(options) ? [options] : [];
   if (list.length === 0 && options !== undefined && options !== null && !Array.isArray(options)) {
     problems.push('must be a list of options, or a map');
   }
@@ -39,7 +39,7 @@ function argumentFor({ name, value }: Option): string {
 }
 
 function readItem(item: unknown, problems: string[]): readonly Option[] {
-  const pairs = isSettingMap(item) ? Object.entries(item) : typeof item === 'string' ? [splitPair(item)] : [];
+  const pairs = isRecord(item) ? Object.entries(item) : typeof item === 'string' ? [splitPair(item)] : [];
   if (pairs.length === 0) problems.push('each option must be text, or a map of one key');
   return pairs.flatMap(([name, value]) => readPair(name, value, problems));
 }

@@ -1,5 +1,6 @@
 import { type Document, LineCounter, parseDocument } from 'yaml';
-import { isSettingMap, type SettingMap } from '../../core/settings/read-settings.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { type Finding, finding, type Location, type Path } from '../finding.ts';
 import { YAML_DIALECT } from './yaml-dialect.ts';
 import { yamlPlaces } from './yaml-places.ts';
@@ -45,7 +46,7 @@ export function readYaml(text: string, file: string): YamlFile {
     if (unusable !== undefined) return refused({ ...unusable, ...notYaml(unusable.code, '') });
     const map: unknown = document.toJS();
     if (map === null || map === undefined) return refused({ reason: 'is empty' });
-    return isSettingMap(map) ? { map, places, findings } : refused({ reason: 'must be a map of keys and values' });
+    return isRecord(map) ? { map, places, findings } : refused({ reason: 'must be a map of keys and values' });
   } catch {
     // The library throws for anchors that would expand without end.
     return refused({ reason: 'is not valid YAML: its anchors stand for too much' });

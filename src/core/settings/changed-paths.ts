@@ -1,11 +1,12 @@
 import { compactJson } from '../layout/compact-json.ts';
-import { isSettingMap, type SettingMap } from './read-settings.ts';
+import { isRecord } from '../model/json-record.ts';
+import type { SettingMap } from './read-settings.ts';
 
 /** Dotted paths at which two configurations differ, down to single parameters. Never a value: any may be a secret. */
 export function changedPaths(before: SettingMap, after: SettingMap, depth = 3): readonly string[] {
   return [...new Set([...Object.keys(before), ...Object.keys(after)])].flatMap((key) => {
     const [was = {}, is = {}] = [before[key], after[key]];
-    if (depth > 1 && isSettingMap(was) && isSettingMap(is))
+    if (depth > 1 && isRecord(was) && isRecord(is))
       return changedPaths(was, is, depth - 1).map((path) => `${key}.${path}`);
     return compactJson(was) === compactJson(is) ? [] : [key];
   });

@@ -1,6 +1,7 @@
 // A whole configuration as it may be shown, and the way back for one that was read, changed and handed in again.
 import { HIDDEN, masked } from './mask.ts';
-import { isSettingMap, type SettingMap } from './read-settings.ts';
+import { isRecord } from '../model/json-record.ts';
+import type { SettingMap } from './read-settings.ts';
 
 /** Narrower than for a message: programs compare what they read with what they want. */
 const SECRET_KEY =
@@ -52,5 +53,5 @@ function changedValue(value: unknown, path: readonly string[], change: Change, d
   if (typeof value === 'string' || typeof value === 'number') return change(value, path);
   if (depth > DEPTH_MAX) return value;
   if (Array.isArray(value)) return value.map((item: unknown) => changedValue(item, path, change, depth + 1));
-  return isSettingMap(value) ? changedMap(value, path, change, depth) : value;
+  return isRecord(value) ? changedMap(value, path, change, depth) : value;
 }

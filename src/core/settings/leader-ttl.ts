@@ -1,3 +1,4 @@
+import type { Setting } from './declaration.ts';
 import { durationMsFromText } from './quantity.ts';
 import { note, type SettingReader, valueOf } from './read-settings.ts';
 
@@ -13,7 +14,21 @@ const WITH_FAILSAFE_MS = 3_000;
 /** A watchdog with the timeout `ttl - safety_margin` needs a lease half as long again; nothing needs a longer one. */
 const OF_TTL = 1.5;
 
-const KEY = 'leader_ttl';
+/** The settings that the leader lease depends on. They are declared above it in dynamic-settings.ts. */
+type Earlier = {
+  readonly failsafeMode: boolean;
+  readonly ttlMs: number;
+};
+
+export const LEADER_TTL: Setting<number, Earlier> = {
+  key: 'kornak.leader_ttl',
+  types: ['duration'],
+  unit: 's',
+  default: OUTLASTS_ELECTION_MS / 1000,
+  min: LEADER_TTL_MS_MIN / 1000,
+  description: 'Lifetime of the leader lease, at most 1.5 * ttl. With failsafe_mode the default is 3.',
+  read: readLeaderTtlMs,
+};
 
 /** The longest that may be used beside that `ttl`. */
 export function leaderTtlMsMax(ttlMs: number): number {
@@ -21,20 +36,20 @@ export function leaderTtlMsMax(ttlMs: number): number {
 }
 
 /** `kornak.leader_ttl`, by default what fits the mode. One that cannot work rejects the whole document. */
-export function readLeaderTtlMs(reader: SettingReader, isFailsafe: boolean, ttlMs: number): number {
-  const fallbackMs = isFailsafe ? WITH_FAILSAFE_MS : OUTLASTS_ELECTION_MS;
-  const value = valueOf(reader, KEY);
+function readLeaderTtlMs(reader: SettingReader, key: string, { failsafeMode, ttlMs }: Earlier): number {
+  const fallbackMs = failsafeMode ? WITH_FAILSAFE_MS : OUTLASTS_ELECTION_MS;
+  const value = valueOf(reader, key);
   if (value === undefined || value === null) return fallbackMs;
   const ms = durationMsFromText(value);
   const problem = ms === undefined ? 'must be seconds or a duration such as 2500ms or 5s' : leaderTtlProblem(ms, ttlMs);
   if (ms === undefined || problem !== undefined) {
-    note(reader, KEY, problem ?? '', 'rejects');
+    note(reader, key, problem ?? '', 'rejects');
     return fallbackMs;
   }
-  if (!isFailsafe && ms < OUTLASTS_ELECTION_MS)
-    note(reader, KEY, 'an election of etcd (up to 2.9 s) can outlast it and end the lead: set failsafe_mode, or 6 s');
+  if (!failsafeMode && ms < OUTLASTS_ELECTION_MS)
+    note(reader, key, 'an election of etcd (up to 2.9 s) can outlast it and end the lead: set failsafe_mode, or 6 s');
   if (ms > ttlMs)
-    note(reader, KEY, `is longer than ttl, which is ${ttlMs / 1000} s: the cluster waits as long for a dead leader`);
+    note(reader, key, `is longer than ttl, which is ${ttlMs / 1000} s: the cluster waits as long for a dead leader`);
   return ms;
 }
 

@@ -1,4 +1,5 @@
-import { isSettingMap, type SettingMap } from './read-settings.ts';
+import { isRecord } from '../model/json-record.ts';
+import type { SettingMap } from './read-settings.ts';
 
 interface Patched {
   readonly value: SettingMap;
@@ -21,7 +22,7 @@ export function mergePatch(target: SettingMap, patch: SettingMap): Patched {
     const old = merged.get(key);
     if (value === null) {
       changed = merged.delete(key) || changed;
-    } else if (isSettingMap(old) && isSettingMap(value)) {
+    } else if (isRecord(old) && isRecord(value)) {
       const inner = mergePatch(old, value);
       merged.set(key, inner.value);
       changed ||= inner.changed;

@@ -1,4 +1,7 @@
-import { isSettingMap, note, readDurationMs, type SettingMap, type SettingReader, valueOf } from './read-settings.ts';
+import { isRecord } from '../model/json-record.ts';
+import type { Settings, ValuesOf } from './declaration.ts';
+import { duration } from './dynamic-kinds.ts';
+import { note, type SettingMap, type SettingReader, valueOf } from './read-settings.ts';
 
 /** A slot that is kept whether anybody uses it or not. */
 export type PermanentSlot =
@@ -13,39 +16,47 @@ export interface SlotMatcher {
   readonly plugin: string | undefined;
 }
 
-export interface SlotSettings {
-  /** `member_slots_ttl`: how long the slot of a member that is gone is kept. 0: not at all. */
-  readonly memberSlotsTtlMs: number;
-  /** `slots`, by name. */
-  readonly permanentSlots: Readonly<Record<string, PermanentSlot>>;
-  /** `ignore_slots`: slots that match one of these are never dropped. */
-  readonly ignoreSlots: readonly SlotMatcher[];
-}
+type PermanentSlots = Readonly<Record<string, PermanentSlot>>;
 
-const MEMBER_SLOTS_TTL_MS = 1_800_000;
-/** The first that is not empty counts. */
-const PERMANENT_KEYS = ['permanent_replication_slots', 'permanent_slots', 'slots'] as const;
+/** Older names of `slots`. They take precedence, in this order, unless they are empty. */
+const SLOTS_ALIASES = ['permanent_replication_slots', 'permanent_slots'];
 const SLOT_NAME = /^[a-z0-9_]{1,63}$/;
 
-export function readSlotSettings(reader: SettingReader): SlotSettings {
-  return {
-    memberSlotsTtlMs: readDurationMs(reader, 'member_slots_ttl', { fallbackMs: MEMBER_SLOTS_TTL_MS, minMs: 0 }),
-    permanentSlots: readPermanentSlots(reader),
-    ignoreSlots: readIgnoreSlots(reader),
-  };
-}
+export const SLOT_SETTINGS = {
+  memberSlotsTtlMs: duration({
+    key: 'member_slots_ttl',
+    default: 1800,
+    min: 0,
+    description: 'How long the replication slot of an absent member is kept. 0 drops it immediately.',
+  }),
+  permanentSlots: {
+    key: 'slots',
+    aliases: SLOTS_ALIASES,
+    types: ['map'],
+    description: 'Permanent replication slots by name. Each may have type, database, plugin and cluster_type.',
+    read: readPermanentSlots,
+  },
+  ignoreSlots: {
+    key: 'ignore_slots',
+    types: ['list'],
+    description: 'Replication slots that are never dropped, matched by name, type, database and plugin.',
+    read: readIgnoreSlots,
+  },
+} satisfies Settings;
 
-function readPermanentSlots(reader: SettingReader): SlotSettings['permanentSlots'] {
-  for (const key of PERMANENT_KEYS) {
+export type SlotSettings = ValuesOf<typeof SLOT_SETTINGS>;
+
+function readPermanentSlots(reader: SettingReader, name: string): PermanentSlots {
+  for (const key of [...SLOTS_ALIASES, name]) {
     const value = valueOf(reader, key);
     if (isNothing(value)) continue;
-    if (!isSettingMap(value)) note(reader, key, 'must be a map of slots; ignored');
+    if (!isRecord(value)) note(reader, key, 'must be a map of slots; ignored');
     else if (Object.keys(value).length > 0) return permanentSlotsOf(reader, key, value);
   }
   return {};
 }
 
-function permanentSlotsOf(reader: SettingReader, key: string, slots: SettingMap): SlotSettings['permanentSlots'] {
+function permanentSlotsOf(reader: SettingReader, key: string, slots: SettingMap): PermanentSlots {
   const below: SettingReader = { map: slots, path: [...reader.path, key], problems: reader.problems };
   const read = Object.entries(slots).flatMap(([name, value]) => {
     const slot = permanentSlot(below, name, value);
@@ -62,7 +73,7 @@ function isNothing(value: unknown): boolean {
 function permanentSlot(reader: SettingReader, name: string, value: unknown): PermanentSlot | undefined {
   const map = isNothing(value) ? {} : value;
   const read = SLOT_NAME.test(name)
-    ? isSettingMap(map)
+    ? isRecord(map)
       ? slotFrom(map)
       : 'must be a map with type, database and plugin, or empty'
     : 'is no name of a slot: 1 to 63 of a-z, 0-9 and _';
@@ -93,24 +104,24 @@ function textAt(map: SettingMap, key: string): string | undefined {
   return typeof value === 'string' && value !== '' ? value : undefined;
 }
 
-function readIgnoreSlots(reader: SettingReader): readonly SlotMatcher[] {
-  const value = valueOf(reader, 'ignore_slots');
+function readIgnoreSlots(reader: SettingReader, key: string): readonly SlotMatcher[] {
+  const value = valueOf(reader, key);
   if (isNothing(value)) return [];
   if (!Array.isArray(value)) {
-    note(reader, 'ignore_slots', 'must be a list of matchers; ignored');
+    note(reader, key, 'must be a list of matchers; ignored');
     return [];
   }
   return value.flatMap((item: unknown) => {
     const matcher = matcherFrom(item);
     if (matcher === undefined)
-      note(reader, 'ignore_slots', 'each must be a map with name, type, database or plugin; one is left out');
+      note(reader, key, 'each must be a map with name, type, database or plugin; one is left out');
     return matcher === undefined ? [] : [matcher];
   });
 }
 
 /** One that gives nothing would protect every slot for ever. */
 function matcherFrom(item: unknown): SlotMatcher | undefined {
-  if (!isSettingMap(item)) return undefined;
+  if (!isRecord(item)) return undefined;
   const [name, type, database, plugin] = ['name', 'type', 'database', 'plugin'].map((key) => textAt(item, key));
   if (name === undefined && type === undefined && database === undefined && plugin === undefined) return undefined;
   return { name, type, database, plugin };

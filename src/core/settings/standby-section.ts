@@ -1,9 +1,10 @@
 import { slotNameOf } from '../layout/slot-name.ts';
+import { readSettings, type Setting, type Settings, type ValuesOf } from './declaration.ts';
 import { isStandbyCluster } from './is-standby-cluster.ts';
 import { integerFromText } from './quantity.ts';
-import { isSettingMap, note, type SettingReader, valueOf } from './read-settings.ts';
+import { isRecord } from '../model/json-record.ts';
+import { note, readerBelow, type SettingReader, valueOf } from './read-settings.ts';
 
-const KEY = 'standby_cluster';
 const DEFAULT_PORT = 5432;
 const PORT_MAX = 65_535;
 /** PostgreSQL does not start with more. */
@@ -11,46 +12,84 @@ const DELAY_MS_MAX = 2_147_483_647;
 /** Also an IPv6 address without brackets. It ends up in files of PostgreSQL. */
 const HOST = /^[^\s\p{C}/?'"\\@,]+$/u;
 
-/** `standby_cluster`: this cluster follows another one, whose address this is. */
-export interface StandbySettings {
-  /** Several are parted by commas: the one that accepts writes is followed. undefined: WAL comes from an archive alone. */
-  readonly host: string | undefined;
+const SETTINGS = {
+  /** undefined: WAL comes only from the archive. */
+  host: {
+    key: 'host',
+    types: ['text'],
+    description: 'Host of the remote cluster. With several comma-separated hosts, the writable one is followed.',
+    read: hostOf,
+  },
+  port: {
+    key: 'port',
+    types: ['integer'],
+    min: 1,
+    max: PORT_MAX,
+    description: `Port of the remote cluster, ${DEFAULT_PORT} if unset.`,
+    read: portOf,
+  },
+  primarySlotName: {
+    key: 'primary_slot_name',
+    types: ['text'],
+    description: 'An existing replication slot on the remote cluster. If unset, no slot is used.',
+    read: slotOf,
+  },
+  createReplicaMethods: {
+    key: 'create_replica_methods',
+    types: ['list'],
+    description: 'Replaces postgresql.create_replica_methods while this is a standby cluster.',
+    read: methodsOf,
+  },
+  restoreCommand: {
+    key: 'restore_command',
+    types: ['text'],
+    description: "Command that fetches WAL from the remote cluster's archive.",
+    read: lineAt,
+  },
+  archiveCleanupCommand: {
+    key: 'archive_cleanup_command',
+    types: ['text'],
+    description: 'Command that removes WAL that is no longer needed from that archive.',
+    read: lineAt,
+  },
+  recoveryMinApplyDelay: {
+    key: 'recovery_min_apply_delay',
+    types: ['text', 'integer'],
+    description: 'Replay delay of the standby leader. It does not apply to the other members.',
+    read: delayOf,
+  },
+} satisfies Settings;
+
+export interface StandbySettings extends ValuesOf<typeof SETTINGS> {
   readonly port: number;
-  /** The slot there; nobody makes it for us. undefined: none is used. */
-  readonly primarySlotName: string | undefined;
-  readonly restoreCommand: string | undefined;
-  readonly archiveCleanupCommand: string | undefined;
-  /** Of the member that follows the other cluster, and of no other. */
-  readonly recoveryMinApplyDelay: string | undefined;
-  /** How copies are made as long as this is a standby cluster. */
-  readonly createReplicaMethods: readonly string[];
 }
 
-/** undefined: this is a cluster of its own. What is written wrongly is no guess: the document is refused. */
-export function readStandbySection(reader: SettingReader): StandbySettings | undefined {
-  const value = valueOf(reader, KEY);
+/** undefined: this is not a standby cluster. An invalid value rejects the whole document. */
+export const STANDBY_CLUSTER: Setting<StandbySettings | undefined> = {
+  key: 'standby_cluster',
+  types: ['map'],
+  description: 'Makes this a standby cluster, which replicates from a remote cluster and is never synchronous.',
+  settings: SETTINGS,
+  read: readStandbySection,
+};
+
+function readStandbySection(reader: SettingReader, key: string): StandbySettings | undefined {
+  const value = valueOf(reader, key);
   const isNone = value === undefined || value === null || value === false;
-  if (isNone || (isSettingMap(value) && Object.keys(value).length === 0)) return undefined;
-  if (!isSettingMap(value) || !isStandbyCluster(reader.map)) {
-    note(reader, KEY, 'must name whom to follow: host, port or restore_command', 'rejects');
-    return undefined;
-  }
-  return sectionFrom({ map: value, path: [...reader.path, KEY], problems: reader.problems });
+  if (isNone || (isRecord(value) && Object.keys(value).length === 0)) return undefined;
+  if (!isRecord(value) || !isStandbyCluster(reader.map))
+    return refuse(reader, key, 'must name whom to follow: host, port or restore_command');
+  return withDefaults(readSettings(SETTINGS, readerBelow(reader, key)));
 }
 
-function sectionFrom(below: SettingReader): StandbySettings {
-  const restoreCommand = lineAt(below, 'restore_command');
-  const port = portOf(below);
-  const slot = lineAt(below, 'primary_slot_name');
-  return {
-    host: hostOf(below) ?? (restoreCommand === undefined || port !== undefined ? 'localhost' : undefined),
-    port: port ?? DEFAULT_PORT,
-    primarySlotName: slot === undefined ? undefined : slotNameOf(slot),
-    restoreCommand,
-    archiveCleanupCommand: lineAt(below, 'archive_cleanup_command'),
-    recoveryMinApplyDelay: delayOf(below),
-    createReplicaMethods: methodsOf(below),
-  };
+function withDefaults(given: ValuesOf<typeof SETTINGS>): StandbySettings {
+  const streams = given.restoreCommand === undefined || given.port !== undefined;
+  return { ...given, host: given.host ?? (streams ? 'localhost' : undefined), port: given.port ?? DEFAULT_PORT };
+}
+
+function slotOf(reader: SettingReader, key: string): string | undefined {
+  const name = lineAt(reader, key);
+  return name === undefined ? undefined : slotNameOf(name);
 }
 
 function isNothing(value: unknown): boolean {
@@ -62,21 +101,21 @@ function refuse(reader: SettingReader, key: string, reason: string): undefined {
   return undefined;
 }
 
-function hostOf(reader: SettingReader): string | undefined {
-  const value = valueOf(reader, 'host');
+function hostOf(reader: SettingReader, key: string): string | undefined {
+  const value = valueOf(reader, key);
   if (isNothing(value)) return undefined;
   const hosts = typeof value === 'string' ? value.split(',').map((host) => host.trim()) : [];
   if (hosts.length === 0 || hosts.some((host) => !HOST.test(host)))
-    return refuse(reader, 'host', 'must be a host name or an address, or several with commas between');
+    return refuse(reader, key, 'must be a host name or an address, or several with commas between');
   return hosts.join(',');
 }
 
-function portOf(reader: SettingReader): number | undefined {
-  const value = valueOf(reader, 'port');
+function portOf(reader: SettingReader, key: string): number | undefined {
+  const value = valueOf(reader, key);
   if (isNothing(value)) return undefined;
   const port = integerFromText(value);
   if (port !== undefined && port >= 1 && port <= PORT_MAX) return port;
-  return refuse(reader, 'port', `must be a port between 1 and ${PORT_MAX}`);
+  return refuse(reader, key, `must be a port between 1 and ${PORT_MAX}`);
 }
 
 /** One line of text. */
@@ -86,8 +125,7 @@ function lineAt(reader: SettingReader, key: string): string | undefined {
   return typeof value === 'string' && !/\p{C}/u.test(value) ? value : refuse(reader, key, 'must be one line of text');
 }
 
-function delayOf(reader: SettingReader): string | undefined {
-  const key = 'recovery_min_apply_delay';
+function delayOf(reader: SettingReader, key: string): string | undefined {
   const value = valueOf(reader, key);
   if (isNothing(value)) return undefined;
   const ms = integerFromText(value, 'ms');
@@ -96,8 +134,7 @@ function delayOf(reader: SettingReader): string | undefined {
   return typeof value === 'number' ? String(value) : lineAt(reader, key);
 }
 
-function methodsOf(reader: SettingReader): readonly string[] {
-  const key = 'create_replica_methods';
+function methodsOf(reader: SettingReader, key: string): readonly string[] {
   const value = valueOf(reader, key);
   if (isNothing(value)) return [];
   if (Array.isArray(value) && value.every((name): name is string => typeof name === 'string' && name !== ''))

@@ -1,0 +1,10 @@
+import type { Path } from '../finding.ts';
+
+/** A problem found by checking the configuration against this machine. `unreachable` is an error only with `--strict`. */
+export interface Observed {
+  readonly path: Path;
+  readonly value: unknown;
+  readonly reason: string;
+  readonly remedy?: string;
+  readonly severity: 'error' | 'warning' | 'unreachable';
+}

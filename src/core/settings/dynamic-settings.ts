@@ -1,0 +1,187 @@
+// Every setting of the dynamic configuration (/config in etcd, and bootstrap.dcs). All of them take effect when they change.
+// To add one, add an entry here and run `npm run docs:config`. The entry's name becomes a field of DynamicConfig.
+import { isRecord } from '../model/json-record.ts';
+import { booleanFromWord } from './boolean-word.ts';
+import type { Settings } from './declaration.ts';
+import { duration, flag, integer, lines, seconds } from './dynamic-kinds.ts';
+import { LEADER_TTL } from './leader-ttl.ts';
+import { integerFromText } from './quantity.ts';
+import { note, type SettingMap, type SettingReader, valueOf } from './read-settings.ts';
+import { SLOT_SETTINGS } from './slot-settings.ts';
+import { STANDBY_CLUSTER } from './standby-section.ts';
+import { TIMINGS } from './timings.ts';
+
+export type SynchronousMode = 'off' | 'on' | 'quorum';
+/** For diverged WAL that is too large to save. keep: record a summary and discard it. hold: wait for an operator. */
+export type DivergencePolicy = 'keep' | 'hold';
+
+const NODE_COUNT = integer({
+  key: 'synchronous_node_count',
+  default: 1,
+  min: 1,
+  description: 'Number of synchronous standbys that must confirm a commit.',
+});
+
+export const DYNAMIC_SETTINGS = {
+  ...TIMINGS,
+  maximumLagOnFailoverBytes: integer({
+    key: 'maximum_lag_on_failover',
+    default: 1_048_576,
+    min: 0,
+    unit: 'bytes',
+    description: "A replica that is further behind the leader's last known position is not promoted.",
+  }),
+  maximumLagOnSyncnodeBytes: integer({
+    key: 'maximum_lag_on_syncnode',
+    default: -1,
+    min: -1,
+    unit: 'bytes',
+    description: 'A replica that lags by more is not chosen as a synchronous standby. 0 or -1 means no limit.',
+  }),
+  primaryStartTimeoutMs: seconds({
+    key: 'primary_start_timeout',
+    aliases: ['master_start_timeout'],
+    default: 300,
+    min: 0,
+    description: 'Time allowed for a crashed primary to recover before a failover. 0 fails over immediately.',
+  }),
+  primaryStopTimeoutMs: seconds({
+    key: 'primary_stop_timeout',
+    aliases: ['master_stop_timeout'],
+    default: 0,
+    min: 0,
+    description:
+      'In synchronous mode, time allowed for the primary to shut down before it is killed. 0 means one hour. A shutdown that makes no progress for a minute is always killed.',
+  }),
+  primaryRaceBackoffMs: seconds({
+    key: 'primary_race_backoff',
+    default: 0,
+    min: 0,
+    description: 'Time that replicas postpone an election while the former leader still sends them WAL.',
+  }),
+  synchronousMode: {
+    key: 'synchronous_mode',
+    types: ['text', 'boolean'],
+    default: false,
+    description: 'Whether commits wait for standbys: off, on (for named standbys) or quorum (for any of them).',
+    read: readSynchronousMode,
+  },
+  synchronousModeStrict: flag({
+    key: 'synchronous_mode_strict',
+    default: false,
+    description: 'Block commits when no synchronous standby is available, instead of continuing without one.',
+  }),
+  synchronousNodeCount: { ...NODE_COUNT, read: readNodeCount },
+  failsafeMode: flag({
+    key: 'failsafe_mode',
+    default: false,
+    description:
+      'Keep the primary running while etcd is unreachable, as long as every member confirms it. New clusters are created with this on.',
+  }),
+  checkTimeline: flag({
+    key: 'check_timeline',
+    default: false,
+    description: "Do not promote a replica that is on an older timeline than the cluster's.",
+  }),
+  maxTimelinesHistory: integer({
+    key: 'max_timelines_history',
+    default: 0,
+    min: 0,
+    description: 'Number of timeline history entries kept in etcd. 0 keeps all.',
+  }),
+  ...SLOT_SETTINGS,
+  paused: flag({
+    key: 'pause',
+    default: false,
+    description: 'Maintenance mode: no automatic failover, start or restart.',
+  }),
+  standbyCluster: STANDBY_CLUSTER,
+  useSlots: flag({
+    key: 'postgresql.use_slots',
+    default: true,
+    description: 'Keep a physical replication slot for each member.',
+  }),
+  usePgRewind: flag({
+    key: 'postgresql.use_pg_rewind',
+    default: false,
+    description: 'Use pg_rewind to rejoin a member whose timeline has diverged.',
+  }),
+  removeDataDirectoryOnRewindFailure: flag({
+    key: 'postgresql.remove_data_directory_on_rewind_failure',
+    default: false,
+    description: 'No effect: a data directory that cannot be rewound is always moved aside and cloned again.',
+  }),
+  removeDataDirectoryOnDivergedTimelines: flag({
+    key: 'postgresql.remove_data_directory_on_diverged_timelines',
+    default: false,
+    description: 'No effect: a data directory that cannot be rewound is always moved aside and cloned again.',
+  }),
+  /** As written. `serverParameters` decides what PostgreSQL gets. */
+  parameters: {
+    key: 'postgresql.parameters',
+    types: ['map'],
+    description: "PostgreSQL parameters. A parameter in a member's file overrides the same one in /config.",
+    read: readParameters,
+  },
+  pgHba: lines({
+    key: 'postgresql.pg_hba',
+    description: 'The complete contents of pg_hba.conf, as a list of lines. If unset, the file is left alone.',
+  }),
+  pgIdent: lines({
+    key: 'postgresql.pg_ident',
+    description: 'The complete contents of pg_ident.conf, as a list of lines. If unset, the file is left alone.',
+  }),
+  leaderTtlMs: LEADER_TTL,
+  healthTimeoutMs: duration({
+    key: 'kornak.health_timeout',
+    default: 5,
+    min: 0.5,
+    description: 'Time that PostgreSQL may take to answer a health check before it counts as hung.',
+  }),
+  failoverOnCrash: flag({
+    key: 'kornak.failover_on_crash',
+    default: true,
+    description: 'Fail over to a synchronous standby as soon as the primary crashes, if pg_rewind can be used.',
+  }),
+  divergence: {
+    key: 'kornak.divergence',
+    types: ['text'],
+    choices: ['keep', 'hold'],
+    default: 'keep',
+    description:
+      'What to do with diverged WAL that is too large to save: keep only a summary, or hold it until an operator discards it.',
+    read: readDivergencePolicy,
+  },
+} satisfies Settings;
+
+function readSynchronousMode(reader: SettingReader, key: string): SynchronousMode {
+  const value = valueOf(reader, key) ?? false;
+  if (typeof value === 'string' && value.toLowerCase() === 'quorum') return 'quorum';
+  const on = booleanFromWord(value);
+  if (on === undefined) note(reader, key, 'must be on, off or quorum; off is used');
+  return on === true ? 'on' : 'off';
+}
+
+/** A count below 1 contradicts synchronous mode, so it is rejected instead of corrected. */
+function readNodeCount(reader: SettingReader, key: string): number {
+  if ((integerFromText(valueOf(reader, key)) ?? 1) < 1) {
+    note(reader, key, 'must be at least 1; to wait for nobody set synchronous_mode: off', 'rejects');
+    return 1;
+  }
+  return NODE_COUNT.read(reader, key, undefined);
+}
+
+function readParameters(reader: SettingReader, key: string): SettingMap {
+  const value = valueOf(reader, key) ?? {};
+  if (isRecord(value)) return value;
+  note(reader, key, 'must be a map', 'rejects');
+  return {};
+}
+
+function readDivergencePolicy(reader: SettingReader, key: string): DivergencePolicy {
+  const value = valueOf(reader, key) ?? 'keep';
+  if (value === 'keep' || value === 'hold') return value;
+  // A typo in "hold" must not cause WAL to be discarded.
+  note(reader, key, 'must be keep or hold; hold is used');
+  return 'hold';
+}
