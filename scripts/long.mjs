@@ -21,7 +21,7 @@ function parseOptions(args) {
   const options = { minutes: { type: 'string' }, list: { type: 'boolean' }, help: { type: 'boolean' } };
   const { values, positionals: filters } = parseArgs({ args, options, allowPositionals: true });
   const minutes = Number(values.minutes ?? Infinity);
-  if (!(minutes > 0)) throw new Error(`--minutes must be a positive number, not "${values.minutes}"`);
+  if (!(minutes > 0)) throw new Error(`--minutes must be a positive number, not "${String(values.minutes)}"`);
   const all = longJobs();
   const unmatched = filters.find((filter) => !all.some(({ name }) => name.includes(filter)));
   if (unmatched !== undefined) throw new Error(`no job name contains "${unmatched}"; --list prints the names`);

@@ -7,7 +7,7 @@ const script = (name, ...args) => program(name, 'npm', 'run', '--silent', ...arg
 const node = (name, ...args) => program(name, 'node', ...args);
 
 function testFiles() {
-  return readdirSync(join(root, 'test/long'), { recursive: true })
+  return readdirSync(join(root, 'test/long'), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.test.ts'))
     .map((file) => vitest(file.replace(/\.test\.ts$/, ''), '--project', 'long', `test/long/${file}`));
 }

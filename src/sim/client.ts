@@ -1,6 +1,5 @@
-import type { Server } from './database/server.ts';
 import type { WalEnd } from './database/wal.ts';
-import type { PgHost, PgWorld } from './database/world.ts';
+import type { PgHost, PgServer, PgWorld } from './database/world.ts';
 
 const ANSWER_MS_MAX = 2500;
 /** A client that found nobody to write to looks again after this. */
@@ -60,7 +59,7 @@ export class Client {
     else server.process.run(() => this.commit(server, request));
   }
 
-  private commit(server: Server, request: number): void {
+  private commit(server: PgServer, request: number): void {
     const { network, chance } = this.world;
     const { host } = server;
     server.commit(

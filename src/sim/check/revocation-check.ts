@@ -1,4 +1,4 @@
-import type { Cluster } from '../cluster/cluster.ts';
+import type { ClusterContext } from '../cluster/context.ts';
 import type { SimMember } from '../cluster/member.ts';
 import type { Reign } from './ledger.ts';
 
@@ -13,7 +13,7 @@ const WELL_MS = 1_500;
 export class RevocationCheck {
   /** Reigns that ended so. */
   count = 0;
-  private readonly cluster: Cluster;
+  private readonly cluster: ClusterContext;
   private reign: Reign | undefined;
   private leader: SimMember | undefined;
   private wellSinceMs: number | undefined;
@@ -21,7 +21,7 @@ export class RevocationCheck {
   private readonly answersSinceMs = new Map<string, number>();
   private readonly lookAgain = (): void => this.look();
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: ClusterContext) {
     this.cluster = cluster;
     this.look();
   }

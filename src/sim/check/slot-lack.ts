@@ -1,6 +1,6 @@
 import { slotNameOf } from '../../core/layout/slot-name.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import type { SimSlot } from '../database/slots.ts';
+import type { SimSlot } from '../database/disk.ts';
 import type { SimMember } from '../cluster/member.ts';
 
 /** Slots that are missing on a member, or there for nobody, once nothing troubles the cluster any more. */

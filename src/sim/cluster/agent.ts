@@ -19,15 +19,14 @@ import { createRuntime, type Runtime } from '../../runtime/runtime.ts';
 import { GuardLine } from '../guard.ts';
 import type { Decide, Mutant } from '../mutant/mutant.ts';
 import { keyOfRenewal } from '../mutant/renewal-txn.ts';
-import type { Server } from '../database/server.ts';
 import { SimPostgres } from '../database/adapter.ts';
 import { StoreClient } from '../keystore/client.ts';
-import { clockOf } from '../time/machine.ts';
-import { Process } from '../time/process.ts';
-import type { Cluster } from './cluster.ts';
-import { type SimMember, tagsOf } from './member.ts';
+import { clockOf, Process } from '../time/process.ts';
+import type { ClusterContext } from './context.ts';
+import { type MemberAgent, type SimMember, tagsOf } from './member.ts';
 import { WatchdogHandle } from '../watchdog.ts';
 import { SimPeers } from './peers.ts';
+import type { PgServer } from '../database/world.ts';
 
 /** A service manager starts an agent again that ended by itself. */
 const RESTART_MS = 3000;
@@ -38,10 +37,10 @@ const RESTART_PATIENCE_MS = 120_000;
 const INVARIANT_BROKE = 70;
 
 /** One life of an agent's program: the real runtime and the real core on simulated ports. */
-export class Agent {
+export class Agent implements MemberAgent {
   readonly process: Process;
   readonly store: StoreClient;
-  private readonly cluster: Cluster;
+  private readonly cluster: ClusterContext;
   private readonly member: SimMember;
   private readonly runtime: Runtime;
   private situation: Decision['situation'] | undefined;
@@ -50,7 +49,7 @@ export class Agent {
   lastTold: CallbackRole | undefined;
   private postgres: SimPostgres | undefined;
 
-  constructor(cluster: Cluster, member: SimMember) {
+  constructor(cluster: ClusterContext, member: SimMember) {
     this.cluster = cluster;
     this.member = member;
     this.process = new Process(member.machine, () => cluster.settler.touch());
@@ -120,7 +119,7 @@ export class Agent {
   }
 
   /** A server that this agent did not start itself. */
-  startedByHand(server: Server): void {
+  startedByHand(server: PgServer): void {
     this.postgres?.listen(server);
   }
 
@@ -240,11 +239,11 @@ function bent(ports: Bendable, process: Process, mutant: Mutant | undefined): Be
 }
 
 /** Nobody could lead where it is required and the lease is too short for it. */
-function watchdogModeOf({ options }: Cluster): WatchdogMode {
+function watchdogModeOf({ options }: ClusterContext): WatchdogMode {
   return options.watchdog === 'required' && options.leaderTtlMs < WATCHDOG_TTL_MS_MIN ? 'automatic' : options.watchdog;
 }
 
-function selfOf(cluster: Cluster, member: SimMember): Self {
+function selfOf(cluster: ClusterContext, member: SimMember): Self {
   const { options } = cluster;
   return {
     name: member.name,

@@ -2,7 +2,7 @@ import { decodeReign } from '../../core/layout/own-keys.ts';
 import { Server } from '../database/server.ts';
 import { normalized } from '../database/wal.ts';
 import type { Chance } from '../time/chance.ts';
-import type { Cluster } from './cluster.ts';
+import type { ClusterContext } from './context.ts';
 import type { SimMember } from './member.ts';
 
 /** No run has more promotions than one in this time: so far ahead lies the number that people's promotion gets. */
@@ -10,9 +10,9 @@ const PROMOTION_MS = 6_000;
 
 /** What people do to PostgreSQL itself while the cluster is paused, with pg_ctl. They know what they do: never two primaries. */
 export class ByHand {
-  private readonly cluster: Cluster;
+  private readonly cluster: ClusterContext;
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: ClusterContext) {
     this.cluster = cluster;
   }
 

@@ -23,6 +23,7 @@ import { Machine } from '../time/machine.ts';
 import { Settler } from '../time/settler.ts';
 import { Trace } from '../time/trace.ts';
 import { Agent } from './agent.ts';
+import type { ClusterContext } from './context.ts';
 import type { SimMember } from './member.ts';
 import { PromiseDisk } from './promise-disk.ts';
 import { Operator } from './operator.ts';
@@ -39,7 +40,7 @@ const VALUE_SHOWN = 240;
 const START_MS = 3000;
 
 /** Everything of one run: the store, the network, the members, the clients and who watches over them. */
-export class Cluster {
+export class Cluster implements ClusterContext {
   readonly options: Options;
   readonly agenda = new Agenda();
   readonly settler = new Settler();

@@ -1,9 +1,8 @@
 import type { Beat } from '../../core/model/leader-signs.ts';
 import type { BeatSink } from '../../ports/peers.ts';
 import type { Process } from '../time/process.ts';
-import type { Agent } from './agent.ts';
-import type { Cluster } from './cluster.ts';
-import type { SimMember } from './member.ts';
+import type { ClusterContext } from './context.ts';
+import type { MemberAgent, SimMember } from './member.ts';
 
 /** How soon a kernel tells that a program at the other end is gone. */
 const RESET_MS = 20;
@@ -13,7 +12,7 @@ const RESET_MS = 20;
  * come later. The end of the program at the other end is told by its machine, if that can; the end of a machine by nobody.
  */
 export class HeartbeatLine {
-  private readonly cluster: Cluster;
+  private readonly cluster: ClusterContext;
   private readonly process: Process;
   private readonly sink: BeatSink;
   private isOver = false;
@@ -21,7 +20,7 @@ export class HeartbeatLine {
   private arrived = 0;
   private stop: (() => void) | undefined;
 
-  constructor(cluster: Cluster, process: Process, sink: BeatSink) {
+  constructor(cluster: ClusterContext, process: Process, sink: BeatSink) {
     this.cluster = cluster;
     this.process = process;
     this.sink = sink;
@@ -47,7 +46,7 @@ export class HeartbeatLine {
     this.stop?.();
   }
 
-  private admit(other: SimMember, agent: Agent): void {
+  private admit(other: SimMember, agent: MemberAgent): void {
     if (this.isOver) return;
     const stop = agent.heartbeat((beat) => {
       if (beat === undefined) this.toldEnd(other, 'refused', 'the stream ended');

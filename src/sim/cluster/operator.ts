@@ -2,7 +2,7 @@ import { encodeFailover } from '../../core/layout/failover-key.ts';
 import { wallAt } from '../time/machine.ts';
 import type { Chance } from '../time/chance.ts';
 import { ByHand } from './by-hand.ts';
-import type { Cluster } from './cluster.ts';
+import type { ClusterContext } from './context.ts';
 
 /** People are patient, up to a point. */
 const BOOTSTRAP_PAUSE_MS = 4000;
@@ -12,9 +12,9 @@ const RESUME_PACE_MS = 100;
 /** What people do to a cluster, straight in the store, as `kornakctl` and less careful hands do. */
 export class Operator {
   readonly byHand: ByHand;
-  private readonly cluster: Cluster;
+  private readonly cluster: ClusterContext;
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: ClusterContext) {
     this.cluster = cluster;
     this.byHand = new ByHand(cluster);
   }

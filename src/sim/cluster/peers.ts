@@ -7,16 +7,16 @@ import type { PostgresSign } from '../../core/model/leader-signs.ts';
 import type { Upstream } from '../../core/model/local-postgres.ts';
 import type { BeatSink, ForgetRequest, Peers, PromiseAnswer, PromiseRequest } from '../../ports/peers.ts';
 import type { Process } from '../time/process.ts';
-import type { Agent } from './agent.ts';
-import type { Cluster } from './cluster.ts';
+import type { ClusterContext } from './context.ts';
 import { HeartbeatLine } from './heartbeat-line.ts';
+import type { MemberAgent } from './member.ts';
 
 /** Questions to the other members' REST listeners, over the network. */
 export class SimPeers implements Peers {
-  private readonly cluster: Cluster;
+  private readonly cluster: ClusterContext;
   private readonly process: Process;
 
-  constructor(cluster: Cluster, process: Process) {
+  constructor(cluster: ClusterContext, process: Process) {
     this.cluster = cluster;
     this.process = process;
   }
@@ -87,7 +87,7 @@ export class SimPeers implements Peers {
   private ask<T>(
     apiUrl: string,
     budgetMs: number,
-    answer: (agent: Agent, reply: (value: T) => void) => void,
+    answer: (agent: MemberAgent, reply: (value: T) => void) => void,
   ): Promise<T | 'no answer'> {
     const { network, members, settler } = this.cluster;
     const me = this.process.machine;

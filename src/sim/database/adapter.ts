@@ -11,10 +11,9 @@ import { isStalled, writeRefusal } from './disk-fault.ts';
 import { failed, JobRun } from './job-run.ts';
 import { type JobPlace, runJob } from './jobs.ts';
 import { lookAt } from './look.ts';
-import type { Server } from './server.ts';
 import { advance, isInUse, physicalSlot, tend } from './slots.ts';
 import { forksOf } from './wal.ts';
-import type { PgHost, PgWorld } from './world.ts';
+import type { PgHost, PgServer, PgWorld } from './world.ts';
 
 const DONE: JobOutcome = { kind: 'done', facts: {} };
 
@@ -153,7 +152,7 @@ export class SimPostgres implements Postgres {
     return Promise.resolve(undefined);
   }
 
-  listen(server: Server): void {
+  listen(server: PgServer): void {
     server.onChange((what) => {
       this.process.after(this.world.chance.between(0.2, 3), () => {
         for (const listener of this.listeners) listener(what);

@@ -1,8 +1,7 @@
 import { whenItAnswers } from './disk-fault.ts';
-import type { Receiver } from './receiver.ts';
-import type { Server } from './server.ts';
 import type { SyncNames } from './sync-names.ts';
 import { contains, type WalEnd } from './wal.ts';
+import type { PgServer, WalReceiver, WalSender } from './world.ts';
 
 /** A cut connection sends again this often. */
 const RESEND_MS = 300;
@@ -13,11 +12,11 @@ const CHECKS = 3;
  * Streaming from one server to another: WAL one way, acknowledgements the other. Each end lives until it learns, or has
  * waited long enough to believe, that the other is gone.
  */
-export class Connection {
+export class Connection implements WalSender {
   readonly name: string;
   readonly slot: string | undefined;
-  readonly sender: Server;
-  readonly receiver: Receiver;
+  readonly sender: PgServer;
+  readonly receiver: WalReceiver;
   isSenderOpen = true;
   isReceiverOpen = false;
   state: 'catchup' | 'streaming' = 'catchup';
@@ -30,7 +29,7 @@ export class Connection {
   private isAcknowledging = false;
   private silentChecks = 0;
 
-  constructor(sender: Server, receiver: Receiver) {
+  constructor(sender: PgServer, receiver: WalReceiver) {
     this.sender = sender;
     this.receiver = receiver;
     this.name = receiver.server.host.name;
@@ -118,7 +117,7 @@ export class Connection {
   }
 
   /** Through a connection nothing gets lost: it is sent again until it arrives or an end gives up. */
-  private carry(from: Server, to: Server, arrive: () => void): void {
+  private carry(from: PgServer, to: PgServer, arrive: () => void): void {
     const { network, agenda } = this.sender.world;
     agenda.after(network.oneWayMs(), () => {
       if (!this.isSenderOpen && !this.isReceiverOpen) return;

@@ -1,20 +1,12 @@
 import type { LocalHealth, VolumeState } from '../../core/model/health.ts';
 import { NO_SERVER_HEALTH } from '../../core/model/health.ts';
 import { seen } from '../../core/model/seen.ts';
-import type { Disk } from './disk.ts';
+import type { Disk, DiskFault } from './disk.ts';
 import type { PgHost } from './world.ts';
 
 const MIB = 1024 * 1024;
 const FREE_BYTES = 1000 * MIB;
 const LEFT_BYTES = 2 * MIB;
-
-export type DiskFaultKind = 'stalled' | 'readOnly' | 'full';
-
-/** What is wrong with a disk, and since when in true time. */
-export interface DiskFault {
-  readonly kind: DiskFaultKind;
-  readonly sinceMs: number;
-}
 
 export function isStalled({ fault }: Disk): boolean {
   return fault?.kind === 'stalled';

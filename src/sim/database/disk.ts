@@ -1,8 +1,15 @@
 import type { FollowTarget, ServerSettings } from '../../core/model/job.ts';
 import type { ControlState, UnfinishedWork } from '../../core/model/local-postgres.ts';
-import type { SimSlot } from './slots.ts';
-import type { DiskFault } from './disk-fault.ts';
+import type { LogicalSlot } from '../../core/model/logical-slot.ts';
 import { contains, type WalEnd } from './wal.ts';
+
+/** A replication slot on a disk. */
+export interface SimSlot {
+  /** undefined: physical. */
+  readonly logical: Omit<LogicalSlot, 'name'> | undefined;
+  restartLsn: number | undefined;
+  isLost: boolean;
+}
 
 /** What a data directory holds. WAL here is flushed WAL: it survives every crash. */
 export interface ClusterFiles {
@@ -21,6 +28,14 @@ export interface ClusterFiles {
   /** WAL before this position has been removed here. */
   walFrom: number;
   readonly slots: Map<string, SimSlot>;
+}
+
+export type DiskFaultKind = 'stalled' | 'readOnly' | 'full';
+
+/** What is wrong with a disk, and since when in true time. */
+export interface DiskFault {
+  readonly kind: DiskFaultKind;
+  readonly sinceMs: number;
 }
 
 export interface Disk {

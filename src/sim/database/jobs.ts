@@ -6,7 +6,7 @@ import { failed, type JobRun } from './job-run.ts';
 import { Server } from './server.ts';
 import { copyOf } from './slots.ts';
 import { contains, forksOf, normalized, type WalEnd, walEndToText } from './wal.ts';
-import type { PgHost, PgWorld } from './world.ts';
+import type { PgHost, PgServer, PgWorld } from './world.ts';
 
 /** What a hook that hangs is given. */
 const HOOK_MS = 30_000;
@@ -18,7 +18,7 @@ export interface JobPlace {
   readonly host: PgHost;
   readonly world: PgWorld;
   /** Called when a server was started. */
-  started(server: Server): void;
+  started(server: PgServer): void;
   /** The claim for a system identifier nobody has. */
   newSystemId(): string;
 }
@@ -50,7 +50,7 @@ async function bootstrap({ settings }: JobOf<'bootstrap'>, run: JobRun, place: J
 }
 
 /** The server behind an upstream, if it can be reached both ways and accepts connections. */
-function reach(target: FollowTarget, place: JobPlace): Server | undefined {
+function reach(target: FollowTarget, place: JobPlace): PgServer | undefined {
   const { world, host } = place;
   const other = world.hosts.get(target.upstream.host);
   if (other?.server === undefined || !other.server.process.canRun() || other.server.phase !== 'up') return undefined;
@@ -256,7 +256,7 @@ async function rewind(job: JobOf<'rewind'>, run: JobRun, place: JobPlace): Promi
   return DONE;
 }
 
-function objectionToRewind(source: Server | undefined, files: ClusterFiles): string | undefined {
+function objectionToRewind(source: PgServer | undefined, files: ClusterFiles): string | undefined {
   if (source === undefined) return 'could not connect to the source';
   if (source.role !== 'primary') return 'source server must not be in recovery mode';
   return source.files.systemId === files.systemId ? undefined : 'source and target clusters are from different systems';

@@ -12,10 +12,9 @@ import type {
 import { seen, type Seen, unknown } from '../../core/model/seen.ts';
 import { healthOf } from './disk-fault.ts';
 import { priorityOf } from './sync-names.ts';
-import type { Server } from './server.ts';
 import { isInUse } from './slots.ts';
 import { positionOf } from './wal.ts';
-import type { PgHost } from './world.ts';
+import type { PgHost, PgServer } from './world.ts';
 
 const VERSION = 150018;
 
@@ -45,7 +44,7 @@ const TROUBLES: readonly (readonly [RegExp, ServerTrouble['kind']])[] = [
   [/timed out|refused|not accepting/, 'unreachable'],
 ];
 
-function troubleOf(server: Server | undefined): ServerTrouble | undefined {
+function troubleOf(server: PgServer | undefined): ServerTrouble | undefined {
   const text = server?.refusal;
   if (text === undefined || server?.receiver?.status === 'streaming') return undefined;
   const kind = TROUBLES.find(([pattern]) => pattern.test(text))?.[1];
@@ -75,7 +74,7 @@ function dataOf(host: PgHost): DataDirectory {
   };
 }
 
-function sqlOf(host: PgHost, server: Server | undefined): Seen<SqlStatus> {
+function sqlOf(host: PgHost, server: PgServer | undefined): Seen<SqlStatus> {
   if (server === undefined) return unknown('no postmaster');
   if (server.phase === 'starting') return unknown('the database system is starting up');
   if (server.phase === 'stopping') return unknown('the database system is shutting down');
@@ -83,7 +82,7 @@ function sqlOf(host: PgHost, server: Server | undefined): Seen<SqlStatus> {
   return seen(status, host.machine.bootMs());
 }
 
-function primaryOf(server: Server): PrimaryStatus {
+function primaryOf(server: PgServer): PrimaryStatus {
   const { branch, lsn: end } = server.log();
   return {
     kind: 'primary',
@@ -101,7 +100,7 @@ function primaryOf(server: Server): PrimaryStatus {
   };
 }
 
-function standbyOf(server: Server): StandbyStatus {
+function standbyOf(server: PgServer): StandbyStatus {
   const replayed = positionOf(server.replayed());
   const held = server.replayedAll ? positionOf(server.log()) : replayed;
   const { receiver, follow } = server;
@@ -132,7 +131,7 @@ function standbyOf(server: Server): StandbyStatus {
   };
 }
 
-function sendersOf(server: Server): readonly Sender[] {
+function sendersOf(server: PgServer): readonly Sender[] {
   return server.senders.map((each) => {
     const { names } = each;
     const flushed = each.flushedLsn === 0 ? undefined : lsn(each.flushedLsn);
@@ -160,7 +159,7 @@ function sendersOf(server: Server): readonly Sender[] {
   });
 }
 
-function slotsOf(server: Server): readonly Slot[] {
+function slotsOf(server: PgServer): readonly Slot[] {
   return [...server.files.slots].map(([name, slot]) => ({
     name,
     kind: slot.logical === undefined ? 'physical' : 'logical',
@@ -172,6 +171,6 @@ function slotsOf(server: Server): readonly Slot[] {
   }));
 }
 
-function startedAt(server: Server): string {
+function startedAt(server: PgServer): string {
   return `boot+${Math.round(server.startedAtMs)}`;
 }

@@ -1,17 +1,17 @@
 import type { FollowTarget } from '../../core/model/job.ts';
 import { Connection } from './connection.ts';
-import type { Server } from './server.ts';
 import { objectionToUse } from './slots.ts';
 import { writeRefusal } from './disk-fault.ts';
 import { contains, type WalEnd } from './wal.ts';
+import type { PgServer, WalReceiver } from './world.ts';
 
 /** A receiver that cannot get through gives up after this long. */
 const CONNECT_MS_MAX = 8000;
 const RESEND_MS = 400;
 
 /** A walreceiver process: connecting at first, then streaming, then gone. */
-export class Receiver {
-  readonly server: Server;
+export class Receiver implements WalReceiver {
+  readonly server: PgServer;
   readonly target: FollowTarget;
   status: 'connecting' | 'streaming' = 'connecting';
   isOver = false;
@@ -20,7 +20,7 @@ export class Receiver {
   private connection: Connection | undefined;
   private readonly sinceMs: number;
 
-  constructor(server: Server, target: FollowTarget) {
+  constructor(server: PgServer, target: FollowTarget) {
     this.server = server;
     this.target = target;
     this.sinceMs = server.world.agenda.nowMs;
@@ -84,7 +84,7 @@ export class Receiver {
   }
 
   /** In the upstream: lets the receiver in, or says why not. */
-  private admit(upstream: Server): void {
+  private admit(upstream: PgServer): void {
     if (this.isOver) return;
     const why = this.objection(upstream);
     if (why !== undefined) {
@@ -98,7 +98,7 @@ export class Receiver {
     world.agenda.after(world.network.oneWayMs(), () => process.run(() => this.begin(connection)));
   }
 
-  private objection(upstream: Server): string | undefined {
+  private objection(upstream: PgServer): string | undefined {
     if (upstream.phase !== 'up') return 'the database system is not accepting connections';
     if (upstream.host.disk.files?.systemId !== this.server.host.disk.files?.systemId)
       return 'system identifiers differ';

@@ -2,18 +2,17 @@ import type { FollowTarget, ServerSettings } from '../../core/model/job.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import { Chance } from '../time/chance.ts';
 import { Process } from '../time/process.ts';
-import type { Connection } from './connection.ts';
 import type { ClusterFiles } from './disk.ts';
 import { whenItAnswers, writeRefusal } from './disk-fault.ts';
 import { Receiver } from './receiver.ts';
 import { SyncWait } from './sync-wait.ts';
 import { contains, cutAt, type WalEnd, walEndToText } from './wal.ts';
-import type { PgHost, PgWorld } from './world.ts';
+import type { PgHost, PgServer, PgWorld, WalReceiver, WalSender } from './world.ts';
 
 const CHECKPOINT_BYTES = 112;
 
 /** A running PostgreSQL, from the start of its postmaster to its end. */
-export class Server {
+export class Server implements PgServer {
   readonly host: PgHost;
   readonly world: PgWorld;
   readonly files: ClusterFiles;
@@ -21,7 +20,7 @@ export class Server {
   readonly id: PostmasterId;
   role: 'primary' | 'standby';
   phase: 'starting' | 'up' | 'stopping' = 'starting';
-  readonly senders: Connection[] = [];
+  readonly senders: WalSender[] = [];
   readonly sync: SyncWait;
   follow: FollowTarget | undefined;
   receiver: Receiver | undefined;
@@ -138,7 +137,7 @@ export class Server {
     this.receiver?.end(why);
   }
 
-  receiverEnded(receiver: Receiver, why: string): void {
+  receiverEnded(receiver: WalReceiver, why: string): void {
     if (this.receiver !== receiver) return;
     this.receiver = undefined;
     this.refusal = why;
@@ -164,7 +163,7 @@ export class Server {
     this.pumpAll();
   }
 
-  acknowledgedBy(sender: Connection): void {
+  acknowledgedBy(sender: WalSender): void {
     if (this.role === 'primary') this.sync.release(sender);
   }
 
@@ -173,7 +172,7 @@ export class Server {
     this.changed('a standby caught up');
   }
 
-  lost(connection: Connection): void {
+  lost(connection: WalSender): void {
     const at = this.senders.indexOf(connection);
     if (at >= 0) this.senders.splice(at, 1);
     const slot = this.files.slots.get(connection.slot ?? '');

@@ -1,24 +1,17 @@
 import type { LogicalSlot, LogicalSlotWork } from '../../core/model/logical-slot.ts';
-import type { Server } from './server.ts';
-
-/** A replication slot on a disk. */
-export interface SimSlot {
-  /** undefined: physical. */
-  readonly logical: Omit<LogicalSlot, 'name'> | undefined;
-  restartLsn: number | undefined;
-  isLost: boolean;
-}
+import type { SimSlot } from './disk.ts';
+import type { PgServer } from './world.ts';
 
 export function physicalSlot(restartLsn: number | undefined): SimSlot {
   return { logical: undefined, restartLsn, isLost: false };
 }
 
-export function isInUse(server: Server | undefined, name: string): boolean {
+export function isInUse(server: PgServer | undefined, name: string): boolean {
   return server?.senders.some((each) => each.slot === name) === true;
 }
 
 /** Why nobody can stream through a slot; undefined: it is free. */
-export function objectionToUse(server: Server, name: string): string | undefined {
+export function objectionToUse(server: PgServer, name: string): string | undefined {
   const slot = server.files.slots.get(name);
   if (slot === undefined) return `replication slot "${name}" does not exist`;
   if (slot.isLost) return `can no longer get changes from replication slot "${name}"`;
@@ -26,7 +19,7 @@ export function objectionToUse(server: Server, name: string): string | undefined
 }
 
 /** Why a slot cannot be moved there; undefined: it is. Never beyond what the server has replayed. */
-export function advance(server: Server, name: string, to: number): string | undefined {
+export function advance(server: PgServer, name: string, to: number): string | undefined {
   const slot = server.files.slots.get(name);
   if (slot === undefined) return `replication slot "${name}" does not exist`;
   if (isInUse(server, name)) return `replication slot "${name}" is active`;
@@ -36,7 +29,7 @@ export function advance(server: Server, name: string, to: number): string | unde
 }
 
 /** Creates logical slots on a primary, and moves them on a standby. */
-export function tend(server: Server, work: readonly LogicalSlotWork[]): void {
+export function tend(server: PgServer, work: readonly LogicalSlotWork[]): void {
   for (const { name, database, plugin, to } of work) {
     if (to !== undefined) advance(server, name, Number(to));
     else if (server.role === 'primary' && !server.files.slots.has(name))
@@ -45,7 +38,7 @@ export function tend(server: Server, work: readonly LogicalSlotWork[]): void {
 }
 
 /** What keeps a slot from being copied, or the slot as it stands on the source. */
-export function copyOf(source: Server, wanted: LogicalSlot): SimSlot | string {
+export function copyOf(source: PgServer, wanted: LogicalSlot): SimSlot | string {
   const slot = source.files.slots.get(wanted.name);
   if (slot?.logical === undefined) return `the leader has no logical slot ${wanted.name} yet`;
   const isOther = slot.logical.plugin !== wanted.plugin || slot.logical.database !== wanted.database;

@@ -1,10 +1,14 @@
+import type { FollowTarget, ServerSettings } from '../../core/model/job.ts';
+import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import type { Network } from '../network.ts';
 import type { Agenda } from '../time/agenda.ts';
 import type { Chance } from '../time/chance.ts';
 import type { Machine } from '../time/machine.ts';
+import type { Process } from '../time/process.ts';
 import type { Trace } from '../time/trace.ts';
-import type { Disk } from './disk.ts';
-import type { Server } from './server.ts';
+import type { ClusterFiles, Disk } from './disk.ts';
+import type { SyncNames } from './sync-names.ts';
+import type { SyncWait } from './sync-wait.ts';
 import type { Forest, WalEnd } from './wal.ts';
 
 /** One machine's PostgreSQL: its disk, and the server that works on it now, if any. */
@@ -12,9 +16,78 @@ export interface PgHost {
   readonly name: string;
   readonly machine: Machine;
   readonly disk: Disk;
-  server: Server | undefined;
+  server: PgServer | undefined;
   /** Backends that have not noticed yet that their postmaster is gone. */
-  orphans: Server | undefined;
+  orphans: PgServer | undefined;
+}
+
+/** A running PostgreSQL server, as seen by the rest of the simulation. `Server` implements and documents it. */
+export interface PgServer {
+  readonly host: PgHost;
+  readonly world: PgWorld;
+  readonly files: ClusterFiles;
+  readonly process: Process;
+  readonly id: PostmasterId;
+  readonly role: 'primary' | 'standby';
+  readonly phase: 'starting' | 'up' | 'stopping';
+  readonly senders: WalSender[];
+  readonly sync: SyncWait;
+  readonly follow: FollowTarget | undefined;
+  readonly receiver: WalReceiver | undefined;
+  readonly replayedAll: boolean;
+  readonly replayStalledUntilMs: number;
+  readonly startedAtMs: number;
+  readonly refusal: string | undefined;
+  deafSinceMs: number | undefined;
+  isByHand: boolean;
+  log(): WalEnd;
+  replayed(): WalEnd;
+  onChange(changed: (what: string) => void): void;
+  commit(bytes: number, acknowledge: (at: WalEnd) => void, refuse: (why: string) => void): void;
+
+  // Control, by the agent, an operator or a fault.
+  reload(settings: ServerSettings): void;
+  turnTo(follow: FollowTarget | undefined): void;
+  endReceiver(why: string): void;
+  stallReplay(lengthMs: number): void;
+  promote(timeline: number, reign: number | undefined): void;
+  forceCheckpoint(): number;
+  stopFast(ended: (shutdown: WalEnd | undefined) => void): void;
+  orphan(): void;
+  kill(): void;
+
+  // Events from its replication connections.
+  streaming(): void;
+  received(snapshot: WalEnd): void;
+  receiverEnded(receiver: WalReceiver, why: string): void;
+  acknowledgedBy(sender: WalSender): void;
+  caughtUp(): void;
+  lost(sender: WalSender): void;
+}
+
+/** The upstream end of a replication connection. `Connection` implements it. */
+export interface WalSender {
+  readonly name: string;
+  readonly slot: string | undefined;
+  readonly state: 'catchup' | 'streaming';
+  readonly flushedLsn: number;
+  readonly isSenderOpen: boolean;
+  names: SyncNames | undefined;
+  hasRead: boolean;
+  pump(): void;
+  closeSender(): void;
+}
+
+/** The downstream end of a replication connection. `Receiver` implements it. */
+export interface WalReceiver {
+  readonly server: PgServer;
+  readonly target: FollowTarget;
+  readonly status: 'connecting' | 'streaming';
+  reached(): WalEnd;
+  receive(snapshot: WalEnd): void;
+  messageAgeMs(): number;
+  refusal(): string | undefined;
+  end(why: string): void;
 }
 
 /** Told of everything that the invariants speak about, the moment it happens. */

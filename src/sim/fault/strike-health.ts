@@ -1,8 +1,9 @@
-import { beginFault, type DiskFaultKind, endFault } from '../database/disk-fault.ts';
-import type { Server } from '../database/server.ts';
+import type { DiskFaultKind } from '../database/disk.ts';
+import { beginFault, endFault } from '../database/disk-fault.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { SimMember } from '../cluster/member.ts';
 import type { FaultKind } from './kinds.ts';
+import type { PgServer } from '../database/world.ts';
 
 interface Blow {
   readonly cluster: Cluster;
@@ -38,7 +39,7 @@ export const HEALTH_STRIKES: Readonly<Record<HealthFault, (blow: Blow) => Undo>>
 };
 
 /** The postmaster answers nobody new; who has a session goes on. */
-function deafen(server: Server | undefined, nowMs: number): () => void {
+function deafen(server: PgServer | undefined, nowMs: number): () => void {
   if (server === undefined || server.deafSinceMs !== undefined) return () => undefined;
   server.deafSinceMs = nowMs;
   return () => {

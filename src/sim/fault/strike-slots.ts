@@ -1,4 +1,5 @@
-import { isInUse, physicalSlot, type SimSlot } from '../database/slots.ts';
+import type { SimSlot } from '../database/disk.ts';
+import { isInUse, physicalSlot } from '../database/slots.ts';
 import type { SimMember } from '../cluster/member.ts';
 import type { Chance } from '../time/chance.ts';
 

@@ -1,13 +1,17 @@
-import type { CancelTimer, Clock } from '../../ports/clock.ts';
 import type { Agenda } from './agenda.ts';
 import type { Chance } from './chance.ts';
-import type { Process } from './process.ts';
 
 /** Where wall time begins. */
 const WALL_START_S = 1_790_000_000;
 
 /** Timers come a little late, never early by the clock they were set by, whatever the rounding. */
-const TIMER_SLACK_MS = 0.01;
+export const TIMER_SLACK_MS = 0.01;
+
+/** What a machine does to the processes that run on it. */
+interface MachineProcess {
+  thaw(): void;
+  kill(): void;
+}
 
 /** A computer: its clock, which may run a little fast or slow, and the programs on it. */
 export class Machine {
@@ -16,7 +20,7 @@ export class Machine {
   readonly chance: Chance;
   /** Milliseconds that its clock counts in a true one. */
   readonly clockRate: number;
-  readonly processes = new Set<Process>();
+  readonly processes = new Set<MachineProcess>();
   up = true;
   frozen = false;
   /** True time of the last thaw, for what is excused right after one. */
@@ -71,17 +75,6 @@ export class Machine {
     this.upSinceMs = this.agenda.nowMs;
     this.bootedAtMs = this.agenda.nowMs - this.chance.between(1000, 9000);
   }
-}
-
-/** The clock as one program on the machine sees it. */
-export function clockOf(process: Process): Clock {
-  const { machine } = process;
-  return {
-    bootMs: () => machine.bootMs(),
-    wallAt: () => wallAt(machine.agenda.nowMs),
-    after: (delayMs: number, fire: () => void): CancelTimer =>
-      process.after(delayMs / machine.clockRate + TIMER_SLACK_MS, fire),
-  };
 }
 
 /** ISO 8601 from true time, without the Date that would bring the real one along. */

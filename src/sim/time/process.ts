@@ -1,5 +1,5 @@
-import type { CancelTimer } from '../../ports/clock.ts';
-import type { Machine } from './machine.ts';
+import type { CancelTimer, Clock } from '../../ports/clock.ts';
+import { type Machine, TIMER_SLACK_MS, wallAt } from './machine.ts';
 
 /**
  * A program on a machine. While it or its machine is frozen nothing of it runs, and what came due in between runs after the
@@ -85,4 +85,15 @@ export class Process {
     for (const mourner of this.mourners) mourner();
     this.mourners.clear();
   }
+}
+
+/** The clock as one program on the machine sees it. */
+export function clockOf(process: Process): Clock {
+  const { machine } = process;
+  return {
+    bootMs: () => machine.bootMs(),
+    wallAt: () => wallAt(machine.agenda.nowMs),
+    after: (delayMs: number, fire: () => void): CancelTimer =>
+      process.after(delayMs / machine.clockRate + TIMER_SLACK_MS, fire),
+  };
 }
