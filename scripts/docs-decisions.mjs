@@ -51,7 +51,7 @@ function text({ RULES }, { ANYWHERE, DECISION_TABLE }) {
   return `${lines.join('\n')}\n`;
 }
 
-const wanted = text(await load('decide.ts'), await load('decision-table.ts'));
+const wanted = text(await load('rules.ts'), await load('decision-table.ts'));
 if (!process.argv.includes('--check')) writeFileSync(page, wanted);
 else if (readFileSync(page, 'utf8') !== wanted) {
   console.error('docs/explain/decisions.md is behind the rules: npm run docs:decisions');

@@ -4,8 +4,7 @@ import { AgentLog } from './log/agent-log.ts';
 import { readArguments, usage } from './arguments.ts';
 import type { Arguments } from './arguments.ts';
 import { ownVersion } from './member-version.ts';
-import { WrongUsage } from '../system/refusal.ts';
-import { Refusal } from '../system/refusal.ts';
+import { Refusal, WrongUsage } from '../system/refusal.ts';
 import { supervise } from './supervise/supervisor.ts';
 
 const exitStopped = 0;

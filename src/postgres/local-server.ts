@@ -41,6 +41,7 @@ import { cannotConnectNow, withConnection } from './sql/sql-connection.ts';
 import { StatusReader } from './status/status-reader.ts';
 import { ServerProbe } from './health/server-probe.ts';
 import { exists } from '../system/write-file.ts';
+import { jobHas } from '../core/model/job-kinds.ts';
 
 /** While the server runs and answers, pg_control is only of interest now and then. */
 const CONTROL_FRESH_MS = 5_000;
@@ -167,12 +168,10 @@ export class LocalServer implements Postgres {
       await endArchiving(context, job);
       return { kind: 'done', facts: await runJob(context, job) };
     });
-    if (outcome.kind === 'done' && (job.kind === 'clone' || job.kind === 'rewind'))
-      await this.#trouble.forget(deadlineIn(clock, LOOK_MS));
+    if (outcome.kind === 'done' && jobHas(job, 'replacesData')) await this.#trouble.forget(deadlineIn(clock, LOOK_MS));
     // That the old data did not start says nothing of the new ones.
     if (outcome.kind === 'done' && job.kind === 'clone') this.#lastError = undefined;
-    const isStart = ['startPrimary', 'startStandby', 'restart'].includes(job.kind);
-    if (isStart) this.#lastError = outcome.kind === 'failed' ? outcome.why : undefined;
+    if (jobHas(job, 'startsServer')) this.#lastError = outcome.kind === 'failed' ? outcome.why : undefined;
     return outcome;
   }
 

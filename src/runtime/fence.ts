@@ -3,11 +3,10 @@ import type { LocalPostgres } from '../core/model/local-postgres.ts';
 import type { Postgres } from '../ports/postgres.ts';
 import { BUDGETS } from './budgets.ts';
 import type { JobRunner } from './jobs.ts';
+import { jobHas } from '../core/model/job-kinds.ts';
 
-/** Jobs that may leave a server behind that accepts writes. */
 function opensForWrites(job: RunningJob | undefined): boolean {
-  if (job?.job.kind === 'restart') return job.job.role === 'primary';
-  return job?.job.kind === 'promote' || job?.job.kind === 'startPrimary';
+  return jobHas(job?.job, 'opensForWrites');
 }
 
 function mayWrite(postgres: LocalPostgres): boolean {

@@ -74,11 +74,6 @@ export interface Rule {
   readonly match: (ctx: Context) => Ruling | undefined;
 }
 
-/** Jobs that leave the server free for everything else. */
-export function isBackground(job: Job): boolean {
-  return job.kind === 'checkpoint';
-}
-
 /** What cannot be read says nothing: it counts what the server was when last seen, or what the guard was told of it. */
 function mayWriteUnread({ guard, job }: Observation, { role }: Memory): boolean {
   return role === 'primary' || job?.job.kind === 'promote' || (role === 'none' && guard.kind === 'armed');

@@ -1,6 +1,6 @@
 import type { PrimaryStatus, Sender } from '../model/local-postgres.ts';
 import type { Lsn } from '../model/lsn.ts';
-import type { SyncStall } from '../model/memory.ts';
+import type { SyncStall } from '../model/memory/sync.ts';
 import type { PeerStatus } from '../model/observation.ts';
 import type { Seen } from '../model/seen.ts';
 import { waitedLsn } from './standbys.ts';

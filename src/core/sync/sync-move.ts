@@ -1,6 +1,6 @@
 import type { Keyed, SyncState } from '../model/cluster.ts';
 import type { PrimaryStatus } from '../model/local-postgres.ts';
-import type { SyncMark } from '../model/memory.ts';
+import type { SyncMark } from '../model/memory/sync.ts';
 import type { SynchronousMode } from '../settings/dynamic-config.ts';
 import type { Footing } from './footing.ts';
 import type { SyncMember } from './standbys.ts';

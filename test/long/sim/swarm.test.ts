@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { RULES } from '../../../src/core/decide/decide.ts';
+import { RULES } from '../../../src/core/decide/rules.ts';
 import { PAUSED_PROGRAMS } from '../../../src/sim/fault/program-pauses.ts';
 import type { Summary } from '../../../src/sim/summary.ts';
 import { NEVER_SIMULATED, SELDOM_SIMULATED } from './never-simulated.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { decide, RULES } from '../../../src/core/decide/decide.ts';
+import { decide } from '../../../src/core/decide/decide.ts';
+import { RULES } from '../../../src/core/decide/rules.ts';
 import type { Observation, Vacancy } from '../../../src/core/model/observation.ts';
 import { unknown } from '../../../src/core/model/seen.ts';
 import type { StepKind } from '../../../src/core/model/plan.ts';

@@ -1,5 +1,6 @@
-import { type Context, isBackground, type Rule, type Ruling } from '../context.ts';
+import { type Context, type Rule, type Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
+import { jobHas } from '../../model/job-kinds.ts';
 
 /**
  * Who carries on the reign of an earlier agent knows neither what that one last set nor what it had on its way. Until a write of
@@ -9,7 +10,8 @@ function settleSync(ctx: Context): Ruling | undefined {
   const { held, mem, obs, view } = ctx;
   if (held === undefined || view === undefined || mem.syncNamesSet !== undefined || !obs.unsettled.has('sync'))
     return undefined;
-  if (ctx.leader?.reign !== held.reign || (obs.job !== undefined && !isBackground(obs.job.job))) return undefined;
+  if (ctx.leader?.reign !== held.reign || (obs.job !== undefined && !jobHas(obs.job.job, 'background')))
+    return undefined;
   const { value, revision } = view.sync;
   if (value.leader !== ctx.me) return undefined;
   return {

@@ -8,7 +8,7 @@ import { askToLeaveSync } from '../leader/leave-sync.ts';
 import { LIMITS } from '../limits.ts';
 import { releaseStep } from '../lease/release.ts';
 import { leadsStandby } from '../standby-cluster/remote.ts';
-import { COPY_CLUSTER_RULES, copyMethods } from './rules-copy-cluster.ts';
+import { copyMethods } from './rules-copy-cluster.ts';
 import { takeOverOf } from '../failover/take-over.ts';
 import { slotNameOf } from '../../layout/slot-name.ts';
 import { isSystemId } from './rules-identity.ts';
@@ -306,7 +306,6 @@ export const BOOTSTRAP_RULES: readonly Rule[] = [
   { id: 'B20', title: 'tell that the new cluster serves', match: answerServing },
   { id: 'B30', title: 'put aside unfinished work', match: setAside },
   { id: 'B40', title: 'give up a failed bootstrap', match: giveUp },
-  ...COPY_CLUSTER_RULES,
   { id: 'B50', title: 'initialise the cluster', match: begin },
   { id: 'B55', title: 'take the first leader key', match: takeFirstKey },
   { id: 'B60', title: 'race for the right to initialise', match: race },

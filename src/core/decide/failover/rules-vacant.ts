@@ -6,14 +6,13 @@ import { isNeverLeader } from '../../model/tags.ts';
 import { standingPledges, unionOf } from '../../election/election.ts';
 import { bytesBehind, ledLast, wasPutBack } from '../../election/remembered.ts';
 import { containsName } from '../../election/union.ts';
-import type { Suspicion } from '../../model/memory.ts';
+import type { Suspicion } from '../../model/memory/election.ts';
 import type { Context, EventDraft, Rule, Ruling } from '../context.ts';
 import { memberOf, settingsWith, startJob, tagsOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { mayOthersLead } from './may-others-lead.ts';
 import { KEEP_PROMISE, NOT_LISTED } from '../failsafe/rules-failsafe.ts';
 import { isSystemId } from '../bootstrap/rules-identity.ts';
-import { BACKOFF_RULES, NEVER_LEAD_RULES, OUTAGE_RULES, RACE_RULES } from './rules-race.ts';
 import { watchdogLacks } from '../lease/rules-watchdog.ts';
 import { positionOf, vacant, type Vacant } from './vacant.ts';
 import { betterOff, storageBarsStart, unfitOf } from '../server/unfit.ts';
@@ -218,19 +217,15 @@ function standAside(ctx: Context): Ruling | undefined {
 
 export const VACANT_RULES: readonly Rule[] = [
   KEEP_PROMISE,
-  ...BACKOFF_RULES,
   { id: 'V10', title: 'stop the receiver once nobody leads', match: cutOff },
   { id: 'V20', title: 'wait until the own position is known', match: learnPosition },
   { id: 'V25', title: 'vouch for nothing with data that were put back', match: putBack },
   { id: 'V30', title: 'pledge', match: pledge },
-  ...NEVER_LEAD_RULES,
   { id: 'V40', title: 'no leader for a cluster without identity', match: unknownCluster },
   { id: 'V45', title: 'leave the lead to the last leader while /sync cannot be read', match: unreadableSync },
   NOT_LISTED,
   { id: 'V46', title: 'leave the key to whom a request names in pause', match: awaitNamed },
   { id: 'V48', title: 'no leader while the last one may be unguarded', match: unguardedLeader },
   { id: 'V50', title: 'wait out the deadline of a leader that vanished', match: waitOutDeadline },
-  ...OUTAGE_RULES,
   { id: 'V60', title: 'stand aside for whom a request names, or while unable to lead', match: standAside },
-  ...RACE_RULES,
 ];

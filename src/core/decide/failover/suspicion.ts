@@ -3,7 +3,8 @@
 import type { LeaderSigns, LeaseAge } from '../../model/leader-signs.ts';
 import { LEASE_ROUNDING_MS, standingRearm } from '../../model/lease-age.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
-import type { Memory, Suspicion } from '../../model/memory.ts';
+import type { Memory } from '../../model/memory.ts';
+import type { Suspicion } from '../../model/memory/election.ts';
 import { renewalTry } from '../../model/renewal-try.ts';
 import type { Context } from '../context.ts';
 import { scheduledMs } from '../operator/due.ts';

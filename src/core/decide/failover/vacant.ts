@@ -2,7 +2,7 @@ import { rememberedOf } from '../../election/remembered.ts';
 import type { ClusterView } from '../../model/cluster.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
 import type { WalPosition } from '../../model/lsn.ts';
-import type { Suspicion } from '../../model/memory.ts';
+import type { Suspicion } from '../../model/memory/election.ts';
 import type { Context } from '../context.ts';
 import { scheduledMs } from '../operator/due.ts';
 import { suspected } from './suspicion.ts';

@@ -1,17 +1,14 @@
-import type { JobKind } from '../../model/job.ts';
+import { jobHas } from '../../model/job-kinds.ts';
 import type { Plan, Step } from '../../model/plan.ts';
 import type { Context } from '../context.ts';
 
-/** Work at whose end the server is down, or was for a while, on purpose. */
-const STOPS: ReadonlySet<JobKind> = new Set(['stop', 'restart']);
-
 function stops(step: Step): boolean {
-  return step.kind === 'releaseKey' || (step.kind === 'startJob' && STOPS.has(step.job.kind));
+  return step.kind === 'releaseKey' || (step.kind === 'startJob' && jobHas(step.job, 'plannedStop'));
 }
 
 /** What the heartbeat says: a stop on purpose looks like a death to everybody who streams from here. */
 export function pulseOf({ obs, mem }: Context, steps: readonly Step[]): Plan['pulse'] {
   const isAsked = obs.requests.some(({ kind }) => kind === 'shutdown') || mem.switchover !== undefined;
-  const isAtIt = obs.job !== undefined && STOPS.has(obs.job.job.kind);
+  const isAtIt = jobHas(obs.job?.job, 'plannedStop');
   return isAsked || isAtIt || steps.some(stops) ? 'stopping' : 'leads';
 }

@@ -2,10 +2,11 @@
 import type { ClusterView } from '../../model/cluster.ts';
 import type { Step } from '../../model/plan.ts';
 import { EXIT_UPGRADE } from '../../model/exit-upgrade.ts';
-import { type Context, isBackground, type Rule, type Ruling } from '../context.ts';
+import { type Context, type Rule, type Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { takeOverAgain } from '../failover/take-over.ts';
 import { unfitOf } from '../server/unfit.ts';
+import { jobHas } from '../../model/job-kinds.ts';
 
 const LEAVE: Ruling = {
   why: 'making way for the next agent',
@@ -14,7 +15,7 @@ const LEAVE: Ruling = {
 const NOT_CALM = 'the leader key cannot be moved to a longer lease now; ask again once PostgreSQL and etcd answer';
 
 function whyBusy({ obs, mem }: Context): string | undefined {
-  if (obs.job !== undefined && !isBackground(obs.job.job)) return `${obs.job.job.kind} is under way`;
+  if (obs.job !== undefined && !jobHas(obs.job.job, 'background')) return `${obs.job.job.kind} is under way`;
   return mem.switchover === undefined ? undefined : 'a switchover is under way';
 }
 

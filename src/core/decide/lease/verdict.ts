@@ -7,15 +7,13 @@ import { leadsStandby } from '../standby-cluster/remote.ts';
 import { isRevocable } from '../failover/revocable.ts';
 import { prefersStandby } from '../failover/rules-crash.ts';
 import { betterOff, unfitOf } from '../server/unfit.ts';
+import { jobHas } from '../../model/job-kinds.ts';
 
 const RENEW: LeaseVerdict = { kind: 'renew' };
 
 function withhold(why: string): LeaseVerdict {
   return { kind: 'withhold', why };
 }
-
-/** Jobs during which the leader keeps its lease: each ends soon enough by itself where it does not get on. */
-const LEADING_JOBS = new Set(['startPrimary', 'prePromote', 'stop', 'restart', 'cutOff', 'follow']);
 
 /** Whoever led in its stead would lack the same and copy the same. */
 function isCopied(ctx: Context): boolean {
@@ -70,7 +68,7 @@ function judge(ctx: Context): LeaseVerdict {
   if (ctx.primary !== undefined) return RENEW;
   if (isKeyGone(ctx)) return withhold('the leader key is gone, and PostgreSQL does not serve');
   if (ctx.standby !== undefined || ctx.obs.job?.job.kind === 'promote') return whileStandby(ctx, ctx.obs.lease.takenMs);
-  if (ctx.obs.job !== undefined && LEADING_JOBS.has(ctx.obs.job.job.kind)) return RENEW;
+  if (jobHas(ctx.obs.job?.job, 'keepsLease')) return RENEW;
   return whileSilent(ctx);
 }
 

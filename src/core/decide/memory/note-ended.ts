@@ -1,6 +1,7 @@
 import type { EventKind } from '../../model/event.ts';
 import type { FinishedJob } from '../../model/job.ts';
-import type { Memory, RoleSeen } from '../../model/memory.ts';
+import type { Memory } from '../../model/memory.ts';
+import type { RoleSeen } from '../../model/memory/server.ts';
 import type { Observation } from '../../model/observation.ts';
 import { holdOffMs, LIMITS } from '../limits.ts';
 import type { EventDraft } from '../context.ts';

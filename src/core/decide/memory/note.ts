@@ -1,7 +1,8 @@
 import { changed, revised } from '../../model/changed.ts';
-import type { JobKind } from '../../model/job.ts';
+import { jobHas } from '../../model/job-kinds.ts';
 import type { LocalPostgres } from '../../model/local-postgres.ts';
-import type { Memory, RoleSeen } from '../../model/memory.ts';
+import type { Memory } from '../../model/memory.ts';
+import type { RoleSeen } from '../../model/memory/server.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 import type { ClusterView } from '../../model/cluster.ts';
@@ -39,22 +40,8 @@ function mayLackSettings({ gaveSettings }: Memory, { undone, postgres, job }: Ob
   return gaveSettings && undone !== undefined && !isSlotStep(undone);
 }
 
-/** Work that stops the server, or that is done while it is down. */
-const DOWN_JOBS: ReadonlySet<JobKind> = new Set([
-  'stop',
-  'recoverCrash',
-  'recordDivergence',
-  'rewind',
-  'clone',
-  'setAside',
-  'startPrimary',
-  'restart',
-  'copySlots',
-  'startStandby',
-]);
-
 function worksHere({ job, ended }: Observation): boolean {
-  return [job, ended].some((one) => one !== undefined && DOWN_JOBS.has(one.job.kind));
+  return jobHas(job?.job, 'serverDown') || jobHas(ended?.job, 'serverDown');
 }
 
 function notePause({ pause }: Memory, obs: Observation): Memory['pause'] {

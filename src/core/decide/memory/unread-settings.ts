@@ -1,4 +1,5 @@
-import type { Memory, SyncWatch } from '../../model/memory.ts';
+import type { Memory } from '../../model/memory.ts';
+import type { SyncWatch } from '../../model/memory/sync.ts';
 import type { SyncMove } from '../../sync/sync-move.ts';
 import type { EventDraft } from '../context.ts';
 import { LIMITS } from '../limits.ts';

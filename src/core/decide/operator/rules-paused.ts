@@ -9,11 +9,11 @@ import { memberOf } from '../context.ts';
 import { UNKNOWN_MAP } from '../failsafe/failsafe.ts';
 import { LIMITS } from '../limits.ts';
 import { releaseStep } from '../lease/release.ts';
-import { needsLease } from '../lease/needs-lease.ts';
 import { isSystemId, localSystemId } from '../bootstrap/rules-identity.ts';
 import { takeOverOf } from '../failover/take-over.ts';
 import { tellOutcome } from '../server/rules-restart.ts';
 import { surelyWritesNothing } from '../lease/writes-nothing.ts';
+import { jobHas } from '../../model/job-kinds.ts';
 
 /** Nothing here may be fenced and nothing may be taken away: `why` is told, and that is all. */
 function nothing(why: string): Ruling {
@@ -226,7 +226,7 @@ function parallelNotice(ctx: Context, leader: string): Pick<Ruling, 'events' | '
 /** A lock that is lost ends no promotion and no restart in pause. */
 function letWorkEnd(ctx: Context): Ruling | undefined {
   const { job } = ctx.obs;
-  if (!ctx.paused || job === undefined || ctx.held !== undefined || !needsLease(job.job)) return undefined;
+  if (!ctx.paused || job === undefined || ctx.held !== undefined || !jobHas(job.job, 'needsLease')) return undefined;
   return nothing(`${job.job.kind} is under way`);
 }
 

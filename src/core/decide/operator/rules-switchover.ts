@@ -1,6 +1,6 @@
 import type { FailoverRequest } from '../../model/cluster.ts';
 import { type Lsn, lsnToText } from '../../model/lsn.ts';
-import type { Switchover } from '../../model/memory.ts';
+import type { Switchover } from '../../model/memory/operator.ts';
 import { known } from '../../model/seen.ts';
 import { type Asked, asked, serves } from './asked.ts';
 import type { Context, HeldLease, Rule, Ruling } from '../context.ts';
@@ -10,7 +10,7 @@ import { LIMITS } from '../limits.ts';
 import { plannedStop } from '../server/planned-stop.ts';
 import { releaseStep } from '../lease/release.ts';
 import { isReignOfStandby } from '../standby-cluster/remote.ts';
-import { BEFORE_STOP_RULES, isPreparing, readyToStop } from '../server/rules-before-stop.ts';
+import { isPreparing, readyToStop } from '../server/rules-before-stop.ts';
 import { chooseSuccessor } from './successor.ts';
 import { unionOf } from '../../election/election.ts';
 import { containsName } from '../../election/union.ts';
@@ -295,6 +295,5 @@ export const SWITCHOVER_RULES: readonly Rule[] = [
   { id: 'S20', title: 'take leadership back from a switchover that failed', match: takeBack },
   { id: 'S30', title: 'refuse a switchover that cannot be done', match: refuse },
   { id: 'S35', title: 'ask the candidates before PostgreSQL is stopped', match: askBefore },
-  ...BEFORE_STOP_RULES,
   { id: 'S40', title: 'begin a switchover: stop PostgreSQL', match: begin },
 ];

@@ -4,7 +4,7 @@ import { judgeDivergence, localEndOf } from '../../recovery/divergence.ts';
 import { troubleText } from '../../recovery/trouble.ts';
 import { whomToFollow } from '../../topology/whom-to-follow.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
-import { isBackground, startJob } from '../context.ts';
+import { startJob } from '../context.ts';
 import { healing, isVoter, recordedHere } from './healing.ts';
 import { leaderLine } from './leader-line.ts';
 import { askToLeaveSync } from '../leader/leave-sync.ts';
@@ -12,6 +12,7 @@ import { LIMITS } from '../limits.ts';
 import { mendSource } from './mend-source.ts';
 import { isReplayStuck } from '../memory/note-healing.ts';
 import { targetToFollow } from '../slots/slot-scene.ts';
+import { jobHas } from '../../model/job-kinds.ts';
 
 type Asked = Extract<Context['obs']['requests'][number], { kind: 'reinitialize' }>;
 
@@ -25,7 +26,7 @@ function refusal(ctx: Context, { force }: Asked): string | undefined {
   if (force) return undefined;
   if (ctx.mem.reclone?.cause === 'reinitialize') return 'reinitialize already in progress';
   const { job } = ctx.obs;
-  return job === undefined || isBackground(job.job) ? undefined : `${job.job.kind} already in progress`;
+  return job === undefined || jobHas(job.job, 'background') ? undefined : `${job.job.kind} already in progress`;
 }
 
 function refuseReinitialize(ctx: Context): Ruling | undefined {

@@ -1,12 +1,12 @@
 import type { FollowTarget, Job } from '../../model/job.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { isCloneSource } from '../bootstrap/clone-source.ts';
-import { isBackground, memberOf } from '../context.ts';
+import { memberOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
-import { needsLease } from '../lease/needs-lease.ts';
 import { remoteTarget } from '../standby-cluster/remote.ts';
 import { leaderToStartWith } from './rules-down.ts';
 import { cannotComeUp } from '../replica/rules-heal.ts';
+import { jobHas } from '../../model/job-kinds.ts';
 
 type Copy = Extract<Job, { kind: 'clone' | 'rewind' }>;
 
@@ -15,7 +15,7 @@ function outlived(ctx: Context): string | undefined {
   const { job } = ctx.obs;
   if (job === undefined || job.cancelled) return undefined;
   const { kind } = job.job;
-  if (needsLease(job.job) && ctx.held === undefined) return 'the leader lease is not held any more';
+  if (jobHas(job.job, 'needsLease') && ctx.held === undefined) return 'the leader lease is not held any more';
   if (kind === 'rewind' || kind === 'clone') return copyOutlived(ctx, job.job, job.startedMs);
   if (kind === 'copySlots') return leadsNoMore(ctx, job.job.from);
   return kind === 'startStandby' ? startedWithout(ctx, job.job, ctx.nowMs - job.startedMs) : undefined;
@@ -67,7 +67,7 @@ function cancel(ctx: Context): Ruling | undefined {
 
 function wait(ctx: Context): Ruling | undefined {
   const { job } = ctx.obs;
-  if (job === undefined || isBackground(job.job)) return undefined;
+  if (job === undefined || jobHas(job.job, 'background')) return undefined;
   return { why: `${job.job.kind} is under way`, wakeInMs: LIMITS.primaryQuietMs };
 }
 

@@ -17,8 +17,6 @@ import { mayOthersLead } from '../failover/may-others-lead.ts';
 import { mendSource } from '../replica/mend-source.ts';
 import { releaseStep } from '../lease/release.ts';
 import { isReignOfStandby, leadsStandby, remoteText, remoteToFollow } from '../standby-cluster/remote.ts';
-import { MEND_RULES } from '../replica/rules-mend.ts';
-import { CRASH_RULES } from '../failover/rules-crash.ts';
 import { isStartOverdue } from './rules-start.ts';
 import { targetToFollow } from '../slots/slot-scene.ts';
 
@@ -183,11 +181,9 @@ export function mayStream(ctx: Context): boolean {
 
 export const DOWN_RULES: readonly Rule[] = [
   { id: 'D10', title: 'start a freshly initialised cluster', match: startNewCluster },
-  ...CRASH_RULES,
   { id: 'D20', title: 'restart a crashed primary under its lease', match: restartCrashed },
   { id: 'D30', title: 'stay down until the successor leads', match: awaitSuccessor },
   { id: 'D40', title: 'pause after a failure', match: holdOff },
   { id: 'D50', title: 'crash recovery, to know where the WAL ends', match: recoverCrash },
-  ...MEND_RULES,
   { id: 'D70', title: 'start as standby, anew where it does not come up', match: startStandby },
 ];

@@ -1,11 +1,12 @@
 import type { PrimaryStatus } from '../../model/local-postgres.ts';
-import type { Memory, Unfit } from '../../model/memory.ts';
+import type { Memory } from '../../model/memory.ts';
+import type { Unfit } from '../../model/memory/server.ts';
 import type { Context, EventDraft, HeldLease, Rule, Ruling } from '../context.ts';
-import { isBackground } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { plannedStop } from './planned-stop.ts';
 import { releaseStep } from '../lease/release.ts';
 import { betterOff, storageBarsStart, unfitOf, walFreeMiB } from './unfit.ts';
+import { jobHas } from '../../model/job-kinds.ts';
 
 interface Unwell {
   readonly held: HeldLease;
@@ -36,7 +37,7 @@ function mayTakeTime({ obs, mem, nowMs }: Context): boolean {
 function killLeftovers(ctx: Context): Ruling | undefined {
   const { postmaster, health } = ctx.obs.postgres;
   if (ctx.paused || postmaster !== undefined || health.leftovers === 0) return undefined;
-  if (ctx.obs.job !== undefined && !isBackground(ctx.obs.job.job)) return undefined;
+  if (ctx.obs.job !== undefined && !jobHas(ctx.obs.job.job, 'background')) return undefined;
   const mayLeave = ctx.held === undefined && ctx.leader?.name !== ctx.me;
   if (mayLeave && ctx.obs.requests.some((request) => request.kind === 'shutdown')) return undefined;
   const why = `${health.leftovers} processes of a PostgreSQL that is gone still work in the data directory`;

@@ -4,7 +4,7 @@ import type { OperatorRequest } from '../../model/observation.ts';
 import type { RestartWish, ScheduledRestart } from '../../model/restart.ts';
 import { serverVersionFrom } from '../../settings/server-version.ts';
 import type { Context, EventDraft, Rule, Ruling } from '../context.ts';
-import { isBackground, settingsGiven, settingsWith, startJob } from '../context.ts';
+import { settingsGiven, settingsWith, startJob } from '../context.ts';
 import { isLeavingSync, leaveSyncFirst } from '../leader/leave-sync.ts';
 import { LIMITS } from '../limits.ts';
 import { stopPatience } from './planned-stop.ts';
@@ -12,6 +12,7 @@ import { releaseStep } from '../lease/release.ts';
 import { leadsStandby, remoteText } from '../standby-cluster/remote.ts';
 import { leaderToStartWith, syncNamesOfReign } from './rules-down.ts';
 import { betterOff } from './unfit.ts';
+import { jobHas } from '../../model/job-kinds.ts';
 
 type RestartRequest = Extract<OperatorRequest, { kind: 'restart' }>;
 
@@ -71,7 +72,7 @@ function unschedule(ctx: Context): Ruling | undefined {
 function objection(ctx: Context, request: RestartRequest): string | undefined {
   const { job, postgres } = ctx.obs;
   if (ctx.mem.restart !== undefined) return 'restart already in progress';
-  if (job !== undefined && !isBackground(job.job)) return `${job.job.kind} already in progress`;
+  if (job !== undefined && !jobHas(job.job, 'background')) return `${job.job.kind} already in progress`;
   if (postgres.data.kind !== 'cluster') return 'there is no PostgreSQL to restart';
   if (unmet(ctx, request.wish) !== undefined) return 'restart conditions are not satisfied';
   return postgres.postmaster !== undefined && postgres.starting ? 'postgres is still starting' : undefined;

@@ -4,11 +4,12 @@ import { bytesBehind, clusterTimeline } from '../../election/remembered.ts';
 import type { ClusterView, Member } from '../../model/cluster.ts';
 import type { VolumeHealth } from '../../model/health.ts';
 import { LSN_ZERO, type WalPosition } from '../../model/lsn.ts';
-import type { Unfit } from '../../model/memory.ts';
+import type { Unfit } from '../../model/memory/server.ts';
 import { known } from '../../model/seen.ts';
 import { isNeverLeader } from '../../model/tags.ts';
 import type { Context } from '../context.ts';
 import { LIMITS } from '../limits.ts';
+import { jobHas } from '../../model/job-kinds.ts';
 
 const MIB = 1024 * 1024;
 const WORST_FIRST = ['stalled', 'failing', 'readOnly', 'full'] as const;
@@ -60,8 +61,7 @@ function servesOthers({ primary, mem, nowMs, config }: Context): boolean {
 
 function serverTrouble(ctx: Context): Unfit | undefined {
   const { postmaster, starting, health } = ctx.obs.postgres;
-  if (postmaster === undefined || starting || ctx.obs.job?.job.kind === 'stop' || ctx.obs.job?.job.kind === 'restart')
-    return undefined;
+  if (postmaster === undefined || starting || jobHas(ctx.obs.job?.job, 'plannedStop')) return undefined;
   const { silentSinceMs, stuckSinceMs } = health.server;
   const { healthTimeoutMs } = ctx.config;
   const lasts = (sinceMs: number | undefined, forMs = healthTimeoutMs): boolean =>

@@ -1,0 +1,51 @@
+import type { RuleId } from '../model/rule.ts';
+
+/**
+ * The priority of every rule: the first one that matches decides. docs/explain/decisions.md has the same list with titles.
+ */
+// prettier-ignore
+export const RULE_ORDER: readonly RuleId[] = [
+  // Leaving maintenance mode: restore fencing before anything else happens.
+  'Y05', 'Y85', 'Y86', 'Y87', 'Y88', 'Y89', 'W10',
+  // A primary in maintenance mode, or one that no agent has managed yet, is not fenced.
+  'Y10', 'Y15', 'Y20', 'Y25', 'Y28', 'Y30', 'Y35', 'Y40', 'Y45', 'Y50', 'F04', 'F05', 'F06',
+  // Fencing: a server that may accept writes without the lease is handled whatever else is going on.
+  'F10', 'F20', 'F25', 'F30', 'F40', 'F50', 'H10',
+  // The agent is shutting down or being replaced.
+  'X10', 'X15', 'X20', 'X30', 'X40',
+  // The primary is unfit to lead.
+  'H20', 'H30', 'H40',
+  // Operator requests that must be answered while a job runs.
+  'N10', 'N20', 'S05', 'T10', 'T20', 'T30', 'T40',
+  // The running job is cancelled or awaited. The rules below run only when there is none, or a background one.
+  'D15', 'D17', 'J10', 'J20',
+  // Conditions that block all other work: a refused login, maintenance mode, no etcd, another cluster's data.
+  'G05', 'Y55', 'Y60', 'Y65', 'Y70', 'Y75', 'Y80', 'U10', 'U15', 'U20', 'U25', 'U30', 'Y95', 'G10', 'G20', 'G30',
+  'M10',
+  // Before a clone, which may take hours: a member that may have voted cannot give a failsafe grant.
+  'R10',
+  // Bootstrap and clone.
+  'B05', 'B10', 'B20', 'B30', 'B40', 'C75', 'C77', 'C80', 'C85', 'B50', 'B55', 'B60', 'B65', 'B70', 'B75', 'B80',
+  // Conversion to and from a standby cluster.
+  'C10', 'C15', 'C20', 'C25',
+  // Switchover.
+  'S08', 'S10', 'S15', 'S18', 'S20', 'S30', 'S35', 'S37', 'S38', 'S40',
+  // Preconditions for leading, then restarts.
+  'W20', 'W30', 'P05', 'T50', 'T60', 'T70',
+  // This member holds the leader lock and is not the primary yet.
+  'L10', 'L15', 'L20', 'L30', 'L32', 'L35', 'L40', 'L50',
+  // PostgreSQL is down, or must be stopped for a repair.
+  'H50', 'M20', 'M30', 'D10', 'D12', 'D13', 'D20', 'D30', 'D40', 'D50', 'D52', 'D53', 'D54', 'D55', 'D57', 'D60',
+  'D70',
+  // This member is the primary.
+  'P07', 'P10', 'P90',
+  // The cluster has no leader, or its leader is suspected: the election.
+  'V02', 'V05', 'V10', 'V20', 'V25', 'V30', 'V35', 'V40', 'V45', 'V47', 'V46', 'V48', 'V50', 'V55', 'V60', 'V65',
+  'V70', 'V72', 'V76', 'V78', 'V80', 'V85',
+  // This member is a standby leader or a replica: choose the upstream and apply settings.
+  'C30', 'C40', 'C45', 'C50', 'R20', 'R22', 'R30', 'R40', 'R57', 'R60',
+  // Diagnose why replication is down before restarting the WAL receiver.
+  'M35', 'M40', 'M50', 'C60', 'C70', 'C90', 'R80', 'R82',
+  // Routine work of a replica.
+  'R50', 'R55', 'R90', 'Z90',
+];

@@ -1,0 +1,98 @@
+// Collects the rule definitions. Their priority is in rule-order.ts; the order here has no effect.
+import type { Rule } from './context.ts';
+import { LIMITS } from './limits.ts';
+import { RULE_ORDER } from './rule-order.ts';
+import { ADOPTED_RULES } from './bootstrap/rules-adopted.ts';
+import { BOOTSTRAP_RULES } from './bootstrap/rules-bootstrap.ts';
+import { COPY_CLUSTER_RULES } from './bootstrap/rules-copy-cluster.ts';
+import { LOGIN_RULES, IDENTITY_RULES } from './bootstrap/rules-identity.ts';
+import { CRASH_RULES } from './failover/rules-crash.ts';
+import { BACKOFF_RULES, NEVER_LEAD_RULES, OUTAGE_RULES, RACE_RULES } from './failover/rules-race.ts';
+import { VACANT_RULES } from './failover/rules-vacant.ts';
+import { LEADING_RULES } from './leader/rules-leading.ts';
+import { FENCE_RULES } from './lease/rules-fence.ts';
+import { OWN_KEY_RULES } from './lease/rules-own-key.ts';
+import { MAKE_WAY, SHORTEN_LEASE } from './lease/rules-upgrade.ts';
+import { WATCHDOG_REST_RULES, WATCHDOG_RULES } from './lease/rules-watchdog.ts';
+import { PAUSED_PRIMARY_RULES, PAUSED_REST_RULES } from './operator/rules-paused.ts';
+import { RESUME_RULES, FORGET_PAUSE_RULES } from './operator/rules-resume.ts';
+import { CANCEL_SWITCHOVER_RULES, SWITCHOVER_RULES } from './operator/rules-switchover.ts';
+import { REINITIALIZE_RULES, HEAL_RULES } from './replica/rules-heal.ts';
+import { MEND_RULES } from './replica/rules-mend.ts';
+import { REPLICA_RULES } from './replica/rules-replica.ts';
+import { BEFORE_STOP_RULES } from './server/rules-before-stop.ts';
+import { BUSY_RULES } from './server/rules-busy.ts';
+import { DOWN_RULES } from './server/rules-down.ts';
+import { HEALTH_RULES, UNFIT_RULES, STORAGE_RULES } from './server/rules-health.ts';
+import { RESTART_REQUEST_RULES, RESTART_RULES } from './server/rules-restart.ts';
+import { SHUTDOWN_RULES } from './server/rules-shutdown.ts';
+import { SILENT_RULES } from './server/rules-silent.ts';
+import { START_RULES } from './server/rules-start.ts';
+import { CONVERSION_RULES } from './standby-cluster/rules-conversion.ts';
+import { DEMOTE_RULES, STANDBY_LEADER_RULES, STANDBY_UPKEEP_RULES } from './standby-cluster/rules-standby-cluster.ts';
+
+export const FALLBACK: Rule = {
+  id: 'Z90',
+  title: 'wait for the next event',
+  match: () => ({ why: 'nothing to do for now', wakeInMs: LIMITS.primaryQuietMs }),
+};
+
+const DEFINED: readonly Rule[] = [
+  ADOPTED_RULES,
+  BOOTSTRAP_RULES,
+  COPY_CLUSTER_RULES,
+  LOGIN_RULES,
+  IDENTITY_RULES,
+  CRASH_RULES,
+  BACKOFF_RULES,
+  NEVER_LEAD_RULES,
+  OUTAGE_RULES,
+  RACE_RULES,
+  VACANT_RULES,
+  LEADING_RULES,
+  FENCE_RULES,
+  OWN_KEY_RULES,
+  MAKE_WAY,
+  SHORTEN_LEASE,
+  WATCHDOG_REST_RULES,
+  WATCHDOG_RULES,
+  PAUSED_PRIMARY_RULES,
+  PAUSED_REST_RULES,
+  RESUME_RULES,
+  FORGET_PAUSE_RULES,
+  CANCEL_SWITCHOVER_RULES,
+  SWITCHOVER_RULES,
+  REINITIALIZE_RULES,
+  HEAL_RULES,
+  MEND_RULES,
+  REPLICA_RULES,
+  BEFORE_STOP_RULES,
+  BUSY_RULES,
+  DOWN_RULES,
+  HEALTH_RULES,
+  UNFIT_RULES,
+  STORAGE_RULES,
+  RESTART_REQUEST_RULES,
+  RESTART_RULES,
+  SHUTDOWN_RULES,
+  SILENT_RULES,
+  START_RULES,
+  CONVERSION_RULES,
+  DEMOTE_RULES,
+  STANDBY_LEADER_RULES,
+  STANDBY_UPKEEP_RULES,
+  FALLBACK,
+].flat();
+
+/** Sorts rules by priority. Throws unless every rule is defined once and listed once. */
+export function inOrder(defined: readonly Rule[], order: readonly string[]): readonly Rule[] {
+  const ids: readonly string[] = defined.map(({ id }) => id);
+  const isOnce = (list: readonly string[], id: string): boolean => list.filter((other) => other === id).length === 1;
+  const wrong = [...new Set([...ids, ...order])].filter((id) => !isOnce(ids, id) || !isOnce(order, id));
+  if (wrong.length > 0)
+    throw new Error(`each rule must be defined once and listed once in RULE_ORDER: ${wrong.join(', ')}`);
+  return defined.toSorted((a, b) => order.indexOf(a.id) - order.indexOf(b.id));
+}
+
+/** Every rule, highest priority first. */
+export const RULES: readonly Rule[] = inOrder(DEFINED, RULE_ORDER);

@@ -1,0 +1,38 @@
+import type { WalPosition } from '../lsn.ts';
+
+/** The leader shows no sign of life, so its synchronous standbys may replace it before its lease expires. */
+export interface Suspicion {
+  readonly leader: string;
+  readonly reign: number;
+  readonly sinceMs: number;
+  /** When the last sign of life came. */
+  readonly heardMs: number;
+  /** Raised without the age of the lease: the leader's host refused connections, or etcd had just held an election. */
+  readonly isAtOnce: boolean;
+  readonly why: string;
+}
+
+/** This member as a voter and candidate. */
+export interface ElectionMemory {
+  /** This member's vote, which may exist in etcd even if the cached view does not show it. */
+  readonly pledge: { readonly reign: number; readonly position: WalPosition } | undefined;
+  /** Since when the leader key has been absent. */
+  readonly candidateSinceMs: number | undefined;
+  /** Cleared by the first sign of life, and when the term ends. */
+  readonly suspicion: Suspicion | undefined;
+  /** The better candidate that this member is waiting for in the current election, and since when. */
+  readonly better: { readonly name: string; readonly sinceMs: number } | undefined;
+  /** After a failed promotion: other candidates go first until this time. */
+  readonly standAsideUntilMs: number;
+  /** When this member last asked its peers for their status. */
+  readonly probedMs: number;
+}
+
+export const INITIAL_ELECTION_MEMORY: ElectionMemory = {
+  pledge: undefined,
+  candidateSinceMs: undefined,
+  suspicion: undefined,
+  better: undefined,
+  standAsideUntilMs: 0,
+  probedMs: 0,
+};

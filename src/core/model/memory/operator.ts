@@ -1,0 +1,52 @@
+import type { Lsn } from '../lsn.ts';
+import type { ScheduledRestart } from '../restart.ts';
+
+export interface Switchover {
+  /** The term that is being handed over. The record is ignored in any other term. */
+  readonly reign: number;
+  /** Revision of the /failover key that requested it. */
+  readonly revision: number;
+  readonly candidate: string;
+  /** Position of the shutdown checkpoint, which the candidate must have received. */
+  readonly shutdownLsn: Lsn | undefined;
+  readonly stoppedMs: number | undefined;
+  readonly releasedMs: number | undefined;
+}
+
+export interface PauseMemory {
+  /** This agent stopped PostgreSQL or is working on its data, so it starts it again even in maintenance mode. */
+  readonly downByUs: boolean;
+  /** The leader beside which this member runs as a second primary. Reported once. */
+  readonly parallelOf: string | undefined;
+}
+
+/** Operations that an operator requested: switchover, restart and pause. */
+export interface OperatorMemory {
+  /** Progress of the running switchover. */
+  readonly switchover: Switchover | undefined;
+  /** Since when the candidates of the request with this /failover revision have been probed. */
+  readonly switchoverAsked: { readonly revision: number; readonly sinceMs: number } | undefined;
+  /** A checkpoint was started for the request with this /failover revision. */
+  readonly checkpointedFor: { readonly revision: number; readonly sinceMs: number } | undefined;
+  /** The running restart, and its outcome until that is reported. A scheduled restart has no request id. */
+  readonly restart:
+    | {
+        readonly requestId: number | undefined;
+        readonly outcome: { readonly ok: boolean; readonly text: string } | undefined;
+      }
+    | undefined;
+  readonly scheduledRestart: ScheduledRestart | undefined;
+  /** The term in which a restart of the primary did not finish in time. */
+  readonly restartFailedReign: number | undefined;
+  readonly pause: PauseMemory;
+}
+
+export const INITIAL_OPERATOR_MEMORY: OperatorMemory = {
+  switchover: undefined,
+  switchoverAsked: undefined,
+  checkpointedFor: undefined,
+  restart: undefined,
+  scheduledRestart: undefined,
+  restartFailedReign: undefined,
+  pause: { downByUs: false, parallelOf: undefined },
+};

@@ -1,0 +1,37 @@
+import type { Detour, Healing, Reclone, Recorded } from '../healing.ts';
+
+/** Creating and repairing the data directory: bootstrap, clone, crash recovery and rewind. */
+export interface RepairMemory {
+  /** The id of a running `kornakctl bootstrap` request, which is answered when the bootstrap ends. */
+  readonly bootstrapRequest: number | undefined;
+  /** This agent's bootstrap failed and must be cleaned up. */
+  readonly bootstrapFailed: boolean;
+  /** Tries in the current repair. After a bounded number it moves on to the next method. */
+  readonly rewindTries: number;
+  readonly cloneTries: number;
+  readonly crashRecovered: boolean;
+  /** Since when this member has been waiting for its slot on the leader before it clones. */
+  readonly cloneWantedMs: number | undefined;
+  /** What is being done because this member does not follow; undefined: it follows or leads. */
+  readonly healing: Healing | undefined;
+  readonly reclone: Reclone | undefined;
+  readonly detour: Detour | undefined;
+  /** The divergence record of the current repair, written before any data is discarded. */
+  readonly recorded: Recorded | undefined;
+  /** Why the last attempt to move the data directory aside failed. */
+  readonly asideRefused: string | undefined;
+}
+
+export const INITIAL_REPAIR_MEMORY: RepairMemory = {
+  bootstrapRequest: undefined,
+  bootstrapFailed: false,
+  rewindTries: 0,
+  cloneTries: 0,
+  crashRecovered: false,
+  cloneWantedMs: undefined,
+  healing: undefined,
+  reclone: undefined,
+  detour: undefined,
+  recorded: undefined,
+  asideRefused: undefined,
+};

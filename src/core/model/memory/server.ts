@@ -1,0 +1,58 @@
+import type { UnfitKind } from '../health.ts';
+import type { Lsn } from '../lsn.ts';
+
+export type RoleSeen = 'primary' | 'replica' | 'none';
+
+/** Why this member gives up leadership by itself, or will not take it. */
+export interface Unfit {
+  readonly kind: UnfitKind;
+  readonly why: string;
+}
+
+/** The state and health of the local PostgreSQL server. */
+export interface ServerMemory {
+  /** The role in which this agent last saw PostgreSQL. Distinguishes a crashed primary from a stopped standby. */
+  readonly role: RoleSeen;
+  /** Consecutive failed starts. */
+  readonly startTries: number;
+  /** Since when PostgreSQL has been down, starting or in crash recovery. */
+  readonly startingSinceMs: number | undefined;
+  /** Since when the postmaster has been gone. */
+  readonly goneMs: number | undefined;
+  /** PostgreSQL has accepted this agent's login at least once. */
+  readonly wasLetIn: boolean;
+  /** Why PostgreSQL refuses the login, if it has never accepted it. */
+  readonly loginRefused: string | undefined;
+  /** When PostgreSQL last answered. */
+  readonly answeredMs: number;
+  /** When it was last seen recovering from the crash of one of its processes. */
+  readonly recoveringMs: number | undefined;
+  /** When the end of the WAL last moved. It moves on a slow disk, but not on a stalled one. */
+  readonly walMoved: { readonly flushLsn: Lsn; readonly atMs: number } | undefined;
+  /** The server or storage problem that was last reported; '' if there is none. */
+  readonly healthTold: string;
+  /** Since when PostgreSQL has survived being killed. */
+  readonly fencingSinceMs: number | undefined;
+  /** Since when the guard has been killing and still sees live processes. */
+  readonly guardKillsSinceMs: number | undefined;
+  /** Since when child processes have outlived the postmaster. */
+  readonly leftoversSinceMs: number | undefined;
+}
+
+export function initialServerMemory(nowMs: number): ServerMemory {
+  return {
+    role: 'none',
+    startTries: 0,
+    startingSinceMs: undefined,
+    goneMs: undefined,
+    wasLetIn: false,
+    loginRefused: undefined,
+    answeredMs: nowMs,
+    recoveringMs: undefined,
+    walMoved: undefined,
+    healthTold: '',
+    fencingSinceMs: undefined,
+    guardKillsSinceMs: undefined,
+    leftoversSinceMs: undefined,
+  };
+}

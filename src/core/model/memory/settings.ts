@@ -1,0 +1,27 @@
+import type { DynamicConfig } from '../../settings/dynamic-config.ts';
+import type { PendingRestart } from '../restart.ts';
+
+/** The configuration, and how much of it PostgreSQL has applied. */
+export interface SettingsMemory {
+  /** The last valid /config. It stays in effect while the key is absent or invalid. */
+  readonly lastConfig: DynamicConfig | undefined;
+  /** Revision of /config that was last applied to the server. */
+  readonly appliedConfig: number | undefined;
+  /** Revision of the local file that was applied with it. */
+  readonly appliedLocal: number | undefined;
+  /** Whether `hot_standby_feedback` was forced on at that time. */
+  readonly appliedFeedback: boolean;
+  /** The last plan included a step that applies settings. */
+  readonly gaveSettings: boolean;
+  /** As the server last reported it. Kept while the server does not answer. */
+  readonly pendingRestart: PendingRestart | undefined;
+}
+
+export const INITIAL_SETTINGS_MEMORY: SettingsMemory = {
+  lastConfig: undefined,
+  appliedConfig: undefined,
+  appliedLocal: undefined,
+  appliedFeedback: false,
+  gaveSettings: false,
+  pendingRestart: undefined,
+};

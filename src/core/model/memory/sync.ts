@@ -1,0 +1,53 @@
+import type { Lsn } from '../lsn.ts';
+
+/**
+ * A WAL position taken after a value of `synchronous_standby_names` took effect.
+ * A standby that has flushed this position has every earlier commit.
+ */
+export interface SyncMark {
+  readonly names: string;
+  readonly lsn: Lsn;
+}
+
+/** A synchronous standby that makes no progress. */
+export interface SyncStall {
+  /** The position at which it stopped. */
+  readonly lsn: Lsn;
+  readonly sinceMs: number;
+  /** Its agent did not answer either. */
+  readonly dead: boolean;
+}
+
+export interface SyncWatch {
+  /** By member name. */
+  readonly stalls: ReadonlyMap<string, SyncStall>;
+  /** Strict mode has no standby to wait for, and this has been reported. */
+  readonly strictHeld: boolean;
+  /** A server process has not applied the new `synchronous_standby_names`: which, since when, and whether that was reported. */
+  readonly unread?: { readonly why: string; readonly sinceMs: number; readonly isTold: boolean } | undefined;
+  /** This member asks to be removed from /sync: since when, and when it last asked. */
+  readonly leaving: { readonly sinceMs: number; readonly atMs: number } | undefined;
+}
+
+/** Synchronous replication. */
+export interface SyncMemory {
+  readonly syncMark: SyncMark | undefined;
+  /** The value of `synchronous_standby_names` that the core last set. */
+  readonly syncNamesSet: string | undefined;
+  /** The value that the primary last reported under the current lease. */
+  readonly syncNamesSeen: string | undefined;
+  /** `synchronous_commit` as the local primary last reported it. */
+  readonly synchronousCommit: string | undefined;
+  readonly syncWatch: SyncWatch;
+  /** The standbys in /sync that are known to vote, which Patroni members do not. */
+  readonly pledgingVoters: readonly string[];
+}
+
+export const INITIAL_SYNC_MEMORY: SyncMemory = {
+  syncMark: undefined,
+  syncNamesSet: undefined,
+  syncNamesSeen: undefined,
+  synchronousCommit: undefined,
+  syncWatch: { stalls: new Map(), strictHeld: false, leaving: undefined },
+  pledgingVoters: [],
+};
