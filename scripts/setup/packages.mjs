@@ -29,6 +29,14 @@ function runNpm(root, args) {
   if (status !== 0) throw new SetupError(`npm ${args.join(' ')} failed; its messages are above.`);
 }
 
+/** For the `prepare` script, which inherits the options of the npm command that runs it, such as --global or --dry-run. */
+export function installBuildTools(root) {
+  console.error('Installing the build tools …');
+  const here = ['--global=false', '--location=project', `--prefix=${root}`, '--dry-run=false', '--json=false'];
+  // Without --ignore-scripts, npm would run `prepare` again.
+  runNpm(root, ['ci', ...here, '--ignore-scripts', '--include=dev', '--loglevel=warn', '--no-audit', '--no-fund']);
+}
+
 /** Brings node_modules/ to what the lock says and dist/ to what src/ says; does nothing when they are. */
 export function preparePackages(root) {
   if (!packagesAreInstalled(root)) {
