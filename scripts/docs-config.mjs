@@ -104,7 +104,7 @@ it asks the installed PostgreSQL.
 ## Versions of PostgreSQL
 
 12 to 18. All tests run on 15. The others are tried for configuration, start, streaming, a pending restart, switchover, failover and stop
-(\`test/integration/config/versions.test.ts\`), and for nothing else. Version 12 changes its upstream only by a restart, which a failover
+(\`test/long/config/versions.test.ts\`), and for nothing else. Version 12 changes its upstream only by a restart, which a failover
 waits for.
 
 ## Environment variables

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { LoopDisk, loopDisksRefused } from '../../support/loop-disk.ts';
 import { MemoryGroup, memoryGroupsRefused } from '../../support/memory-group.ts';
-import { bootMs, GuardRig, isAlive, kill, present, until } from './guard-rig.ts';
+import { bootMs, GuardRig, isAlive, kill, present, until } from '../../integration/guard/guard-rig.ts';
 
 let rig: GuardRig;
 beforeEach(() => {
