@@ -9,7 +9,7 @@ import { join } from 'node:path';
 /** Replaces the link to `clone` with the directory that npm moved aside. Does nothing outside of that nested install. */
 export function undoGlobalLink(clone, env) {
   // npm sets _PACOTE_NO_PREPARE_ only for the nested install. The link that `npm link` creates must stay.
-  if (env._PACOTE_NO_PREPARE_ === undefined || env.npm_config_global_prefix === undefined) return;
+  if (!('_PACOTE_NO_PREPARE_' in env) || env.npm_config_global_prefix === undefined) return;
   const modules = join(env.npm_config_global_prefix, 'lib/node_modules');
   const target = join(modules, env.npm_package_name);
   const isLink = lstatSync(target, { throwIfNoEntry: false })?.isSymbolicLink() === true;
