@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { ProgramParts } from './program-parts.ts';
+import type { ProgramParts } from './command-definition.ts';
 
 /** `--group` for every command, and `--json` for those that have no document of their own. */
 export function addCommonOptions(program: Command, { onReport }: ProgramParts): void {

@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
 import { CommanderError } from 'commander';
 import { ownVersion } from './own-version.ts';
-import { ctlProgram } from './program.ts';
-import type { GlobalOptions, ProgramParts } from './program-parts.ts';
+import { ctlProgram } from './cli.ts';
+import type { GlobalOptions, ProgramParts } from './command-definition.ts';
 import { RealTerminal } from './terminal/real-terminal.ts';
 import { Aborted } from './terminal/terminal.ts';
 import { Refusal } from '../system/refusal.ts';

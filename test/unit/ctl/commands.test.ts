@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
-import { bootstrap } from '../../../src/ctl/commands/bootstrap.ts';
-import { explain } from '../../../src/ctl/commands/explain.ts';
-import { history } from '../../../src/ctl/commands/history.ts';
-import { list } from '../../../src/ctl/commands/list.ts';
-import { showConfig } from '../../../src/ctl/commands/show-config.ts';
-import { serverVersion, version } from '../../../src/ctl/commands/version.ts';
+import { bootstrap } from '../../../src/ctl/commands/bootstrap/bootstrap.ts';
+import { explain } from '../../../src/ctl/commands/explain/explain.ts';
+import { history } from '../../../src/ctl/commands/history/history.ts';
+import { list } from '../../../src/ctl/commands/list/list.ts';
+import { showConfig } from '../../../src/ctl/commands/show-config/show-config.ts';
+import { serverVersion, version } from '../../../src/ctl/commands/version/version.ts';
 import { aSession, BATMAN } from './a-session.ts';
 
 const LIST = { clusters: [], format: 'tsv', isExtended: false, withTimestamp: false, everyMs: undefined } as const;

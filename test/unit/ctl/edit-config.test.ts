@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { editConfig, type EditConfigOptions } from '../../../src/ctl/commands/edit-config.ts';
-import { withPair } from '../../../src/ctl/config-change.ts';
+import { editConfig, type EditConfigOptions } from '../../../src/ctl/commands/edit-config/edit-config.ts';
+import { withPair } from '../../../src/ctl/commands/edit-config/config-change.ts';
 import { unifiedDiff } from '../../../src/ctl/output/unified-diff.ts';
 import { aSession, BATMAN, type FakeSession } from './a-session.ts';
 

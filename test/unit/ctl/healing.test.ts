@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
-import { divergence } from '../../../src/ctl/commands/divergence.ts';
-import { reinit } from '../../../src/ctl/commands/reinit.ts';
+import { divergence } from '../../../src/ctl/commands/divergence/divergence.ts';
+import { reinit } from '../../../src/ctl/commands/reinit/reinit.ts';
 import { aSession, BATMAN, type Told } from './a-session.ts';
 
 const ok = (body: string): ApiReply => ({ kind: 'answered', status: 200, body });

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
-import { type Action, manualFailover, type ManualFailoverOptions } from '../../../src/ctl/commands/manual-failover.ts';
+import type { Action, ManualFailoverOptions } from '../../../src/ctl/commands/failover/manual-failover-request.ts';
+import { manualFailover } from '../../../src/ctl/commands/failover/manual-failover.ts';
 import { withZone } from '../../../src/ctl/output/local-time.ts';
 import { aSession, BATMAN, member, STREAMS, type Told } from './a-session.ts';
 

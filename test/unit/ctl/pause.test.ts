@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { pause } from '../../../src/ctl/commands/pause.ts';
+import { pause } from '../../../src/ctl/commands/pause/pause.ts';
 import { Refusal } from '../../../src/system/refusal.ts';
 import { aSession, BATMAN, type FakeSession, type Told } from './a-session.ts';
 

@@ -7,8 +7,8 @@ const ROOT = join(import.meta.dirname, '../../..');
 
 /** Shows the time of day until nobody reads it. */
 const WATCHING = `
-  import { RealTerminal } from '${ROOT}/src/ctl/real-terminal.ts';
-  import { watched } from '${ROOT}/src/ctl/watched.ts';
+  import { RealTerminal } from '${ROOT}/src/ctl/terminal/real-terminal.ts';
+  import { watched } from '${ROOT}/src/ctl/terminal/watched.ts';
   await watched(100, new RealTerminal(), async () => ['now']);
   process.stderr.write('over');
 `;

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { ApiReply } from '../../../src/api/client.ts';
-import { explainCandidates } from '../../../src/ctl/commands/explain-candidates.ts';
-import { flushSwitchover } from '../../../src/ctl/commands/flush-switchover.ts';
-import { recover } from '../../../src/ctl/commands/recover.ts';
+import { explainCandidates } from '../../../src/ctl/commands/explain/explain-candidates.ts';
+import { flushSwitchover } from '../../../src/ctl/commands/flush/flush-switchover.ts';
+import { recover } from '../../../src/ctl/commands/recover/recover.ts';
 import { Refusal } from '../../../src/system/refusal.ts';
 import { aSession, BATMAN } from './a-session.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { ApiReply } from '../../../src/api/client.ts';
-import { flushRestart } from '../../../src/ctl/commands/flush-restart.ts';
-import { reload } from '../../../src/ctl/commands/reload.ts';
-import { restart, type RestartOptions } from '../../../src/ctl/commands/restart.ts';
+import { flushRestart } from '../../../src/ctl/commands/flush/flush-restart.ts';
+import { reload } from '../../../src/ctl/commands/reload/reload.ts';
+import { restart, type RestartOptions } from '../../../src/ctl/commands/restart/restart.ts';
 import { aSession, BATMAN, type FakeSession, member, STREAMS, type Told } from './a-session.ts';
 
 const NONE: RestartOptions = {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nextStep, type Standing } from '../../../src/ctl/rolling/next-step.ts';
+import { nextStep, type Standing } from '../../../src/ctl/commands/restart/next-step.ts';
 import { BATMAN } from './a-session.ts';
 import { runCtl } from './run-ctl.ts';
 

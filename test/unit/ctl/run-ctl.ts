@@ -1,6 +1,6 @@
 import { exitCodeOf } from '../../../src/ctl/main.ts';
-import { ctlProgram } from '../../../src/ctl/program.ts';
-import type { GlobalOptions } from '../../../src/ctl/program-parts.ts';
+import { ctlProgram } from '../../../src/ctl/cli.ts';
+import type { GlobalOptions } from '../../../src/ctl/command-definition.ts';
 import { aSession, BATMAN, type FakeSession, type Told } from './a-session.ts';
 
 interface Ran {

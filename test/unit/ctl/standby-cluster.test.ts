@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { demoteCluster, promoteCluster } from '../../../src/ctl/commands/standby-cluster.ts';
+import { demoteCluster, promoteCluster } from '../../../src/ctl/commands/standby-cluster/standby-cluster.ts';
 import { Refusal } from '../../../src/system/refusal.ts';
 import type { ClusterReading } from '../../../src/ctl/session.ts';
 import { aSession, BATMAN, type FakeSession, readingOf, type Told } from './a-session.ts';

@@ -1,0 +1,43 @@
+import { Option } from 'commander';
+import { type CommandDefinition, withSession } from '../../command-definition.ts';
+import type { Session } from '../../session.ts';
+import type { Action } from './manual-failover-request.ts';
+
+interface FailoverFlags {
+  readonly leader?: string;
+  /** The former name of `leader`. */
+  readonly primary?: string;
+  readonly candidate?: string;
+  readonly scheduled?: string;
+  readonly force?: boolean;
+}
+
+export const switchoverCommand: CommandDefinition = (program, parts) => {
+  program
+    .command('switchover [cluster]')
+    .description('Hand leadership to another member')
+    .option('--candidate <member>', 'who is to lead')
+    .option('--force', 'ask nothing')
+    .option('--leader <member>', 'who leads now')
+    .addOption(new Option('--primary <member>').hideHelp())
+    .option('--scheduled <time>', 'when, as ISO 8601 or now')
+    .action(withSession(program, parts, run('switchover')));
+};
+
+export const failoverCommand: CommandDefinition = (program, parts) => {
+  program
+    .command('failover [cluster]')
+    .description('Make a member the leader, also where nobody leads')
+    .option('--candidate <member>', 'who is to lead')
+    .option('--force', 'ask nothing')
+    .action(withSession(program, parts, run('failover')));
+};
+
+function run(action: Action) {
+  return async (session: Session, cluster: string | undefined, flags: FailoverFlags): Promise<number> => {
+    const { manualFailover } = await import('./manual-failover.ts');
+    const { candidate, scheduled } = flags;
+    const leader = flags.leader ?? flags.primary;
+    return manualFailover(action, { cluster, leader, candidate, scheduled, isForced: flags.force === true }, session);
+  };
+}

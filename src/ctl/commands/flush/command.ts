@@ -1,0 +1,23 @@
+import { type CommandDefinition, withSession } from '../../command-definition.ts';
+import { type MemberFlags, roleOption } from '../../shared-options.ts';
+
+export const flushCommand: CommandDefinition = (program, parts) => {
+  program
+    .command('flush <cluster> <what...>')
+    .usage('[options] <cluster> [members...] restart|switchover')
+    .description('Take scheduled restarts, or a scheduled switchover, back')
+    .addOption(roleOption())
+    .option('--force', 'ask nothing')
+    .action(
+      withSession(program, parts, async (session, cluster: string, words: string[], { role, force }: MemberFlags) => {
+        const [members, what] = [words.slice(0, -1), words.at(-1)];
+        if (what === 'switchover') {
+          const { flushSwitchover } = await import('./flush-switchover.ts');
+          return flushSwitchover(cluster, session);
+        }
+        if (what !== 'restart') program.error('error: the last word must be restart or switchover', { exitCode: 2 });
+        const { flushRestart } = await import('./flush-restart.ts');
+        return flushRestart({ cluster, members, role, isForced: force === true }, session);
+      }),
+    );
+};

@@ -1,0 +1,33 @@
+import type { Member } from '../../../core/model/cluster.ts';
+import { callMember, notDone } from '../../cluster/call-member.ts';
+import { chosenMembers, type MembersWanted, named } from '../../cluster/chosen-members.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { refusedExit, type Session } from '../../session.ts';
+
+const BUDGET_MS = 15_000;
+
+/** Takes scheduled restarts back. */
+export async function flushRestart(
+  options: MembersWanted & { readonly isForced: boolean },
+  session: Session,
+): Promise<number> {
+  const { chosen } = await chosenMembers(options, session);
+  const { terminal } = session;
+  const question = `Are you sure you want to flush members ${named(chosen)}?`;
+  if (!options.isForced && !(await terminal.confirm(question))) throw new Refusal('Aborted flush');
+  let hasFailed = false;
+  for (const member of chosen) {
+    if (member.data.scheduledRestart === undefined) terminal.out(`No scheduled restart for member ${member.name}`);
+    else hasFailed = !(await flushOne(member, session)) || hasFailed;
+  }
+  return hasFailed ? refusedExit(session) : 0;
+}
+
+async function flushOne(member: Member, session: Session): Promise<boolean> {
+  const { terminal } = session;
+  const reply = await callMember(member, { method: 'DELETE', path: '/restart', budgetMs: BUDGET_MS }, session);
+  const isDone = reply.kind === 'answered' && (reply.status === 200 || reply.status === 404);
+  if (isDone) terminal.out(`Success: flush scheduled restart for member ${member.name}`);
+  else terminal.out(`Failed: flush scheduled restart for member ${member.name}, ${notDone(reply)}`);
+  return isDone;
+}

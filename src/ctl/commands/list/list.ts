@@ -1,0 +1,40 @@
+import { localSeconds } from '../../output/local-time.ts';
+import { printedMembers } from '../../output/print-members.ts';
+import type { Format } from '../../output/format.ts';
+import type { Session } from '../../session.ts';
+import { watched } from '../../terminal/watched.ts';
+
+export interface ListOptions {
+  /** Empty: the one of the configuration. */
+  readonly clusters: readonly string[];
+  readonly format: Format;
+  readonly isExtended: boolean;
+  readonly isTree?: boolean;
+  readonly withTimestamp: boolean;
+  /** undefined: once. */
+  readonly everyMs: number | undefined;
+}
+
+/** Shows the members of each cluster: role, state, timeline and lag. */
+export async function list(options: ListOptions, session: Session): Promise<number> {
+  const { terminal } = session;
+  const clusters = namedClusters(options.clusters, session);
+  if (clusters.length === 0) return 0;
+  await watched(options.everyMs, terminal, async () => {
+    const texts = await Promise.all(clusters.map((cluster) => shown(cluster, options, session)));
+    return texts.flatMap((text) => (options.withTimestamp ? [localSeconds(terminal.now()), text] : [text]));
+  });
+  return 0;
+}
+
+async function shown(cluster: string, { format, isExtended, isTree }: ListOptions, { dcs }: Session): Promise<string> {
+  const { view } = await dcs.read(cluster);
+  return printedMembers({ cluster, view, format, isExtended, isTree });
+}
+
+function namedClusters(named: readonly string[], { scope, terminal }: Session): readonly string[] {
+  if (named.length > 0) return named;
+  if (scope !== undefined) return [scope];
+  terminal.talk('Listing members: No cluster names were provided');
+  return [];
+}

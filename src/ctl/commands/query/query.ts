@@ -1,0 +1,105 @@
+import { type Client, DatabaseError } from 'pg';
+import { type MemberRole, oneMember, type OneWanted } from '../../cluster/chosen-members.ts';
+import type { Format } from '../../output/format.ts';
+import { localSeconds } from '../../output/local-time.ts';
+import { type Cell, cell, printedRows, type Rows } from '../../output/print-rows.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { refusedExit, type Session } from '../../session.ts';
+import { connected } from './sql-client.ts';
+import { watched } from '../../terminal/watched.ts';
+
+export interface QueryOptions extends OneWanted {
+  readonly command?: string;
+  readonly file?: string;
+  readonly username?: string;
+  /** Ask for one. */
+  readonly password?: boolean;
+  readonly dbname?: string;
+  readonly format: Format;
+  readonly delimiter: string;
+  readonly everyMs: number | undefined;
+}
+
+type Value = string | number | bigint | boolean | null;
+
+const IN_RECOVERY: Partial<Record<MemberRole, boolean>> = {
+  primary: false,
+  replica: true,
+  standby: true,
+  'standby-leader': true,
+};
+
+/** Runs SQL on a member. What goes wrong there is a row, so that a watch goes on through a failover. */
+export async function query(options: QueryOptions, session: Session): Promise<number> {
+  const { terminal } = session;
+  const sql = await statementOf(options, session);
+  const password = options.password === true ? await terminal.askSecret('Password') : undefined;
+  let exitCode = 0;
+  const show = async (): Promise<readonly string[]> => {
+    const result = await resultOf(sql, password, options, session);
+    exitCode = typeof result === 'string' ? refusedExit(session) : 0;
+    return [printed(result, options, localSeconds(terminal.now()))];
+  };
+  await watched(options.everyMs, terminal, show, false);
+  return exitCode;
+}
+
+async function statementOf({ command, file }: QueryOptions, { terminal }: Session): Promise<string> {
+  if (command !== undefined && file !== undefined)
+    throw new Refusal('--file and --command are mutually exclusive options');
+  if (file !== undefined) return terminal.read(file);
+  if (command === undefined) throw new Refusal('You need to specify either --command or --file');
+  return command;
+}
+
+/** The rows, or why there are none. */
+async function resultOf(
+  sql: string,
+  password: string | undefined,
+  options: QueryOptions,
+  session: Session,
+): Promise<Rows | string> {
+  const member = await oneMember(options, session);
+  if (member === undefined) return unavailable(options);
+  const { host, port, data } = member;
+  const database = options.dbname ?? /\/\/[^/]*\/([^?]+)/.exec(data.connUrl ?? '')?.[1];
+  const client = await connected({ host, port, database, user: options.username, password }).catch(String);
+  if (typeof client === 'string') return `ERROR, no connection to ${member.name}: ${client}`;
+  try {
+    return (await isOfRole(client, options)) ? await rowsOf(client, sql) : unavailable(options);
+  } catch (error) {
+    if (!(error instanceof DatabaseError)) return `ERROR, whether it was done is not known: ${String(error)}`;
+    session.terminal.talk(error.message);
+    return `ERROR, SQLSTATE: ${error.code}`;
+  } finally {
+    await client.end();
+  }
+}
+
+function unavailable({ role, member }: QueryOptions): string {
+  if (member !== undefined) return `No connection to member ${member} is available`;
+  return role === undefined ? 'No connection is available' : `No connection to role ${role} is available`;
+}
+
+/** The leader key is ahead of PostgreSQL while roles change. */
+async function isOfRole(client: Client, { role = 'any' }: QueryOptions): Promise<boolean> {
+  if (IN_RECOVERY[role] === undefined) return true;
+  const { rows } = await client.query<{ it: boolean }>('select pg_catalog.pg_is_in_recovery() as it');
+  return rows[0]?.it === IN_RECOVERY[role];
+}
+
+/** Of several statements, those of the last. */
+async function rowsOf(client: Client, text: string): Promise<Rows> {
+  const { fields = [], rows = [] } = [await client.query<Value[]>({ text, rowMode: 'array' })].flat().at(-1) ?? {};
+  return { columns: fields.map(({ name }) => ({ title: name })), rows: rows.map((row) => row.map(cellOf)) };
+}
+
+function cellOf(data: Value): Cell {
+  return { ...cell(typeof data === 'boolean' ? (data ? 'True' : 'False') : String(data ?? '')), data };
+}
+
+function printed(result: Rows | string, { format, delimiter }: QueryOptions, at: string): string {
+  if (typeof result !== 'string') return printedRows(format, result, delimiter);
+  if (format === 'tsv') return at + delimiter + result;
+  return printedRows(format, { columns: [{ title: 'time' }, { title: 'error' }], rows: [[cell(at), cell(result)]] });
+}

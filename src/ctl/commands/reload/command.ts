@@ -1,0 +1,16 @@
+import { type CommandDefinition, withSession } from '../../command-definition.ts';
+import { type MemberFlags, roleOption } from '../../shared-options.ts';
+
+export const reloadCommand: CommandDefinition = (program, parts) => {
+  program
+    .command('reload <cluster> [members...]')
+    .description('Have members read their configuration files again')
+    .addOption(roleOption())
+    .option('--force', 'ask nothing')
+    .action(
+      withSession(program, parts, async (session, cluster: string, members: string[], { role, force }: MemberFlags) => {
+        const { reload } = await import('./reload.ts');
+        return reload({ cluster, members, role, isForced: force === true }, session);
+      }),
+    );
+};

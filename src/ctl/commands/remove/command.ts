@@ -1,0 +1,16 @@
+import { type CommandDefinition, withSession } from '../../command-definition.ts';
+import type { Format } from '../../output/format.ts';
+import { formatOption } from '../../shared-options.ts';
+
+export const removeCommand: CommandDefinition = (program, parts) => {
+  program
+    .command('remove <cluster>')
+    .description('Delete all keys of a cluster from the store; always asks')
+    .addOption(formatOption())
+    .action(
+      withSession(program, parts, async (session, cluster: string, { format }: { readonly format: Format }) => {
+        const { remove } = await import('./remove.ts');
+        return remove(cluster, format, session);
+      }),
+    );
+};
