@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import { isRecord } from '../../core/model/json-record.ts';
 import { type Answer, page } from './answer.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
@@ -37,7 +38,7 @@ async function readBytes(request: IncomingMessage): Promise<Buffer | undefined> 
 function objectFrom(written: string, mayBeEmpty: boolean): JsonObject | undefined {
   try {
     const value: unknown = JSON.parse(written);
-    return isObject(value) && (mayBeEmpty || Object.keys(value).length > 0) ? value : undefined;
+    return isRecord(value) && (mayBeEmpty || Object.keys(value).length > 0) ? value : undefined;
   } catch {
     return undefined;
   }
@@ -46,10 +47,6 @@ function objectFrom(written: string, mayBeEmpty: boolean): JsonObject | undefine
 function isDeeper(value: unknown, depth: number): boolean {
   if (typeof value !== 'object' || value === null) return false;
   return depth === 0 || Object.values(value).some((inner) => isDeeper(inner, depth - 1));
-}
-
-function isObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function refused(status: number, explanation: string): ReadBody {

@@ -1,7 +1,7 @@
 import { STATUS_CODES } from 'node:http';
 import { CONTRACT, HEALTH_CHECK } from '../contract.ts';
 import type { Endpoint } from '../endpoint.ts';
-import { DOCUMENTS, type Schema } from './schemas.ts';
+import { componentSchemas, type JsonSchema, schemaOrReference } from './json-schema.ts';
 import { HEALTH_SHAPE, type Shape, SHAPES } from './shapes.ts';
 
 /** By the names that are in use; src/api/status/health.ts takes more. */
@@ -26,7 +26,7 @@ export function answersOf(endpoint: Endpoint): Shape['answers'] {
   };
 }
 
-export function openApiDocument(version: string): Schema {
+export function openApiDocument(version: string): JsonSchema {
   const [get, bare] = [operation(HEALTH_CHECK), operation(HEALTH_CHECK, null)];
   const check = { get, head: bare, options: bare };
   const paths: Record<string, object> = {
@@ -53,11 +53,11 @@ export function openApiDocument(version: string): Schema {
     openapi: '3.1.0',
     info: { title: 'Kornak', version },
     paths,
-    components: { schemas: DOCUMENTS, securitySchemes },
+    components: { schemas: componentSchemas(), securitySchemes },
   };
 }
 
-function operation(endpoint: Endpoint, mediaType = shapeOf(endpoint).mediaType): Schema {
+function operation(endpoint: Endpoint, mediaType = shapeOf(endpoint).mediaType): JsonSchema {
   const { query, takes } = shapeOf(endpoint);
   const answers = Object.entries(answersOf(endpoint));
   return {
@@ -67,15 +67,20 @@ function operation(endpoint: Endpoint, mediaType = shapeOf(endpoint).mediaType):
       query && Object.entries(query).map(([name, description]) => ({ name, in: 'query', description, schema: TEXT })),
     requestBody: takes && {
       required: endpoint.body === 'required',
-      content: { 'application/json': { schema: takes } },
+      content: { 'application/json': { schema: schemaOrReference(takes) } },
     },
     responses: Object.fromEntries(answers.map(([status, answer]) => [status, response(status, answer, mediaType)])),
   };
 }
 
-function response(status: string, answer: Schema | string, mediaType: Shape['mediaType'] = 'text/html'): Schema {
+function response(
+  status: string,
+  answer: Shape['answers'][number],
+  mediaType: Shape['mediaType'] = 'text/html',
+): JsonSchema {
   const description = typeof answer === 'string' ? answer : STATUS_CODES[status];
   if (mediaType === null) return { description };
-  if (typeof answer !== 'string') return { description, content: { 'application/json': { schema: answer } } };
+  if (typeof answer !== 'string')
+    return { description, content: { 'application/json': { schema: schemaOrReference(answer) } } };
   return { description, content: { [status === '200' ? mediaType : 'text/html']: {} } };
 }

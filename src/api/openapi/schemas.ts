@@ -1,92 +1,92 @@
-// Bodies as JSON Schema. Documents may have more fields than are named here.
-export type Schema = Readonly<Record<string, unknown>>;
+// The JSON documents of the REST API. Only documentation and tests load this folder, so it does not slow the agent's start.
+import { z } from 'zod';
 
-const of =
-  (type: string | readonly string[]) =>
-  (description: string): Schema => ({ type, description });
-export const [string, integer, boolean, map] = [of('string'), of('integer'), of('boolean'), of('object')];
-const lag = of(['integer', 'string'])('Bytes, or `unknown`.');
-const lsn = string('As 0/4000060, or `unknown`.');
+export const string = (description: string): z.ZodString => z.string().describe(description);
+export const boolean = (description: string): z.ZodBoolean => z.boolean().describe(description);
+export const map = (description: string): z.ZodType => z.looseObject({}).describe(description);
+const integer = (description: string): z.ZodNumber => z.int().describe(description);
 
-export function object(properties: Readonly<Record<string, Schema>>, required: readonly string[] = []): Schema {
-  return { type: 'object', properties, required };
-}
+const lag = z.union([z.int(), z.literal('unknown')]).describe('Bytes behind the leader, or `unknown`.');
+const lsn = string('An LSN such as 0/4000060, or `unknown`.');
+const scope = string('Name of the cluster.');
+const pause = boolean('The cluster is in maintenance mode.');
 
-export function list(items: Schema): Schema {
-  return { type: 'array', items };
-}
-
-const OF_MEMBER = {
-  timeline: of(['integer', 'null'])('Timeline of its PostgreSQL.'),
-  pending_restart: boolean('Parameters wait for a restart.'),
-  pending_restart_reason: map('By parameter, `old_value` and `new_value`.'),
-  scheduled_restart: map('`schedule`, and the conditions.'),
-  tags: map('Its tags.'),
+/** Fields of both the status document and a member of the cluster document. */
+const memberFields = {
+  timeline: z.int().nullable().describe('Timeline of PostgreSQL.'),
+  pending_restart: boolean('Changed parameters require a restart.'),
+  pending_restart_reason: map('`old_value` and `new_value` of each such parameter.'),
+  scheduled_restart: map('`schedule` and the conditions of a scheduled restart.'),
+  tags: map('Tags of the member.'),
 };
 
-export const DOCUMENTS = {
-  Status: object(
-    {
-      state: string('Of PostgreSQL: running, starting, stopped, creating replica, unknown, …'),
-      postmaster_start_time: string('As 2026-11-23 06:34:44.230980+00:00.'),
-      role: string('primary, replica, standby_leader, demoted or uninitialized.'),
-      server_version: integer('As 150018.'),
-      xlog: object({
-        location: integer('A primary has flushed so far.'),
-        received_location: integer('A standby has received so far.'),
-        replayed_location: integer('A standby has replayed so far.'),
-        replayed_timestamp: of(['string', 'null'])('Of the last replayed commit.'),
-        paused: boolean('Replay is paused.'),
-      }),
-      sync_standby: boolean('Named in /sync, in priority mode.'),
-      quorum_standby: boolean('Named in /sync, in quorum mode.'),
-      replication_state: string('streaming, or in archive recovery.'),
-      replication: list(map('A row of pg_stat_replication.')),
-      pause: boolean('Maintenance mode.'),
-      cluster_unlocked: boolean('No leader is known.'),
-      failsafe_mode_is_active: boolean('Promises carry the lead without the store.'),
-      dcs_last_seen: integer('Epoch seconds.'),
-      database_system_identifier: string('From pg_control.'),
-      ...OF_MEMBER,
-      patroni: map('`version` of the contract, `scope` and `name`.'),
-      watchdog_failed: boolean('One is required, and cannot be used.'),
-      logger_queue_size: integer('Where more than two lines wait.'),
-      logger_records_lost: integer('Where lines were dropped.'),
-      kornak: map('`healing`, `job` and `settings`, while there is something to say.'),
-    },
-    ['state', 'role', 'dcs_last_seen', 'patroni'],
-  ),
-  Cluster: object(
-    {
-      members: list(
-        object(
-          {
-            name: string('Of the member.'),
-            role: { enum: ['leader', 'standby_leader', 'sync_standby', 'quorum_standby', 'replica'] },
-            state: string('Of replication where there is one, else of PostgreSQL.'),
-            api_url: string('Of its status document.'),
-            host: string('Of its PostgreSQL.'),
-            port: integer('Of its PostgreSQL.'),
-            ...OF_MEMBER,
-            receive_lag: lag,
-            receive_lsn: lsn,
-            replay_lag: lag,
-            replay_lsn: lsn,
-            lag,
-            lsn,
-          },
-          ['name', 'role', 'state'],
-        ),
-      ),
-      pause: boolean('Maintenance mode.'),
-      scheduled_switchover: map('`at`, `from` and `to`.'),
-      scope: string('Name of the cluster.'),
-    },
-    ['members', 'scope'],
-  ),
-  Config: map('The dynamic configuration: docs/reference/config.md.'),
-};
+const walPositions = z
+  .object({
+    location: integer('Flushed WAL position of a primary.'),
+    received_location: integer('Received WAL position of a standby.'),
+    replayed_location: integer('Replayed WAL position of a standby.'),
+    replayed_timestamp: z.string().nullable().describe('Commit time of the last replayed transaction.'),
+    paused: boolean('WAL replay is paused.'),
+  })
+  .partial();
 
-export function named(name: keyof typeof DOCUMENTS): Schema {
-  return { $ref: `#/components/schemas/${name}` };
-}
+export const statusSchema = z
+  .object({
+    state: string('State of PostgreSQL: running, starting, stopped, creating replica, unknown, …'),
+    postmaster_start_time: string('A time such as 2026-11-23 06:34:44.230980+00:00.'),
+    role: string('primary, replica, standby_leader, demoted or uninitialized.'),
+    server_version: integer('A version number such as 150018.'),
+    xlog: walPositions,
+    sync_standby: boolean('The member is a synchronous standby in priority mode.'),
+    quorum_standby: boolean('The member is a synchronous standby in quorum mode.'),
+    replication_state: string('streaming, or in archive recovery.'),
+    replication: z.array(map('A row of pg_stat_replication.')),
+    pause,
+    cluster_unlocked: boolean('The member knows of no leader.'),
+    failsafe_mode_is_active: boolean('Failsafe mode keeps the primary running while etcd is unreachable.'),
+    dcs_last_seen: integer('When etcd last answered, in seconds since the epoch.'),
+    database_system_identifier: string('System identifier from pg_control.'),
+    ...memberFields,
+    patroni: map('`version` of the Patroni interface, `scope` and `name`.'),
+    watchdog_failed: boolean('A watchdog is required but cannot be used.'),
+    logger_queue_size: integer('Queued log lines, if there are more than two.'),
+    logger_records_lost: integer('Dropped log lines, if there are any.'),
+    kornak: map('`healing`, `job` and `settings`, if there is something to report.'),
+  })
+  .partial()
+  .required({ state: true, role: true, dcs_last_seen: true, patroni: true });
+
+const clusterMember = z
+  .object({
+    name: string('Name of the member.'),
+    role: z.enum(['leader', 'standby_leader', 'sync_standby', 'quorum_standby', 'replica']),
+    state: string('State of replication if the member replicates, otherwise state of PostgreSQL.'),
+    api_url: string('URL of its status document.'),
+    host: string('Host of PostgreSQL.'),
+    port: integer('Port of PostgreSQL.'),
+    ...memberFields,
+    receive_lag: lag,
+    receive_lsn: lsn,
+    replay_lag: lag,
+    replay_lsn: lsn,
+    lag,
+    lsn,
+  })
+  .partial()
+  .required({ name: true, role: true, state: true });
+
+export const clusterSchema = z.object({
+  members: z.array(clusterMember),
+  pause: pause.optional(),
+  scheduled_switchover: map('`at`, `from` and `to` of a scheduled switchover.').optional(),
+  scope,
+});
+
+export const configSchema = map('The dynamic configuration: docs/reference/config.md.');
+
+/** The schemas that OpenAPI lists as components. */
+export const NAMED_SCHEMAS: Readonly<Record<string, z.ZodType>> = {
+  Status: statusSchema,
+  Cluster: clusterSchema,
+  Config: configSchema,
+};

@@ -1,4 +1,5 @@
 // The bodies of POST and DELETE /failsafe: Patroni's fields, and ours below `kornak`.
+import { isRecord } from '../../core/model/json-record.ts';
 import { lsn, type Lsn } from '../../core/model/lsn.ts';
 import type { ForgetRequest, OwnPromiseRequest, PromiseRequest } from '../../ports/peers.ts';
 import type { JsonObject } from '../http/request-body.ts';
@@ -54,12 +55,12 @@ export function forgetFrom(body: JsonObject): ForgetRequest | string {
 function ownFrom(value: unknown): OwnPromiseRequest | string {
   const order = orderFrom(value);
   if (typeof order === 'string') return order;
-  const promiseMs = isObject(value) ? countAt(value, 'promise_ms') : undefined;
+  const promiseMs = isRecord(value) ? countAt(value, 'promise_ms') : undefined;
   return promiseMs === undefined ? 'kornak.promise_ms must be a number of milliseconds' : { ...order, promiseMs };
 }
 
 function orderFrom(value: unknown): Omit<OwnPromiseRequest, 'promiseMs'> | string {
-  if (!isObject(value)) return 'kornak must be an object';
+  if (!isRecord(value)) return 'kornak must be an object';
   const scope = textAt(value, 'scope');
   const to = textAt(value, 'to');
   const reign = countAt(value, 'reign');
@@ -71,7 +72,7 @@ function orderFrom(value: unknown): Omit<OwnPromiseRequest, 'promiseMs'> | strin
 
 /** Positions are numbers or their text; what is neither is left out. */
 function slotsFrom(value: unknown): Readonly<Record<string, Lsn>> {
-  if (!isObject(value)) return {};
+  if (!isRecord(value)) return {};
   const slots = Object.entries(value).flatMap(([name, position]) => {
     const isPosition = typeof position === 'number' || typeof position === 'string';
     return isPosition && /^\d{1,19}$/.test(String(position)) ? [[name, lsn(BigInt(position))] as const] : [];
@@ -87,8 +88,4 @@ function textAt(record: JsonObject, key: string): string | undefined {
 function countAt(record: JsonObject, key: string): number | undefined {
   const value = record[key];
   return typeof value === 'number' && Number.isFinite(value) && value >= 0 ? value : undefined;
-}
-
-function isObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

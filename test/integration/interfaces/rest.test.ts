@@ -2,10 +2,9 @@
 import { connect } from 'node:net';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { z } from 'zod';
 import { CONTRACT, endpointFor, HEALTH_CHECK } from '../../../src/api/contract.ts';
 import { answersOf } from '../../../src/api/openapi/document.ts';
-import { DOCUMENTS } from '../../../src/api/openapi/schemas.ts';
+import { clusterSchema, statusSchema } from '../../../src/api/openapi/schemas.ts';
 import { holdingOf, witnessedCommand } from '../../support/holding.ts';
 import { PASSWORDS, prepareCluster, type TestCluster, type TestMember } from '../../support/kornak-cluster.ts';
 import { exchanged, randomRequests, requestText } from '../../support/random-requests.ts';
@@ -106,13 +105,12 @@ test('those were all, but for the stream of heartbeats', () => {
 });
 
 test.each([
-  ['/patroni', DOCUMENTS.Status],
-  ['/cluster', DOCUMENTS.Cluster],
+  ['/patroni', statusSchema],
+  ['/cluster', clusterSchema],
 ])('%s is as OpenAPI has it', async (path, schema) => {
-  const { error } = z
-    .fromJSONSchema({ ...schema, additionalProperties: false })
-    .safeParse((await member.api(path)).json);
-  expect(error).toBeUndefined();
+  const { json } = await member.api(path);
+  // Parsing drops the fields that the schema lacks.
+  expect(schema.parse(json)).toEqual(json);
 });
 
 test('whatever is no GET wants the password, by any spelling of its path', async () => {
