@@ -1,8 +1,9 @@
-// `npm run docs:config`: writes config.schema.json and docs/reference/config.md from the schema. `--check` only compares.
+// `npm run docs:config`: writes config.schema.json and docs/reference/config.md from the setting declarations. `--check` only compares.
 import { readFileSync } from 'node:fs';
 import { VARIABLES } from '../src/config/sources/environment-variables.ts';
+import { DYNAMIC_CATALOG, LOCAL_CATALOG } from '../src/config/settings/catalog.ts';
 import { configJsonSchema } from '../src/config/settings/json-schema.ts';
-import { effectOf } from '../src/config/settings/takes-effect.ts';
+import { DYNAMIC_SETTINGS } from '../src/core/settings/dynamic-settings.ts';
 import {
   COMMAND_LINE_PARAMETERS,
   WAL_KEEP_SEGMENTS,
@@ -12,27 +13,15 @@ import { at, table, writeOrCheck } from './generated.mjs';
 
 const versions = Object.entries(JSON.parse(readFileSync(at('scripts/patroni-versions.json'), 'utf8')));
 const SINCE = new Map(versions.flatMap(([version, keys]) => keys.map((key) => [key, version])));
-const TYPES = { string: 'text', object: 'map', array: 'list', number: 'duration' };
-const DCS = 'bootstrap.dcs.';
 
-function leaves({ properties }, path = []) {
-  return Object.entries(properties).flatMap(([key, schema]) =>
-    schema.properties === undefined ? [[[...path, key].join('.'), schema]] : leaves(schema, [...path, key]),
-  );
+function typeOf({ choices, types }) {
+  return choices?.join(', ') ?? types.map((type) => (type === 'lines' ? 'list' : type)).join(' or ');
 }
 
-/** Numbers and booleans may be written as text too, which is not worth a word each time. */
-function typeOf(schema) {
-  if (schema.enum !== undefined)
-    return [...new Set(schema.enum.filter(Boolean).map((word) => word.toLowerCase()))].join(', ');
-  if (schema.anyOf !== undefined) return schema.anyOf.map(typeOf).filter(Boolean).join(' or ');
-  const types = [schema.type].flat().filter((type, index) => type !== 'null' && (index === 0 || type !== 'string'));
-  return types.map((type) => TYPES[type] ?? type).join(' or ');
-}
-
-function unitOf(key) {
-  if (/(ttl|timeout|loop_wait|backoff|safety_margin)$/.test(key)) return 's';
-  return /^maximum_lag|file_size$/.test(key) ? 'bytes' : '';
+function defaultOf(entry) {
+  const text =
+    typeof entry.default === 'object' ? Object.values(entry.default).join(', ') : String(entry.default ?? '');
+  return text === '' ? '' : `\`${text}\``;
 }
 
 function since(key) {
@@ -41,32 +30,28 @@ function since(key) {
   return found ?? (key.includes('.') ? since(key.slice(0, key.lastIndexOf('.'))) : '?');
 }
 
-function keyTable(keys, effect) {
-  const rows = keys.map(([key, schema]) => [
-    `\`${key}\``,
-    typeOf(schema),
-    schema.default === undefined ? '' : `\`${schema.default}\``,
-    unitOf(key),
-    schema.minimum ?? schema.anyOf?.[0].minimum ?? '',
-    effect(key),
-    since(key),
-    schema.description,
+function keyTable(entries, effect) {
+  const rows = entries.map((entry) => [
+    `\`${entry.name}\``,
+    typeOf(entry),
+    defaultOf(entry),
+    entry.unit ?? '',
+    entry.min ?? '',
+    effect ?? entry.effect,
+    since(entry.name),
+    entry.description,
   ]);
-  return table(['key', 'type', 'default', 'unit', 'minimum', 'in force after', 'in Patroni since', 'meaning'], rows);
+  return table(['key', 'type', 'default', 'unit', 'minimum', 'takes effect', 'in Patroni since', 'meaning'], rows);
 }
 
-function page(schema) {
-  const all = leaves(schema);
-  const local = all.filter(([key]) => !key.startsWith(DCS));
-  const shared = all.filter(([key]) => key.startsWith(DCS)).map(([key, each]) => [key.slice(DCS.length), each]);
-  const sharedOnly = shared.filter(
-    ([key]) => !key.startsWith('postgresql.') || local.every(([other]) => other !== key),
-  );
+function page() {
+  const declared = new Set(Object.values(DYNAMIC_SETTINGS).map(({ key }) => key));
+  const dynamic = DYNAMIC_CATALOG.filter(({ name, path }) => path[0] !== 'postgresql' || declared.has(name));
   const controlled = [...COMMAND_LINE_PARAMETERS, WAL_KEEP_SIZE, WAL_KEEP_SEGMENTS].map((rule) => [
     `\`${rule.name}\``,
     `\`${rule.fallback}\``,
     rule.accepted,
-    COMMAND_LINE_PARAMETERS.includes(rule) ? 'restart of PostgreSQL' : 'the change',
+    COMMAND_LINE_PARAMETERS.includes(rule) ? 'PostgreSQL restart' : 'immediately',
   ]);
   const variables = Object.entries(VARIABLES).map(([name, { path, kind }]) => [
     `\`${name}\``,
@@ -75,31 +60,31 @@ function page(schema) {
   ]);
   return `# Configuration reference
 
-Every key. How they are merged, tried and reloaded, and where Kornak differs from Patroni: [Changing the configuration](../operate/configuration.md).
-Written by \`npm run docs:config\`. Versions are from Patroni's release notes up to 4.1.1; \`?\` where those do not say.
+Every setting. [Changing the configuration](../operate/configuration.md) explains how settings are merged, tested and reloaded.
+\`npm run docs:config\` generates this page. Patroni versions come from its release notes up to 4.1.1, and \`?\` means that those do not say.
 
-For completion in an editor, begin a file with \`# yaml-language-server: $schema=PATH/config.schema.json\`; the package has it at its top.
+For completion in an editor, start a file with \`# yaml-language-server: $schema=PATH/config.schema.json\`. The schema is in the package's top directory.
 
 ## A member's file
 
-${keyTable(local, effectOf)}
+${keyTable(LOCAL_CATALOG)}
 
-A section that \`bootstrap.method\` names has \`command\`, \`no_params\`, \`keep_existing_recovery_conf\` and \`recovery_conf\`. One that
-\`create_replica_methods\` names has \`command\`, \`no_params\`, \`no_leader\` and \`keep_data\`. Further keys of either become \`--key=value\`.
+The section named by \`bootstrap.method\` takes \`command\`, \`no_params\`, \`keep_existing_recovery_conf\` and \`recovery_conf\`. A section named in
+\`create_replica_methods\` takes \`command\`, \`no_params\`, \`no_leader\` and \`keep_data\`. Any other key of these sections is passed as \`--key=value\`.
 
 ## The dynamic configuration
 
-\`/config\` in the store, and \`bootstrap.dcs\` before there is one. It also takes every key of \`postgresql\` above but \`listen\`,
+These settings are stored in \`/config\` in etcd, and \`bootstrap.dcs\` gives their initial values. \`/config\` also accepts every \`postgresql\` key above except \`listen\`,
 \`connect_address\`, \`proxy_address\`, \`data_dir\`, \`config_dir\`, \`pgpass\` and \`authentication\`.
 
-${keyTable(sharedOnly, () => 'the change')}
+${keyTable(dynamic, 'immediately')}
 
 ## Parameters that only the dynamic configuration sets
 
-${table(['parameter', 'default', 'accepted', 'in force after'], controlled)}
+${table(['parameter', 'default', 'accepted', 'takes effect'], controlled)}
 
-\`listen_addresses\`, \`port\` and \`cluster_name\` come from \`postgresql.listen\` and \`scope\`. Of all other parameters Kornak has no table:
-it asks the installed PostgreSQL.
+\`listen_addresses\`, \`port\` and \`cluster_name\` come from \`postgresql.listen\` and \`scope\`. Kornak checks all other parameters
+against the installed PostgreSQL.
 
 ## Versions of PostgreSQL
 
@@ -109,14 +94,13 @@ waits for.
 
 ## Environment variables
 
-Each with \`PATRONI_\` or \`KORNAK_\` before it; the latter wins. \`CONFIGURATION\` is a whole file, beside which the others do not count.
+Prefix each name with \`PATRONI_\` or \`KORNAK_\`. If both are set, \`KORNAK_\` wins. \`CONFIGURATION\` holds a whole file, and the other variables are then ignored.
 
 ${table(['variable', 'key', 'read as'], variables)}
 `;
 }
 
-const schema = configJsonSchema();
 writeOrCheck('docs:config', {
-  'config.schema.json': `${JSON.stringify(schema, null, 2)}\n`,
-  'docs/reference/config.md': page(schema),
+  'config.schema.json': `${JSON.stringify(configJsonSchema(), null, 2)}\n`,
+  'docs/reference/config.md': page(),
 });

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { formatFinding } from '../config/finding.ts';
 import type { LocalConfig } from '../config/local-config.ts';
-import { READ_AT_START } from '../config/settings/takes-effect.ts';
+import { READ_AT_START } from '../config/settings/catalog.ts';
 import { postgresqlOf } from '../config/sources/with-shared.ts';
 import { readSharedConfig } from '../postgres/conf/shared-config-file.ts';
 import { AgentLog } from './log/agent-log.ts';

@@ -7,7 +7,7 @@ import type { SettingsRole } from '../core/settings/role-settings.ts';
 import { serverParameters } from '../core/settings/server-parameters.ts';
 import type { EffectiveValue } from '../ports/config-desk.ts';
 import { type ConfigDocument, locate } from './sources/config-document.ts';
-import { LOCAL_DEFAULTS, SHARED_DEFAULTS } from './settings/defaults.ts';
+import { LOCAL_DEFAULTS, SHARED_DEFAULTS } from './settings/catalog.ts';
 import { locationToText, type Path } from './finding.ts';
 import { DYNAMIC_KEYS, type KeyTree, KNOWN_KEYS } from './settings/known-keys.ts';
 import type { LocalConfig } from './local-config.ts';

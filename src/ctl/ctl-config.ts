@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { decodeEtcd } from '../config/decode/decode-etcd.ts';
+import { ETCD } from '../config/sections/etcd.ts';
 import { configFromEnvironment, type Environment, wholeConfiguration } from '../config/sources/environment.ts';
 import { formatFinding } from '../config/finding.ts';
 import type { BasicAuthentication, CtlAccess, EtcdConfig } from '../config/local-config.ts';
@@ -40,7 +40,7 @@ export async function loadCtlConfig(options: CtlOptions, env: Environment): Prom
   return {
     scope: textOf(map, 'scope'),
     namespace: dcs?.namespace ?? textOf(map, 'namespace') ?? 'service',
-    etcd: await etcdFrom(map, dcs?.endpoint),
+    etcd: etcdFrom(map, dcs?.endpoint),
     authentication: credentialsOf(ctl) ?? credentialsOf(restapi),
     apiUrl: ownApiUrl(restapi),
     caFile: textOf(ctl, 'cacert') ?? textOf(restapi, 'cafile'),
@@ -89,7 +89,7 @@ const ANONYMOUS = {
   isFixed: false,
 } as const;
 
-async function etcdFrom(map: SettingMap, endpoint: string | undefined): Promise<EtcdConfig> {
+function etcdFrom(map: SettingMap, endpoint: string | undefined): EtcdConfig {
   if (endpoint === undefined && map['etcd3'] === undefined)
     throw new Refusal('no etcd is named: give -d etcd3://HOST:PORT, or -c FILE with an etcd3 section');
   const section = { ...mapOf(map, 'etcd3') };
@@ -97,45 +97,15 @@ async function etcdFrom(map: SettingMap, endpoint: string | undefined): Promise<
   if (Object.keys(section).length === 0) return { ...ANONYMOUS, endpoints: [endpoint] };
   const { username, password } = section;
   for (const name of ['host', 'hosts', 'proxy', 'port', 'protocol']) delete section[name];
-  const etcd = await decodedEtcd({ ...section, url: endpoint }, map);
+  const etcd = decodedEtcd({ ...section, url: endpoint }, map);
   // A URL without a user decides that there is none, but -d only says where etcd is.
-  const login = await decodedEtcd({ username, password, host: 'localhost' }, map);
+  const login = decodedEtcd({ username, password, host: 'localhost' }, map);
   return { ...etcd, username: login.username, password: login.password };
 }
 
-type EtcdSection = Parameters<typeof decodeEtcd>[0];
-
-const NOTHING_ELSE = {
-  url: undefined,
-  proxy: undefined,
-  username: undefined,
-  password: undefined,
-  cacert: undefined,
-  cert: undefined,
-  key: undefined,
-};
-
-/** The schema would take it as it is. */
-function isPlain(value: unknown): value is string | undefined {
-  return value === undefined || (typeof value === 'string' && value !== '');
-}
-
-/** The schema takes longer to load than most commands take to run, so it is loaded only for what it is needed for. */
-async function etcdSection(section: SettingMap): Promise<EtcdSection> {
-  const { host, hosts, ...rest } = section;
-  if (isPlain(host) && isPlain(hosts) && Object.keys(rest).length === 0) return { ...NOTHING_ELSE, host, hosts };
-  const { LOCAL_SECTIONS } = await import('../config/settings/schema.ts');
-  const parsed = LOCAL_SECTIONS.etcd3.safeParse(section);
-  if (!parsed.success) {
-    const [issue] = parsed.error.issues;
-    throw new Refusal(`etcd3.${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'cannot be used'}`);
-  }
-  return parsed.data;
-}
-
-async function decodedEtcd(section: SettingMap, map: SettingMap): Promise<EtcdConfig> {
+function decodedEtcd(section: SettingMap, map: SettingMap): EtcdConfig {
   const report: Report = { document: { map, places: new Map() }, findings: [] };
-  const etcd = decodeEtcd(await etcdSection(section), report);
+  const etcd = ETCD.decode(section, { path: [ETCD.key], report });
   const [finding] = report.findings;
   if (finding !== undefined) throw new Refusal(formatFinding(finding));
   return etcd;

@@ -4,7 +4,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import { configFromEnvironment } from '../../config/sources/environment.ts';
-import { DEFAULT_LOG } from '../../config/log-config.ts';
+import { DEFAULT_LOG } from '../../config/sections/log.ts';
 import { postgresqlOf } from '../../config/sources/with-shared.ts';
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';

@@ -1,6 +1,6 @@
 import { write } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { DEFAULT_LOG, type LogConfig } from '../../config/log-config.ts';
+import { DEFAULT_LOG, type LogConfig } from '../../config/sections/log.ts';
 import type { Log, LogBacklog, LogLevel } from '../../ports/log.ts';
 import { appendToLog } from './log-file.ts';
 import { LEVEL_NUMBERS, logLine } from './log-line.ts';

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
 import { open, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { LogConfig } from '../../config/log-config.ts';
+import type { LogConfig } from '../../config/sections/log.ts';
 
 /** No link is followed: the agent may be root, and the directory another account's. */
 const APPEND = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NOFOLLOW;

@@ -1,5 +1,5 @@
 // A record as a line. Formats name attributes as Python's logging does, because that is what people's files have.
-import type { LogConfig } from '../../config/log-config.ts';
+import type { LogConfig } from '../../config/sections/log.ts';
 import { masked } from '../../core/settings/mask.ts';
 import type { LogLevel } from '../../ports/log.ts';
 import { timeText } from './time-text.ts';

@@ -3,7 +3,7 @@ import { type ConfigDocument, valueAt } from '../../config/sources/config-docume
 import type { InForce } from '../../config/effective-values.ts';
 import type { LocalConfig } from '../../config/local-config.ts';
 import { serverLayer, withServerLayer } from '../../config/sources/server-layer.ts';
-import { READ_AT_START } from '../../config/settings/takes-effect.ts';
+import { READ_AT_START } from '../../config/settings/catalog.ts';
 import { postgresqlOf, withShared } from '../../config/sources/with-shared.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { isRecord } from '../../core/model/json-record.ts';

@@ -1,14 +1,12 @@
-import { hostPortText, isLoopback, isWildcard } from '../values/address.ts';
-import type { Path } from '../finding.ts';
-import type { HostPort } from '../local-config.ts';
-import { refuse, type Report, warn } from '../report.ts';
+import { refuse, warn } from '../report.ts';
+import type { Place } from '../settings/declaration.ts';
+import { type HostPort, hostPortText, isLoopback, isWildcard } from '../values/address.ts';
 
 /** What the other members are told: the address given, or the one listened on where that is one address. */
 export function settledConnectAddress(
   given: HostPort | undefined,
   listen: HostPort,
-  path: Path,
-  report: Report,
+  { path, report }: Place,
 ): HostPort {
   const address = given ?? listen;
   if (isWildcard(address.host)) {

@@ -4,6 +4,7 @@ import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { type ConfigDocument, mapAt } from './config-document.ts';
 import { decodeLocalConfig } from '../decode/decode-local-config.ts';
 import { formatFinding } from '../finding.ts';
+import { postgresqlKeys } from '../sections/postgresql.ts';
 import { LOCAL_ONLY } from '../settings/known-keys.ts';
 import type { LocalConfig } from '../local-config.ts';
 
@@ -19,7 +20,7 @@ export interface Combined {
 /** The core reads these from /config itself, and parameters are merged one by one. */
 const NOT_TAKEN = /^(parameters|use_slots|use_pg_rewind|remove_data_directory_on_\w+)$/;
 /** They choose programs that run with the agent's own rights, or where it writes. */
-const AS_THE_AGENT = ['callbacks', 'pre_promote', 'before_stop', 'bin_dir', 'bin_name', 'config_base_name'];
+const AS_THE_AGENT = postgresqlKeys(({ fromEtcd }) => fromEtcd === 'unprivileged');
 
 export function postgresqlOf(document: SettingMap): SettingMap {
   return isRecord(document['postgresql']) ? document['postgresql'] : {};

@@ -1,5 +1,10 @@
 import { isIPv6 } from 'node:net';
-import type { HostPort } from '../local-config.ts';
+
+export interface HostPort {
+  /** An IPv6 address has no brackets. */
+  readonly host: string;
+  readonly port: number;
+}
 
 const PORT_MAX = 65_535;
 

@@ -5,7 +5,7 @@ import type { SettingMap, SettingReader } from './read-settings.ts';
 import { type SettingProblem, settingProblemToText } from './setting-problem.ts';
 import { fitTimings } from './timings.ts';
 
-export type { DivergencePolicy, SynchronousMode } from './dynamic-settings.ts';
+export type { SynchronousMode } from './dynamic-settings.ts';
 
 /**
  * The configuration that all members share, stored in `/config` and initialized from `bootstrap.dcs`. Its fields are declared in

@@ -13,7 +13,7 @@ import { TIMINGS } from './timings.ts';
 
 export type SynchronousMode = 'off' | 'on' | 'quorum';
 /** For diverged WAL that is too large to save. keep: record a summary and discard it. hold: wait for an operator. */
-export type DivergencePolicy = 'keep' | 'hold';
+type DivergencePolicy = 'keep' | 'hold';
 
 const NODE_COUNT = integer({
   key: 'synchronous_node_count',

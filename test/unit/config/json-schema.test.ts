@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { LOCAL_DEFAULTS, SHARED_DEFAULTS } from '../../../src/config/settings/defaults.ts';
+import { LOCAL_DEFAULTS, SHARED_DEFAULTS } from '../../../src/config/settings/catalog.ts';
 import { configJsonSchema, type JsonSchema } from '../../../src/config/settings/json-schema.ts';
 import { type KeyTree, KNOWN_KEYS } from '../../../src/config/settings/known-keys.ts';
 import { decodeDynamicConfig } from '../../../src/core/settings/dynamic-config.ts';

@@ -1,0 +1,70 @@
+import type { BootstrapMethod } from '../../core/model/user-programs.ts';
+import { decodeDynamicConfig, type DynamicConfig } from '../../core/settings/dynamic-config.ts';
+import { serverParameters } from '../../core/settings/server-parameters.ts';
+import { decodeBootstrapMethod } from '../decode/decode-methods.ts';
+import { refuse, warn } from '../report.ts';
+import { kind, type Place, section, type ValuesOf } from '../settings/declaration.ts';
+import { command, freeMap, lines } from '../settings/kinds.ts';
+import { readOptionList } from '../values/option-list.ts';
+import { DYNAMIC_SECTION } from './dynamic.ts';
+
+const INITDB_FORBIDDEN = ['pgdata', 'nosync', 'no-sync', 'pwfile', 'pwprompt', 'sync-only', 'version'];
+
+const SETTINGS = {
+  dcs: freeMap({ ...DYNAMIC_SECTION, isRequired: true, example: 'dcs: {}, which takes every default' }),
+  /** undefined: initdb. */
+  method: kind({ types: ['text'] }, (_, { report }): BootstrapMethod | undefined => decodeBootstrapMethod(report))({
+    key: 'method',
+    default: 'initdb',
+    description: 'initdb, or the name of another section of bootstrap that has a command.',
+  }),
+  initdbArguments: kind(
+    { types: ['list', 'map'] },
+    parseInitdbOptions,
+  )({
+    key: 'initdb',
+    default: [],
+    description: 'Options for initdb.',
+  }),
+  pgHba: lines({
+    key: 'pg_hba',
+    description: "Lines appended to the new cluster's pg_hba.conf, unless postgresql.pg_hba replaces the file.",
+  }),
+  postBootstrap: command({
+    key: 'post_bootstrap',
+    aliases: ['post_init'],
+    description:
+      'Command run once on a new cluster, with a connection string as its argument. If it fails, the bootstrap fails.',
+  }),
+};
+
+export interface BootstrapConfig extends ValuesOf<typeof SETTINGS> {
+  /** `dcs`, decoded. */
+  readonly dynamic: DynamicConfig;
+  readonly pgHba: readonly string[];
+}
+
+export const BOOTSTRAP = section(SETTINGS, {
+  ignored: {
+    users: { key: 'users', types: ['map'], description: 'Ignored, as in Patroni 4. Create users in post_bootstrap.' },
+  },
+  finish,
+})({ key: 'bootstrap', effect: 'new cluster', description: 'How to create a new cluster. Not used afterwards.' });
+
+function finish(values: ValuesOf<typeof SETTINGS>, { path, report }: Place): BootstrapConfig {
+  const dynamic = decodeDynamicConfig(values.dcs).config;
+  const parameters = serverParameters({}, dynamic, { listenAddresses: '', port: 0, clusterName: '', majorVersion: 0 });
+  // A new cluster has failsafe mode on by default.
+  const { problems } = decodeDynamicConfig({ failsafe_mode: true, ...values.dcs });
+  for (const problem of [...problems, ...parameters.problems]) {
+    const remark = { path: [...path, 'dcs', ...problem.path], reason: problem.reason };
+    (problem.severity === 'rejects' ? refuse : warn)(report, remark);
+  }
+  return { ...values, dynamic, pgHba: values.pgHba ?? [] };
+}
+
+function parseInitdbOptions(value: unknown, { path, report }: Place): readonly string[] {
+  const options = readOptionList(value, INITDB_FORBIDDEN);
+  for (const reason of options.problems) refuse(report, { path, reason });
+  return options.arguments;
+}

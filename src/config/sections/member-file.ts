@@ -1,0 +1,94 @@
+// The top level of a member's file. To add a setting, add an entry to its section's table in this folder and run
+// `npm run docs:config`. The entry's name becomes a field of that section in LocalConfig.
+import { refuse, warn } from '../report.ts';
+import { kind, type Place, section, type ValuesOf } from '../settings/declaration.ts';
+import { parseText, text } from '../settings/kinds.ts';
+import { BOOTSTRAP } from './bootstrap.ts';
+import { CTL, ctlAccess } from './ctl.ts';
+import { ETCD } from './etcd.ts';
+import { KORNAK, type KornakConfig } from './kornak.ts';
+import { LOG } from './log.ts';
+import { POSTGRESQL } from './postgresql.ts';
+import { RESTAPI, type RestapiConfig, threadSetting } from './restapi.ts';
+import { TAGS } from './tags.ts';
+import { WATCHDOG } from './watchdog.ts';
+
+const SETTINGS = {
+  scope: text({
+    key: 'scope',
+    env: 'SCOPE',
+    isRequired: true,
+    effect: 'agent restart',
+    example: 'scope: my-cluster',
+    description: 'Name of the cluster.',
+  }),
+  name: kind(
+    { types: ['text'] },
+    parseMemberName,
+  )({
+    key: 'name',
+    env: 'NAME',
+    isRequired: true,
+    effect: 'agent restart',
+    example: 'name: node-1',
+    description: 'Name of this member. It must be unique in the cluster.',
+  }),
+  namespace: text({
+    key: 'namespace',
+    env: 'NAMESPACE',
+    default: 'service',
+    effect: 'agent restart',
+    description: "Prefix of the cluster's keys in etcd.",
+  }),
+  restapi: RESTAPI,
+  etcd: ETCD,
+  postgresql: POSTGRESQL,
+  /** undefined: this member creates a cluster only on an operator's request. */
+  bootstrap: BOOTSTRAP,
+  tags: TAGS,
+  ctl: CTL,
+  log: LOG,
+  watchdog: WATCHDOG,
+  kornak: KORNAK,
+};
+
+type Values = ValuesOf<typeof SETTINGS>;
+
+/** A member's file and environment, decoded and validated. */
+export interface LocalConfig extends Omit<Values, 'namespace' | 'restapi'> {
+  readonly restapi: RestapiConfig;
+  /** The prefix of all of this cluster's keys in etcd: `/service/SCOPE/`. */
+  readonly storePrefix: string;
+  readonly kornak: KornakConfig;
+}
+
+export const MEMBER_FILE = section(SETTINGS, {
+  ignored: {
+    poolSize: threadSetting('thread_pool_size', 'THREAD_POOL_SIZE'),
+    stackSize: threadSetting('thread_stack_size', 'THREAD_STACK_SIZE'),
+  },
+  finish: ({ namespace, restapi, ...values }): LocalConfig => ({
+    ...values,
+    storePrefix: `/${namespace}/${values.scope}/`.replaceAll(/\/+/g, '/'),
+    restapi: restapi.config,
+    ctl: ctlAccess(values.ctl, { authentication: restapi.config.authentication, caFile: restapi.caFile }),
+    kornak: { ...values.kornak, stateDir: values.kornak.stateDir ?? `${values.postgresql.dataDir}.kornak` },
+  }),
+})({ key: '', isRequired: true, description: 'The configuration of one member.' });
+
+/** Patroni's placeholder for a missing synchronous standby. */
+const RESERVED_NAME = '__patroni_strict_sync_replica_placeholder__';
+
+/** PostgreSQL truncates and rewrites other application names, and /sync separates names with commas. */
+const SYNCHRONOUS_NAME = /^(?!\*$| |.* $|.*,)[ -~]{1,63}$/;
+const NEVER_SYNCHRONOUS =
+  'does not work with synchronous replication; take up to 63 ASCII characters, without a comma or blanks at the ends, and not *';
+
+function parseMemberName(value: unknown, { path, report }: Place): string {
+  const name = parseText(value);
+  if (name === RESERVED_NAME) refuse(report, { path, reason: 'is reserved' });
+  // A member's name is the part of its etcd key after the last slash.
+  if (/[/\p{C}]/u.test(name)) refuse(report, { path, reason: 'may hold neither a slash nor a line break' });
+  else if (!SYNCHRONOUS_NAME.test(name)) warn(report, { path, reason: NEVER_SYNCHRONOUS });
+  return name;
+}

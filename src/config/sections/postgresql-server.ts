@@ -1,0 +1,79 @@
+// The keys of `postgresql` that end up in PostgreSQL's configuration files.
+import { DYNAMIC_SETTINGS } from '../../core/settings/dynamic-settings.ts';
+import { parameterText } from '../../core/settings/parameter-text.ts';
+import { isRecoveryParameter } from '../../core/settings/recovery-parameters.ts';
+import type { RoleSettings, SettingsRole } from '../../core/settings/role-settings.ts';
+import { warn } from '../report.ts';
+import { type Declared, kind, overrideOf, type Place, type ValuesOf } from '../settings/declaration.ts';
+import { freeMap, lines, parseMap, text } from '../settings/kinds.ts';
+
+function forRole(key: string, role: SettingsRole): Declared {
+  const verb = key === 'parameters' ? 'Overrides' : 'Replaces';
+  const description = `${verb} ${key} while this member is a ${role.replace('_', ' ')}.`;
+  return { key: `${key}_${role}`, isTried: true, description };
+}
+
+export const SERVER_SETTINGS = {
+  /** As written. `serverParameters` decides what PostgreSQL gets. */
+  parameters: freeMap({ ...overrideOf(DYNAMIC_SETTINGS.parameters), default: {}, isTried: true }),
+  pgHba: lines({ ...overrideOf(DYNAMIC_SETTINGS.pgHba), isTried: true }),
+  pgIdent: lines({ ...overrideOf(DYNAMIC_SETTINGS.pgIdent), isTried: true }),
+  customConf: text({
+    key: 'custom_conf',
+    isTried: true,
+    description: 'File that postgresql.conf includes instead of postgresql.base.conf.',
+  }),
+  recoveryConf: kind(
+    { types: ['map'] },
+    parseRecoveryConf,
+  )({
+    key: 'recovery_conf',
+    default: {},
+    isTried: true,
+    description: 'Recovery settings for replicas, such as restore_command.',
+  }),
+  parameters_primary: freeMap(forRole('parameters', 'primary')),
+  parameters_replica: freeMap(forRole('parameters', 'replica')),
+  parameters_standby_leader: freeMap(forRole('parameters', 'standby_leader')),
+  pg_hba_primary: lines(forRole('pg_hba', 'primary')),
+  pg_hba_replica: lines(forRole('pg_hba', 'replica')),
+  pg_hba_standby_leader: lines(forRole('pg_hba', 'standby_leader')),
+  pg_ident_primary: lines(forRole('pg_ident', 'primary')),
+  pg_ident_replica: lines(forRole('pg_ident', 'replica')),
+  pg_ident_standby_leader: lines(forRole('pg_ident', 'standby_leader')),
+};
+
+type Values = ValuesOf<typeof SERVER_SETTINGS>;
+
+export type RoleField = `${'parameters' | 'pg_hba' | 'pg_ident'}_${SettingsRole}`;
+
+export function settingsByRole(values: Pick<Values, RoleField>): Readonly<Record<SettingsRole, RoleSettings>> {
+  const of = (role: SettingsRole): RoleSettings => ({
+    parameters: values[`parameters_${role}`] ?? {},
+    pgHba: values[`pg_hba_${role}`],
+    pgIdent: values[`pg_ident_${role}`],
+  });
+  return { primary: of('primary'), replica: of('replica'), standby_leader: of('standby_leader') };
+}
+
+/** The agent sets the connection to the upstream itself, and a recovery target would stop replication. */
+function isSetByAgent(name: string): boolean {
+  const lower = name.toLowerCase();
+  return (
+    lower.startsWith('recovery_target') || ['primary_conninfo', 'primary_slot_name', 'standby_mode'].includes(lower)
+  );
+}
+
+function parseRecoveryConf(map: unknown, { path: above, report }: Place): Readonly<Record<string, string>> {
+  const kept: [string, string][] = [];
+  for (const [name, written] of Object.entries(parseMap(map))) {
+    const path = [...above, name];
+    const value = parameterText(written);
+    if (!isRecoveryParameter(name)) warn(report, { path, reason: 'is no recovery setting; left out' });
+    else if (isSetByAgent(name))
+      warn(report, { path, reason: 'is set by the agent itself while it follows; left out' });
+    else if (value === undefined) warn(report, { path, reason: 'must be one line of text; left out' });
+    else kept.push([name.toLowerCase(), value]);
+  }
+  return Object.fromEntries(kept);
+}

@@ -1,0 +1,92 @@
+// The value types of a member's file. An invalid value is an error: the agent does not start, or keeps its current configuration.
+import { resolve } from 'node:path';
+import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { Redacted } from '../../core/model/redacted.ts';
+import { booleanFromWord } from '../../core/settings/boolean-word.ts';
+import { durationMsFromText, integerFromText } from '../../core/settings/quantity.ts';
+import { refuse } from '../report.ts';
+import { type HostPort, splitHostPort } from '../values/address.ts';
+import { shellWords } from '../values/shell-words.ts';
+import { InvalidValue, type Kind, kind, type Place } from './declaration.ts';
+
+/** YAML changes some unquoted values: 0123 becomes 83. So a number or boolean is not accepted as text. */
+export function parseText(value: unknown): string {
+  if (typeof value === 'number' || typeof value === 'boolean') throw new InvalidValue('must be text; put it in quotes');
+  if (typeof value !== 'string') throw new InvalidValue('must be text');
+  if (value === '') throw new InvalidValue('must not be empty');
+  if (value.startsWith('#FIXME')) throw new InvalidValue('is still to be filled in');
+  return value;
+}
+
+export const text = kind({ types: ['text'] }, parseText);
+
+export const secret = kind({ types: ['text'] }, (value) => new Redacted(parseText(value)));
+
+/** Made absolute, because the agent and PostgreSQL have different working directories. */
+export const absolutePath = kind({ types: ['text'] }, (value) => resolve(parseText(value)));
+
+/** A program and its arguments, split like shell words. It runs without a shell. */
+export const command = kind({ types: ['text'] }, (value) => {
+  const words = shellWords(parseText(value));
+  if (words === undefined) throw new InvalidValue('has a quote that is not closed');
+  return words.length === 0 ? undefined : words;
+});
+
+export const flag = kind({ types: ['boolean'] }, (value) => {
+  const isOn = booleanFromWord(value);
+  if (isOn === undefined) throw new InvalidValue('must be true or false');
+  return isOn;
+});
+
+export const integer = kind({ types: ['integer'] }, (value, _, { min = 0, max }) => {
+  const number = integerFromText(value);
+  if (number !== undefined && number >= min && number <= (max ?? Number.MAX_SAFE_INTEGER)) return number;
+  throw new InvalidValue(`must be a whole number${max === undefined ? `, at least ${min}` : ` from ${min} to ${max}`}`);
+});
+
+/** Seconds, or text with a unit, decoded to milliseconds. */
+export const duration = kind({ types: ['duration'], unit: 's' }, (value, _, { min = 0, max = Infinity }) => {
+  const ms = durationMsFromText(value);
+  if (ms === undefined) throw new InvalidValue('must be seconds, or a duration such as 1500ms or 5s');
+  if (ms < min * 1000) throw new InvalidValue(`must be at least ${min} s`);
+  if (ms > max * 1000) throw new InvalidValue(`must be at most ${max} s`);
+  return ms;
+});
+
+/** One of a few words, in any letter case. */
+export function oneOf<const Word extends string>(...choices: readonly Word[]): Kind<Word> {
+  return kind({ types: ['text'], choices }, (value) => {
+    const found = choices.find((word) => typeof value === 'string' && word.toLowerCase() === value.toLowerCase());
+    if (found !== undefined) return found;
+    throw new InvalidValue(`must be ${choices.slice(0, -1).join(', ')} or ${choices.at(-1) ?? ''}`);
+  });
+}
+
+/** `host:port`. The port is required unless there is a default. */
+export function hostPort(defaultPort?: number): Kind<HostPort> {
+  return kind({ types: ['text'] }, (value) => {
+    const address = splitHostPort(parseText(value), defaultPort);
+    if (address === undefined) throw new InvalidValue('must be host:port, the port 1 to 65535');
+    return address;
+  });
+}
+
+/** An empty list counts as unset. */
+export function parseLines(value: unknown, { path, report }: Place): readonly string[] | undefined {
+  if (!Array.isArray(value)) throw new InvalidValue('must be a list of lines');
+  const valid = value.filter((line: unknown, index): line is string => {
+    if (typeof line !== 'string') refuse(report, { path: [...path, String(index)], reason: 'must be a line of text' });
+    return typeof line === 'string';
+  });
+  return valid.length === 0 ? undefined : valid;
+}
+
+export const lines = kind({ types: ['lines'] }, parseLines);
+
+export function parseMap(value: unknown): JsonRecord {
+  if (!isRecord(value)) throw new InvalidValue('must be a map');
+  return value;
+}
+
+/** A map whose keys the user chooses. */
+export const freeMap = kind({ types: ['map'] }, parseMap);
