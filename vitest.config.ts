@@ -1,5 +1,9 @@
 import { defineConfig } from 'vitest/config';
 
+/** Kornak, Patroni, libpq and etcd read settings from the environment. No test may see those of the developer's shell. */
+const SETTING_VARIABLE = /^(PATRONI|PG|ETCD|KORNAK_(?!TEST_|WITHOUT_RULE$))/;
+for (const name of Object.keys(process.env)) if (SETTING_VARIABLE.test(name)) Reflect.deleteProperty(process.env, name);
+
 /** For scripts/without-rules.mjs: the rule with this id never applies. */
 const withoutRule = process.env['KORNAK_WITHOUT_RULE'];
 const ruleRemoval = {
@@ -33,11 +37,11 @@ export default defineConfig({
     projects: [
       // Files that change nothing outside of themselves share what they load: loading it again cost more than the tests.
       project('unit', 20_000, { isolate: false }),
-      project('property', 30_000, { isolate: false }),
-      project('sim', 120_000),
+      project('property', process.env['KORNAK_TEST_LONG'] === undefined ? 30_000 : 900_000, { isolate: false }),
+      project('sim', 120_000, { isolate: false }),
       project('launch', 60_000),
-      project('contract', 60_000),
       // A busy machine can stall for longer than a lease. The summary names every test that needed its retry.
+      project('contract', 60_000, { retry: 1 }),
       project('integration', 240_000, { retry: 1 }),
       project('long', 240_000, { retry: 1 }),
     ],

@@ -1,4 +1,5 @@
 // Runs `npm run check` and `npm test`. Every step runs even if an earlier one failed.
+import { availableParallelism } from 'node:os';
 import { pathToFileURL } from 'node:url';
 import { program, runStep, vitest, watchForInterrupt, withPath } from './tiers/step.mjs';
 import { printSummary } from './tiers/summary.mjs';
@@ -6,14 +7,15 @@ import { printSummary } from './tiers/summary.mjs';
 /** Stops a run that hangs. A slow machine should stay well below this. */
 const RUN_MS_MAX = 40 * 60_000;
 
-const script = (name, ...args) => program(name, 'npm', 'run', '--silent', name, '--', ...args);
+const script = (name) => program(name, 'npm', 'run', '--silent', name);
 const project = (name, ...args) => vitest(name, '--project', name, ...args);
 
 /** A plan is a list of groups. The steps of a group run in parallel. */
 const check = [
   [program('source types', 'node', 'scripts/build.mjs', '--sources'), script('lint'), script('format:check')],
   [
-    vitest('unit, property', '--project', 'unit', '--project', 'property'),
+    // vitest would use one worker on two cores, and many unit tests wait for sockets or child processes.
+    vitest('unit, property', '--project', 'unit', '--project', 'property', `--maxWorkers=${availableParallelism()}`),
     withPath(process.env.SIM_NODE_BIN, project('sim')),
   ],
 ];

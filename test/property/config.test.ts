@@ -4,11 +4,13 @@ import { decodeDynamicConfig } from '../../src/core/settings/dynamic-config.ts';
 import { mergePatch } from '../../src/core/settings/merge-patch.ts';
 import { serverParameters } from '../../src/core/settings/server-parameters.ts';
 import { fuzzConfigurations } from '../support/config-fuzz.ts';
+import { cases, runs } from './runs.ts';
 
 test('a mutated configuration is taken whole, or refused by the name of a key', () => {
-  const refused = fuzzConfigurations(1_500, 1);
-  expect(refused).toBeGreaterThan(300);
-  expect(refused).toBeLessThan(1_200);
+  const count = cases(300);
+  const refusedShare = fuzzConfigurations(count, 1) / count;
+  expect(refusedShare).toBeGreaterThan(0.2);
+  expect(refusedShare).toBeLessThan(0.8);
 });
 
 const DYNAMIC_KEYS =
@@ -28,7 +30,7 @@ test('any dynamic configuration gives timings that fit each other', () => {
       expect(config.leaderTtlMs).toBeGreaterThanOrEqual(2000);
       expect(config.synchronousNodeCount).toBeGreaterThanOrEqual(1);
     }),
-    { numRuns: 1000 },
+    runs(300),
   );
 });
 
@@ -43,6 +45,7 @@ test('timings that fit already are left alone', () => {
       );
       expect(warnings).toEqual([]);
     }),
+    runs(),
   );
 });
 
@@ -56,7 +59,7 @@ test('no parameter carries a line break or a name that is none into postgresql.c
         expect(text).not.toMatch(/[\n\r\0]/);
       }
     }),
-    { numRuns: 500 },
+    runs(200),
   );
 });
 
@@ -68,5 +71,6 @@ test('a patch applied twice changes nothing the second time', () => {
       const nullsBelow = JSON.stringify(patch).includes('null');
       if (!nullsBelow) expect(mergePatch(once, patch)).toEqual({ value: once, changed: false });
     }),
+    runs(),
   );
 });

@@ -11,6 +11,7 @@ import { slotNameOf } from '../../src/core/layout/slot-name.ts';
 import { decodeStatus, encodeStatus } from '../../src/core/layout/status-key.ts';
 import { decodeSync, encodeSync } from '../../src/core/layout/sync-key.ts';
 import { lsn } from '../../src/core/model/lsn.ts';
+import { runs } from './runs.ts';
 
 const KEYS = keysFor('service', 'batman');
 const NAMES = [
@@ -63,7 +64,7 @@ test('whatever stands in the store, it is read without an exception, and only wh
       expect(view.leader === undefined).toBe(!keyValues.some(({ key }) => key === KEYS.leader));
       expect(decodeCluster(keyValues.toReversed(), 1, KEYS)).toEqual(view);
     }),
-    { numRuns: 500 },
+    runs(200),
   );
 });
 
@@ -90,6 +91,7 @@ test('values come back as they were written', () => {
         position: { timeline: 4, lsn: at },
       });
     }),
+    runs(),
   );
 });
 
@@ -115,6 +117,7 @@ test('member data and requests come back as they were written', () => {
       expect(decodeMember(encodeMember(member)).value).toEqual({ ...member });
       expect(decodeFailover(encodeFailover(wanted)).value).toEqual({ ...wanted });
     }),
+    runs(),
   );
 });
 
@@ -126,6 +129,7 @@ test('both ways of writing JSON say the same, in ASCII', () => {
       expect(contentEquals(written, JSON.stringify(value))).toBe(true);
       expect(written).toMatch(/^[\u0020-\u007e]*$/);
     }),
+    runs(),
   );
 });
 
@@ -136,5 +140,6 @@ test('a slot name is one that PostgreSQL takes, and its own slot name', () => {
       expect(slot).toMatch(/^[a-z0-9_]{1,63}$/);
       expect(slotNameOf(slot)).toBe(slot);
     }),
+    runs(),
   );
 });

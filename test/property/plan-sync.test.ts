@@ -11,10 +11,11 @@ import { parseSyncNames, type SyncNames } from '../../src/core/sync/sync-names.t
 import { Chance } from '../../src/sim/time/chance.ts';
 import { primaryStatus, sender } from '../support/core-builders.ts';
 import { syncInput, syncMember } from '../support/sync-input.ts';
+import { cases } from './runs.ts';
 
 const OTHERS = ['b', 'c', 'd', 'Pg-5'];
 const MEMBERS = OTHERS.map((name) => syncMember(name, { nofailover: name === 'd' }));
-const LIVES = 1_000;
+const LIVES = cases(200);
 const STEPS = 120;
 const REST = 60;
 

@@ -4,8 +4,9 @@ import { expect, test } from 'vitest';
 import { resolveQuorum } from '../../src/core/sync/quorum-resolver.ts';
 import { keepsTogether, type QuorumOp, type QuorumState } from '../../src/core/sync/quorum-state.ts';
 import { Chance } from '../../src/sim/time/chance.ts';
+import { cases } from './runs.ts';
 
-const STATES = 100_000;
+const STATES = cases(20_000);
 const ROUNDS = 12;
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f'];
 const ME = 'a';

@@ -8,10 +8,10 @@ import { EtcdStore } from '../../src/store/etcd-store.ts';
 import { fakeGateway, type FakeGateway } from '../support/fake-gateway.ts';
 import { realClock } from '../support/real-clock.ts';
 import { FakeClock, FakeGuard, FakePeers, FakeStore } from '../support/runtime-ports.ts';
+import { runs } from './runs.ts';
 
 const BUDGET = { budgetMs: 25 };
 const READ = { compares: [], success: [{ kind: 'read', key: 'leader' }] } as const;
-const RUNS = 60;
 
 const MESSAGES = [
   'etcdserver: no leader',
@@ -72,7 +72,7 @@ test('no error of etcd demotes in failsafe mode while all peers accept (known fa
     fc.asyncProperty(anError, async (error) => {
       expect(await lossesUnder(...(await answersTo(error)))).toEqual([]);
     }),
-    { numRuns: RUNS },
+    runs(60),
   );
 });
 
