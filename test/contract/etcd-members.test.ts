@@ -26,7 +26,8 @@ describe('three members', () => {
     store.close();
     await cluster.heal();
   });
-  const clientOf = (endpoints: readonly string[]) => new EtcdStore({ endpoints, clock: realClock, probeEveryMs: 500 });
+  const clientOf = (endpoints: readonly string[], probeEveryMs = 500) =>
+    new EtcdStore({ endpoints, clock: realClock, probeEveryMs });
   /** The member that a new client turns to first. */
   const preferred = (): EtcdMember => cluster.members[0] ?? missing();
   const timed = async <T>(call: Promise<T>) => {
@@ -172,7 +173,8 @@ describe('three members', () => {
 
   it('a watch on a member without a quorum ends by itself', async () => {
     const last = cluster.members[2] ?? missing();
-    const lonely = clientOf([last.endpoint]);
+    // etcd cancels the watch after about four seconds. A probe takes as long to end it as silent, so none may run here.
+    const lonely = clientOf([last.endpoint], 60_000);
     const sink = recordingSink();
     lonely.watch(prefix, 1, sink);
     expectKind(await lonely.txn(putTxn(`${prefix}k`, '1'), budget), 'done');

@@ -1,25 +1,49 @@
 // Synchronous replication by priority on a real cluster: scenarios B1 to B5, B8 and S1 to S3 of the contract.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CountingWriter } from '../../support/counting-writer.ts';
-import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { ownCluster, shareCluster, startWriter } from '../../support/cluster-fixtures.ts';
+import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { answers, historyText, patchConfig, retag, settled, syncKey, waitsFor } from '../../support/sync-cluster.ts';
 
 const PLACEHOLDER = '__patroni_strict_sync_replica_placeholder__';
 
-describe('synchronous replication by priority', () => {
-  let cluster: TestCluster;
-  let zero: TestMember;
-  let one: TestMember;
-  let two: TestMember;
-  beforeAll(async () => {
-    cluster = await prepareCluster({ members: ['pg0', 'pg1', 'pg2'], dcs: { synchronous_mode: true, loop_wait: 2 } });
-    [zero, one, two] = cluster.members as [TestMember, TestMember, TestMember];
+const OPTIONS = { members: ['pg0', 'pg1', 'pg2'], dcs: { synchronous_mode: true, loop_wait: 2 } };
+
+let cluster: TestCluster;
+let zero: TestMember;
+let one: TestMember;
+let two: TestMember;
+
+/** Starts pg0 alone, so that it becomes the leader. */
+async function startLeader(created: TestCluster): Promise<void> {
+  cluster = created;
+  [zero, one, two] = cluster.members as [TestMember, TestMember, TestMember];
+  zero.start();
+  await cluster.primary();
+}
+
+async function startReplicas(): Promise<void> {
+  for (const member of [one, two]) member.start();
+  await cluster.streaming();
+}
+
+/**
+ * Waits until the choice of the synchronous standby can no longer change, and the chosen member knows of it. Members reload
+ * their tags one after the other, and the leader may choose differently in between.
+ */
+async function stableStandby(): Promise<TestMember> {
+  return await until('the synchronous standby is stable', async () => {
+    const { text } = await zero.api('/cluster');
+    const name = (await syncKey(cluster))?.sync_standby ?? '';
+    if (/nosync|sync_priority/.test(text) || (await waitsFor(zero)) !== name) return undefined;
+    const standby = cluster.member(name);
+    return (await standby.api('/sync')).status === 200 && standby;
   });
-  afterAll(() => cluster.stop());
+}
+
+describe('synchronous replication by priority, as members join', () => {
+  beforeEach(async () => startLeader(await ownCluster(OPTIONS)));
 
   test('B1: a leader alone is in /sync and waits for nobody; strict mode waits for the placeholder', async () => {
-    zero.start();
-    await cluster.primary();
     await settled(cluster, zero, { voters: [], quorum: 0, names: '' });
     await patchConfig(zero, { synchronous_mode_strict: true });
     await settled(cluster, zero, { voters: [], quorum: 0, names: PLACEHOLDER });
@@ -36,6 +60,9 @@ describe('synchronous replication by priority', () => {
   });
 
   test('S2: of two the higher priority is chosen', async () => {
+    await retag(one, { sync_priority: 0 });
+    one.start();
+    await answers(one, '/async', 200);
     await retag(one, { sync_priority: 1 });
     await settled(cluster, zero, { voters: ['pg1'], quorum: 0, names: 'pg1' });
     await retag(two, { sync_priority: 2 });
@@ -47,6 +74,16 @@ describe('synchronous replication by priority', () => {
     await answers(one, '/read-only-sync', 503);
     await answers(two, '/read-only-sync', 200);
     expect((await cluster.ctl('list')).stdout).toContain('Sync Standby');
+  });
+});
+
+describe('synchronous replication by priority, with a stable leader', () => {
+  shareCluster(OPTIONS, async (created) => {
+    await startLeader(created);
+    await startReplicas();
+  });
+  beforeEach(async () => {
+    await stableStandby();
   });
 
   test('S3: the boolean wins over the priority beside it, both ways', async () => {
@@ -60,8 +97,7 @@ describe('synchronous replication by priority', () => {
   });
 
   test('B2: a synchronous standby that is stopped asks to be left out first; the other takes its place', async () => {
-    const voter = (await syncKey(cluster))?.sync_standby ?? '';
-    const stopped = cluster.member(voter);
+    const stopped = await stableStandby();
     stopped.signal('SIGTERM');
     await stopped.exited();
     expect(await stopped.log()).toContain('waiting to be out of /sync');
@@ -82,7 +118,7 @@ describe('synchronous replication by priority', () => {
   });
 
   test('B3: a standby whose replay stands still is replaced when it lags too far', async () => {
-    const stuck = cluster.member((await syncKey(cluster))?.sync_standby ?? '');
+    const stuck = await stableStandby();
     const other = stuck === one ? two : one;
     await patchConfig(zero, {
       maximum_lag_on_syncnode: 65_536,
@@ -113,7 +149,7 @@ describe('synchronous replication by priority', () => {
       const rows = await zero.sql('show synchronous_commit');
       return rows[0]?.['synchronous_commit'] === 'on';
     });
-    const victim = cluster.member((await syncKey(cluster))?.sync_standby ?? '');
+    const victim = await stableStandby();
     const other = victim === one ? two : one;
     await victim.freeze();
     const commit = zero.sql('create table after_the_freeze (n int)');
@@ -123,10 +159,14 @@ describe('synchronous replication by priority', () => {
     await victim.thaw();
     await cluster.streaming();
   });
+});
 
+describe('synchronous replication by priority, when the leader changes', () => {
   test('B5, B8: the synchronous standby follows a leader that dies; strict mode keeps the dead leader’s name', async () => {
+    await startLeader(await ownCluster(OPTIONS));
+    await startReplicas();
     await patchConfig(zero, { synchronous_mode_strict: true, synchronous_node_count: 1 });
-    const winner = cluster.member((await syncKey(cluster))?.sync_standby ?? '');
+    const winner = await stableStandby();
     const other = winner === one ? two : one;
     await retag(other, { nosync: true });
     await until('it is told', async () => (await zero.api('/cluster')).text.includes('"nosync": true'));
@@ -146,13 +186,13 @@ describe('synchronous replication by priority', () => {
   });
 
   test('a failover to an asynchronous member while the leader lives: it has everything first', async () => {
-    await patchConfig(await cluster.primary(), { synchronous_mode_strict: null });
-    const leader = await cluster.streaming();
-    const [named] = cluster.others(leader).filter((member) => member !== zero);
-    if (named === undefined) throw new Error('no member is asynchronous');
+    await startLeader(await ownCluster(OPTIONS));
+    await retag(two, { nosync: true });
+    await startReplicas();
+    const [leader, named] = [zero, two];
+    await settled(cluster, leader, { voters: ['pg1'], quorum: 0, names: 'pg1' });
     await answers(named, '/async', 200);
-    const writer = new CountingWriter(cluster);
-    await writer.start();
+    const writer = await startWriter(cluster);
     const asked = { leader: leader.name, candidate: named.name };
     expect(await leader.api('/switchover', { method: 'POST', body: asked })).toMatchObject({ status: 412 });
     const { code, stdout } = await cluster.ctl('failover', cluster.scope, '--candidate', named.name, '--force');
