@@ -1,27 +1,24 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CountingWriter } from '../../support/counting-writer.ts';
-import { prepareCluster, type TestCluster, until } from '../../support/kornak-cluster.ts';
+import { describe, expect, test } from 'vitest';
+import { LONG_LEASE, ownCluster, shareCluster, startMembers, startWriter } from '../../support/cluster-fixtures.ts';
+import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 
 describe('a synchronous cluster of three loses nothing it acknowledged', () => {
   let cluster: TestCluster;
-  beforeAll(async () => {
-    // An agent needs seconds to start here; the short lease of failsafe mode would not see it back.
-    cluster = await prepareCluster({ dcs: { synchronous_mode: true, kornak: { leader_ttl: 10 } } });
-    cluster.startAll();
-    await cluster.streaming();
+  // A busy machine can stall for longer than the default lease.
+  shareCluster({ dcs: { synchronous_mode: true, kornak: { leader_ttl: 10 } } }, async (created) => {
+    cluster = created;
+    await startMembers(cluster);
     await cluster.synchronous();
   });
-  afterAll(() => cluster.stop());
 
   /** One fault to the leader under writes; then everybody is back and nothing is missing. */
   async function survives(
-    fault: (leader: Awaited<ReturnType<TestCluster['primary']>>) => Promise<void>,
-    repair: (leader: Awaited<ReturnType<TestCluster['primary']>>) => void,
+    fault: (leader: TestMember) => Promise<void>,
+    repair: (leader: TestMember) => void,
   ): Promise<void> {
     const before = await cluster.streaming();
     await cluster.synchronous();
-    const writer = new CountingWriter(cluster);
-    await writer.start();
+    const writer = await startWriter(cluster);
     await writer.acknowledges();
     await fault(before);
     await writer.acknowledges();
@@ -80,16 +77,6 @@ describe('a synchronous cluster of three loses nothing it acknowledged', () => {
     );
   });
 
-  test('an agent restarted within its lease carries on: same leader, same PostgreSQL (known failure 82)', async () => {
-    const leader = await cluster.streaming();
-    const before = await leader.sql('select pg_postmaster_start_time()::text as at');
-    await leader.killAgent();
-    leader.start();
-    await until('its agent answers again', async () => (await leader.api('/primary')).status === 200);
-    expect(await leader.sql('select pg_postmaster_start_time()::text as at')).toEqual(before);
-    expect(await cluster.streaming()).toBe(leader);
-  });
-
   test('divergence: what the old primary alone had is rewound, after it was recorded', async () => {
     const old = await cluster.streaming();
     await cluster.synchronous();
@@ -107,4 +94,16 @@ describe('a synchronous cluster of three loses nothing it acknowledged', () => {
     const rows = await old.sql("select to_regclass('only_here')::text as it");
     expect(rows).toEqual([{ it: null }]);
   });
+});
+
+test('an agent restarted within its lease carries on: same leader, same PostgreSQL (known failure 82)', async () => {
+  const cluster = await ownCluster({ members: ['a', 'b'], dcs: { synchronous_mode: true, kornak: LONG_LEASE } });
+  const [leader] = await startMembers(cluster);
+  await cluster.synchronous();
+  const before = await leader.sql('select pg_postmaster_start_time()::text as at');
+  await leader.killAgent();
+  leader.start();
+  await until('its agent answers again', async () => (await leader.api('/primary')).status === 200);
+  expect(await leader.sql('select pg_postmaster_start_time()::text as at')).toEqual(before);
+  expect(await cluster.streaming()).toBe(leader);
 });

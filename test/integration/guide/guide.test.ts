@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { until } from '../../support/kornak-cluster.ts';
 import { namespacesMissing, Network } from '../../support/namespaces.ts';
 
@@ -35,7 +35,7 @@ describe.skipIf(missing !== undefined)("the guide's file on its three addresses"
   const kornakctl = (index: number, ...args: string[]) =>
     network.run(host(index), [process.execPath, join(HOUSE, 'bin/kornakctl'), '-c', file(index), ...args]);
 
-  beforeAll(async () => {
+  beforeEach(async () => {
     dir = await mkdtemp(join(tmpdir(), 'kornak-guide-'));
     await chmod(dir, 0o755);
     await mkdir(VERSION, { recursive: true });
@@ -78,18 +78,16 @@ describe.skipIf(missing !== undefined)("the guide's file on its three addresses"
       );
     }
   });
-  afterAll(async () => {
+  afterEach(async () => {
     await network.remove();
     await rm(dir, { recursive: true, force: true });
   });
 
-  test('waits to be initialised, and says so', async () => {
+  test('waits for kornakctl bootstrap, replicates, refuses a second bootstrap and answers the commands of the guide', async () => {
     await until('the agents say what they wait for', async () =>
       (await readFile(join(dir, 'agent-0.log'), 'utf8')).includes('kornakctl bootstrap'),
     );
-  });
 
-  test('kornakctl bootstrap initialises it, and both replicas stream', async () => {
     const { code, stdout, stderr } = await kornakctl(0, 'bootstrap', 'saleor-cluster');
     expect({ code, said: stdout + stderr }).toMatchObject({ code: 0 });
     await until(
@@ -106,15 +104,11 @@ describe.skipIf(missing !== undefined)("the guide's file on its three addresses"
       'the row is everywhere',
       async () => (await psql(1, 'select n from guide')) === '1' && (await psql(2, 'select n from guide')) === '1',
     );
-  });
 
-  test('a second bootstrap is refused with the reason', async () => {
-    const { code, stdout, stderr } = await kornakctl(0, 'bootstrap', 'saleor-cluster');
-    expect(code).toBe(1);
-    expect(stdout + stderr).toMatch(/exists/);
-  });
+    const second = await kornakctl(0, 'bootstrap', 'saleor-cluster');
+    expect(second.code).toBe(1);
+    expect(second.stdout + second.stderr).toMatch(/exists/);
 
-  test("the guide's own commands work", async () => {
     const list = await kornakctl(1, 'list');
     expect(list.code).toBe(0);
     expect(list.stdout).toMatch(/Cluster: saleor-cluster/);

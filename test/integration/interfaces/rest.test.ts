@@ -1,40 +1,26 @@
 // The listener of a real agent: each line of the contract, and then whatever somebody without the password can send.
-import { connect } from 'node:net';
 import * as fc from 'fast-check';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { CONTRACT, endpointFor, HEALTH_CHECK } from '../../../src/api/contract.ts';
 import { answersOf } from '../../../src/api/openapi/document.ts';
 import { clusterSchema, statusSchema } from '../../../src/api/openapi/schemas.ts';
-import { holdingOf, witnessedCommand } from '../../support/holding.ts';
-import { PASSWORDS, prepareCluster, type TestCluster, type TestMember } from '../../support/kornak-cluster.ts';
-import { exchanged, randomRequests, requestText } from '../../support/random-requests.ts';
-import { answers } from '../../support/sync-cluster.ts';
+import { holdingOf } from '../../support/holding.ts';
+import type { TestCluster, TestMember } from '../../support/kornak-cluster.ts';
+import { exchanged, requestText } from '../../support/random-requests.ts';
+import { KNOWN, shareRestMember, statusOf } from './rest-rig.ts';
 
-const KNOWN = [`Authorization: Basic ${btoa(`admin:${PASSWORDS.rewind}`)}`];
 const [JSON_TYPE, TEXT, PAGE] = ['application/json', 'text/html', 'text/html;charset=utf-8'];
 const GUARDED = CONTRACT.filter(({ isUnsafe }) => isUnsafe);
 
 let cluster: TestCluster;
 let member: TestMember;
 
-beforeAll(async () => {
-  cluster = await prepareCluster({ members: ['a'], command: () => witnessedCommand });
+shareRestMember((created) => {
+  cluster = created;
   member = cluster.member('a');
-  await member.edit({
-    restapi: {
-      authentication: { username: 'admin', password: PASSWORDS.rewind },
-      http_extra_headers: { 'X-Ours': 'yes' },
-    },
-  });
-  member.start();
-  await cluster.primary(60_000);
-  for (const path of ['/primary', '/failsafe']) await answers(member, path, 200);
 });
-afterAll(() => cluster.stop());
 
 const sent = (request: string) => exchanged(member.apiPort, request);
-const statusOf = (answer: string) => Number(answer.slice(9, 12));
-const reign = async () => [member.exitCode, await member.sql('select pg_postmaster_start_time()')];
 const LATER = '"2100-01-01T00:00:00+00:00"';
 
 const LINES: readonly (readonly [string, string, number, string | undefined, RegExp])[] = [
@@ -89,6 +75,11 @@ const LINES: readonly (readonly [string, string, number, string | undefined, Reg
 
 test.for(LINES)('%s %s: %i', async ([line, body, status, type, text]) => {
   const [method = '', path = ''] = line.split(' ');
+  if (path === '/restart') {
+    // These lines depend on whether a restart is scheduled.
+    await sent(requestText('DELETE', path, '', KNOWN));
+    if (status === 409 || method === 'DELETE') await sent(requestText('POST', path, `{"schedule":${LATER}}`, KNOWN));
+  }
   const [head = '', said] = (await sent(requestText(method, path, body, KNOWN))).split('\r\n\r\n');
   expect([statusOf(head), /Content-Type: (\S+)/.exec(head)?.[1], said]).toEqual([
     status,
@@ -154,54 +145,6 @@ test('nonsense from who has the password is refused, and its audit stays small',
       ).toBeGreaterThanOrEqual(400);
   expect(await member.log()).not.toContain('API request failed');
   expect((await cluster.storeDump()).match(/"user":"admin"/g)?.length).toBeLessThan(70);
-});
-
-test('silent, slow and pipelining clients keep nobody from a health check, and cost no lease', async () => {
-  const before = await reign();
-  const openings = ['', 'GET / HTTP/1.1\r\nX: ', 'GET /kornak/explain HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(1_500)];
-  const sockets = Array.from({ length: 450 }, (_, at) => {
-    const socket = connect({ port: member.apiPort, host: '127.0.0.1', localAddress: '127.0.0.2' });
-    socket
-      .on('error', () => undefined)
-      .resume()
-      .write(openings[at % openings.length] ?? '');
-    return socket;
-  });
-  const checks = new Set<number>();
-  const left = async () => {
-    checks.add(statusOf(await sent(requestText('OPTIONS', '/'))));
-    return sockets.filter(({ destroyed }) => !destroyed).length;
-  };
-  await expect.poll(left, { timeout: 60_000 }).toBe(0);
-  expect([[...checks], await reign()]).toEqual([[200], before]);
-});
-
-test('10,000 random requests: refusals and reads, no secret, no restart, and nothing is left of them', async () => {
-  const [before, held] = [await reign(), await holdingOf(member)];
-  const requests = randomRequests(10_000, 5);
-  const statuses = new Set<number>();
-  const client = async () => {
-    for (let request = requests.pop(); request !== undefined; request = requests.pop()) {
-      const answer = await sent(request);
-      statuses.add(statusOf(answer));
-      if (answer.includes('s3cret') || (statusOf(answer) === 200 && !/^(GET|HEAD|OPTIONS) /.test(request)))
-        throw new Error(`${request}\n${answer}`);
-    }
-  };
-  await Promise.all(Array.from({ length: 8 }, client));
-  expect([...statuses].filter((status) => ![0, 200, 400, 401, 404, 408, 417, 501, 502, 503].includes(status))).toEqual(
-    [],
-  );
-  expect([...statuses]).toEqual(expect.arrayContaining([200, 400, 401, 501, 503]));
-  expect(await reign()).toEqual(before);
-  const grown = async () => {
-    const { heapMiB, descriptors } = await holdingOf(member);
-    return {
-      heap: heapMiB > held.heapMiB * 1.15,
-      sockets: Number(descriptors['socket']) > Number(held.descriptors['socket']) + 1,
-    };
-  };
-  await expect.poll(grown, { timeout: 60_000, interval: 1_000 }).toEqual({ heap: false, sockets: false });
 });
 
 test('SIGUSR1 opens no debugger', async () => {

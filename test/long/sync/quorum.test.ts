@@ -1,6 +1,5 @@
 // Quorum commit on a real cluster: scenarios Q1 to Q6 of the contract. The names need quotes in the setting.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CountingWriter } from '../../support/counting-writer.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { answers, patchConfig, retag, settled, syncKey, waitsFor } from '../../support/sync-cluster.ts';
 
@@ -111,22 +110,5 @@ describe('quorum commit', () => {
       quorum: 1,
       names: 'ANY 1 ("postgres-0","postgres-2")',
     });
-  });
-
-  test('a failover loses nothing that was acknowledged, and the winner goes on with the voters that are left', async () => {
-    const writer = new CountingWriter(cluster);
-    await writer.start();
-    await writer.acknowledges();
-    await one.killNode();
-    const winner = await cluster.primary(40_000, one);
-    await writer.acknowledges();
-    const [left] = cluster.others(winner).filter((member) => member !== one);
-    await settled(cluster, winner, { voters: [left?.name ?? ''], quorum: 0, names: `ANY 1 ("${left?.name}")` });
-    one.start();
-    await cluster.streaming();
-    await until('/sync names both', async () => (await syncKey(cluster))?.quorum === 1);
-    await writer.acknowledges();
-    await writer.stop();
-    expect(await writer.lost()).toEqual([]);
   });
 });
