@@ -63,7 +63,7 @@ class Agent implements Runtime {
   private undone: Undone | undefined;
   private said: { readonly data: MemberData; readonly text: string } | undefined;
   private cycle = 0;
-  private lastRule: string | undefined;
+  private lastDecision: Pick<Decision, 'rule' | 'level'> | undefined;
   private lastCluster: Snapshot['lastCluster'];
   private readonly teller: TroubleTeller;
   private exited = false;
@@ -174,9 +174,10 @@ class Agent implements Runtime {
     if (observation.ended !== undefined) jobs.noted(observation.ended);
     history.add(decision.events);
     for (const call of decision.plan.callbacks ?? []) callbacks.call(call);
-    const level = decision.rule === this.lastRule ? 'DEBUG' : 'INFO';
-    this.lastRule = decision.rule;
-    log.log(level, decision.why, { rule: decision.rule });
+    const { rule, level } = decision;
+    const isRepeated = rule === this.lastDecision?.rule && level === this.lastDecision.level;
+    this.lastDecision = { rule, level };
+    log.log(isRepeated ? 'DEBUG' : (level ?? 'INFO'), decision.why, { rule });
     for (const event of decision.events)
       log.log('INFO', event.text, { event: event.kind, rule: event.rule, ...event.evidence });
   }

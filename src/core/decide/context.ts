@@ -5,7 +5,7 @@ import type { FollowTarget, Job, ServerSettings } from '../model/job.ts';
 import type { ControlData, PrimaryStatus, StandbyStatus } from '../model/local-postgres.ts';
 import type { Memory } from '../model/memory.ts';
 import type { LeaseState, Observation } from '../model/observation.ts';
-import type { Step } from '../model/plan.ts';
+import type { DecisionLevel, Step } from '../model/plan.ts';
 import type { RuleId } from '../model/rule.ts';
 import { known } from '../model/seen.ts';
 import { effectiveConfig } from '../settings/effective-config.ts';
@@ -58,6 +58,8 @@ export interface EventDraft {
 /** What a rule that matched came to. */
 export interface Ruling {
   readonly why: string;
+  /** Set when an operator should know or act: `why` is then logged at this level instead of INFO. */
+  readonly level?: DecisionLevel | undefined;
   readonly steps?: readonly Step[];
   readonly memory?: Partial<Memory>;
   readonly events?: readonly EventDraft[];

@@ -91,6 +91,7 @@ export function decide(obs: Observation, before: Memory): Decision {
     }),
     rule: rule.id,
     why: ruling.why,
+    level: ruling.level,
     situation: situationOf(ctx),
     events,
   };

@@ -202,11 +202,15 @@ export interface Plan {
   readonly wakeMs: number;
 }
 
+export type DecisionLevel = 'WARNING' | 'ERROR';
+
 export interface Decision {
   readonly plan: Plan;
   readonly memory: Memory;
   readonly rule: RuleId;
   readonly why: string;
+  /** The log level of `why`; INFO if absent. */
+  readonly level?: DecisionLevel | undefined;
   readonly situation: Situation;
   readonly events: readonly ClusterEvent[];
 }

@@ -30,6 +30,7 @@ let steps: (observation: Observation) => readonly Step[];
 let probed: (observation: Observation) => readonly PeerAddress[];
 let memoryChange: (observation: Observation) => Partial<Memory>;
 let verdict: LeaseVerdict;
+let level: Decision['level'];
 let exits: { readonly code: number; readonly why: string }[];
 let look: LocalPostgres;
 let beforeLooking: () => Promise<void>;
@@ -56,6 +57,7 @@ function decide(observation: Observation, memory: Memory): Decision {
     rule: 'Z90',
     situation: { mode: 'automatic', server: 'standby', lead: 'other' },
     why: 'nothing to do',
+    level,
     events: [],
   };
 }
@@ -70,6 +72,7 @@ beforeEach(() => {
   probed = () => [];
   memoryChange = () => ({});
   verdict = { kind: 'withhold', why: 'no lease is held' };
+  level = undefined;
   exits = [];
   look = standby();
   beforeLooking = () => Promise.resolve();
@@ -118,6 +121,13 @@ test('the first cycles come to a snapshot, and the member key says what the core
   expect(runtime.desk.snapshot()).toMatchObject({ rule: 'Z90', why: 'nothing to do' });
   expect(store.keys.get(keys.member('ada'))?.value).toContain('"stopped"');
   expect(log.lines).toEqual(['INFO: nothing to do']);
+});
+
+test('a decision is logged again, once, when its level changes', async () => {
+  await clock.advance(500);
+  level = 'ERROR';
+  await clock.advance(30_000);
+  expect(log.lines).toEqual(['INFO: nothing to do', 'ERROR: nothing to do']);
 });
 
 test('what was seen is told before what is done about it has ended', async () => {
