@@ -1,9 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { BenchCluster } from './cluster/cluster.ts';
-import { namespacesMissing } from './cluster/hosts.ts';
-import type { Mode } from './cluster/member-file.ts';
-import { type ProductName, PRODUCTS } from './cluster/product.ts';
+import { namespacesMissing } from '../src/lab/network/namespaces.ts';
+import { isSyncMode, type SyncMode } from '../src/lab/cluster/member-config.ts';
+import { type ProductName, PRODUCTS } from '../src/lab/cluster/product.ts';
 import { measureFailover, START } from './failover/measure.ts';
 import { FAULTS } from './failover/faults.ts';
 import { Journal, JOURNAL } from './journal.ts';
@@ -14,7 +13,7 @@ import { measureList } from './cost/list.ts';
 import { measureRest } from './cost/rest.ts';
 import { measureSupervise } from './cost/supervise.ts';
 import { outage } from './outage.ts';
-import { writeReport } from './report/write-report.ts';
+import { REPORT_FOLDER, writeReport } from './report/write-report.ts';
 
 const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]...
        npm run bench -- idle     [--peer patroni] [--seconds S] [--sizes 2,3,5,9]
@@ -26,12 +25,11 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- supervise [--runs N]
        npm run bench -- report
 Measures clusters that it starts on this machine, and removes them. Each figure is added to --journal
-(docs/explain/benchmarks/runs.jsonl), of which report makes docs/explain/benchmarks.md; --json FILE writes those of this run.
+(build/bench/runs.jsonl), from which report rewrites docs/explain/benchmarks.md; --json FILE writes those of this run.
 --peer patroni measures the installed Patroni beside Kornak in the same run; --peer-only leaves Kornak out.
 --peer-at-once runs the four faults after which it waits for its lease side by side: ten minutes for ten runs, not forty.
 Faults: ${[START, ...FAULTS.map(({ id }) => id)].join(', ')}
 `;
-const MODES: readonly string[] = ['on', 'quorum', 'off'];
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
@@ -63,12 +61,8 @@ function count(text: string, what: string): number {
   return Number.isInteger(number) && number >= 1 ? number : refuse(`${what} must be a whole number above 0: ${text}`);
 }
 
-function modes(): readonly Mode[] {
-  return values.mode.map((mode) => (isMode(mode) ? mode : refuse(`--mode ${mode} is none of ${MODES.join(', ')}`)));
-}
-
-function isMode(text: string): text is Mode {
-  return MODES.includes(text);
+function modes(): readonly SyncMode[] {
+  return values.mode.map((mode) => (isSyncMode(mode) ? mode : refuse(`--mode ${mode} is none of on, quorum, off`)));
 }
 
 function peerOf(name: string | undefined): 'patroni' | undefined {
@@ -117,14 +111,12 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
     for (const row of await outage(runs, seconds)) journal.add('outage', PRODUCTS.kornak, { ...row });
   },
   supervise: () => measureSupervise({ runs, journal, say }),
-  report: () => writeReport(values.journal),
+  report: () => writeReport(values.journal, REPORT_FOLDER),
 };
 
 const [name = ''] = positionals;
 const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;
 if (command === undefined || positionals.length > 1) refuse(`no such benchmark: ${positionals.join(' ')}`);
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
-  process.once(signal, () => void BenchCluster.stopAll().finally(() => process.exit(130)));
 try {
   await command();
   if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(journal.entries, null, 2)}\n`);

@@ -1,6 +1,7 @@
 // The longest gap between two acknowledged inserts while all of etcd is away, with failsafe mode and without.
-import { CountingWriter } from '../test/support/counting-writer.ts';
-import { prepareCluster, type TestCluster } from '../test/support/kornak-cluster.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { CountingWriter } from '../src/lab/writer/counting-writer.ts';
+import { prepareCluster, type Cluster } from '../src/lab/cluster/cluster.ts';
 import { type Summary, summarise, summaryToText } from './summary.ts';
 
 interface Row {
@@ -11,17 +12,15 @@ interface Row {
   readonly lost: number;
 }
 
-const pause = (ms: number): Promise<void> => new Promise((wake) => setTimeout(wake, ms));
-
-async function once(cluster: TestCluster, outageMs: number): Promise<{ gapMs: number; acks: number; lost: number }> {
+async function once(cluster: Cluster, outageMs: number): Promise<{ gapMs: number; acks: number; lost: number }> {
   await cluster.streaming();
   await cluster.synchronous();
   const writer = new CountingWriter(cluster);
   await writer.start();
-  await pause(500 + Math.random() * 3_000);
+  await sleep(500 + Math.random() * 3_000);
   const startMs = performance.now();
   for (const member of cluster.etcd.members) member.freeze();
-  await pause(outageMs);
+  await sleep(outageMs);
   await cluster.etcd.heal();
   await writer.acknowledges(120_000);
   await cluster.streaming();

@@ -1,14 +1,14 @@
-// `npm run soak:sim [-- --hours H]`, the same as `npm run sim -- --soak`: goes on where the last soak ended. The ledger's last row is
+// `npm run soak:sim [-- --hours H] [--from SEED]`, the same as `npm run sim -- --soak`: goes on where the last soak ended. The ledger's last row is
 // brought up to date after every seed, so that it may be stopped at any moment. Exit 1: an invariant broke; the row names the seeds.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build, pool } from './sim-pool.mjs';
 
 const root = resolve(import.meta.dirname, '..');
-const ledger = resolve(root, 'docs/explain/soak-ledger.md');
+const ledger = resolve(root, 'build/soak/sim-ledger.md');
 /** `npm run check` takes the seeds below. */
 const FIRST_SEED = 100_001;
 const SIMULATED = ['src/core', 'src/ports', 'src/runtime', 'src/sim'];
@@ -38,16 +38,16 @@ function sourceState() {
   return createHash('sha1').update(files).digest('hex').slice(0, 10) + (isDirty ? '+' : '');
 }
 
-const { values } = parseArgs({ options: { hours: { type: 'string', default: '100' } } });
+const { values } = parseArgs({ options: { hours: { type: 'string', default: '100' }, from: { type: 'string' } } });
 const hoursWanted = Number(values.hours);
-if (!(hoursWanted > 0)) {
-  console.error('usage: npm run soak:sim [-- --hours H]');
+if (!(hoursWanted > 0) || !/^\d+$/.test(values.from ?? '0')) {
+  console.error('usage: npm run soak:sim [-- --hours H] [--from SEED]');
   process.exit(2);
 }
 const before = existsSync(ledger) ? readFileSync(ledger, 'utf8') : '# Soak ledger\n';
 const kept = before.includes('## Soaks by the hour') ? before : `${before.trimEnd()}\n${HEADER}`;
 const last = [...kept.matchAll(/^\| [\d-]+ \| [0-9a-f]+\+? \| \d+–(\d+) /gm)].at(-1);
-const from = last === undefined ? FIRST_SEED : Number(last[1]) + 1;
+const from = Number(values.from ?? (last === undefined ? FIRST_SEED : Number(last[1]) + 1));
 const state = sourceState();
 const startedMs = performance.now();
 const sum = { runs: 0, simulatedMs: 0, faultCount: 0, leaderChanges: 0, acknowledged: 0 };
@@ -89,6 +89,7 @@ function nextJob() {
   return isEnough ? undefined : { seed: next++, isControl: true, isSoak: true };
 }
 
+mkdirSync(dirname(ledger), { recursive: true });
 build();
 await pool(nextJob, (_job, result) => {
   early.set(result.seed, result);
@@ -97,5 +98,5 @@ await pool(nextJob, (_job, result) => {
     early.delete(seed);
   }
 });
-console.log(row());
+console.log(`${HEADER.trim().split('\n').slice(-2).join('\n')}\n${row()}`);
 process.exit(violations.length === 0 ? 0 : 1);

@@ -1,7 +1,7 @@
 // How fast the REST API answers a load balancer: one question after the other, and from many at once. The client shares the machine.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { BenchCluster } from '../cluster/cluster.ts';
-import { type ProductName, PRODUCTS } from '../cluster/product.ts';
+import { BenchCluster } from '../cluster.ts';
+import { type ProductName, PRODUCTS } from '../../src/lab/cluster/product.ts';
 import type { Journal } from '../journal.ts';
 import { quantile } from '../summary.ts';
 import { Line } from './http-line.ts';

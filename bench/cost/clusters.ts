@@ -5,13 +5,14 @@ import { decide } from '../../src/core/decide/decide.ts';
 import { keysFor } from '../../src/core/layout/keys.ts';
 import type { Guard, GuardState } from '../../src/ports/guard.ts';
 import type { Log } from '../../src/ports/log.ts';
+import type { Peers } from '../../src/ports/peers.ts';
+import type { PromiseFile } from '../../src/ports/promises.ts';
 import { createRuntime, type Runtime } from '../../src/runtime/runtime.ts';
 import { EtcdStore } from '../../src/store/etcd-store.ts';
-import { startEtcd } from '../../test/support/etcd-cluster.ts';
-import { NO_WATCHDOG } from '../../test/support/idle-ports.ts';
-import { until } from '../../test/support/kornak-cluster.ts';
-import { FakePeers, FakePromiseFile } from '../../test/support/runtime-ports.ts';
-import { PRODUCTS } from '../cluster/product.ts';
+import { startEtcd } from '../../src/lab/etcd/etcd-cluster.ts';
+import { NO_WATCHDOG } from '../../src/sim/idle-ports.ts';
+import { until } from '../../src/lab/wait.ts';
+import { PRODUCTS } from '../../src/lab/cluster/product.ts';
 import type { Journal } from '../journal.ts';
 import { PRETEND_SYSTEM_ID, PretendServers } from './pretend-postgres.ts';
 import { cpuMs, memoryOf, pidsWith } from './process-cost.ts';
@@ -137,8 +138,8 @@ function startAgent({ endpoint, scope, name, port, servers, counter }: AgentOrde
       log,
       postgres: servers.add(name, port),
       guard: new ObedientGuard(),
-      promiseFile: new FakePromiseFile(),
-      peers: new FakePeers(),
+      promiseFile: NO_PROMISE_FILE,
+      peers: NO_PEERS,
       random: { next: () => Math.random() },
       callbacks: { call: () => undefined },
       watchdog: NO_WATCHDOG,
@@ -167,6 +168,22 @@ function startAgent({ endpoint, scope, name, port, servers, counter }: AgentOrde
     store.close();
   };
 }
+
+/** etcd stays reachable, so no failsafe grant is ever stored. */
+const NO_PROMISE_FILE: PromiseFile = {
+  read: () => Promise.resolve({ kind: 'absent' }),
+  write: () => Promise.resolve(undefined),
+  remove: () => Promise.resolve(undefined),
+};
+
+/** These agents have no REST API. */
+const NO_PEERS: Peers = {
+  probe: () => Promise.resolve({ kind: 'unknown', why: 'no REST API in this benchmark' }),
+  askFailsafe: () => Promise.resolve({ kind: 'accepted' }),
+  forgetFailsafe: () => Promise.resolve(),
+  heartbeat: () => ({ close: () => undefined }),
+  probePostgres: () => Promise.resolve('answers'),
+};
 
 /** There is nothing to kill. */
 class ObedientGuard implements Guard {

@@ -1,7 +1,7 @@
 // What a cluster costs while nothing happens: memory and processor time of each agent and its guard, requests to etcd.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { BenchCluster } from '../cluster/cluster.ts';
-import { type ProductName, PRODUCTS } from '../cluster/product.ts';
+import { BenchCluster } from '../cluster.ts';
+import { type ProductName, PRODUCTS } from '../../src/lab/cluster/product.ts';
 import type { Journal } from '../journal.ts';
 import { EtcdFront } from './etcd-front.ts';
 import { cpuMs, type Memory, memoryOf, pidsWith } from './process-cost.ts';
@@ -50,15 +50,15 @@ async function idleOf(product: ProductName, members: number, seconds: number) {
     etcdFrontUrl: front.url,
   });
   try {
-    front.serve(cluster.etcdEndpoints[0] ?? '', () => cluster.nodes.map(({ agentPid }) => agentPid));
+    front.serve(cluster.etcd.endpoints[0] ?? '', () => cluster.members.map(({ agentPid }) => agentPid));
     const startMs = performance.now();
     cluster.startAll();
     await cluster.whole();
     const wholeMs = performance.now() - startMs;
     const primary = await cluster.ready();
     await sleep(SETTLE_MS);
-    const etcd = (await pidsWith('etcd', cluster.etcdEndpoints[0] ?? '')).at(-1);
-    const watched = await Promise.all(cluster.nodes.map(async (node) => ({ node, guard: await node.guardPid() })));
+    const etcd = (await pidsWith('etcd', cluster.etcd.endpoints[0] ?? '')).at(-1);
+    const watched = await Promise.all(cluster.members.map(async (node) => ({ node, guard: await node.guardPid() })));
     const readCpu = () =>
       Promise.all(watched.map(async ({ node, guard }) => [await cpuMs(node.agentPid), await cpuMs(guard)] as const));
     const [before, etcdBefore] = [await readCpu(), await cpuMs(etcd)];

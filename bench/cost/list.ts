@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { BenchCluster } from '../cluster/cluster.ts';
-import { type ProductName, PRODUCTS } from '../cluster/product.ts';
+import { BenchCluster } from '../cluster.ts';
+import { type ProductName, PRODUCTS } from '../../src/lab/cluster/product.ts';
 import type { Journal } from '../journal.ts';
 import { summarise, summaryToText } from '../summary.ts';
 
@@ -21,11 +21,11 @@ export async function measureList({ products, runs, journal, say }: ListOrder): 
     try {
       cluster.startAll();
       await cluster.ready();
-      const [program = '', ...args] = PRODUCTS[product].ctl(cluster.nodes[0]?.file ?? '', 'list');
+      const [program = '', ...args] = PRODUCTS[product].ctl(cluster.members[0]?.file ?? '', 'list');
       const timed = async (): Promise<number> => {
         const fromMs = performance.now();
         const { stdout } = await run(program, args);
-        if (cluster.nodes.some(({ name }) => !stdout.includes(name))) throw new Error(`list says: ${stdout}`);
+        if (cluster.members.some(({ name }) => !stdout.includes(name))) throw new Error(`list says: ${stdout}`);
         return performance.now() - fromMs;
       };
       // The first reads the program from the disk.

@@ -1,9 +1,9 @@
 // Health checks at a steady rate, with the agent held to one core: are they right, how late, and does its loop feel them?
 import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { BenchCluster } from '../cluster/cluster.ts';
-import type { Node } from '../cluster/node.ts';
-import { PRODUCTS } from '../cluster/product.ts';
+import { BenchCluster } from '../cluster.ts';
+import type { Member } from '../../src/lab/cluster/member.ts';
+import { PRODUCTS } from '../../src/lab/cluster/product.ts';
 import { quantile } from '../summary.ts';
 import type { ApiOrder } from './api.ts';
 import { Line } from './http-line.ts';
@@ -62,7 +62,7 @@ async function load(port: number, seconds: number) {
 }
 
 /** The agent's own histogram: by bound in seconds, and `sum` and `count`. Patroni has none. */
-async function delays(node: Node): Promise<ReadonlyMap<string, number>> {
+async function delays(node: Member): Promise<ReadonlyMap<string, number>> {
   const text = await (await fetch(`http://127.0.0.1:${node.apiPort}/metrics`)).text();
   const lines = text.matchAll(/^kornak_loop_delay_seconds_(\w+)\{.*?(?:le="(.*)")?\} (.*)$/gm);
   return new Map([...lines].map(([, suffix = '', bound = suffix, value]) => [bound, Number(value)]));

@@ -1,7 +1,10 @@
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { BenchCluster } from '../cluster/cluster.ts';
-import type { Node } from '../cluster/node.ts';
-import { PRODUCTS } from '../cluster/product.ts';
+import { killAll } from '../../src/lab/process/processes.ts';
+import { isAlive } from '../../src/system/process-table.ts';
+import { BenchCluster } from '../cluster.ts';
+import type { Member } from '../../src/lab/cluster/member.ts';
+import { PRODUCTS } from '../../src/lab/cluster/product.ts';
 import type { Journal } from '../journal.ts';
 import { summarise, summaryToText } from '../summary.ts';
 
@@ -16,11 +19,11 @@ export interface SuperviseOrder {
   readonly say: (line: string) => void;
 }
 
-async function leads(node: Node): Promise<boolean> {
+async function leads(node: Member): Promise<boolean> {
   return (await node.api('/primary').catch(() => undefined))?.status === 200;
 }
 
-async function serverStart(node: Node): Promise<unknown> {
+async function serverStart(node: Member): Promise<unknown> {
   return (await node.sql('select pg_postmaster_start_time()::text as at'))[0]?.['at'];
 }
 
@@ -34,15 +37,28 @@ async function momentOf(what: string, holds: () => boolean | Promise<boolean>): 
   return performance.now();
 }
 
-async function crash(leader: Node): Promise<{ readonly startedMs: number; readonly leadsMs: number }> {
+/** The agent that the member's supervisor runs, if there is one at the moment. */
+function supervisedPid({ agentPid }: Member): number | undefined {
+  const pid = /\d+/.exec(readFileSync(`/proc/${agentPid}/task/${agentPid}/children`, 'latin1'))?.[0];
+  return pid === undefined ? undefined : Number(pid);
+}
+
+async function killSupervised(member: Member): Promise<void> {
+  const { supervisor, agent } = member.processes();
+  await killAll(`the agent of ${member.name}`, () => [...supervisor, ...agent].filter(isAlive));
+  await member.exited();
+}
+
+async function crash(leader: Member): Promise<{ readonly startedMs: number; readonly leadsMs: number }> {
   await momentOf('the agent leads', () => leads(leader));
   await sleep(SETTLE_MS);
   const before = await serverStart(leader);
-  const killed = leader.supervised();
+  const killed = supervisedPid(leader);
   if (killed === undefined) throw new Error('the supervisor has no agent');
   const killedMs = performance.now();
   process.kill(killed, 'SIGKILL');
-  const startedMs = (await momentOf('another agent runs', () => (leader.supervised() ?? killed) !== killed)) - killedMs;
+  const startedMs =
+    (await momentOf('another agent runs', () => (supervisedPid(leader) ?? killed) !== killed)) - killedMs;
   const leadsMs = (await momentOf('it leads', () => leads(leader))) - killedMs;
   if ((await serverStart(leader)) !== before) throw new Error('PostgreSQL was not adopted: it has been started again');
   return { startedMs, leadsMs };
@@ -60,7 +76,7 @@ export async function measureSupervise({ runs, journal, say }: SuperviseOrder): 
     for (let run = 0; run < runs; run += 1) {
       leader.start(['--supervise']);
       const took = await crash(leader);
-      await leader.killAgent();
+      await killSupervised(leader);
       times.push(took);
       journal.add('supervise', PRODUCTS.kornak, took);
     }

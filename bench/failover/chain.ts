@@ -1,10 +1,11 @@
 // The chain of a failover: from the fault to the first acknowledged write. Key moments are etcd's, those of PostgreSQL its own log's,
 // and what made a member act is told by the events of Kornak's agents.
 import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { fieldOf, isList, recordFromJson } from '../../src/core/layout/fields.ts';
 import type { ToldEvent } from '../../src/core/explain/failover-chain.ts';
 import { toldEvents } from '../../src/api/status/told-event.ts';
-import type { Node } from '../cluster/node.ts';
+import type { Member } from '../../src/lab/cluster/member.ts';
 import type { KeyMoment } from './leader-key.ts';
 
 export const LINKS = ['noticed', 'key gone', 'key taken', 'promote sent', 'writable', 'first ack'] as const;
@@ -73,12 +74,12 @@ export function chainOf(sources: ChainSources): Chain {
   return Object.fromEntries(known);
 }
 
-export async function serverLogOf(node: Node | undefined): Promise<string> {
-  return node === undefined ? '' : await readFile(node.serverLog, 'utf8').catch(() => '');
+export async function serverLogOf(node: Member | undefined): Promise<string> {
+  return node === undefined ? '' : await readFile(join(node.dir, node.product.serverLog), 'utf8').catch(() => '');
 }
 
 /** Everything that the agents remember; nothing where the product has no such thing. */
-export async function eventsOf(nodes: readonly Node[]): Promise<readonly ToldEvent[]> {
+export async function eventsOf(nodes: readonly Member[]): Promise<readonly ToldEvent[]> {
   const lists = nodes.map(async (node) => {
     if (node.product.name !== 'kornak') return [];
     const answer = await node.api('/kornak/explain').catch(() => undefined);

@@ -1,12 +1,15 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../test/support/kornak-cluster.ts';
-import type { BenchCluster } from '../cluster/cluster.ts';
-import type { Node } from '../cluster/node.ts';
+import { signalPid } from '../../src/lab/process/processes.ts';
+import { until } from '../../src/lab/wait.ts';
+import type { BenchCluster } from '../cluster.ts';
+import type { Member } from '../../src/lab/cluster/member.ts';
 import type { Writers } from './writers.ts';
 
 export interface Scene {
   readonly cluster: BenchCluster;
-  readonly leader: Node;
+  readonly leader: Member;
   readonly writers: Writers;
 }
 
@@ -34,11 +37,20 @@ const AGENT_AWAY_MS = 5_000;
 const LEASE_WATCHED_MS = 8_000;
 
 const servedByAnother = ({ writers, leader }: Scene): Promise<unknown> =>
-  writers.acked(({ node }) => node !== leader.name, OVER_MS);
+  writers.acked(({ member }) => member !== leader.name, OVER_MS);
 
 async function askForSwitchover({ leader }: Scene): Promise<void> {
-  const { status, text } = await leader.api('/switchover', { method: 'POST', body: { leader: leader.name } });
+  const { status, text } = await leader.api('/switchover', {
+    method: 'POST',
+    body: { leader: leader.name },
+    timeoutMs: 60_000,
+  });
   if (status !== 200) throw new Error(`switchover: ${status} ${text}`);
+}
+
+/** Kills the postmaster only. Its children notice by themselves. */
+async function killPostmaster({ dataDir }: Member): Promise<void> {
+  signalPid(Number.parseInt(await readFile(join(dataDir, 'postmaster.pid'), 'utf8'), 10), 'SIGKILL');
 }
 
 export const FAULTS: readonly Fault[] = [
@@ -53,7 +65,7 @@ export const FAULTS: readonly Fault[] = [
     title: 'postmaster killed, agent lives',
     // Whoever has just crashed is no successor yet.
     settleMs: 6_000,
-    strike: ({ leader }) => leader.killPostmaster(),
+    strike: ({ leader }) => killPostmaster(leader),
     // What was acknowledged by processes that had not found out yet is no sign of life.
     over: async ({ writers }) => {
       await sleep(200);
@@ -111,11 +123,11 @@ export const FAULTS: readonly Fault[] = [
     id: 'leader-cut-off',
     title: 'leader cut off from everything',
     hasHosts: true,
-    strike: ({ cluster, leader }) => cluster.cut(leader),
+    strike: ({ cluster, leader }) => cluster.network.setCable(leader.host, false),
     over: servedByAnother,
     repair: async ({ cluster, leader }) => {
       await sleep(WATCHED_MS);
-      await cluster.heal(leader);
+      await cluster.network.setCable(leader.host, true);
       return performance.now();
     },
   },

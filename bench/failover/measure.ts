@@ -1,6 +1,6 @@
-import { BenchCluster, type ClusterOrder } from '../cluster/cluster.ts';
-import type { Mode } from '../cluster/member-file.ts';
-import { type ProductName, PRODUCTS } from '../cluster/product.ts';
+import { BenchCluster, type ClusterOrder } from '../cluster.ts';
+import type { SyncMode } from '../../src/lab/cluster/member-config.ts';
+import { type ProductName, PRODUCTS } from '../../src/lab/cluster/product.ts';
 import type { Journal } from '../journal.ts';
 import { summarise, summaryToText } from '../summary.ts';
 import { type Fault, FAULTS } from './faults.ts';
@@ -8,7 +8,7 @@ import { type FaultRun, once } from './once.ts';
 
 export interface FailoverOrder {
   readonly products: readonly ProductName[];
-  readonly mode: Mode;
+  readonly mode: SyncMode;
   readonly runs: number;
   /** Ids of faults, and `start`; empty: all. */
   readonly only: readonly string[];
@@ -116,7 +116,7 @@ async function startCluster(order: ClusterOrder): Promise<BenchCluster> {
   }
 }
 
-function runText(product: string, mode: Mode, { title }: Fault, run: FaultRun): string {
+function runText(product: string, mode: SyncMode, { title }: Fault, run: FaultRun): string {
   const { outageMs, effectiveOutageMs, lost, overlapMs, wholeMs, chain, afterThaw } = run;
   const thaw =
     afterThaw === undefined ? '' : `, after the thaw ${afterThaw.acks} (last ${Math.round(afterThaw.lastMs)} ms)`;
@@ -128,7 +128,7 @@ function runText(product: string, mode: Mode, { title }: Fault, run: FaultRun): 
   );
 }
 
-function rowText(product: string, mode: Mode, { title }: Fault, runs: readonly FaultRun[]): string {
+function rowText(product: string, mode: SyncMode, { title }: Fault, runs: readonly FaultRun[]): string {
   const outage = summaryToText(summarise(runs.map(({ effectiveOutageMs }) => effectiveOutageMs)));
   const lost = runs.map((run) => run.lost).join(' ');
   const overlap = Math.round(Math.max(0, ...runs.map(({ overlapMs }) => overlapMs)));

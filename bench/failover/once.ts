@@ -1,7 +1,7 @@
 // One run of one fault: strike at a random moment, wait, repair, wait until whole, and look at what is there.
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BenchCluster } from '../cluster/cluster.ts';
+import type { BenchCluster } from '../cluster.ts';
 import { type Chain, chainOf, eventsOf, serverLogOf } from './chain.ts';
 import type { Fault } from './faults.ts';
 import { LeaderKey } from './leader-key.ts';
@@ -22,8 +22,8 @@ const RANDOM_MS = { kornak: 2_000, patroni: 5_000 } as const;
 
 export async function once(cluster: BenchCluster, fault: Fault): Promise<FaultRun> {
   const leader = await cluster.ready();
-  const key = LeaderKey.watch(cluster.etcdEndpoints, cluster.scope);
-  const writers = new Writers(cluster.nodes);
+  const key = LeaderKey.watch(cluster.etcd.endpoints, cluster.scope);
+  const writers = new Writers(cluster.members);
   try {
     await sleep(Math.max(0, (fault.settleMs ?? 0) - SETTLE_MS));
     await writers.start(leader);
@@ -44,10 +44,10 @@ export async function once(cluster: BenchCluster, fault: Fault): Promise<FaultRu
     const primary = await cluster.primary(ACK_MS);
     const present = new Set((await primary.sql('select id from bench')).map((row) => Number(row['id'])));
     const thawedMs = fault.thaws === true ? repairedMs : undefined;
-    const verdict = judge({ acks: writers.acks, present, struckMs, oldLeader: leader.name, thawedMs });
+    const verdict = judge({ acks: writers.ledger.entries, present, struckMs, oldLeader: leader.name, thawedMs });
     const { newLeader, firstAckMs } = verdict;
-    const serverLog = await serverLogOf(cluster.nodes.find(({ name }) => name === (newLeader ?? leader.name)));
-    const events = await eventsOf(cluster.nodes);
+    const serverLog = await serverLogOf(cluster.members.find(({ name }) => name === (newLeader ?? leader.name)));
+    const events = await eventsOf(cluster.members);
     const chain = chainOf({
       struckMs,
       oldLeader: leader.name,

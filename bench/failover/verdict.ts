@@ -1,5 +1,7 @@
 // What the clients saw, worked out from what was acknowledged when, and from what is there in the end.
-import type { Ack } from './writers.ts';
+import { type LedgerEntry, longestGap } from '../../src/lab/writer/ledger.ts';
+
+export type Ack = Omit<LedgerEntry, 'sentMs'>;
 
 export interface Story {
   /** In the order in which they came. */
@@ -29,29 +31,11 @@ export interface Verdict {
   readonly firstAckMs: number | undefined;
 }
 
-interface Gap {
-  readonly ms: number;
-  readonly endMs: number;
-}
-
-/** The longest, the one that the fault fell into included. */
-function longestGap(times: readonly number[], sinceMs: number): Gap {
-  const at = times.findIndex((ms) => ms >= sinceMs);
-  const seen = at < 0 ? times.slice(-1) : times.slice(Math.max(0, at - 1));
-  return seen.reduce<Gap>(
-    (longest, endMs, index) => {
-      const ms = endMs - (seen[index - 1] ?? endMs);
-      return ms > longest.ms ? { ms, endMs } : longest;
-    },
-    { ms: 0, endMs: seen[0] ?? sinceMs },
-  );
-}
-
 function overlapMs(acks: readonly Ack[], oldLeader: string): number {
-  const firstOther = acks.find(({ node }) => node !== oldLeader);
+  const firstOther = acks.find(({ member }) => member !== oldLeader);
   if (firstOther === undefined) return 0;
-  const lastOther = acks.findLast(({ node }) => node === firstOther.node);
-  const lastOld = acks.findLast(({ node, atMs }) => node === oldLeader && atMs < (lastOther?.atMs ?? 0));
+  const lastOther = acks.findLast(({ member }) => member === firstOther.member);
+  const lastOld = acks.findLast(({ member, atMs }) => member === oldLeader && atMs < (lastOther?.atMs ?? 0));
   return Math.max(0, (lastOld?.atMs ?? 0) - firstOther.atMs);
 }
 
@@ -63,17 +47,18 @@ export function judge({ acks, present, struckMs, oldLeader, thawedMs }: Story): 
     struckMs,
   );
   const surviving = racing.filter(({ id }) => present.has(id)).map(({ atMs }) => atMs);
-  const other = since.find(({ node, by }) => node !== oldLeader && by === 'racing');
-  const late = thawedMs === undefined ? [] : since.filter(({ node, atMs }) => node === oldLeader && atMs >= thawedMs);
+  const other = since.find(({ member, by }) => member !== oldLeader && by === 'racing');
+  const late =
+    thawedMs === undefined ? [] : since.filter(({ member, atMs }) => member === oldLeader && atMs >= thawedMs);
   return {
     acknowledged: acks.length,
     lost: acks.filter(({ id }) => !present.has(id)).length,
-    outageMs: gap.ms,
-    effectiveOutageMs: longestGap(surviving, struckMs).ms,
+    outageMs: gap.gapMs,
+    effectiveOutageMs: longestGap(surviving, struckMs).gapMs,
     overlapMs: overlapMs(since, oldLeader),
     afterThaw:
       thawedMs === undefined ? undefined : { acks: late.length, lastMs: (late.at(-1)?.atMs ?? thawedMs) - thawedMs },
-    newLeader: since.find(({ node }) => node !== oldLeader)?.node,
-    firstAckMs: (other?.atMs ?? gap.endMs) - struckMs,
+    newLeader: since.find(({ member }) => member !== oldLeader)?.member,
+    firstAckMs: (other?.atMs ?? gap.endedMs) - struckMs,
   };
 }

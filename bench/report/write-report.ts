@@ -1,6 +1,6 @@
 // docs/explain/benchmarks.md and its charts, from the journal alone.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { type Entry, readJournal } from '../journal.ts';
 import { apiSection, clustersSection, idleSection, outageSection, superviseSection } from './cost-section.ts';
@@ -11,10 +11,12 @@ import { restSection } from './rest-section.ts';
 /** What people say about the figures; kept when the rest is written anew. */
 const NOTES = 'notes.md';
 
-export async function writeReport(journal: string): Promise<void> {
+export const REPORT_FOLDER = resolve(import.meta.dirname, '../../docs/explain/benchmarks');
+
+/** Writes the charts into `folder`, and benchmarks.md beside it. */
+export async function writeReport(journal: string, folder: string): Promise<void> {
   const entries = readJournal(journal);
   if (entries.length === 0) throw new Error(`no figures in ${journal}: run a benchmark first`);
-  const folder = dirname(journal);
   const sections = [
     failoverSection(entries),
     outageSection(entries),
@@ -45,13 +47,13 @@ function headLines(entries: readonly Entry[]): readonly string[] {
   return [
     '# Benchmarks',
     '',
-    'Every figure is of real programs: PostgreSQL, etcd, agents, all on one machine. Written by `npm run bench -- report` from `benchmarks/runs.jsonl`, where each run',
+    'Every figure is of real programs: PostgreSQL, etcd, agents, all on one machine. Written by `npm run bench -- report` from `build/bench/runs.jsonl` (not in the repository), where each run',
     'stands with its command, its time and the load of the machine; nothing in here is a test. `npm run bench` tells what can be measured.',
     '',
     `Machine: ${machines.join('; ')}.`,
     '',
     'Both products have the same member file, PostgreSQL settings, timers (`ttl` 30, `loop_wait` 10, `retry_timeout` 10: the defaults) and clients: one client that',
-    'inserts a number every 10 ms through whichever member accepts writes (1 s patience, all members raced every 20 ms after a loss, from 4 s on every 0.5 % of the time since), and a patient one at each member.',
+    'inserts a number every 10 ms through whichever member accepts writes (1 s patience, all members polled every 20 ms after a loss), and a patient one at each member.',
     'Three members, three etcd. Mode `on` is `synchronous_mode: true`, `quorum` is `synchronous_mode: quorum` (`true` for a Patroni that has no quorum), `off` is',
     'asynchronous. The fault falls at a random moment.',
     '',

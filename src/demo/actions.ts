@@ -1,8 +1,7 @@
 // Does what a word of the script, or a key, says.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { pause } from './children.ts';
 import type { DemoCluster } from './demo-cluster.ts';
-import type { Member } from './member.ts';
+import type { DemoMember } from './member.ts';
 import { requestSwitchover } from './member-report.ts';
 import type { Action, Fault } from './script.ts';
 
@@ -43,13 +42,13 @@ async function harmLeader(fault: Fault, context: ActionContext): Promise<void> {
   const leader = await findLeader(context);
   if (leader === undefined) return context.tell('demo', `${fault}: no leader was found`);
   context.tell('you', `${fault}: ${leader.name}`);
-  const faults: Readonly<Record<Fault, () => void>> = {
+  const faults: Readonly<Record<Fault, () => Promise<void> | void>> = {
     'kill-leader': () => leader.killNode(),
-    'kill-postgres': () => leader.killPostgres(),
+    'kill-postgres': () => leader.node.killPostgres(),
     'kill-agent': () => leader.killAgent(),
     'freeze-leader': () => leader.freeze(),
   };
-  faults[fault]();
+  await faults[fault]();
 }
 
 async function switchOver(context: ActionContext): Promise<void> {
@@ -70,13 +69,13 @@ async function restore({ cluster, tell }: ActionContext): Promise<void> {
 }
 
 /** The one server that accepts writes, unless something was done to it. undefined: none in time. */
-async function findLeader({ cluster, signal }: ActionContext): Promise<Member | undefined> {
+async function findLeader({ cluster, signal }: ActionContext): Promise<DemoMember | undefined> {
   const deadlineMs = performance.now() + LEADER_WITHIN_MS;
   while (!signal.aborted && performance.now() < deadlineMs) {
     const { primaries } = await cluster.standing();
     const leader = cluster.members.find(({ name }) => name === primaries[0]);
     if (primaries.length === 1 && leader?.harm === 'none') return leader;
-    await pause(LOOK_EVERY_MS);
+    await sleep(LOOK_EVERY_MS);
   }
   return undefined;
 }

@@ -1,6 +1,6 @@
 // Asks the agents, again and again, what they do; what the views show comes from here.
-import { pause } from './children.ts';
-import type { Harm, Member } from './member.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Harm, DemoMember } from './member.ts';
 import {
   fetchCluster,
   fetchReport,
@@ -26,7 +26,7 @@ const POLL_MS = 500;
 const KNOWN_EVENTS_MAX = 5_000;
 
 export class ClusterWatch {
-  readonly #members: readonly Member[];
+  readonly #members: readonly DemoMember[];
   readonly #onEvent: (event: ReportedEvent) => void;
   readonly #known = new Set<string>();
   #reports = new Map<string, MemberReport>();
@@ -34,7 +34,7 @@ export class ClusterWatch {
   #stopped = false;
   #running: Promise<void> | undefined;
 
-  constructor(members: readonly Member[], onEvent: (event: ReportedEvent) => void) {
+  constructor(members: readonly DemoMember[], onEvent: (event: ReportedEvent) => void) {
     this.#members = members;
     this.#onEvent = onEvent;
   }
@@ -61,7 +61,7 @@ export class ClusterWatch {
   async #run(): Promise<void> {
     while (!this.#stopped) {
       await this.poll();
-      await pause(POLL_MS);
+      await sleep(POLL_MS);
     }
   }
 
@@ -87,7 +87,7 @@ export class ClusterWatch {
   }
 }
 
-async function firstCluster(members: readonly Member[]): Promise<readonly ListedMember[]> {
+async function firstCluster(members: readonly DemoMember[]): Promise<readonly ListedMember[]> {
   for (const { place } of members) {
     const listed = await fetchCluster(place);
     if (listed !== undefined) return listed;
@@ -96,7 +96,7 @@ async function firstCluster(members: readonly Member[]): Promise<readonly Listed
 }
 
 function pictureOf(
-  { name, place, harm, agentEnded }: Member,
+  { name, place, harm, agentEnded }: DemoMember,
   report: MemberReport | undefined,
   listed: ListedMember | undefined,
 ): MemberPicture {

@@ -1,4 +1,5 @@
-import { LOOPBACK, type MemberPorts } from './ports.ts';
+import { LOOPBACK } from '../lab/network/host.ts';
+import type { MemberPorts } from './ports.ts';
 import { SUPERUSER } from './member-file.ts';
 
 /** For libpq: it finds whichever member is the primary. The password stands in a file, not on the screen. */

@@ -1,17 +1,18 @@
 // Everything that runs: etcd, the members, the writer and who watches them.
 import { join } from 'node:path';
-import { Children, pause } from './children.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { EtcdCluster } from '../lab/etcd/etcd-cluster.ts';
+import type { Program } from '../lab/process/launch.ts';
 import { ClusterWatch } from './cluster-watch.ts';
 import { configFileOf, type DemoHome, logFileOf } from './demo-home.ts';
-import { EtcdCluster } from './etcd-cluster.ts';
 import { lastLinesOf } from './file-tail.ts';
-import { Member } from './member.ts';
-import type { ProcessId } from './process-table.ts';
+import { DemoMember } from './member.ts';
+import type { ProcessId } from '../lab/process/processes.ts';
 import { type Standing, StandingWatch } from './standing.ts';
-import { StartError } from './start-error.ts';
+import { StartError } from '../lab/start-error.ts';
 import { writeRecord } from './state-directory.ts';
 import { isRecovered, type Outcome } from './verdict.ts';
-import { Writer } from './writer.ts';
+import { DemoWriter } from './writer.ts';
 
 export interface DemoClusterOptions {
   readonly home: DemoHome;
@@ -27,33 +28,35 @@ const FRESH_ACK_MS = 500;
 const LOG_LINES = 12;
 
 export class DemoCluster {
-  readonly members: readonly Member[];
-  readonly writer: Writer;
+  readonly members: readonly DemoMember[];
+  readonly writer: DemoWriter;
   readonly watch: ClusterWatch;
   readonly #options: DemoClusterOptions;
   readonly #etcd: EtcdCluster;
   readonly #standingWatch: StandingWatch;
+  readonly #running = new Set<ProcessId>();
   #endedEarly: string | undefined;
 
   constructor(options: DemoClusterOptions) {
     this.#options = options;
     const { path, record, members } = options.home;
-    const children = new Children((started: readonly ProcessId[]) => writeRecord(path, { ...record, started }));
-    this.#etcd = new EtcdCluster(path, record.ports.etcd, children);
+    const onStart = (program: Program): void => this.#record(program);
+    const flags = { 'initial-cluster-token': 'kornak-demo' };
+    this.#etcd = new EtcdCluster(path, record.ports.etcd, { flags, onStart });
     this.members = members.map(
       (place) =>
-        new Member({
+        new DemoMember({
           place,
-          children,
           configFile: configFileOf(path, place.name),
           logFile: logFileOf(path, place.name),
+          superuserPassword: record.passwords.superuser,
+          onStart,
           onEnd: (how) => this.#agentEnded(place.name, how),
         }),
     );
-    const servers = members.map(({ name, ports }) => ({ name, port: ports.postgres }));
-    const password = record.passwords.superuser;
-    this.writer = new Writer({ servers, password });
-    this.#standingWatch = new StandingWatch(servers, password);
+    const targets = this.members.map(({ node }) => node.target);
+    this.writer = new DemoWriter(targets);
+    this.#standingWatch = new StandingWatch(targets);
     this.watch = new ClusterWatch(this.members, ({ member, text, rule, wallAt }) =>
       options.onEvent(member, rule === '' ? text : `${text} [${rule}]`, wallAt),
     );
@@ -62,9 +65,9 @@ export class DemoCluster {
   /** Resolves when it stands or when it is called off. */
   async start(signal: AbortSignal): Promise<void> {
     this.#options.onActivity('starting etcd');
-    await this.#etcd.start();
+    await this.#etcd.heal();
     this.#options.onActivity(this.#options.home.resumed ? 'resuming the cluster' : 'creating the cluster');
-    await Promise.all(this.members.map((member) => member.start()));
+    for (const member of this.members) member.start();
     this.watch.start();
     this.writer.start();
     const deadlineMs = performance.now() + STANDS_WITHIN_MS;
@@ -72,7 +75,7 @@ export class DemoCluster {
       if (this.#endedEarly !== undefined) throw this.#notStarted(this.#endedEarly);
       if (performance.now() > deadlineMs)
         throw this.#notStarted(`The cluster does not stand after ${STANDS_WITHIN_MS / 1_000} s.`);
-      await pause(LOOK_EVERY_MS);
+      await sleep(LOOK_EVERY_MS);
     }
   }
 
@@ -105,6 +108,18 @@ export class DemoCluster {
     await this.#etcd.stop();
   }
 
+  /** Keeps the running programs in the demo's record, so that the next demo can clean up if this one is killed. */
+  #record({ id, ended }: Program): void {
+    const { path, record } = this.#options.home;
+    const save = (): void => writeRecord(path, { ...record, started: [...this.#running] });
+    this.#running.add(id);
+    save();
+    void ended.then(() => {
+      this.#running.delete(id);
+      return save();
+    });
+  }
+
   #agentEnded(name: string, how: string): void {
     this.#endedEarly ??= `The agent of ${name} ended (${how}).`;
     this.#options.onEvent(name, `the agent ended by itself (${how})`);
@@ -112,8 +127,8 @@ export class DemoCluster {
 
   #notStarted(why: string): StartError {
     const { path } = this.#options.home;
-    const logs = this.members.flatMap(({ name, logFile }) => {
-      const lines = lastLinesOf(logFile, LOG_LINES).map((line) => `  ${line}`);
+    const logs = this.members.flatMap(({ name, node }) => {
+      const lines = lastLinesOf(node.logFile, LOG_LINES).map((line) => `  ${line}`);
       return [`Last lines of ${join(path, `${name}.log`)}:`, ...lines];
     });
     return new StartError([why, ...logs].join('\n'));

@@ -1,17 +1,14 @@
 // Prepares the directory of one run: clears up after an earlier demo, chooses ports, writes the members' files.
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { signalAll, waitForEnd } from './children.ts';
 import { connectionString, passwordFileText } from './connection-string.ts';
 import { type DemoRecord, newPasswords } from './demo-record.ts';
-import { ETCD_COUNT } from './etcd-cluster.ts';
-import { endMemberProcesses } from './member.ts';
 import { type MemberPlace, memberFileText } from './member-file.ts';
-import { memberProcesses } from './member-processes.ts';
+import { abortProcesses, memberProcesses } from '../lab/cluster/member-processes.ts';
 import type { DemoOptions } from './options.ts';
 import { choosePorts, type DemoPorts } from './ports.ts';
-import { readProcess } from './process-table.ts';
-import { findServerOwner, giveTo, requireReachable, type ServerOwner } from './server-owner.ts';
+import { identify, signalAll, waitForExit } from '../lab/process/processes.ts';
+import { findServerOwner, giveTo, requireReachable, type ServerOwner } from '../lab/process/postgres-account.ts';
 import {
   emptyStateDirectory,
   openStateDirectory,
@@ -31,6 +28,7 @@ export interface DemoHome {
   readonly connection: string;
 }
 
+const ETCD_COUNT = 3;
 const LEFT_ENDS_WITHIN_MS = 10_000;
 
 export async function prepareHome(options: DemoOptions): Promise<DemoHome> {
@@ -73,7 +71,7 @@ async function newRecord(
   const memberCount = resumed?.memberCount ?? options.memberCount;
   return {
     version: 1,
-    demo: { pid: process.pid, startTicks: readProcess(process.pid)?.startTicks ?? 0 },
+    demo: identify(process.pid),
     started: [],
     kept: options.keep || existed,
     memberCount,
@@ -106,10 +104,10 @@ function memberPlaces(path: string, { members }: DemoPorts): readonly MemberPlac
 async function endLeftovers(path: string, { started, ports }: DemoRecord): Promise<void> {
   signalAll(started, 'SIGCONT');
   signalAll(started, 'SIGTERM');
-  if (!(await waitForEnd(started, LEFT_ENDS_WITHIN_MS))) signalAll(started, 'SIGKILL');
+  if (!(await waitForExit(started, LEFT_ENDS_WITHIN_MS))) signalAll(started, 'SIGKILL');
   const places = memberPlaces(path, ports);
   const left = places.map(({ name, dataDir }) => memberProcesses(dataDir, configFileOf(path, name)));
-  await Promise.all(left.map(endMemberProcesses));
+  await Promise.all(left.map(abortProcesses));
 }
 
 interface MemberFiles {

@@ -2,7 +2,7 @@
 // was killed.
 import { randomBytes } from 'node:crypto';
 import type { DemoPorts } from './ports.ts';
-import type { ProcessId } from './process-table.ts';
+import type { ProcessId } from '../lab/process/processes.ts';
 
 export interface Passwords {
   readonly superuser: string;

@@ -1,13 +1,13 @@
 // One run of the demo, from nothing to the verdict.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type ActionContext, perform } from './actions.ts';
-import { pause } from './children.ts';
 import { DemoCluster } from './demo-cluster.ts';
 import { type DemoHome, prepareHome } from './demo-home.ts';
 import type { DemoOptions } from './options.ts';
 import type { Picture, ShownEvent } from './picture.ts';
 import type { Action } from './script.ts';
 import { seconds } from './screen.ts';
-import { StartError } from './start-error.ts';
+import { StartError } from '../lab/start-error.ts';
 import { removeStateDirectory } from './state-directory.ts';
 import { countStreaming, isRecovered, type Verdict } from './verdict.ts';
 import type { View } from './view.ts';
@@ -140,7 +140,7 @@ class Demo {
     const deadlineMs = performance.now() + RECOVERS_WITHIN_MS;
     let outcome = await this.#cluster.outcome();
     while (!isRecovered(outcome) && !this.#run.interrupted.aborted && performance.now() < deadlineMs) {
-      await pause(LOOK_EVERY_MS);
+      await sleep(LOOK_EVERY_MS);
       outcome = await this.#cluster.outcome();
     }
     this.#setActivity('comparing what was acknowledged with what is there');
@@ -180,7 +180,7 @@ class Demo {
         ratePerSecond: writer.ledger.ratePerSecond(nowMs),
         presentOutageMs: writer.isStopped ? undefined : writer.ledger.presentOutageMs(nowMs),
         lastOutageMs: writer.ledger.lastOutage?.gapMs,
-        lost: writer.lost,
+        lost: writer.lostCount,
       },
     };
   }

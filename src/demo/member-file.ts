@@ -1,6 +1,7 @@
 // The configuration of one member: an ordinary Patroni file, as one would write it by hand.
+import { LOOPBACK } from '../lab/network/host.ts';
 import type { Passwords } from './demo-record.ts';
-import { type DemoPorts, LOOPBACK, type MemberPorts } from './ports.ts';
+import type { DemoPorts, MemberPorts } from './ports.ts';
 
 export interface MemberPlace {
   readonly name: string;

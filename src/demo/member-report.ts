@@ -1,6 +1,6 @@
 // What one agent tells about itself and its cluster over REST, decoded with distrust: half of it may be missing.
+import { LOOPBACK } from '../lab/network/host.ts';
 import { RESTAPI_USER, type MemberPlace } from './member-file.ts';
-import { LOOPBACK } from './ports.ts';
 
 export interface ReportedEvent {
   readonly kind: string;

@@ -1,5 +1,6 @@
-import { createServer, type Server } from 'node:net';
-import { StartError } from './start-error.ts';
+import { LOOPBACK } from '../lab/network/host.ts';
+import { isPortFree, tryListen } from '../lab/network/ports.ts';
+import { StartError } from '../lab/start-error.ts';
 
 export interface MemberPorts {
   readonly postgres: number;
@@ -21,8 +22,6 @@ const BASE = { claim: 22_300, etcdClient: 22_379, etcdPeer: 22_679, postgres: 25
 const BLOCKS_MAX = 20;
 const BLOCK_PORTS = 10;
 const TRIES_MAX = 200;
-
-export const LOOPBACK = '127.0.0.1';
 
 export interface PortWishes {
   readonly memberCount: number;
@@ -54,7 +53,7 @@ export async function choosePorts({ memberCount, etcdCount, before }: PortWishes
 /** A port that is held as long as this process lives tells other demos that the block is in use. */
 async function claimBlock(): Promise<number> {
   for (let block = 0; block < BLOCKS_MAX; block += 1) {
-    const server = await listening(BASE.claim + block);
+    const server = await tryListen({ port: BASE.claim + block, host: LOOPBACK });
     if (server === undefined) continue;
     server.unref();
     return block;
@@ -64,7 +63,7 @@ async function claimBlock(): Promise<number> {
 
 /** An etcd that has data knows the others by these ports, so another one would not do. */
 async function onlyThis(port: number): Promise<number> {
-  if (await isFree(port)) return port;
+  if (await isPortFree(port)) return port;
   throw new StartError(`Port ${port}, which the kept etcd cluster uses, is taken by another program.`);
 }
 
@@ -73,23 +72,7 @@ async function firstFree(wish: number | undefined, base: number, taken: Set<numb
   for (const port of wish === undefined ? candidates : [wish, ...candidates]) {
     if (taken.has(port)) continue;
     taken.add(port);
-    if (await isFree(port)) return port;
+    if (await isPortFree(port)) return port;
   }
   throw new StartError(`None of the ports ${base} to ${base + TRIES_MAX - 1} is free.`);
-}
-
-async function isFree(port: number): Promise<boolean> {
-  const server = await listening(port);
-  if (server === undefined) return false;
-  await new Promise((resolve) => server.close(resolve));
-  return true;
-}
-
-/** undefined: somebody else has it. */
-function listening(port: number): Promise<Server | undefined> {
-  return new Promise((resolve) => {
-    const server = createServer((socket) => socket.destroy());
-    server.once('error', () => resolve(undefined));
-    server.listen({ port, host: LOOPBACK, exclusive: true }, () => resolve(server));
-  });
 }

@@ -1,5 +1,5 @@
 // Who is primary and who streams from it, asked of the servers themselves: the demo does not take the agents' word.
-import { PATIENCE_MS, openSession, type SqlServer, type SqlSession, within } from './write-connection.ts';
+import { openSession, type Session, type SqlTarget } from '../lab/writer/session.ts';
 
 export interface Standing {
   /** Each server that would accept writes: more than one would be a split. */
@@ -22,19 +22,18 @@ interface Row {
   readonly synchronous: boolean;
 }
 
+const QUERY_TIMEOUT_MS = 1_000;
 const QUERY = `SELECT pg_is_in_recovery() AS in_recovery,
   ARRAY(SELECT application_name::text FROM pg_stat_replication WHERE state = 'streaming') AS streaming,
   EXISTS (SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')) AS synchronous`;
 
 /** Asks the same servers again and again over connections that it keeps. */
 export class StandingWatch {
-  readonly #servers: readonly SqlServer[];
-  readonly #password: string;
-  readonly #sessions = new Map<string, SqlSession>();
+  readonly #servers: readonly SqlTarget[];
+  readonly #sessions = new Map<string, Session>();
 
-  constructor(servers: readonly SqlServer[], password: string) {
+  constructor(servers: readonly SqlTarget[]) {
     this.#servers = servers;
-    this.#password = password;
   }
 
   async look(): Promise<Standing> {
@@ -52,22 +51,21 @@ export class StandingWatch {
   }
 
   close(): void {
-    for (const session of this.#sessions.values()) session.hangUp();
+    for (const session of this.#sessions.values()) session.close();
     this.#sessions.clear();
   }
 
-  async #ask(server: SqlServer): Promise<ServerAnswer | undefined> {
-    const session = this.#sessions.get(server.name) ?? (await openSession(server, this.#password));
+  async #ask(server: SqlTarget): Promise<ServerAnswer | undefined> {
+    const session = this.#sessions.get(server.name) ?? (await openSession(server, QUERY_TIMEOUT_MS));
     if (session === undefined) return undefined;
     this.#sessions.set(server.name, session);
     try {
-      const asked = session.client.query<Row>(QUERY);
-      const row = (await within(asked, PATIENCE_MS)).rows[0];
+      const row = (await session.client.query<Row>(QUERY)).rows[0];
       if (row === undefined) return undefined;
       return { inRecovery: row.in_recovery, streaming: row.streaming, isSynchronous: row.synchronous };
     } catch {
       this.#sessions.delete(server.name);
-      session.hangUp();
+      session.close();
       return undefined;
     }
   }

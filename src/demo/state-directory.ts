@@ -16,8 +16,8 @@ import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type DemoRecord, recordFrom, recordText } from './demo-record.ts';
-import { isAlive } from './process-table.ts';
-import { StartError } from './start-error.ts';
+import { isAlive } from '../system/process-table.ts';
+import { StartError } from '../lab/start-error.ts';
 
 export interface StateDirectory {
   /** Without symbolic links, as the kernel names working directories. */

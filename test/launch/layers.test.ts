@@ -14,7 +14,8 @@ const mayImport: Record<string, readonly string[]> = {
   api: ['system', 'core', 'ports'],
   agent: ['system', 'core', 'ports', 'runtime', 'store', 'postgres', 'guard', 'config', 'api'],
   ctl: ['system', 'core', 'store', 'api', 'config'],
-  demo: ['system', 'ctl'],
+  lab: ['system', 'core'],
+  demo: ['system', 'ctl', 'lab'],
   sim: ['core', 'ports', 'runtime'],
 };
 const pure = ['core', 'ports', 'runtime', 'sim'];
@@ -44,6 +45,13 @@ test('imports go along the arrows and no other way', () => {
     }
   }
   expect([...house.lint()].toSorted()).toEqual(forbidden.toSorted());
+});
+
+test('no source folder imports from test/', () => {
+  house.write('test/support/thing.ts', 'export const thing = 1;\n');
+  for (const layer of layers())
+    house.write(`src/${layer}/bad.ts`, "export { thing } from '../../test/support/thing.ts';\n");
+  expect(new Set(house.lint())).toEqual(new Set(layers().map((layer) => `src/${layer}/bad.ts: no-restricted-imports`)));
 });
 
 test('the guard brings no package along', () => {

@@ -1,3 +1,1 @@
-/** What a command begins with to run as an ordinary user: the account `postgres` where we are root, else ourselves. */
-export const AS_POSTGRES: readonly string[] =
-  process.getuid?.() === 0 ? ['setpriv', '--reuid=postgres', '--regid=postgres', '--init-groups'] : [];
+export { AS_POSTGRES } from '../../src/lab/process/postgres-account.ts';

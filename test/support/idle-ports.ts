@@ -1,39 +1,9 @@
 // Ports behind which nothing happens, for tests of the runtime: each says what it needs to be otherwise.
 import type { Keys } from '../../src/core/layout/keys.ts';
 import type { TakeOver } from '../../src/core/model/plan.ts';
-import type { Postgres } from '../../src/ports/postgres.ts';
-import type { Watchdog } from '../../src/ports/watchdog.ts';
 import type { FakeStore } from './runtime-ports.ts';
 
-const done = { kind: 'done', facts: {} } as const;
-
-export function idlePostgres(change: Partial<Postgres> = {}): Postgres {
-  return {
-    observe: () => Promise.reject(new Error('not asked here')),
-    onChange: () => undefined,
-    run: () => Promise.resolve(done),
-    applySettings: () => Promise.resolve(done),
-    createSlot: () => Promise.resolve(done),
-    dropSlot: () => Promise.resolve(done),
-    advanceSlots: () => Promise.resolve(done),
-    tendLogicalSlots: () => undefined,
-    resumeReplay: () => Promise.resolve(done),
-    notePause: () => Promise.resolve(done),
-    kill: () => Promise.resolve(done),
-    flushLsn: () => Promise.resolve(undefined),
-    timelineHistory: () => Promise.resolve([]),
-    divergences: () => Promise.resolve([]),
-    discardDivergence: () => Promise.resolve(undefined),
-    ...change,
-  };
-}
-
-export const NO_WATCHDOG: Watchdog = {
-  state: () => ({ kind: 'idle' }),
-  arm: () => Promise.resolve({ kind: 'idle' }),
-  keepAlive: () => undefined,
-  disarm: () => ({ kind: 'idle' }),
-};
+export { idlePostgres, NO_WATCHDOG } from '../../src/sim/idle-ports.ts';
 
 /** What a decision at this moment would compare. */
 export function takeOverNow(store: FakeStore, keys: Keys, change: Partial<TakeOver> = {}): TakeOver {

@@ -1,54 +1,23 @@
-import { drop, writable } from './counting-writer.ts';
+import { Ledger } from '../../src/lab/writer/ledger.ts';
+import { RowWriter } from '../../src/lab/writer/row-writer.ts';
 import type { TestMember } from './kornak-cluster.ts';
 
-const PAUSE_MS = 10;
-
-const pause = (ms: number): Promise<void> => new Promise((wake) => setTimeout(wake, ms));
-
-/** Inserts into `acks` at one member whenever that accepts it, so that two primaries that acknowledge at once are seen. */
-export class MemberAcks {
+/** Inserts into `acks` on one member whenever it accepts writes, which reveals two primaries at the same time. */
+export class MemberAcks extends RowWriter {
   readonly member: TestMember;
-  /** When each insert was sent and acknowledged. */
-  readonly times: { readonly sentMs: number; readonly ackedMs: number }[] = [];
-  readonly ids: number[] = [];
-  readonly #nextId: () => number;
-  #isOver = false;
-  #loop: Promise<void> | undefined;
 
+  /** `nextId` is shared between the writers of a cluster. */
   constructor(member: TestMember, nextId: () => number) {
+    const ledger = new Ledger({ nextId });
+    super({ targets: [member.target], table: { name: 'acks', column: 'id' }, ledger, timeoutMs: 1_000 });
     this.member = member;
-    this.#nextId = nextId;
   }
 
-  start(): void {
-    this.#loop = this.#run();
+  get ids(): readonly number[] {
+    return this.ledger.entries.map(({ id }) => id);
   }
 
-  async stop(): Promise<void> {
-    this.#isOver = true;
-    await this.#loop;
-  }
-
-  async #run(): Promise<void> {
-    while (!this.#isOver) {
-      const client = await writable(this.member);
-      if (client === undefined) {
-        await pause(PAUSE_MS);
-        continue;
-      }
-      try {
-        while (!this.#isOver) {
-          const id = this.#nextId();
-          const sentMs = performance.now();
-          await client.query('insert into acks values ($1)', [id]);
-          this.times.push({ sentMs, ackedMs: performance.now() });
-          this.ids.push(id);
-          await pause(PAUSE_MS);
-        }
-      } catch {
-        // Not acknowledged: nobody counts on it.
-      }
-      drop(client);
-    }
+  get times(): readonly { readonly sentMs: number; readonly ackedMs: number }[] {
+    return this.ledger.entries.map(({ sentMs, atMs }) => ({ sentMs, ackedMs: atMs }));
   }
 }

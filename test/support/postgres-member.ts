@@ -7,11 +7,11 @@ import { Client } from 'pg';
 import type { FollowTarget, Job, JobFacts, JobOutcome, JobProgress, ServerSettings } from '../../src/core/model/job.ts';
 import type { LocalPostgres, PrimaryStatus, StandbyStatus } from '../../src/core/model/local-postgres.ts';
 import { Redacted } from '../../src/core/model/redacted.ts';
+import { processesIn } from '../../src/lab/process/processes.ts';
 import { LocalServer } from '../../src/postgres/local-server.ts';
 import type { PostgresOptions } from '../../src/postgres/options.ts';
 import type { SystemAccount } from '../../src/system/as-account.ts';
 import { freePorts } from './free-ports.ts';
-import { processesIn } from './processes.ts';
 import { eventually, realClock } from './real-clock.ts';
 
 export const SETTINGS: ServerSettings = {
@@ -201,7 +201,7 @@ export class PostgresMember {
   async close(): Promise<void> {
     await this.server.kill(5_000);
     this.server.close();
-    const left = await processesIn(this.options.dataDir);
+    const left = processesIn(this.options.dataDir);
     if (left.length > 0) throw new Error(`${left.join(', ')} still work in ${this.options.dataDir}`);
   }
 }

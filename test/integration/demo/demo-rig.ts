@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
-import { argumentsOf, readProcesses, workDirectory } from '../../../src/demo/process-table.ts';
+import { argumentsOf, liveProcesses } from '../../../src/lab/process/processes.ts';
+import { workingDirectory } from '../../../src/system/process-table.ts';
 
 const kornak = fileURLToPath(new URL('../../../bin/kornak', import.meta.url));
 
@@ -61,8 +62,8 @@ export class DemoRig {
   /** The command lines of processes that work in the demo's directory or were given a path in it. */
   leftProcesses(): readonly (readonly string[])[] {
     const belongs = (pid: number): boolean =>
-      [workDirectory(pid) ?? '', ...argumentsOf(pid)].some((text) => text.includes(`${this.dir}/`));
-    return readProcesses().flatMap(({ pid }) => (belongs(pid) ? [argumentsOf(pid)] : []));
+      [workingDirectory(pid) ?? '', ...argumentsOf(pid)].some((text) => text.includes(`${this.dir}/`));
+    return liveProcesses().flatMap(({ pid }) => (belongs(pid) ? [argumentsOf(pid)] : []));
   }
 }
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ALL_ROWS } from '../../../chaos/net/equality.ts';
+import { ALL_ROWS } from '../chaos/checks/equality.ts';
 import { PostgresBench, type PostgresMember } from '../../support/postgres-member.ts';
 
 const bench = new PostgresBench();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFailed, test } from 'vitest';
 import { CountingWriter } from '../../support/counting-writer.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
-import { LoopDisk, loopDisksRefused } from '../../support/loop-disk.ts';
+import { LoopDisk, loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
 
 const refused = loopDisksRefused();
 if (refused !== undefined) process.stderr.write(`disk faults are not tried: ${refused}\n`);

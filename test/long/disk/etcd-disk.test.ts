@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { EtcdStore } from '../../../src/store/etcd-store.ts';
 import { startEtcd } from '../../support/etcd-cluster.ts';
-import { LoopDisk, loopDisksRefused } from '../../support/loop-disk.ts';
+import { LoopDisk, loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
 import { eventually, realClock } from '../../support/real-clock.ts';
 
 const budget = { budgetMs: 3_000 };

@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Job } from '../../../src/core/model/job.ts';
 import { title } from '../../../src/system/process-table.ts';
-import { LoopDisk, loopDisksRefused } from '../../support/loop-disk.ts';
+import { LoopDisk, loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 

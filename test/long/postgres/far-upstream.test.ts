@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from 'vitest';
-import { CutProxy } from '../../support/cut-proxy.ts';
+import { TcpProxy } from '../../../src/lab/network/tcp-proxy.ts';
 import { PostgresBench, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 
@@ -17,7 +17,7 @@ test('a receiver that a distant upstream refuses again and again is not told as 
   await eventually('the slot is dropped', async () => (await a.server.dropSlot('b', 3_000)).kind === 'done');
   for (let segment = 0; segment < 4; segment += 1)
     await a.sql(`CREATE TABLE t${segment} ()`, 'SELECT pg_switch_wal()', 'CHECKPOINT');
-  const far = await CutProxy.to(a.options.port, ONE_WAY_MS);
+  const far = await TcpProxy.to(a.options.port, { delayMs: ONE_WAY_MS });
   onTestFinished(() => far.close());
   const follow = { ...a.asTarget(undefined), upstream: { host: '127.0.0.1', port: far.port } };
   await b.observe();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Job } from '../../../src/core/model/job.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
-import { BreakingProxy } from '../../support/breaking-proxy.ts';
+import { TcpProxy } from '../../../src/lab/network/tcp-proxy.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 
@@ -129,7 +129,7 @@ describe('a former primary comes back', () => {
     await a.sql('INSERT INTO kept VALUES (667)');
     await a.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
     const { recorded } = await a.done(recording(b));
-    const breaking = await BreakingProxy.to(b.options.port, 1_500_000);
+    const breaking = await TcpProxy.to(b.options.port, { breakAfterBytes: 1_500_000 });
     const from = { ...b.asTarget('a'), upstream: { host: '127.0.0.1', port: breaking.port } };
     const rewinding: Job = { kind: 'rewind', from, settings: SETTINGS, record: recorded?.id ?? '' };
     const why = await a.failure(rewinding);

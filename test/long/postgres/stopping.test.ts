@@ -2,12 +2,12 @@ import { execFileSync, spawn } from 'node:child_process';
 import { chownSync, copyFileSync, existsSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { processesIn } from '../../../src/lab/process/processes.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import { endArchivingAtExit } from '../../../src/postgres/wal/last-archiving.ts';
 import { allProcesses, title } from '../../../src/system/process-table.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
-import { processesIn } from '../../support/processes.ts';
 import { eventually } from '../../support/real-clock.ts';
 
 describe('ending a server', () => {
@@ -41,7 +41,7 @@ describe('ending a server', () => {
     program.query("COPY (SELECT 1) TO PROGRAM 'cd / && sleep 1000'").catch(() => {});
     await eventually('the program runs', () => allProcesses().some(({ pid }) => title(pid) === 'sleep 1000'));
     expect(await a.server.kill(2_000)).toEqual({ kind: 'done', facts: {} });
-    expect(await processesIn(a.options.dataDir)).toEqual([]);
+    expect(processesIn(a.options.dataDir)).toEqual([]);
     expect(existsSync(join(a.options.dataDir, 'standby.signal'))).toBe(true);
     const seen = await a.observe();
     expect(seen.postmaster).toBeUndefined();
@@ -61,7 +61,7 @@ describe('ending a server', () => {
     const { postmaster } = await a.observe();
     process.kill(postmaster?.pid ?? 0, 'SIGKILL');
     await eventually('the end is told', async () => (await a.observe()).postmaster === undefined);
-    expect((await processesIn(a.options.dataDir)).length).toBeGreaterThan(0);
+    expect(processesIn(a.options.dataDir).length).toBeGreaterThan(0);
     await start();
     expect((await a.primaryStatus()).kind).toBe('primary');
   });
@@ -74,7 +74,7 @@ describe('ending a server', () => {
       { withinMs: 1_500 },
     );
     expect(facts.shutdownLsn).toBeUndefined();
-    expect(await processesIn(a.options.dataDir)).toEqual([]);
+    expect(processesIn(a.options.dataDir)).toEqual([]);
   });
 
   test('an immediate stop is no clean one', async () => {
@@ -132,14 +132,14 @@ describe('ending a server', () => {
     const renamed = await bench.member('by-link', { binDir: join(dir, 'bin') });
     await renamed.done({ kind: 'bootstrap', settings: SETTINGS });
     expect(await renamed.failure({ kind: 'startPrimary', settings: SETTINGS })).toContain('postgres in its name');
-    expect(await processesIn(renamed.options.dataDir)).toEqual([]);
+    expect(processesIn(renamed.options.dataDir)).toEqual([]);
   });
 
   test('what is killed while it starts stays down', async () => {
     const starting = a.run({ kind: 'startPrimary', settings: SETTINGS });
     // Stopped at first sight, so that it cannot be ready before it is killed.
     await eventually('it has begun', async () => {
-      const pids = await processesIn(a.options.dataDir);
+      const pids = processesIn(a.options.dataDir);
       for (const pid of pids) process.kill(pid, 'SIGSTOP');
       return pids.length > 0;
     });
@@ -148,7 +148,7 @@ describe('ending a server', () => {
     const before = a.run({ kind: 'startPrimary', settings: SETTINGS });
     expect(await a.server.kill(2_000)).toMatchObject({ kind: 'done' });
     expect(await before).toMatchObject({ kind: 'failed' });
-    expect(await processesIn(a.options.dataDir)).toEqual([]);
+    expect(processesIn(a.options.dataDir)).toEqual([]);
   });
 
   test('a stop that may leave the archiver is done once the WAL is whole; a standby waits for it, a primary does not (known failure 68)', async () => {
@@ -164,7 +164,7 @@ describe('ending a server', () => {
     const seen = await a.observe();
     expect(seen).toMatchObject({ data: { control: { state: 'shut down', checkpointLsn: shutdownLsn } } });
     expect([seen.postmaster, seen.health.leftovers]).toEqual([undefined, 0]);
-    expect((await processesIn(a.options.dataDir)).length).toBeGreaterThan(0);
+    expect(processesIn(a.options.dataDir).length).toBeGreaterThan(0);
     // Whoever leads on cannot wait.
     await a.done({ kind: 'startPrimary', settings });
     expect(segments()).toEqual([]);
@@ -189,7 +189,7 @@ describe('ending a server', () => {
     await hung.done({ kind: 'startPrimary', settings: { ...SETTINGS, parameters } });
     const left = await postmasterOf(hung);
     await hung.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, leavesArchiver: true, why: 'test' });
-    expect(await processesIn(hung.options.dataDir)).not.toEqual([]);
+    expect(processesIn(hung.options.dataDir)).not.toEqual([]);
     const { clock } = hung.options;
     const beganMs = clock.bootMs();
     // Three minutes pass at once, a moment after the wait has begun.
@@ -200,7 +200,7 @@ describe('ending a server', () => {
       after: (delayMs, fire) => clock.after(delayMs, fire),
     };
     await endArchivingAtExit({ ...hung.options, clock: hurried }, left);
-    expect(await processesIn(hung.options.dataDir)).toEqual([]);
+    expect(processesIn(hung.options.dataDir)).toEqual([]);
   });
 
   test.each([

@@ -1,7 +1,7 @@
 // Who may lead by its tags, and what people may ask for.
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { BreakingProxy } from '../../support/breaking-proxy.ts';
+import { TcpProxy } from '../../../src/lab/network/tcp-proxy.ts';
 import { CountingWriter } from '../../support/counting-writer.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { retag } from '../../support/sync-cluster.ts';
@@ -17,10 +17,10 @@ async function redirect({ file }: TestMember, from: string, to: string): Promise
 describe('priorities and requests', () => {
   let cluster: TestCluster;
   /** To the store, of this member only. */
-  let wayOfB: BreakingProxy;
+  let wayOfB: TcpProxy;
   beforeAll(async () => {
     cluster = await prepareCluster({ more: (name) => ({ tags: TAGS[name] ?? {} }) });
-    wayOfB = await BreakingProxy.to(Number(etcdOf(cluster).split(':')[1]), Number.POSITIVE_INFINITY);
+    wayOfB = await TcpProxy.to(Number(etcdOf(cluster).split(':')[1]));
     await redirect(cluster.member('b'), etcdOf(cluster), `127.0.0.1:${wayOfB.port}`);
     cluster.member('a').start();
   }, 60_000);

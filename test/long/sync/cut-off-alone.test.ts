@@ -3,7 +3,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CountingWriter } from '../../support/counting-writer.ts';
-import { CutProxy } from '../../support/cut-proxy.ts';
+import { TcpProxy } from '../../../src/lab/network/tcp-proxy.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { settled } from '../../support/sync-cluster.ts';
 
@@ -13,8 +13,8 @@ const CUT_MS = 5_000;
 type Section = Readonly<Record<string, unknown>>;
 
 /** Everybody else reaches that member through these. */
-async function behind(member: TestMember): Promise<{ readonly api: CutProxy; readonly postgres: CutProxy }> {
-  const [api, postgres] = [await CutProxy.to(member.apiPort), await CutProxy.to(member.port)];
+async function behind(member: TestMember): Promise<{ readonly api: TcpProxy; readonly postgres: TcpProxy }> {
+  const [api, postgres] = [await TcpProxy.to(member.apiPort), await TcpProxy.to(member.port)];
   const file = JSON.parse(await readFile(member.file, 'utf8')) as { restapi: Section; postgresql: Section };
   const changed = {
     ...file,
@@ -29,7 +29,7 @@ describe('the only voter, behind a way that can be cut', () => {
   let cluster: TestCluster;
   let leader: TestMember;
   let voter: TestMember;
-  let way: { readonly api: CutProxy; readonly postgres: CutProxy };
+  let way: { readonly api: TcpProxy; readonly postgres: TcpProxy };
   beforeAll(async () => {
     cluster = await prepareCluster({
       members: ['a', 'b'],

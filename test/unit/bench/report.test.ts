@@ -1,8 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { PRODUCTS } from '../../../bench/cluster/product.ts';
+import { PRODUCTS } from '../../../src/lab/cluster/product.ts';
 import { Journal } from '../../../bench/journal.ts';
 import { writeReport } from '../../../bench/report/write-report.ts';
 import { quantile, summarise } from '../../../bench/summary.ts';
@@ -27,7 +27,7 @@ test('the report has a row for what was measured, its loss, its command and its 
   };
   journal.add('failover', kornak, run);
   journal.add('failover', kornak, { ...run, effectiveOutageMs: 2_345, lost: 0 });
-  await writeReport(file);
+  await writeReport(file, dirname(file));
   const text = readFileSync(join(dir, 'benchmarks.md'), 'utf8');
   expect(text).toContain('### node dies (agent, guard and PostgreSQL together)');
   expect(text).toMatch(/kornak off +\| 1\.79 s \(1\.23 s–2\.35 s\), n = 2 +\| 3 0 /);
@@ -42,7 +42,7 @@ test('runs of an older version are not mixed with those of the newest', async ()
   const journal = new Journal(file);
   journal.add('list', { ...kornak, version: () => 'Kornak 0' }, { tookMs: 9_000 });
   journal.add('list', kornak, { tookMs: 200 });
-  await writeReport(file);
+  await writeReport(file, dirname(file));
   const text = readFileSync(join(dir, 'benchmarks.md'), 'utf8');
   expect(text).toContain('0.20 s (0.20 s–0.20 s), n = 1');
 });

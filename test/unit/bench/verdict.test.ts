@@ -1,12 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { judge } from '../../../bench/failover/verdict.ts';
-import type { Ack } from '../../../bench/failover/writers.ts';
+import { type Ack, judge } from '../../../bench/failover/verdict.ts';
 
 /** `a racing 1000`: acknowledged by a to the racing client at 1000; numbered from 1. */
 function acks(...texts: readonly string[]): readonly Ack[] {
   return texts.map((text, index) => {
-    const [node = '', by, at] = text.split(' ');
-    return { id: index + 1, node, by: by === 'racing' ? 'racing' : 'patient', atMs: Number(at) };
+    const [member = '', by, at] = text.split(' ');
+    return { id: index + 1, member, by: by === 'racing' ? 'racing' : 'patient', atMs: Number(at) };
   });
 }
 

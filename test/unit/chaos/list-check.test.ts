@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { brokenLists, type ListTransaction } from '../../../chaos/net/list-check.ts';
+import { brokenLists, type ListTransaction } from '../../long/chaos/checks/list-check.ts';
 
 function appended(
   item: number,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { unequalTo } from '../../../chaos/net/equality.ts';
-import type { NetRoundResult } from '../../../chaos/net/net-result.ts';
-import { wrongs } from '../../../chaos/net/net-verdict.ts';
+import { unequalTo } from '../../long/chaos/checks/equality.ts';
+import type { NetRoundResult } from '../../long/chaos/net/net-result.ts';
+import { wrongs } from '../../long/chaos/net/net-verdict.ts';
 
 const GOOD: NetRoundResult = {
   seed: 1,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { eventsOf, explainRoles } from '../../../chaos/net/role-changes.ts';
+import { eventsOf, explainRoles } from '../../long/chaos/checks/role-changes.ts';
 
 const AT = '2026-11-26 08:00:00,000 INFO:';
 const goes = (member: string, timeline: number): string =>

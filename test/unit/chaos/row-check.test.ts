@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { changedRounds, checkRows } from '../../../chaos/net/row-check.ts';
-import type { Acknowledgement } from '../../../chaos/writer.ts';
+import { changedRounds, checkRows } from '../../long/chaos/checks/row-check.ts';
+import type { Ack } from '../../../src/lab/writer/ledger.ts';
 
-const answers = (member: string, ...ids: readonly number[]): readonly Acknowledgement[] =>
+const answers = (member: string, ...ids: readonly number[]): readonly Ack[] =>
   ids.map((id) => ({ id, member, atMs: id * 1_000 }));
 
 describe('the rows of a round', () => {
@@ -22,7 +22,7 @@ describe('the rows of a round', () => {
   });
 
   test('were acknowledged by two when one of them is not held', () => {
-    const inserted: readonly Acknowledgement[] = [
+    const inserted: readonly Ack[] = [
       { id: 1, member: 'a', atMs: 1_000 },
       { id: 2, member: 'b', atMs: 1_020 },
     ];
@@ -31,7 +31,7 @@ describe('the rows of a round', () => {
   });
 
   test('count as held when they were deleted later', () => {
-    const inserted: readonly Acknowledgement[] = [
+    const inserted: readonly Ack[] = [
       { id: 1, member: 'a', atMs: 1_000 },
       { id: 2, member: 'b', atMs: 1_020 },
     ];

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { NET_FAULTS, netScheduleOf } from '../../../chaos/net/net-schedule.ts';
-import { scheduleOf } from '../../../chaos/schedule.ts';
+import { NET_FAULTS, netScheduleOf } from '../../long/chaos/net/net-schedule.ts';
+import { scheduleOf } from '../../long/chaos/schedule.ts';
 
 const SEEDS = Array.from({ length: 1_000 }, (_, at) => at + 1);
 

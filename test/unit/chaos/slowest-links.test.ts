@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { chainOf } from '../../../chaos/evidence.ts';
-import { slowestLinks } from '../../../chaos/slowest-links.ts';
+import { chainOf } from '../../long/chaos/evidence.ts';
+import { slowestLinks } from '../../long/chaos/slowest-links.ts';
 
 test('the three longest gaps of a chain are told in their order, the first counted from the healing', () => {
   const chain = [

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { bothAcceptMs, type RoleSample } from '../../../chaos/net/two-primaries.ts';
+import { bothAcceptMs, type RoleSample } from '../../long/chaos/checks/two-primaries.ts';
 
 function samples(member: string, accepts: boolean, ...askedMs: readonly number[]): readonly RoleSample[] {
   return askedMs.map((ms) => ({ member, accepts, askedMs: ms, answeredMs: ms + 2 }));

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { longestSilence, overlapsOf } from '../../../chaos/verdict.ts';
-import type { Acknowledgement } from '../../../chaos/writer.ts';
+import { longestSilence, overlapsOf } from '../../long/chaos/verdict.ts';
+import type { Ack } from '../../../src/lab/writer/ledger.ts';
 
-const at = (id: number, member: string, atMs: number): Acknowledgement => ({ id, member, atMs });
+const at = (id: number, member: string, atMs: number): Ack => ({ id, member, atMs });
 
 describe('two members that answer at once', () => {
   test('are none when one begins after the other has ended', () => {

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type DemoRecord, newPasswords } from '../../../src/demo/demo-record.ts';
-import { readProcess } from '../../../src/demo/process-table.ts';
-import { StartError } from '../../../src/demo/start-error.ts';
+import { readProcess } from '../../../src/system/process-table.ts';
+import { StartError } from '../../../src/lab/start-error.ts';
 import { emptyStateDirectory, openStateDirectory, writeRecord } from '../../../src/demo/state-directory.ts';
 
 let root: string;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Disturbance, disturbancesOf } from '../../../soak/calm/disturbances.ts';
+import { type Disturbance, disturbancesOf } from '../../long/soak/calm/disturbances.ts';
 
 const HOUR = 60;
 const MINUTE_MS = 60_000;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { failsafeCount, incidentsOf, signsIn } from '../../../soak/calm/false-failovers.ts';
+import { failsafeCount, incidentsOf, signsIn } from '../../long/soak/calm/false-failovers.ts';
 
 const LOG = [
   '2026-11-26 10:00:00,100 INFO: a takes the leader key of the new cluster event=leader.acquired rule=B54',

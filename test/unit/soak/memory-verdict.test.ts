@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Holding } from '../../support/holding.ts';
-import { complaintsOf, type MemberStory } from '../../../soak/memory/verdict.ts';
+import { complaintsOf, type MemberStory } from '../../long/soak/memory/verdict.ts';
 
 const HOLDING: Holding = {
   rssMiB: 100,

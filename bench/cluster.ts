@@ -1,0 +1,78 @@
+// A lab cluster of one product, set up for measurements: on a real disk, and created by the real initdb.
+import { Cluster } from '../src/lab/cluster/cluster.ts';
+import type { Member } from '../src/lab/cluster/member.ts';
+import { type Settings, type SyncMode, syncModeSettings } from '../src/lab/cluster/member-config.ts';
+import { type ClusterParts, prepareParts } from '../src/lab/cluster/prepare.ts';
+import { type ProductName, PRODUCTS } from '../src/lab/cluster/product.ts';
+import { LOOPBACK } from '../src/lab/network/host.ts';
+import { LAB_SUBNET } from '../src/lab/network/namespaces.ts';
+import { until } from '../src/lab/wait.ts';
+
+/** The measuring clients log in without a password, because checking it would load a small machine noticeably. */
+export const BENCH_USER = 'bench';
+const READY_WITHIN_MS = 60_000;
+
+export interface ClusterOrder {
+  readonly product: ProductName;
+  readonly mode: SyncMode;
+  readonly members?: number;
+  readonly etcdMembers?: number;
+  /** Gives each member a network namespace, so that it can be cut off. */
+  readonly hasHosts?: boolean;
+  /** A proxy in front of the only etcd member. etcd advertises it and the agents connect to it. */
+  readonly etcdFrontUrl?: string;
+  readonly dcs?: Settings;
+}
+
+export class BenchCluster extends Cluster {
+  readonly order: ClusterOrder;
+
+  private constructor(parts: ClusterParts, order: ClusterOrder) {
+    super(parts);
+    this.order = order;
+  }
+
+  /** When this resolves, etcd is running and no agent has been started. */
+  static async prepare(order: ClusterOrder): Promise<BenchCluster> {
+    const { product, members = 3, etcdMembers = 3, etcdFrontUrl } = order;
+    // Patroni 3.0 has no quorum mode.
+    const mode = order.mode === 'quorum' && product === 'patroni' ? 'on' : order.mode;
+    const parts = await prepareParts({
+      scope: 'bench',
+      members: Array.from({ length: members }, (_, index) => `n${index + 1}`),
+      etcdMembers,
+      namespaces: order.hasHosts === true,
+      product: () => PRODUCTS[product],
+      dcs: { ...syncModeSettings(mode), ...order.dcs },
+      firstHbaLines: [`${LOOPBACK}/32`, LAB_SUBNET].map((network) => `host all ${BENCH_USER} ${network} trust`),
+      parameters: { log_line_prefix: '%m [%p] ', log_timezone: 'UTC' },
+      ...(etcdFrontUrl === undefined
+        ? {}
+        : {
+            etcdFlags: { 'advertise-client-urls': etcdFrontUrl },
+            more: () => ({ etcd3: { hosts: [new URL(etcdFrontUrl).host] } }),
+          }),
+    });
+    return new BenchCluster(parts, order);
+  }
+
+  /** Waits until every standby streams and, in a synchronous mode, commits wait for one of them. */
+  whole(): Promise<Member> {
+    const ask = async (): Promise<Member | undefined> => {
+      const primary = await this.findPrimary();
+      const standbys = await primary?.sql(
+        "select sync_state from pg_stat_replication where state = 'streaming' and application_name <> 'pg_basebackup'",
+      );
+      if (standbys === undefined || standbys.length < this.members.length - 1) return undefined;
+      return this.order.mode === 'off' || standbys.some((row) => row['sync_state'] !== 'async') ? primary : undefined;
+    };
+    return until('every standby streams', ask, READY_WITHIN_MS);
+  }
+
+  /** Like `whole`, and also waits until /sync names a standby that may take over. */
+  async ready(): Promise<Member> {
+    await this.whole();
+    if (this.order.mode !== 'off') await this.synchronous(1, READY_WITHIN_MS);
+    return await this.whole();
+  }
+}
