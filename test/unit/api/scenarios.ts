@@ -127,8 +127,15 @@ function troubledStandby(mode: true | 'quorum'): Snapshot {
   return { ...snapshot, observation: { ...snapshot.observation, self } };
 }
 
+/** test/fixtures/release-0.1.0/api.json holds the answers of that release in each of these. */
 export const SCENARIOS: Readonly<Record<string, () => Snapshot | undefined>> = {
   'a leader': leader,
+  'a standby leader': () =>
+    aSnapshot({
+      view: aView({ ...TWO, config: '{"standby_cluster":{"host":"192.0.2.8"}}' }),
+      sql: aStandby(),
+      lease: HELD,
+    }),
   'a plain replica': () => aSnapshot({ name: 'postgresql1', view: aView(TWO), sql: aStandby() }),
   'a synchronous standby in trouble': () => troubledStandby(true),
   'a quorum standby in trouble': () => troubledStandby('quorum'),
