@@ -37,7 +37,7 @@ import { LogicalSlotTender } from './slots/logical-slot-tender.ts';
 import { advancePhysicalSlots, createPhysicalSlot, dropSlot } from './slots/physical-slots.ts';
 import { isPauseNoted, notePause } from './control/pause-note.ts';
 import { localPlace } from './sql/sql-places.ts';
-import { cannotConnectNow, withConnection } from './sql/sql-connection.ts';
+import { cannotConnectNow, type Sql, SqlConnection } from './sql/sql-connection.ts';
 import { StatusReader } from './status/status-reader.ts';
 import { ServerProbe } from './health/server-probe.ts';
 import { exists } from '../system/write-file.ts';
@@ -187,15 +187,15 @@ export class LocalServer implements Postgres {
   }
 
   createSlot(name: string, budgetMs: number): Promise<JobOutcome> {
-    return this.#briefly(budgetMs, (deadline) => createPhysicalSlot(localPlace(this.#options), name, deadline));
+    return this.#withSql('slots', budgetMs, (sql, deadline) => createPhysicalSlot(sql, name, deadline));
   }
 
   dropSlot(name: string, budgetMs: number): Promise<JobOutcome> {
-    return this.#briefly(budgetMs, (deadline) => dropSlot(localPlace(this.#options), name, deadline));
+    return this.#withSql('slots', budgetMs, (sql, deadline) => dropSlot(sql, name, deadline));
   }
 
   advanceSlots(to: Readonly<Record<string, Lsn>>, budgetMs: number): Promise<JobOutcome> {
-    return this.#briefly(budgetMs, (deadline) => advancePhysicalSlots(localPlace(this.#options), to, deadline));
+    return this.#withSql('slots', budgetMs, (sql, deadline) => advancePhysicalSlots(sql, to, deadline));
   }
 
   tendLogicalSlots(work: readonly LogicalSlotWork[]): void {
@@ -203,11 +203,9 @@ export class LocalServer implements Postgres {
   }
 
   resumeReplay(budgetMs: number): Promise<JobOutcome> {
-    return this.#briefly(budgetMs, (deadline) =>
-      withConnection(localPlace(this.#options), 'replay', deadline, async (connection) => {
-        await connection.query('SELECT pg_wal_replay_resume()', deadline);
-      }),
-    );
+    return this.#withSql('replay', budgetMs, async (sql, deadline) => {
+      await sql.query('SELECT pg_wal_replay_resume()', deadline);
+    });
   }
 
   notePause(paused: boolean, budgetMs: number): Promise<JobOutcome> {
@@ -234,7 +232,7 @@ export class LocalServer implements Postgres {
     const postmaster = this.#postmaster.find();
     if (postmaster === undefined) return undefined;
     try {
-      const connection = await this.#reader.connected(postmaster, deadline);
+      const connection = this.#reader.sql(postmaster);
       const text = 'SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn()::text END AS lsn';
       return lsnFromText((await connection.value(text, 'lsn', deadline)) ?? '');
     } catch {
@@ -372,6 +370,25 @@ export class LocalServer implements Postgres {
   async #foundBinaries(deadline: Deadline): Promise<BinariesFound> {
     if (this.#binaries?.kind !== 'found') this.#binaries = await findBinaries(this.#options, deadline);
     return this.#binaries;
+  }
+
+  /** Prefers a separate connection, so that slow work does not delay observations. */
+  #withSql(
+    purpose: string,
+    budgetMs: number,
+    work: (sql: Sql, deadline: Deadline) => Promise<void>,
+  ): Promise<JobOutcome> {
+    return this.#briefly(budgetMs, async (deadline) => {
+      let connection: SqlConnection;
+      try {
+        connection = await SqlConnection.open(localPlace(this.#options), purpose, atMost(deadline, budgetMs / 2));
+      } catch (error) {
+        const postmaster = this.#postmaster.find();
+        if (postmaster === undefined) throw error;
+        return work(this.#reader.sql(postmaster), deadline);
+      }
+      return work(connection, deadline).finally(() => connection.destroy());
+    });
   }
 
   #briefly(budgetMs: number, work: (deadline: Deadline) => Promise<void>): Promise<JobOutcome> {

@@ -1,8 +1,16 @@
 import type { JobFacts } from '../../core/model/job.ts';
-import type { Deadline } from '../../system/deadline.ts';
-import { withConnection } from '../sql/sql-connection.ts';
+import { atMost, type Deadline, poll } from '../../system/deadline.ts';
+import { JobFailure } from '../job-failure.ts';
+import { literal, type Sql, SqlConnection, SqlFailure } from '../sql/sql-connection.ts';
 import { localPlace } from '../sql/sql-places.ts';
-import type { JobContext } from './job-context.ts';
+import { type JobContext, runningPostmaster } from './job-context.ts';
+
+const LOGIN_MS = 5_000;
+const LOOK_EVERY_MS = 200;
+const QUERY_CANCELED = '57014';
+/** The timeout ends only the wait. The checkpointer keeps the request. */
+const REQUEST = `SET LOCAL statement_timeout = 50; CHECKPOINT`;
+const POSITION = `SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_insert_lsn()::text END AS lsn`;
 
 export async function checkpoint(context: JobContext): Promise<JobFacts> {
   context.progress('checkpoint');
@@ -10,10 +18,42 @@ export async function checkpoint(context: JobContext): Promise<JobFacts> {
   return {};
 }
 
-/** On a connection of its own, for it may take minutes. */
+/** A checkpoint may take minutes, so it runs on its own connection if the server accepts one. */
 export async function requestCheckpoint(context: JobContext, deadline: Deadline): Promise<void> {
-  await withConnection(localPlace(context.options), 'checkpoint', deadline, async (connection) => {
+  const login = SqlConnection.open(localPlace(context.options), 'checkpoint', atMost(deadline, LOGIN_MS));
+  const connection = await login.catch(() => undefined);
+  if (connection === undefined) return checkpointWithoutLogin(context.reader.sql(runningPostmaster(context)), deadline);
+  try {
     await connection.query('SET statement_timeout = 0', deadline);
     await connection.query('CHECKPOINT', deadline);
-  });
+  } finally {
+    connection.destroy();
+  }
+}
+
+/** Requests the checkpoint and polls for it, to keep the standing connection free. A standby's restartpoint is not awaited. */
+async function checkpointWithoutLogin(sql: Sql, deadline: Deadline): Promise<void> {
+  const position = await sql.value(POSITION, 'lsn', deadline);
+  await request(sql, deadline);
+  if (position === undefined) return;
+  const progress = `SELECT redo_lsn >= ${literal(position)} AS done,
+    (SELECT wait_event = 'CheckpointerMain' FROM pg_stat_activity WHERE backend_type = 'checkpointer') AS idle
+    FROM pg_control_checkpoint()`;
+  const isDone = async (): Promise<true | undefined> => {
+    const [row] = await sql.query(progress, deadline);
+    if (row?.['done'] === true) return true;
+    // On a busy machine the timeout can fire before the request is made.
+    if (row?.['idle'] === true) await request(sql, deadline);
+    return undefined;
+  };
+  if ((await poll(isDone, LOOK_EVERY_MS, deadline)) !== true)
+    throw new JobFailure('the checkpoint did not finish in time');
+}
+
+async function request(sql: Sql, deadline: Deadline): Promise<void> {
+  try {
+    await sql.query(REQUEST, deadline);
+  } catch (error) {
+    if (!(error instanceof SqlFailure) || error.code !== QUERY_CANCELED) throw error;
+  }
 }

@@ -1,13 +1,14 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import { isOver, pause } from '../../system/deadline.ts';
+import { childrenOf } from '../../system/process-table.ts';
 import { JobFailure } from '../job-failure.ts';
 import { signal } from '../control/kill-server.ts';
 import { namelessChildren, receiverProcesses } from '../status/receiver-process.ts';
 import { startupHasRead } from '../control/startup-process.ts';
 import { follow, RELOADABLE_SINCE } from './follow.ts';
 import { type JobContext, runningPostmaster } from './job-context.ts';
-import { notInForce, reload, upstreamSettings, waitInForce } from './reload.ts';
+import { notInForce, reload, upstreamSettings, waitForPostmaster, waitInForce } from './reload.ts';
 
 type CutOff = Extract<Job, { kind: 'cutOff' }>;
 
@@ -32,9 +33,19 @@ export async function cutOff(context: JobContext, job: CutOff): Promise<JobFacts
     throw new JobFailure('the startup process did not read the new upstream in time; it may ask for a receiver yet');
   await endReceivers(context, postmaster);
   // The postmaster answers only once it has forked all that it was asked for, and what was forked is seen from then on.
-  await waitInForce(context, wanted);
+  await waitForPostmaster(context);
   await endReceivers(context, postmaster);
+  endSlotSyncWorker(postmaster);
   return {};
+}
+
+/**
+ * On PostgreSQL 17 and 18 before 18.4, a promotion waits for the slot sync worker, which may be waiting for a frozen primary.
+ * It acknowledges no commits, so its exit is not awaited. Without primary_conninfo the postmaster does not start another.
+ */
+export function endSlotSyncWorker(postmaster: PostmasterId): void {
+  const workers = childrenOf(postmaster, (title) => /^postgres: (?:.*: )?slotsync worker$/.test(title));
+  for (const { pid } of workers) signal(pid, 'SIGTERM');
 }
 
 async function endReceivers({ deadline }: JobContext, postmaster: PostmasterId): Promise<void> {

@@ -9,10 +9,9 @@ import { putPlaceholders, removeIdlePlaceholders } from '../wal/placeholders.ts'
 import { isAlive } from '../../system/process-table.ts';
 import { receiverProcesses } from '../status/receiver-process.ts';
 import { putStandbySignal } from '../conf/signal-files.ts';
-import { SqlConnection } from '../sql/sql-connection.ts';
-import { localPlace } from '../sql/sql-places.ts';
 import { removeFile, touch } from '../../system/write-file.ts';
 import { requestCheckpoint } from './checkpoint.ts';
+import { endSlotSyncWorker } from './cut-off.ts';
 import { assertNotCancelled, type JobContext, runningPostmaster } from './job-context.ts';
 import { reload, upstreamSettings, waitInForce } from './reload.ts';
 
@@ -29,21 +28,18 @@ export async function promote(context: JobContext, job: Promote): Promise<JobFac
   const postmaster = runningPostmaster(context);
   if (receiverProcesses(postmaster).length > 0)
     throw new JobFailure('a WAL receiver runs; cut it off before promoting');
-  // Made meanwhile, for every millisecond counts from here on.
-  const opening = SqlConnection.open(localPlace(options), 'promotion', deadline);
-  opening.catch(() => {}); // Told where it is waited for.
   const request = { isOut: false };
   try {
     const { hasRemoteArchive } = await putInForce(context, postmaster, job);
     await putPlaceholders(options, await heldTimeline(context, postmaster), job.aboveTimeline);
-    const connection = await opening;
+    endSlotSyncWorker(postmaster);
     const sentMs = await sendPromotion(context, postmaster, request);
     // Not reloaded: a primary does not read what this removes, and a reload would make the checkpointer's proof void.
     const write = () => context.configuration.write({ settings: job.settings, role: { kind: 'primary' } });
     // Where the other cluster's archive takes too long, the next try is to go on with it.
     const written = hasRemoteArchive ? undefined : write();
     written?.catch(() => {}); // Told where it is waited for.
-    const timeline = await waitUntilPrimary(context, connection, job.aboveTimeline);
+    const timeline = await waitUntilPrimary(context, postmaster, job.aboveTimeline);
     const promotion = { sentMs, openMs: deadline.clock.bootMs() };
     request.isOut = false;
     await (written ?? write());
@@ -51,11 +47,6 @@ export async function promote(context: JobContext, job: Promote): Promise<JobFac
   } catch (error) {
     await takeBack(context, postmaster, request.isOut);
     throw error;
-  } finally {
-    opening.then(
-      (connection) => connection.destroy(),
-      () => {},
-    );
   }
 }
 
@@ -152,8 +143,9 @@ async function mayPromoteInTime(context: JobContext): Promise<boolean> {
   return (await within(answer, context.deadline)) === true;
 }
 
-async function waitUntilPrimary(context: JobContext, connection: SqlConnection, above: number): Promise<number> {
+async function waitUntilPrimary(context: JobContext, postmaster: PostmasterId, above: number): Promise<number> {
   const { deadline } = context;
+  const connection = context.reader.sql(postmaster);
   const text = `SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_walfile_name(pg_current_wal_insert_lsn()) END AS file`;
   const ask = (): Promise<string | undefined> =>
     connection.value(text, 'file', deadline).catch((error: unknown) => {

@@ -3,10 +3,10 @@ import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import { poll } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import { signal } from '../control/kill-server.ts';
-import { withConnection } from '../sql/sql-connection.ts';
+import { postmasterHasCaughtUp } from '../control/postmaster-barrier.ts';
 import { upstreamTexts } from '../conf/recovery-settings.ts';
 import { localPlace } from '../sql/sql-places.ts';
-import type { JobContext } from './job-context.ts';
+import { type JobContext, runningPostmaster } from './job-context.ts';
 
 const LOOK_EVERY_MS = 3;
 
@@ -15,32 +15,32 @@ export function reload(postmaster: PostmasterId): void {
 }
 
 /** The names of those settings that the server runs with another value of. */
-export async function notInForce(
-  { options, deadline }: JobContext,
-  wanted: Readonly<Record<string, string>>,
-): Promise<string[]> {
+export async function notInForce(context: JobContext, wanted: Readonly<Record<string, string>>): Promise<string[]> {
   const names = Object.keys(wanted);
   const text = `SELECT ${names.map((name) => `current_setting('${name}') AS ${name}`).join(', ')}`;
-  const [found] = await withConnection(localPlace(options), 'reload', deadline, (sql) => sql.query(text, deadline));
+  const [found] = await context.reader.sql(runningPostmaster(context)).query(text, context.deadline);
   return names.filter((name) => found?.[name] !== wanted[name]);
 }
 
-/**
- * Waits until the server runs with these values. Asked over a new connection each time: the postmaster forks it only after it
- * has signalled the reload to all of its children, so an answer says too that they have been told.
- */
+/** Waits until the server runs with these values and the postmaster has passed the reload on to all of its children. */
 export async function waitInForce(context: JobContext, wanted: Readonly<Record<string, string>>): Promise<void> {
   let wrong = Object.keys(wanted);
   const isInForce = async (): Promise<true | undefined> => {
     wrong = await notInForce(context, wanted);
     return wrong.length === 0 ? true : undefined;
   };
-  if ((await poll(isInForce, LOOK_EVERY_MS, context.deadline)) === true) return;
+  if ((await poll(isInForce, LOOK_EVERY_MS, context.deadline)) === true) return waitForPostmaster(context);
   const { stateDir, dataDir } = context.options;
   throw new JobFailure(
     `after a reload the server still runs with another ${wrong.join(', ')}; ` +
       `see ${stateDir}/postgres.log for an error in a configuration file, and ${dataDir}/postgresql.auto.conf for ALTER SYSTEM`,
   );
+}
+
+/** Waits until the postmaster has handled every signal sent to it so far. */
+export async function waitForPostmaster(context: JobContext): Promise<void> {
+  if (await postmasterHasCaughtUp(runningPostmaster(context), localPlace(context.options), context.deadline)) return;
+  throw new JobFailure('the postmaster did not respond in time after a reload');
 }
 
 export function upstreamSettings(

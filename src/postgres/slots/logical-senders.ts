@@ -19,8 +19,8 @@ export interface LogicalSender extends PostmasterId {
 export async function logicalSenders(context: JobContext, postmaster: PostmasterId): Promise<readonly LogicalSender[]> {
   const deadline = atMost(context.deadline, ASK_MS);
   const rows = await context.reader
-    .connected(postmaster, deadline)
-    .then((connection) => connection.query(QUERY, deadline))
+    .sql(postmaster)
+    .query(QUERY, deadline)
     .catch(() => []);
   return rows.flatMap((row) => {
     const found = readProcess(Number(row['pid']));

@@ -17,7 +17,10 @@ export interface SqlPlace {
 }
 
 /** With a name it is planned once for a connection. */
-type Statement = string | { readonly name: string; readonly text: string };
+export type Statement = string | { readonly name: string; readonly text: string };
+
+/** Runs statements, on whichever connection. */
+export type Sql = Pick<SqlConnection, 'query' | 'value'>;
 
 /** What PostgreSQL, or the way to it, answered instead of a result. */
 export class SqlFailure extends Error {

@@ -5,7 +5,8 @@ import type { StatusReader } from './status-reader.ts';
 
 const LOOK_EVERY_MS = 200;
 const ANSWER_MS = 1_000;
-const BEHIND = `SELECT count(*)::text AS behind FROM pg_stat_replication WHERE state IN ('startup', 'catchup')`;
+const BEHIND = `SELECT count(*)::text AS behind FROM pg_stat_replication
+  WHERE state IN ('startup', 'catchup') AND pid <> pg_backend_pid()`;
 
 /** Tells when a standby that was catching up streams. The server itself tells nobody, so it is asked while there is one. */
 export class CatchUpWatch {
@@ -47,8 +48,7 @@ export class CatchUpWatch {
   async #countBehind(postmaster: PostmasterId): Promise<number | undefined> {
     try {
       const deadline = deadlineIn(this.#clock, ANSWER_MS);
-      const connection = await this.#reader.connected(postmaster, deadline);
-      return Number(await connection.value(BEHIND, 'behind', deadline));
+      return Number(await this.#reader.sql(postmaster).value(BEHIND, 'behind', deadline));
     } catch {
       return undefined; // The next observation finds out more.
     }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Lsn } from '../../core/model/lsn.ts';
 import { lsnFromText, maxLsn, LSN_ZERO } from '../../core/model/lsn.ts';
 import type { Deadline } from '../../system/deadline.ts';
-import { beginOf, historyFromText, readHistory } from '../wal/history-file.ts';
+import { beginOf, historyFromText, PLACEHOLDER, readHistory } from '../wal/history-file.ts';
 import { type SqlPlace, withConnection } from '../sql/sql-connection.ts';
 import type { StatusAnswer } from './status-answer.ts';
 import { segmentName } from '../wal/wal-segments.ts';
@@ -26,13 +26,15 @@ interface Identity {
  * belong to somebody else's future. What can be trusted:
  * - the receiver's timeline, once what it flushed lies behind that timeline's beginning;
  * - else the server itself, asked over a replication connection: it tells the timeline of the last record *replayed*, with
- *   the position up to which WAL of that timeline is held.
+ *   the position up to which WAL of that timeline is held;
+ * - without a login, the last certain result: a standby stores a timeline's history file before it holds any of its WAL.
  */
 export class StandbyTimeline {
   readonly #dataDir: string;
   readonly #place: SqlPlace;
   readonly #begins = new Map<number, Lsn>();
   #identified: { readonly at: string; readonly identity: Identity } | undefined;
+  #lastCertain: Identity | undefined;
 
   constructor(dataDir: string, place: SqlPlace) {
     this.#dataDir = dataDir;
@@ -42,20 +44,41 @@ export class StandbyTimeline {
   forget(): void {
     this.#begins.clear();
     this.#identified = undefined;
+    this.#lastCertain = undefined;
   }
 
   async held(answer: StatusAnswer, deadline: Deadline): Promise<HeldWal> {
+    const held = await this.#find(answer, deadline);
+    if (held.isCertain) this.#lastCertain = held;
+    return held;
+  }
+
+  async #find(answer: StatusAnswer, deadline: Deadline): Promise<HeldWal> {
     const received = answer.receivedLsn ?? LSN_ZERO;
     const end = maxLsn(received, answer.replayedLsn ?? LSN_ZERO);
     const receiving = answer.receiver?.timeline ?? 0;
     if (receiving > 0 && (await this.#hasReceivedOn(receiving, received))) {
       return { timeline: receiving, lsn: end, isCertain: true };
     }
-    const { timeline, lsn } = await this.#identify(`${answer.startedAt} ${received} ${end}`, deadline);
+    // After a backend crash, replay starts again from an earlier position, possibly on an earlier timeline.
+    const last = this.#lastCertain !== undefined && this.#lastCertain.lsn <= end ? this.#lastCertain : undefined;
+    if (last !== undefined && !(await this.#hasLaterTimeline(last.timeline, end)))
+      return { timeline: last.timeline, lsn: end, isCertain: true };
+    const identified = this.#identify(`${answer.startedAt} ${received} ${end}`, deadline);
+    const { timeline, lsn } = await (last === undefined ? identified : identified.catch(() => last));
     if (lsn >= end) return { timeline, lsn, isCertain: true };
     // Something is held beyond, on a timeline that replay has not reached.
     const next = await this.#writtenAfter(timeline, received, BigInt(answer.segmentBytes));
     return next === undefined ? { timeline, lsn, isCertain: false } : { timeline: next, lsn: end, isCertain: true };
+  }
+
+  /** Whether pg_wal has the history of a later timeline that begins before `end`. */
+  async #hasLaterTimeline(timeline: number, end: Lsn): Promise<boolean> {
+    for (let next = timeline + 1; ; next += 1) {
+      const text = await readHistory(this.#dataDir, next);
+      if (text === undefined) return false;
+      if (text !== PLACEHOLDER && beginOf(historyFromText(text)) < end) return true;
+    }
   }
 
   async #hasReceivedOn(timeline: number, received: Lsn): Promise<boolean> {

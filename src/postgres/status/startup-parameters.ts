@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { StartupParameter } from '../../core/model/restart.ts';
 import { COMMAND_LINE_PARAMETERS } from '../../core/settings/controlled-parameters.ts';
 import type { Deadline } from '../../system/deadline.ts';
-import type { SqlConnection } from '../sql/sql-connection.ts';
+import type { Sql } from '../sql/sql-connection.ts';
 
 const CONTROLLED = COMMAND_LINE_PARAMETERS.map(({ name }) => `'${name}'`).join(', ');
 
@@ -30,12 +30,8 @@ export class StartupParameters {
   }
 
   /** undefined: not known, which keeps nobody from anything. */
-  async of(
-    connection: SqlConnection | undefined,
-    loadedAt: string,
-    deadline: Deadline,
-  ): Promise<readonly StartupParameter[] | undefined> {
-    if (this.#loadedAt === loadedAt || connection === undefined) return this.#found;
+  async of(connection: Sql, loadedAt: string, deadline: Deadline): Promise<readonly StartupParameter[] | undefined> {
+    if (this.#loadedAt === loadedAt) return this.#found;
     try {
       this.#found = found.parse(JSON.parse((await connection.value(QUERY, 'found', deadline)) ?? '[]'));
       this.#loadedAt = loadedAt;

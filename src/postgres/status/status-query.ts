@@ -10,7 +10,8 @@ const SENDERS = `(SELECT coalesce(json_agg(json_build_object(
     'syncState', s.sync_state, 'syncPriority', s.sync_priority, 'writeLsn', s.write_lsn::text,
     'flushLsn', s.flush_lsn::text, 'replayLsn', s.replay_lsn::text, 'slot', p.slot_name) ORDER BY s.application_name, s.pid), '[]')
   FROM pg_stat_replication s
-  LEFT JOIN pg_replication_slots p ON p.active_pid = s.pid AND p.slot_type = 'physical')`;
+  LEFT JOIN pg_replication_slots p ON p.active_pid = s.pid AND p.slot_type = 'physical'
+  WHERE s.pid <> pg_backend_pid())`;
 
 const RECEIVER = `(SELECT json_build_object('status', status, 'host', sender_host, 'port', sender_port,
     'slot', slot_name, 'timeline', received_tli, 'latestEndLsn', latest_end_lsn::text,

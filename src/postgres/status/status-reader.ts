@@ -4,8 +4,10 @@ import { CheckpointerIdle } from './checkpointer-idle.ts';
 import { upstreamFromConninfo } from '../sql/conninfo.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import type { ReceiverWatch } from './receiver-process.ts';
-import { assertServedBy } from '../control/served-by.ts';
-import { SqlConnection, SqlFailure, type SqlPlace } from '../sql/sql-connection.ts';
+import { postmasterHasCaughtUp } from '../control/postmaster-barrier.ts';
+import { type Sql, SqlFailure, type SqlPlace } from '../sql/sql-connection.ts';
+import { StandingConnection } from '../sql/standing-connection.ts';
+import type { ServerAccess } from './server-access.ts';
 import { type HeldWal, StandbyTimeline } from './standby-timeline.ts';
 import { StartupParameters } from './startup-parameters.ts';
 import { looksForTimelines } from '../control/startup-process.ts';
@@ -20,11 +22,10 @@ const WAITS_FOR_MORE = new Set(['RecoveryWalStream', 'RecoveryRetrieveRetryInter
 export class StatusReader {
   readonly #place: SqlPlace;
   readonly #receivers: ReceiverWatch;
-  readonly #onLost: () => void;
-  readonly #idle: CheckpointerIdle;
-  readonly #walsenders: WalsendersRead;
+  readonly #standing: StandingConnection;
+  readonly #idle = new CheckpointerIdle();
+  readonly #walsenders = new WalsendersRead();
   readonly #timeline: StandbyTimeline;
-  #connection: SqlConnection | undefined;
   #server: string | undefined;
   /** As last told: a primary has no receiver to look for. */
   #isPrimary = false;
@@ -35,9 +36,7 @@ export class StatusReader {
   constructor(dataDir: string, place: SqlPlace, receivers: ReceiverWatch, onLost: () => void) {
     this.#place = place;
     this.#receivers = receivers;
-    this.#onLost = onLost;
-    this.#idle = new CheckpointerIdle(place);
-    this.#walsenders = new WalsendersRead(place);
+    this.#standing = new StandingConnection(place, onLost);
     this.#timeline = new StandbyTimeline(dataDir, place);
   }
 
@@ -48,7 +47,7 @@ export class StatusReader {
     const hadReceiver = !this.#isPrimary && this.#receivers.isRunning(postmaster);
     const answer = await this.#answer(postmaster, deadline);
     this.#isPrimary = !answer.standby;
-    const startup = await this.#startup.of(this.#openConnection(), answer.loadedAt, deadline);
+    const startup = await this.#startup.of(this.sql(postmaster), answer.loadedAt, deadline);
     if (!answer.standby) return { ...this.#primary(await this.#afterProof(answer, postmaster, deadline)), startup };
     const receiverRuns = this.#receivers.isRunning(postmaster) || hadReceiver;
     return { ...(await this.#standby(answer, deadline)), receiverRuns, startup };
@@ -56,7 +55,7 @@ export class StatusReader {
 
   /** Whether the checkpointer has read what is in force; see CheckpointerIdle. */
   async isCheckpointerIdle(postmaster: PostmasterId, deadline: Deadline): Promise<boolean> {
-    return this.#idle.isProven(await this.#answer(postmaster, deadline), deadline);
+    return this.#idle.isProven(await this.#answer(postmaster, deadline), this.#access(postmaster), deadline);
   }
 
   /** What a standby holds; undefined for a primary. */
@@ -65,20 +64,18 @@ export class StatusReader {
     return answer.standby ? this.#timeline.held(answer, deadline) : undefined;
   }
 
-  /** What it has in hand for other questions; opens it where need be. */
-  async connected(postmaster: PostmasterId, deadline: Deadline): Promise<SqlConnection> {
+  /** The standing connection, for other short statements. It is opened on first use. */
+  sql(postmaster: PostmasterId): Sql {
     this.#turnTo(postmaster);
-    return this.#connected(postmaster, deadline);
+    return this.#standing.to(postmaster);
   }
 
   close(): void {
-    this.#connection?.destroy();
-    this.#connection = undefined;
+    this.#standing.close();
   }
 
   async #answer(postmaster: PostmasterId, deadline: Deadline): Promise<StatusAnswer> {
-    const connection = await this.connected(postmaster, deadline);
-    const text = await connection.value({ name: 'status', text: STATUS_QUERY }, 'status', deadline);
+    const text = await this.sql(postmaster).value({ name: 'status', text: STATUS_QUERY }, 'status', deadline);
     if (text === undefined) throw new SqlFailure('an empty answer', undefined);
     return statusAnswerFromText(text);
   }
@@ -95,29 +92,18 @@ export class StatusReader {
     this.close();
   }
 
-  async #connected(postmaster: PostmasterId, deadline: Deadline): Promise<SqlConnection> {
-    const kept = this.#openConnection();
-    if (kept !== undefined) return kept;
-    const connection = await SqlConnection.open(this.#place, 'heartbeat', deadline);
-    assertServedBy(connection, postmaster);
-    const quicker = this.#openConnection(); // Of somebody else who asked meanwhile.
-    if (quicker !== undefined) {
-      connection.destroy();
-      return quicker;
-    }
-    connection.onEnd(this.#onLost);
-    this.#connection = connection;
-    return connection;
-  }
-
-  #openConnection(): SqlConnection | undefined {
-    return this.#connection?.isOpen === true ? this.#connection : undefined;
+  #access(postmaster: PostmasterId): ServerAccess {
+    return {
+      sql: this.sql(postmaster),
+      hasSignalledChildren: (deadline) => postmasterHasCaughtUp(postmaster, this.#place, deadline),
+    };
   }
 
   /** Until a proof commits may not have waited, or for too few, so the position that is told with it must be one read after it (F3). */
   async #afterProof(answer: StatusAnswer, postmaster: PostmasterId, deadline: Deadline): Promise<StatusAnswer> {
-    const isNew = !this.#idle.wasProven(answer) && (await this.#idle.isProven(answer, deadline));
-    const isRead = await this.#walsenders.prove(answer, deadline);
+    const server = this.#access(postmaster);
+    const isNew = !this.#idle.wasProven(answer) && (await this.#idle.isProven(answer, server, deadline));
+    const isRead = await this.#walsenders.prove(answer, server, deadline);
     return isNew || isRead ? this.#answer(postmaster, deadline) : answer;
   }
 

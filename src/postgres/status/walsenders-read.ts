@@ -1,6 +1,6 @@
 import { type Deadline, isOver, pause } from '../../system/deadline.ts';
 import { hasPendingSignal, readProcess } from '../../system/process-table.ts';
-import { type SqlPlace, withConnection } from '../sql/sql-connection.ts';
+import type { ServerAccess } from './server-access.ts';
 import type { SenderRow, StatusAnswer } from './status-answer.ts';
 
 /** The event in which a walsender waits for more to send or for acknowledgements; it looks for a reload right after it. */
@@ -32,21 +32,16 @@ interface Watched {
  * Knows which walsenders have taken note of the last configuration load. Each releases waiting commits by its own copy of whom
  * they wait for; one that is late releases them by the former, and where only the count rose, no view shows it.
  *
- * The proof: (1) a connection made after the load was seen, so the postmaster had finished signalling its children; (2) then the
+ * The proof: (1) after the load was seen, the postmaster has finished signalling its children; (2) then the
  * walsender has no SIGHUP left to take: whatever it does next, the note of it is set, and its main loop looks for that before it
  * takes acknowledgements; (3) then it has been at that place: it slept and is seen in the wait of its main loop, which that note
  * would have ended; or, busy all the time, it has sent from three positions, one turn each.
  */
 export class WalsendersRead {
-  readonly #place: SqlPlace;
   /** The load that all else speaks of. */
   #load: string | undefined;
   /** A new one for each load: a look that began under a former one must not add to it. */
   #watched = new Map<number, Watched>();
-
-  constructor(place: SqlPlace) {
-    this.#place = place;
-  }
 
   /** A new server knows nothing of what was proven for the last one. */
   forget(): void {
@@ -61,7 +56,7 @@ export class WalsendersRead {
   }
 
   /** Tries to prove it for whoever could release a commit, and says whether it did for anybody. */
-  async prove(answer: StatusAnswer, deadline: Deadline): Promise<boolean> {
+  async prove(answer: StatusAnswer, server: ServerAccess, deadline: Deadline): Promise<boolean> {
     if (answer.loadedAt !== this.#load) this.forget();
     this.#load = answer.loadedAt;
     const pids = answer.senders.filter(mayRelease).map(({ pid }) => pid);
@@ -71,9 +66,8 @@ export class WalsendersRead {
     const watched = this.#watched;
     const round = { ...deadline, atMs: Math.min(deadline.atMs, deadline.clock.bootMs() + ROUND_MS) };
     try {
-      await withConnection(this.#place, 'walsenders', deadline, (connection) =>
-        look(asked, watched, async () => connection.query(SAMPLE_QUERY, deadline), round),
-      );
+      if (await server.hasSignalledChildren(deadline))
+        await look(asked, watched, async () => server.sql.query(SAMPLE_QUERY, deadline), round);
     } catch {
       // What was seen before it counts.
     }
