@@ -42,6 +42,7 @@ import { hasPromised, StatePromises } from './state-promises.ts';
 import { DeviceWatchdog } from './watchdog/device-watchdog.ts';
 import { loadIoctl } from './watchdog/native-ioctl.ts';
 import { systemRandom } from './system-random.ts';
+import type { HandOver } from './renew-first.ts';
 
 export interface Agent {
   readonly runtime: Runtime;
@@ -73,6 +74,7 @@ export interface Outset {
   readonly clock: Clock;
   readonly place: Place;
   readonly log: AgentLog;
+  readonly handOver: HandOver;
 }
 
 export function compose(outset: Outset, owner: Owner): Agent {
@@ -118,6 +120,7 @@ export function compose(outset: Outset, owner: Owner): Agent {
       await gate.begin(found, isAwaited);
       if (isOver()) return;
       await listen(api, live.now);
+      await outset.handOver();
       if (isOver()) return;
       runtime.start();
     },

@@ -13,6 +13,7 @@ import { openStore, storedConfig } from './open-store.ts';
 import { loadConfig, prepare } from './prepare.ts';
 import { rememberNames } from './remembered-names.ts';
 import { SystemClock } from './system-clock.ts';
+import { renewFirst } from './renew-first.ts';
 
 const flushMs = 1_000;
 const firstReadMs = 1_000;
@@ -26,6 +27,7 @@ export async function run(paths: readonly string[]): Promise<number> {
   try {
     const clock = new SystemClock();
     const store = await openStore(config.etcd, clock, log.of('dcs'));
+    const handOver = await renewFirst(config, store, clock);
     const kept = await readSharedConfig({ ...config.postgresql, ...config.kornak }).catch(() => undefined);
     const initialConfig = kept ?? config.bootstrap?.dcs ?? {};
     // Who has run before may have a lease to renew, and waits for the store here only for what is read once.
@@ -40,7 +42,7 @@ export async function run(paths: readonly string[]): Promise<number> {
     warnOfOldNode(log);
     const who = `member ${config.name} of ${config.scope}, data directory ${place.dataDir}`;
     log.log('INFO', `kornak ${ownVersion()}: ${who}`);
-    return await live(paths.filter(existsSync), { live: inForce, initialConfig, store, clock, place, log });
+    return await live(paths.filter(existsSync), { live: inForce, initialConfig, store, clock, place, log, handOver });
   } finally {
     await log.end(flushMs);
   }

@@ -31,10 +31,13 @@ export function makeStateDir(stateDir: string, account: SystemAccount | undefine
   }
 }
 
+const lockedDirs = new Set<string>();
+
 /** Keeps a second agent off the data directory. It lasts until this process ends, however that is. */
 export function lockDataDir(stateDir: string, dataDir: string): void {
+  if (lockedDirs.has(stateDir)) return;
   const lock = takeLock(join(stateDir, 'agent.lock'));
-  if (lock.kind === 'taken') return;
+  if (lock.kind === 'taken') return void lockedDirs.add(stateDir);
   if (lock.kind === 'failed') throw new Refusal(`The data directory ${dataDir} cannot be locked: ${lock.why}`);
   throw new Refusal(
     `Another agent (pid ${lock.byPid}) works on the data directory ${dataDir}.\n` +

@@ -11,6 +11,7 @@ import { LOCAL_DEFAULTS, SHARED_DEFAULTS } from './settings/catalog.ts';
 import { locationToText, type Path } from './finding.ts';
 import { DYNAMIC_KEYS, type KeyTree, KNOWN_KEYS } from './settings/known-keys.ts';
 import type { LocalConfig } from './local-config.ts';
+import { leaderLeaseMs } from '../core/settings/leader-lease.ts';
 
 /** The two documents as they are in force, and what was made of them. */
 export interface InForce {
@@ -75,7 +76,7 @@ function adjustable(config: DynamicConfig): SettingMap {
     primary_start_timeout: config.primaryStartTimeoutMs / 1000,
     primary_stop_timeout: config.primaryStopTimeoutMs / 1000,
     synchronous_mode: config.synchronousMode,
-    'kornak.leader_ttl': config.leaderTtlMs / 1000,
+    'kornak.leader_ttl': leaderLeaseMs(config) / 1000,
     'kornak.health_timeout': config.healthTimeoutMs / 1000,
     'kornak.divergence': config.divergence,
   };

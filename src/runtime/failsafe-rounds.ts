@@ -14,7 +14,7 @@ export interface RoundsOptions {
   readonly call: () => FailsafeCall | undefined;
   readonly reign: () => number | undefined;
   /** All have promised what was asked at `sentAtMs`. */
-  readonly onPromised: (sentAtMs: number, promiseMs: number, isStill: () => boolean) => Promise<void>;
+  readonly onPromised: (sentAtMs: number, call: FailsafeCall, isStill: () => boolean) => Promise<void>;
   readonly onTrouble: (text: string) => void;
 }
 
@@ -98,7 +98,7 @@ export class FailsafeRounds {
     // Whom /failsafe has come to name meanwhile was not asked.
     const isStill = (): boolean =>
       stretch === this.stretch && (this.options.call()?.members.every((member) => names.has(member.name)) ?? false);
-    if (refusals.length === 0) await onPromised(sentAtMs, call.promiseMs, isStill);
+    if (refusals.length === 0) await onPromised(sentAtMs, call, isStill);
     if (stretch !== this.stretch) return;
     this.asking = false;
     this.note(refusals);
@@ -120,7 +120,7 @@ export class FailsafeRounds {
     const { number } = this;
     for (const member of call.members) this.asked.set(member.name, member);
     const answers = call.members.map(async (member) => {
-      const own = { scope, to: member.name, promiseMs, reign, number };
+      const own = { scope, to: member.name, promiseMs: call.watchdogPromiseMs ?? promiseMs, reign, number };
       const answer = await peers.askFailsafe(member.apiUrl, { name, connUrl, apiUrl, slots, own }, promiseMs / 3);
       if (answer.kind === 'accepted' && answer.reachedLsn !== undefined)
         this.reachedBy.set(member.name, answer.reachedLsn);

@@ -40,6 +40,7 @@ class Vigil {
   private said: LeaderSigns['said'];
   private link: LinkState = 'silent';
   private postgres: LeaderSigns['postgres'];
+  private postgresAnsweredMs: number | undefined;
   private lease: LeaseAgeSeen | undefined;
   private over = false;
   private failures = 0;
@@ -55,8 +56,8 @@ class Vigil {
   }
 
   signs(): LeaderSigns {
-    const { beat, said, link, postgres, lease } = this;
-    return { reign: this.leader.reign, beat, said, link, postgres, lease };
+    const { beat, said, link, postgres, postgresAnsweredMs, lease } = this;
+    return { reign: this.leader.reign, beat, said, link, postgres, postgresAnsweredMs, lease };
   }
 
   end(): void {
@@ -165,6 +166,7 @@ class Vigil {
     const kind = await this.parts.peers.probePostgres(this.leader.postgres, BUDGETS.probePostgres);
     if (!this.isStill(sinceMs)) return;
     this.postgres = { kind, askedMs };
+    if (kind === 'answers') this.postgresAnsweredMs = askedMs;
     this.parts.wake('the PostgreSQL of a silent leader was asked');
     this.later('postgres', this.pauseMs(sinceMs), () => void this.askPostgres(sinceMs));
   }

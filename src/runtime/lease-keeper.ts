@@ -8,7 +8,7 @@ import type { Peers } from '../ports/peers.ts';
 import { BUDGETS } from './budgets.ts';
 import { FailsafeRounds } from './failsafe-rounds.ts';
 import { GuardOrders, type GuardOrdersOptions } from './guard-orders.ts';
-import { deadlineMs, renewalPace } from './lease-times.ts';
+import { deadlineMs, renewalPace, requestTimeoutMs } from './lease-times.ts';
 import type { Leading } from './pulse.ts';
 import { isOwnKey, type OwnKey, readOwnKey } from './own-key.ts';
 
@@ -75,7 +75,7 @@ export class LeaseKeeper {
       onTrouble,
       reign: () => this.held?.reign,
       call: () => this.failsafe(),
-      onPromised: (sentAtMs, promiseMs, isStill) => this.carry(sentAtMs, promiseMs, isStill),
+      onPromised: (sentAtMs, call, isStill) => this.carry(sentAtMs, call, isStill),
     });
   }
 
@@ -160,7 +160,8 @@ export class LeaseKeeper {
     if (lease.kind !== 'alive') return 'the store did not renew the lease';
     const outcome = await readOwnKey(store, this.ownKey(held), requestMs);
     if (!isOwnKey(outcome, this.ownKey(held))) return 'the store did not show the leader key as ours';
-    const { sentAtMs, ttlMs } = lease;
+    const { sentAtMs } = lease;
+    const ttlMs = Math.min(lease.ttlMs, held.ttlMs);
     const guarded: Held = { ...held, ttlMs, deadlineMs: this.deadline(sentAtMs, ttlMs), unguarded: false };
     const refusal = await this.orders.inTurn(() => this.orders.arm(guarded));
     if (refusal !== undefined || epoch !== this.epoch) return refusal ?? 'the lease is another meanwhile';
@@ -237,7 +238,8 @@ export class LeaseKeeper {
     this.cancelDeadline?.();
   }
 
-  private lose(why: string): void {
+  /** Ends the lease now. Unless it was unguarded, PostgreSQL is fenced. */
+  lose(why: string): void {
     if (this.held === undefined) return;
     const { reign, unguarded } = this.held;
     this.clear();
@@ -288,9 +290,9 @@ export class LeaseKeeper {
       : intervalMs;
   }
 
-  /** A lease that was adopted may be shorter than the setting says; and what comes after the deadline saves nothing. */
-  private requestMs({ ttlMs, deadlineMs: untilMs }: Held): number {
-    return Math.min(renewalPace(ttlMs).requestMs, Math.max(1, untilMs - this.options.clock.bootMs()));
+  private requestMs({ ttlMs, deadlineMs: untilMs, failingSinceMs }: Held): number {
+    const nowMs = this.options.clock.bootMs();
+    return requestTimeoutMs(ttlMs, nowMs - (failingSinceMs ?? nowMs), untilMs - nowMs);
   }
 
   private mayRenew(held: Held): boolean {
@@ -337,7 +339,8 @@ export class LeaseKeeper {
     if (!isOwnKey(outcome, this.ownKey(held)))
       return this.notOurs(outcome.kind === 'refused' || outcome.kind === 'done' ? outcome.reads[0]?.value : undefined);
     if (!this.mayRenew(held)) return 'again';
-    return this.extend(held, epoch, { ttlMs: lease.ttlMs, sentAtMs: lease.sentAtMs });
+    // A successor waits for the recorded length, even if etcd grants more by now.
+    return this.extend(held, epoch, { ttlMs: Math.min(lease.ttlMs, held.ttlMs), sentAtMs: lease.sentAtMs });
   }
 
   private async extend(held: Held, epoch: number, lease: { ttlMs: number; sentAtMs: number }): Promise<Renewal> {
@@ -346,6 +349,7 @@ export class LeaseKeeper {
       ttlMs: lease.ttlMs,
       deadlineMs: this.deadline(lease.sentAtMs, lease.ttlMs),
       carriedSinceMs: undefined,
+      failingSinceMs: undefined,
     };
     const asked = this.rounds.end();
     // Promises that are about to be forgotten carry nothing any more: the deadline may move back to the lease's.
@@ -375,13 +379,14 @@ export class LeaseKeeper {
   }
 
   /** All have promised: the deadline counts from the sending of the questions. */
-  private async carry(sentAtMs: number, promiseMs: number, isStill: () => boolean): Promise<void> {
+  private async carry(sentAtMs: number, call: FailsafeCall, isStill: () => boolean): Promise<void> {
     const { epoch } = this;
+    const { promiseMs, watchdogPromiseMs = promiseMs } = call;
     const refusal = await this.orders.inTurn(async () => {
       const { held } = this;
       if (held === undefined || epoch !== this.epoch || !isStill()) return undefined;
       const carriedSinceMs = held.carriedSinceMs ?? this.options.clock.bootMs();
-      const next: Held = { ...held, deadlineMs: this.deadline(sentAtMs, promiseMs), carriedSinceMs };
+      const next: Held = { ...held, deadlineMs: this.deadline(sentAtMs, promiseMs, watchdogPromiseMs), carriedSinceMs };
       if (next.deadlineMs <= held.deadlineMs) return undefined;
       const why = await this.orders.arm(next);
       this.checkDeadline();
@@ -389,17 +394,17 @@ export class LeaseKeeper {
         this.held = next;
         this.watchDeadline(next);
         if (held.carriedSinceMs === undefined) this.options.onChange('the members carry the lead without the store');
-        this.options.watchdog?.renewed(sentAtMs, promiseMs);
+        this.options.watchdog?.renewed(sentAtMs, watchdogPromiseMs);
       }
       return why;
     });
     if (refusal !== undefined) this.failed(refusal);
   }
 
-  private deadline(sentAtMs: number, ttlMs: number): number {
+  private deadline(sentAtMs: number, ttlMs: number, watchdogTtlMs = ttlMs): number {
     return Math.min(
       deadlineMs(sentAtMs, ttlMs),
-      this.options.watchdog?.capMs(sentAtMs, ttlMs) ?? Number.POSITIVE_INFINITY,
+      this.options.watchdog?.capMs(sentAtMs, watchdogTtlMs) ?? Number.POSITIVE_INFINITY,
     );
   }
 
@@ -418,6 +423,7 @@ export class LeaseKeeper {
   }
 
   private silent(text: string): Renewal {
+    if (this.held !== undefined) this.held = { ...this.held, failingSinceMs: this.held.failingSinceMs ?? this.begunMs };
     this.askMembers();
     return this.failed(text);
   }

@@ -32,3 +32,13 @@ export function renewalPace(ttlMs: number): RenewalPace {
   const { requestMs, pauseMs } = renewalTry(ttlMs);
   return { intervalMs: ttlMs / 3, requestMs, pauseMs, verdictAgeMaxMs };
 }
+
+/** After this long, the cause of failing renewals is no stock etcd election any more, and etcd may just be slow. */
+const ELECTION_MS = 3_500;
+
+/** The timeout for one request of a renewal. It grows when quick tries keep failing, but leaves room for more before the deadline. */
+export function requestTimeoutMs(ttlMs: number, failingForMs: number, leftMs: number): number {
+  const { requestMs } = renewalTry(ttlMs);
+  const patientMs = failingForMs < ELECTION_MS ? 0 : Math.min(ttlMs / 6, leftMs / 3);
+  return Math.min(Math.max(requestMs, patientMs), Math.max(1, leftMs));
+}

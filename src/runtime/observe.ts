@@ -17,6 +17,7 @@ import type { Requests } from './requests.ts';
 import type { Unsettled } from './unsettled.ts';
 import type { VacancyWatch } from './vacancy.ts';
 import { epochMsFromIso } from './wall-time.ts';
+import type { MinimumLease } from './minimum-lease.ts';
 
 /** Where an observation is gathered from. */
 export interface Sources {
@@ -30,6 +31,7 @@ export interface Sources {
   readonly vacancy: VacancyWatch;
   readonly leaderWatch: LeaderWatch;
   readonly keeper: LeaseKeeper;
+  readonly minimumLease: MinimumLease;
   readonly jobs: JobRunner;
   readonly fence: Fence;
   readonly probes: Probes;
@@ -66,6 +68,7 @@ export async function observe(from: Sources, undone: Observation['undone']): Pro
   const nowMs = from.clock.bootMs();
   const wallAt = from.clock.wallAt();
   const cluster = from.mirror.view();
+  from.minimumLease.refresh(cluster.kind === 'seen');
   return {
     nowMs,
     wallAt,
@@ -76,6 +79,7 @@ export async function observe(from: Sources, undone: Observation['undone']): Pro
     leaderSigns: from.leaderWatch.signs(),
     postgres,
     lease: from.keeper.state(),
+    etcdMinimumLeaseMs: from.minimumLease.ms(),
     guard: guardView(guard),
     watchdog: from.watchdog.state(),
     job: jobBefore === undefined ? undefined : (from.jobs.running() ?? jobBefore),

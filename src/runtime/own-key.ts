@@ -9,8 +9,13 @@ export interface OwnKey {
 }
 
 /** Reads, because a store member that is cut off answers a transaction that only compares from its own memory. */
-export function readOwnKey(store: Store, { key, name, leaseId, reign }: OwnKey, budgetMs: number): Promise<TxnOutcome> {
-  const read = [{ kind: 'read', key }] as const;
+export function readOwnKey(
+  store: Store,
+  { key, name, leaseId, reign }: OwnKey,
+  budgetMs: number,
+  alsoRead: readonly string[] = [],
+): Promise<TxnOutcome> {
+  const read = [key, ...alsoRead].map((each) => ({ kind: 'read', key: each }) as const);
   const compares = [
     { target: 'value', key, value: name },
     { target: 'lease', key, leaseId },

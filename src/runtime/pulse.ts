@@ -67,7 +67,7 @@ export class Pulse {
     if (leading === undefined) return undefined;
     const { reign, renewMs, isRenewed } = leading;
     // A stop on purpose is one, also while the loop is too busy with it for a fresh verdict.
-    return { reign, renewMs, state: isRenewed || this.said === 'stopping' ? this.said : 'withheld' };
+    return { reign, renewMs, state: isRenewed || this.said !== 'leads' ? this.said : 'withheld' };
   }
 
   private tell(): void {

@@ -13,8 +13,9 @@ export interface WatchdogFeederParts {
 
 export class WatchdogFeeder {
   private readonly parts: WatchdogFeederParts;
-  /** By then the machine must have been reset, unless the lease is renewed. */
-  private limitMs = Number.NEGATIVE_INFINITY;
+  /** The last renewal of the lease, or the last round of failsafe grants. */
+  private lease = { sentAtMs: Number.NEGATIVE_INFINITY, ttlMs: 0 };
+  private fedMs = Number.NEGATIVE_INFINITY;
   private cancelLast: CancelTimer | undefined;
   private isInTrouble = false;
 
@@ -24,23 +25,29 @@ export class WatchdogFeeder {
 
   /** A lease was granted or renewed by a request sent then. */
   renewed(sentAtMs: number, ttlMs: number): void {
-    this.limitMs = resetByMs(sentAtMs, ttlMs);
+    this.lease = { sentAtMs, ttlMs };
     this.feed();
   }
 
   /** Past it PostgreSQL must not accept writes, so that it can be killed and the device put away before the reset. */
   capMs(sentAtMs: number, ttlMs: number): number {
-    const isArmed = this.parts.watchdog.state().kind === 'armed';
-    return isArmed ? resetByMs(sentAtMs, ttlMs) - RESET_AFTER_DEADLINE_MS : Number.POSITIVE_INFINITY;
+    const state = this.parts.watchdog.state();
+    if (state.kind !== 'armed') return Number.POSITIVE_INFINITY;
+    const timeoutMs = state.timeoutS * 1000;
+    const limitMs = resetByMs(sentAtMs, ttlMs, timeoutMs);
+    // A renewal that took too long cannot feed the device, so the reset stays where the last keepalive put it.
+    const canFeed = this.parts.clock.bootMs() + timeoutMs <= limitMs;
+    return (canFeed ? limitMs : Math.min(limitMs, this.fedMs + timeoutMs)) - RESET_AFTER_DEADLINE_MS;
   }
 
   /** Whether it could be armed now without outlasting the lease. */
   mayArm(timeoutS: number): boolean {
-    return this.parts.clock.bootMs() + timeoutS * 1000 <= this.limitMs;
+    return this.feedableForMs(timeoutS) >= 0;
   }
 
   async arm(timeoutS: number): Promise<WatchdogState> {
     const state = await this.parts.watchdog.arm(timeoutS);
+    this.fedMs = this.parts.clock.bootMs();
     this.feed();
     return state;
   }
@@ -50,13 +57,20 @@ export class WatchdogFeeder {
     return this.parts.watchdog.disarm();
   }
 
+  /** For how much longer a keepalive would still lead to a reset in time. */
+  private feedableForMs(timeoutS: number): number {
+    const timeoutMs = timeoutS * 1000;
+    return resetByMs(this.lease.sentAtMs, this.lease.ttlMs, timeoutMs) - timeoutMs - this.parts.clock.bootMs();
+  }
+
   private feed(): void {
     const { clock, watchdog } = this.parts;
     const state = watchdog.state();
     this.cancelLast?.();
     if (state.kind !== 'armed') return;
-    const leftMs = this.limitMs - state.timeoutS * 1000 - clock.bootMs();
+    const leftMs = this.feedableForMs(state.timeoutS);
     if (leftMs < 0) return;
+    this.fedMs = clock.bootMs();
     this.tell(watchdog.keepAlive());
     // Once more at the last moment that is allowed, in case no renewal comes.
     if (leftMs > 1) this.cancelLast = clock.after(leftMs - 1, () => this.feed());

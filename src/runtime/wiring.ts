@@ -33,6 +33,8 @@ import type { Watchdog } from '../ports/watchdog.ts';
 import { VacancyWatch } from './vacancy.ts';
 import { WatchdogFeeder } from './watchdog-feeder.ts';
 import { reasonToWake } from './what-matters.ts';
+import { MinimumLease } from './minimum-lease.ts';
+import { shortLeaseMs } from '../core/settings/leader-lease.ts';
 
 export interface RuntimePorts {
   readonly store: Store;
@@ -67,6 +69,7 @@ export interface Parts extends RuntimePorts {
   readonly pulse: Pulse;
   readonly transactor: Transactor;
   readonly keeper: LeaseKeeper;
+  readonly minimumLease: MinimumLease;
   readonly feeder: WatchdogFeeder;
   readonly jobs: JobRunner;
   readonly fence: Fence;
@@ -115,6 +118,7 @@ export function wire(ports: RuntimePorts, options: { readonly self: Self; readon
     pulse: new Pulse(clock, () => keeper.leading()),
     transactor,
     keeper,
+    minimumLease: new MinimumLease(store, clock),
     feeder,
     jobs,
     fence: new Fence(postgres, jobs, () => feeder.disarm()),
@@ -212,7 +216,7 @@ function makeVacancy(
     leaderKey: keys.leader,
     memberKey: (name) => keys.member(name),
     get: (key) => mirror.get(key),
-    ttls: config,
+    ttls: () => ({ leaderTtlMs: shortLeaseMs(config()), ttlMs: config().ttlMs }),
     isSynchronous: () => mirror.isKnown() && syncStateOf(mirror.get(keys.sync)).leader !== undefined,
     onChange: wake,
   });

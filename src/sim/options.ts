@@ -2,6 +2,8 @@ import type { WatchdogMode } from '../core/model/watchdog.ts';
 import type { FaultKind } from './fault/kinds.ts';
 import type { PgHabits } from './database/world.ts';
 
+export type Disturbance = 'replica-and-etcd-leader-cut' | 'etcd-stall' | 'agent-restart' | 'agent-freeze';
+
 /** Everything about a run that its seed decides before it begins: a swarm, so that no run has a bit of everything. */
 export interface Options {
   readonly seed: number;
@@ -15,6 +17,13 @@ export interface Options {
   readonly isStrict: boolean;
   readonly maximumLagOnSyncnodeBytes: number;
   readonly leaderTtlMs: number;
+  /** `kornak.leader_ttl` is left unset, instead of being set to `leaderTtlMs`. */
+  readonly isLeaseDefault?: boolean;
+  readonly retryTimeoutMs: number;
+  /** Absent: etcd's default of 1 s. */
+  readonly etcdElectionTimeoutMs?: number;
+  /** Repeated throughout the run, and checked by invariant A3. */
+  readonly disturbance?: Disturbance;
   /** Mean time between two agents that are asked to make way; absent: none is. */
   readonly upgradesEveryMs?: number;
   /** Mean time between two restarts of all agents that are bound by a promise; absent: only chance brings one about. */

@@ -15,6 +15,7 @@ import { soakOptionsOf } from './soak.ts';
 import { optionsOf } from './swarm.ts';
 import type { Options } from './options.ts';
 import { Chance } from './time/chance.ts';
+import { disturbances } from './fault/disturbances.ts';
 
 /** How often a healed cluster is looked at. */
 const LOOK_MS = 500;
@@ -39,6 +40,7 @@ export interface RunResult {
   readonly lostAsynchronously: number;
   readonly excusedAfterThaw: number;
   readonly leftAlone: number;
+  readonly disturbances: number;
   /** Requests to the store whose outcome their caller never learnt. */
   readonly unknownOutcomes: number;
   readonly rules: ReadonlyMap<string, number>;
@@ -88,6 +90,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   const upgrading = upgrades(cluster, new Chance(options.seed ^ 0x1f83d9ab));
   const restarts = restartsUnderPromise(cluster, new Chance(options.seed ^ 0x5be0cd19));
   const losses = lostDisks(cluster, new Chance(options.seed ^ 0x9b05688c));
+  const disturbing = disturbances(cluster, new Chance(options.seed ^ 0x428a2f98));
   if (options.leaderHangsMsMax !== undefined) watchHangs(cluster, options.leaderHangsMsMax);
   const events = {
     count: 0,
@@ -100,6 +103,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   upgrading.end();
   restarts.end();
   losses.end();
+  disturbing.end();
   injector.heal();
   const healedAtMs = cluster.agenda.nowMs;
   await untilWhole(cluster, healedAtMs + options.healingMs, events);
@@ -109,7 +113,14 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
 function optionsFor({ seed, isSoak, mutant }: RunRequest): Options {
   const chosen = isSoak === true ? soakOptionsOf(optionsOf(seed)) : optionsOf(seed);
   if (mutant !== undefined) return mutant.options?.(chosen) ?? chosen;
-  return withLostDisks(withRestarts(withUpgrades(withPauses(chosen))));
+  return withDefaultLease(withLostDisks(withRestarts(withUpgrades(withPauses(chosen)))));
+}
+
+/** In three seeds of five. In one of those, etcd has slow elections and grants longer leases than requested. */
+function withDefaultLease(options: Options): Options {
+  const choice = options.seed % 5;
+  if (choice >= 3) return options;
+  return { ...options, isLeaseDefault: true, ...(choice === 2 && { etcdElectionTimeoutMs: 5_000 }) };
 }
 
 /** In two seeds of eight, which have neither rare faults nor spells as a standby cluster. */

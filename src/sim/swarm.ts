@@ -16,6 +16,7 @@ export function optionsOf(seed: number): Options {
     isFailsafe: new Chance(seed ^ 0x51ed270b).happens(0.5),
     synchronousNodeCount: chance.integer(1, 2),
     leaderTtlMs: chance.oneOf(2000, 3000, 4000, 6000),
+    retryTimeoutMs: 5000,
     ...raceOptions(new Chance(seed ^ 0x51ed270b)),
     maximumLagBytes: chance.oneOf(1_048_576, 1_048_576, 2048),
     divergence: (seed & 2) === 0 ? 'keep' : 'hold',

@@ -14,6 +14,9 @@ import type { GuardPlace } from './start-guard.ts';
 type Question = { readonly op: 'arm'; readonly order: GuardOrder } | { readonly op: 'disarm' | 'state' };
 type TroubleReporter = (text: string, level: 'WARNING' | 'ERROR') => void;
 
+/** Without a program, the client only talks to a guard that is already running. */
+type ClientPlace = Omit<GuardPlace, 'program'> & { readonly program: string | undefined };
+
 const connectAgainMs = 20;
 /** A guard takes a tenth of a second to start; one that ends at once must not be started in a circle. */
 const startAgainMs = 2_000;
@@ -23,7 +26,7 @@ const unsentBytesMax = 16_384;
 
 /** Talks to this data directory's guard over one connection, and starts a guard where none answers. */
 export class GuardClient implements Guard {
-  readonly #place: GuardPlace;
+  readonly #place: ClientPlace;
   readonly #stateDirFd: number;
   readonly #onTrouble: TroubleReporter;
   readonly #waiting = new Map<number, (reply: Reply) => void>();
@@ -34,7 +37,7 @@ export class GuardClient implements Guard {
   /** What the guard has said that it enforces; undefined also while it is being told something else. */
   #inForce: GuardOrder | undefined;
 
-  constructor(place: GuardPlace, onTrouble: TroubleReporter) {
+  constructor(place: ClientPlace, onTrouble: TroubleReporter) {
     this.#place = place;
     this.#onTrouble = onTrouble;
     this.#stateDirFd = openStateDir(place.stateDir);
@@ -166,12 +169,13 @@ export class GuardClient implements Guard {
 
   #start(): void {
     const now = performance.now();
-    if (this.#isStarting || now - this.#startedAt < startAgainMs) return;
+    const { program } = this.#place;
+    if (program === undefined || this.#isStarting || now - this.#startedAt < startAgainMs) return;
     this.#startedAt = now;
     this.#isStarting = true;
     const report = (why: string): void =>
       this.#onTrouble(`the guard could not be started, so this member cannot become primary: ${why}`, 'ERROR');
-    startGuard(this.#place, report)
+    startGuard({ ...this.#place, program }, report)
       .catch((error: unknown) => report(String(error)))
       .finally(() => (this.#isStarting = false));
   }

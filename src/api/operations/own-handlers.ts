@@ -5,6 +5,7 @@ import { decodeEvents } from '../../core/layout/own-keys.ts';
 import { known } from '../../core/model/seen.ts';
 import { recoveryDocument } from '../status/recovery-document.ts';
 import type { Situation } from '../status/situation.ts';
+import { leaderLeaseMs } from '../../core/settings/leader-lease.ts';
 
 export async function postBootstrap(_: ApiRequest, { desk }: Office): Promise<Answer> {
   const outcome = await desk.bootstrap();
@@ -118,7 +119,7 @@ function timerFields({ observation, config }: Situation, nowMs: number): Readonl
     ttl_ms: config.ttlMs,
     loop_wait_ms: config.loopWaitMs,
     retry_timeout_ms: config.retryTimeoutMs,
-    leader_ttl_ms: config.leaderTtlMs,
+    leader_ttl_ms: leaderLeaseMs(config),
     health_timeout_ms: config.healthTimeoutMs,
     primary_start_timeout_ms: config.primaryStartTimeoutMs,
     lease_left_ms: lease.kind === 'held' ? Math.round(lease.deadlineMs - nowMs) : undefined,

@@ -4,7 +4,7 @@ import { countField, recordFromJson, textField } from '../../core/layout/fields.
 import type { Beat, BeatState } from '../../core/model/leader-signs.ts';
 
 const VERSION = 1;
-const STATES: readonly BeatState[] = ['leads', 'stopping', 'withheld'];
+const STATES: readonly BeatState[] = ['leads', 'stopping', 'resigns', 'withheld'];
 
 export function beatLine({ reign, state, renewMs }: Beat): string {
   return `${compactJson({ v: VERSION, reign, state, renewMs: Math.ceil(renewMs) })}\n`;

@@ -12,8 +12,8 @@ export const LIMITS = {
   silentLeaderMs: 750,
   /** Its machine's word that nothing runs there counts at once for so long; then the age of the lease tells more. */
   refusedMs: 1_000,
-  /** While it may be revoked a leader begins a renewal this often, so that an older one tells that it does not. */
-  revocableRenewMs: 1_000,
+  /** A leader renews this often: an outage then begins with most of the lease left, and an older renewal shows that the leader is gone. */
+  renewMs: 1_000,
   /** What a renewal may take over that. */
   renewalLateMs: 250,
   /** Only an answer of the store as young as this tells that a lease is overdue. */

@@ -12,7 +12,7 @@ import { VACANT_RULES } from './failover/rules-vacant.ts';
 import { LEADING_RULES } from './leader/rules-leading.ts';
 import { FENCE_RULES } from './lease/rules-fence.ts';
 import { OWN_KEY_RULES } from './lease/rules-own-key.ts';
-import { MAKE_WAY, SHORTEN_LEASE } from './lease/rules-upgrade.ts';
+import { MAKE_WAY, RESIZE_LEASE } from './lease/rules-upgrade.ts';
 import { WATCHDOG_REST_RULES, WATCHDOG_RULES } from './lease/rules-watchdog.ts';
 import { PAUSED_PRIMARY_RULES, PAUSED_REST_RULES } from './operator/rules-paused.ts';
 import { RESUME_RULES, FORGET_PAUSE_RULES } from './operator/rules-resume.ts';
@@ -53,7 +53,7 @@ const DEFINED: readonly Rule[] = [
   FENCE_RULES,
   OWN_KEY_RULES,
   MAKE_WAY,
-  SHORTEN_LEASE,
+  RESIZE_LEASE,
   WATCHDOG_REST_RULES,
   WATCHDOG_RULES,
   PAUSED_PRIMARY_RULES,

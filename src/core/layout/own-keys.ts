@@ -13,21 +13,25 @@ export function decodeReign(text: string): Decoded<ReignRecord | undefined> {
   if (name === undefined || timeline === undefined) return { value: undefined, why: 'no reign record' };
   const from = positionIn(record);
   const priority = record && numberIn(record, 'priority');
-  const upgradeTtlMs = record && countField(record, 'upgrade_ttl_ms');
+  const lease = record && {
+    grantedTtlMs: countField(record, 'upgrade_ttl_ms'),
+    requestedTtlMs: countField(record, 'requested_ttl_ms'),
+  };
   return {
-    value: { name, timeline, upgradeTtlMs, ...(from && { from }), ...(priority === undefined ? {} : { priority }) },
+    value: { name, timeline, ...lease, ...(from && { from }), ...(priority === undefined ? {} : { priority }) },
   };
 }
 
 /** Versions that do not know the position read the rest of it. */
-export function encodeReign({ name, timeline, from, priority, upgradeTtlMs }: ReignRecord): string {
+export function encodeReign({ name, timeline, from, priority, grantedTtlMs, requestedTtlMs }: ReignRecord): string {
   return compactJson({
     name,
     timeline,
     from_timeline: from?.timeline,
     from_lsn: from?.lsn,
     priority,
-    upgrade_ttl_ms: upgradeTtlMs,
+    upgrade_ttl_ms: grantedTtlMs,
+    requested_ttl_ms: requestedTtlMs,
   });
 }
 

@@ -140,8 +140,10 @@ export interface ReignRecord {
   /** How far the WAL of who took the key reached, and its priority then: why others did not. Absent in records of older versions. */
   readonly from?: WalPosition;
   readonly priority?: number;
-  /** The key is on a lease as long as this, while one agent makes way for the next. */
-  readonly upgradeTtlMs?: number | undefined;
+  /** The lease as etcd granted it. A successor waits this long. Stored as `upgrade_ttl_ms`, where version 0.1.0 reads it too. */
+  readonly grantedTtlMs?: number | undefined;
+  /** The lease as the leader requested it. Absent in records of version 0.1.0. */
+  readonly requestedTtlMs?: number | undefined;
 }
 
 /**

@@ -6,6 +6,8 @@ export type BeatState =
   | 'leads'
   /** It is about to stop or to restart PostgreSQL on purpose: what breaks off now is no failure. */
   | 'stopping'
+  /** It is unfit to lead and may be unable to stop PostgreSQL: it asks the synchronous standbys to replace it. */
+  | 'resigns'
   /** It does not renew now. */
   | 'withheld';
 
@@ -48,6 +50,8 @@ export interface LeaderSigns {
   readonly link: LinkState;
   /** What came of the newest question that was begun after a beat was overdue. */
   readonly postgres: { readonly kind: PostgresSign; readonly askedMs: number } | undefined;
+  /** When its PostgreSQL last answered such a probe. */
+  readonly postgresAnsweredMs?: number | undefined;
   readonly lease: LeaseAge | undefined;
 }
 

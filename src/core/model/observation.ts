@@ -59,6 +59,8 @@ export type LeaseState =
       readonly takenMs: number;
       /** Since when the deadline rests on the promises of all members in /failsafe, and not on the store. */
       readonly carriedSinceMs?: number | undefined;
+      /** When the first of the renewals that etcd has left unanswered was sent. */
+      readonly failingSinceMs?: number | undefined;
       /** The store has ended it while its deadline was ahead (docs/adr/0023). */
       readonly isEnded?: true;
       /** How far those members' WAL reached when they promised. */
@@ -160,6 +162,8 @@ export interface Observation {
   readonly leaderSigns?: LeaderSigns | undefined;
   readonly postgres: LocalPostgres;
   readonly lease: LeaseState;
+  /** The shortest lease that etcd grants; undefined: not measured yet. */
+  readonly etcdMinimumLeaseMs?: number | undefined;
   readonly guard: GuardView;
   readonly watchdog: WatchdogState;
   readonly job: RunningJob | undefined;

@@ -28,9 +28,8 @@ export interface TakeOver {
   readonly sync: SyncState | undefined;
   /** The timeline number claimed for this reign: above every number used or claimed before. */
   readonly timeline: number;
+  /** The lease to request. The term record stores it together with what etcd granted. */
   readonly leaderTtlMs: number;
-  /** Written to the reign record, so that others know for how long its holder may go on. */
-  readonly upgradeTtlMs?: number | undefined;
   /** Written to the reign record, so that others can tell why it was not them. */
   readonly from: WalPosition | undefined;
   readonly priority: number;
@@ -46,8 +45,10 @@ export interface TakeOver {
 export interface FailsafeCall {
   /** All of them must agree. */
   readonly members: readonly FailsafePeer[];
-  /** What each is asked to promise, from its receipt. */
+  /** The length of a grant, from its receipt. The lease deadline is counted from this. */
   readonly promiseMs: number;
+  /** A longer grant to ask for, so that an armed watchdog can be fed; absent: `promiseMs`. */
+  readonly watchdogPromiseMs?: number;
   readonly connUrl: string;
   readonly apiUrl: string;
   readonly slots: Readonly<Record<string, Lsn>>;
@@ -85,7 +86,7 @@ export type Step =
       readonly reign: number;
       readonly leaseId: string;
       readonly deadlineMs: number;
-      /** As configured; the first renewal tells what was granted. */
+      /** The lease is never counted as longer than this, whatever a renewal reports. */
       readonly ttlMs: number;
       /** As in a take-over. */
       readonly unguarded: boolean;
@@ -159,6 +160,8 @@ export type Step =
   | { readonly kind: 'tendLogicalSlots'; readonly work: readonly LogicalSlotWork[] }
   | { readonly kind: 'startJob'; readonly job: Job; readonly deadlineMs: number }
   | { readonly kind: 'cancelJob'; readonly why: string }
+  /** Treats the lease as lost before its deadline, which fences PostgreSQL. */
+  | { readonly kind: 'abandonLease'; readonly why: string }
   /** SIGKILL of the whole server, now, whatever job runs (it is cancelled). */
   | { readonly kind: 'fence'; readonly why: string }
   /** PostgreSQL is down or a standby: the guard stands down, and a lost lease is forgotten (`none` in the next observation). */

@@ -1,11 +1,16 @@
-/** The times of one try to renew a leader lease: its holder keeps to them, and whoever suspects the holder counts on that. */
+/** The timing of one try to renew the leader lease. Standbys that suspect the leader rely on it too. */
 export interface RenewalTry {
-  /** For each of a renewal's two requests, so that two tries fit before the deadline. */
+  /** Timeout for each of a renewal's two requests. */
   readonly requestMs: number;
-  /** Between a failed try and the next. */
+  /** Pause between a failed try and the next. */
   readonly pauseMs: number;
 }
 
+/** Up to this length the timing scales with the lease, so that two tries fit before the deadline. */
+const SCALED_MS_MAX = 6_000;
+/** A live leader with a longer lease still renews within 600 ms after an etcd election. That is how standbys tell it from a dead one. */
+const QUICK: RenewalTry = { requestMs: 500, pauseMs: 100 };
+
 export function renewalTry(ttlMs: number): RenewalTry {
-  return { requestMs: ttlMs / 6, pauseMs: ttlMs / 30 };
+  return ttlMs > SCALED_MS_MAX ? QUICK : { requestMs: ttlMs / 6, pauseMs: ttlMs / 30 };
 }

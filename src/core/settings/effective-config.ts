@@ -23,6 +23,7 @@ export type LocalOverrides = {
 
 /** The shared configuration as it holds on this member: what the local file sets replaces the shared value whole. */
 export function effectiveConfig(dynamic: DynamicConfig, local: LocalOverrides): DynamicConfig {
+  const leaderTtlMs = local.leaderTtlMs ?? dynamic.leaderTtlMs;
   return changed(dynamic, {
     usePgRewind: local.usePgRewind ?? dynamic.usePgRewind,
     parameters: local.parameters ?? dynamic.parameters,
@@ -33,7 +34,7 @@ export function effectiveConfig(dynamic: DynamicConfig, local: LocalOverrides): 
     removeDataDirectoryOnDivergedTimelines:
       local.removeDataDirectoryOnDivergedTimelines ?? dynamic.removeDataDirectoryOnDivergedTimelines,
     // The file of one member cannot know what the cluster's ttl is by now.
-    leaderTtlMs: Math.min(local.leaderTtlMs ?? dynamic.leaderTtlMs, leaderTtlMsMax(dynamic.ttlMs)),
+    leaderTtlMs: leaderTtlMs && Math.min(leaderTtlMs, leaderTtlMsMax(dynamic.ttlMs)),
     healthTimeoutMs: local.healthTimeoutMs ?? dynamic.healthTimeoutMs,
     divergence: local.divergence ?? dynamic.divergence,
   });

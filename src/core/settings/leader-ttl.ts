@@ -1,50 +1,45 @@
+// The setting `kornak.leader_ttl`. Without it, leader-lease.ts chooses the length of the lease.
 import type { Setting } from './declaration.ts';
+import { OUTLASTS_ELECTION_MS } from './leader-lease.ts';
 import { durationMsFromText } from './quantity.ts';
 import { note, type SettingReader, valueOf } from './read-settings.ts';
 
-/**
- * Two tries at a renewal must fit before the deadline: a third of the lease until it is due, two tries of a sixth each with a
- * pause, and the deadline itself a sixth and the time of a kill before the end. From 2 s on they do; etcd grants no less either.
- */
+/** The shortest lease that etcd grants, and the shortest in which two tries at a renewal fit before the deadline. */
 export const LEADER_TTL_MS_MIN = 2_000;
-/** An etcd election takes up to 2.9 s: what is left of the lease when a renewal is due must outlast it. */
-const OUTLASTS_ELECTION_MS = 6_000;
-const WITH_FAILSAFE_MS = 3_000;
 
-/** A watchdog with the timeout `ttl - safety_margin` needs a lease half as long again; nothing needs a longer one. */
+/** An explicit lease caps the watchdog timeout at two thirds of its length, so `ttl - safety_margin` needs up to 1.5 * ttl. */
 const OF_TTL = 1.5;
 
-/** The settings that the leader lease depends on. They are declared above it in dynamic-settings.ts. */
+/** The settings that the check depends on. They are declared above it in dynamic-settings.ts. */
 type Earlier = {
   readonly failsafeMode: boolean;
   readonly ttlMs: number;
 };
 
-export const LEADER_TTL: Setting<number, Earlier> = {
+export const LEADER_TTL: Setting<number | undefined, Earlier> = {
   key: 'kornak.leader_ttl',
   types: ['duration'],
   unit: 's',
-  default: OUTLASTS_ELECTION_MS / 1000,
   min: LEADER_TTL_MS_MIN / 1000,
-  description: 'Lifetime of the leader lease, at most 1.5 * ttl. With failsafe_mode the default is 3.',
+  description:
+    'Lifetime of the leader lease, at most 1.5 * ttl. If unset, it is ttl in synchronous mode or with a watchdog, 6 with failsafe_mode, and otherwise long enough for retry_timeout.',
   read: readLeaderTtlMs,
 };
 
-/** The longest that may be used beside that `ttl`. */
+/** The longest value allowed with this `ttl`. */
 export function leaderTtlMsMax(ttlMs: number): number {
   return ttlMs * OF_TTL;
 }
 
-/** `kornak.leader_ttl`, by default what fits the mode. One that cannot work rejects the whole document. */
-function readLeaderTtlMs(reader: SettingReader, key: string, { failsafeMode, ttlMs }: Earlier): number {
-  const fallbackMs = failsafeMode ? WITH_FAILSAFE_MS : OUTLASTS_ELECTION_MS;
+/** A value that cannot work rejects the whole document. */
+function readLeaderTtlMs(reader: SettingReader, key: string, { failsafeMode, ttlMs }: Earlier): number | undefined {
   const value = valueOf(reader, key);
-  if (value === undefined || value === null) return fallbackMs;
+  if (value === undefined || value === null) return undefined;
   const ms = durationMsFromText(value);
   const problem = ms === undefined ? 'must be seconds or a duration such as 2500ms or 5s' : leaderTtlProblem(ms, ttlMs);
   if (ms === undefined || problem !== undefined) {
     note(reader, key, problem ?? '', 'rejects');
-    return fallbackMs;
+    return undefined;
   }
   if (!failsafeMode && ms < OUTLASTS_ELECTION_MS)
     note(reader, key, 'an election of etcd (up to 2.9 s) can outlast it and end the lead: set failsafe_mode, or 6 s');
@@ -53,7 +48,7 @@ function readLeaderTtlMs(reader: SettingReader, key: string, { failsafeMode, ttl
   return ms;
 }
 
-/** Why it cannot be used beside that `ttl`. */
+/** Why the value cannot be used with this `ttl`. */
 export function leaderTtlProblem(ms: number, ttlMs: number): string | undefined {
   if (ms < LEADER_TTL_MS_MIN)
     return `must be at least ${LEADER_TTL_MS_MIN / 1000} s, so that two tries at a renewal fit into it`;

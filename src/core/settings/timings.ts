@@ -21,7 +21,7 @@ export const TIMINGS = {
     key: 'retry_timeout',
     default: 10,
     min: 3,
-    description: 'Only limits loop_wait. kornak.leader_ttl and failsafe_mode determine how long etcd may be down.',
+    description: 'An etcd outage shorter than this does not stop the primary, unless kornak.leader_ttl is set.',
   }),
 };
 

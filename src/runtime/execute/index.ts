@@ -13,7 +13,7 @@ import {
 } from './cluster-keys.ts';
 import type { Hands, Perform, StepOf, StepOutcome } from './hands.ts';
 import { armGuard, clearUnguarded, markUnguarded, notePause, standDown } from './maintenance.ts';
-import { adoptKey, disarmGuard, fence, releaseKey } from './leadership.ts';
+import { abandonLease, adoptKey, disarmGuard, fence, releaseKey } from './leadership.ts';
 import {
   advanceSlots,
   applySettings,
@@ -40,6 +40,7 @@ const PERFORM: { readonly [K in StepKind]: Perform<K> } = {
   moveKey,
   adoptKey,
   releaseKey,
+  abandonLease,
   markUnguarded,
   standDown,
   armGuard,

@@ -58,6 +58,11 @@ function isStillOurs(reign: number, { keys, mirror, self }: Hands): boolean {
   return key?.value === self.name && key.modRevision === reign;
 }
 
+export const abandonLease: Perform<'abandonLease'> = ({ why }, { keeper }) => {
+  keeper.lose(why);
+  return Promise.resolve(DONE);
+};
+
 export const disarmGuard: Perform<'disarmGuard'> = async (_step, { guard, keeper }) => {
   const answer = await guard.disarm(BUDGETS.guard);
   if (answer.kind === 'unanswered') return notDone(`the guard does not answer: ${answer.why}`);

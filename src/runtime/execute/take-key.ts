@@ -39,7 +39,7 @@ async function putKey(takeOver: TakeOver, lease: Granted, hands: Hands): Promise
     await revoke(lease.leaseId, 0, hands);
     return notDone('a promise not to lead runs');
   }
-  const writes = writesOf(takeOver, lease.leaseId, hands);
+  const writes = writesOf(takeOver, lease, hands);
   const commit = () => hands.transactor.commit(comparesOf(takeOver, hands), writes, budgetOf(takeOver));
   const outcome = await commit();
   if (outcome.kind === 'done') return reignBegins(takeOver, outcome.revision, lease, hands);
@@ -84,11 +84,11 @@ function markOf({ lastLeaderMark }: TakeOver): readonly { readonly name: string;
   return lastLeaderMark === undefined ? [] : [lastLeaderMark];
 }
 
-function writesOf(takeOver: TakeOver, leaseId: LeaseId, hands: Hands): readonly Write[] {
+function writesOf(takeOver: TakeOver, { leaseId, ttlMs }: Granted, hands: Hands): readonly Write[] {
   const { keys, self } = hands;
   const writes: Write[] = [
     { kind: 'put', key: keys.leader, value: self.name, leaseId },
-    { kind: 'put', key: keys.reign, value: encodeReign(reignRecord(takeOver, self.name)) },
+    { kind: 'put', key: keys.reign, value: encodeReign(reignRecord(takeOver, self.name, ttlMs)) },
   ];
   if (takeOver.sync !== undefined) writes.push({ kind: 'put', key: keys.sync, value: encodeSync(takeOver.sync) });
   if (takeOver.goesOn !== true && fulfils(hands))
@@ -97,8 +97,12 @@ function writesOf(takeOver: TakeOver, leaseId: LeaseId, hands: Hands): readonly 
   return writes;
 }
 
-function reignRecord({ timeline, from, priority, upgradeTtlMs }: TakeOver, name: string): ReignRecord {
-  return { name, timeline, ...(from && { from }), priority, upgradeTtlMs };
+function reignRecord(
+  { timeline, from, priority, leaderTtlMs }: TakeOver,
+  name: string,
+  grantedTtlMs: number,
+): ReignRecord {
+  return { name, timeline, ...(from && { from }), priority, grantedTtlMs, requestedTtlMs: leaderTtlMs };
 }
 
 /** Our leading is what the request asked for. The transaction compares that it is still the same one. */

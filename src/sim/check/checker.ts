@@ -38,6 +38,8 @@ export interface Tally {
   excusedAfterThaw: number;
   /** Writes of a primary whose agent and guard were both stopped. */
   leftAlone: number;
+  /** Disturbances that the primary had to survive (A3). */
+  disturbances: number;
 }
 
 /** Holds every event against the invariants of safety.md. The first that does not hold ends the run. */
@@ -49,6 +51,7 @@ export class Checker implements Witness {
     lostAsynchronously: 0,
     excusedAfterThaw: 0,
     leftAlone: 0,
+    disturbances: 0,
   };
   private readonly agenda: Agenda;
   private readonly ledger: () => Ledger;

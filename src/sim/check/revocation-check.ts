@@ -94,7 +94,8 @@ export class RevocationCheck {
 
 function serves({ host, machine }: SimMember): boolean {
   const { server } = host;
-  if (server === undefined || !machine.up || machine.frozen) return false;
+  // A leader on a failing disk may ask to be replaced while its PostgreSQL still answers.
+  if (server === undefined || !machine.up || machine.frozen || host.disk.fault !== undefined) return false;
   return (
     server.role === 'primary' && server.phase === 'up' && server.deafSinceMs === undefined && server.process.canRun()
   );

@@ -262,7 +262,7 @@ function selfOf(cluster: ClusterContext, member: SimMember): Self {
     initialConfig: {
       ttl: 20,
       loop_wait: options.loopWaitMs / 1000,
-      retry_timeout: 5,
+      retry_timeout: options.retryTimeoutMs / 1000,
       maximum_lag_on_failover: options.maximumLagBytes,
       primary_start_timeout: options.primaryStartTimeoutMs / 1000,
       primary_race_backoff: options.primaryRaceBackoffMs / 1000,
@@ -274,7 +274,10 @@ function selfOf(cluster: ClusterContext, member: SimMember): Self {
       failsafe_mode: options.isFailsafe,
       member_slots_ttl: options.memberSlotsTtlS,
       slots: options.permanentSlots,
-      kornak: { leader_ttl: options.leaderTtlMs / 1000, divergence: options.divergence },
+      kornak: {
+        ...(options.isLeaseDefault !== true && { leader_ttl: options.leaderTtlMs / 1000 }),
+        divergence: options.divergence,
+      },
       postgresql: { use_pg_rewind: true, use_slots: true },
     },
   };

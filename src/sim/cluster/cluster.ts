@@ -93,6 +93,7 @@ export class Cluster implements ClusterContext {
       this.checker.checkElectable('/sync or a key changed');
       for (const event of change.events) this.trace.note('store', () => `${change.revision} ${storedText(event)}`);
     });
+    this.store.state.electionTimeoutMs = options.etcdElectionTimeoutMs ?? this.store.state.electionTimeoutMs;
     const hosts = new Map<string, PgHost>();
     this.ledger = new Ledger(this.keys, this.store.state.leases, (name) =>
       Math.min(hosts.get(name)?.machine.clockRate ?? 1, options.fenceClockRateMax ?? Number.POSITIVE_INFINITY),

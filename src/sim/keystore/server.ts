@@ -58,7 +58,7 @@ export class StoreServer {
 
   elect(): void {
     const number = ++this.electionNumber;
-    const lengthMs = this.chance.between(1400, 2900);
+    const lengthMs = this.chance.between(1400, 2900) * (this.state.electionTimeoutMs / 1000);
     this.mode = 'electing';
     this.trace.note('store', () => `election, ${Math.round(lengthMs)} ms`);
     this.agenda.after(lengthMs, () => {

@@ -1,9 +1,5 @@
 import type { Compare, KeyValue, LeaseId, Op, Revision, Txn, WatchEvent } from '../../ports/store.ts';
 
-const ELECTION_TIMEOUT_MS = 1000;
-/** Shortest life that etcd grants with stock election settings. */
-const TTL_MS_MIN = 2000;
-
 export interface Lease {
   readonly id: LeaseId;
   readonly ttlMs: number;
@@ -36,6 +32,8 @@ export class StoreState {
   readonly changes: Change[] = [];
   revision: Revision = 1;
   compactedAt: Revision = 0;
+  /** etcd grants no lease shorter than 1.5 times this. */
+  electionTimeoutMs = 1000;
   private leaseNumber = 0x7e1000;
   private readonly onChange: (change: Change) => void;
 
@@ -61,7 +59,7 @@ export class StoreState {
   }
 
   grant(ttlMs: number, nowMs: number): Lease {
-    const granted = Math.max(TTL_MS_MIN, Math.ceil(ttlMs / 1000) * 1000);
+    const granted = Math.ceil(Math.max(ttlMs, 1.5 * this.electionTimeoutMs) / 1000) * 1000;
     const lease: Lease = { id: String(this.leaseNumber++), ttlMs: granted, endsAtMs: nowMs + granted, keys: new Set() };
     this.leases.set(lease.id, lease);
     return lease;
@@ -85,7 +83,7 @@ export class StoreState {
 
   /** A store leader newly elected gives every lease its whole life again, and an election timeout on top. */
   rearm(nowMs: number): void {
-    for (const lease of this.leases.values()) lease.endsAtMs = nowMs + lease.ttlMs + ELECTION_TIMEOUT_MS;
+    for (const lease of this.leases.values()) lease.endsAtMs = nowMs + lease.ttlMs + this.electionTimeoutMs;
   }
 
   private commit(txn: Txn | undefined, change: (revision: Revision, events: WatchEvent[]) => void): void {

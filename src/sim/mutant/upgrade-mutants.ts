@@ -6,7 +6,7 @@ import type { Mutant } from './mutant.ts';
 function unaware(observation: Observation): Observation {
   const { cluster, vacancy } = observation;
   if (cluster.kind !== 'seen' || cluster.value.reign.value === undefined || vacancy === undefined) return observation;
-  const reign = { ...cluster.value.reign, value: { ...cluster.value.reign.value, upgradeTtlMs: undefined } };
+  const reign = { ...cluster.value.reign, value: { ...cluster.value.reign.value, grantedTtlMs: undefined } };
   return {
     ...observation,
     cluster: { ...cluster, value: { ...cluster.value, reign } },

@@ -364,12 +364,6 @@ test('U10: leads on while the members carry the lead', () => {
 });
 
 describe('the defaults', () => {
-  test('the lease is shorter where failsafe mode bridges what it is too short for', () => {
-    expect(config({ failsafe_mode: true }).leaderTtlMs).toBe(3_000);
-    expect(config({}).leaderTtlMs).toBe(6_000);
-    expect(config({ failsafe_mode: true, kornak: { leader_ttl: 2 } }).leaderTtlMs).toBe(2_000);
-  });
-
   const born = {
     initialize: { value: '', revision: 3 },
     bootstrapper: 'a',

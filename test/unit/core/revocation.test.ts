@@ -541,10 +541,12 @@ describe('the leader', () => {
     expect(leading({ postgres: { ...primary(), sql } }).plan.verdict).toMatchObject({ everyMs: 1_000 });
   });
 
-  test('else at its own pace', () => {
-    const unsynced = { ...cluster, sync: { value: syncOf(undefined), revision: 0 } };
+  test('else at the pace of an explicit leader_ttl', () => {
+    const explicit = { ...cluster, config: configKey({ kornak: { leader_ttl: 6 } }) };
+    expect(leading({}, explicit).plan.verdict).toMatchObject({ everyMs: 1_000 });
+    const unsynced = { ...explicit, sync: { value: syncOf(undefined), revision: 0 } };
     expect(leading({}, unsynced).plan.verdict).toEqual({ kind: 'renew' });
-    const old = { ...cluster, members: [member('b'), member('c')] };
+    const old = { ...explicit, members: [member('b'), member('c')] };
     expect(leading({}, old).plan.verdict).toEqual({ kind: 'renew' });
   });
 
@@ -568,5 +570,39 @@ describe('the leader', () => {
     const decision = leading({ requests: [{ kind: 'restart', id: 1, wish: {} }] });
     expect(decision.plan.steps).toMatchObject([{ kind: 'startJob', job: { kind: 'restart' } }]);
     expect(decision.plan.pulse).toBe('stopping');
+  });
+});
+
+describe('under a long lease', () => {
+  const receiver = { status: 'streaming', lastMessageAgeMs: 20_000 };
+  const ruleOf = (leaderSigns, cluster = led()) =>
+    decide(observation({ cluster, leaderSigns, postgres: standby({ receiverRuns: true, receiver }) }), memory()).rule;
+  const agentDown = (postgresAnsweredMs) =>
+    silent({ link: 'refused', beat: { atMs: NOW_MS - 15_000, renewMs: 1_000 }, postgresAnsweredMs });
+
+  test('an idle primary whose agent is down is not replaced for one missed probe', () => {
+    expect(ruleOf(agentDown(NOW_MS - 1_600))).not.toBe('V10');
+  });
+
+  test('but it is after health_timeout without an answer', () => {
+    expect(ruleOf(agentDown(NOW_MS - 5_100))).toBe('V10');
+  });
+
+  test('a leader that resigns is replaced although its PostgreSQL answers', () => {
+    const alive = { postgres: { kind: 'answers', askedMs: NOW_MS }, lease: undefined };
+    const stopping = led({ members: [voter('a'), leaderOf({ state: 'stop failed' }), voter('c')] });
+    expect(ruleOf(silent({ ...alive, said: 'resigns' }), stopping)).toBe('V10');
+    expect(ruleOf(silent({ ...alive, said: 'withheld' }), stopping)).not.toBe('V10');
+  });
+
+  test('a leader resigns while it cannot kill a PostgreSQL on a stalled disk', () => {
+    const cluster = view({ leader: leaderKey('a') });
+    const yielding = { kind: 'stalled', why: 'pg_wal does not answer', reign: 10 };
+    const { plan } = decide(observation({ cluster, postgres: primary(), lease: held() }), memory({ yielding }));
+    expect([plan.pulse, plan.verdict.kind]).toEqual(['resigns', 'withhold']);
+  });
+
+  test('a lease left alone after an etcd election counts as not renewed as soon as a short one', () => {
+    expect(ruleOf(rearmed({ grantedMs: 30_000, sinceMs: NOW_MS - 700 }))).toBe('V10');
   });
 });

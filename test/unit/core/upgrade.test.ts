@@ -18,15 +18,17 @@ import { decided, SERVING } from '../../support/failsafe-decisions.ts';
 const requests = [{ kind: 'upgrade', id: 1 }] as const;
 const leading = { cluster: view({ leader: leaderKey('a') }), postgres: primary(), lease: held() };
 const watched = { ...observation().self, watchdog: { mode: 'automatic', safetyMarginS: 5 } } as const;
-const longReign = (name: string) => ({ value: { name, timeline: 1, upgradeTtlMs: 30_000 }, revision: 10 });
+const longReign = (name: string) => ({ value: { name, timeline: 1, grantedTtlMs: 30_000 }, revision: 10 });
 
 describe('an agent that is asked to make way', () => {
   test('moves the key that it holds to a lease of ttl, and only then ends', () => {
     expect(decided({ ...leading, requests }, SERVING).plan.steps).toMatchObject([
-      { kind: 'moveKey', takeOver: { revokes: 10, leaderTtlMs: 30_000, upgradeTtlMs: 30_000, sync: undefined } },
+      { kind: 'moveKey', takeOver: { revokes: 10, leaderTtlMs: 30_000, sync: undefined } },
     ]);
     const cluster = view({ leader: leaderKey('a'), reign: longReign('a') });
-    expect(decided({ ...leading, cluster, requests }, SERVING).plan.steps).toMatchObject([{ kind: 'exit', code: 75 }]);
+    expect(
+      decided({ ...leading, lease: { ...held(), ttlMs: 30_000 }, cluster, requests }, SERVING).plan.steps,
+    ).toMatchObject([{ kind: 'exit', code: 75 }]);
   });
 
   test('ends at once beside a standby, and stops nothing', () => {
@@ -49,10 +51,10 @@ describe('an agent that is asked to make way', () => {
 });
 
 describe('the longer lease', () => {
-  test('is given up by the next agent for one of leader_ttl', () => {
+  test('is given up by the next agent for the usual one', () => {
     const cluster = view({ leader: leaderKey('a'), reign: longReign('a') });
-    expect(decided({ ...leading, cluster }, SERVING).plan.steps).toMatchObject([
-      { kind: 'moveKey', takeOver: { revokes: 10, leaderTtlMs: 6_000, upgradeTtlMs: undefined } },
+    expect(decided({ ...leading, cluster, etcdMinimumLeaseMs: 2_000 }, SERVING).plan.steps).toMatchObject([
+      { kind: 'moveKey', takeOver: { revokes: 10, leaderTtlMs: 17_000 } },
     ]);
   });
 

@@ -33,21 +33,27 @@ const kinds = (made: ReturnType<typeof decide>): readonly string[] => made.plan.
 
 describe('the timeout', () => {
   test.each([
-    [{ ttlMs: 21_000, leaderTtlMs: 24_000, safetyMarginS: 5 }, 16],
-    [{ ttlMs: 20_000, leaderTtlMs: 24_000, safetyMarginS: 5 }, 15],
-    [{ ttlMs: 30_000, leaderTtlMs: 60_000, safetyMarginS: 5 }, 25],
-    [{ ttlMs: 30_000, leaderTtlMs: 60_000, safetyMarginS: -1 }, 15],
-    [{ ttlMs: 30_000, leaderTtlMs: 6_000, safetyMarginS: 5 }, 4],
-    [{ ttlMs: 30_000, leaderTtlMs: 3_000, safetyMarginS: 5 }, 2],
+    [{ ttlMs: 21_000, leaseMs: 24_000, isLeaseExplicit: true, safetyMarginS: 5 }, 16],
+    [{ ttlMs: 20_000, leaseMs: 24_000, isLeaseExplicit: true, safetyMarginS: 5 }, 15],
+    [{ ttlMs: 30_000, leaseMs: 60_000, isLeaseExplicit: true, safetyMarginS: 5 }, 25],
+    [{ ttlMs: 30_000, leaseMs: 60_000, isLeaseExplicit: true, safetyMarginS: -1 }, 15],
+    [{ ttlMs: 30_000, leaseMs: 6_000, isLeaseExplicit: true, safetyMarginS: 5 }, 4],
+    [{ ttlMs: 30_000, leaseMs: 3_000, isLeaseExplicit: true, safetyMarginS: 5 }, 2],
+    [{ ttlMs: 30_000, leaseMs: 30_000, isLeaseExplicit: false, safetyMarginS: 5 }, 25],
+    [{ ttlMs: 90_000, leaseMs: 90_000, isLeaseExplicit: false, safetyMarginS: 5 }, 85],
+    [{ ttlMs: 30_000, leaseMs: 30_000, isLeaseExplicit: false, safetyMarginS: 0 }, 28],
+    [{ ttlMs: 30_000, leaseMs: 30_000, isLeaseExplicit: true, safetyMarginS: 5 }, 20],
   ])('%j is %i s', (timings, timeoutS) => {
     expect(watchdogTimeout(timings)).toEqual({ kind: 'fits', timeoutS });
     // Armed at the latest moment that is allowed, it fires before the lease can be anybody else's.
-    expect(timeoutS * 1000).toBeLessThanOrEqual(resetByMs(0, timings.leaderTtlMs));
+    const resetMs = resetByMs(0, timings.leaseMs, timeoutS * 1000);
+    expect(timeoutS * 1000).toBeLessThan(resetMs);
+    expect(resetMs).toBeLessThan(timings.leaseMs);
   });
 
   test.each([
-    [{ ttlMs: 30_000, leaderTtlMs: 2_000, safetyMarginS: 5 }, /too short/],
-    [{ ttlMs: 20_000, leaderTtlMs: 6_000, safetyMarginS: 20 }, /leaves nothing/],
+    [{ ttlMs: 30_000, leaseMs: 2_000, isLeaseExplicit: true, safetyMarginS: 5 }, /too short/],
+    [{ ttlMs: 20_000, leaseMs: 6_000, isLeaseExplicit: true, safetyMarginS: 20 }, /leaves nothing/],
   ])('%j cannot be had', (timings, why) => {
     const made = watchdogTimeout(timings);
     expect(made.kind === 'unfit' && why.test(made.why)).toBe(true);

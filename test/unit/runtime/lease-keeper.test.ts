@@ -241,7 +241,7 @@ test('an adopted lease is renewed as soon as the core says so', async () => {
 
 test('one that is shorter than the setting says waits for no answer beyond its deadline', async () => {
   const start = await takeKey(store, 3_000);
-  keeper.adopt({ ...start, ttlMs: 60_000, deadlineMs: clock.nowMs + 1_500 });
+  keeper.adopt({ ...start, ttlMs: 60_000, deadlineMs: clock.nowMs + 300 });
   const budgets: number[] = [];
   const keepAlive = store.keepAlive.bind(store);
   store.keepAlive = (leaseId: string, budget?: { readonly budgetMs: number }) => {
@@ -250,7 +250,29 @@ test('one that is shorter than the setting says waits for no answer beyond its d
   };
   say('renew');
   await clock.advance(0);
-  expect(budgets).toEqual([1_500]);
+  expect(budgets).toEqual([300]);
+});
+
+test('a long lease is retried quickly through an etcd election, then patiently in case etcd is slow', async () => {
+  await keeper.begin(await takeKey(store, 30_000));
+  const budgets = [];
+  store.keepAlive = (_, { budgetMs }) => {
+    budgets.push(budgetMs);
+    return new Promise((resolve) => clock.after(budgetMs, () => resolve({ kind: 'unanswered', why: 'slow' })));
+  };
+  keeper.judge({ kind: 'renew', everyMs: 1_000 }, clock.nowMs);
+  const firstMs = clock.nowMs + 1_000;
+  await clock.advance(6_000);
+  expect(budgets).toEqual([500, 500, 500, 500, 500, 500, 5_000]);
+  expect(keeper.state()).toMatchObject({ failingSinceMs: firstMs });
+});
+
+test('a renewal that reports a longer lease than was recorded does not move the deadline further', async () => {
+  const { leaseId } = await lead();
+  store.leases.get(leaseId).ttlMs = 15_000;
+  say('renew');
+  await clock.advance(2_000);
+  expect(armedUntilMs()).toBe(deadlineMs(clock.nowMs, TTL_MS));
 });
 
 test.each<{ name: string; spoil: () => void; confirmed: boolean }>([

@@ -71,7 +71,7 @@ test('the key, the reign record and the claim are one write, under the guard', a
   expect(await take()).toBeUndefined();
   expect(leader()).toBe('ada');
   expect(store.keys.get(keys.reign)).toMatchObject({
-    value: '{"name":"ada","timeline":7,"priority":1}',
+    value: '{"name":"ada","timeline":7,"priority":1,"upgrade_ttl_ms":6000,"requested_ttl_ms":6000}',
     modRevision: store.keys.get(keys.leader)?.modRevision,
   });
   expect(hands.keeper.state()).toMatchObject({ kind: 'held', reign: store.keys.get(keys.leader)?.modRevision });

@@ -2,12 +2,15 @@ import type { PeerAddress } from '../../model/plan.ts';
 import type { Context, Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { standbysToAsk } from './rules-crash.ts';
+import { votersToAsk } from '../lease/isolation.ts';
 
 /**
  * Whom to ask now what it is. Answers are to be there before they are needed: from the moment on at which the stream from the
  * leader breaks, and not only once its key is gone.
  */
 export function peersToAsk(ctx: Context, ruling: Ruling): readonly PeerAddress[] {
+  const voters = votersToAsk(ctx);
+  if (voters.length > 0) return voters;
   const named = ruling.probe ?? standbysToAsk(ctx);
   const others = named.length === 0 && mayMatter(ctx) ? (ctx.view?.members ?? []).map((member) => member.name) : named;
   return others.flatMap((name) => {

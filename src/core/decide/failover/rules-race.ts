@@ -13,6 +13,8 @@ import { failsafeListed } from '../failsafe/failsafe.ts';
 import { LIMITS } from '../limits.ts';
 import { takeOverOf } from './take-over.ts';
 import { formerLeader, positionOf, vacant, type Vacant } from './vacant.ts';
+import { shortLeaseMs } from '../../settings/leader-lease.ts';
+import { lastLeaseMs } from '../lease/lease-length.ts';
 
 function mayBeAlive({ obs }: Context, { view, suspicion }: Vacant): boolean {
   // That no WAL arrives is among what a leader is suspected for.
@@ -185,7 +187,8 @@ function resultOf(ctx: Context, it: Vacant): ElectionResult {
 
 /** Who comes back after an outage waits out a deadline first. */
 function betterWaitMs(ctx: Context, it: Vacant): number {
-  return sawTheEnd(ctx, it) ? LIMITS.betterWaitMs : LIMITS.betterWaitMs + ctx.config.leaderTtlMs;
+  const startWaitMs = unionOf(it.view).length > 0 ? shortLeaseMs(ctx.config) : lastLeaseMs(ctx, it.view);
+  return sawTheEnd(ctx, it) ? LIMITS.betterWaitMs : LIMITS.betterWaitMs + startWaitMs;
 }
 
 function awaitPledges(ctx: Context): Ruling | undefined {

@@ -16,6 +16,7 @@ import { isSystemId } from '../bootstrap/rules-identity.ts';
 import { watchdogLacks } from '../lease/rules-watchdog.ts';
 import { positionOf, vacant, type Vacant } from './vacant.ts';
 import { betterOff, storageBarsStart, unfitOf } from '../server/unfit.ts';
+import { lastLeaseMs } from '../lease/lease-length.ts';
 
 /** A lease that nobody had reason to watch may have run out as well; pledges make that no matter. */
 const MANNER = { released: ': released', expired: ': its lease ran out', vanished: '' } as const;
@@ -104,15 +105,11 @@ function unreadableSync(ctx: Context): Ruling | undefined {
   };
 }
 
-function lastTtlMs({ config }: Context, { reign }: ClusterView): number {
-  return Math.max(config.leaderTtlMs, reign.value?.upgradeTtlMs ?? 0);
-}
-
 /** How long the leader that went may still be inside its deadline, as far as can be told. */
 function deadlineAheadMs(ctx: Context, it: Vacant): number {
   const { vacancy } = ctx.obs;
   if (ledLast(ctx.me, it.view)) return 0;
-  const ttlMs = lastTtlMs(ctx, it.view);
+  const ttlMs = lastLeaseMs(ctx, it.view);
   if (vacancy === undefined) return it.sinceMs + ttlMs - ctx.nowMs;
   const { manner, previous, sinceMs } = vacancy;
   // Of a later reign than the one that was watched nothing is known, but that it was.

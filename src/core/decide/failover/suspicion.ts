@@ -83,6 +83,23 @@ function isLong(silentMs: number, isCut: boolean): boolean {
   return isCut || silentMs >= LIMITS.silentLeaderMs;
 }
 
+/**
+ * The leader's host is up, because it refuses connections to the agent, and its PostgreSQL still streams. An idle primary sends
+ * nothing and a busy one may miss a probe, so it gets the same `health_timeout` that its own agent would give it.
+ */
+function isOnlyAgentDown({ standby, nowMs, config }: Context, signs: LeaderSigns, heardMs: number): boolean {
+  if (signs.link !== 'refused' || standby === undefined || !isStreaming(standby)) return false;
+  return nowMs - Math.max(heardMs, signs.postgresAnsweredMs ?? heardMs) < config.healthTimeoutMs;
+}
+
+/** The leader asks to be replaced. Its PostgreSQL may still answer, for example on a stalled disk. */
+function resignation({ obs, mem, nowMs }: Context, { leader }: Revocable): Suspicion | undefined {
+  if (obs.leaderSigns?.reign !== leader.reign || obs.leaderSigns.said !== 'resigns') return undefined;
+  if (mem.suspicion?.reign === leader.reign) return mem.suspicion;
+  const why = `${leader.name} is unfit to lead and asks to be replaced`;
+  return { leader: leader.name, reign: leader.reign, sinceMs: nowMs, heardMs: nowMs, isAtOnce: false, why };
+}
+
 /** Why the leader is taken for dead; undefined: something tells that it may live. */
 function grounds(ctx: Context, it: Revocable, standby: StandbyStatus): Memory['suspicion'] {
   const { leader } = it;
@@ -91,7 +108,7 @@ function grounds(ctx: Context, it: Revocable, standby: StandbyStatus): Memory['s
   const heardMs = Math.max(signs.beat.atMs, walMs(ctx));
   const silentMs = ctx.nowMs - heardMs;
   const isCut = isCutOff(signs, standby);
-  if (!isDeaf(signs, heardMs) || !isLong(silentMs, isCut)) return undefined;
+  if (!isDeaf(signs, heardMs) || !isLong(silentMs, isCut) || isOnlyAgentDown(ctx, signs, heardMs)) return undefined;
   const by = decidedBy(leaseSince(ctx, signs, heardMs), signs.beat.renewMs, isCut && countsAtOnce(it, silentMs));
   if (by === undefined) return undefined;
   const why = `${leader.name} ${isCut ? REFUSES : SILENT}, ${REST[by]}; last heard of ${Math.round(silentMs)} ms ago`;
@@ -128,7 +145,9 @@ function isCleared(ctx: Context, suspicion: Suspicion): boolean {
 export function noteSuspicion(ctx: Context): Memory['suspicion'] {
   const { standby, mem } = ctx;
   const it = revocableLeader(ctx);
-  if (it === undefined || isAtWork(ctx, it)) return undefined;
+  if (it === undefined) return undefined;
+  const resigned = boundMs(ctx) === 0 ? resignation(ctx, it) : undefined;
+  if (resigned !== undefined || isAtWork(ctx, it)) return resigned;
   const { suspicion } = mem;
   if (suspicion?.reign === it.leader.reign) return isCleared(ctx, suspicion) ? undefined : suspicion;
   if (standby === undefined || !standby.replayedAll || !mem.hasStreamed) return undefined;

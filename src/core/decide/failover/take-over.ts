@@ -5,6 +5,7 @@ import type { TakeOver } from '../../model/plan.ts';
 import { failoverPriority } from '../../model/tags.ts';
 import type { Context } from '../context.ts';
 import { positionOf } from './vacant.ts';
+import { wantedLeaseMs } from '../lease/lease-length.ts';
 
 /** The same people stay, with the same quorum: a winner that fails at once can be followed by another (F19). */
 function syncOfNewReign(view: ClusterView, me: string): SyncState | undefined {
@@ -55,7 +56,7 @@ export function takeOverOf(ctx: Context, view: ClusterView, counted: readonly Pl
     pledges: counted,
     sync: syncOfNewReign(view, ctx.me),
     timeline: isToPromote(ctx) ? nextTimeline(ctx, view) : (view.reign.value?.timeline ?? 0),
-    leaderTtlMs: ctx.config.leaderTtlMs,
+    leaderTtlMs: wantedLeaseMs(ctx),
     from: ctx.standby === undefined ? undefined : positionOf(ctx.standby),
     priority: failoverPriority(ctx.obs.self.tags),
     lastLeaderMark: lastLeaderMark(view, ctx.me),

@@ -9,6 +9,8 @@ import { known } from '../../model/seen.ts';
 import { statusOfLeader } from '../../slots/status-of-leader.ts';
 import type { Context, HeldLease } from '../context.ts';
 import { slotSceneOf } from '../slots/slot-scene.ts';
+import { shortLeaseMs } from '../../settings/leader-lease.ts';
+import { wantedLeaseMs } from '../lease/lease-length.ts';
 
 const NOBODY: FailsafeMembers = {};
 
@@ -53,7 +55,7 @@ export function wasKornaks(ctx: Context): boolean {
 
 /** As all members know it, whatever their own files say: no promise is longer, and none that was lost is waited out for less. */
 function sharedTtlMs({ view, mem, config }: Context): number {
-  return (view?.config.value ?? mem.lastConfig ?? config).leaderTtlMs;
+  return shortLeaseMs(view?.config.value ?? mem.lastConfig ?? config);
 }
 
 /** How long this member is still bound by a promise, or may be by one that it could not read back; 0: it is not. */
@@ -62,7 +64,7 @@ export function boundMs(ctx: Context): number {
   if (promise.kind === 'none') return 0;
   if (promise.kind === 'given') return Math.max(0, promise.untilMs - ctx.nowMs);
   const mayHavePromised = ctx.config.failsafeMode || ctx.view?.failsafe.value !== undefined;
-  const longestMs = Math.max(ctx.config.leaderTtlMs, sharedTtlMs(ctx));
+  const longestMs = Math.max(shortLeaseMs(ctx.config), sharedTtlMs(ctx));
   return mayHavePromised ? Math.max(0, promise.sinceMs + longestMs - ctx.nowMs) : 0;
 }
 
@@ -93,7 +95,8 @@ export function failsafeCall(ctx: Context): FailsafeCall | undefined {
   return {
     members: others.map(([name, apiUrl]) => ({ name, apiUrl })),
     // Who cannot read back what it promised waits for `leader_ttl`; a Patroni member promises its own `ttl`, whatever it is asked.
-    promiseMs: Math.min(held.ttlMs, config.leaderTtlMs, sharedTtlMs(ctx), config.ttlMs),
+    promiseMs: Math.min(held.ttlMs, shortLeaseMs(config), sharedTtlMs(ctx), config.ttlMs),
+    ...(ctx.obs.watchdog.kind === 'armed' && { watchdogPromiseMs: Math.min(held.ttlMs, config.ttlMs) }),
     connUrl: ctx.obs.self.connUrl,
     apiUrl: ctx.obs.self.apiUrl,
     slots: slotsOf(ctx),
@@ -107,8 +110,9 @@ export function failsafeCall(ctx: Context): FailsafeCall | undefined {
  * Only where nobody can lead but by pledges, which leave this primary nothing to acknowledge: a lease that is ended early may look
  * to others as if it had run out, and a Patroni member streams on. And not from a deadline that the next lease would not cover.
  */
-function mayOutliveLease({ view, me, mem, config }: Context, held: HeldLease): boolean {
-  if (view?.sync.value.leader !== me || held.ttlMs > config.leaderTtlMs) return false;
+function mayOutliveLease(ctx: Context, held: HeldLease): boolean {
+  const { view, me, mem } = ctx;
+  if (view?.sync.value.leader !== me || held.ttlMs > wantedLeaseMs(ctx)) return false;
   return view.sync.value.voters.every((name) => mem.pledgingVoters.includes(name));
 }
 

@@ -4,6 +4,8 @@ import { UNKNOWN_MAP } from '../failsafe/failsafe.ts';
 import { LIMITS } from '../limits.ts';
 import { surelyWritesNothing } from './writes-nothing.ts';
 import { LEAD_AGAIN } from '../failsafe/rules-failsafe.ts';
+import { ISOLATION_RULE } from './isolation.ts';
+import { adoptedLeaseMs } from './lease-length.ts';
 
 type ArmedGuard = Extract<GuardView, { kind: 'armed' }>;
 
@@ -22,7 +24,7 @@ function adopt(ctx: Context): Ruling | undefined {
   const { reign, leaseId, deadlineMs } = guard;
   return {
     why: 'the guard on this machine names the reign that /leader shows: carried on',
-    steps: [{ kind: 'adoptKey', reign, leaseId, deadlineMs, ttlMs: ctx.config.leaderTtlMs, unguarded: false }],
+    steps: [{ kind: 'adoptKey', reign, leaseId, deadlineMs, ttlMs: adoptedLeaseMs(ctx), unguarded: false }],
     memory: { failsafe: UNKNOWN_MAP },
     events: [
       {
@@ -116,6 +118,7 @@ export const FENCE_RULES: readonly Rule[] = [
   { id: 'F10', title: 'carry on the reign that the local guard names', match: adopt },
   { id: 'F20', title: 'wait for the store under the guard of an earlier agent', match: waitForStore },
   LEAD_AGAIN,
+  ISOLATION_RULE,
   { id: 'F30', title: 'kill a server that may write without the lease', match: fence },
   { id: 'F40', title: 'put away a lost lease once nothing writes', match: forgetLost },
   { id: 'F50', title: 'let a guard stand down that guards nothing', match: standDown },

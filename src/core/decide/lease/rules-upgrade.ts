@@ -1,4 +1,5 @@
-// An agent that makes way for the next one while PostgreSQL serves on (safety.md 2, ADR 22).
+// Moving the leader key to a lease of another length while PostgreSQL keeps running: after a change of the configuration, and
+// before the agent is replaced (ADR 22).
 import type { ClusterView } from '../../model/cluster.ts';
 import type { Step } from '../../model/plan.ts';
 import { EXIT_UPGRADE } from '../../model/exit-upgrade.ts';
@@ -7,6 +8,7 @@ import { LIMITS } from '../limits.ts';
 import { takeOverAgain } from '../failover/take-over.ts';
 import { unfitOf } from '../server/unfit.ts';
 import { jobHas } from '../../model/job-kinds.ts';
+import { isLeaseOutdated, wantedLeaseMs } from './lease-length.ts';
 
 const LEAVE: Ruling = {
   why: 'making way for the next agent',
@@ -27,12 +29,8 @@ function calmReign({ held, view, leader, primary, paused, obs }: Context): Clust
   return !obs.unsettled.has('failsafe') && leader?.reign === held.reign ? view : undefined;
 }
 
-function moveKey(ctx: Context, view: ClusterView, upgradeTtlMs: number | undefined): Step {
-  const leaderTtlMs = upgradeTtlMs ?? ctx.config.leaderTtlMs;
-  return {
-    kind: 'moveKey',
-    takeOver: { ...takeOverAgain(ctx, view), revokes: view.leader?.reign, leaderTtlMs, upgradeTtlMs },
-  };
+function moveKey(ctx: Context, view: ClusterView, leaderTtlMs: number): Step {
+  return { kind: 'moveKey', takeOver: { ...takeOverAgain(ctx, view), revokes: view.leader?.reign, leaderTtlMs } };
 }
 
 function refuse(requestId: number, reason: string): Ruling {
@@ -58,27 +56,25 @@ function makeWay(ctx: Context): Ruling | undefined {
   if (held === undefined || held.unguarded) return LEAVE;
   const view = calmReign(ctx);
   if (view === undefined) return refuse(request.id, NOT_CALM);
-  if (view.reign.value?.upgradeTtlMs !== undefined) return LEAVE;
-  const ttlMs = Math.max(config.ttlMs, config.leaderTtlMs);
+  const ttlMs = Math.max(config.ttlMs, wantedLeaseMs(ctx));
+  if (held.ttlMs >= ttlMs) return LEAVE;
   return {
     why: `making way for the next agent: the leader key is moved to a lease of ${ttlMs / 1000} s`,
     steps: [moveKey(ctx, view, ttlMs)],
   };
 }
 
-function shortenLease(ctx: Context): Ruling | undefined {
-  const view = ctx.view?.reign.value?.upgradeTtlMs === undefined ? undefined : calmReign(ctx);
+function resizeLease(ctx: Context): Ruling | undefined {
+  const view = isLeaseOutdated(ctx) ? calmReign(ctx) : undefined;
   if (view === undefined || whyBusy(ctx) !== undefined) return undefined;
-  return {
-    why: `the agent is replaced: the leader key is moved back to a lease of ${ctx.config.leaderTtlMs / 1000} s`,
-    steps: [moveKey(ctx, view, undefined)],
-  };
+  const ttlMs = wantedLeaseMs(ctx);
+  return { why: `moving the leader lock to a lease of ${ttlMs / 1000} s`, steps: [moveKey(ctx, view, ttlMs)] };
 }
 
 export const MAKE_WAY: Rule = { id: 'X40', title: 'make way for the next agent, under a longer lease', match: makeWay };
 
-export const SHORTEN_LEASE: Rule = {
+export const RESIZE_LEASE: Rule = {
   id: 'P07',
-  title: 'go back to the short lease after an upgrade',
-  match: shortenLease,
+  title: 'move the leader lock to the lease that the configuration calls for',
+  match: resizeLease,
 };

@@ -1,11 +1,12 @@
 // The watchdog device: armed before this member can accept writes, kept alive by the lease keeper, disarmed once nothing writes.
-import { watchdogTimeout } from '../../settings/watchdog-timeout.ts';
+import { type WatchdogTimeout, watchdogTimeout } from '../../settings/watchdog-timeout.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { startJob } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { mayBecomePrimary } from './needs-lease.ts';
 import { releaseStep } from './release.ts';
 import { surelyWritesNothing } from './writes-nothing.ts';
+import { leaderLeaseMs } from '../../settings/leader-lease.ts';
 
 function isWanted(ctx: Context): boolean {
   return (ctx.obs.self.watchdog?.mode ?? 'off') !== 'off' && !ctx.paused && !isIdle(ctx);
@@ -16,9 +17,19 @@ function isIdle(ctx: Context): boolean {
   return ctx.config.standbyCluster !== undefined && surelyWritesNothing(ctx);
 }
 
-function timeoutNow({ obs, config, held }: Context): ReturnType<typeof watchdogTimeout> {
-  const safetyMarginS = obs.self.watchdog?.safetyMarginS ?? 0;
-  return watchdogTimeout({ ttlMs: config.ttlMs, leaderTtlMs: held?.ttlMs ?? config.leaderTtlMs, safetyMarginS });
+/** Before the key is moved to a shorter lease, the timeout is shortened to fit it. */
+function timeoutNow(ctx: Context): WatchdogTimeout {
+  const { obs, config, held } = ctx;
+  const wantedMs = leaderLeaseMs(config, { usesWatchdog: true });
+  return watchdogTimeout({
+    ttlMs: config.ttlMs,
+    leaseMs: Math.min(
+      held?.ttlMs ?? wantedMs,
+      Math.max(Math.ceil(wantedMs / 1000) * 1000, obs.etcdMinimumLeaseMs ?? 0),
+    ),
+    isLeaseExplicit: config.leaderTtlMs !== undefined,
+    safetyMarginS: obs.self.watchdog?.safetyMarginS ?? 0,
+  });
 }
 
 /** Why this member may not lead for want of its watchdog; undefined: it has one, or may do without. */

@@ -36,7 +36,7 @@ function whileDown(ctx: Context): LeaseVerdict {
 }
 
 /** Of no use to anybody while another member could serve: a stalled disk keeps even a kill from ending it. */
-function unfitWithhold(ctx: Context, reign: number): LeaseVerdict | undefined {
+export function unfitWithhold(ctx: Context, reign: number): LeaseVerdict | undefined {
   if (ctx.mem.yielding?.reign === reign) return withhold(ctx.mem.yielding.why);
   const unfit = ctx.config.paused ? undefined : unfitOf(ctx);
   if (unfit === undefined || (unfit.kind !== 'hung' && unfit.kind !== 'stalled')) return undefined;
@@ -94,6 +94,6 @@ export function leaseVerdict(ctx: Context, after: Context): LeaseVerdict {
   const verdict = judge(ctx);
   if (verdict.kind === 'withhold') return verdict;
   const failsafe = failsafeCall(after);
-  const pace = isRevocable(ctx) ? { everyMs: LIMITS.revocableRenewMs } : {};
+  const pace = isRevocable(ctx) || ctx.config.leaderTtlMs === undefined ? { everyMs: LIMITS.renewMs } : {};
   return { ...verdict, ...pace, ...(failsafe && { failsafe }) };
 }

@@ -16,6 +16,7 @@ import { noteHealth } from './note-health.ts';
 import { isSlotStep } from '../slots/slot-chores.ts';
 import { follows, noteHealing } from './note-healing.ts';
 import { type Noted, noteEnded } from './note-ended.ts';
+import { noteIsolation } from '../lease/isolation.ts';
 
 function roleNow(postgres: LocalPostgres, mem: Memory): RoleSeen {
   const sql = known(postgres.sql);
@@ -176,10 +177,17 @@ function noteView(mem: Memory, obs: Observation): Memory {
   });
 }
 
+/** A device that failed to arm looks usable again between tries, which must not change the lease each time. */
+function noteFencing(mem: Memory, obs: Observation): Memory {
+  const { kind } = obs.watchdog;
+  const watchdogFailed = kind === 'idle' ? mem.watchdogFailed : kind === 'unusable';
+  return revised(mem, { watchdogFailed, ...noteIsolation(mem, obs) });
+}
+
 /** Takes the facts of an observation into memory before any rule looks at it. */
 export function note(obs: Observation, before: Memory): Noted {
   const job = noteEnded(before, obs);
   const server = noteCrash(noteSyncNames(noteServer(job.memory, obs), obs), obs);
-  const health = noteHealth(noteRestarts(noteView(noteLease(server, obs), obs), obs), obs);
+  const health = noteHealth(noteRestarts(noteView(noteLease(noteFencing(server, obs), obs), obs), obs), obs);
   return { memory: noteHealing(health.memory, obs), events: [...job.events, ...health.events] };
 }

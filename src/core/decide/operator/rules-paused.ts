@@ -14,6 +14,7 @@ import { takeOverOf } from '../failover/take-over.ts';
 import { tellOutcome } from '../server/rules-restart.ts';
 import { surelyWritesNothing } from '../lease/writes-nothing.ts';
 import { jobHas } from '../../model/job-kinds.ts';
+import { adoptedLeaseMs } from '../lease/lease-length.ts';
 
 /** Nothing here may be fenced and nothing may be taken away: `why` is told, and that is all. */
 function nothing(why: string): Ruling {
@@ -124,7 +125,7 @@ function adopt(ctx: Context): Ruling | undefined {
   if (unled(ctx) === undefined || leader?.name !== ctx.me || leader.leaseId === undefined) return undefined;
   if (ctx.primary === undefined || ctx.obs.guard.kind === 'armed') return undefined;
   const { reign, leaseId } = leader;
-  const ttlMs = ctx.config.leaderTtlMs;
+  const ttlMs = adoptedLeaseMs(ctx);
   return {
     ...soon('the leader key bears our name, and PostgreSQL is a primary: carried on', [
       { kind: 'adoptKey', reign, leaseId, ttlMs, deadlineMs: ctx.nowMs + ttlMs, unguarded: true },

@@ -8,6 +8,7 @@ import { syncOfPrimary } from './rules-paused.ts';
 import { isSystemId, localSystemId } from '../bootstrap/rules-identity.ts';
 import { takeOverOf } from '../failover/take-over.ts';
 import { surelyWritesNothing } from '../lease/writes-nothing.ts';
+import { adoptedLeaseMs } from '../lease/lease-length.ts';
 
 /** The mark says that something here may write, and nothing does. */
 function clearIdle(ctx: Context): Ruling | undefined {
@@ -57,7 +58,7 @@ function adoptAgain(ctx: Context): Ruling | undefined {
   const { leader } = ctx;
   if (!returning(ctx) || leader?.name !== ctx.me || leader.leaseId === undefined) return undefined;
   const { reign, leaseId } = leader;
-  const ttlMs = ctx.config.leaderTtlMs;
+  const ttlMs = adoptedLeaseMs(ctx);
   return {
     why: 'the pause is over, and the leader key bears our name: carried on, to be guarded again',
     steps: [{ kind: 'adoptKey', reign, leaseId, ttlMs, deadlineMs: ctx.nowMs + ttlMs, unguarded: true }],

@@ -5,6 +5,7 @@ import { memberOf, startJob } from '../context.ts';
 import { dueOf } from '../operator/due.ts';
 import { LIMITS } from '../limits.ts';
 import { chooseSuccessor } from '../operator/successor.ts';
+import { shortLeaseMs } from '../../settings/leader-lease.ts';
 
 interface Ready extends Asked {
   /** To whom it goes. */
@@ -55,7 +56,7 @@ export function isPreparing(ctx: Context, { request, revision }: Asked): boolean
   if (checkpointedFor?.revision !== revision) return false;
   const tookMs = ctx.nowMs - checkpointedFor.sinceMs;
   if (ctx.obs.job?.job.kind === 'checkpoint' && tookMs < LIMITS.checkpointFirstMs) return true;
-  return isBound(ctx, request.candidate) && tookMs < LIMITS.checkpointFirstMs + ctx.config.leaderTtlMs;
+  return isBound(ctx, request.candidate) && tookMs < LIMITS.checkpointFirstMs + shortLeaseMs(ctx.config);
 }
 
 function isBound(ctx: Context, name: string | undefined): boolean {

@@ -1,5 +1,19 @@
 import type { Unfit } from './server.ts';
 
+/** The synchronous standbys as last read from /sync, kept for when etcd is unreachable. */
+export interface Voters {
+  readonly quorum: number;
+  readonly members: readonly { readonly name: string; readonly apiUrl: string | undefined }[];
+}
+
+/** Exists while the lease cannot be renewed. */
+export interface Isolation {
+  /** Since when the synchronous standbys have been unreachable too. */
+  readonly sinceMs: number;
+  /** The sum of the positions that they have confirmed. */
+  readonly confirmed: bigint;
+}
+
 /** This member's own terms as leader. */
 export interface LeaderMemory {
   /** The term in which this agent promoted PostgreSQL or started it as primary. */
@@ -18,6 +32,10 @@ export interface LeaderMemory {
   readonly statusAtMs: number;
   /** The timeout last requested from the watchdog. The device may have chosen a shorter one. */
   readonly watchdogSetS: number | undefined;
+  /** The watchdog device was unusable and has not been armed since. */
+  readonly watchdogFailed: boolean;
+  readonly voters: Voters;
+  readonly isolation: Isolation | undefined;
   /** The term that is being ended because PostgreSQL is unfit to lead. */
   readonly yielding: (Unfit & { readonly reign: number }) | undefined;
   /** After a failed switchover for lack of disk space: the earliest time for the next try. */
@@ -37,6 +55,9 @@ export const INITIAL_LEADER_MEMORY: LeaderMemory = {
   checkpointReign: undefined,
   statusAtMs: 0,
   watchdogSetS: undefined,
+  watchdogFailed: false,
+  voters: { quorum: 0, members: [] },
+  isolation: undefined,
   yielding: undefined,
   handOverAgainMs: 0,
   releaseTold: undefined,

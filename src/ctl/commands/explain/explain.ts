@@ -17,6 +17,7 @@ import { eventFields, factsOf } from '../../output/event-text.ts';
 import { namedCluster } from '../../cluster/named-cluster.ts';
 import type { Session } from '../../session.ts';
 import { toldEvents } from '../../../api/status/told-event.ts';
+import { leaderLeaseMs } from '../../../core/settings/leader-lease.ts';
 
 export interface ExplainOptions {
   readonly cluster: string | undefined;
@@ -141,7 +142,7 @@ function timers({ config }: ClusterView): Readonly<Record<string, number>> {
   const { value } = config;
   if (value === undefined) return {};
   return {
-    leader_ttl: value.leaderTtlMs / 1000,
+    leader_ttl: leaderLeaseMs(value) / 1000,
     ttl: value.ttlMs / 1000,
     loop_wait: value.loopWaitMs / 1000,
     retry_timeout: value.retryTimeoutMs / 1000,

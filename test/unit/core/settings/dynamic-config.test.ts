@@ -29,7 +29,7 @@ describe('an empty document gives the defaults', () => {
       parameters: {},
       pgHba: undefined,
       pgIdent: undefined,
-      leaderTtlMs: 6000,
+      leaderTtlMs: undefined,
       divergence: 'keep',
       healthTimeoutMs: 5000,
       failoverOnCrash: true,
