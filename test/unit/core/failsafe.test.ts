@@ -7,7 +7,6 @@ import type { LeaseState, Observation, PromiseView } from '../../../src/core/mod
 import { unknown } from '../../../src/core/model/seen.ts';
 import {
   at,
-  config,
   configKey,
   down,
   held,

@@ -14,7 +14,6 @@ import { settingsWith } from '../context.ts';
 import type { Chore, Leading } from './leading.ts';
 import { LIMITS } from '../limits.ts';
 import { noteUnread, unreadEvents } from '../memory/unread-settings.ts';
-import { isLeaseOutdated } from '../lease/lease-length.ts';
 
 /** Of members whose names give one slot, no acknowledgement could be told from the other's (F10). */
 function hasOwnSlot(ctx: Context, name: string): boolean {
@@ -120,8 +119,6 @@ function remembered(move: SyncMove | undefined): Partial<Memory> {
 /** Who commits wait for, and who may lead after us. */
 export function syncChore(reigning: Leading): Chore | undefined {
   const { ctx } = reigning;
-  // Without /sync only the lease detects a dead leader, so it is shortened first.
-  if (ctx.config.synchronousMode === 'off' && isLeaseOutdated(ctx)) return undefined;
   const syncStalls = stallsNow(reigning);
   const move = moveOf(reigning, syncStalls);
   const { stalls, strictHeld, unread: before } = ctx.mem.syncWatch;

@@ -8,6 +8,7 @@ import type { Chore, Leading } from './leading.ts';
 import { failsafeChore } from '../failsafe/failsafe-chore.ts';
 import { LIMITS } from '../limits.ts';
 import { slotChore, statusChore } from '../slots/slot-chores.ts';
+import { isLeaseOutdated } from '../lease/lease-length.ts';
 
 /** Of a history that is emptied, the newest so many ends of timelines stay in the events. */
 const ENDS_RECORDED = 20;
@@ -80,7 +81,10 @@ function settingsChore({ ctx, primary }: Leading): Chore | undefined {
 
 /** In pause a primary may be left in what is to be a standby cluster: whom its commits wait for stays as it is. */
 function syncUnlessDemoted(reigning: Leading): Chore | undefined {
-  return reigning.ctx.config.standbyCluster === undefined ? syncChore(reigning) : undefined;
+  const { ctx } = reigning;
+  // Without /sync only the lease detects a dead leader, so it is shortened first.
+  if (ctx.config.synchronousMode === 'off' && isLeaseOutdated(ctx)) return undefined;
+  return ctx.config.standbyCluster === undefined ? syncChore(reigning) : undefined;
 }
 
 const CHORES: readonly ((lead: Leading) => Chore | undefined)[] = [
