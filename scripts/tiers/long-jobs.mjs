@@ -5,6 +5,8 @@ import { program, root, vitest, withPath } from './step.mjs';
 
 const script = (name, ...args) => program(name, 'npm', 'run', '--silent', ...args);
 const node = (name, ...args) => program(name, 'node', ...args);
+/** Tests of a faster tier that try more cases when this variable is set. */
+const longRun = (job) => ({ ...job, env: { KORNAK_TEST_LONG: '1' } });
 
 function testFiles() {
   return readdirSync(join(root, 'test/long'), { recursive: true, encoding: 'utf8' })
@@ -17,7 +19,8 @@ const PROGRAMS = [
   node('sim/soak', 'scripts/sim.mjs', '--soak'),
   node('removal/rules', 'scripts/without-rules.mjs'),
   node('removal/safety', 'scripts/without-safety.mjs'),
-  { ...vitest('property/long', '--project', 'property'), env: { KORNAK_TEST_LONG: '1' } },
+  longRun(vitest('sim/determinism', '--project', 'sim', 'determinism')),
+  longRun(vitest('property/long', '--project', 'property')),
   script('chaos/loopback', 'chaos', '--', '--mode', 'quorum'),
   script('chaos/network', 'chaos', '--', '--net'),
   ...['calm', 'config', 'heavy', 'memory'].map((name) => script(`soak/${name}`, `soak:${name}`)),

@@ -2,7 +2,9 @@
 import { expect, test } from 'vitest';
 import { simulate } from '../../src/sim/run.ts';
 
-test.each([3, 8, 21])('seed %i gives the same trace twice, byte for byte', async (seed) => {
+const SEEDS = process.env['KORNAK_TEST_LONG'] === undefined ? [3] : [3, 8, 21];
+
+test.each(SEEDS)('seed %i gives the same trace twice, byte for byte', async (seed) => {
   const first = await simulate({ seed, isTraced: true });
   const second = await simulate({ seed, isTraced: true });
   expect(first.trace.length).toBeGreaterThan(500);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Mutant } from '../../src/sim/mutant/mutant.ts';
-import type { Options } from '../../src/sim/options.ts';
-import { simulate } from '../../src/sim/run.ts';
+import type { Mutant } from '../../../src/sim/mutant/mutant.ts';
+import type { Options } from '../../../src/sim/options.ts';
+import { simulate } from '../../../src/sim/run.ts';
 
 /** Nothing goes wrong but the store, again and again, for seconds or for minutes. */
 function outages(isFailsafe: boolean): Mutant {

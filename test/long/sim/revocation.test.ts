@@ -1,10 +1,10 @@
 // When a silent leader is replaced by its voters, and when it is not: one kind of trouble at a time.
 import { expect, test } from 'vitest';
-import type { MemberData } from '../../src/core/model/cluster.ts';
-import type { FaultKind } from '../../src/sim/fault/kinds.ts';
-import type { Decide, Mutant } from '../../src/sim/mutant/mutant.ts';
-import type { Options } from '../../src/sim/options.ts';
-import { type RunResult, simulate } from '../../src/sim/run.ts';
+import type { MemberData } from '../../../src/core/model/cluster.ts';
+import type { FaultKind } from '../../../src/sim/fault/kinds.ts';
+import type { Decide, Mutant } from '../../../src/sim/mutant/mutant.ts';
+import type { Options } from '../../../src/sim/options.ts';
+import { type RunResult, simulate } from '../../../src/sim/run.ts';
 
 interface Trouble {
   readonly faults: readonly FaultKind[];

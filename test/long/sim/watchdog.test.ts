@@ -1,9 +1,9 @@
 // The watchdog alone, without the guard: a machine whose agent is frozen or killed is reset before anybody else can lead.
 import { expect, test } from 'vitest';
-import { guardOff } from '../../src/sim/mutant/lease-mutants.ts';
-import type { Mutant } from '../../src/sim/mutant/mutant.ts';
-import type { Options } from '../../src/sim/options.ts';
-import { simulate } from '../../src/sim/run.ts';
+import { guardOff } from '../../../src/sim/mutant/lease-mutants.ts';
+import type { Mutant } from '../../../src/sim/mutant/mutant.ts';
+import type { Options } from '../../../src/sim/options.ts';
+import { simulate } from '../../../src/sim/run.ts';
 
 const SEEDS = 6;
 const MS_MAX = 120_000;
