@@ -21,6 +21,7 @@ export interface ClusterOrder {
   readonly hasHosts?: boolean;
   /** A proxy in front of the only etcd member. etcd advertises it and the agents connect to it. */
   readonly etcdFrontUrl?: string;
+  readonly etcdFlags?: Readonly<Record<string, string>>;
   readonly dcs?: Settings;
 }
 
@@ -41,6 +42,7 @@ export class BenchCluster extends Cluster {
       scope: 'bench',
       members: Array.from({ length: members }, (_, index) => `n${index + 1}`),
       etcdMembers,
+      etcdFlags: order.etcdFlags ?? {},
       namespaces: order.hasHosts === true,
       product: () => PRODUCTS[product],
       dcs: { ...syncModeSettings(mode), ...order.dcs },

@@ -14,8 +14,12 @@ import { measureRest } from './cost/rest.ts';
 import { measureSupervise } from './cost/supervise.ts';
 import { outage } from './outage.ts';
 import { REPORT_FOLDER, writeReport } from './report/write-report.ts';
+import { SETUPS } from './stability/disturbances.ts';
+import { measureStability } from './stability/measure.ts';
 
+const DISTURBANCE_IDS = SETUPS.flatMap(({ disturbances }) => disturbances.map(({ id }) => id));
 const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]...
+       npm run bench -- stability [--runs N] [--mode on|quorum|off] [--fault ID]... [--no-peer]
        npm run bench -- idle     [--peer patroni] [--seconds S] [--sizes 2,3,5,9]
        npm run bench -- api      [--peer patroni] [--seconds S]
        npm run bench -- rest     [--peer patroni] [--seconds S]
@@ -29,6 +33,8 @@ Measures clusters that it starts on this machine, and removes them. Each figure 
 --peer patroni measures the installed Patroni beside Kornak in the same run; --peer-only leaves Kornak out.
 --peer-at-once runs the four faults after which it waits for its lease side by side: ten minutes for ten runs, not forty.
 Faults: ${[START, ...FAULTS.map(({ id }) => id)].join(', ')}
+stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary.
+Disturbances: ${DISTURBANCE_IDS.join(', ')}
 `;
 
 const { positionals, values } = parseArgs({
@@ -37,9 +43,10 @@ const { positionals, values } = parseArgs({
     peer: { type: 'string' },
     'peer-only': { type: 'boolean', default: false },
     'peer-at-once': { type: 'boolean', default: false },
-    runs: { type: 'string', default: '5' },
+    'no-peer': { type: 'boolean', default: false },
+    runs: { type: 'string' },
     seconds: { type: 'string', default: '30' },
-    mode: { type: 'string', multiple: true, default: ['on'] },
+    mode: { type: 'string', multiple: true },
     fault: { type: 'string', multiple: true, default: [] },
     sizes: { type: 'string' },
     journal: { type: 'string', default: JOURNAL },
@@ -61,8 +68,10 @@ function count(text: string, what: string): number {
   return Number.isInteger(number) && number >= 1 ? number : refuse(`${what} must be a whole number above 0: ${text}`);
 }
 
-function modes(): readonly SyncMode[] {
-  return values.mode.map((mode) => (isSyncMode(mode) ? mode : refuse(`--mode ${mode} is none of on, quorum, off`)));
+function modes(fallback: readonly SyncMode[] = ['on']): readonly SyncMode[] {
+  return (values.mode ?? fallback).map((mode) =>
+    isSyncMode(mode) ? mode : refuse(`--mode ${mode} is none of on, quorum, off`),
+  );
 }
 
 function peerOf(name: string | undefined): 'patroni' | undefined {
@@ -87,21 +96,35 @@ function sizes(fallback: readonly number[]): readonly number[] {
   return values.sizes?.split(',').map((text) => count(text, '--sizes')) ?? fallback;
 }
 
-function faults(): readonly string[] {
-  const known = new Set([START, ...FAULTS.map(({ id }) => id)]);
+function faults(ids: readonly string[] = [START, ...FAULTS.map(({ id }) => id)]): readonly string[] {
+  const known = new Set(ids);
   const strange = values.fault.find((id) => !known.has(id));
   return strange === undefined ? values.fault : refuse(`--fault ${strange} is not known`);
 }
 
-const runs = count(values.runs, '--runs');
+const runs = count(values.runs ?? (positionals[0] === 'stability' ? '3' : '5'), '--runs');
 const seconds = count(values.seconds, '--seconds');
 const journal = new Journal(values.journal);
+
+async function stability(): Promise<void> {
+  const missing = namespacesMissing();
+  if (missing !== undefined) throw new Error(`stability needs network namespaces: ${missing}`);
+  const order = { only: faults(DISTURBANCE_IDS), journal, say };
+  let stopped = 0;
+  for (const mode of values['peer-only'] ? [] : modes(['on', 'off']))
+    stopped += await measureStability({ ...order, product: 'kornak', mode, runs });
+  const noPeer = values['no-peer'] ? '--no-peer' : PRODUCTS.patroni.missing();
+  if (noPeer === undefined) await measureStability({ ...order, product: 'patroni', mode: 'on', runs: 1 });
+  else say(`patroni is left out: ${noPeer}`);
+  if (stopped > 0) throw new Error(`Kornak stopped a healthy primary in ${stopped} runs`);
+}
 
 const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   failover: async () => {
     const order = { runs, journal, say, products: products(), only: faults(), hostsMissing: namespacesMissing() };
     for (const mode of modes()) await measureFailover({ ...order, mode, isPeerAtOnce: values['peer-at-once'] });
   },
+  stability,
   idle: () => measureIdle({ products: products(), seconds, sizes: sizes([3]), journal, say }),
   api: () => measureApi({ products: products(), seconds, journal, say }),
   rest: () => measureRest({ products: products(), seconds, journal, say }),

@@ -33,8 +33,8 @@ const OVER_MS = 180_000;
 /** How long the old side is watched beside the new one. */
 const WATCHED_MS = 2_000;
 const AGENT_AWAY_MS = 5_000;
-/** Longer than the leader lease. */
-const LEASE_WATCHED_MS = 8_000;
+/** Longer than the deadline of the leader lease. */
+const LEASE_WATCHED_MS = 26_000;
 
 const servedByAnother = ({ writers, leader }: Scene): Promise<unknown> =>
   writers.acked(({ member }) => member !== leader.name, OVER_MS);

@@ -1,0 +1,115 @@
+// Counts how often a disturbance stops a healthy primary, with a client writing and every core busy.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { SyncMode } from '../../src/lab/cluster/member-config.ts';
+import type { Member } from '../../src/lab/cluster/member.ts';
+import { type ProductName, PRODUCTS } from '../../src/lab/cluster/product.ts';
+import { starveCpu } from '../../src/lab/faults/cpu-load.ts';
+import { CountingWriter } from '../../src/lab/writer/counting-writer.ts';
+import { BenchCluster } from '../cluster.ts';
+import type { Journal } from '../journal.ts';
+import { type Disturbance, type Setup, SETUPS } from './disturbances.ts';
+
+export interface StabilityOrder {
+  readonly product: ProductName;
+  readonly mode: SyncMode;
+  readonly runs: number;
+  /** Ids of the disturbances to run; empty: all. */
+  readonly only: readonly string[];
+  readonly journal: Journal;
+  readonly say: (line: string) => void;
+}
+
+interface Run {
+  readonly isStopped: boolean;
+  readonly gapMs: number;
+  readonly lost: number;
+}
+
+/** After a disturbance. A primary that is stopped later than this counts against the next run. */
+const WATCH_MS = 6_000;
+/** After a cluster's last disturbance: long enough for any lease to expire. */
+const LAST_WATCH_MS = 30_000;
+const RECOVERY_MS = 120_000;
+
+/** Changes when the server is restarted, and is undefined unless it is a primary. */
+async function primaryIdentity(member: Member): Promise<unknown> {
+  const query = 'select pg_postmaster_start_time()::text as started where not pg_is_in_recovery()';
+  return (await member.sql(query).catch(() => []))[0]?.['started'];
+}
+
+async function runOnce(cluster: BenchCluster, disturbance: Disturbance, watchMs: number): Promise<Run> {
+  const primary = await cluster.ready();
+  const before = await primaryIdentity(primary);
+  const writer = new CountingWriter(cluster);
+  await writer.start();
+  // A random point in the cycle of renewals.
+  await sleep(Math.random() * 1_000);
+  const startMs = performance.now();
+  await disturbance.run(cluster, primary);
+  await sleep(watchMs);
+  await cluster.healthy(RECOVERY_MS);
+  await writer.acknowledges(RECOVERY_MS);
+  await writer.stop();
+  const isStopped = before === undefined || (await primaryIdentity(primary)) !== before;
+  return { isStopped, gapMs: writer.outageMs(startMs), lost: (await writer.lost()).length };
+}
+
+function report(
+  { product, mode, journal, say }: StabilityOrder,
+  { id, title }: Disturbance,
+  runs: readonly Run[],
+): number {
+  const stopped = runs.filter(({ isStopped }) => isStopped).length;
+  const longestGapMs = Math.max(...runs.map(({ gapMs }) => gapMs));
+  const lost = runs.reduce((sum, run) => sum + run.lost, 0);
+  journal.add('stability', PRODUCTS[product], {
+    mode,
+    disturbance: id,
+    title,
+    runs: runs.length,
+    stopped,
+    longestGapMs,
+    lost,
+  });
+  const gap = (longestGapMs / 1_000).toFixed(1);
+  say(
+    `${product}, synchronous_mode ${mode}, ${title}: stopped in ${stopped} of ${runs.length} runs, longest gap ${gap} s, lost ${lost}`,
+  );
+  return stopped;
+}
+
+async function measureSetup(order: StabilityOrder, setup: Setup): Promise<number> {
+  const { product, mode, only } = order;
+  const chosen = setup.disturbances.filter(
+    ({ id, isSyncOnly }) => (only.length === 0 || only.includes(id)) && (mode !== 'off' || isSyncOnly !== true),
+  );
+  if (chosen.length === 0) return 0;
+  const cluster = await BenchCluster.prepare({ ...setup.order, product, mode });
+  let endLoad: (() => void) | undefined;
+  let stopped = 0;
+  try {
+    cluster.startAll();
+    await cluster.ready();
+    endLoad = starveCpu(1);
+    for (const disturbance of chosen) {
+      const runs: Run[] = [];
+      for (let left = order.runs; left > 0; left -= 1) {
+        const isLast = left === 1 && disturbance === chosen.at(-1);
+        runs.push(await runOnce(cluster, disturbance, isLast ? LAST_WATCH_MS : WATCH_MS));
+        if (runs.at(-1)?.isStopped === true) order.say(await cluster.lastWords());
+      }
+      stopped += report(order, disturbance, runs);
+    }
+    return stopped;
+  } finally {
+    endLoad?.();
+    await cluster.stop();
+  }
+}
+
+/** Returns the number of runs in which the primary was stopped. */
+export async function measureStability(order: StabilityOrder): Promise<number> {
+  let stopped = 0;
+  for (const setup of SETUPS) stopped += await measureSetup(order, setup);
+  return stopped;
+}
