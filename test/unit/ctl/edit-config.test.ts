@@ -78,8 +78,8 @@ test('a document that cannot be used can be repaired, and one to come is warned 
   const { session, written } = await edit({ pairs: ['kept=2', 'pause=perhaps'] }, {}, '{"ttl":"soon","kept":1}');
   expect(written).toEqual({ ttl: 'soon', kept: 2, pause: 'perhaps' });
   expect(session.terminal.talkLines).toEqual([
-    'Warning: pause: perhaps: must be true or false; false is used',
     'Warning: ttl: soon: must be a whole number of seconds',
+    'Warning: pause: perhaps: must be true or false; false is used',
     'Warning: kept: is no key that Kornak or Patroni knows; it has no effect',
   ]);
 });
