@@ -2,6 +2,7 @@
 import { chmodSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { repository } from './scratch-house.ts';
 import { buildScratchPackage, type Outcome, type ScratchPackage } from './scratch-package.ts';
 
 /** Looks up its project or file in results.json, and reports that many passed and failed tests, crashes or hangs. */
@@ -65,6 +66,22 @@ describe('npm run check', () => {
     vi.stubEnv('SIM_NODE_BIN', join(scratch.root, 'other'));
     expect(check({ unit: [1, 0], sim: [1, 0] }).stdout.match(/^other PATH: .*$/gm)).toEqual(['other PATH: sim']);
   });
+});
+
+test('the summary names a test that real vitest passed only on its retry', () => {
+  const flaky = `let attempts = 0;
+test('steady', () => {});
+test('flaky', { retry: 1 }, () => expect(++attempts).toBe(2));`;
+  scratch.write('sample.test.mjs', flaky);
+  scratch.write(
+    'main.mjs',
+    `import { runStep } from './scripts/tiers/step.mjs';
+import { printSummary } from './scripts/tiers/summary.mjs';
+const command = [process.execPath, process.argv[2], 'run', '--globals'];
+printSummary([await runStep({ name: 'sample', command, isVitest: true }, 60_000)]);`,
+  );
+  const { stdout } = scratch.run(join(scratch.root, 'main.mjs'), [join(repository, 'node_modules/vitest/vitest.mjs')]);
+  expect(stdout).toContain('Passed only on retry:\n  sample.test.mjs: flaky\n2 passed, 0 failed\n');
 });
 
 describe('npm run test:long', () => {
