@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeDynamicConfig } from '../../src/core/settings/dynamic-config.ts';
+import { leaderLeaseMs } from '../../src/core/settings/leader-lease.ts';
 import { mergePatch } from '../../src/core/settings/merge-patch.ts';
 import { serverParameters } from '../../src/core/settings/server-parameters.ts';
 import { fuzzConfigurations } from '../support/config-fuzz.ts';
@@ -27,7 +28,7 @@ test('any dynamic configuration gives timings that fit each other', () => {
       expect(config.loopWaitMs).toBeGreaterThanOrEqual(1000);
       expect(config.retryTimeoutMs).toBeGreaterThanOrEqual(3000);
       expect(config.ttlMs).toBeGreaterThanOrEqual(20_000);
-      expect(config.leaderTtlMs).toBeGreaterThanOrEqual(2000);
+      expect(leaderLeaseMs(config)).toBeGreaterThanOrEqual(2000);
       expect(config.synchronousNodeCount).toBeGreaterThanOrEqual(1);
     }),
     runs(300),
