@@ -41,7 +41,8 @@ function refusal(ctx: Context): string | undefined {
 function refusalByStore(ctx: Context, { initialize, bootstrapper }: ClusterView): string | undefined {
   if (ctx.leader !== undefined) return `the cluster exists: ${ctx.leader.name} leads it`;
   if (initialize.revision === 0) return undefined;
-  if (initialize.value !== '') return `the cluster exists: its system identifier is ${initialize.value}`;
+  if (initialize.value !== '')
+    return `the cluster exists: its system identifier is ${initialize.value}. If its data are gone for good, run "kornakctl remove ${ctx.obs.self.scope}" first`;
   return bootstrapper === ctx.me ? undefined : `${bootstrapper ?? 'another member'} is initialising the cluster`;
 }
 

@@ -8,6 +8,20 @@ export function isSystemId(value: string | undefined): value is string {
   return value !== undefined && SYSTEM_ID.test(value);
 }
 
+/** No member has ever led under this name, and none is there besides this one. */
+function isUnusedName({ view, me, leader, held }: Context): boolean {
+  if (view === undefined || leader !== undefined || held !== undefined) return false;
+  const hasPast = [view.reign, view.history, view.sync].some(({ revision }) => revision !== 0);
+  return !hasPast && view.status.optime === undefined && view.members.every(({ name }) => name === me);
+}
+
+/** Data that cannot be started must not keep the cluster name claimed: the operator may replace them with a new cluster. */
+function withdrawal(ctx: Context): NonNullable<Ruling['steps']> {
+  const claim = ctx.view?.initialize;
+  if (claim?.value === undefined || claim.value !== localSystemId(ctx) || !isUnusedName(ctx)) return [];
+  return [{ kind: 'cancelInitialize', revision: claim.revision }];
+}
+
 /**
  * The password in the file is not the one that the cluster has: nothing could be done for this server. An agent that was let in
  * before goes on: somebody is changing the password.
@@ -16,7 +30,7 @@ function refusedLogin(ctx: Context): Ruling | undefined {
   const why = ctx.mem.loginRefused;
   if (why === undefined || ctx.held !== undefined) return undefined;
   const startedByUs = ctx.mem.startTries > 0 && ctx.obs.postgres.postmaster !== undefined;
-  if (!startedByUs) return { why, steps: [{ kind: 'exit', code: 1, why }] };
+  if (!startedByUs) return { why, steps: [...withdrawal(ctx), { kind: 'exit', code: 1, why }] };
   const stop = { kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'its password is not known' } as const;
   return { why, steps: [startJob(ctx, stop, LIMITS.stopMs)], wakeInMs: LIMITS.paceMs };
 }
@@ -74,6 +88,15 @@ function tellIdentity(ctx: Context): Ruling | undefined {
   };
 }
 
+function claimName(ctx: Context): Ruling | undefined {
+  const { lastError, postmaster, sql } = ctx.obs.postgres;
+  if (lastError === undefined || sql.kind === 'seen' || !isUnusedName(ctx)) return tellIdentity(ctx);
+  // A start that only ran out of time may still succeed.
+  const steps = postmaster === undefined ? withdrawal(ctx) : [];
+  if (steps.length === 0) return undefined;
+  return { why: 'PostgreSQL failed to start; releasing the cluster name in etcd', steps, wakeInMs: LIMITS.paceMs };
+}
+
 /** A cluster that we bring into the world has failsafe mode, unless its file says otherwise. */
 function initialConfig(ctx: Context, view: ClusterView): Readonly<Record<string, unknown>> {
   const { initialConfig: given } = ctx.obs.self;
@@ -99,6 +122,6 @@ function tellConfig(ctx: Context): Ruling | undefined {
 
 export const IDENTITY_RULES: readonly Rule[] = [
   { id: 'G10', title: 'refuse data of another cluster', match: stranger },
-  { id: 'G20', title: 'tell the store the system identifier', match: tellIdentity },
+  { id: 'G20', title: 'tell the store the system identifier', match: claimName },
   { id: 'G30', title: 'tell the store the configuration', match: tellConfig },
 ];
