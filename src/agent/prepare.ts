@@ -1,9 +1,12 @@
 import { existsSync, rmSync } from 'node:fs';
 import { checkEnvironment } from '../config/checks/check-environment.ts';
 import { findBinDir } from '../config/checks/find-bin-dir.ts';
-import { type Finding, formatFinding } from '../config/finding.ts';
+import { type Finding, finding, formatFinding } from '../config/finding.ts';
 import { loadAtStart, type Loaded } from '../config/load.ts';
 import type { LocalConfig } from '../config/local-config.ts';
+import { assertNoPendingRestore, assertRecoverable } from '../postgres/conf/pending-restore.ts';
+import { unfinishedWork } from '../postgres/data/unfinished-mark.ts';
+import { JobFailure } from '../postgres/job-failure.ts';
 import { postmasterAtWork } from '../postgres/control/find-postmaster.ts';
 import type { SystemAccount } from '../system/as-account.ts';
 import { isWrittenByUs } from '../postgres/conf/postgresql-conf.ts';
@@ -11,7 +14,7 @@ import { readIfPresent } from '../system/write-file.ts';
 import { requireOversight } from './oversight.ts';
 import { Refusal } from '../system/refusal.ts';
 import { accountFor } from './run-as.ts';
-import { canonicalPath, lockDataDir, makeStateDir } from './state-dir.ts';
+import { canonicalPath, chooseStateDir, lockDataDir, makeStateDir } from './state-dir.ts';
 
 /** What this machine gives the agent to work with: found, checked and locked. */
 export interface Place {
@@ -39,15 +42,14 @@ export async function loadConfig(paths: readonly string[]): Promise<Loaded & { r
 /** Changes nothing until all is found well; then makes the state directory and locks the data directory. */
 export async function prepare({ config, place }: Loaded & { readonly config: LocalConfig }): Promise<Place> {
   const dataDir = canonicalPath(config.postgresql.dataDir);
-  const stateDir = canonicalPath(config.kornak.stateDir);
-  if (process.cwd() === dataDir)
-    throw new Refusal(`Start kornak from another directory: what works in ${dataDir} ends with PostgreSQL.`);
+  const stateDir = canonicalPath(stateDirOf(config));
   const isNew = !existsSync(stateDir);
   // A second agent would otherwise be told of ports in use, which is true and does not help.
   if (!isNew) lockDataDir(stateDir, dataDir);
   await requireOversight(dataDir);
   const found = await checkEnvironment(config, { env: process.env, isStrict: false, ignoresPorts: false, place });
   if (found.some(({ severity }) => severity === 'error')) throw refusalFor(found);
+  await refusePendingRestore(config, { dataDir, stateDir });
   const runAs = accountFor(dataDir);
   makeStateDir(stateDir, runAs);
   if (isNew) lockDataDir(stateDir, dataDir);
@@ -57,10 +59,56 @@ export async function prepare({ config, place }: Loaded & { readonly config: Loc
     stateDir,
     binDir,
     runAs,
-    warnings: found,
+    warnings: [...found, ...layoutWarnings(config, dataDir)],
     isNew,
     unmanagedPid: await unmanagedPid(config, dataDir),
   };
+}
+
+export function stateDirOf({ kornak, postgresql }: LocalConfig): string {
+  return chooseStateDir(kornak.stateDir, postgresql.dataDir, process.env);
+}
+
+/** Before anything is written to etcd or to the data directory. */
+async function refusePendingRestore(
+  { postgresql }: LocalConfig,
+  where: Pick<Place, 'dataDir' | 'stateDir'>,
+): Promise<void> {
+  // Such a directory is never started.
+  if ((await unfinishedWork(where)) !== undefined) return;
+  // recovery.conf does not affect a running server, which must not be left without an agent because of it.
+  const check = postmasterAtWork(where.dataDir) === undefined ? assertRecoverable : assertNoPendingRestore;
+  await check(postgresql).catch((error: unknown) => {
+    if (error instanceof JobFailure) throw new Refusal(`${error.message}.`);
+  });
+}
+
+function layoutWarnings(config: LocalConfig, dataDir: string): readonly Finding[] {
+  const { kornak, postgresql } = config;
+  const warnings: Finding[] = [];
+  const warn = (path: readonly string[], reason: string, remedy: string): void =>
+    void warnings.push(finding({ path, reason, remedy, severity: 'warning' }));
+  const stateDir = stateDirOf(config);
+  if (stateDir !== kornak.stateDir)
+    warn(
+      ['kornak', 'state_dir'],
+      `is not set and ${kornak.stateDir} cannot be created; using ${stateDir}`,
+      'if that does not last as long as the data directory, set kornak.state_dir',
+    );
+  const debianDir = dataDir.replace(/^\/var\/lib\/postgresql\//, '/etc/postgresql/');
+  const hasConf = (dir: string): boolean => existsSync(`${dir}/${postgresql.configBaseName}.conf`);
+  if (
+    debianDir !== dataDir &&
+    existsSync(`${dataDir}/PG_VERSION`) &&
+    !hasConf(postgresql.configDir) &&
+    hasConf(debianDir)
+  )
+    warn(
+      ['postgresql', 'config_dir'],
+      `is not set, but ${dataDir} holds a Debian cluster whose configuration is in ${debianDir}`,
+      `set it to ${debianDir} to use that cluster, or remove the cluster with pg_dropcluster`,
+    );
+  return warnings;
 }
 
 async function unmanagedPid({ postgresql }: LocalConfig, dataDir: string): Promise<number | undefined> {

@@ -10,6 +10,7 @@ import type { Store } from '../ports/store.ts';
 import { postmasterAtWork } from '../postgres/control/find-postmaster.ts';
 import { EarlyRenewal } from '../runtime/early-renewal.ts';
 import { GuardClient } from './guard/guard-client.ts';
+import { stateDirOf } from './prepare.ts';
 import { canonicalPath, lockDataDir } from './state-dir.ts';
 
 /** The start waits this long for the first renewal. If etcd is down, a leader in failsafe mode needs the HA loop instead. */
@@ -25,7 +26,7 @@ export type HandOver = () => Promise<void>;
 
 export async function renewFirst(config: LocalConfig, store: Store, clock: Clock): Promise<HandOver> {
   const dataDir = canonicalPath(config.postgresql.dataDir);
-  const stateDir = canonicalPath(config.kornak.stateDir);
+  const stateDir = canonicalPath(stateDirOf(config));
   const marker = join(stateDir, STARTING_FILE);
   // Not awaited: the disk may be stalled. A marker that stays only costs the next start its early renewal.
   const removeMarker = (): void => void rm(marker, { force: true }).catch(() => undefined);

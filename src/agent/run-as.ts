@@ -29,8 +29,8 @@ function ownerOf(path: string): string | undefined {
 function lookUp(nameOrUid: string): SystemAccount | undefined {
   try {
     const row = execFileSync('getent', ['passwd', nameOrUid], { encoding: 'utf8', timeout: 5_000 }).trim().split(':');
-    const [user, , uid, gid] = row;
-    return user === undefined ? undefined : { user, uid: Number(uid), gid: Number(gid) };
+    const [user, , uid, gid, , home] = row;
+    return user === undefined ? undefined : { user, uid: Number(uid), gid: Number(gid), home };
   } catch {
     return undefined;
   }

@@ -10,7 +10,7 @@ import { live } from './life.ts';
 import { LiveConfig } from './settings/live-config.ts';
 import { ownVersion } from './member-version.ts';
 import { openStore, storedConfig } from './open-store.ts';
-import { loadConfig, prepare } from './prepare.ts';
+import { loadConfig, prepare, stateDirOf } from './prepare.ts';
 import { rememberNames } from './remembered-names.ts';
 import { SystemClock } from './system-clock.ts';
 import { renewFirst } from './renew-first.ts';
@@ -28,7 +28,7 @@ export async function run(paths: readonly string[]): Promise<number> {
     const clock = new SystemClock();
     const store = await openStore(config.etcd, clock, log.of('dcs'));
     const handOver = await renewFirst(config, store, clock);
-    const kept = await readSharedConfig({ ...config.postgresql, ...config.kornak }).catch(() => undefined);
+    const kept = await readSharedConfig({ ...config.postgresql, stateDir: stateDirOf(config) }).catch(() => undefined);
     const initialConfig = kept ?? config.bootstrap?.dcs ?? {};
     // Who has run before may have a lease to renew, and waits for the store here only for what is read once.
     const mayBeStale =

@@ -47,6 +47,8 @@ export interface Postgres {
   flushLsn(budgetMs: number): Promise<Lsn | undefined>;
   /** What was recorded before it was given up, oldest first. Rejects where it cannot be read. */
   divergences(): Promise<readonly DivergenceRecord[]>;
+  /** Why the data directory could not be replaced; asked before a healthy server is stopped for that. */
+  reinitializeObstacle?(): Promise<string | undefined>;
   /** Deletes what is kept of one; its line stays. undefined: there is none. Rejects where it cannot be deleted. */
   discardDivergence(id: string): Promise<DivergenceRecord | undefined>;
   /** Rows of the newest history file, oldest first; empty on timeline 1. */

@@ -26,8 +26,10 @@ import { endLeftOvers } from './control/left-overs.ts';
 import type { PostgresOptions } from './options.ts';
 import { Postmaster } from './control/postmaster.ts';
 import { ReceiverWatch } from './status/receiver-process.ts';
-import { RefusedReceiver } from './status/refused-receiver.ts';
-import { TroubleReader } from './status/server-trouble.ts';
+import { RefusedReceiver } from './diagnosis/refused-receiver.ts';
+import { TroubleReader } from './diagnosis/server-trouble.ts';
+import { StallWatch } from './diagnosis/stall-watch.ts';
+import { assertCanSetAside } from './clone/set-aside.ts';
 import { isReady, isStarting } from './control/server-phase.ts';
 import { OneAtATime } from '../system/one-at-a-time.ts';
 import { isSameProcess } from '../system/process-table.ts';
@@ -83,6 +85,9 @@ export class LocalServer implements Postgres {
   #takesNobody = false;
   #hasTidied = false;
   readonly #trouble: TroubleReader;
+  readonly #stalls: StallWatch;
+  /** The server that post_bootstrap uses accepts writes, but is not a member's primary yet. */
+  #isBootstrapping = false;
   readonly #refused: RefusedReceiver;
 
   constructor(options: PostgresOptions) {
@@ -94,7 +99,10 @@ export class LocalServer implements Postgres {
     this.#catchUp = new CatchUpWatch(options.clock, this.#reader, () => this.#tell('a standby caught up'));
     this.#directory = new DataDirectoryReader(options);
     this.#configuration = new ConfigurationFiles(options);
-    this.#trouble = new TroubleReader(options);
+    this.#trouble = new TroubleReader(options, () =>
+      this.#binaries?.kind === 'found' ? this.#binaries.binaries : undefined,
+    );
+    this.#stalls = new StallWatch(options);
     this.#refused = new RefusedReceiver(options.clock);
     this.#logicalSlots = new LogicalSlotTender(options, () => this.#tell('logical slots were tended'));
     const isWatched = options.diskProgram !== undefined;
@@ -116,11 +124,11 @@ export class LocalServer implements Postgres {
     // One that nobody knew of yet is found by its pid file, which has just been read; what one said that is gone holds no more.
     const postmaster = this.#postmaster.find();
     const told = isSameProcess(before, postmaster) ? first : await this.#sql(postmaster, deadline);
-    const sql = this.#refused.believed(told, await this.#trouble.lookAgain(deadline));
+    const sql = this.#refused.believed(told, this.#stalls.orLogged(await this.#trouble.lookAgain(deadline)));
     if (postmaster !== undefined && sql.kind === 'seen') this.#catchUp.consider(postmaster, sql.value);
     const starting = postmaster !== undefined && sql.kind === 'unknown' && isStarting(this.#pidFile);
     const brokenSlots = this.#logicalSlots.broken(postmaster);
-    const trouble = await this.#troubleIn(sql, deadline);
+    const trouble = await this.#troubleIn({ data, postmaster, sql }, deadline);
     return {
       data,
       postmaster,
@@ -150,6 +158,7 @@ export class LocalServer implements Postgres {
     await this.#writes.run(() => Promise.resolve(), deadline);
     await this.#look(atMost(deadline, LOOK_MS)).catch(() => undefined);
     control.onCancel(() => abort.abort());
+    this.#isBootstrapping = job.kind === 'bootstrap';
     const outcome = await outcomeOf(async () => {
       const binaries = await this.#foundBinaries(deadline);
       if (binaries.kind === 'missing') throw new JobFailure(binaries.why);
@@ -168,6 +177,7 @@ export class LocalServer implements Postgres {
       await endArchiving(context, job);
       return { kind: 'done', facts: await runJob(context, job) };
     });
+    this.#isBootstrapping = false;
     if (outcome.kind === 'done' && jobHas(job, 'replacesData')) await this.#trouble.forget(deadlineIn(clock, LOOK_MS));
     // That the old data did not start says nothing of the new ones.
     if (outcome.kind === 'done' && job.kind === 'clone') this.#lastError = undefined;
@@ -266,6 +276,11 @@ export class LocalServer implements Postgres {
     return read.value;
   }
 
+  async reinitializeObstacle(): Promise<string | undefined> {
+    const check = () => assertCanSetAside(this.#options).then(() => undefined, reasonOf);
+    return (await this.#records.run(check, deadlineIn(this.#options.clock, LOOK_MS)))?.value;
+  }
+
   /** A directory moved aside takes its time to be deleted. Rejects where that is not known to be done. */
   async discardDivergence(id: string): Promise<DivergenceRecord | undefined> {
     const deadline = deadlineIn(this.#options.clock, DISCARD_MS);
@@ -292,9 +307,17 @@ export class LocalServer implements Postgres {
   }
 
   /** A primary, and a standby that streams, are not troubled by what they once said. */
-  async #troubleIn(sql: Seen<SqlStatus>, deadline: Deadline): Promise<ServerTrouble | undefined> {
+  async #troubleIn(
+    observed: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>,
+    deadline: Deadline,
+  ): Promise<ServerTrouble | undefined> {
+    const { sql } = observed;
     const isWell = sql.kind === 'seen' && (sql.value.kind === 'primary' || sql.value.receiver?.status === 'streaming');
-    if (!isWell) return this.#trouble.look(deadline);
+    if (!isWell) {
+      this.#stalls.consider(observed, this.#reader.waitsForWal);
+      return this.#stalls.orLogged(await this.#trouble.look(deadline));
+    }
+    this.#stalls.forget();
     await this.#trouble.forget(deadline);
     return undefined;
   }
@@ -355,6 +378,7 @@ export class LocalServer implements Postgres {
     this.#loginRefused = undefined;
     this.#takesNobody = false;
     if (postmaster === undefined) return unknown('PostgreSQL does not run');
+    if (this.#isBootstrapping) return unknown('the cluster is being initialized');
     try {
       // Who is behind is told apart by files of pg_wal.
       const answer = await this.#asks.run(() => this.#reader.read(postmaster, deadline), deadline);

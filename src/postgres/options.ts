@@ -73,6 +73,8 @@ export interface PostgresOptions {
   readonly replicaMethods?: readonly ('basebackup' | ReplicaMethod)[] | undefined;
   /** A way to copy that the local file describes, whether it lists it or not. */
   readonly replicaMethod?: ((name: string) => ReplicaMethod | undefined) | undefined;
+  /** Methods that the local file describes without listing them; a standby cluster may name one. */
+  readonly namedMethods?: Readonly<Record<string, ReplicaMethod>> | undefined;
   readonly usePgRewind: boolean;
   /** Further options of pg_rewind as arguments, `--` included. */
   readonly rewindOptions?: readonly string[] | undefined;
@@ -92,16 +94,18 @@ export interface PostgresOptions {
   readonly note?: ((text: string) => void) | undefined;
 }
 
-export function configDirOf(options: PostgresOptions): string {
+export type ConfigLocation = Pick<PostgresOptions, 'dataDir' | 'configDir' | 'configBaseName'>;
+
+export function configDirOf(options: ConfigLocation): string {
   return options.configDir ?? options.dataDir;
 }
 
 /** postgresql.conf, and postgresql.base.conf beneath it, as they are called here. */
-export function confNamesOf({ configBaseName = 'postgresql' }: PostgresOptions): { conf: string; base: string } {
+export function confNamesOf({ configBaseName = 'postgresql' }: ConfigLocation): { conf: string; base: string } {
   return { conf: `${configBaseName}.conf`, base: `${configBaseName}.base.conf` };
 }
 
-export function confPathOf(options: PostgresOptions): string {
+export function confPathOf(options: ConfigLocation): string {
   return `${configDirOf(options)}/${confNamesOf(options).conf}`;
 }
 

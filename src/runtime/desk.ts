@@ -40,7 +40,7 @@ export interface DeskParts {
   readonly mirror: Mirror;
   readonly transactor: Transactor;
   readonly peers: Peers;
-  readonly postgres: Pick<Postgres, 'divergences' | 'discardDivergence'>;
+  readonly postgres: Pick<Postgres, 'divergences' | 'discardDivergence' | 'reinitializeObstacle'>;
   readonly requests: Requests;
   readonly promises: PromiseBook;
   readonly pulse: Pick<Pulse, 'listen'>;
@@ -147,7 +147,9 @@ export class RuntimeDesk implements Desk {
   }
 
   reinitialize(how: { readonly force: boolean; readonly fromLeader: boolean }): Promise<DeskOutcome<string>> {
-    return this.operate({ kind: 'reinitialize', ...how });
+    const request = (): Promise<DeskOutcome<string>> => this.operate({ kind: 'reinitialize', ...how });
+    const obstacle = this.parts.postgres.reinitializeObstacle?.();
+    return obstacle?.then((why) => (why === undefined ? request() : { kind: 'notDone', why })) ?? request();
   }
 
   divergences(): Promise<readonly DivergenceRecord[]> {

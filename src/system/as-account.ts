@@ -1,8 +1,11 @@
+import { statSync } from 'node:fs';
+
 /** The system account that PostgreSQL runs as, where the agent itself is root. */
 export interface SystemAccount {
   readonly user: string;
   readonly uid: number;
   readonly gid: number;
+  readonly home?: string | undefined;
 }
 
 /**
@@ -16,4 +19,15 @@ export function asAccount(
 ): readonly [program: string, args: readonly string[]] {
   if (runAs === undefined) return [program, args];
   return ['setpriv', [`--reuid=${runAs.uid}`, `--regid=${runAs.gid}`, '--init-groups', '--', program, ...args]];
+}
+
+/** Whether the mode bits of a directory give the account all of `bits` (1: search, 2: write). Ignores ACLs and other groups. */
+export function modeAllows(account: SystemAccount, path: string, bits: number): boolean {
+  try {
+    const { uid, gid, mode } = statSync(path);
+    const shift = uid === account.uid ? 6 : gid === account.gid ? 3 : 0;
+    return ((mode >> shift) & bits) === bits;
+  } catch {
+    return false;
+  }
 }

@@ -19,3 +19,9 @@ export function mountPointsFromText(text: string): readonly string[] {
 export function mountInTheWay(mounts: readonly string[], path: string): string | undefined {
   return mounts.find((mount) => mount === path || mount.startsWith(`${path}/`));
 }
+
+/** The innermost mount that holds the path. rename(2) works only within one mount. */
+export function mountOf(mounts: readonly string[], path: string): string {
+  const holding = mounts.filter((mount) => `${path}/`.startsWith(`${mount}/`));
+  return holding.toSorted((a, b) => b.length - a.length)[0] ?? '/';
+}

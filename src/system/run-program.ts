@@ -1,7 +1,8 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
+import { statSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
-import { childEnvironment } from './child-environment.ts';
-import { asAccount } from './as-account.ts';
+import { toolEnvironment, userEnvironment } from './child-environment.ts';
+import { asAccount, modeAllows } from './as-account.ts';
 import { atMost, type Deadline, remainingMs } from './deadline.ts';
 import type { SystemAccount } from './as-account.ts';
 import { spawned } from './spawned.ts';
@@ -11,7 +12,11 @@ export interface ProgramRun {
   readonly args: readonly string[];
   readonly runAs: SystemAccount | undefined;
   readonly deadline: Deadline;
-  readonly env?: Readonly<Record<string, string>>;
+  /** Gives the program the agent's environment and working directory. Internal tools get a neutral environment and `/`. */
+  readonly inherits?: true;
+  readonly cwd?: string;
+  /** Added to the environment; undefined removes a variable. */
+  readonly env?: Readonly<NodeJS.ProcessEnv>;
   readonly input?: string;
   readonly onStdout?: (chunk: string) => void;
   readonly onStderr?: (chunk: string) => void;
@@ -39,9 +44,10 @@ const LOOK_MS = 50;
 /** Runs a program to its end, or ends it with all its children at the deadline. What it leaves in the background runs on. Never throws. */
 export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
   const [program, args] = asAccount(run.runAs, run.program, run.args);
-  const env = childEnvironment(process.env, run.runAs !== undefined, run.env);
-  // In a group of its own, so that its children can be ended with it. Not in the data directory: kill() ends what works there.
-  const child = spawned(() => spawn(program, args, { cwd: '/', env, detached: true, stdio: ['pipe', 'pipe', 'pipe'] }));
+  const env = { ...(run.inherits === true ? userEnvironment : toolEnvironment)(process.env, run.runAs), ...run.env };
+  const cwd = workingDirectoryOf(run);
+  // In a group of its own, so that its children can be ended with it.
+  const child = spawned(() => spawn(program, args, { cwd, env, detached: true, stdio: ['pipe', 'pipe', 'pipe'] }));
   if (typeof child === 'string') return { kind: 'notStarted', code: null, stdout: '', stderr: child };
   return new Promise((resolve) => {
     let [stdout, stderr] = ['', ''];
@@ -83,6 +89,14 @@ export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
     });
     child.on('close', (code) => settle(end, code));
   });
+}
+
+/** undefined: the agent's own. Many programs fail in a directory that was deleted or that they cannot search, such as root's home. */
+function workingDirectoryOf({ cwd, inherits, runAs }: ProgramRun): string | undefined {
+  if (cwd !== undefined) return cwd;
+  if (inherits !== true) return '/';
+  const isDeleted = statSync('/proc/self/cwd', { throwIfNoEntry: false })?.nlink === 0;
+  return isDeleted || (runAs !== undefined && !modeAllows(runAs, '/proc/self/cwd', 1)) ? '/' : undefined;
 }
 
 function watchEnd(child: Child, deadline: Deadline, onEnd: (why: 'timedOut' | 'cancelled') => void): () => void {

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import type { Log } from '../../ports/log.ts';
-import { childEnvironment } from '../../system/child-environment.ts';
+import { userEnvironment } from '../../system/child-environment.ts';
 import { UNKILLABLE } from '../../system/run-program.ts';
 import { spawned } from '../../system/spawned.ts';
 import { killTree } from './kill-tree.ts';
@@ -80,7 +80,7 @@ export class CallbackSlot {
   #start({ title, words, timeoutMs }: CallbackProgram): void {
     const [command = '', ...args] = words;
     const startedMs = performance.now();
-    const env = childEnvironment(process.env, false);
+    const env = userEnvironment(process.env, undefined);
     const child = spawned(() => spawn(command, args, { detached: true, env, stdio: ['ignore', 'pipe', 'pipe'] }));
     if (typeof child === 'string') {
       this.#log.log('WARNING', `callback ${title}: could not be started: ${child}`);

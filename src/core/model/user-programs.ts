@@ -8,6 +8,8 @@ export interface ReplicaMethod {
   readonly withParams: boolean;
   /** It needs no member to copy from. */
   readonly needsNoLeader: boolean;
+  /** `keep_data`: it finds the old files in the data directory, and what it leaves after a failure stays. */
+  readonly keepsData?: true;
 }
 
 /** A program that makes the cluster instead of initdb. */

@@ -2,13 +2,17 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import { endFilling, runFilling } from '../clone/copy-programs.ts';
+import { walDirectory } from '../clone/clone-tablespaces.ts';
+import { releaseKeptData } from '../clone/set-aside.ts';
+import { clearStaleDirectories } from '../clone/stale-directories.ts';
+import { createDataDirectory, forgetCreatedDirectory } from '../data/prepare-directory.ts';
 import { isEmptyDirectory } from '../data/data-directory.ts';
 import { JobFailure } from '../job-failure.ts';
 import { configDirOf } from '../options.ts';
 import { programFailure } from '../../system/run-program.ts';
 import { forgetSharedConfig } from '../conf/shared-config-file.ts';
 import { clearUnfinished, markUnfinished } from '../data/unfinished-mark.ts';
-import { ensureDirectory, readIfPresent, writeFileIfChanged } from '../../system/write-file.ts';
+import { readIfPresent, writeFileIfChanged } from '../../system/write-file.ts';
 import { postBootstrap } from './post-bootstrap.ts';
 import { customBootstrap } from './custom-bootstrap.ts';
 import { createRoles } from './create-roles.ts';
@@ -16,41 +20,46 @@ import { assertStopped, type JobContext, tool } from '../jobs/job-context.ts';
 
 type Bootstrap = Extract<Job, { kind: 'bootstrap' }>;
 
-/** A new cluster with its roles, shut down cleanly. It never opens a port, nor a socket that others reach. */
+/** A new cluster with its roles, shut down cleanly. It accepts connections only while post_bootstrap runs. */
 export async function bootstrap(context: JobContext, job: Bootstrap): Promise<JobFacts> {
   const { options } = context;
   assertStopped(context);
   await endFilling(context);
+  await releaseKeptData(context);
   if (!(await isEmptyDirectory(options.dataDir))) {
     throw new JobFailure(`${options.dataDir} is not empty; a new cluster needs an empty data directory`);
   }
   await markUnfinished(options, 'bootstrap');
-  await ensureDirectory(options.dataDir, options.runAs);
   try {
-    await (options.bootstrapMethod === undefined ? initdb(context) : customBootstrap(context, options.bootstrapMethod));
+    await (options.bootstrapMethod === undefined
+      ? initdb(context)
+      : customBootstrap(context, options.bootstrapMethod, job.settings));
   } catch (error) {
     await endFilling(context);
     // initdb takes back what it made; where it did, nothing is unfinished.
     if (await isEmptyDirectory(options.dataDir)) await clearUnfinished(options);
     throw error;
   }
+  await forgetCreatedDirectory(options);
   await forgetSharedConfig(options);
   const written = await context.configuration.write({ settings: job.settings, role: { kind: 'primary' }, isNew: true });
+  const hasWholeHba = (options.pgHba ?? job.settings.pgHba ?? []).length > 0;
+  if (!hasWholeHba && (options.bootstrapPgHba ?? []).length > 0) await appendHba(context);
   context.progress('creating roles');
   // The user's program comes before the roles for streaming and rewinding are there, and may make them itself.
   if (options.postBootstrap !== undefined) {
     await createRoles(context, 'superuser', written.confPath);
-    await postBootstrap(context, job.settings, options.postBootstrap);
+    await postBootstrap(context, written, options.postBootstrap);
   }
   await createRoles(context, 'all', written.confPath);
-  const hasWholeHba = (options.pgHba ?? job.settings.pgHba ?? []).length > 0;
-  if (!hasWholeHba && (options.bootstrapPgHba ?? []).length > 0) await appendHba(context);
   await clearUnfinished(options);
   return {};
 }
 
 async function initdb(context: JobContext): Promise<void> {
   const { options } = context;
+  await createDataDirectory(options);
+  await clearStaleDirectories(context, walDirectory(options.initdbOptions));
   context.progress('running initdb');
   const { username, password } = options.superuser;
   const passwordFile = join(options.stateDir, 'initdb-password');

@@ -25,7 +25,6 @@ const SINGLE_USER_SETTINGS = {
   lc_messages: 'C',
   log_destination: 'stderr',
   logging_collector: 'off',
-  archive_mode: 'off',
   shared_preload_libraries: '',
   default_transaction_read_only: 'off',
   statement_timeout: '0',
@@ -34,10 +33,12 @@ const SINGLE_USER_SETTINGS = {
 /** Gives the superuser its password and makes the roles for streaming and rewinding, without a server that anyone could reach. */
 export async function createRoles(context: JobContext, which: 'superuser' | 'all', confPath: string): Promise<void> {
   const { options, deadline } = context;
-  const settings = Object.entries({ ...SINGLE_USER_SETTINGS, config_file: confPath }).map(([name, text]) => [
-    '-c',
-    `${name}=${text}`,
-  ]);
+  // After a restore or post_bootstrap, WAL may be waiting for the archive, and archive_mode=off would let it be recycled.
+  const isPristine = options.bootstrapMethod === undefined && options.postBootstrap === undefined;
+  const archiving = isPristine ? { archive_mode: 'off' } : {};
+  const settings = Object.entries({ ...SINGLE_USER_SETTINGS, ...archiving, config_file: confPath }).map(
+    ([name, text]) => ['-c', `${name}=${text}`],
+  );
   const result = await runProgram({
     program: tool(context, 'postgres'),
     // -j: a statement ends with a semicolon and an empty line, so that a password may hold anything.

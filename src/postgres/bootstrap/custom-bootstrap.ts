@@ -1,36 +1,39 @@
-import { chmod, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { booleanFromWord } from '../../core/settings/boolean-word.ts';
+import type { ServerSettings } from '../../core/model/job.ts';
+import type { BootstrapMethod } from '../../core/model/user-programs.ts';
 import { runFilling, syncCopy } from '../clone/copy-programs.ts';
 import { JobFailure } from '../job-failure.ts';
-import type { BootstrapMethod } from '../../core/model/user-programs.ts';
-import { confPathOf } from '../options.ts';
-import { confLine, withoutSettings } from '../conf/postgresql-conf.ts';
-import { NO_TARGET } from '../conf/recovery-settings.ts';
+import { recoveryFiles } from '../conf/pending-restore.ts';
+import { confLine } from '../conf/postgresql-conf.ts';
 import { programFailure } from '../../system/run-program.ts';
 import { removeSignals } from '../conf/signal-files.ts';
-import { exists, readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
+import { exists, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 import type { JobContext } from '../jobs/job-context.ts';
-import { reachedByNobody, serverApart } from '../control/server-apart.ts';
+import { serverApart } from '../control/server-apart.ts';
+import { makeServerDirectories } from '../control/server-directories.ts';
+import { leaveDataDirectoryToProgram, prepareFilledDirectory } from '../data/prepare-directory.ts';
+import { planRecovery, type RecoveryPlan } from './recovery-plan.ts';
 
-/** A cluster that a program of the user's makes, by a clone or from a backup; then recovered as it says, and shut down cleanly. */
-export async function customBootstrap(context: JobContext, method: BootstrapMethod): Promise<void> {
+const ARCHIVE_LIBRARY_SINCE = 15;
+
+/** Creates the cluster with a user's program, recovers it to its target, and shuts it down cleanly. */
+export async function customBootstrap(
+  context: JobContext,
+  method: BootstrapMethod,
+  settings: ServerSettings,
+): Promise<void> {
   const { options } = context;
+  await leaveDataDirectoryToProgram(options);
   await runMethod(context, method);
   if (!(await exists(join(options.dataDir, 'global/pg_control'))))
     throw new JobFailure(`bootstrap method ${method.name} ended well, yet ${options.dataDir} holds no cluster`);
-  await closeToOthers(options.dataDir);
+  await prepareFilledDirectory(options);
   const failure = await syncCopy(context);
   if (failure !== undefined) throw new JobFailure(failure);
-  await recover(context, method);
-}
-
-const FORBIDDEN_BITS = 0o027;
-
-/** PostgreSQL refuses a directory that others may look into, and not every program makes one that they may not. */
-async function closeToOthers(dataDir: string): Promise<void> {
-  const { mode } = await stat(dataDir);
-  if ((mode & FORBIDDEN_BITS) !== 0) await chmod(dataDir, 0o700);
+  // Read first, because writing the member's configuration removes all recovery settings.
+  const plan = planRecovery(method, await recoveryFiles(options));
+  for (const text of plan.notes) options.note?.(text);
+  await recover(context, plan, settings);
 }
 
 async function runMethod(context: JobContext, { name, words, extras, withParams }: BootstrapMethod): Promise<void> {
@@ -44,73 +47,51 @@ async function runMethod(context: JobContext, { name, words, extras, withParams 
     throw new JobFailure(programFailure(`bootstrap method ${name}`, result));
 }
 
-/** These stay out of the process list. */
-const MAY_BE_SECRET = /_(command|conninfo)$/;
-
-/** On a server that nobody can reach: no port, and a socket in a directory of our own. */
-async function recover(context: JobContext, method: BootstrapMethod): Promise<void> {
-  const { options } = context;
-  // On the command line: the postgresql.auto.conf of another cluster would go before any file, and archive into its archive.
-  const settings = { ...(await apartSettings(context)), ...(await recoverySettings(context, method)) };
-  const all = Object.entries(settings);
-  const confPath = await temporaryConf(
-    context,
-    all.filter(([name]) => MAY_BE_SECRET.test(name)),
-  );
-  const args = all.filter(([name]) => !MAY_BE_SECRET.test(name)).map(([name, text]) => `--${name}=${text}`);
-  context.progress('recovering the new cluster');
-  // Without hot_standby it is ready only once it is out of recovery.
-  const endedMeans = 'the new cluster did not come out of recovery';
-  await serverApart(context, { args: [`--config-file=${confPath}`, ...args], endedMeans });
-  await removeFile(confPath);
-  await removeSignals(options);
-  await removeFile(join(options.stateDir, 'bootstrap-hba.conf'));
-}
-
-/** With `settings`, which are taken out of postgresql.auto.conf so that they count. */
-async function temporaryConf({ options }: JobContext, settings: readonly [string, string][]): Promise<string> {
-  const auto = { path: join(options.dataDir, 'postgresql.auto.conf'), mode: 0o600, owner: options.runAs };
-  const isSet = (found: string): boolean => settings.some(([name]) => name === found.toLowerCase());
-  await writeFileIfChanged(auto, withoutSettings((await readIfPresent(auto.path)) ?? '', isSet));
-  const lines = settings.map(([name, text]) => `${confLine(name, text)}\n`).join('');
-  const base = confPathOf(options);
-  const include = (await exists(base)) ? `include '${base}'\n` : '';
-  const path = join(options.stateDir, 'bootstrap.conf');
-  await writeFileIfChanged({ path, mode: 0o600, owner: options.runAs }, include + lines);
-  return path;
-}
-
-async function apartSettings(context: JobContext): Promise<Readonly<Record<string, string>>> {
+/** Recovers with the member's settings, on a server that no client can reach. */
+async function recover(context: JobContext, plan: RecoveryPlan, settings: ServerSettings): Promise<void> {
   const { options, directory, binaries, deadline } = context;
-  const hba = join(options.stateDir, 'bootstrap-hba.conf');
-  await writeFileIfChanged({ path: hba, mode: 0o600, owner: options.runAs }, 'local all all reject\n');
-  const file = await directory.control(binaries.dir, 0, deadline);
-  if (typeof file === 'string') throw new JobFailure(file);
-  return {
-    ...Object.fromEntries([...file.standbyMinimums].map(([name, value]) => [name, String(value)])),
-    ...reachedByNobody(context, hba),
-    archive_mode: 'off',
-    synchronous_standby_names: '',
-    hot_standby: 'off',
-    primary_conninfo: '',
-  };
+  const control = await directory.control(binaries.dir, 0, deadline);
+  if (typeof control === 'string') throw new JobFailure(control);
+  const written = await context.configuration.write({
+    settings,
+    role: { kind: 'primary' },
+    minimums: control.standbyMinimums,
+    isNew: true,
+  });
+  const write = (path: string, text: string) => writeFileIfChanged({ path, mode: 0o600, owner: options.runAs }, text);
+  // In a file, because restore_command and primary_conninfo may hold secrets.
+  const lines = [...plan.settings].map(([name, text]) => confLine(name, text));
+  const [confPath, hbaPath] = [join(options.stateDir, 'bootstrap.conf'), join(options.stateDir, 'bootstrap-hba.conf')];
+  await write(confPath, `${[confLine('include', written.confPath), ...lines].join('\n')}\n`);
+  await write(hbaPath, 'local all all reject\n');
+  await removeSignals(options);
+  await removeFile(join(options.dataDir, 'recovery.conf'));
+  if (plan.signal !== undefined) await write(join(options.dataDir, plan.signal), '');
+  await makeServerDirectories(options, written.directories, deadline);
+  const args = [`--config-file=${confPath}`, ...written.commandLine, ...isolatingArguments(context, hbaPath)];
+  context.progress('recovering the new cluster');
+  try {
+    await serverApart(context, { args, endedMeans: 'the new cluster did not come out of recovery' });
+  } finally {
+    for (const path of [confPath, hbaPath]) await removeFile(path);
+  }
+  await removeSignals(options);
 }
 
-/** A target at which recovery would pause is one at which nobody could let it go on: it promotes. */
-async function recoverySettings(
-  { options }: JobContext,
-  { recoveryConf, keepsRecoveryConf }: BootstrapMethod,
-): Promise<Readonly<Record<string, string>>> {
-  if (recoveryConf === undefined) {
-    if (!keepsRecoveryConf) await removeSignals(options);
-    return { recovery_target_action: 'promote' };
-  }
-  const { standby_mode: standbyMode, ...given } = recoveryConf;
-  await removeSignals(options);
-  const name = booleanFromWord(standbyMode) === true ? 'standby.signal' : 'recovery.signal';
-  const signalFile = { path: join(options.dataDir, name), mode: 0o600, owner: options.runAs };
-  await writeFileIfChanged(signalFile, '');
-  // A target that the program left in a file would be a second one. To set another one to nothing is refused once there is one.
-  const others = Object.entries(NO_TARGET).filter(([other]) => !Object.hasOwn(given, other));
-  return { ...Object.fromEntries(others), ...given, recovery_target_action: 'promote' };
+/** On the command line, so that they override the restored postgresql.auto.conf. */
+function isolatingArguments({ options, binaries }: JobContext, hbaPath: string): readonly string[] {
+  return Object.entries({
+    listen_addresses: '',
+    unix_socket_directories: options.stateDir,
+    unix_socket_permissions: '0700',
+    hba_file: hbaPath,
+    logging_collector: 'off',
+    log_destination: 'stderr',
+    // The new timeline's files are marked for archiving, and archived once the restore has succeeded.
+    archive_command: '',
+    ...(binaries.majorVersion >= ARCHIVE_LIBRARY_SINCE ? { archive_library: '' } : {}),
+    synchronous_standby_names: '',
+    // The server then reports that it is ready only after recovery has ended.
+    hot_standby: 'off',
+  }).map(([name, text]) => `--${name}=${text}`);
 }

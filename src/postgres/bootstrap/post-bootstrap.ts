@@ -1,60 +1,46 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ServerSettings } from '../../core/model/job.ts';
-import { conninfo } from '../sql/conninfo.ts';
-import { directoryVersion } from '../data/data-directory.ts';
+import type { WrittenConfiguration } from '../conf/configuration-files.ts';
+import { loginConninfo } from '../sql/conninfo.ts';
 import { JobFailure } from '../job-failure.ts';
 import { writePgpass } from '../conf/pgpass.ts';
 import { programFailure, runProgram } from '../../system/run-program.ts';
-import { removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 import type { JobContext } from '../jobs/job-context.ts';
-import { reachedByNobody, serverApart } from '../control/server-apart.ts';
+import { serverApart } from '../control/server-apart.ts';
+import { makeServerDirectories } from '../control/server-directories.ts';
 
-const ARCHIVE_LIBRARY_SINCE = 15;
-
-/**
- * The user's program for a new cluster, called with a connection string: `post_bootstrap`. The server runs with its own
- * settings, but only this account reaches it, and nothing is archived before the cluster is known to stand.
- */
+/** Runs `post_bootstrap` against the new cluster, which has its configured addresses, pg_hba.conf and archiving. */
 export async function postBootstrap(
   context: JobContext,
-  settings: ServerSettings,
+  written: WrittenConfiguration,
   words: readonly string[],
 ): Promise<void> {
-  const { options } = context;
-  const written = await context.configuration.write({ settings, role: { kind: 'primary' } });
-  const hbaFile = join(options.stateDir, 'bootstrap-hba.conf');
-  await writeFileIfChanged({ path: hbaFile, mode: 0o600, owner: options.runAs }, 'local all all trust\n');
-  const hasLibrary = ((await directoryVersion(options.dataDir)) ?? 0) >= ARCHIVE_LIBRARY_SINCE;
-  const apart = Object.entries({
-    ...reachedByNobody(context, hbaFile),
-    archive_command: '',
-    ...(hasLibrary ? { archive_library: '' } : {}),
-    synchronous_standby_names: '',
-  }).map(([name, text]) => `--${name}=${text}`);
-  // Of two that set the same, the later one holds.
-  const args = [`--config-file=${written.confPath}`, ...written.commandLine, ...apart];
+  // No standby exists yet, so a commit must not wait for one.
+  const args = [`--config-file=${written.confPath}`, ...written.commandLine, '--synchronous_standby_names='];
   context.progress('starting the new cluster for post_bootstrap');
-  try {
-    await serverApart(context, { args, endedMeans: 'the new cluster did not start for post_bootstrap' }, () =>
-      run(context, words),
-    );
-  } finally {
-    await removeFile(hbaFile);
-  }
+  await makeServerDirectories(context.options, written.directories, context.deadline);
+  await serverApart(context, { args, endedMeans: 'the new cluster did not start for post_bootstrap' }, () =>
+    run(context, words),
+  );
 }
 
 async function run(context: JobContext, words: readonly string[]): Promise<void> {
-  const { options, deadline } = context;
-  const { superuser, port, stateDir: host, database } = options;
+  const { options, binaries, deadline } = context;
+  const { superuser, port, localHost: host, database } = options;
   const [program = '', ...args] = words;
   const passwordFile = join(options.stateDir, 'pgpass-bootstrap');
   context.progress('running post_bootstrap');
   try {
-    await writePgpass(options, passwordFile, { host, port }, superuser);
+    await writePgpass(
+      options,
+      passwordFile,
+      { host: host.startsWith('/') ? host : `${host},localhost`, port },
+      superuser,
+    );
     const result = await runProgram({
       program,
-      args: [...args, conninfo({ dbname: database, user: superuser.username, host, port })],
+      args: [...args, loginConninfo(superuser, { dbname: database, host, port }, binaries.majorVersion)],
+      inherits: true,
       env: {
         PGOPTIONS: '-c synchronous_commit=local -c statement_timeout=0',
         ...(superuser.password === undefined ? {} : { PGPASSFILE: passwordFile }),

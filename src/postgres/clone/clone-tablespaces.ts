@@ -6,8 +6,10 @@ import { atMost, type Deadline } from '../../system/deadline.ts';
 import { isForeignEntry } from '../disk/look.ts';
 import { reasonOf } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
+import type { JobContext } from '../jobs/job-context.ts';
+import { clearStaleDirectories } from './stale-directories.ts';
 import { withConnection } from '../sql/sql-connection.ts';
-import { readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
+import { ensureDirectory, exists, readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 
 const ASK_MS = 5_000;
 
@@ -16,14 +18,16 @@ const ASK_MS = 5_000;
  * leaves there is known for what it is: no link in the data directory tells of it yet, and it would be in the way of every
  * further copy.
  */
-export async function noteTablespaces(options: PostgresOptions, from: FollowTarget, deadline: Deadline): Promise<void> {
+export async function noteTablespaces(context: JobContext, from: FollowTarget): Promise<void> {
+  const { options, deadline } = context;
   const tablespaces = await tablespacesAt(options, from, deadline).catch((error: unknown) => {
     options.note?.(`tablespaces of ${from.member} are not known: ${reasonOf(error)}`);
     return [];
   });
+  const wal = walDirectory(options.basebackupOptions);
+  await clearStaleDirectories(context, wal, tablespaces);
   const empty: string[] = [];
-  for (const path of [...walDirectory(options.basebackupOptions), ...tablespaces])
-    if (await isEmptyDirectory(path)) empty.push(path);
+  for (const path of [...wal, ...tablespaces]) if (await isEmptyDirectory(path)) empty.push(path);
   await write(options, empty);
 }
 
@@ -45,6 +49,7 @@ export async function forgetTablespaces(options: PostgresOptions): Promise<void>
 }
 
 export async function emptyDirectory(path: string, isSpared = isForeignEntry): Promise<void> {
+  if (!(await exists(path))) return;
   const names = (await readdir(path)).filter((name) => !isSpared(name));
   for (const name of names) await rm(join(path, name), { recursive: true, force: true });
 }
@@ -65,7 +70,8 @@ async function tablespacesAt(
     .map((path) => mapped(options.basebackupOptions, path));
 }
 
-function walDirectory(args: readonly string[]): readonly string[] {
+/** The WAL directory that arguments of initdb or pg_basebackup name, if any. */
+export function walDirectory(args: readonly string[]): readonly string[] {
   return valuesOf(args, '--waldir').filter((path) => path.startsWith('/'));
 }
 
@@ -90,6 +96,7 @@ async function noted(options: PostgresOptions): Promise<readonly string[]> {
 
 async function write(options: PostgresOptions, paths: readonly string[]): Promise<void> {
   if (paths.length === 0) return forgetTablespaces(options);
+  await ensureDirectory(options.stateDir, options.runAs);
   await writeFileIfChanged({ path: fileOf(options), mode: 0o600, owner: options.runAs }, paths.join('\0'));
 }
 

@@ -1,4 +1,4 @@
-import { readdir } from 'node:fs/promises';
+import { readdir, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FollowTarget, Job, JobFacts } from '../../core/model/job.ts';
 import {
@@ -9,18 +9,26 @@ import {
   noteTablespaces,
 } from './clone-tablespaces.ts';
 import { sessionAttributes } from '../sql/conninfo.ts';
-import { endFilling, runFilling, syncCopy } from './copy-programs.ts';
+import { copyToolEnvironment, endFilling, runFilling, syncCopy } from './copy-programs.ts';
 import { isEmptyDirectory } from '../data/data-directory.ts';
 import { isOver, pause } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { ReplicaMethod } from '../../core/model/user-programs.ts';
 import type { PostgresOptions } from '../options.ts';
 import { forgetOwnFiles, restoreOwnFiles } from '../conf/own-files.ts';
+import { dropRecoveryTarget } from '../conf/pending-restore.ts';
 import { forgetSharedConfig } from '../conf/shared-config-file.ts';
 import { type ProgramResult, programFailure } from '../../system/run-program.ts';
 import { putStandbySignal } from '../conf/signal-files.ts';
-import { clearUnfinished, markUnfinished, unfinishedWork } from '../data/unfinished-mark.ts';
-import { ensureDirectory, exists } from '../../system/write-file.ts';
+import { clearUnfinished, keptData, markKept, markUnfinished, unfinishedWork } from '../data/unfinished-mark.ts';
+import { exists } from '../../system/write-file.ts';
+import {
+  createDataDirectory,
+  forgetCreatedDirectory,
+  leaveDataDirectoryToProgram,
+  prepareFilledDirectory,
+} from '../data/prepare-directory.ts';
+import { releaseKeptData } from './set-aside.ts';
 import { accessRemedy } from '../sql/access-remedy.ts';
 import { assertNotCancelled, assertStopped, type JobContext, tool } from '../jobs/job-context.ts';
 import { type ToolLogin, withToolLogin } from '../sql/tool-login.ts';
@@ -36,20 +44,20 @@ export async function clone(context: JobContext, job: Clone): Promise<JobFacts> 
   const { options } = context;
   assertStopped(context);
   await endFilling(context);
-  if (!(await isEmptyDirectory(options.dataDir))) {
+  if (!(await isEmptyDirectory(options.dataDir)) && (await keptData(options)) === undefined) {
     throw new JobFailure(`${options.dataDir} is not empty; set aside what it holds before it is cloned anew`);
   }
   // The data directory is cleared first, and whoever did that may have died before the rest.
   if ((await unfinishedWork(options)) === 'clone') await emptyTablespaces(options);
   // Never those of an earlier copy under this one's mark.
   await forgetTablespaces(options);
-  await markUnfinished(options, 'clone');
-  await ensureDirectory(options.dataDir, options.runAs);
-  if (job.from !== undefined) await noteTablespaces(options, job.from, context.deadline);
   await copy(context, job);
+  await forgetCreatedDirectory(options);
+  await prepareFilledDirectory(options);
   await forgetSharedConfig(options);
   // Of this member before a rewind that was interrupted.
   await restoreOwnFiles(context);
+  await dropRecoveryTarget(options);
   await putStandbySignal(options);
   const role = { kind: 'standby', follow: undefined } as const;
   await context.configuration.write({ settings: job.settings, role, isNew: true });
@@ -65,6 +73,7 @@ async function copy(context: JobContext, job: Clone): Promise<void> {
   const { from } = job;
   const failures: string[] = [];
   for (const method of methodsFor(options, job)) {
+    await prepareFor(context, method, from);
     const failure =
       method !== 'basebackup'
         ? await copyByMethod(context, from, method)
@@ -75,11 +84,26 @@ async function copy(context: JobContext, job: Clone): Promise<void> {
     failures.push(failure);
     if (isOver(context.deadline)) break;
     options.note?.(failure);
-    await markUnfinished(options, 'clone');
   }
-  await clearUnfinished(options);
+  if ((await keptData(options)) === undefined) await clearUnfinished(options);
   if (failures.length === 0) failures.push('no way of create_replica_methods needs no leader (no_leader)');
   throw new JobFailure(failures.join('\n'));
+}
+
+async function prepareFor(
+  context: JobContext,
+  method: 'basebackup' | ReplicaMethod,
+  from: FollowTarget | undefined,
+): Promise<void> {
+  const { options } = context;
+  if (method !== 'basebackup' && method.keepsData === true) {
+    if ((await keptData(options)) === undefined) await markKept(options, { work: 'clone' });
+  } else {
+    await releaseKeptData(context);
+    if (from !== undefined) await noteTablespaces(context, from);
+    await markUnfinished(options, 'clone');
+  }
+  await (method === 'basebackup' ? createDataDirectory(options) : leaveDataDirectoryToProgram(options));
 }
 
 function methodsFor(options: PostgresOptions, { from, byBasebackup, methods }: Clone) {
@@ -100,7 +124,7 @@ function methodNamed(options: PostgresOptions, name: string): 'basebackup' | Rep
 /** undefined: it worked. What it left is removed: the directory was empty before. */
 async function copyByBasebackup(context: JobContext, from: FollowTarget): Promise<string | undefined> {
   for (let attempt = 1; ; attempt += 1) {
-    const before = await readdir(context.options.dataDir);
+    const before = await entriesIfPresent(context.options.dataDir);
     const result = await basebackup(context, from);
     if (result.kind === 'exited' && result.code === 0) return undefined;
     const filled = filledDirectory(result.stderr);
@@ -128,12 +152,14 @@ async function copyByMethod(
   };
   context.progress(`copying from ${from?.member ?? 'a backup'} by ${name}`);
   const pairs = { dbname: options.database };
-  const before = await readdir(options.dataDir);
+  const before = await entriesIfPresent(options.dataDir);
   const result = await (from === undefined
     ? run({ dsn: '', env: {} })
     : withToolLogin(context, { login: options.replication, upstream: from.upstream, pairs }, run));
   const failure = (await methodFailure(options, name, result)) ?? (await syncCopy(context));
-  if (failure !== undefined) await takeBack(context, before);
+  if (failure === undefined) return undefined;
+  await (method.keepsData === true ? endFilling(context) : takeBack(context, before));
+  assertNotCancelled(context);
   return failure;
 }
 
@@ -147,10 +173,15 @@ async function methodFailure(
   return hasCluster ? undefined : `${name} ended well, yet ${options.dataDir} holds no cluster`;
 }
 
-/** `before`: what stood in the data directory. Hidden files that were copied would be in the way of the next copy. */
-async function takeBack(context: JobContext, before: readonly string[]): Promise<void> {
+async function entriesIfPresent(path: string): Promise<readonly string[] | undefined> {
+  return (await exists(path)) ? readdir(path) : undefined;
+}
+
+/** `before`: what stood in the data directory, if that existed. Hidden files that were copied would be in the way of the next copy. */
+async function takeBack(context: JobContext, before: readonly string[] | undefined): Promise<void> {
   await endFilling(context);
-  await emptyDirectory(context.options.dataDir, (name) => before.includes(name));
+  await emptyDirectory(context.options.dataDir, (name) => before?.includes(name) === true);
+  if (before === undefined) await rmdir(context.options.dataDir).catch(() => undefined);
   await emptyTablespaces(context.options);
   await clearUnfinished(context.options);
   assertNotCancelled(context);
@@ -174,7 +205,7 @@ async function basebackup(context: JobContext, from: FollowTarget): Promise<Prog
         ...(slot === undefined ? [] : [`--slot=${slot}`]),
         ...options.basebackupOptions,
       ],
-      env: { ...env, PGCONNECT_TIMEOUT: '10' },
+      env: copyToolEnvironment(env),
       onStderr: (chunk) => tellProgress(context, member, chunk),
     }),
   );

@@ -15,9 +15,10 @@ const END_MS = 10_000;
 /** Runs it so that it, and all that it starts, is known by its environment. */
 export function runFilling(
   { options, deadline }: JobContext,
-  run: Omit<ProgramRun, 'runAs' | 'deadline'>,
+  run: Omit<ProgramRun, 'runAs' | 'deadline' | 'inherits'>,
 ): Promise<ProgramResult> {
-  return runProgram({ ...run, env: { ...run.env, [MARK]: options.dataDir }, runAs: options.runAs, deadline });
+  const env = { ...run.env, [MARK]: options.dataDir };
+  return runProgram({ ...run, inherits: true, env, runAs: options.runAs, deadline });
 }
 
 /** Ends what still runs of work that broke off, whoever began it: it would write into the next copy. Throws where it does not end. */
@@ -43,10 +44,16 @@ export async function endFilling({ options, deadline }: JobContext): Promise<voi
   if (ended.size > 0) options.note?.(`ended programs that still filled ${dataDir} (pid ${pids})`);
 }
 
+/** Environment of pg_basebackup and pg_rewind: their output is parsed, and PGPASSWORD would override the password file. */
+export function copyToolEnvironment(login: Readonly<Record<string, string>>): NodeJS.ProcessEnv {
+  const password = login['PGPASSFILE'] === undefined ? {} : { PGPASSWORD: undefined };
+  return { ...login, ...password, PGCONNECT_TIMEOUT: '10', LC_ALL: 'C' };
+}
+
 /** Puts a copy on disk, with its tablespaces and its WAL: `cp`, `tar` and `rsync` do not. Returns why that failed. */
 export async function syncCopy(context: JobContext): Promise<string | undefined> {
   context.progress('writing the copy to disk');
   const args = ['--sync-only', `--pgdata=${context.options.dataDir}`];
-  const result = await runFilling(context, { program: tool(context, 'initdb'), args });
+  const result = await runFilling(context, { program: tool(context, 'initdb'), args, env: { LC_ALL: 'C' } });
   return result.kind === 'exited' && result.code === 0 ? undefined : programFailure('initdb --sync-only', result);
 }

@@ -1,134 +1,201 @@
-import { readdir, rename } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
 import type { Job, JobFacts } from '../../core/model/job.ts';
-import { emptyDirectory, emptyTablespaces, forgetTablespaces } from './clone-tablespaces.ts';
+import { emptyTablespaces, forgetTablespaces } from './clone-tablespaces.ts';
 import { endFilling } from './copy-programs.ts';
 import { isEmptyDirectory } from '../data/data-directory.ts';
 import { isOurs, readRecords, writeRecord } from '../rewind/divergence-archive.ts';
 import { fileTime } from '../../system/file-time.ts';
 import { realPath } from '../control/find-postmaster.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
-import { linksOf, moveTarget, removeAside, targetOf } from '../data/linked-directories.ts';
-import { mountInTheWay, mountPoints } from '../../system/mount-points.ts';
+import { filledLinks, relink, removeAside, targetOf } from '../data/linked-directories.ts';
 import type { PostgresOptions } from '../options.ts';
-import { clearUnfinished } from '../data/unfinished-mark.ts';
-import { ensureDirectory, exists, syncDirectory } from '../../system/write-file.ts';
+import { createDataDirectory } from '../data/prepare-directory.ts';
+import {
+  assertNoMountInside,
+  beginRelocation,
+  finishRelocation,
+  nameInStateDir,
+  planRelocation,
+  type Relocation,
+  type UndoLog,
+} from '../data/relocate.ts';
+import { clearUnfinished, type KeptData, keptData, markKept, markUnfinished } from '../data/unfinished-mark.ts';
+import { ensureDirectory, exists } from '../../system/write-file.ts';
 import { assertStopped, type JobContext } from '../jobs/job-context.ts';
 
-type Undo = () => Promise<void>;
 type SetAside = Extract<Job, { kind: 'setAside' }>;
 
-/** So many stand beside the data directory at most; before there are more, people discard some. */
+/** How many old data directories are kept before an operator has to discard some. */
 const SET_ASIDE_MAX = 3;
 
-/**
- * Moves the data directory to a name beside it. Nothing is deleted but remains of a clone, of which the source has everything;
- * where a mount point keeps them from being moved they go at once, as those of a clone that fails do.
- */
+interface Plan {
+  readonly data: Relocation;
+  /** The WAL directory and tablespaces outside the data directory, which would obstruct the next clone. */
+  readonly links: readonly (Relocation & { readonly link: string })[];
+}
+
+/** Frees the data directory for a new copy. If a replica method has keep_data, the files stay until the clone decides. */
 export async function setAside(context: JobContext, job: SetAside): Promise<JobFacts> {
   const { options } = context;
   assertStopped(context);
   await endFilling(context);
-  // Of a link, what it leads to moves, so that the new directory lies on the same disk.
-  const dataDir = realPath(options.dataDir);
-  const hasData = !(await isEmptyDirectory(dataDir));
-  const obstacle = hasData ? await obstacleToMove(dataDir) : undefined;
-  if (obstacle !== undefined && job.work !== 'clone') throw new JobFailure(obstacle);
-  if (obstacle !== undefined) await emptyDirectory(dataDir);
-  else if (hasData) await moveAside(context, job, dataDir);
-  if (job.work === 'clone') await emptyTablespaces(options);
-  await forgetTablespaces(options);
-  await ensureDirectory(dataDir, options.runAs);
-  await clearUnfinished(options);
+  if (job.work !== 'bootstrap' && hasKeepDataMethod(options)) await markKept(options, job);
+  else await clearDataDirectory(context, job);
   return {};
 }
 
-async function moveAside(context: JobContext, job: SetAside, dataDir: string): Promise<void> {
+/** Sets aside files that were left in place for a keep_data method, because another method needs an empty directory. */
+export async function releaseKeptData(context: JobContext): Promise<void> {
+  const kept = await keptData(context.options);
+  if (kept !== undefined) await clearDataDirectory(context, kept);
+}
+
+/** Throws if the data directory could not be set aside. Changes nothing, so the server may be running. */
+export async function assertCanSetAside(options: PostgresOptions): Promise<void> {
+  const dataDir = realPath(options.dataDir);
+  if (hasKeepDataMethod(options) || (await isEmptyDirectory(dataDir))) return;
+  await assertBelowLimit(options, dataDir);
+  for (const path of [dataDir, ...(await filledLinks(dataDir))]) await assertNoMountInside(realPath(path));
+}
+
+function hasKeepDataMethod({ replicaMethods = [], namedMethods = {} }: PostgresOptions): boolean {
+  return [...replicaMethods, ...Object.values(namedMethods)].some(
+    (method) => method !== 'basebackup' && method.keepsData === true,
+  );
+}
+
+async function clearDataDirectory(context: JobContext, what: KeptData): Promise<void> {
   const { options } = context;
-  await makeRoom(options, dataDir, job.work);
-  // The contract's name, which is never freed by deleting what has it.
-  const isFirstFailure = job.work === 'bootstrap' && !(await exists(`${dataDir}.failed`));
-  const aside = isFirstFailure ? `${dataDir}.failed` : `${dataDir}.${job.work}-${fileTime(options.clock.wallAt())}`;
-  context.progress(`moving ${dataDir} to ${aside}`);
-  const undo = [await noteWhere(options, job, aside)];
+  // If the data directory is a link, its target moves, so that the new directory is on the same disk.
+  const dataDir = realPath(options.dataDir);
+  if (!(await isEmptyDirectory(dataDir))) await moveAside(context, what, dataDir);
+  if (what.work === 'clone') await emptyTablespaces(options);
+  await forgetTablespaces(options);
+  await createDataDirectory({ ...options, dataDir });
+  await clearUnfinished(options);
+}
+
+async function moveAside(context: JobContext, what: KeptData, dataDir: string): Promise<void> {
+  const { options } = context;
+  await ensureDirectory(options.stateDir, options.runAs);
+  // The source of an interrupted clone still has everything, so only the latest one is kept.
+  if (what.work === 'clone') for (const path of (await earlierCopies(options, dataDir)).clones) await removeAside(path);
+  else await assertBelowLimit(options, dataDir);
+  const plan = await planFor(options, dataDir, what.work);
+  const record = await recordFor(options, what);
+  const deleted = [plan.data, ...plan.links].filter(({ how }) => how === 'delete').map(({ from }) => from);
+  if (deleted.length > 0 && what.work !== 'clone' && !isExpendable(record)) throw noRoom(options, deleted, record);
+  context.progress(`setting ${dataDir} aside`);
+  await moveAll(context, plan, record);
+  await finish(options, plan);
+  if (deleted.length > 0) options.note?.(`deleted the contents of ${deleted.join(', ')}: they could not be kept`);
+}
+
+async function finish(options: PostgresOptions, plan: Plan): Promise<void> {
+  // From here on, what remains in the data directory may be deleted, also after a crash.
+  if (plan.data.how !== 'rename') await markUnfinished(options, 'clone');
+  for (const part of [...plan.links, plan.data]) await finishRelocation(part);
+  for (const { from } of plan.links) await ensureDirectory(from, options.runAs);
+  if (plan.data.how !== 'delete')
+    options.note?.(`${plan.data.from} was moved to ${plan.data.to}; remove it when nothing in it is needed any more`);
+}
+
+async function planFor(options: PostgresOptions, dataDir: string, work: KeptData['work']): Promise<Plan> {
+  // Patroni's name for a failed bootstrap. An existing directory of that name is never deleted to free it.
+  const failed = await Promise.all(namesOf(options, dataDir).map((name) => exists(`${name}.failed`)));
+  const isFirstFailure = work === 'bootstrap' && !failed.includes(true);
+  const suffix = isFirstFailure ? '.failed' : `.${work}-${fileTime(options.clock.wallAt())}`;
+  const planned = await planRelocation(options, dataDir, suffix);
+  const data = work === 'clone' && planned.how !== 'rename' ? { ...planned, how: 'delete' as const } : planned;
+  const links: Plan['links'][number][] = [];
+  for (const link of await filledLinks(dataDir)) {
+    const part = await planRelocation(options, realPath(link), suffix);
+    // WAL and tablespaces are of no use without their data directory.
+    links.push({ ...part, link, how: data.how === 'delete' ? 'delete' : part.how });
+  }
+  return { data, links };
+}
+
+/** The data directory goes last, so that it stays complete until everything else has succeeded. */
+async function moveAll(
+  context: JobContext,
+  { data, links }: Plan,
+  record: DivergenceRecord | undefined,
+): Promise<void> {
+  const { options } = context;
+  if (data.how === 'delete') return;
+  const undo: UndoLog = [];
   try {
-    await moveAll(options, dataDir, aside, undo);
+    if (record !== undefined) {
+      await writeRecord(options, { ...record, setAside: data.to });
+      undo.push(() => writeRecord(options, record));
+    }
+    for (const part of links) {
+      const target = await targetOf(part.link);
+      await beginRelocation(context, part, undo);
+      await relink(part.link, part.to);
+      undo.push(() => relink(part.link, target));
+    }
+    // A half-moved cluster must be neither started nor deleted, like a half-rewound one.
+    if (data.how === 'move') undo.push(await markUnfinished(options, 'rewind'));
+    await beginRelocation(context, data, undo);
   } catch (error) {
-    for (const takeBack of undo.toReversed()) await takeBack();
+    for (const revert of undo.toReversed()) await revert();
     throw new JobFailure(
-      `${dataDir} could not be moved to ${aside}: ${reasonOf(error)}. Make ${dirname(dataDir)}, and the directories that ` +
-        'hold its tablespaces, writable, or move what it holds elsewhere by hand',
+      `${data.from} could not be moved to ${data.to}: ${reasonOf(error)}. Correct that, or move its contents elsewhere`,
     );
   }
-  options.note?.(`${dataDir} was moved to ${aside}; remove it when nothing in it is needed any more`);
 }
 
-/**
- * Tablespaces and a WAL directory on other disks go aside too, each beside where it was: left in place they would be in the way
- * of every clone. The data directory goes last, so that until then it is whole and everything can be taken back.
- */
-async function moveAll(options: PostgresOptions, dataDir: string, aside: string, undo: Undo[]): Promise<void> {
-  const suffix = aside.slice(dataDir.length);
-  for (const link of await linksOf(dataDir)) {
-    const takeBack = await moveTarget(link, suffix, options.runAs);
-    if (takeBack !== undefined) undo.push(takeBack);
+/** The leader has all of this member's history, or the WAL that it lacks was saved, or an operator discarded the record. */
+function isExpendable(record: DivergenceRecord | undefined): boolean {
+  if (record === undefined) return false;
+  // The WAL of data that could not be recovered ("reclone") may extend beyond what was saved.
+  const isWalSaved = record.kept !== null && record.cause !== 'reclone';
+  return record.verdict === 'none' || record.state === 'discarded' || isWalSaved;
+}
+
+function noRoom(options: PostgresOptions, paths: readonly string[], record: DivergenceRecord | undefined): JobFailure {
+  const discard =
+    record === undefined ? '' : `, or allow deleting them with "kornakctl divergence discard" (id ${record.id})`;
+  return new JobFailure(
+    `cannot set aside ${paths[0]}: it is a mount point or its parent is not writable, and its contents are too ` +
+      `large to copy to ${options.stateDir}. They may be the only copy, so nothing was deleted. Move them elsewhere${discard}`,
+  );
+}
+
+/** Where copies of the data directory go, without their suffix. */
+function namesOf(options: PostgresOptions, dataDir: string): readonly string[] {
+  return [dataDir, nameInStateDir(options, dataDir)];
+}
+
+async function earlierCopies(options: PostgresOptions, dataDir: string) {
+  const all: string[] = [];
+  for (const parent of namesOf(options, dataDir).map((name) => dirname(name))) {
+    const names = await readdir(parent).catch(() => []);
+    all.push(...names.map((name) => join(parent, name)).filter((path) => isOurs(options, path)));
   }
-  await rename(dataDir, aside);
-  await syncDirectory(dirname(dataDir));
+  const clones = all.filter((path) => /\.clone-[0-9T-]+$/.test(path));
+  return { clones, others: all.filter((path) => !clones.includes(path)) };
 }
 
-/** A clone that broke off is nobody's only copy: its source has everything. Of those only the last is kept. */
-async function makeRoom(options: PostgresOptions, dataDir: string, work: SetAside['work']): Promise<void> {
-  const parent = dirname(dataDir);
-  const there = (await readdir(parent)).map((name) => join(parent, name)).filter((path) => isOurs(options, path));
-  const clones = there.filter((path) => path.startsWith(`${dataDir}.clone-`));
-  if (work === 'clone') for (const path of clones) await removeAside(path);
-  const others = there.filter((path) => !clones.includes(path));
-  if (work === 'clone' || others.length < SET_ASIDE_MAX) return;
+async function assertBelowLimit(options: PostgresOptions, dataDir: string): Promise<void> {
+  const { others } = await earlierCopies(options, dataDir);
+  if (others.length < SET_ASIDE_MAX) return;
   throw new JobFailure(
     `${others.length} data directories were moved aside already: ${others.join(', ')}. ` +
       'Discard those that nobody needs: kornakctl divergence list, kornakctl divergence discard; or remove them by hand',
   );
 }
 
-/**
- * A mount point cannot be renamed. Nor can its content go into a directory within it: the next pg_rewind would delete there
- * whatever its source does not have, and every base backup would copy it. Only people know another place.
- */
-async function obstacleToMove(dataDir: string): Promise<string | undefined> {
-  const mounts = await mountPoints();
-  for (const path of [dataDir, ...(await filledTargets(dataDir))]) {
-    const mount = mountInTheWay(mounts, path);
-    if (mount === undefined) continue;
-    const what = mount === path ? `${path} is a mount point` : `${mount}, below ${path}, is a mount point`;
-    return (
-      `${what}: it cannot be moved aside, and nothing in it is deleted. Move what ${path} holds to another place by hand, ` +
-      'or delete it if nobody needs it, so that it is empty; or configure a directory below the mount point. ' +
-      'It is looked at again by itself'
-    );
-  }
-  return undefined;
-}
-
-async function filledTargets(dataDir: string): Promise<readonly string[]> {
-  const found: string[] = [];
-  for (const link of await linksOf(dataDir)) {
-    const target = realPath(await targetOf(link));
-    if (!(await isEmptyDirectory(target))) found.push(target);
-  }
-  return found;
-}
-
-/** So that whoever looks for what was given up finds it. What it returns takes that back. */
-async function noteWhere(options: PostgresOptions, job: SetAside, aside: string): Promise<Undo> {
-  if (job.work === 'clone' || job.work === 'bootstrap') return () => Promise.resolve();
+/** The divergence record that describes these data. Discarding it deletes them, so no other record may name them. */
+async function recordFor(options: PostgresOptions, { work, record }: KeptData): Promise<DivergenceRecord | undefined> {
+  if (work === 'clone' || work === 'bootstrap') return undefined;
   const records = await readRecords(options);
-  // A rewind that broke off is known by its mark alone. Other data belong to no record but their own: they would go with it.
-  const record =
-    job.work === 'rewind'
-      ? records.findLast(({ setAside: where, cause }) => where === null && cause === 'rewind')
-      : records.find(({ id }) => id === job.record);
-  if (record === undefined) return () => Promise.resolve();
-  await writeRecord(options, { ...record, setAside: aside });
-  return () => writeRecord(options, record);
+  // An interrupted rewind is known only by its marker.
+  return work === 'rewind'
+    ? records.findLast(({ setAside: where, cause }) => where === null && cause === 'rewind')
+    : records.find(({ id }) => id === record);
 }

@@ -1,5 +1,6 @@
 import { lstat, readdir, rename, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { sizeUpTo } from '../data/relocate.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { JobContext } from '../jobs/job-context.ts';
 import { programFailure, runProgram } from '../../system/run-program.ts';
@@ -26,7 +27,7 @@ export async function saveOwnFiles(context: JobContext): Promise<void> {
   const paths = (await readdir(dataDir)).filter((name) => !NOT_OWN.test(name)).map((name) => join(dataDir, name));
   const kept: string[] = [];
   for (const path of paths) {
-    if ((await sizeOf(path)) <= BYTES_MAX) kept.push(path);
+    if ((await sizeUpTo([path], BYTES_MAX)) <= BYTES_MAX) kept.push(path);
     else note?.(`${path} is too large for a configuration: the rewind makes it like its source's`);
   }
   await copy(context, kept, partial);
@@ -74,15 +75,4 @@ async function run(
   if (paths.length === 0) return;
   const result = await runProgram({ program, args: [...args, '--', ...paths], runAs: undefined, deadline });
   if (result.kind !== 'exited' || result.code !== 0) throw new JobFailure(programFailure(program, result));
-}
-
-async function sizeOf(path: string): Promise<number> {
-  const found = await lstat(path);
-  if (!found.isDirectory()) return found.size;
-  let bytes = 0;
-  for (const name of await readdir(path)) {
-    bytes += await sizeOf(join(path, name));
-    if (bytes > BYTES_MAX) break;
-  }
-  return bytes;
 }

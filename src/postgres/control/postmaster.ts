@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
-import { childEnvironment } from '../../system/child-environment.ts';
+import { serverEnvironment } from './server-environment.ts';
 import { asAccount } from '../../system/as-account.ts';
 import { livePostmaster, pidFrom, postmasterAtWork } from './find-postmaster.ts';
 import { JobFailure } from '../job-failure.ts';
@@ -103,7 +103,8 @@ export class Postmaster {
     const [command, commandArgs] = asAccount(runAs, program, args);
     // A pid file that names a foreign process would keep PostgreSQL from starting, unless it is told that this is no rival.
     const added = stalePid === undefined ? {} : { PG_GRANDPARENT_PID: String(stalePid) };
-    const env = childEnvironment(process.env, runAs !== undefined, added);
+    const env = { ...serverEnvironment(process.env, this.#options), ...added };
+    // The postmaster changes to its data directory itself.
     const child = spawn(command, commandArgs, { cwd: '/', env, detached: true, stdio: ['ignore', log, log] });
     child.unref();
     return child;

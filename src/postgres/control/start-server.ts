@@ -3,6 +3,8 @@ import { isServerProgram } from '../../core/model/server-program.ts';
 import { isLoginRefusal, loginRefusal } from '../sql/login-refusal.ts';
 import { saveBackupCopies } from '../conf/backup-copies.ts';
 import type { WrittenConfiguration } from '../conf/configuration-files.ts';
+import { rememberLinkedDirectories } from '../clone/stale-directories.ts';
+import { prepareFilledDirectory } from '../data/prepare-directory.ts';
 import { atMost, isOver, pause, poll, remainingMs } from '../../system/deadline.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import { killServer, serverProcesses } from './kill-server.ts';
@@ -10,7 +12,7 @@ import { executable, isAlive } from '../../system/process-table.ts';
 import type { StartedServer } from './postmaster.ts';
 import { assertServedBy } from './served-by.ts';
 import { makeServerDirectories } from './server-directories.ts';
-import { serverLogSince } from '../status/server-log.ts';
+import { startupLog } from '../status/server-log.ts';
 import { isReady } from './server-phase.ts';
 import { SqlConnection, SqlFailure } from '../sql/sql-connection.ts';
 import { localPlace } from '../sql/sql-places.ts';
@@ -29,6 +31,7 @@ const CONNECT_MS = 2_000;
 /** Starts the server with what was written and waits until it lets us in. At the deadline it is left running. */
 export async function startServer(context: JobContext, written: WrittenConfiguration): Promise<void> {
   await endOrphans(context);
+  await prepareFilledDirectory(context.options);
   await makeServerDirectories(context.options, written.directories, context.deadline);
   assertNotCancelled(context);
   context.progress('starting PostgreSQL');
@@ -46,6 +49,9 @@ export async function startServer(context: JobContext, written: WrittenConfigura
   }
   await assertGuardable(context, started);
   await saveBackupCopies(context.options);
+  await rememberLinkedDirectories(context.options).catch((error: unknown) =>
+    context.options.note?.(`could not record the WAL and tablespace directories: ${reasonOf(error)}`),
+  );
 }
 
 /** The guard knows a server by the name of its program, and behind a link or a script that may be any. */
@@ -98,13 +104,13 @@ async function connectionRefusal(context: JobContext, started: StartedServer): P
 }
 
 async function startFailure(context: JobContext, started: StartedServer): Promise<JobFailure> {
-  const said = await serverLogSince(started.logPath, started.logOffset);
+  const said = await startupLog(context.options.dataDir, started);
   const { listenAddresses, port } = context.options;
   const inUse = /could not bind|already in use/i.test(said);
   const remedy = inUse
     ? ` Another server listens on ${listenAddresses}:${port}; stop it or change postgresql.listen.`
     : '';
-  return new JobFailure(`PostgreSQL did not start.${remedy} ${started.logPath} says:\n${said}`);
+  return new JobFailure(`PostgreSQL did not start.${remedy} ${said}`);
 }
 
 /** What a killed postmaster left behind would hold its shared memory and keep a new one from starting. */

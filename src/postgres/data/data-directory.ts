@@ -7,7 +7,7 @@ import type { Deadline } from '../../system/deadline.ts';
 import { isForeignEntry } from '../disk/look.ts';
 import type { DirectoryFacts } from '../disk/protocol.ts';
 import { type PostgresOptions, programIn } from '../options.ts';
-import { unfinishedFrom } from './unfinished-mark.ts';
+import { keptFrom, unfinishedFrom } from './unfinished-mark.ts';
 import { recordEnd } from '../wal/wal-segments.ts';
 import { exists } from '../../system/write-file.ts';
 
@@ -26,7 +26,7 @@ export class DataDirectoryReader {
   /** `freshWithinMs`: how old an answer may be although pg_control was written since; a busy standby writes it all the time. */
   async read(facts: DirectoryFacts, binDir: string, freshWithinMs: number, deadline: Deadline): Promise<DataDirectory> {
     const { entries, unfinished, controlMs, hasSignal, hasBackupLabel } = facts;
-    if (entries.length === 0) return { kind: 'empty' };
+    if (entries.length === 0 || keptFrom(unfinished ?? '') !== undefined) return { kind: 'empty' };
     if (unfinished !== undefined) return { kind: 'unfinished', work: unfinishedFrom(unfinished) };
     if (controlMs === undefined) return { kind: 'foreign', what: describe(this.#options.dataDir, entries) };
     const file = await this.#controlOf(controlMs, binDir, freshWithinMs, deadline);

@@ -1,7 +1,6 @@
-import { lstat, readdir, readlink, rename, rm, rmdir, symlink } from 'node:fs/promises';
+import { lstat, readdir, readlink, rename, rm, symlink } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { isEmptyDirectory } from './data-directory.ts';
-import { type FileOwner, ensureDirectory } from '../../system/write-file.ts';
 
 const ASIDE = /\.[a-z]+-[0-9]{4}-[0-9T-]+$/;
 
@@ -25,35 +24,18 @@ export async function targetOf(link: string): Promise<string> {
   return resolve(dirname(link), await readlink(link));
 }
 
-/**
- * Moves what a link leads to beside itself, leaves an empty directory in its place, and has the link lead to where it is now.
- * Returns how that is taken back; undefined: there is nothing to move.
- */
-export async function moveTarget(
-  link: string,
-  suffix: string,
-  owner: FileOwner | undefined,
-): Promise<(() => Promise<void>) | undefined> {
-  const target = await targetOf(link);
-  if (ASIDE.test(target) || (await isEmptyDirectory(target))) return undefined;
-  const moved = `${target}${suffix}`;
-  await rename(target, moved);
-  const takeBack = async (): Promise<void> => {
-    await rmdir(target).catch(() => undefined);
-    await rename(moved, target);
-    await relink(link, target);
-  };
-  try {
-    await relink(link, moved);
-    await ensureDirectory(target, owner);
-  } catch (error) {
-    await takeBack();
-    throw error;
+/** Links that lead out of the data directory to contents that have not been set aside yet. */
+export async function filledLinks(dataDir: string): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (const link of await linksOf(dataDir)) {
+    const target = await targetOf(link);
+    const isHandled = ASIDE.test(target) || target.startsWith(`${dataDir}/`);
+    if (!isHandled && !(await isEmptyDirectory(target))) found.push(link);
   }
-  return takeBack;
+  return found;
 }
 
-async function relink(link: string, target: string): Promise<void> {
+export async function relink(link: string, target: string): Promise<void> {
   const next = `${link}.new`;
   await rm(next, { force: true });
   await symlink(target, next);

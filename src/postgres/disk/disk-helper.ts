@@ -1,7 +1,7 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import type { Clock } from '../../ports/clock.ts';
-import { childEnvironment } from '../../system/child-environment.ts';
+import { toolEnvironment } from '../../system/child-environment.ts';
 import { spawned } from '../../system/spawned.ts';
 import { type DirectoryFacts, type DiskReply, type DiskRequest, LINE_CHARS_MAX, type WriteProbe } from './protocol.ts';
 
@@ -81,7 +81,7 @@ export class DiskHelper {
     if (this.#isClosed || nowMs - this.#startedMs < START_AGAIN_MS) return;
     this.#startedMs = nowMs;
     this.#rest = '';
-    const env = { ...childEnvironment(process.env, false), UV_THREADPOOL_SIZE: THREADS, NODE_OPTIONS: '' };
+    const env = { ...toolEnvironment(process.env, undefined), UV_THREADPOOL_SIZE: THREADS, NODE_OPTIONS: '' };
     const args = [...SMALL_NODE, this.#program];
     const child = spawned(() => spawn(process.execPath, args, { cwd: '/', env, stdio: ['pipe', 'pipe', 'ignore'] }));
     if (typeof child === 'string') return;

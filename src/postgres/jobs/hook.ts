@@ -13,7 +13,7 @@ export async function runHook(
 ): Promise<string | undefined> {
   const [program = '', ...args] = words;
   const limit = atMost(deadline, timeoutMs);
-  const running = runProgram({ program, args, runAs: undefined, deadline: limit });
+  const running = runProgram({ program, args, inherits: true, runAs: undefined, deadline: limit });
   const result = (await within(running, limit)) ?? (await within(running, deadlineIn(deadline.clock, END_MS)));
   if (result === undefined)
     return `${name} did not end in time and could not be ended; it is not waited for any more. ${UNKILLABLE}`;

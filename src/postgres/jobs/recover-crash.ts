@@ -2,6 +2,8 @@ import { join } from 'node:path';
 import type { JobFacts } from '../../core/model/job.ts';
 import { WAL_KEEP_SIZE_SINCE } from '../../core/settings/server-parameters.ts';
 import { archiveReady } from '../wal/archive-ready.ts';
+import { assertRecoverable } from '../conf/pending-restore.ts';
+import { prepareFilledDirectory } from '../data/prepare-directory.ts';
 import { JobFailure } from '../job-failure.ts';
 import { confPathOf } from '../options.ts';
 import { programFailure, runProgram } from '../../system/run-program.ts';
@@ -21,6 +23,8 @@ export async function recoverCrash(context: JobContext): Promise<JobFacts> {
       `${options.dataDir} holds a backup_label: it is a copy that was never started, not a crashed server`,
     );
   }
+  await assertRecoverable(options);
+  await prepareFilledDirectory(options);
   await archiveReady(context);
   context.progress('crash recovery in single-user mode');
   const settings = {
@@ -37,7 +41,7 @@ export async function recoverCrash(context: JobContext): Promise<JobFacts> {
   try {
     const program = tool(context, 'postgres');
     const all = ['--single', '-D', options.dataDir, ...args, 'template1'];
-    const result = await runProgram({ program, args: all, runAs: options.runAs, deadline });
+    const result = await runProgram({ program, args: all, inherits: true, runAs: options.runAs, deadline });
     if (result.kind !== 'exited' || result.code !== 0)
       throw new JobFailure(programFailure('postgres --single', result));
   } finally {

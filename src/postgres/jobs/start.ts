@@ -1,5 +1,6 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import { JobFailure } from '../job-failure.ts';
+import { assertRecoverable } from '../conf/pending-restore.ts';
 import { removeIdlePlaceholders } from '../wal/placeholders.ts';
 import { putStandbySignal, removeSignals } from '../conf/signal-files.ts';
 import { unfinishedWork } from '../data/unfinished-mark.ts';
@@ -44,7 +45,7 @@ export async function startStandby(context: JobContext, job: StartStandby): Prom
 async function assertStartable(context: JobContext): Promise<void> {
   assertStopped(context);
   const work = await unfinishedWork(context.options);
-  if (work === undefined) return;
+  if (work === undefined) return assertRecoverable(context.options);
   throw new JobFailure(
     `${context.options.dataDir} was left by an interrupted ${work} and must not be started; set it aside first`,
   );

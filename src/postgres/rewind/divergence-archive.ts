@@ -1,14 +1,16 @@
 import { readdir, rm } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
 import { fieldOf, recordFromJson, textField } from '../../core/layout/fields.ts';
 import { realPath } from '../control/find-postmaster.ts';
 import { removeAside } from '../data/linked-directories.ts';
+import { nameInStateDir } from '../data/relocate.ts';
 import type { PostgresOptions } from '../options.ts';
 import { ensureDirectory, readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 
 /** Discarded ones are kept as a line in the list; beyond so many the oldest go. */
 const DISCARDED_MAX = 50;
+const ASIDE_SUFFIX = /^\.[a-z]+-[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{6}(-[0-9]+)?$/;
 const ID = /^[0-9]{8}T[0-9]{6}(-[0-9]{1,3})?$/;
 
 /** Beside the data directory, never in it: what is kept here outlives every rewind and every clone. */
@@ -89,14 +91,11 @@ export async function discardRecord(options: PostgresOptions, id: string): Promi
   return discarded;
 }
 
-/** Only what we moved there ourselves: `DATA_DIR.WORK-TIME`, beside the data directory. */
+/** Whether the agent set this directory aside: `NAME.WORK-TIME`, beside the data directory or in the state directory. */
 export function isOurs(options: PostgresOptions, path: string): boolean {
   const dataDir = realPath(options.dataDir);
-  const rest = basename(path).slice(basename(dataDir).length);
-  return (
-    dirname(path) === dirname(dataDir) &&
-    basename(path).startsWith(basename(dataDir)) &&
-    /^\.[a-z]+-[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{6}(-[0-9]+)?$/.test(rest)
+  return [dataDir, nameInStateDir(options, dataDir)].some(
+    (name) => path.startsWith(name) && ASIDE_SUFFIX.test(path.slice(name.length)),
   );
 }
 

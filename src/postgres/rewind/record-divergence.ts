@@ -15,6 +15,7 @@ import { namesOf } from './relation-names.ts';
 import { withConnection } from '../sql/sql-connection.ts';
 import { replicationPlace } from '../sql/sql-places.ts';
 import { segmentSize, segmentsOf, type WalStretch } from '../wal/wal-segments.ts';
+import { leaderLineOf } from '../wal/upstream-line.ts';
 import { summarize, WalSummary } from './wal-summary.ts';
 import { ensureDirectory, exists, syncAll, syncDirectory } from '../../system/write-file.ts';
 import { assertStopped, type JobContext, tool } from '../jobs/job-context.ts';
@@ -117,16 +118,7 @@ async function upstreamHistory(context: JobContext, from: FollowTarget): Promise
 
 async function historyAt({ options, deadline }: JobContext, upstream: FollowTarget['upstream']): Promise<Upstream> {
   const place = replicationPlace(options, upstream);
-  return withConnection(place, 'divergence', deadline, async (connection) => {
-    const identity = (await connection.query('IDENTIFY_SYSTEM', deadline))[0];
-    const timeline = Number(identity?.['timeline']);
-    const systemId = String(identity?.['systemid']);
-    if (timeline === 1) return { systemId, timeline, history: [] };
-    const file = (await connection.query(`TIMELINE_HISTORY ${timeline}`, deadline))[0];
-    const content = file?.['content'];
-    const text = content instanceof Buffer ? content.toString('utf8') : String(content);
-    return { systemId, timeline, history: historyFromText(text) };
-  });
+  return withConnection(place, 'divergence', deadline, (connection) => leaderLineOf(connection, deadline));
 }
 
 /** With the current timeline as its last row, which has not ended: its end is where the WAL ends. */

@@ -1,7 +1,9 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import { readyRemote } from '../clone/remote-source.ts';
 import { archiveReady, fetchFromArchive, serverSetting } from '../wal/archive-ready.ts';
-import { runFilling } from '../clone/copy-programs.ts';
+import { copyToolEnvironment, runFilling } from '../clone/copy-programs.ts';
+import { assertNoPendingRestore } from '../conf/pending-restore.ts';
+import { prepareFilledDirectory } from '../data/prepare-directory.ts';
 import { readRecord } from './divergence-archive.ts';
 import { JobFailure, Unreached } from '../job-failure.ts';
 import { confPathOf } from '../options.ts';
@@ -32,6 +34,8 @@ export async function rewind(context: JobContext, job: Rewind): Promise<JobFacts
   if ((await readRecord(options, job.record)) === undefined)
     throw new JobFailure(`divergence ${job.record} is not recorded; nothing is rewound before it is`);
   if (job.from.remote !== undefined) await readyRemote(context, job.from);
+  await assertNoPendingRestore(options);
+  await prepareFilledDirectory(options);
   await archiveReady(context);
   await saveOwnFiles(context);
   await markUnfinished(options, 'rewind');
@@ -39,8 +43,8 @@ export async function rewind(context: JobContext, job: Rewind): Promise<JobFacts
   const wanted = { login: rewindLogin(context), upstream: job.from.upstream, pairs };
   await withToolLogin(context, wanted, (given) => runRewind(context, job, given));
   await restoreOwnFiles(context);
-  await putStandbySignal(options);
   await context.configuration.write({ settings: job.settings, role: { kind: 'standby', follow: undefined } });
+  await putStandbySignal(options);
   await clearUnfinished(options);
   await forgetOwnFiles(context);
   return {};
@@ -63,7 +67,9 @@ async function runRewind(context: JobContext, job: Rewind, { dsn, env }: ToolLog
     runFilling(context, {
       program: tool(context, 'pg_rewind'),
       args,
-      env: { ...env, PGCONNECT_TIMEOUT: '10', PGOPTIONS: '-c statement_timeout=0', LC_ALL: 'C' },
+      env: { ...copyToolEnvironment(env), PGOPTIONS: '-c statement_timeout=0' },
+      // It may run restore_command.
+      cwd: options.dataDir,
       onStderr: (chunk) => tellProgress(context, member, chunk),
     });
   const result = await withArchive(context, once);

@@ -1,11 +1,13 @@
-import { mkdir, open, rename, stat } from 'node:fs/promises';
+import { mkdir, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { collectorFile, readRange } from '../diagnosis/log-files.ts';
+import { messagesIn } from '../diagnosis/log-messages.ts';
 import type { PostgresOptions } from '../options.ts';
 import { lastLines } from '../../system/run-program.ts';
 
 /** At a start, a log longer than this moves aside; the one before it goes. */
 const LOG_BYTES_MAX = 32 * 1024 * 1024;
-const TAIL_BYTES = 8_192;
+const QUOTED_LINES = 10;
 
 /** Where the server's own output goes. A file, so that the server outlives the agent that started it. */
 export async function serverLogPath(options: PostgresOptions): Promise<string> {
@@ -21,18 +23,18 @@ export async function prepareServerLog(path: string): Promise<number> {
   return 0;
 }
 
-/** The last lines written since then. */
-export async function serverLogSince(path: string, offset: number): Promise<string> {
-  const size = await sizeOf(path);
-  const from = Math.max(Math.min(offset, size), size - TAIL_BYTES);
-  if (size === from) return '';
-  const file = await open(path, 'r');
-  try {
-    const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(size - from), position: from });
-    return lastLines(buffer.toString('utf8', 0, bytesRead), 10);
-  } finally {
-    await file.close();
-  }
+/** Quotes the end of what a failed start logged, both to stderr and through the logging collector. */
+export async function startupLog(
+  dataDir: string,
+  { logPath, logOffset }: { readonly logPath: string; readonly logOffset: number },
+): Promise<string> {
+  const stderr = await readRange(logPath, logOffset, await sizeOf(logPath));
+  const quoted = `${logPath} says:\n${lastLines(stderr, QUOTED_LINES)}`;
+  const file = await collectorFile(dataDir);
+  if (file === undefined) return quoted;
+  const messages = messagesIn(await readRange(file.path, 0, await sizeOf(file.path)), file.format);
+  const lines = messages.slice(-QUOTED_LINES).map(({ severity, text }) => `${severity}:  ${text}`);
+  return `${quoted}\n${file.path} ends with:\n${lines.join('\n')}`;
 }
 
 async function sizeOf(path: string): Promise<number> {

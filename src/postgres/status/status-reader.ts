@@ -31,6 +31,7 @@ export class StatusReader {
   #isPrimary = false;
   /** The startup process that was seen at the end of the WAL on disk. */
   #replayedAllBy: number | undefined;
+  #waitsForWal = false;
   readonly #startup = new StartupParameters();
 
   constructor(dataDir: string, place: SqlPlace, receivers: ReceiverWatch, onLost: () => void) {
@@ -48,9 +49,15 @@ export class StatusReader {
     const answer = await this.#answer(postmaster, deadline);
     this.#isPrimary = !answer.standby;
     const startup = await this.#startup.of(this.sql(postmaster), answer.loadedAt, deadline);
+    this.#waitsForWal = WAITS_FOR_MORE.has(activityOf(answer, 'startup')?.waitsFor ?? '');
     if (!answer.standby) return { ...this.#primary(await this.#afterProof(answer, postmaster, deadline)), startup };
     const receiverRuns = this.#receivers.isRunning(postmaster) || hadReceiver;
     return { ...(await this.#standby(answer, deadline)), receiverRuns, startup };
+  }
+
+  /** Whether replay had run out of WAL at the last read. */
+  get waitsForWal(): boolean {
+    return this.#waitsForWal;
   }
 
   /** Whether the checkpointer has read what is in force; see CheckpointerIdle. */

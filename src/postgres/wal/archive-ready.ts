@@ -57,18 +57,20 @@ export async function archiveEnd(context: JobContext, at: WalPosition): Promise<
 }
 
 async function archiveOne(context: JobContext, command: string, name: string): Promise<string | undefined> {
-  const shell = filled(command, { p: join(context.options.dataDir, 'pg_wal', name), f: name });
+  const shell = filled(command, { p: join('pg_wal', name), f: name });
   for (let attempt = 1; ; attempt += 1) {
     const failure = await runShell(context, shell);
     if (failure === undefined || attempt === TRIES) return failure;
   }
 }
 
-/** undefined: done. */
+/** Runs the command as PostgreSQL would: in the data directory, to which %p is relative. Returns why it failed. */
 async function runShell({ options, deadline }: JobContext, text: string): Promise<string | undefined> {
   const result = await runProgram({
     program: '/bin/sh',
     args: ['-c', text],
+    inherits: true,
+    cwd: options.dataDir,
     runAs: options.runAs,
     deadline: atMost(deadline, ONE_SEGMENT_MS),
   });
@@ -82,7 +84,7 @@ async function runShell({ options, deadline }: JobContext, text: string): Promis
 export async function fetchFromArchive(context: JobContext, name: string): Promise<boolean> {
   const command = await serverSetting(context, 'restore_command');
   if (command === undefined || command === '') return false;
-  const path = join(context.options.dataDir, 'pg_wal', name);
+  const path = join('pg_wal', name);
   context.progress(`fetching ${name} from the archive`);
   return (await runShell(context, filled(command, { p: path, f: name, r: name }))) === undefined;
 }

@@ -9,6 +9,7 @@ import {
   readFileSync,
   readlinkSync,
   rmSync,
+  truncateSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
@@ -165,10 +166,19 @@ describe('data that are put aside', () => {
     rmSync(join(space, 'precious'));
   });
 
+  test('a tablespace that outlived its data directory is moved away for the next clone', async () => {
+    await b.done(copy());
+    await b.done({ kind: 'startStandby', follow: a.asTarget(undefined), settings: SETTINGS });
+    await b.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
+    rmSync(b.options.dataDir, { recursive: true });
+    await b.done(copy());
+    expect(readdirSync(join(space, '..')).filter((name) => name.startsWith('b.stale-'))).toHaveLength(1);
+  });
+
   describe.skipIf(refused !== undefined)(`on mount points (${refused ?? 'bind mounts'})`, () => {
     let m: PostgresMember;
 
-    test('nothing of the data is moved or deleted, and people are told what to do', async () => {
+    test('data that cannot be kept and may be the only copy stay in place, and the error says what to do', async () => {
       directory('m');
       chmodSync(homeOf('m'), 0o755);
       mkdirSync(join(homeOf('m'), 'data'), { mode: 0o700 });
@@ -178,14 +188,16 @@ describe('data that are put aside', () => {
       const { basebackupOptions } = b.options;
       m = await bench.member('m', { basebackupOptions });
       await m.done(copy());
+      // Too large to copy, and no record says that the leader has it all.
+      const large = join(m.options.dataDir, 'large');
+      writeFileSync(large, '');
+      truncateSync(large, 1024 ** 3);
       const before = readdirSync(m.options.dataDir).toSorted();
       const why = await m.failure({ kind: 'setAside', work: 'diverged' });
-      expect(why).toContain(
-        `${m.options.dataDir} is a mount point: it cannot be moved aside, and nothing in it is deleted`,
-      );
+      expect(why).toContain(`cannot set aside ${m.options.dataDir}: it is a mount point`);
       expect(readdirSync(m.options.dataDir).toSorted()).toEqual(before);
       expect(readdirSync(space)[0]).toMatch(/^PG_15_/);
-      // What an interrupted copy left, and only that, goes in place.
+      // What an interrupted copy left goes in place.
       writeFileSync(join(m.options.stateDir, 'unfinished'), 'rewind\n');
       expect(await m.failure({ kind: 'setAside', work: 'rewind' })).toContain('is a mount point');
       writeFileSync(join(m.options.stateDir, 'unfinished'), 'clone\n');

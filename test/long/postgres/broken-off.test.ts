@@ -39,7 +39,10 @@ function clonedBy(name: string, script: string): Promise<PostgresMember> {
 
 describe('a program of the user’s that fills the data directory', () => {
   test('and has outlived its agent is ended before the directory is used again', async () => {
-    const member = await clonedBy('orphan', 'echo $$ > "$1/pid.new"; mv "$1/pid.new" "$1/pid"; exec sleep 60');
+    const member = await clonedBy(
+      'orphan',
+      'mkdir "$1"; echo $$ > "$1/pid.new"; mv "$1/pid.new" "$1/pid"; exec sleep 60',
+    );
     const file = join(member.options.dataDir, 'pid');
     void member.run(BY_METHOD);
     await eventually('it runs', () => existsSync(file));
@@ -54,6 +57,7 @@ describe('a program of the user’s that fills the data directory', () => {
     const orphan = spawn('sleep', ['60'], { env, stdio: 'ignore' });
     const bystander = spawn('sleep', ['60'], { stdio: 'ignore' });
     onTestFinished(() => [orphan, bystander].forEach((each) => each.kill('SIGKILL')));
+    mkdirSync(member.options.dataDir);
     writeFileSync(file, '');
     writeFileSync(join(member.options.stateDir, 'unfinished'), 'clone\n');
     member.restartAgent();

@@ -1,6 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { majorVersionFromText } from '../../../src/postgres/control/binaries.ts';
-import { childEnvironment } from '../../../src/system/child-environment.ts';
+import { toolEnvironment, userEnvironment } from '../../../src/system/child-environment.ts';
+import { serverEnvironment } from '../../../src/postgres/control/server-environment.ts';
+import { Redacted } from '../../../src/core/model/redacted.ts';
 import { asAccount } from '../../../src/system/as-account.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { percentFromText } from '../../../src/postgres/clone/clone.ts';
@@ -10,23 +12,53 @@ import { title } from '../../../src/system/process-table.ts';
 import { programFailure, runProgram } from '../../../src/system/run-program.ts';
 import { eventually, realClock } from '../../support/real-clock.ts';
 
-test('neither our secrets nor libpq’s variables reach a child', () => {
-  const own = {
+const KEPT = { PATH: '/bin', HOME: '/root', PGPASSWORD: 'x', PGHOST: 'h', LANG: 'ru_RU', KUBERNETES_PORT: '1' };
+const OWN = { ...KEPT, PATRONI_X: 'x', KORNAK_Y: 'y', NOTIFY_SOCKET: '/run/notify' };
+
+test('an internal tool gets neither the agent’s settings nor libpq’s variables, and answers in English', () => {
+  expect(toolEnvironment({ ...OWN, LC_MESSAGES: 'ru_RU', LANGUAGE: 'ru' }, undefined)).toEqual({
     PATH: '/bin',
     HOME: '/root',
-    PGPASSWORD: 'x',
-    PGHOST: 'h',
-    PATRONI_X: 'x',
-    KORNAK_Y: 'y',
-    LC_MESSAGES: 'ru_RU',
-  };
-  expect(childEnvironment(own, false)).toEqual({ PATH: '/bin', HOME: '/root', LC_ALL: 'C.UTF-8' });
-  expect(childEnvironment({ ...own, PG_MALLOC_ARENA_MAX: '2' }, true, { PGPASSFILE: '/f' })).toEqual({
-    PATH: '/bin',
+    LANG: 'ru_RU',
     LC_ALL: 'C.UTF-8',
-    MALLOC_ARENA_MAX: '2',
-    PGPASSFILE: '/f',
   });
+});
+
+test('a user’s program gets everything except the agent’s settings, with the login of its account', () => {
+  expect(userEnvironment(OWN, undefined)).toEqual(KEPT);
+  expect(userEnvironment({ ...OWN, MAIL: '/mail' }, { user: 'pg', uid: 1, gid: 1, home: '/pg' })).toEqual({
+    ...KEPT,
+    HOME: '/pg',
+    USER: 'pg',
+    LOGNAME: 'pg',
+  });
+});
+
+test.each([
+  [{}, 'C.UTF-8'],
+  [{ LANG: 'POSIX' }, 'C.UTF-8'],
+  [{ LC_ALL: 'C' }, undefined],
+  [{ LANG: 'C', LC_CTYPE: 'de_DE' }, 'de_DE'],
+])('the locale %j gives LC_CTYPE %s', (own, type) => {
+  expect(userEnvironment(own, undefined)['LC_CTYPE']).toBe(type);
+});
+
+test('the server gets PGPASSWORD unless it would override the replication password', () => {
+  const withPassword = (password: string) =>
+    serverEnvironment(
+      { ...OWN, PG_MALLOC_ARENA_MAX: '2' },
+      { replication: { username: 'r', password: new Redacted(password) } },
+    );
+  expect(withPassword('x')).toEqual({ ...KEPT, MALLOC_ARENA_MAX: '2' });
+  expect(withPassword('other')).not.toHaveProperty('PGPASSWORD');
+});
+
+test('a hook runs in the agent’s working directory and sees PGDATA', async () => {
+  vi.stubEnv('PGDATA', '/some/data');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const words = ['/bin/sh', '-c', 'echo "$(pwd -P) $PGDATA"; exit 1'];
+  const why = await runHook('hook', { words, timeoutMs: 10_000 }, deadlineIn(realClock, 10_000));
+  expect(why).toContain(`${process.cwd()} /some/data`);
 });
 
 test('another account is taken by a prefix that keeps its groups', () => {

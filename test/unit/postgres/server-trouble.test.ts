@@ -5,12 +5,14 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { programOn } from '../../../src/postgres/control/left-overs.ts';
-import { troubleFromLine, TroubleReader } from '../../../src/postgres/status/server-trouble.ts';
+import { troubleFrom, TroubleReader } from '../../../src/postgres/diagnosis/server-trouble.ts';
+import { messagesIn } from '../../../src/postgres/diagnosis/log-messages.ts';
 import { endOf } from '../../../src/postgres/wal/wal-segments.ts';
 import { WalSummary } from '../../../src/postgres/rewind/wal-summary.ts';
 import { realClock } from '../../support/real-clock.ts';
 
 const stamp = '2026-11-26 04:10:00.123 UTC [4711] ';
+const troubleFromLine = (line: string) => messagesIn(line, 'stderr').map((message) => troubleFrom(message))[0];
 
 describe('what a server’s log says about why it does not follow', () => {
   test.each([
@@ -111,7 +113,7 @@ test('a disk without room reads the same with every try', () => {
 test('a log that cannot be opened holds up no look: what it said last stands', async () => {
   const stateDir = mkdtempSync(join(tmpdir(), 'kornak-log-'));
   const log = join(stateDir, 'postgres.log');
-  const reader = new TroubleReader({ stateDir });
+  const reader = new TroubleReader({ stateDir, dataDir: stateDir }, () => undefined);
   await reader.look(deadlineIn(realClock, 5_000));
   appendFileSync(log, `${stamp}PANIC:  could not locate a valid checkpoint record\n`);
   await reader.look(deadlineIn(realClock, 5_000));

@@ -1,0 +1,81 @@
+// Recovery settings that a restore program or an operator left in the data directory.
+import { join } from 'node:path';
+import { isRecoveryParameter } from '../../core/settings/recovery-parameters.ts';
+import { exists, removeFile } from '../../system/write-file.ts';
+import { JobFailure } from '../job-failure.ts';
+import { type ConfigLocation, confPathOf, type PostgresOptions } from '../options.ts';
+import { type FileSetting, inEffect, readSettings } from './read-settings.ts';
+
+export interface RecoveryFiles {
+  readonly signal: 'standby.signal' | 'recovery.signal' | undefined;
+  /** Recovery settings from all configuration files, in the order in which PostgreSQL reads them. */
+  readonly settings: readonly FileSetting[];
+  /** The path and settings of a recovery.conf, which PostgreSQL 12 and later refuse. */
+  readonly legacy: { readonly path: string; readonly settings: readonly FileSetting[] } | undefined;
+}
+
+/** Whether the setting names a point at which recovery stops. */
+export function isStopPoint({ name, value }: Pick<FileSetting, 'name' | 'value'>): boolean {
+  return /^recovery_target(_(lsn|name|time|xid))?$/.test(name) && value !== '';
+}
+
+/** Whether the setting keeps recovery from following the newest timeline to its end. */
+export function isTarget(setting: Pick<FileSetting, 'name' | 'value'>): boolean {
+  return isStopPoint(setting) || (setting.name === 'recovery_target_timeline' && setting.value !== 'latest');
+}
+
+export function describeSetting({ name, value, file }: FileSetting): string {
+  return `${name} = '${value}' in ${file}`;
+}
+
+export async function recoveryFiles(where: ConfigLocation): Promise<RecoveryFiles> {
+  const inData = (name: string): string => join(where.dataDir, name);
+  // A restore program writes into the data directory, even if the configuration is kept elsewhere.
+  const files = new Set([confPathOf(where), inData('postgresql.conf'), inData('postgresql.auto.conf')]);
+  const settings = (await Promise.all([...files].map((file) => readSettings(file)))).flat();
+  const path = inData('recovery.conf');
+  const hasRecoverySignal = await exists(inData('recovery.signal'));
+  const isStandby = await exists(inData('standby.signal'));
+  return {
+    signal: isStandby ? 'standby.signal' : hasRecoverySignal ? 'recovery.signal' : undefined,
+    settings: settings.filter(({ name }) => isRecoveryParameter(name)),
+    legacy: (await exists(path)) ? { path, settings: await readSettings(path) } : undefined,
+  };
+}
+
+/** Throws if the data directory is a restored backup with a recovery target, which a cluster member would replay past. */
+export async function assertNoPendingRestore(where: ConfigLocation): Promise<void> {
+  const has = (name: string): Promise<boolean> => exists(join(where.dataDir, name));
+  if (!(await has('recovery.signal')) && !((await has('backup_label')) && (await has('standby.signal')))) return;
+  const { signal, settings } = await recoveryFiles(where);
+  // The generated postgresql.conf overrides a target in an included file, but beside recovery.signal it is still meant.
+  const candidates = signal === 'recovery.signal' ? settings : [...inEffect(settings).values()];
+  const target = candidates.findLast(isStopPoint) ?? candidates.findLast(isTarget);
+  if (target === undefined) return;
+  throw new JobFailure(
+    `${where.dataDir} has ${signal} and a recovery target (${describeSetting(target)}); Kornak would replay past it. ` +
+      'Finish the recovery with pg_ctl first, or restore with a custom bootstrap method. To replay all WAL, remove the setting',
+  );
+}
+
+/** Throws unless PostgreSQL can be started on this directory without passing a recovery target. */
+export async function assertRecoverable(where: ConfigLocation): Promise<void> {
+  const path = join(where.dataDir, 'recovery.conf');
+  if (await exists(path)) throw legacyFileFailure(path);
+  await assertNoPendingRestore(where);
+}
+
+export function legacyFileFailure(path: string): JobFailure {
+  return new JobFailure(
+    `${path} exists, and PostgreSQL 12 and later refuse to start with it. Remove the file. ` +
+      'Recovery settings that you still need belong in a recovery_conf section, or in postgresql.auto.conf beside recovery.signal',
+  );
+}
+
+/** A new replica follows its leader, whatever the method that copied it asked for. */
+export async function dropRecoveryTarget(options: PostgresOptions): Promise<void> {
+  const { settings } = await recoveryFiles(options);
+  for (const target of [...inEffect(settings).values()].filter(isTarget))
+    options.note?.(`ignoring ${describeSetting(target)}: a replica replays all WAL of its leader`);
+  await removeFile(join(options.dataDir, 'recovery.signal'));
+}

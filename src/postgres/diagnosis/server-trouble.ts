@@ -1,0 +1,139 @@
+import { join } from 'node:path';
+import type { ServerTrouble, ServerTroubleKind } from '../../core/model/healing.ts';
+import type { Deadline } from '../../system/deadline.ts';
+import { OneAtATime } from '../../system/one-at-a-time.ts';
+import type { Binaries } from '../control/binaries.ts';
+import type { PostgresOptions } from '../options.ts';
+import { collectorFile, LogTail } from './log-files.ts';
+import { type LogMessage, messagesIn } from './log-messages.ts';
+import { loadTranslations, Translations } from './translations.ts';
+
+const TEXT_MAX = 300;
+
+/** In the order in which they are asked: what names its cause goes before what only names what failed. */
+const SIGNS: readonly (readonly [ServerTroubleKind, RegExp])[] = [
+  ['walRemoved', /requested WAL segment \S+ has already been removed|can no longer get changes from replication slot/],
+  ['walRemoved', /cannot read from (?:physical )?replication slot|this slot has been invalidated/],
+  ['diverged', /new timeline \d+ forked off current database system timeline \d+ before current recovery point/],
+  ['diverged', /requested timeline \d+ is not a child of this server's history/],
+  ['diverged', /highest timeline \d+ of the primary is behind recovery timeline/],
+  ['diverged', /requested starting point .* is not in this server's history/],
+  ['ahead', /is ahead of the WAL flush position of this server/],
+  ['foreign', /database system identifier differs between/],
+  ['credentials', /password authentication failed|no password supplied|no pg_hba\.conf entry/],
+  ['credentials', /could not connect to the primary server.*role ".*" does not exist/],
+  ['credentials', /must be superuser or replication role|permission denied to start WAL sender/],
+  ['slotMissing', /replication slot ".*" does not exist/],
+  ['slotBusy', /replication slot ".*" is active for PID/],
+  ['noSpace', /could not write to (?:log |WAL )?(?:file|segment) .*(?:No space left on device|Disk quota exceeded)/],
+  ['unreachable', /could not connect to the primary server/],
+  ['broken', /could not locate a valid checkpoint record|invalid primary checkpoint record/],
+  ['broken', /WAL ends before (?:consistent recovery point|end of online backup)/],
+  [
+    'settings',
+    /configuration file ".*" contains errors|unrecognized configuration parameter|invalid value for parameter/,
+  ],
+  ['settings', /recovery aborted because of insufficient parameter settings|insufficient parameter settings/],
+];
+
+const WAL_ARRIVES = /restored log file "[0-9A-F]{24}"|started streaming WAL/;
+/** Not ERROR: that is what a client's statement gets, or a standby that streams from this server. */
+const SEVERITIES = /(?:LOG|FATAL|PANIC|WARNING|DETAIL)$/;
+const ENGLISH_LABELS =
+  /(?:LOG|FATAL|PANIC|WARNING|DETAIL|ERROR|HINT|STATEMENT|CONTEXT|LOCATION|NOTICE|INFO|DEBUG|QUERY)$/;
+/** Statement logging quotes whatever clients send. */
+const QUOTES_STATEMENT = /^(?:duration: .*?)?(?:statement|execute [^:]*): /;
+/** A message that was translated back has 0 for each argument. */
+const TRANSLATED_WAL_ARRIVES = /^restored log file "0"|started streaming WAL/;
+
+/** What a log message says about why the server does not follow or start; undefined: nothing of that kind. */
+export function troubleFrom(message: LogMessage, translations = new Translations()): ServerTrouble | undefined {
+  // The number differs with each attempt, which would make the same trouble look new.
+  const text = message.text
+    .trim()
+    .replace(/xlogtemp\.\d+/, 'xlogtemp')
+    .replaceAll(/\s*\n\s*/g, ' ');
+  if (QUOTES_STATEMENT.test(text) || !SEVERITIES.test(translations.severity(message.severity))) return undefined;
+  const forms = [text, ...translations.english(text)];
+  const kind = SIGNS.find(([, pattern]) => forms.some((form) => pattern.test(form)))?.[0];
+  return kind === undefined ? undefined : { kind, text: text.slice(0, TEXT_MAX) };
+}
+
+/** Follows the server's logs while something is wrong. Messages from before the first look are ignored. */
+export class TroubleReader {
+  readonly #stderrPath: string;
+  readonly #dataDir: string;
+  readonly #binaries: () => Binaries | undefined;
+  readonly #looks = new OneAtATime();
+  readonly #stderr = new LogTail();
+  readonly #collected = new LogTail();
+  #translations: Translations | undefined;
+  #last: ServerTrouble | undefined;
+
+  constructor(
+    { stateDir, dataDir }: Pick<PostgresOptions, 'stateDir' | 'dataDir'>,
+    binaries: () => Binaries | undefined,
+  ) {
+    this.#stderrPath = join(stateDir, 'postgres.log');
+    this.#dataDir = dataDir;
+    this.#binaries = binaries;
+  }
+
+  /** What it last said, as far as its disk answers in time. */
+  async look(deadline: Deadline): Promise<ServerTrouble | undefined> {
+    await this.#looks.run(() => this.#readOn(), deadline);
+    return this.#last;
+  }
+
+  /** The same where it has said anything; the log of a server that is well is not read. */
+  async lookAgain(deadline: Deadline): Promise<ServerTrouble | undefined> {
+    return this.#last === undefined ? undefined : this.look(deadline);
+  }
+
+  /** All is well, or the data are others: what it said counts no more. */
+  async forget(deadline: Deadline): Promise<void> {
+    this.#last = undefined;
+    await this.#looks.run(async () => {
+      await this.#stderr.skip(this.#stderrPath);
+      await this.#collected.skip((await collectorFile(this.#dataDir))?.path);
+      this.#last = undefined;
+    }, deadline);
+  }
+
+  async #readOn(): Promise<void> {
+    const file = await collectorFile(this.#dataDir);
+    const messages = [
+      ...messagesIn(await this.#stderr.next(this.#stderrPath), 'stderr'),
+      ...messagesIn(await this.#collected.next(file?.path), file?.format ?? 'stderr'),
+    ];
+    const translations = await this.#translationsFor(messages);
+    for (const message of messages) {
+      if (this.#last?.kind === 'walRemoved' && tellsOfWal(message, translations)) this.#last = undefined;
+      this.#last = troubleFrom(message, translations) ?? this.#last;
+    }
+  }
+
+  /** The catalogs take time to read, so that waits for the first sign of another language. */
+  async #translationsFor(messages: readonly LogMessage[]): Promise<Translations | undefined> {
+    const binaries = this.#binaries();
+    if (binaries !== undefined && !messages.every((message) => looksEnglish(message)))
+      this.#translations ??= await loadTranslations(binaries, isKnownMessage);
+    return this.#translations;
+  }
+}
+
+/** A message may quote the upstream's, with its severity. */
+function looksEnglish({ severity, text }: LogMessage): boolean {
+  const labels = [severity, ...(text.match(/[A-Z]+(?=: {2})/g) ?? [])];
+  return labels.every((label) => ENGLISH_LABELS.test(label)) && /^[ -~\s]*$/.test(text);
+}
+
+function tellsOfWal({ text }: LogMessage, translations: Translations | undefined): boolean {
+  if (WAL_ARRIVES.test(text)) return true;
+  const forms = translations?.english(text) ?? [];
+  return !text.includes('.history') && forms.some((form) => TRANSLATED_WAL_ARRIVES.test(form));
+}
+
+function isKnownMessage(english: string): boolean {
+  return TRANSLATED_WAL_ARRIVES.test(english) || SIGNS.some(([, pattern]) => pattern.test(english));
+}
