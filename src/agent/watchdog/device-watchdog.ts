@@ -25,11 +25,14 @@ export interface DeviceWatchdogParts {
 
 /** A device that could not be armed is tried again after this time. */
 const TRY_AGAIN_MS = 10_000;
+const BUSY_CODES: ReadonlySet<string> = new Set(['EBUSY', 'ETXTBSY']);
+
+type Unusable = Extract<WatchdogState, { kind: 'unusable' }>;
 
 export class DeviceWatchdog implements Watchdog {
   readonly #parts: DeviceWatchdogParts;
   #open: Open | undefined;
-  #refused: { readonly why: string; readonly atMs: number } | undefined;
+  #refused: { readonly state: Unusable; readonly atMs: number } | undefined;
 
   constructor(parts: DeviceWatchdogParts) {
     this.#parts = parts;
@@ -41,7 +44,7 @@ export class DeviceWatchdog implements Watchdog {
     // Also where another one is wanted now: only what is told as armed is kept alive, and put away.
     if (open !== undefined) return { kind: 'armed', timeoutS: open.timeoutS };
     if (this.#refused !== undefined && performance.now() - this.#refused.atMs < TRY_AGAIN_MS)
-      return { kind: 'unusable', why: this.#refused.why };
+      return this.#refused.state;
     const why = whyNotWritable(device);
     return why === undefined ? { kind: 'idle' } : { kind: 'unusable', why };
   }
@@ -53,6 +56,10 @@ export class DeviceWatchdog implements Watchdog {
     try {
       this.#open = told(this.#open?.fd ?? openDevice(wanted), wanted, timeoutS, ioctl);
     } catch (error) {
+      if (BUSY_CODES.has(reason(error))) {
+        const why = `${wanted.device} is in use by another process (${reason(error)}); stop that process, and it is armed automatically`;
+        return this.#refuse(why, { isBusy: true });
+      }
       return this.#refuse(`${wanted.device} cannot be opened: ${reason(error)}`);
     }
     return this.#settle(this.#open, timeoutS);
@@ -98,10 +105,10 @@ export class DeviceWatchdog implements Watchdog {
     }
   }
 
-  #refuse(why: string): WatchdogState {
-    if (this.#refused?.why !== why) this.#parts.note(`the watchdog cannot be used: ${why}`);
-    this.#refused = { why, atMs: performance.now() };
-    return { kind: 'unusable', why };
+  #refuse(why: string, more: Pick<Unusable, 'isBusy'> = {}): WatchdogState {
+    if (this.#refused?.state.why !== why) this.#parts.note(`the watchdog cannot be used: ${why}`);
+    this.#refused = { state: { kind: 'unusable', why, ...more }, atMs: performance.now() };
+    return this.#refused.state;
   }
 }
 

@@ -6,7 +6,8 @@ export type WatchdogState =
   | { readonly kind: 'idle' }
   /** Open, with the timeout that it itself tells. */
   | { readonly kind: 'armed'; readonly timeoutS: number }
-  | { readonly kind: 'unusable'; readonly why: string };
+  /** `isBusy`: another process has the device open, so it may become usable at any moment. */
+  | { readonly kind: 'unusable'; readonly why: string; readonly isBusy?: true };
 
 /** Required, and not to be had: such a member does not stand for election. */
 export function hasWatchdogFailed(of: {

@@ -1,7 +1,8 @@
 // The device's adapter on a file that stands in for one: there is no /dev/watchdog where these tests run, so what the kernel
 // would be told by ioctl is told to a recorder instead.
-import { execFileSync } from 'node:child_process';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -103,4 +104,20 @@ test('the C library is reached where koffi is installed: a file is no watchdog, 
   wanted = { ...wanted, driver: 'default' };
   ioctl = native;
   expect(await watchdog.arm(4)).toMatchObject({ kind: 'unusable' });
+});
+
+test('a busy device is reported as busy, and is armed once it is free', async () => {
+  // The file of a running program is writable, but opening it fails as it does for a device that is in use.
+  await copyFile('/bin/sleep', wanted.device);
+  const holder = spawn(wanted.device, ['60'], { argv0: 'sleep' });
+  const exited = once(holder, 'exit');
+  try {
+    await once(holder, 'spawn');
+    expect(await watchdog.arm(4)).toMatchObject({ kind: 'unusable', isBusy: true });
+    expect(watchdog.state()).toMatchObject({ kind: 'unusable', isBusy: true });
+  } finally {
+    holder.kill();
+    await exited;
+  }
+  expect(await watchdog.arm(4)).toEqual({ kind: 'armed', timeoutS: 4 });
 });

@@ -179,3 +179,18 @@ describe('without the watchdog that is required', () => {
     expect(made.why).toMatch(/watchdog is required/);
   });
 });
+
+describe('a required watchdog that another process has open', () => {
+  const watchdog: WatchdogState = { kind: 'unusable', why: '/dev/watchdog is in use', isBusy: true };
+
+  test('does not stop a running primary', () => {
+    const made = decide(seen('required', { postgres: primary(), watchdog }), serving);
+    expect(made.rule).toBe('P10');
+    expect(made.plan.verdict.kind).toBe('renew');
+  });
+
+  test('still prevents a promotion', () => {
+    const made = decide(seen('required', { postgres: standby(), watchdog }), memory());
+    expect([made.rule, kinds(made)]).toEqual(['W30', ['releaseKey']]);
+  });
+});

@@ -79,6 +79,8 @@ function giveUp(ctx: Context): Ruling | undefined {
   if (held === undefined || lack === undefined || obs.job !== undefined) return undefined;
   const why = `the watchdog is required and cannot be used: ${lack}`;
   if (ctx.mayWrite) {
+    // Only a primary that was already running gets here. The guard fences it until the device is free and can be armed.
+    if (obs.watchdog.kind === 'unusable' && obs.watchdog.isBusy === true) return undefined;
     const job = { kind: 'stop', mode: 'immediate', checkpointFirst: false, why } as const;
     return { why, steps: [startJob(ctx, job, LIMITS.stopMs)], wakeInMs: LIMITS.paceMs };
   }
