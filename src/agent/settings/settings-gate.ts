@@ -15,6 +15,7 @@ import type { TriedSettings } from './tried-settings.ts';
 export interface Told {
   readonly localRevision: number;
   readonly settings: SettingsStanding | undefined;
+  readonly isTestingLocal: boolean;
   /** Where the server listens now, which is not where it is to until it is restarted. */
   readonly connUrl: string;
 }
@@ -46,7 +47,12 @@ export class SettingsGate {
 
   constructor(parts: GateParts) {
     this.#parts = parts;
-    this.told = { localRevision: 0, settings: undefined, connUrl: parts.live.now.postgresql.connUrl };
+    this.told = {
+      localRevision: 0,
+      settings: undefined,
+      isTestingLocal: false,
+      connUrl: parts.live.now.postgresql.connUrl,
+    };
     this.#work = oneAfterAnother(
       () => this.#settle(),
       (error) => parts.log.log('ERROR', 'changed settings could not be tried', { error }),
@@ -79,6 +85,7 @@ export class SettingsGate {
   reloaded(): void {
     this.#parts.tried.reconsider();
     this.#isAsked = true;
+    this.#tell({ isTestingLocal: true });
     this.#work();
   }
 
@@ -117,7 +124,12 @@ export class SettingsGate {
     isChanged = (await tried.settle('local', hasData)) || isChanged;
     if (this.#turn().kind === 'go') isChanged = (await tried.settle('shared', hasData)) || isChanged;
     this.#isSettled = !tried.isDue('local') && !tried.isDue('shared');
-    this.#tell({ localRevision: this.told.localRevision + Number(isChanged), settings: this.#standing() });
+    this.#tell({
+      localRevision: this.told.localRevision + Number(isChanged),
+      settings: this.#standing(),
+      // The file may have been read once more in the meantime.
+      isTestingLocal: this.#isAsked,
+    });
   }
 
   /** A member whose server does not run waits for nobody: the change may be what it needs. */

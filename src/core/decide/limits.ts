@@ -46,6 +46,10 @@ export const LIMITS = {
   othersFirstMs: 5_000,
   /** A standby that starts without the leader of today may come up by itself for so long before it is started anew. */
   startAloneMs: 10_000,
+  /** How long a restart waits for a configuration change to be tested. The test may wait a minute for another member's. */
+  settingsTestMs: 90_000,
+  /** Time for PostgreSQL to load tested settings and report whether they need a restart. */
+  settingsLoadMs: 2_000,
   /** A scheduled switchover that comes later than this many `loop_wait`s is stale. */
   staleScheduleLoops: 1.5,
 
@@ -88,6 +92,7 @@ export const LIMITS = {
   rewindMs: 3_600_000,
   checkpointMs: 600_000,
   setAsideMs: 30_000,
+  removeDataMs: 3_600_000,
   recordMs: 600_000,
   /** For giving a key up in good order before its lease is let run out. */
   giveUpMs: 2_000,
@@ -112,10 +117,11 @@ export const LIMITS = {
   silentMs: 3_000,
   /** A slot that could not be made, dropped or moved is tried again after this. */
   slotPauseMs: 1_000,
-  /** Members that copy logical slots do so one after the other, this long apart. */
-  copyTurnMs: 5_000,
+  /** Replicas restart this far apart to copy logical slots, in up to `copyTurns` groups. */
+  copyTurnMs: 1_000,
+  copyTurns: 3,
   /** First pause between two copies of logical slots; doubles up to the largest. After a quiet time it is as if none had been. */
-  copyPauseMs: 10_000,
+  copyPauseMs: 2_000,
   copyPauseMaxMs: 600_000,
   /** What is left of such a pause at most when a reign begins. */
   copyPauseOfReignMs: 160_000,

@@ -294,3 +294,47 @@ describe('parameters that wait for a restart', () => {
     expect(made.plan.publish?.pendingRestart).toBeUndefined();
   });
 });
+
+describe('a restart right after a configuration change', () => {
+  const cluster = { ...leaderView, config: configKey({ postgresql: { parameters: { wal_level: 'logical' } } }, 20) };
+  function after(ms: number, self: Partial<Observation['self']>, more: Partial<Observation> = now()): Observation {
+    const base = leading({ ...more, cluster, nowMs: NOW_MS + ms, wallMs: WALL_MS + ms });
+    const lease = base.lease.kind === 'held' ? { ...base.lease, deadlineMs: base.nowMs + 5_000 } : base.lease;
+    return { ...base, lease, self: { ...base.self, ...self } };
+  }
+  const untested = { settings: { revision: 4 } };
+  const tested = { settings: { revision: 20 } };
+  const restarts = (made: Decision): boolean => startedJob(made)?.kind === 'restart';
+
+  test.each([
+    ['/config', untested],
+    ['the local file', { ...tested, isTestingLocal: true }],
+  ])('waits until the change of %s has been tested, while the leader keeps working', (_name, self) => {
+    const first = decide(after(0, self), serving);
+    expect([first.rule, restarts(first), answerOf(first)]).toEqual(['P10', false, undefined]);
+    expect(startedJob(decide(after(3_000, tested), first.memory))).toMatchObject({
+      kind: 'restart',
+      settings: { parameters: { wal_level: 'logical' } },
+    });
+  });
+
+  test('does not wait forever', () => {
+    const first = decide(after(0, untested), serving);
+    expect(restarts(decide(after(91_000, untested), first.memory))).toBe(true);
+  });
+
+  test('with restart_pending is refused only after PostgreSQL has had time to load the change', () => {
+    const pending = now({ restartPending: true });
+    const first = decide(after(0, untested, pending), serving);
+    const second = decide(after(1_000, tested, pending), first.memory);
+    const third = decide(after(4_000, tested, pending), second.memory);
+    expect([first, second, third].map(answerOf)).toMatchObject([undefined, undefined, { ok: false }]);
+    expect([first, second, third].some(restarts)).toBe(false);
+  });
+
+  test('that is scheduled does not expire while it waits', () => {
+    const first = decide(after(0, untested, {}), { ...serving, scheduledRestart: later(WALL_MS) });
+    expect(restarts(first)).toBe(false);
+    expect(restarts(decide(after(30_000, tested, {}), first.memory))).toBe(true);
+  });
+});

@@ -22,11 +22,23 @@ function pendingNow(
   return pendingRestart(sql.startup, overrides.parameters ?? lastConfig.parameters, listen);
 }
 
+function settingsTestNow(
+  { settingsTest: last }: Memory,
+  { self, cluster, nowMs }: Observation,
+): Memory['settingsTest'] {
+  const revision = known(cluster)?.config.revision ?? 0;
+  const isTesting = self.isTestingLocal === true || (self.settings?.revision ?? revision) < revision;
+  const wasTesting = last !== undefined && last.endedMs === undefined;
+  if (!isTesting) return wasTesting ? { ...last, endedMs: nowMs } : last;
+  return wasTesting && last.revision === revision ? last : { revision, sinceMs: nowMs, endedMs: undefined };
+}
+
 export function noteRestarts(mem: Memory, obs: Observation): Memory {
   const sql = known(obs.postgres.sql);
   return revised(mem, {
     restart: restartNow(mem, obs),
     restartFailedReign: sql === undefined ? mem.restartFailedReign : undefined,
     pendingRestart: pendingNow(mem, sql, obs.self),
+    settingsTest: settingsTestNow(mem, obs),
   });
 }

@@ -41,6 +41,22 @@ function unmet(ctx: Context, wish: RestartWish): string | undefined {
   return wish.restartPending === true && ctx.mem.pendingRestart === undefined ? 'no parameter waits for it' : undefined;
 }
 
+/** A restart must apply the configuration change that preceded it. Other rules keep deciding while it waits. */
+function awaitsSettings({ mem, nowMs }: Context, wish: RestartWish): boolean {
+  const test = mem.settingsTest;
+  if (test === undefined) return false;
+  if (test.endedMs === undefined) return nowMs - test.sinceMs < LIMITS.settingsTestMs;
+  const mayBecomePending = wish.restartPending === true && mem.pendingRestart === undefined;
+  return mayBecomePending && nowMs - test.endedMs < LIMITS.settingsLoadMs;
+}
+
+/** How much of a scheduled restart's delay is explained by `awaitsSettings`. */
+function settingsDelayMs({ mem: { settingsTest: test }, nowMs }: Context, lateMs: number): number {
+  if (test === undefined) return 0;
+  const untilMs = Math.min((test.endedMs ?? nowMs) + LIMITS.settingsLoadMs, test.sinceMs + LIMITS.settingsTestMs);
+  return Math.max(0, untilMs - Math.max(test.sinceMs, nowMs - lateMs));
+}
+
 /** Whoever asked for a restart is told what came of it, whatever has become of the lock meanwhile. */
 export function tellOutcome(ctx: Context): Ruling | undefined {
   const told = ctx.mem.restart;
@@ -74,6 +90,7 @@ function objection(ctx: Context, request: RestartRequest): string | undefined {
   if (ctx.mem.restart !== undefined) return 'restart already in progress';
   if (job !== undefined && !jobHas(job.job, 'background')) return `${job.job.kind} already in progress`;
   if (postgres.data.kind !== 'cluster') return 'there is no PostgreSQL to restart';
+  if (awaitsSettings(ctx, request.wish)) return undefined;
   if (unmet(ctx, request.wish) !== undefined) return 'restart conditions are not satisfied';
   return postgres.postmaster !== undefined && postgres.starting ? 'postgres is still starting' : undefined;
 }
@@ -131,7 +148,8 @@ function begin(ctx: Context, wish: RestartWish, requestId: number | undefined): 
 
 function restartNow(ctx: Context): Ruling | undefined {
   const request = askedNow(ctx);
-  return request === undefined || ctx.mem.restart !== undefined ? undefined : begin(ctx, request.wish, request.id);
+  if (request === undefined || ctx.mem.restart !== undefined || awaitsSettings(ctx, request.wish)) return undefined;
+  return begin(ctx, request.wish, request.id);
 }
 
 function dropped(planned: ScheduledRestart, why: string): Ruling {
@@ -152,9 +170,10 @@ function restartWhenDue(ctx: Context): Ruling | undefined {
   if (serverStartedAt !== undefined && serverStartedAt !== sql.startedAt)
     return dropped(planned, 'PostgreSQL has been started anew since');
   const lateMs = ctx.obs.wallMs - planned.atMs;
-  if (ctx.config.paused || lateMs < 0) return undefined;
+  if (ctx.config.paused || lateMs < 0 || awaitsSettings(ctx, planned.wish)) return undefined;
   const loops = LIMITS.staleScheduleLoops + (isLeavingSync(ctx) ? LIMITS.leaveSyncLoops : 0);
-  if (lateMs > loops * ctx.config.loopWaitMs) return dropped(planned, 'its time has passed');
+  if (lateMs - settingsDelayMs(ctx, lateMs) > loops * ctx.config.loopWaitMs)
+    return dropped(planned, 'its time has passed');
   const why = unmet(ctx, planned.wish);
   return why === undefined ? begin(ctx, planned.wish, undefined) : dropped(planned, why);
 }
@@ -185,8 +204,11 @@ function giveUp(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Milliseconds until a scheduled restart is due; undefined: none is. */
-export function untilRestartMs({ mem, obs, config }: Context): number | undefined {
+/** Milliseconds until a scheduled or waiting restart must be looked at again; undefined: there is none. */
+export function untilRestartMs(ctx: Context): number | undefined {
+  const { mem, obs, config } = ctx;
+  const wish = askedNow(ctx)?.wish ?? mem.scheduledRestart?.wish;
+  if (wish !== undefined && awaitsSettings(ctx, wish)) return LIMITS.nudgeMs;
   const dueMs = mem.scheduledRestart?.atMs;
   return dueMs === undefined || config.paused || dueMs <= obs.wallMs ? undefined : dueMs - obs.wallMs;
 }

@@ -1,6 +1,15 @@
 import type { DynamicConfig } from '../../settings/dynamic-config.ts';
 import type { PendingRestart } from '../restart.ts';
 
+/** The test of a configuration change, which PostgreSQL must pass before it gets the new settings. */
+export interface SettingsTest {
+  /** Revision of /config. */
+  readonly revision: number;
+  readonly sinceMs: number;
+  /** undefined: it is still running. */
+  readonly endedMs: number | undefined;
+}
+
 /** The configuration, and how much of it PostgreSQL has applied. */
 export interface SettingsMemory {
   /** The last valid /config. It stays in effect while the key is absent or invalid. */
@@ -15,6 +24,8 @@ export interface SettingsMemory {
   readonly gaveSettings: boolean;
   /** As the server last reported it. Kept while the server does not answer. */
   readonly pendingRestart: PendingRestart | undefined;
+  /** The latest one. */
+  readonly settingsTest: SettingsTest | undefined;
 }
 
 export const INITIAL_SETTINGS_MEMORY: SettingsMemory = {
@@ -24,4 +35,5 @@ export const INITIAL_SETTINGS_MEMORY: SettingsMemory = {
   appliedFeedback: false,
   gaveSettings: false,
   pendingRestart: undefined,
+  settingsTest: undefined,
 };
