@@ -140,6 +140,7 @@ export class LocalServer implements Postgres {
       trouble,
       health: this.#health(postmaster),
       brokenSlots,
+      slotsWithoutWal: this.#logicalSlots.withoutWal(sql),
       pauseNoted: isPauseNoted(this.#options),
     };
   }

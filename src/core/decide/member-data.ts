@@ -8,7 +8,7 @@ import type { Context } from './context.ts';
 import { boundByStartMs } from './failsafe/failsafe.ts';
 import { withLeaving } from './leader/leave-sync.ts';
 import { leadsStandby } from './standby-cluster/remote.ts';
-import { catalogXmins } from './slots/slots-ready.ts';
+import { catalogXmins, failoverSlots } from './slots/slots-ready.ts';
 import { guardKills, unfencedCount } from './lease/unfenced.ts';
 import { unfitOf, walFreeMiB } from './server/unfit.ts';
 
@@ -99,6 +99,7 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...synchronousCommitOf(ctx),
     ...healingOf(ctx),
     ...catalogXmins(ctx),
+    ...failoverSlots(ctx),
     ...(ctx.obs.self.settings && { settings: ctx.obs.self.settings }),
   };
 }

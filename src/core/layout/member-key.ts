@@ -121,6 +121,7 @@ function kornakFields(told: KornakCapabilities | undefined): Readonly<Record<str
     synchronous_commit: synchronousCommit,
     healing,
     catalog_xmin: catalogXmins,
+    failover_slots: told.failoverSlots,
     settings: told.settings && settingsFields(told.settings),
   };
 }
@@ -162,6 +163,7 @@ function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
     ...(synchronousCommit === undefined ? {} : { synchronousCommit }),
     ...(healing === undefined ? {} : { healing }),
     ...(catalogXmins === undefined ? {} : { catalogXmins }),
+    ...failoverSlotsFrom(fieldOf(value, 'failover_slots')),
     ...boundFrom(fieldOf(value, 'bound')),
     ...settingsFrom(fieldOf(value, 'settings')),
   };
@@ -174,6 +176,15 @@ function xminsFrom(value: unknown): KornakCapabilities['catalogXmins'] {
     return count === undefined ? [] : [[name, count] as const];
   });
   return Object.fromEntries(xmins);
+}
+
+function failoverSlotsFrom(value: unknown): Pick<KornakCapabilities, 'failoverSlots'> {
+  if (!isRecord(value)) return {};
+  const positions = Object.keys(value).flatMap((name) => {
+    const position = lsnField(value, name);
+    return position === undefined ? [] : [[name, position] as const];
+  });
+  return { failoverSlots: Object.fromEntries(positions) };
 }
 
 function healingFrom(value: unknown): KornakCapabilities['healing'] {

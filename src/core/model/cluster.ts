@@ -38,6 +38,8 @@ export interface KornakCapabilities {
   readonly bound?: true;
   /** Of a leader that keeps logical slots: `catalog_xmin` of its slots, by slot. */
   readonly catalogXmins?: Readonly<Record<string, number>>;
+  /** Positions of a primary's permanent slots that have `failover = true`. Not in /status, or Patroni would copy them. */
+  readonly failoverSlots?: Readonly<Record<string, Lsn>>;
   /** Of a primary: `synchronous_commit` as the server has it for everybody; absent: not known. */
   readonly synchronousCommit?: string;
   /** What is being done about a member that does not follow, and why. */

@@ -152,6 +152,8 @@ export interface StandbyStatus {
   readonly upstream: Upstream | undefined;
   /** There is a restore_command, so WAL comes from an archive too. */
   readonly hasArchive?: boolean;
+  /** `sync_replication_slots` is on (PostgreSQL 17 and later). */
+  readonly syncsSlots?: boolean;
   readonly slots: readonly Slot[];
   readonly senders: readonly Sender[];
   readonly serverVersion: number;
@@ -182,6 +184,8 @@ export interface LocalPostgres {
   readonly health: LocalHealth;
   /** Logical slots that could not be used when they were last tended, with the reason: only a new copy helps. */
   readonly brokenSlots?: Readonly<Record<string, string>>;
+  /** A standby's logical slots whose oldest WAL segment is not in pg_wal, or has not been looked for yet. */
+  readonly slotsWithoutWal?: readonly string[];
   /** What its log last said about why it does not follow, or does not come up. */
   readonly trouble?: ServerTrouble | undefined;
 }

@@ -11,6 +11,8 @@ export interface SlotInput {
   readonly actual: readonly Slot[];
   readonly ignored: readonly SlotMatcher[];
   readonly isPrimary: boolean;
+  /** A standby with `sync_replication_slots` on. */
+  readonly syncsSlots?: boolean;
   /** Nothing is dropped: while paused, or while nobody serves as the leader. */
   readonly keepsAll: boolean;
   /** Unknown slots are dropped if they bear one of these names; undefined: all of them, since slots are ours to manage. */
@@ -71,15 +73,21 @@ export function reasonToDrop(input: SlotInput, slot: Slot): string | undefined {
   return wanted.kind === 'physical' ? reasonToRemake(slot, wanted) : reasonToRedefine(input, slot, wanted);
 }
 
+/** PostgreSQL cannot create its synchronized slot while our copy has the name. */
+function isSyncedByServer({ syncsSlots }: SlotInput, wanted: WantedSlot): boolean {
+  return wanted.kind === 'logical' && wanted.isFailover === true && syncsSlots === true;
+}
+
 function reasonToRedefine(
-  { isPrimary }: SlotInput,
+  input: SlotInput,
   { plugin, database, isLost }: Slot,
-  wanted: LogicalSlot,
+  wanted: WantedSlot & LogicalSlot,
 ): string | undefined {
+  if (isSyncedByServer(input, wanted)) return 'PostgreSQL synchronizes this failover slot itself';
   const isOther = plugin !== wanted.plugin || database !== wanted.database;
   if (isOther) return `it is for ${plugin ?? 'no plugin'} in ${database ?? 'no database'}`;
   // On a standby a new copy takes its place.
-  return isLost === true && isPrimary ? 'its WAL is gone' : undefined;
+  return isLost === true && input.isPrimary ? 'its WAL is gone' : undefined;
 }
 
 function reasonToRemake(slot: Slot, wanted: WantedSlot): string | undefined {
@@ -122,7 +130,7 @@ function movableFrom(slot: Slot | undefined): Lsn | undefined {
 
 function logicalWork(input: SlotInput, there: ReadonlyMap<string, Slot>): readonly LogicalSlotWork[] {
   return [...input.wanted.slots.values()].flatMap((slot): LogicalSlotWork[] => {
-    if (slot.kind !== 'logical') return [];
+    if (slot.kind !== 'logical' || isSyncedByServer(input, slot)) return [];
     const { name, database, plugin, position } = slot;
     const found = there.get(name);
     if (input.isPrimary) return found === undefined ? [{ name, database, plugin, to: undefined }] : [];
@@ -143,7 +151,8 @@ export function slotsToCopy(input: SlotInput): readonly WantedSlot[] {
   if (input.isPrimary) return [];
   const there = new Map(input.actual.map((slot) => [slot.name, slot]));
   return [...input.wanted.slots.values()].filter((slot) => {
-    if (slot.kind !== 'logical' || slot.position === undefined) return false;
+    // The copy of a failover slot would look like a stale original, and be dropped again.
+    if (slot.kind !== 'logical' || slot.position === undefined || slot.isFailover === true) return false;
     const found = there.get(slot.name);
     if (found?.isFailover === true) return false;
     return found === undefined || found.isLost === true || input.broken[slot.name] !== undefined;

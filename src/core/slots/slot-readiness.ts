@@ -25,6 +25,8 @@ export interface ReadinessInput {
   readonly feedbackSlot: string;
   /** The logical slots that are copies here. */
   readonly copies: readonly Slot[];
+  /** Copies that cannot be decoded from, whatever the leader keeps. */
+  readonly unusable?: readonly string[];
 }
 
 /** Transaction ids go round: of two the earlier is the one that the other is less than half a circle ahead of. */
@@ -33,16 +35,17 @@ function isUpTo(a: number, b: number): boolean {
 }
 
 export function slotReadiness(before: SlotReadiness | undefined, input: ReadinessInput): SlotReadiness | undefined {
-  const { reign, startedAt, told, feedbackSlot, copies } = input;
+  const { reign, startedAt, told, feedbackSlot, copies, unusable = [] } = input;
   if (copies.length === 0) return undefined;
   const kept = told[feedbackSlot];
   const isSame = before?.reign === reign && before.startedAt === startedAt && kept !== undefined;
   const floors = isSame ? before.floors : {};
-  const found = copies.map(({ name, catalogXmin }) => {
+  const found = copies.map(({ name, catalogXmin, isLost }) => {
     const floor = kept === undefined ? undefined : (floors[name] ?? told[name]);
     const isKept = kept !== undefined && floor !== undefined && catalogXmin !== undefined;
     const isNew = isKept && isUpTo(floor, kept) && isUpTo(kept, catalogXmin);
-    return { name, floor, isReady: isNew || (isSame && before.ready.includes(name)) };
+    const isUsable = isLost !== true && !unusable.includes(name);
+    return { name, floor, isReady: isUsable && (isNew || (isSame && before.ready.includes(name))) };
   });
   return {
     reign,

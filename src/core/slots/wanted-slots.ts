@@ -28,7 +28,13 @@ interface Wanted {
 
 export type WantedSlot =
   | (Wanted & { readonly kind: 'physical' })
-  | (Wanted & { readonly kind: 'logical'; readonly database: string; readonly plugin: string });
+  | (Wanted & {
+      readonly kind: 'logical';
+      readonly database: string;
+      readonly plugin: string;
+      /** The leader's slot has `failover = true`. */
+      readonly isFailover?: true;
+    });
 
 export interface WantedSlots {
   readonly slots: ReadonlyMap<string, WantedSlot>;
@@ -134,8 +140,15 @@ function addPermanent(
   if (topology.members.some((member) => slotNameOf(member.name) === name) || slots.has(name))
     return `the permanent logical slot ${name} is named like the slot of a member; it is left out`;
   if (!isLogicalKept(scene)) return undefined;
-  slots.set(name, { ...slot, name, isExpectedActive: topology.leader === me, position });
+  slots.set(name, { ...slot, name, isExpectedActive: topology.leader === me, position, ...asFailover(scene, name) });
   return undefined;
+}
+
+function asFailover({ topology }: SlotScene, slot: string): { isFailover?: true; position?: Lsn } {
+  const leader = topology.members.find(({ name }) => name === topology.leader);
+  const positions = leader?.data.kornak?.failoverSlots ?? {};
+  const position = Object.hasOwn(positions, slot) ? positions[slot] : undefined;
+  return position === undefined ? {} : { isFailover: true, position };
 }
 
 function isPhysicalKept(scene: SlotScene, clusterType: 'primary' | 'standby' | undefined): boolean {

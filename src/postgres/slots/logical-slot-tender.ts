@@ -1,16 +1,28 @@
-import type { PostmasterId } from '../../core/model/local-postgres.ts';
+import type { LocalPostgres, PostmasterId, Slot } from '../../core/model/local-postgres.ts';
 import type { LogicalSlotWork } from '../../core/model/logical-slot.ts';
 import { lsnToText } from '../../core/model/lsn.ts';
+import { known } from '../../core/model/seen.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import { reasonOf } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
 import { literal, SqlFailure, withConnection } from '../sql/sql-connection.ts';
 import { localPlace } from '../sql/sql-places.ts';
+import { slotsWithoutWal } from './slot-wal.ts';
 
 /** Creating waits for every transaction that runs; then it is tried again. */
 const TEND_MS = 60_000;
 /** The WAL that the slot needs is not here, or it was invalidated. */
 const BROKEN_CODES: ReadonlySet<string | undefined> = new Set(['58P01', '55000']);
+
+const CHECK_AGAIN_MS = 5_000;
+
+interface WalCheck {
+  /** Start time of the server. Copies change only while it is stopped, so one check per start is enough. */
+  readonly startedAt: string;
+  missing?: readonly string[];
+  /** Set if the check failed. */
+  againAtMs?: number;
+}
 
 /** Creates and advances logical slots beside everything else: both may take long, and nothing may wait for them. */
 export class LogicalSlotTender {
@@ -20,6 +32,7 @@ export class LogicalSlotTender {
   #isBusy = false;
   #server = '';
   #broken: Readonly<Record<string, string>> = {};
+  #walCheck: WalCheck | undefined;
 
   constructor(options: PostgresOptions, onTended: () => void) {
     this.#options = options;
@@ -44,13 +57,40 @@ export class LogicalSlotTender {
     return this.#broken;
   }
 
+  /** A standby's logical slots that lack their WAL. All of them, until a check in the background has finished. */
+  withoutWal(sql: LocalPostgres['sql']): readonly string[] {
+    const server = known(sql);
+    const slots = server?.kind === 'standby' ? server.slots.filter(({ kind }) => kind === 'logical') : [];
+    if (server === undefined || slots.length === 0) return [];
+    const last = this.#walCheck;
+    if (last?.startedAt !== server.startedAt || this.#options.clock.bootMs() >= (last.againAtMs ?? Infinity))
+      void this.#checkWal(server.startedAt, slots);
+    return this.#walCheck?.missing ?? slots.map(({ name }) => name);
+  }
+
   close(): void {
     this.#end.abort();
   }
 
-  async #tendAll(work: readonly LogicalSlotWork[]): Promise<void> {
+  #deadline(): Deadline {
     const { clock } = this.#options;
-    const deadline: Deadline = { clock, atMs: clock.bootMs() + TEND_MS, signal: this.#end.signal };
+    return { clock, atMs: clock.bootMs() + TEND_MS, signal: this.#end.signal };
+  }
+
+  async #checkWal(startedAt: string, slots: readonly Slot[]): Promise<void> {
+    const check: WalCheck = { startedAt };
+    this.#walCheck = check;
+    try {
+      check.missing = await slotsWithoutWal(this.#options, slots, this.#deadline());
+      this.#onTended();
+    } catch {
+      // The slots are reported as not ready until a later check succeeds.
+      check.againAtMs = this.#options.clock.bootMs() + CHECK_AGAIN_MS;
+    }
+  }
+
+  async #tendAll(work: readonly LogicalSlotWork[]): Promise<void> {
+    const deadline = this.#deadline();
     for (const one of work) {
       try {
         await this.#tendOne(one, deadline);

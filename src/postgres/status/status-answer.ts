@@ -127,6 +127,7 @@ const statusAnswer = z.object({
     .nullable()
     .transform((text) => text ?? ''),
   restoreCommand: optionalText,
+  syncsSlots: flag,
   walFile: optionalText,
   flushLsn: optionalLsn,
   receivedLsn: optionalLsn,

@@ -38,6 +38,7 @@ SELECT json_build_object(
   'segmentBytes', pg_size_bytes(current_setting('wal_segment_size')),
   'conninfo', current_setting('primary_conninfo', true),
   'restoreCommand', current_setting('restore_command', true),
+  'syncsSlots', current_setting('sync_replication_slots', true)::boolean,
   'walFile', CASE WHEN NOT standby THEN pg_walfile_name(pg_current_wal_insert_lsn()) END,
   'activity', ${ACTIVITY},
   'receiver', ${RECEIVER},

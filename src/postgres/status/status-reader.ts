@@ -157,6 +157,7 @@ export class StatusReader {
               lastMessageAgeMs: receiver.lastMessageAgeMs,
             },
       upstream: upstreamFromConninfo(answer.conninfo),
+      syncsSlots: answer.syncsSlots === true,
       hasArchive: (answer.restoreCommand ?? '') !== '',
       slots: answer.slots,
       senders: answer.senders.map(({ row }) => ({ ...row, hasReadSettings: false })),

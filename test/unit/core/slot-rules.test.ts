@@ -1,8 +1,9 @@
 // The rules that keep slots and follow tags, each by its id.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
+import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.ts';
 import type { Member, MemberData, Tags } from '../../../src/core/model/cluster.ts';
-import type { StandbyStatus } from '../../../src/core/model/local-postgres.ts';
+import type { Slot, StandbyStatus } from '../../../src/core/model/local-postgres.ts';
 import type { Lsn } from '../../../src/core/model/lsn.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
 import type { Observation } from '../../../src/core/model/observation.ts';
@@ -32,6 +33,8 @@ const TOLD = {
   retainSlots: ['a', 'b', 'c'],
 };
 const LOGICAL = { slots: { l: { type: 'logical', database: 'app', plugin: 'pgoutput' } } };
+const logicalSlot = (more: Partial<Slot> = {}): Slot =>
+  physicalSlot('l', { kind: 'logical', database: 'app', plugin: 'pgoutput', confirmedFlushLsn: at(900), ...more });
 const settledLeader = memory({
   role: 'primary',
   servingReign: 10,
@@ -150,6 +153,28 @@ describe('the leader', () => {
       { kind: 'tendLogicalSlots', work: [{ name: 'l', database: 'app', plugin: 'pgoutput', to: undefined }] },
     ]);
     expect(leading({ cluster, mem: { appliedFeedback: true, slots: first.memory.slots } }).rule).toBe('P90');
+  });
+
+  const withLogical = (slot: Slot): Decision =>
+    leading({
+      primary: { slots: [physicalSlot('b'), physicalSlot('c'), slot] },
+      cluster: {
+        config: configKey(LOGICAL),
+        status: { ...TOLD, slots: { a: at(1000), b: at(900), c: at(900), l: at(900) } },
+      },
+      mem: { appliedFeedback: true, statusAtMs: 0 },
+    });
+
+  test('publishes the position of a permanent slot that advanced although no WAL was written', () => {
+    expect(steps(withLogical(logicalSlot()))).toEqual([]);
+    expect(withLogical(logicalSlot({ confirmedFlushLsn: at(990) })).plan.steps).toMatchObject([
+      { kind: 'writeStatus', slots: { l: 990n } },
+    ]);
+  });
+
+  test('publishes a permanent slot with failover = true in its member key', () => {
+    const { publish } = withLogical(logicalSlot({ isFailover: true })).plan;
+    expect(publish && decodeMember(encodeMember(publish)).value.kornak?.failoverSlots).toEqual({ l: 900n });
   });
 
   test('tells once what contradicts itself', () => {
@@ -339,6 +364,51 @@ describe('logical slots on a replica', () => {
     ]);
   });
 
+  test('are copied within three seconds, however many members there are', () => {
+    const before = ['0', '1', '2', '3', '4', '5'];
+    const status = { slots: [...before, 'b', 'c'].map((name) => physicalSlot(name)) };
+    const mem = { ...fed, slots: { ...fed.slots, copyWantedMs: NOW_MS - 3_000 } };
+    const all = [...before.map((name) => member(name)), ...members()];
+    expect(copied(replica({ members: all }, mem, status))).toEqual(['R55', ['copySlots']]);
+  });
+
+  describe('whose original has failover = true', () => {
+    const kornak = { protocol: 1, can: [], failoverSlots: { l: at(950) } };
+    const cluster = { status: TOLD, members: members({ b: { ...LEADER, kornak } }) };
+    const others = ['b', 'c'].map((name) => physicalSlot(name));
+    const slots = [...others, logicalSlot()];
+
+    test('are dropped where PostgreSQL synchronizes slots itself', () => {
+      expect(replica(cluster, fed, { slots, syncsSlots: true }).plan.steps).toEqual([{ kind: 'dropSlot', name: 'l' }]);
+    });
+
+    test('keep advancing where it does not', () => {
+      expect(replica(cluster, fed, { slots }).plan.steps).toMatchObject([
+        { kind: 'tendLogicalSlots', work: [{ name: 'l', to: 950n }] },
+      ]);
+    });
+
+    test('are not copied', () => {
+      expect(replica(cluster, fed, { slots: others }).rule).toBe('R90');
+    });
+  });
+
+  test.each<[string, Partial<Slot>, Partial<Observation['postgres']>, readonly string[]]>([
+    ['is usable', {}, {}, []],
+    ['lacks its WAL', {}, { slotsWithoutWal: ['l'] }, ['l']],
+    ['could not be advanced', {}, { brokenSlots: { l: 'requested WAL segment has already been removed' } }, ['l']],
+    ['was invalidated', { isLost: true }, {}, ['l']],
+  ])('unready_slots for a copy that %s', (_name, slot, local, unready) => {
+    const kornak = { protocol: 1, can: [], catalogXmins: { a: 700, l: 700 } };
+    const postgresNow = { ...standby({ slots: [logicalSlot({ catalogXmin: 700, ...slot })] }), ...local };
+    const decision = following({
+      postgres: postgresNow,
+      config: LOGICAL,
+      members: members({ b: { ...LEADER, kornak } }),
+    });
+    expect(decision.memory.slots.readiness?.unready).toEqual(unready);
+  });
+
   test('that cannot be copied are not tried for ever (known failure 65)', () => {
     const job = {
       kind: 'copySlots',
@@ -349,7 +419,7 @@ describe('logical slots on a replica', () => {
     } as const;
     const pauses: number[] = [];
     let mem = fed;
-    for (let round = 0; round < 8; round += 1) {
+    for (let round = 0; round < 11; round += 1) {
       const nowMs = Math.max(NOW_MS, mem.slots.copyHoldOffMs);
       const ended = {
         job,
@@ -368,7 +438,7 @@ describe('logical slots on a replica', () => {
       ).memory;
       pauses.push((mem.slots.copyHoldOffMs - nowMs) / 1000);
     }
-    expect(pauses).toEqual([10, 20, 40, 80, 160, 320, 600, 600]);
+    expect(pauses).toEqual([2, 4, 8, 16, 32, 64, 128, 256, 512, 600, 600]);
   });
 
   test('are not copied from who leads no more', () => {

@@ -30,7 +30,7 @@ export function copyLogicalSlots(ctx: Context, standby: StandbyStatus): Ruling |
     return {
       why: `the logical slots ${names} are to be copied: ${why}`,
       memory: { slots: { ...ctx.mem.slots, copyWantedMs: wantedMs } },
-      wakeInMs: LIMITS.primaryQuietMs,
+      wakeInMs: LIMITS.nudgeMs,
     };
   }
   const follow = targetToFollow(ctx);
@@ -80,5 +80,5 @@ function reasonToWait(ctx: Context, wantedMs: number): string | undefined {
 
 function turnOf(ctx: Context): number {
   const names = (ctx.view?.members ?? []).map(({ name }) => name).filter((name) => name !== ctx.leader?.name);
-  return Math.max(0, names.toSorted().indexOf(ctx.me));
+  return Math.max(0, names.toSorted().indexOf(ctx.me)) % LIMITS.copyTurns;
 }

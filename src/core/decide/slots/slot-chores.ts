@@ -141,7 +141,9 @@ export function statusChore(ctx: Context): StatusChore | undefined {
   const told = ctx.view.status;
   const isSame =
     sameNames(Object.keys(now.slots), Object.keys(told.slots)) && sameNames(now.retainSlots, told.retainSlots);
-  const moved = told.optime !== now.optime && ctx.nowMs - ctx.mem.statusAtMs >= ctx.config.loopWaitMs;
+  // A consumer can advance its slot while no WAL is written.
+  const isSlotMoved = Object.keys(ctx.config.permanentSlots).some((name) => told.slots[name] !== now.slots[name]);
+  const moved = (told.optime !== now.optime || isSlotMoved) && ctx.nowMs - ctx.mem.statusAtMs >= ctx.config.loopWaitMs;
   if (isSame && !moved) return undefined;
   return {
     why: 'position told',

@@ -60,6 +60,7 @@ export function slotInputOf(ctx: Context, keepsAll: boolean): SlotInput | undefi
     actual: server.slots,
     ignored: ctx.config.ignoreSlots,
     isPrimary: server.kind === 'primary',
+    syncsSlots: ctx.standby?.syncsSlots === true,
     keepsAll: keepsAll || ctx.paused,
     droppable: ctx.config.useSlots ? undefined : leftBehind(ctx, ctx.view),
     reachedLsn: ctx.primary?.flushLsn ?? ctx.standby?.replayedLsn ?? LSN_ZERO,

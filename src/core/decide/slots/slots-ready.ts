@@ -21,6 +21,15 @@ export function catalogXmins(ctx: Context): Pick<KornakCapabilities, 'catalogXmi
   return { catalogXmins: Object.fromEntries(xmins) };
 }
 
+export function failoverSlots(ctx: Context): Pick<KornakCapabilities, 'failoverSlots'> {
+  const positions = (ctx.primary?.slots ?? []).flatMap(({ name, isFailover, confirmedFlushLsn }) =>
+    isFailover === true && isPermanentLogical(ctx, name) && confirmedFlushLsn !== undefined
+      ? [[name, confirmedFlushLsn] as const]
+      : [],
+  );
+  return positions.length === 0 ? {} : { failoverSlots: Object.fromEntries(positions) };
+}
+
 /** Which copied slots could be decoded from after a failover. While nobody leads it stays as last seen: that is when it counts. */
 export function withReadiness(ctx: Context): SlotMemory {
   const { mem, standby, leader, me } = ctx;
@@ -35,8 +44,13 @@ export function withReadiness(ctx: Context): SlotMemory {
     told: memberOf(ctx, leader.name)?.data.kornak?.catalogXmins ?? {},
     feedbackSlot: slotNameOf(feeding),
     copies,
+    unusable: unusableSlots(ctx),
   });
   return { ...mem.slots, readiness };
+}
+
+function unusableSlots({ obs: { postgres } }: Context): readonly string[] {
+  return [...Object.keys(postgres.brokenSlots ?? {}), ...(postgres.slotsWithoutWal ?? [])];
 }
 
 /** Told with the promotion, since then the leader that could have been asked is no more. */
@@ -44,7 +58,7 @@ export function unreadySlots({ slots }: Memory): readonly EventDraft[] {
   const unready = slots.readiness?.unready ?? [];
   if (unready.length === 0) return [];
   const text =
-    `promoted before the former leader was seen to keep the rows that these copied slots need: ${unready.join(', ')}; ` +
+    `promoted with logical slots that may lack WAL or catalog rows: ${unready.join(', ')}; ` +
     'should PostgreSQL refuse to decode from one, its consumer has to begin anew';
   return [{ kind: 'slots.unready', text, evidence: { slots: unready.join(', ') } }];
 }

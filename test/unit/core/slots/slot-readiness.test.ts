@@ -131,7 +131,7 @@ function saidAtPromotion(told: Readonly<Record<string, number>>, more: Partial<M
 }
 
 test('a promotion names the slots that may not be decoded from, and says nothing of those that may', () => {
-  expect(saidAtPromotion({ cdc: 690 })).toEqual([expect.stringContaining('need: cdc;')]);
+  expect(saidAtPromotion({ cdc: 690 })).toEqual([expect.stringContaining('rows: cdc;')]);
   expect(saidAtPromotion({ a: 700, cdc: 690 })).toEqual([]);
 });
 
