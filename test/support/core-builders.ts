@@ -43,6 +43,13 @@ export function member(name: string, data: Partial<MemberData> = {}): Member {
   };
 }
 
+/** A member without the `kornak` field. */
+export function patroniMember(name: string, data: Partial<MemberData> = {}): Member {
+  const ours = member(name, data);
+  const { kornak: _kornak, ...rest } = ours.data;
+  return { ...ours, data: rest };
+}
+
 export const leaderKey = (name: string, reign = 10): LeaderKey => ({ name, reign, leaseId: 'lease-leader' });
 
 export const syncOf = (leader: string | undefined, voters: readonly string[] = [], quorum = 0): SyncState => ({

@@ -146,6 +146,8 @@ export type Job =
       readonly work: UnfinishedWork | 'diverged';
       /** The record that tells what is in it. */
       readonly record?: string | undefined;
+      /** Delete the directory instead, provided that its diverged WAL has been saved. */
+      readonly remove?: true;
     };
 
 export type JobKind = Job['kind'];

@@ -122,8 +122,15 @@ export type Step =
   | { readonly kind: 'putPledge'; readonly reign: number; readonly position: WalPosition }
   /** Done only when the deletion is confirmed. Compares the leader key: `reign` is the one that is to be followed. */
   | { readonly kind: 'withdrawPledge'; readonly reign: number }
-  /** Compares the leader key (our reign) and the revision of /sync that was read. */
-  | { readonly kind: 'writeSync'; readonly reign: number; readonly value: SyncState; readonly revision: number }
+  /** Compares the leader key and the revision of /sync that was read. */
+  | {
+      readonly kind: 'writeSync';
+      /** The holder of the leader key, if it is not this member. */
+      readonly leader?: string;
+      readonly reign: number;
+      readonly value: SyncState;
+      readonly revision: number;
+    }
   | { readonly kind: 'deleteSync'; readonly reign: number; readonly revision: number }
   /** Compares the leader key (our reign) and the revision read; undefined deletes. */
   | {

@@ -20,6 +20,17 @@ export function flag(info: Named & { readonly default: boolean }): Setting<boole
   return { ...info, types: ['boolean'], read };
 }
 
+/** A flag for which "not set" differs from both true and false. */
+export function optionalFlag(info: Named): Setting<boolean | undefined> {
+  const read = (reader: SettingReader, key: string): boolean | undefined => {
+    const given = valueOf(reader, key) ?? undefined;
+    const value = given === undefined ? undefined : booleanFromWord(given);
+    if (given !== undefined && value === undefined) note(reader, key, 'must be true or false; ignored');
+    return value;
+  };
+  return { ...info, types: ['boolean'], read };
+}
+
 export function integer(info: NumberInfo): Setting<number> {
   const read = (reader: SettingReader, key: string): number => {
     const value = integerFromText(valueOf(reader, key) ?? info.default);

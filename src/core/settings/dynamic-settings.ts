@@ -3,7 +3,7 @@
 import { isRecord } from '../model/json-record.ts';
 import { booleanFromWord } from './boolean-word.ts';
 import type { Settings } from './declaration.ts';
-import { duration, flag, integer, lines, seconds } from './dynamic-kinds.ts';
+import { duration, flag, integer, lines, optionalFlag, seconds } from './dynamic-kinds.ts';
 import { LEADER_TTL } from './leader-ttl.ts';
 import { integerFromText } from './quantity.ts';
 import { note, type SettingMap, type SettingReader, valueOf } from './read-settings.ts';
@@ -106,15 +106,15 @@ export const DYNAMIC_SETTINGS = {
     default: false,
     description: 'Use pg_rewind to rejoin a member whose timeline has diverged.',
   }),
-  removeDataDirectoryOnRewindFailure: flag({
+  removeDataDirectoryOnRewindFailure: optionalFlag({
     key: 'postgresql.remove_data_directory_on_rewind_failure',
-    default: false,
-    description: 'No effect: a data directory that cannot be rewound is always moved aside and cloned again.',
+    description:
+      'After pg_rewind fails, true deletes the data directory and clones it again, and false waits for an operator. If unset, it is moved aside and cloned again.',
   }),
-  removeDataDirectoryOnDivergedTimelines: flag({
+  removeDataDirectoryOnDivergedTimelines: optionalFlag({
     key: 'postgresql.remove_data_directory_on_diverged_timelines',
-    default: false,
-    description: 'No effect: a data directory that cannot be rewound is always moved aside and cloned again.',
+    description:
+      'If a member has diverged and pg_rewind cannot be used, true deletes the data directory and clones it again, and false waits for an operator. If unset, it is moved aside and cloned again.',
   }),
   /** As written. `serverParameters` decides what PostgreSQL gets. */
   parameters: {

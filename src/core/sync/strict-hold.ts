@@ -20,7 +20,7 @@ export function strictHold(scene: SyncScene): SyncMove | undefined {
   const staying = voters.filter((name) => ![...input.leaving].some((each) => isSameName(each, name)));
   if (staying.length < voters.length) {
     const writeSync = safeSync({ voters: staying, quorum }, footing) ?? { leader: footing.me, voters: [], quorum: 0 };
-    return { why: 'a voter leaves', writeSync };
+    return { why: 'a synchronous standby must be rewound or cloned', writeSync };
   }
   const isQuorum = input.mode === 'quorum' || quorum > 0;
   const count = Math.max(1, voters.length - quorum);

@@ -22,7 +22,7 @@ export interface SyncInput {
   readonly stalled: ReadonlySet<string>;
   /** Members that a leader which has just been promoted gives time to connect. */
   readonly expected: ReadonlySet<string>;
-  /** Members that are not to be counted on any more, even where strict mode keeps who is not there. */
+  /** Members whose data will be rewound or replaced. Strict mode keeps an absent standby in /sync, but not these. */
   readonly leaving: ReadonlySet<string>;
   readonly mark: SyncMark | undefined;
   readonly unsettled: boolean;

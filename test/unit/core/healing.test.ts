@@ -621,3 +621,50 @@ describe('a primary that went while it led', () => {
     expect(ruled({ ...leading(), postgres: starting, job }, late).rule).toBe('J20');
   });
 });
+
+describe('remove_data_directory_on_*', () => {
+  const ON_FAILURE = 'remove_data_directory_on_rewind_failure';
+  const ON_DIVERGENCE = 'remove_data_directory_on_diverged_timelines';
+  const halfRewound = postgres({ postmaster: undefined, data: { kind: 'unfinished', work: 'rewind' } });
+  function outcome(postgresql: object, mem: Partial<Memory>, local = diverged): string {
+    const cluster = ledByB({ config: configKey({ postgresql }) });
+    const { job, why } = ruled(
+      { postgres: local, cluster, self: { ...observation().self, overrides: {} } },
+      { recorded: note, ...mem },
+    );
+    if (job === undefined) return why.includes('kornakctl reinit') ? 'kept' : why;
+    if (job.kind !== 'setAside') return job.kind;
+    return job.remove === true ? 'removed' : 'moved aside';
+  }
+
+  test.each([
+    [{}, 'moved aside'],
+    [{ [ON_DIVERGENCE]: true }, 'removed'],
+    [{ [ON_DIVERGENCE]: false, [ON_FAILURE]: true }, 'kept'],
+    [{ [ON_FAILURE]: true }, 'moved aside'],
+  ])('without pg_rewind and with %j, the data directory is %s', (settings, expected) => {
+    expect(outcome({ use_pg_rewind: false, ...settings }, {})).toBe(expected);
+  });
+
+  test.each([
+    [{}, 'moved aside'],
+    [{ [ON_FAILURE]: true, [ON_DIVERGENCE]: false }, 'removed'],
+    [{ [ON_FAILURE]: false, [ON_DIVERGENCE]: true }, 'removed'],
+    [{ [ON_FAILURE]: false }, 'kept'],
+  ])('after pg_rewind failed and with %j, the data directory is %s', (settings, expected) => {
+    const all = { use_pg_rewind: true, ...settings };
+    expect(outcome(all, {})).toBe('rewind');
+    expect(outcome(all, { rewindTries: LIMITS.rewindTries })).toBe(expected);
+    expect(outcome(all, {}, halfRewound)).toBe(expected);
+  });
+
+  test('the diverged WAL is saved before the data directory is removed', () => {
+    expect(outcome({ use_pg_rewind: false, [ON_DIVERGENCE]: true }, { recorded: undefined })).toBe('recordDivergence');
+  });
+
+  test('false does not prevent a reinit', () => {
+    const reclone = { cause: 'reinitialize', why: 'requested', fromLeader: false } as const;
+    for (const local of [diverged, halfRewound])
+      expect(outcome({ [ON_DIVERGENCE]: false, [ON_FAILURE]: false }, { reclone }, local)).toBe('moved aside');
+  });
+});

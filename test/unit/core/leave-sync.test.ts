@@ -4,11 +4,14 @@ import type { Memory } from '../../../src/core/model/memory.ts';
 import type { Observation } from '../../../src/core/model/observation.ts';
 import {
   at,
+  configKey,
+  down,
   leaderKey,
   member,
   memory,
   NOW_MS,
   observation,
+  patroniMember,
   postgres,
   standby,
   syncOf,
@@ -63,6 +66,14 @@ describe('a synchronous standby that shuts down', () => {
     const others = shuttingDown({ cluster: ledByB(['a'], { sync: { value: syncOf('c', ['a']), revision: 7 } }) });
     expect(decide(others, memory()).rule).toBe('X20');
   });
+  test('in strict mode waits only if another standby can replace it', () => {
+    const config = configKey({ synchronous_mode: true, synchronous_mode_strict: true });
+    const ruleWith = (other: Parameters<typeof member>[1]): string => {
+      const members = [member('a'), member('b', { role: 'primary' }), member('c', other)];
+      return decide(shuttingDown({ cluster: ledByB(['a'], { config, members }) }), memory()).rule;
+    };
+    expect([{}, { state: 'stopped' }, { tags: { nosync: true } }].map(ruleWith)).toEqual(['X15', 'X20', 'X20']);
+  });
   test('does not wait if it is tagged nosync anyway', () => {
     const obs = shuttingDown({ cluster: ledByB(['a']) });
     expect(decide({ ...obs, self: { ...obs.self, tags: { nosync: true } } }, memory()).rule).toBe('X20');
@@ -80,5 +91,39 @@ describe('a voter that comes back with an empty disk', () => {
   test('is cloned once nobody counts on what it held', () => {
     const status = { optime: undefined, slots: { a: at(900) }, retainSlots: [] };
     expect(decide(observation({ postgres: empty, cluster: ledByB(['c'], { status }) }), memory()).rule).toBe('B70');
+  });
+});
+
+describe.each([
+  { rule: 'B65', local: postgres({ data: { kind: 'empty' }, postmaster: undefined }) },
+  { rule: 'D54', local: down({ state: 'shut down', checkpointLsn: at(1000), checkpointEndLsn: at(1050) }, true) },
+])('a member that its leader keeps in /sync although its data must be replaced ($rule)', ({ rule, local }) => {
+  const serving = { role: 'primary', timeline: 2 };
+  const history = { value: [{ timeline: 1, lsn: at(900), reason: 'r' }], revision: 11 };
+  function stepsAfter(waitedMs: number, sync = syncOf('b', ['a']), leader = patroniMember('b', serving)) {
+    const cluster = ledByB([], { members: [member('a'), leader], history, sync: { value: sync, revision: 7 } });
+    const decision = decide(observation({ postgres: local, cluster }), memory(leavingSince(NOW_MS - waitedMs, NOW_MS)));
+    expect(decision.rule).toBe(rule);
+    return decision.plan.steps;
+  }
+
+  test('removes itself after two loop_waits under a Patroni leader, and touches no data until that is stored', () => {
+    expect(stepsAfter(19_000)).toEqual([]);
+    expect(stepsAfter(21_000)).toEqual([
+      { kind: 'writeSync', leader: 'b', reign: 10, revision: 7, value: syncOf('b', []) },
+    ]);
+  });
+
+  test.each([
+    [syncOf('b', ['A', 'c']), syncOf('b', ['c'])],
+    [syncOf('b', ['a', 'c', 'd'], 1), syncOf('b', ['c', 'd'], 1)],
+    [syncOf('b', ['a', 'c'], 1), syncOf('b', [])],
+  ])('never lowers the quorum for the remaining standbys: %j', (before, after) => {
+    expect(stepsAfter(21_000, before)).toMatchObject([{ value: after }]);
+  });
+
+  test('leaves /sync to a Kornak leader, and to a leader that it does not name yet', () => {
+    expect(stepsAfter(21_000, undefined, member('b', serving))).toEqual([]);
+    expect(stepsAfter(21_000, syncOf('a', ['b']))).toEqual([]);
   });
 });

@@ -17,8 +17,8 @@ function decided(cluster: Partial<ClusterView>, mem: Partial<Memory> = longAgo, 
 }
 
 describe('a member without data while nobody leads', () => {
-  test('is restored from a backup (B75)', () => {
-    const { rule, plan } = decided({});
+  test('is restored from a backup at once (B75)', () => {
+    const { rule, plan } = decided({}, {});
     expect({ rule, steps: plan.steps }).toMatchObject({
       rule: 'B75',
       steps: [{ kind: 'startJob', job: { kind: 'clone', from: undefined } }],
@@ -26,12 +26,6 @@ describe('a member without data while nobody leads', () => {
   });
 
   test.each<[string, Partial<ClusterView>, Partial<Memory>, string]>([
-    [
-      'somebody led a moment ago',
-      {},
-      { candidateSinceMs: NOW_MS - 29_000 },
-      'restored from a backup if nobody does in 1 s',
-    ],
     ['/sync counts on it', { sync: { value: syncOf('b', ['a']), revision: 5 } }, longAgo, 'which may lack commits'],
     ['the last restore failed', {}, { ...longAgo, holdOffMs: NOW_MS + 1_000 }, 'the last restore failed'],
   ])('but not while %s (B75)', (_name, cluster, mem, why) => {

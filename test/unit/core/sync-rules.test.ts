@@ -1,6 +1,7 @@
 // What the leader's upkeep makes of synchronous replication: rule P10 with its steps, its memory and its events.
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
+import type { Member, MemberData } from '../../../src/core/model/cluster.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
 import type { Observation } from '../../../src/core/model/observation.ts';
 import { unknown } from '../../../src/core/model/seen.ts';
@@ -13,6 +14,7 @@ import {
   memory,
   NOW_MS,
   observation,
+  patroniMember,
   primary,
   sender,
   syncOf,
@@ -133,4 +135,36 @@ test('a member that is no voter by its tags, by its state or by its slot is not 
     { members, sync: { value: syncOf('a'), revision: 30 }, config: config({}) },
   );
   expect(plan.steps.filter((step) => step.kind === 'applySettings')).toEqual([]);
+});
+
+describe.each([
+  { mode: 'on', setting: 'b' },
+  { mode: 'quorum', setting: 'ANY 1 (b)' },
+])('the last synchronous standby in strict mode ($mode)', ({ mode, setting }) => {
+  const tags = { nosync: true, sync_priority: 0 };
+  const syncStepsWith = (standby: Member) =>
+    leading(
+      { senders: [sender('b', { syncPriority: 1 })], sync: names(setting) },
+      {
+        config: config({ synchronous_mode: mode, synchronous_mode_strict: true }),
+        sync: { value: syncOf('a', ['b']), revision: 30 },
+        members: [member('a'), standby],
+      },
+    ).plan.steps.filter(({ kind }) => kind === 'writeSync' || kind === 'applySettings');
+  const healing = { rung: 'stream', tries: 1, why: 'diverged' };
+
+  test.each<[string, Partial<MemberData>]>([
+    ['announces a shutdown or is tagged nosync', { tags }],
+    ['has stopped', { tags, state: 'stopped' }],
+  ])('stays in /sync and synchronous_standby_names when it %s', (_name, data) => {
+    expect(syncStepsWith(member('b', data))).toEqual([]);
+  });
+
+  test.each<[string, Member]>([
+    ['a rewind', member('b', { tags, state: 'stopped', kornak: { protocol: 1, can: [], healing } })],
+    ['a clone', member('b', { tags, state: 'stopped', role: 'uninitialized' })],
+    ['a clone by Patroni', patroniMember('b', { state: 'creating replica' })],
+  ])('is removed from /sync for %s', (_name, standby) => {
+    expect(syncStepsWith(standby)).toMatchObject([{ kind: 'writeSync', value: syncOf('a', []) }]);
+  });
 });

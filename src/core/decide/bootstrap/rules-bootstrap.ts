@@ -4,7 +4,8 @@ import type { Context, Rule, Ruling } from '../context.ts';
 import { cloneSource } from './clone-source.ts';
 import { isTagged, leaderServes, settingsWith, startJob } from '../context.ts';
 import { healing, isVoter } from '../replica/healing.ts';
-import { askToLeaveSync } from '../leader/leave-sync.ts';
+import { disposalOf, keepForOperator, setAsideStep } from '../replica/unrewindable.ts';
+import { leaveSyncForRepair } from '../leader/leave-sync.ts';
 import { LIMITS } from '../limits.ts';
 import { releaseStep } from '../lease/release.ts';
 import { leadsStandby } from '../standby-cluster/remote.ts';
@@ -86,9 +87,11 @@ function setAside(ctx: Context): Ruling | undefined {
   const { data, postmaster } = ctx.obs.postgres;
   if (data.kind !== 'unfinished' || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
   if (postmaster !== undefined) return endLeftServer(ctx, data.work);
+  const disposal = data.work === 'rewind' ? disposalOf(ctx, 'failed') : 'moveAside';
+  if (disposal === 'keep') return keepForOperator(ctx, 'failed', 'pg_rewind did not finish');
   return {
     why: `an unfinished ${data.work} is put aside`,
-    steps: [startJob(ctx, { kind: 'setAside', work: data.work }, LIMITS.setAsideMs)],
+    steps: [setAsideStep(ctx, { work: data.work }, disposal)],
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -177,11 +180,7 @@ function isToClone({ obs, view, leader, me }: Context): boolean {
 /** Whoever elects by /sync takes it to hold what its lost disk held; a copy of another standby, or of a backup, may not (F9). */
 function leaveSync(ctx: Context): Ruling | undefined {
   if (!isToClone(ctx) || !isVoter(ctx)) return undefined;
-  return {
-    why: 'no data, though /sync counts on them: waiting to be out of /sync before it is cloned',
-    memory: askToLeaveSync(ctx),
-    wakeInMs: LIMITS.primaryQuietMs,
-  };
+  return leaveSyncForRepair(ctx, 'the data directory is empty');
 }
 
 function clone(ctx: Context): Ruling | undefined {
@@ -230,20 +229,14 @@ function begunClone(ctx: Context, from: FollowTarget): Ruling {
 }
 
 /**
- * Nobody has led for long, and a program of the user's fills the directory without a leader. What it brings follows whoever leads
- * next; whether it leads itself is for the race to say, by how far the last leader's WAL reached.
+ * The cluster has no leader, so a `no_leader` replica method fills the data directory. The member then starts as a standby,
+ * and the usual election rules decide whether it may be promoted.
  */
 function restore(ctx: Context): Ruling | undefined {
   const { view, mem, obs } = ctx;
   if (view === undefined || ctx.leader !== undefined || obs.postgres.data.kind !== 'empty') return undefined;
   // Without an identity in the store the members that have data come first, however late they are.
   if (obs.self.restoresAlone !== true || !isSystemId(view.initialize.value)) return undefined;
-  const leftMs = (mem.candidateSinceMs ?? ctx.nowMs) + ctx.config.ttlMs - ctx.nowMs;
-  if (leftMs > 0)
-    return {
-      why: `no data, and nobody leads: restored from a backup if nobody does in ${Math.ceil(leftMs / 1000)} s`,
-      wakeInMs: Math.min(leftMs, LIMITS.primaryQuietMs),
-    };
   if (isVoter(ctx))
     return {
       why: 'no data, though /sync counts on them: not restored from a backup, which may lack commits, before somebody leads',

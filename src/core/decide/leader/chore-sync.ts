@@ -12,6 +12,7 @@ import { isSameName } from '../../sync/sync-names.ts';
 import type { Context, EventDraft } from '../context.ts';
 import { settingsWith } from '../context.ts';
 import type { Chore, Leading } from './leading.ts';
+import { isReplacingData } from './leave-sync.ts';
 import { LIMITS } from '../limits.ts';
 import { noteUnread, unreadEvents } from '../memory/unread-settings.ts';
 
@@ -63,7 +64,7 @@ function moveOf(reigning: Leading, stalls: Stalls): SyncMove | undefined {
     slotOf: (name) => (ctx.config.useSlots ? slotNameOf(name) : undefined),
     stalled: deadOnes(stalls),
     expected: expectedBack(reigning, running),
-    leaving: new Set((ctx.view?.members ?? []).filter(({ data }) => isNeverSync(data.tags)).map(({ name }) => name)),
+    leaving: new Set((ctx.view?.members ?? []).filter(isReplacingData).map(({ name }) => name)),
     mark: ctx.mem.syncMark,
     unsettled: ctx.obs.unsettled.has('sync'),
     lastSet: ctx.mem.syncNamesSet,

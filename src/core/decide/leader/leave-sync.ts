@@ -1,10 +1,13 @@
-import type { MemberData } from '../../model/cluster.ts';
+import type { Member, MemberData } from '../../model/cluster.ts';
 import type { Memory } from '../../model/memory.ts';
+import type { Step } from '../../model/plan.ts';
 import { isNeverSync } from '../../model/sync-tags.ts';
 import { isSameName } from '../../sync/sync-names.ts';
 import { tagsInForce } from '../../topology/detour.ts';
 import type { Context, Ruling } from '../context.ts';
+import { leaderServes, memberOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
+import { healing } from '../replica/healing.ts';
 
 /** The leader of today counts on this member. */
 function isVoterOfLeader(ctx: Context): boolean {
@@ -15,27 +18,72 @@ function isVoterOfLeader(ctx: Context): boolean {
 }
 
 /** What to remember so that the leader is asked, for as long as it is remembered anew. */
-export function askToLeaveSync(ctx: Context): Pick<Memory, 'syncWatch'> {
+function askToLeaveSync(ctx: Context): Pick<Memory, 'syncWatch'> {
   const { leaving } = ctx.mem.syncWatch;
   const isOngoing = leaving !== undefined && ctx.nowMs - leaving.atMs < LIMITS.leavingMs;
   const sinceMs = isOngoing ? leaving.sinceMs : ctx.nowMs;
   return { syncWatch: { ...ctx.mem.syncWatch, leaving: { sinceMs, atMs: ctx.nowMs } } };
 }
 
+function isLeaderOverdue(ctx: Context, { syncWatch }: Pick<Memory, 'syncWatch'>): boolean {
+  return ctx.nowMs - (syncWatch.leaving?.sinceMs ?? ctx.nowMs) > LIMITS.leaveSyncLoops * ctx.config.loopWaitMs;
+}
+
+/** In strict mode the leader keeps its last synchronous standby, so waiting to be replaced would be pointless. */
+function isIrreplaceable({ config, view, leader, me }: Context): boolean {
+  const canReplace = ({ name, data }: Member): boolean =>
+    name !== me && name !== leader?.name && data.state === 'running' && !isNeverSync(data.tags);
+  return config.synchronousModeStrict && view?.members.some(canReplace) === false;
+}
+
 /**
- * For whatever takes a synchronous standby away on purpose: first the leader is asked to count on others, so that no commit waits
- * for it. undefined: nobody counts on it, nobody can be asked, or the leader has had its time.
+ * Before a planned stop or restart, asks the leader for another synchronous standby so that commits do not block.
+ * undefined: there is no reason to wait, or the leader has had enough time.
  */
 export function leaveSyncFirst(ctx: Context, what: string): Ruling | undefined {
-  if (!isVoterOfLeader(ctx) || isNeverSync(ctx.obs.self.tags)) return undefined;
+  if (!isVoterOfLeader(ctx) || isNeverSync(ctx.obs.self.tags) || isIrreplaceable(ctx)) return undefined;
   const memory = askToLeaveSync(ctx);
-  const askedForMs = ctx.nowMs - (memory.syncWatch.leaving?.sinceMs ?? ctx.nowMs);
-  if (askedForMs > LIMITS.leaveSyncLoops * ctx.config.loopWaitMs) return undefined;
+  if (isLeaderOverdue(ctx, memory)) return undefined;
   return {
     why: `${what}: waiting to be out of /sync, so that no commit waits for this member`,
     memory,
     wakeInMs: LIMITS.paceMs,
   };
+}
+
+/** Waits, without a time limit, until this member is out of /sync. Only then may its data be rewound or replaced. */
+export function leaveSyncForRepair(ctx: Context, reason: string): Ruling {
+  const why = `${reason}; waiting to be out of /sync`;
+  const reported = healing(ctx, 'stream', 1, why);
+  const asked = askToLeaveSync(ctx);
+  return {
+    why,
+    steps: isLeaderOverdue(ctx, asked) ? removeSelfFromSync(ctx) : [],
+    memory: { ...reported.memory, ...asked },
+    events: reported.events,
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
+}
+
+/**
+ * In strict mode a Patroni leader newer than 4.1 never removes its last synchronous standby, so the standby does it.
+ * This is safe for any `synchronous_standby_names`: every quorum of the remaining members was a quorum before.
+ */
+function removeSelfFromSync(ctx: Context): readonly Step[] {
+  const { leader, view } = ctx;
+  if (leader === undefined || view === undefined || !isVoterOfLeader(ctx)) return [];
+  if (!leaderServes(ctx) || memberOf(ctx, leader.name)?.data.kornak !== undefined) return [];
+  const { value, revision } = view.sync;
+  const voters = value.voters.filter((name) => !isSameName(name, ctx.me));
+  // If too few remain for a quorum, only the leader is known to have every acknowledged commit.
+  const rest = value.quorum < voters.length ? { voters, quorum: value.quorum } : { voters: [], quorum: 0 };
+  return [{ kind: 'writeSync', leader: leader.name, reign: leader.reign, revision, value: { ...value, ...rest } }];
+}
+
+/** Whether a member's key shows `leaveSyncForRepair`, or Patroni's clone, as opposed to a planned stop or a nosync tag. */
+export function isReplacingData({ data }: Member): boolean {
+  if (data.kornak === undefined) return data.state === 'creating replica';
+  return isNeverSync(data.tags) && (data.kornak.healing !== undefined || data.role === 'uninitialized');
 }
 
 export function isLeavingSync({ mem, nowMs }: Context): boolean {

@@ -7,7 +7,7 @@ import type { Context, Rule, Ruling } from '../context.ts';
 import { startJob } from '../context.ts';
 import { healing, isVoter, recordedHere } from './healing.ts';
 import { leaderLine } from './leader-line.ts';
-import { askToLeaveSync } from '../leader/leave-sync.ts';
+import { leaveSyncForRepair } from '../leader/leave-sync.ts';
 import { LIMITS } from '../limits.ts';
 import { mendSource } from './mend-source.ts';
 import { isReplayStuck } from '../memory/note-healing.ts';
@@ -177,8 +177,7 @@ function leaveForClone(ctx: Context): Ruling | undefined {
   if (it === undefined || trouble === undefined || !isGivenUp(ctx)) return undefined;
   const cause = trouble.kind === 'walRemoved' ? 'walRemoved' : 'refused';
   const why = trouble.text;
-  if (isVoter(ctx) && ctx.held === undefined)
-    return { why: `${why}; waiting to be out of /sync`, memory: askToLeaveSync(ctx), wakeInMs: LIMITS.primaryQuietMs };
+  if (isVoter(ctx) && ctx.held === undefined) return leaveSyncForRepair(ctx, why);
   return {
     why: `not streaming for ${Math.round(it.forMs / 1000)} s: ${why}`,
     ...healing(ctx, 'clone', ctx.mem.cloneTries + 1, why),

@@ -4,9 +4,10 @@ import { localEndOf } from '../../recovery/divergence.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { controlOf, memberOf, settingsWith, startJob } from '../context.ts';
 import { healing, isVoter, recordedHere } from './healing.ts';
-import { askToLeaveSync } from '../leader/leave-sync.ts';
+import { leaveSyncForRepair } from '../leader/leave-sync.ts';
 import { LIMITS } from '../limits.ts';
 import { type MendSource, mendSource, suspicionOf } from './mend-source.ts';
+import { type Disposal, disposalOf, keepForOperator, type RewindProblem, setAsideStep } from './unrewindable.ts';
 import { leadsStandby } from '../standby-cluster/remote.ts';
 
 /** What is to become of the data of a stopped member that cannot follow with them as they are. */
@@ -54,9 +55,7 @@ function leaveSync(ctx: Context): Ruling | undefined {
   const it = mending(ctx);
   if (it?.kind !== 'giveUp' || !isVoter(ctx)) return undefined;
   if (ctx.held !== undefined) return giveUpSync(ctx, ctx.held.reign, it.why);
-  const why = `${it.why}; waiting to be out of /sync`;
-  const told = healing(ctx, 'stream', 1, why);
-  return { why, ...told, memory: { ...told.memory, ...askToLeaveSync(ctx) }, wakeInMs: LIMITS.primaryQuietMs };
+  return leaveSyncForRepair(ctx, it.why);
 }
 
 /** Nobody is elected by /sync any more where the other cluster's line is to be taken instead. */
@@ -112,8 +111,9 @@ function mend(ctx: Context): Ruling | undefined {
   const it = mending(ctx);
   const recorded = recordedHere(ctx);
   if (it?.kind !== 'giveUp' || recorded === undefined) return undefined;
-  const obstacle = it.isWhole ? 'all of it' : obstacleToRewind(ctx, it.control);
-  if (obstacle !== undefined) return putAside(ctx, `${it.why}${it.isWhole ? '' : `; ${obstacle}`}`, recorded.id);
+  if (it.isWhole) return putAside(ctx, it.why, recorded.id, 'moveAside');
+  const obstacle = obstacleToRewind(ctx, it.control);
+  if (obstacle !== undefined) return withoutRewind(ctx, obstacle.problem, `${it.why}; ${obstacle.why}`, recorded.id);
   const source = mendSource(ctx);
   const from = source?.target;
   const tries = ctx.mem.rewindTries + 1;
@@ -127,12 +127,17 @@ function mend(ctx: Context): Ruling | undefined {
   return { why, ...healing(ctx, 'rewind', tries, it.why), steps: [startJob(ctx, job, LIMITS.rewindMs)] };
 }
 
-function obstacleToRewind(ctx: Context, control: ControlData): string | undefined {
-  if (!ctx.config.usePgRewind) return 'use_pg_rewind is off';
-  if (!control.rewindable) return 'neither checksums nor wal_log_hints';
+function obstacleToRewind(ctx: Context, control: ControlData): { problem: RewindProblem; why: string } | undefined {
+  if (!ctx.config.usePgRewind) return { problem: 'unavailable', why: 'use_pg_rewind is off' };
+  if (!control.rewindable) return { problem: 'unavailable', why: 'neither checksums nor wal_log_hints' };
   // It would find nothing to do, and leave two histories under one number.
-  if (hasNumberOfLeader(ctx, control)) return 'pg_rewind goes by the numbers of timelines';
-  return ctx.mem.rewindTries < LIMITS.rewindTries ? undefined : 'pg_rewind failed';
+  if (hasNumberOfLeader(ctx, control)) return { problem: 'failed', why: 'pg_rewind goes by the numbers of timelines' };
+  return ctx.mem.rewindTries < LIMITS.rewindTries ? undefined : { problem: 'failed', why: 'pg_rewind failed' };
+}
+
+function withoutRewind(ctx: Context, problem: RewindProblem, why: string, id: string): Ruling {
+  const disposal = disposalOf(ctx, problem);
+  return disposal === 'keep' ? keepForOperator(ctx, problem, why) : putAside(ctx, why, id, disposal);
 }
 
 function hasNumberOfLeader(ctx: Context, { state, checkpointTimeline }: ControlData): boolean {
@@ -141,13 +146,13 @@ function hasNumberOfLeader(ctx: Context, { state, checkpointTimeline }: ControlD
   return memberOf(ctx, source.name)?.data.timeline === checkpointTimeline;
 }
 
-function putAside(ctx: Context, why: string, id: string): Ruling {
-  const text = `${why}: put aside, then cloned anew`;
+function putAside(ctx: Context, why: string, id: string, disposal: Disposal): Ruling {
+  const text = `${why}: ${disposal === 'remove' ? 'removing the data directory to clone it again' : 'put aside, then cloned anew'}`;
   return {
     why: text,
     // What kept it from being moved stays in sight while it is tried again.
     ...healing(ctx, 'clone', ctx.mem.cloneTries + 1, ctx.mem.asideRefused ?? text),
-    steps: [startJob(ctx, { kind: 'setAside', work: 'diverged', record: id }, LIMITS.setAsideMs)],
+    steps: [setAsideStep(ctx, { work: 'diverged', record: id }, disposal)],
   };
 }
 

@@ -1,0 +1,39 @@
+// What happens to a diverged data directory that pg_rewind cannot repair: the `remove_data_directory_on_*` settings.
+import type { Job } from '../../model/job.ts';
+import type { Step } from '../../model/plan.ts';
+import { type Context, type Ruling, startJob } from '../context.ts';
+import { LIMITS } from '../limits.ts';
+import { leadsStandby } from '../standby-cluster/remote.ts';
+import { healing } from './healing.ts';
+
+type SetAside = Extract<Job, { kind: 'setAside' }>;
+
+export type RewindProblem = 'unavailable' | 'failed';
+
+/** remove and keep are Patroni's true and false. Unset, the directory is moved aside, which loses nothing and needs no operator. */
+export type Disposal = 'remove' | 'keep' | 'moveAside';
+
+export function disposalOf(ctx: Context, problem: RewindProblem): Disposal {
+  const { removeDataDirectoryOnRewindFailure: onFailure, removeDataDirectoryOnDivergedTimelines: onDivergence } =
+    ctx.config;
+  if (ctx.mem.reclone?.cause === 'reinitialize') return 'moveAside';
+  // Patroni removes nothing from a standby cluster unless pg_rewind has run.
+  if (onDivergence === true && (problem === 'failed' || ctx.config.standbyCluster === undefined)) return 'remove';
+  const setting = problem === 'failed' ? onFailure : onDivergence;
+  if (problem === 'failed' && setting === true) return 'remove';
+  // A standby leader cannot be reinitialized, and would hold the leader lock while it is down.
+  return setting === false && !leadsStandby(ctx) ? 'keep' : 'moveAside';
+}
+
+/** PostgreSQL stays stopped: it could not stream, and would serve rows that the leader does not have. */
+export function keepForOperator(ctx: Context, problem: RewindProblem, reason: string): Ruling {
+  const setting = `remove_data_directory_on_${problem === 'failed' ? 'rewind_failure' : 'diverged_timelines'}`;
+  const why = `${reason}; leaving the data directory in place because ${setting} is false; run "kornakctl reinit" for ${ctx.me} to clone it again`;
+  return { why, ...healing(ctx, 'stream', 1, why), wakeInMs: LIMITS.heldLookMs };
+}
+
+export function setAsideStep(ctx: Context, what: Pick<SetAside, 'work' | 'record'>, disposal: Disposal): Step {
+  return disposal === 'remove'
+    ? startJob(ctx, { kind: 'setAside', ...what, remove: true }, LIMITS.removeDataMs)
+    : startJob(ctx, { kind: 'setAside', ...what }, LIMITS.setAsideMs);
+}
