@@ -51,7 +51,7 @@ describe.skipIf(binDir === undefined)(title, () => {
     await isSyncedTo(second);
   });
 
-  test('a permanent one that became a failover slot stays once it is out of the configuration, and its copy goes', async () => {
+  test('the copy of a permanent one that became a failover slot is dropped, and the original stays', async () => {
     const primary = await cluster.streaming();
     const standby = cluster.others(primary)[0] ?? primary;
     const configure = (deco: object | null) => primary.api('/config', { method: 'PATCH', body: { slots: { deco } } });
@@ -64,8 +64,12 @@ describe.skipIf(binDir === undefined)(title, () => {
     execFileSync(`${binDir}/psql`, ['-X', dsn, '-c', 'ALTER_REPLICATION_SLOT deco (FAILOVER true)'], {
       env: { PGPASSWORD: PASSWORDS.superuser },
     });
-    await configure(null);
     await until('the copy is dropped', async () => !(await has(standby, 'not failover')));
+    await until('PostgreSQL synchronizes it', async () => {
+      await standby.sql('select pg_reload_conf()');
+      return has(standby, 'synced');
+    });
+    await configure(null);
     expect(await has(primary, 'failover')).toBe(true);
   });
 });
