@@ -48,6 +48,8 @@ export interface Agent {
   readonly runtime: Runtime;
   /** Waits for the store, refuses a name or a server that is not ours to use, listens, and begins. */
   start(isOver: () => boolean): Promise<void>;
+  /** Wraps a reload, so that a restart waits for it. */
+  readonly duringReload: SettingsGate['duringReload'];
   /** Puts the own file in force as it was read again. Rejects where that cannot be done, and then nothing has changed. */
   readonly reconfigure: (document: ConfigDocument) => Promise<void>;
   /** After a shutdown, which releases the key without waiting for the archive. */
@@ -124,6 +126,7 @@ export function compose(outset: Outset, owner: Owner): Agent {
       if (isOver()) return;
       runtime.start();
     },
+    duringReload: (reload) => gate.duringReload(reload),
     async reconfigure(document) {
       await putInForce(outset, document, api, ports.peers);
       gate.reloaded();

@@ -22,8 +22,10 @@ export async function live(paths: readonly string[], outset: Outset): Promise<nu
   const readAgain = oneAfterAnother(
     async () => {
       await started.promise;
-      await notify(`RELOADING=1\nMONOTONIC_USEC=${process.hrtime.bigint() / 1000n}`, log);
-      await reload(paths, agent.reconfigure, log.of('config')).finally(() => void notify('READY=1', log));
+      await agent.duringReload(async () => {
+        await notify(`RELOADING=1\nMONOTONIC_USEC=${process.hrtime.bigint() / 1000n}`, log);
+        await reload(paths, agent.reconfigure, log.of('config')).finally(() => void notify('READY=1', log));
+      });
     },
     (error) => log.log('ERROR', `the configuration was not reloaded: ${reasonOf(error)}`),
   );

@@ -42,6 +42,8 @@ export class SettingsGate {
   #read: { readonly revision: number; readonly atMs: number } | undefined;
   /** The server is to be told its settings, whether they have changed or not. */
   #isAsked = false;
+  #isReadingLocal = false;
+  #isLocalUntested = false;
   #isSettled = false;
   #hasServed = false;
 
@@ -81,11 +83,23 @@ export class SettingsGate {
     if (!this.#isSettled) this.#work();
   }
 
+  /** Runs a reload of the local file. A restart that is requested meanwhile waits for its outcome. */
+  async duringReload(reload: () => Promise<void>): Promise<void> {
+    this.#isReadingLocal = true;
+    this.#tell({});
+    try {
+      await reload();
+    } finally {
+      this.#isReadingLocal = false;
+      this.#tell({});
+    }
+  }
+
   /** The own file was read again. */
   reloaded(): void {
     this.#parts.tried.reconsider();
     this.#isAsked = true;
-    this.#tell({ isTestingLocal: true });
+    this.#isLocalUntested = true;
     this.#work();
   }
 
@@ -124,12 +138,9 @@ export class SettingsGate {
     isChanged = (await tried.settle('local', hasData)) || isChanged;
     if (this.#turn().kind === 'go') isChanged = (await tried.settle('shared', hasData)) || isChanged;
     this.#isSettled = !tried.isDue('local') && !tried.isDue('shared');
-    this.#tell({
-      localRevision: this.told.localRevision + Number(isChanged),
-      settings: this.#standing(),
-      // The file may have been read once more in the meantime.
-      isTestingLocal: this.#isAsked,
-    });
+    // The file may have been read once more in the meantime.
+    this.#isLocalUntested = this.#isAsked;
+    this.#tell({ localRevision: this.told.localRevision + Number(isChanged), settings: this.#standing() });
   }
 
   /** A member whose server does not run waits for nobody: the change may be what it needs. */
@@ -162,7 +173,7 @@ export class SettingsGate {
   }
 
   #tell(change: Partial<Told>): void {
-    const told = { ...this.told, ...change };
+    const told = { ...this.told, ...change, isTestingLocal: this.#isReadingLocal || this.#isLocalUntested };
     if (isDeepStrictEqual(told, this.told)) return;
     this.told = told;
     this.#parts.wake();

@@ -25,7 +25,7 @@ export interface Self {
   readonly localRevision: number;
   /** undefined: what /config has for the server is given to it untried. */
   readonly settings?: SettingsStanding | undefined;
-  /** The local file was read again, and its PostgreSQL settings have not been tested yet. */
+  /** The local file is being reloaded, and its PostgreSQL settings have not been tested yet. */
   readonly isTestingLocal?: boolean;
   /** Of a postmaster that ran when this agent began, with a configuration that no agent had written. */
   readonly unmanagedPid?: number | undefined;

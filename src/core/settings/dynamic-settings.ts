@@ -152,6 +152,15 @@ export const DYNAMIC_SETTINGS = {
       'What to do with diverged WAL that is too large to save: keep only a summary, or hold it until an operator discards it.',
     read: readDivergencePolicy,
   },
+  standbyApplicationName: {
+    key: 'kornak.standby_application_name',
+    types: ['text'],
+    choices: ['scoped', 'member'],
+    default: 'scoped',
+    description:
+      "A standby leader's application_name on the source cluster: SCOPE/NAME (scoped) or, as in Patroni, NAME (member). Use member only if no member of the source cluster has the same name.",
+    read: readStandbyApplicationName,
+  },
 } satisfies Settings;
 
 function readSynchronousMode(reader: SettingReader, key: string): SynchronousMode {
@@ -184,4 +193,11 @@ function readDivergencePolicy(reader: SettingReader, key: string): DivergencePol
   // A typo in "hold" must not cause WAL to be discarded.
   note(reader, key, 'must be keep or hold; hold is used');
   return 'hold';
+}
+
+function readStandbyApplicationName(reader: SettingReader, key: string): 'scoped' | 'member' {
+  const value = valueOf(reader, key) ?? 'scoped';
+  if (value === 'scoped' || value === 'member') return value;
+  note(reader, key, 'must be scoped or member; scoped is used');
+  return 'scoped';
 }

@@ -9,7 +9,10 @@ import { setAside } from './set-aside.ts';
  * Frees the data directory for a clone. With `remove`, the old one is then deleted, if its diverged WAL has been saved.
  * It is moved aside first, so that an interrupted deletion never leaves a partial cluster in place.
  */
-export async function setAsideOrRemove(context: JobContext, job: Extract<Job, { kind: 'setAside' }>): Promise<JobFacts> {
+export async function setAsideOrRemove(
+  context: JobContext,
+  job: Extract<Job, { kind: 'setAside' }>,
+): Promise<JobFacts> {
   if (job.remove !== true) return setAside(context, job);
   const { options } = context;
   const earlier = new Set((await readRecords(options)).map((record) => record.setAside));

@@ -31,7 +31,9 @@ test(`${SETTING}: false keeps a diverged data directory, and true removes it aft
   expect(await cluster.primary(60_000)).toBe(next);
 
   old.start();
-  await until('it waits for an operator', async () => (await old.api('/kornak/explain')).text.includes(`${SETTING} is false`));
+  await until('it waits for an operator', async () =>
+    (await old.api('/kornak/explain')).text.includes(`${SETTING} is false`),
+  );
   expect(existsSync(marker)).toBe(true);
 
   await patchConfig(next, { postgresql: { [SETTING]: true } });

@@ -662,9 +662,11 @@ describe('remove_data_directory_on_*', () => {
     expect(outcome({ use_pg_rewind: false, [ON_DIVERGENCE]: true }, { recorded: undefined })).toBe('recordDivergence');
   });
 
-  test('false does not prevent a reinit', () => {
+  test.each([
+    [{ [ON_DIVERGENCE]: false, [ON_FAILURE]: false }, 'moved aside'],
+    [{ [ON_FAILURE]: true }, 'removed'],
+  ])('for a reinit with %j, the data directory is %s', (settings, expected) => {
     const reclone = { cause: 'reinitialize', why: 'requested', fromLeader: false } as const;
-    for (const local of [diverged, halfRewound])
-      expect(outcome({ [ON_DIVERGENCE]: false, [ON_FAILURE]: false }, { reclone }, local)).toBe('moved aside');
+    for (const local of [diverged, halfRewound]) expect(outcome(settings, { reclone }, local)).toBe(expected);
   });
 });

@@ -31,7 +31,7 @@ import { type RuleCase, ruleTable } from '../../support/rule-cases.ts';
 
 const SECTION = { host: 'far', port: 5433, primary_slot_name: 'Near' };
 const RAW = { standby_cluster: SECTION };
-const GIVEN = 'far:5433 near';
+const GIVEN = 'far:5433 near demo/a';
 const FAR = { host: 'far', port: 5433 };
 
 const ofStandby = (more: Partial<ClusterView> = {}): ClusterView =>
@@ -191,7 +191,7 @@ const LEADING: readonly RuleCase[] = [
   {
     name: 'another slot there is told to the server',
     obs: leads(),
-    mem: { ...settled, remoteGiven: 'far:5433 ' },
+    mem: { ...settled, remoteGiven: 'far:5433  demo/a' },
     rule: 'C40',
     steps: ['startJob'],
   },
@@ -613,7 +613,7 @@ describe('the leader of a standby cluster', () => {
         slots: [physicalSlot('barman'), physicalSlot('b')],
       }),
     });
-    const dropped = decide(obs, memory({ ...settled, remoteGiven: 'far:5433 ' })).plan.steps.filter(
+    const dropped = decide(obs, memory({ ...settled, remoteGiven: 'far:5433  demo/a' })).plan.steps.filter(
       (step) => step.kind === 'dropSlot',
     );
     expect(dropped).toEqual([{ kind: 'dropSlot', name: 'b' }]);
@@ -659,4 +659,34 @@ test('what a demoted cluster gives up may have been acknowledged, by its own syn
   const cluster = ofStandby({ config: configKey({ ...RAW, synchronous_mode: true }) });
   const { plan } = decide(leads({ postgres: wasPrimary, cluster }), memory());
   expect(plan.steps).toMatchObject([{ job: { kind: 'recordDivergence', mayBeAcknowledged: true } }]);
+});
+
+test('kornak.standby_application_name: member reconnects a running standby leader under its bare name', () => {
+  const config = configKey({ ...RAW, kornak: { standby_application_name: 'member' } });
+  expect(jobOf(leads({ cluster: ofStandby({ config }) }), settled)).toMatchObject({
+    kind: 'follow',
+    follow: { remote: { applicationName: 'a' } },
+  });
+});
+
+describe('a new standby cluster that has only a restore_command', () => {
+  const firstMember = (methods: readonly string[], state: Partial<ClusterView>): Observation => {
+    const config = configKey({ standby_cluster: { restore_command: 'fetch %f %p', create_replica_methods: methods } });
+    return observation({ postgres: empty, cluster: ofStandby({ ...state, config }) });
+  };
+  const uninitialized = { ...newborn, initialize: { value: undefined, revision: 0 } };
+
+  test('is restored by its replica method', () => {
+    expect(decide(firstMember(['restore'], uninitialized), memory()).rule).not.toBe('C77');
+    expect(jobOf(firstMember(['restore'], mine))).toMatchObject({
+      kind: 'clone',
+      from: undefined,
+      methods: ['restore'],
+    });
+  });
+
+  test('does not claim /initialize if it has only pg_basebackup', () => {
+    const { rule, plan } = decide(firstMember(['basebackup'], uninitialized), memory());
+    expect([rule, plan.steps]).toEqual(['C77', []]);
+  });
 });

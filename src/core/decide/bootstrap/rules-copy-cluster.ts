@@ -16,6 +16,16 @@ function isToCopy(ctx: Context): boolean {
   return ctx.held !== undefined || isMine(ctx);
 }
 
+const NO_SOURCE: Ruling = {
+  why: 'standby_cluster has no host to copy from; set host, or list a no_leader method in standby_cluster.create_replica_methods',
+  wakeInMs: LIMITS.primaryQuietMs,
+};
+
+/** Without a host, a replica method with `no_leader` can restore a backup. The clone job skips methods that lack it. */
+function hasSource(ctx: Context): boolean {
+  return remoteTarget(ctx) !== undefined || copyMethods(ctx).methods?.some((name) => name !== 'basebackup') === true;
+}
+
 /** Others may reach what this member does not. */
 function giveBack(ctx: Context): Ruling | undefined {
   if (!isToCopy(ctx) || ctx.held !== undefined || ctx.view === undefined) return undefined;
@@ -36,11 +46,7 @@ function giveBack(ctx: Context): Ruling | undefined {
 function awaitTurn(ctx: Context): Ruling | undefined {
   const isNew = ctx.view?.initialize.revision === 0 && ctx.leader === undefined;
   if (!isNew || ctx.config.standbyCluster === undefined || ctx.obs.postgres.data.kind !== 'empty') return undefined;
-  if (remoteTarget(ctx) === undefined)
-    return {
-      why: 'standby_cluster names no host to copy: put a copy into the data directory, or name one',
-      wakeInMs: LIMITS.primaryQuietMs,
-    };
+  if (!hasSource(ctx)) return NO_SOURCE;
   if (ctx.nowMs >= ctx.mem.holdOffMs) return undefined;
   return { why: 'copying the other cluster failed; others first', wakeInMs: ctx.mem.holdOffMs - ctx.nowMs };
 }
@@ -48,12 +54,13 @@ function awaitTurn(ctx: Context): Ruling | undefined {
 function copy(ctx: Context): Ruling | undefined {
   if (!isToCopy(ctx) || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
   const from = remoteTarget(ctx);
-  if (from === undefined) return { why: 'standby_cluster names no host to copy', wakeInMs: LIMITS.primaryQuietMs };
-  const settings = settingsWith(ctx, undefined);
+  if (!hasSource(ctx)) return NO_SOURCE;
+  const source = from?.member ?? 'a backup';
+  const job = { kind: 'clone', from: from && unslotted(from), settings: settingsWith(ctx, undefined) } as const;
   return {
-    why: `no data: the other cluster is copied from ${from.member}`,
-    steps: [startJob(ctx, { kind: 'clone', from: unslotted(from), settings, ...copyMethods(ctx) }, LIMITS.cloneMs)],
-    events: [{ kind: 'cluster.bootstrapped', text: `${ctx.me} copies ${from.member} for ${ctx.obs.self.scope}` }],
+    why: `no data: the other cluster is copied from ${source}`,
+    steps: [startJob(ctx, { ...job, ...copyMethods(ctx) }, LIMITS.cloneMs)],
+    events: [{ kind: 'cluster.bootstrapped', text: `${ctx.me} copies ${source} for ${ctx.obs.self.scope}` }],
   };
 }
 

@@ -7,7 +7,14 @@ import { healing, isVoter, recordedHere } from './healing.ts';
 import { leaveSyncForRepair } from '../leader/leave-sync.ts';
 import { LIMITS } from '../limits.ts';
 import { type MendSource, mendSource, suspicionOf } from './mend-source.ts';
-import { type Disposal, disposalOf, keepForOperator, type RewindProblem, setAsideStep } from './unrewindable.ts';
+import {
+  type Disposal,
+  disposalForReclone,
+  disposalOf,
+  keepForOperator,
+  type RewindProblem,
+  setAsideStep,
+} from './unrewindable.ts';
 import { leadsStandby } from '../standby-cluster/remote.ts';
 
 /** What is to become of the data of a stopped member that cannot follow with them as they are. */
@@ -111,7 +118,7 @@ function mend(ctx: Context): Ruling | undefined {
   const it = mending(ctx);
   const recorded = recordedHere(ctx);
   if (it?.kind !== 'giveUp' || recorded === undefined) return undefined;
-  if (it.isWhole) return putAside(ctx, it.why, recorded.id, 'moveAside');
+  if (it.isWhole) return putAside(ctx, it.why, recorded.id, disposalForReclone(ctx));
   const obstacle = obstacleToRewind(ctx, it.control);
   if (obstacle !== undefined) return withoutRewind(ctx, obstacle.problem, `${it.why}; ${obstacle.why}`, recorded.id);
   const source = mendSource(ctx);

@@ -16,13 +16,20 @@ export type Disposal = 'remove' | 'keep' | 'moveAside';
 export function disposalOf(ctx: Context, problem: RewindProblem): Disposal {
   const { removeDataDirectoryOnRewindFailure: onFailure, removeDataDirectoryOnDivergedTimelines: onDivergence } =
     ctx.config;
-  if (ctx.mem.reclone?.cause === 'reinitialize') return 'moveAside';
+  if (ctx.mem.reclone?.cause === 'reinitialize') return disposalForReclone(ctx);
   // Patroni removes nothing from a standby cluster unless pg_rewind has run.
   if (onDivergence === true && (problem === 'failed' || ctx.config.standbyCluster === undefined)) return 'remove';
   const setting = problem === 'failed' ? onFailure : onDivergence;
   if (problem === 'failed' && setting === true) return 'remove';
   // A standby leader cannot be reinitialized, and would hold the leader lock while it is down.
   return setting === false && !leadsStandby(ctx) ? 'keep' : 'moveAside';
+}
+
+/** For data that are replaced without trying pg_rewind. Either setting also lets a reinit delete them, as Patroni's does. */
+export function disposalForReclone({ config, mem }: Context): Disposal {
+  const mayRemove =
+    config.removeDataDirectoryOnRewindFailure === true || config.removeDataDirectoryOnDivergedTimelines === true;
+  return mayRemove && mem.reclone?.cause === 'reinitialize' ? 'remove' : 'moveAside';
 }
 
 /** PostgreSQL stays stopped: it could not stream, and would serve rows that the leader does not have. */

@@ -162,6 +162,11 @@ function dropped(planned: ScheduledRestart, why: string): Ruling {
   };
 }
 
+function isStale(ctx: Context, lateMs: number): boolean {
+  const loops = LIMITS.staleScheduleLoops + (isLeavingSync(ctx) ? LIMITS.leaveSyncLoops : 0);
+  return lateMs - settingsDelayMs(ctx, lateMs) > loops * ctx.config.loopWaitMs;
+}
+
 function restartWhenDue(ctx: Context): Ruling | undefined {
   const planned = ctx.mem.scheduledRestart;
   const sql = ctx.primary ?? ctx.standby;
@@ -171,9 +176,7 @@ function restartWhenDue(ctx: Context): Ruling | undefined {
     return dropped(planned, 'PostgreSQL has been started anew since');
   const lateMs = ctx.obs.wallMs - planned.atMs;
   if (ctx.config.paused || lateMs < 0 || awaitsSettings(ctx, planned.wish)) return undefined;
-  const loops = LIMITS.staleScheduleLoops + (isLeavingSync(ctx) ? LIMITS.leaveSyncLoops : 0);
-  if (lateMs - settingsDelayMs(ctx, lateMs) > loops * ctx.config.loopWaitMs)
-    return dropped(planned, 'its time has passed');
+  if (isStale(ctx, lateMs)) return dropped(planned, 'its time has passed');
   const why = unmet(ctx, planned.wish);
   return why === undefined ? begin(ctx, planned.wish, undefined) : dropped(planned, why);
 }

@@ -25,7 +25,7 @@ export function remoteTarget({ config, obs, me }: Context): FollowTarget | undef
     upstream: { host, port },
     slot: config.useSlots ? primarySlotName : undefined,
     // Under the bare name of a member it could count there as a synchronous standby of that name (docs/adr/0015).
-    remote: { applicationName: `${obs.self.scope}/${me}` },
+    remote: { applicationName: config.standbyApplicationName === 'member' ? me : `${obs.self.scope}/${me}` },
   };
 }
 
@@ -36,5 +36,5 @@ export function remoteToFollow(ctx: Context): FollowTarget | undefined {
 
 /** What is remembered of the place that a server was told to follow. */
 export function remoteText(target: FollowTarget | undefined): string {
-  return target === undefined ? '' : `${target.member} ${target.slot ?? ''}`;
+  return target === undefined ? '' : `${target.member} ${target.slot ?? ''} ${target.remote?.applicationName ?? ''}`;
 }

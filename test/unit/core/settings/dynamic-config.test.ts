@@ -24,6 +24,7 @@ describe('an empty document gives the defaults', () => {
       maximumLagOnSyncnodeBytes: -1,
       usePgRewind: false,
       useSlots: true,
+      standbyApplicationName: 'scoped',
       removeDataDirectoryOnRewindFailure: undefined,
       removeDataDirectoryOnDivergedTimelines: undefined,
       parameters: {},
