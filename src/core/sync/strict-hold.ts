@@ -26,5 +26,5 @@ export function strictHold(scene: SyncScene): SyncMove | undefined {
   const count = Math.max(1, voters.length - quorum);
   const names = isQuorum ? formatAnyOf(voters, count) : formatSyncNames(voters);
   const setting = settingMove(scene, { names: voters, count }, names ?? formatPlaceholder(isQuorum));
-  return { why: setting.wait ?? HELD, ...setting.now, holds: true };
+  return { why: setting.wait === undefined ? HELD : `${HELD}; ${setting.wait}`, ...setting.now, holds: true };
 }

@@ -1,23 +1,17 @@
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { prepareCluster, type TestCluster, until } from '../../support/kornak-cluster.ts';
+import { expect, test } from 'vitest';
+import { ownCluster, startPair } from '../../support/cluster-fixtures.ts';
+import { until } from '../../support/kornak-cluster.ts';
 import { patchConfig } from '../../support/sync-cluster.ts';
 
 const SETTING = 'remove_data_directory_on_diverged_timelines';
 
-let cluster: TestCluster;
-beforeAll(async () => {
-  const postgresql = { use_pg_rewind: false, [SETTING]: false };
-  cluster = await prepareCluster({ members: ['a', 'b'], dcs: { loop_wait: 2, synchronous_mode: false, postgresql } });
-  for (const member of cluster.members) await member.edit({ postgresql: { use_pg_rewind: null } });
-  cluster.startAll();
-});
-afterAll(() => cluster.stop());
-
 test(`${SETTING}: false keeps a diverged data directory, and true removes it after saving its WAL`, async () => {
-  const old = await cluster.streaming();
-  const next = cluster.member(old.name === 'a' ? 'b' : 'a');
+  const postgresql = { use_pg_rewind: false, [SETTING]: false };
+  const dcs = { loop_wait: 2, synchronous_mode: false, failsafe_mode: false, postgresql };
+  const cluster = await ownCluster({ members: ['a', 'b'], dcs });
+  const { leader: old, replica: next } = await startPair(cluster);
   const marker = join(old.dataDir, 'marker');
   writeFileSync(marker, '');
   next.signal('SIGTERM');

@@ -3,15 +3,12 @@ import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { PASSWORDS, prepareCluster, type TestCluster, until } from '../../support/kornak-cluster.ts';
+import { ownCluster } from '../../support/cluster-fixtures.ts';
+import { PASSWORDS, until } from '../../support/kornak-cluster.ts';
 import { patchConfig } from '../../support/sync-cluster.ts';
 
-const clusters: TestCluster[] = [];
 const archive = await mkdtemp(join(tmpdir(), 'kornak-archive-'));
-afterAll(async () => {
-  for (const cluster of clusters) await cluster.stop();
-  await rm(archive, { recursive: true, force: true });
-});
+afterAll(() => rm(archive, { recursive: true, force: true }));
 
 test('a no_leader method creates it, and it later streams under the configured application_name', async () => {
   await chmod(archive, 0o777);
@@ -19,14 +16,12 @@ test('a no_leader method creates it, and it later streams under the configured a
     archive_mode: 'on',
     archive_command: `cp %p ${archive}/%f.tmp && mv ${archive}/%f.tmp ${archive}/%f`,
   };
-  const far = await prepareCluster({ members: ['f'], scope: 'far', dcs: { loop_wait: 2, postgresql: { parameters } } });
-  clusters.push(far);
+  const far = await ownCluster({ members: ['f'], scope: 'far', dcs: { loop_wait: 2, postgresql: { parameters } } });
   far.startAll();
   const source = await far.primary();
 
   const section = { restore_command: `cp ${archive}/%f %p`, create_replica_methods: ['restore'] };
-  const near = await prepareCluster({ members: ['n'], scope: 'near', dcs: { loop_wait: 2, standby_cluster: section } });
-  clusters.push(near);
+  const near = await ownCluster({ members: ['n'], scope: 'near', dcs: { loop_wait: 2, standby_cluster: section } });
   const standby = near.member('n');
   const command = join(archive, 'restore');
   const from = `host=127.0.0.1 port=${source.port} user=postgres password=${PASSWORDS.superuser}`;

@@ -1,18 +1,12 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { prepareCluster, type TestCluster, until } from '../../support/kornak-cluster.ts';
+import { expect, test } from 'vitest';
+import { LONG_LEASE, ownCluster, startPair } from '../../support/cluster-fixtures.ts';
+import { until } from '../../support/kornak-cluster.ts';
 import { settled } from '../../support/sync-cluster.ts';
 
-let cluster: TestCluster;
-beforeAll(async () => {
-  const dcs = { loop_wait: 2, synchronous_mode: true, synchronous_mode_strict: true };
-  cluster = await prepareCluster({ members: ['a', 'b'], dcs });
-  cluster.startAll();
-});
-afterAll(() => cluster.stop());
-
 test('strict mode keeps a standby that was shut down, promotes it later, and gives its place to the former leader', async () => {
-  const first = await cluster.streaming();
-  const second = cluster.member(first.name === 'a' ? 'b' : 'a');
+  const dcs = { loop_wait: 2, synchronous_mode: true, synchronous_mode_strict: true, kornak: LONG_LEASE };
+  const cluster = await ownCluster({ members: ['a', 'b'], dcs });
+  const { leader: first, replica: second } = await startPair(cluster);
   const secondOnly = { voters: [second.name], quorum: 0, names: second.name };
   await settled(cluster, first, secondOnly);
   await first.sql('create table acknowledged as select 1 as n');

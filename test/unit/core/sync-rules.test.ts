@@ -66,6 +66,7 @@ test('strict mode says once that commits wait', () => {
   expect(said.map((event) => event.text).join()).toContain(
     'No active replication connections from Patroni members and synchronous_mode_strict is requested',
   );
+  expect([first.level, first.why]).toEqual(['WARNING', expect.stringContaining('No active replication connections')]);
   const again = leading({ sync: names('ANY 1 (b)') }, { ...strict, members: [member('a')] }, { mem: first.memory });
   expect(again.events.filter((event) => event.kind === 'sync.blocked')).toEqual([]);
 });

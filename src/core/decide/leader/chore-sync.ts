@@ -110,6 +110,11 @@ function whyOf(move: SyncMove | undefined, stalls: Stalls): string {
   return stalls.size > 0 ? `commits wait for ${[...stalls.keys()].join(', ')}` : 'the synchronous standbys are well';
 }
 
+/** As in Patroni, blocked commits are a warning. */
+function levelOf(move: SyncMove | undefined): Chore['level'] {
+  return move?.holds === true ? 'WARNING' : undefined;
+}
+
 function remembered(move: SyncMove | undefined): Partial<Memory> {
   return {
     ...(move?.mark === undefined ? {} : { syncMark: move.mark ?? undefined }),
@@ -129,6 +134,7 @@ export function syncChore(reigning: Leading): Chore | undefined {
   const unread = noteUnread(move, ctx.mem, ctx.nowMs);
   return {
     why: whyOf(move, syncStalls),
+    level: levelOf(move),
     steps,
     probe: suspects(syncStalls, ctx.nowMs),
     memory: {

@@ -1,6 +1,6 @@
 import type { PrimaryStatus } from '../../model/local-postgres.ts';
 import type { Memory } from '../../model/memory.ts';
-import type { Step } from '../../model/plan.ts';
+import type { DecisionLevel, Step } from '../../model/plan.ts';
 import type { Context, EventDraft, HeldLease } from '../context.ts';
 
 /** A primary under its lease, with a view that shows its own reign. */
@@ -13,6 +13,7 @@ export interface Leading {
 /** A part of a primary's upkeep: what to do now, as far as there is something. */
 export interface Chore {
   readonly why: string;
+  readonly level?: DecisionLevel | undefined;
   readonly steps: readonly Step[];
   readonly memory?: Partial<Memory>;
   readonly events?: readonly EventDraft[];

@@ -114,6 +114,7 @@ function upkeep(ctx: Context): Ruling | undefined {
   if (chores.length === 0) return undefined;
   return {
     why: chores.map((chore) => chore.why).join('; '),
+    level: chores.find((chore) => chore.level !== undefined)?.level,
     steps: withoutSecondSettings(chores.flatMap((chore) => chore.steps)),
     memory: chores.reduce<Partial<Memory>>((all, chore) => ({ ...all, ...chore.memory }), {}),
     events: chores.flatMap((chore) => chore.events ?? []),

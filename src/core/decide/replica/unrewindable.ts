@@ -36,7 +36,7 @@ export function disposalForReclone({ config, mem }: Context): Disposal {
 export function keepForOperator(ctx: Context, problem: RewindProblem, reason: string): Ruling {
   const setting = `remove_data_directory_on_${problem === 'failed' ? 'rewind_failure' : 'diverged_timelines'}`;
   const why = `${reason}; leaving the data directory in place because ${setting} is false; run "kornakctl reinit" for ${ctx.me} to clone it again`;
-  return { why, ...healing(ctx, 'stream', 1, why), wakeInMs: LIMITS.heldLookMs };
+  return { why, level: 'ERROR', ...healing(ctx, 'stream', 1, why), wakeInMs: LIMITS.heldLookMs };
 }
 
 export function setAsideStep(ctx: Context, what: Pick<SetAside, 'work' | 'record'>, disposal: Disposal): Step {
