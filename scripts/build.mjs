@@ -1,5 +1,5 @@
 // Builds dist/ from src/, and marks it with the moment the build began, so that the launchers can tell a stale build.
-// --sources also checks the simulation and the benchmarks; --all checks the tests as well.
+// --all also type-checks the simulation and the benchmarks.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
@@ -62,5 +62,4 @@ function build(extraProjects) {
   return extraProjects.length > 0 ? Math.max(status, compile(extraProjects)) : status;
 }
 
-const EXTRA_PROJECTS = { '--sources': ['src/sim', 'bench'], '--all': ['.'] };
-process.exitCode = build(EXTRA_PROJECTS[process.argv[2]] ?? []);
+process.exitCode = build(process.argv.includes('--all') ? ['.'] : []);
