@@ -5,6 +5,20 @@ import { buildProblem } from './build-problem.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
+/**
+ * Node.js 20 and 22 instantiate the WebAssembly parser of fetch as a side effect of importing pg or node:http. That reserves about
+ * 10 GB of address space, and under `ulimit -v` its unhandled rejection ends the process. The agent and kornakctl never call fetch.
+ */
+function ignoreWasmOutOfMemory() {
+  const { WebAssembly: wasm } = globalThis;
+  const instantiate = wasm?.instantiate;
+  if (instantiate === undefined) return;
+  wasm.instantiate = (...args) =>
+    instantiate(...args).catch((error) =>
+      error instanceof RangeError ? new Promise(() => {}) : Promise.reject(error),
+    );
+}
+
 /** Ends the process with the program's exit code, whatever the program left open. */
 export async function runBuilt(program, args) {
   const main = new URL(`../dist/${program}/main.js`, import.meta.url);
@@ -13,6 +27,7 @@ export async function runBuilt(program, args) {
     console.error(`${problem}. Run this first: npm --prefix ${root} run build`);
     process.exit(1);
   }
+  if (program !== 'demo') ignoreWasmOutOfMemory();
   const bundle = new URL(`../dist/bundle/${program}.js`, import.meta.url);
   const { main: run } = await import((existsSync(bundle) ? bundle : main).href);
   process.exit(await run(args));

@@ -8,6 +8,7 @@ import { assertNoPendingRestore, assertRecoverable } from '../postgres/conf/pend
 import { unfinishedWork } from '../postgres/data/unfinished-mark.ts';
 import { JobFailure } from '../postgres/job-failure.ts';
 import { postmasterAtWork } from '../postgres/control/find-postmaster.ts';
+import { bootstrapErrors } from '../config/sections/bootstrap.ts';
 import type { SystemAccount } from '../system/as-account.ts';
 import { isWrittenByUs } from '../postgres/conf/postgresql-conf.ts';
 import { readIfPresent } from '../system/write-file.ts';
@@ -119,6 +120,12 @@ async function unmanagedPid({ postgresql }: LocalConfig, dataDir: string): Promi
 /** A start that was refused after all leaves no trace. */
 export function leavePlace({ isNew, stateDir }: Place): void {
   if (isNew) rmSync(stateDir, { recursive: true, force: true });
+}
+
+/** Errors in the bootstrap section are fatal only while it is the sole source of the dynamic configuration. */
+export function requireBootstrapSection(findings: readonly Finding[]): void {
+  const errors = bootstrapErrors(findings).map((found): Finding => ({ ...found, severity: 'error' }));
+  if (errors.length > 0) throw refusalFor(errors);
 }
 
 function refusalFor(findings: readonly Finding[]): Refusal {

@@ -10,7 +10,7 @@ import { live } from './life.ts';
 import { LiveConfig } from './settings/live-config.ts';
 import { ownVersion } from './member-version.ts';
 import { openStore, storedConfig } from './open-store.ts';
-import { loadConfig, prepare, stateDirOf } from './prepare.ts';
+import { loadConfig, prepare, requireBootstrapSection, stateDirOf } from './prepare.ts';
 import { rememberNames } from './remembered-names.ts';
 import { SystemClock } from './system-clock.ts';
 import { renewFirst } from './renew-first.ts';
@@ -34,6 +34,7 @@ export async function run(paths: readonly string[]): Promise<number> {
     const mayBeStale =
       kept === undefined || Object.keys(postgresqlOf(kept)).some((key) => READ_AT_START.includes(`postgresql.${key}`));
     const stored = mayBeStale ? await storedConfig(store, config, firstReadMs) : undefined;
+    if ((stored ?? kept) === undefined) requireBootstrapSection(findings);
     const inForce = new LiveConfig(loaded.document, stored ?? initialConfig);
     // An error stands alone on the screen: the warnings come once there is none.
     const place = await prepare({ ...loaded, config: withOwnCommands(inForce.now, config) });

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { findBinDir } from '../config/checks/find-bin-dir.ts';
 import { type Finding, finding, formatFinding } from '../config/finding.ts';
 import type { Loaded } from '../config/load.ts';
+import { postgresqlOf, withShared } from '../config/sources/with-shared.ts';
 import { type ValidateArguments, validateConfig } from '../config/validate-config.ts';
 import { yamlBlock } from '../config/yaml/yaml-text.ts';
 import { withoutSecrets } from '../core/settings/hidden-secrets.ts';
@@ -30,7 +31,14 @@ export async function validated(wanted: Omit<ValidateArguments, 'env'>): Promise
   const loaded = await validateConfig({ ...wanted, env: process.env });
   // What keeps them from being looked at is among the other findings.
   const ofParameters = await parameterFindings(loaded, wanted.isStrict ? 'error' : 'warning').catch(() => []);
-  return { ...loaded, findings: [...loaded.findings, ...ofParameters] };
+  return { ...loaded, findings: [...loaded.findings, ...sharedFindings(loaded), ...ofParameters] };
+}
+
+/** Problems with the keys that bootstrap.dcs.postgresql sets for every member, such as callbacks. */
+function sharedFindings({ config, document }: Loaded): readonly Finding[] {
+  if (config?.bootstrap === undefined) return [];
+  const { warnings } = withShared(document, postgresqlOf(config.bootstrap.dcs), false);
+  return warnings.map((reason) => finding({ path: ['bootstrap', 'dcs'], reason, severity: 'warning' }));
 }
 
 /** What the installed PostgreSQL says of each parameter. No server is started or asked. */

@@ -1,3 +1,4 @@
+import { oneLine } from '../core/layout/one-line.ts';
 import { masked } from '../core/settings/mask.ts';
 import { shownValue } from '../core/settings/setting-problem.ts';
 
@@ -17,9 +18,15 @@ export interface Finding {
   readonly remedy?: string;
   readonly location?: Location;
   readonly severity: 'error' | 'warning';
+  /** A mistake that Patroni runs with. The agent starts with a warning, and --validate-config reports an error. */
+  readonly isTolerated?: true;
 }
 
 export type Path = readonly string[];
+
+export function pathKey(path: Path): string {
+  return path.join('\u0000');
+}
 
 export interface FindingDetails {
   readonly path: Path;
@@ -30,17 +37,24 @@ export interface FindingDetails {
   readonly severity: 'error' | 'warning';
 }
 
+const TEXT_LENGTH_MAX = 1000;
+
 /** The only maker of findings, so that no secret gets into one. */
 export function finding(details: FindingDetails): Finding {
   const { path, value, reason, remedy, location, severity } = details;
   return {
-    path: path.join('.'),
+    path: shortened(path.join('.')),
     value: value === null ? '' : shownValue(path, value),
-    reason: masked(reason),
+    reason: masked(shortened(reason)),
     severity,
-    ...(remedy === undefined ? {} : { remedy: masked(remedy) }),
+    ...(remedy === undefined ? {} : { remedy: masked(shortened(remedy)) }),
     ...(location === undefined ? {} : { location }),
   };
+}
+
+/** Keys and reasons may quote the user's text, which can be very long. */
+function shortened(text: string): string {
+  return text.length > TEXT_LENGTH_MAX ? `${text.slice(0, TEXT_LENGTH_MAX)}…` : text;
 }
 
 export function locationToText(location: Location): string {
@@ -51,6 +65,6 @@ export function locationToText(location: Location): string {
 /** One line: `path: value: reason; remedy (file line N column N)`. */
 export function formatFinding({ path, value, reason, remedy, location }: Finding): string {
   const said = [path, value, remedy === undefined ? reason : `${reason}; ${remedy}`].filter((part) => part !== '');
-  const text = said.join(': ').replaceAll(/\s*\n\s*/g, ' ');
-  return location === undefined ? text : `${text} (${locationToText(location)})`;
+  const text = said.join(': ');
+  return oneLine(location === undefined ? text : `${text} (${locationToText(location)})`);
 }

@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs';
-import { mergePatch } from '../core/settings/merge-patch.ts';
-import { type ConfigDocument, locate } from './sources/config-document.ts';
+import { type ConfigDocument, EMPTY_DOCUMENT, locate, overlay } from './sources/config-document.ts';
 import { decodeLocalConfig } from './decode/decode-local-config.ts';
 import { configFromEnvironment, type Environment, wholeConfiguration } from './sources/environment.ts';
 import { type Finding, finding, type Location, type Path } from './finding.ts';
@@ -10,9 +9,11 @@ import { readConfigPath } from './sources/read-config-path.ts';
 import type { Report } from './report.ts';
 import { reviewIntent } from './review/review-intent.ts';
 import { reviewKeys } from './review/review-keys.ts';
+import { reviewSecurity } from './review/review-security.ts';
 import { reviewStores } from './review/review-stores.ts';
 import { reviewUnsupported } from './review/review-unsupported.ts';
 import { takeAsMeant } from './values/take-as-meant.ts';
+import { exceededLimit } from './yaml/limits.ts';
 import type { YamlFile } from './yaml/yaml-file.ts';
 
 export interface Loaded {
@@ -25,8 +26,6 @@ export interface Loaded {
   /** Where a value was written. */
   readonly place: (path: Path) => Location | undefined;
 }
-
-const EMPTY: ConfigDocument = { map: {}, places: new Map() };
 
 /**
  * Reads files and directories in the order given, later ones over earlier ones, then the environment over all of them. Never
@@ -55,9 +54,12 @@ export function decodeFiles(files: readonly YamlFile[], env: Environment): Loade
   const environment = configFromEnvironment(env);
   const findings = [...files.flatMap((file) => file.findings), ...environment.findings];
   const layers = files.flatMap(({ map, places }) => (map === undefined ? [] : [{ map, places }]));
-  const merged = [...layers, environment.document].reduce(overlay, EMPTY);
+  const merged = [...layers, environment.document].reduce(overlay, EMPTY_DOCUMENT);
   const isEmpty = Object.keys(merged.map).length === 0;
   if (isEmpty && !hasError(findings)) findings.push(nothingGiven());
+  const exceeded = exceededLimit(merged.map);
+  if (exceeded !== undefined)
+    findings.push(finding({ path: [], reason: `the configuration ${exceeded}`, severity: 'error' }));
   const { document, findings: taken } = takeAsMeant({ ...merged, map: withoutOlderForms(merged.map) });
   const place = (path: Path): Location | undefined => locate(document, path);
   if (hasError(findings)) return { config: undefined, findings: errorsFirst(findings), document, place };
@@ -68,14 +70,13 @@ export function decodeFiles(files: readonly YamlFile[], env: Environment): Loade
   const hasOtherStore = hasError(report.findings);
   // Who is told that another store is not used needs no word about the missing section besides.
   report.findings.push(...decoded.findings.filter(({ path }) => !(hasOtherStore && path === 'etcd3')));
-  if (decoded.config !== undefined) reviewIntent(decoded.config, report);
   reviewKeys(report);
+  if (decoded.config !== undefined) {
+    reviewSecurity(decoded.config, report);
+    reviewIntent(decoded.config, report);
+  }
   const config = hasError(report.findings) ? undefined : decoded.config;
   return { config, findings: errorsFirst(report.findings), document, place };
-}
-
-function overlay(below: ConfigDocument, above: ConfigDocument): ConfigDocument {
-  return { map: mergePatch(below.map, above.map).value, places: new Map([...below.places, ...above.places]) };
 }
 
 function hasError(findings: readonly Finding[]): boolean {

@@ -2,6 +2,7 @@ import { checkEnvironment } from './checks/check-environment.ts';
 import type { Environment } from './sources/environment.ts';
 import type { Finding } from './finding.ts';
 import { errorsFirst, type Loaded, loadAtStart } from './load.ts';
+import { UNKNOWN_SECURITY_KEY } from './review/security-keys.ts';
 import { UNKNOWN_KEY } from './review/suggested-key.ts';
 
 export interface ValidateArguments {
@@ -19,7 +20,9 @@ export async function validateConfig(args: ValidateArguments): Promise<Loaded> {
   const { config, findings, place } = loaded;
   const observed = config === undefined ? [] : await checkEnvironment(config, { ...args, place });
   const all = [...observed, ...findings].map((found): Finding =>
-    args.isStrict && found.reason === UNKNOWN_KEY ? { ...found, severity: 'error' } : found,
+    found.isTolerated || (args.isStrict && [UNKNOWN_KEY, UNKNOWN_SECURITY_KEY].includes(found.reason))
+      ? { ...found, severity: 'error' }
+      : found,
   );
   return { ...loaded, findings: errorsFirst(all) };
 }

@@ -1,20 +1,22 @@
-// Where kornakctl finds etcd and the REST API: a member's own file will do, and nothing else of it is looked at.
+// Where kornakctl finds etcd and the REST API. A member's file works, and its other sections are not checked.
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { ETCD } from '../config/sections/etcd.ts';
-import { configFromEnvironment, type Environment, wholeConfiguration } from '../config/sources/environment.ts';
 import { formatFinding } from '../config/finding.ts';
-import type { BasicAuthentication, CtlAccess, EtcdConfig } from '../config/local-config.ts';
-import { readConfigPath } from '../config/sources/read-config-path.ts';
+import type { CtlAccess, EtcdConfig } from '../config/local-config.ts';
 import type { Report } from '../config/report.ts';
-import { Redacted } from '../core/model/redacted.ts';
-import { booleanFromWord } from '../core/settings/boolean-word.ts';
-import { mergePatch } from '../core/settings/merge-patch.ts';
-import { isRecord } from '../core/model/json-record.ts';
+import { reviewSecurityKeys } from '../config/review/review-keys.ts';
+import { reviewEtcdSecurity } from '../config/review/review-security.ts';
+import { CTL, ctlAccess } from '../config/sections/ctl.ts';
+import { ETCD } from '../config/sections/etcd.ts';
+import { RESTAPI_FOR_CLIENTS } from '../config/sections/restapi.ts';
+import type { LocalSetting } from '../config/settings/declaration.ts';
+import { EMPTY_DOCUMENT, mapAt, overlay } from '../config/sources/config-document.ts';
+import { configFromEnvironment, type Environment, wholeConfiguration } from '../config/sources/environment.ts';
+import { readConfigPath } from '../config/sources/read-config-path.ts';
 import type { SettingMap } from '../core/settings/read-settings.ts';
-import { dcsFromUrl } from './cluster/dcs-url.ts';
 import { Refusal } from '../system/refusal.ts';
+import { dcsFromUrl } from './cluster/dcs-url.ts';
 
 export interface CtlConfig extends CtlAccess {
   readonly scope: string | undefined;
@@ -30,39 +32,56 @@ export interface CtlOptions {
   readonly isInsecure: boolean;
 }
 
-/** Throws Refusal where something that was named cannot be used, or no etcd is named at all. */
-export async function loadCtlConfig(options: CtlOptions, env: Environment): Promise<CtlConfig> {
-  const map = await readMap(options, env);
+/** Throws Refusal if a setting is unusable or no etcd is configured. `warn` gets security settings and values that may be misread. */
+export async function loadCtlConfig(
+  options: CtlOptions,
+  env: Environment,
+  warn: (line: string) => void = () => undefined,
+): Promise<CtlConfig> {
+  const report = await readDocument(options, env);
+  const { document } = report;
   const dcs = options.dcsUrl === undefined ? undefined : dcsFromUrl(options.dcsUrl);
-  const restapi = mapOf(map, 'restapi');
-  const ctl = mapOf(map, 'ctl');
-  const passphrase = textOf(ctl, 'keyfile_password');
+  const access = ctlAccess(decoded(CTL, report), decoded(RESTAPI_FOR_CLIENTS, report));
+  const etcd = etcdFrom(report, dcs?.endpoint);
+  reviewSecurityKeys(report, [CTL.key, ETCD.key, RESTAPI_FOR_CLIENTS.key]);
+  if (dcs === undefined) reviewEtcdSecurity(etcd, report);
+  for (const found of report.findings) warn(formatFinding(found));
   return {
-    scope: textOf(map, 'scope'),
-    namespace: dcs?.namespace ?? textOf(map, 'namespace') ?? 'service',
-    etcd: etcdFrom(map, dcs?.endpoint),
-    authentication: credentialsOf(ctl) ?? credentialsOf(restapi),
-    apiUrl: ownApiUrl(restapi),
-    caFile: textOf(ctl, 'cacert') ?? textOf(restapi, 'cafile'),
-    isInsecure: options.isInsecure || booleanFromWord(ctl['insecure']) === true,
-    certFile: textOf(ctl, 'certfile'),
-    keyFile: textOf(ctl, 'keyfile'),
-    keyPassword: passphrase === undefined ? undefined : new Redacted(passphrase),
+    ...access,
+    scope: textOf(document.map, 'scope'),
+    namespace: dcs?.namespace ?? textOf(document.map, 'namespace') ?? 'service',
+    etcd,
+    apiUrl: ownApiUrl(mapAt(document, ['restapi'])),
+    isInsecure: options.isInsecure || access.isInsecure,
   };
 }
 
-async function readMap({ configFile }: CtlOptions, env: Environment): Promise<SettingMap> {
+async function readDocument({ configFile }: CtlOptions, env: Environment): Promise<Report> {
   const path = configFile ?? namedFile(env) ?? defaultFiles().find((file) => existsSync(file));
-  const whole = path === undefined ? wholeConfiguration(env) : undefined;
-  const files = path === undefined ? (whole === undefined ? [] : [whole]) : await readConfigPath(path);
-  const [finding] = files.flatMap((file) => (file.map === undefined ? file.findings : []));
   if (path !== undefined && !existsSync(path)) {
     const reason = 'not existing or no read rights. Check the -c/--config-file parameter';
     throw new Refusal(`Provided config file ${path} ${reason}`);
   }
-  if (finding !== undefined) throw new Refusal(formatFinding(finding));
-  const layers = [...files.map((file) => file.map ?? {}), configFromEnvironment(env).document.map];
-  return layers.reduce((below, above) => mergePatch(below, above).value, {});
+  const files = path === undefined ? [wholeConfiguration(env) ?? []].flat() : await readConfigPath(path);
+  const layers = [...files.map(({ map = {}, places }) => ({ map, places })), configFromEnvironment(env).document];
+  const report = { document: layers.reduce(overlay, EMPTY_DOCUMENT), findings: files.flatMap((file) => file.findings) };
+  throwFirstError(report);
+  return report;
+}
+
+function decoded<Value>(
+  setting: LocalSetting<Value>,
+  report: Report,
+  written = report.document.map[setting.key],
+): Value {
+  const value = setting.decode(written, { path: [setting.key], report });
+  throwFirstError(report);
+  return value;
+}
+
+function throwFirstError({ findings }: Report): void {
+  const error = findings.find(({ severity }) => severity === 'error');
+  if (error !== undefined) throw new Refusal(formatFinding(error));
 }
 
 function namedFile(env: Environment): string | undefined {
@@ -77,38 +96,14 @@ function defaultFiles(): readonly string[] {
   return [join(folder, 'kornak', 'kornakctl.yaml'), join(folder, 'patroni', 'patronictl.yaml')];
 }
 
-const ANONYMOUS = {
-  username: undefined,
-  password: undefined,
-  caFile: undefined,
-  certFile: undefined,
-  keyFile: undefined,
-  srv: undefined,
-  srvSuffix: undefined,
-  versionPrefix: undefined,
-  isFixed: false,
-} as const;
-
-function etcdFrom(map: SettingMap, endpoint: string | undefined): EtcdConfig {
-  if (endpoint === undefined && map['etcd3'] === undefined)
+/** `-d` replaces only the address. Credentials and certificates still come from the file. */
+function etcdFrom(report: Report, endpoint: string | undefined): EtcdConfig {
+  if (endpoint === undefined && report.document.map[ETCD.key] === undefined)
     throw new Refusal('no etcd is named: give -d etcd3://HOST:PORT, or -c FILE with an etcd3 section');
-  const section = { ...mapOf(map, 'etcd3') };
-  if (endpoint === undefined) return decodedEtcd(section, map);
-  if (Object.keys(section).length === 0) return { ...ANONYMOUS, endpoints: [endpoint] };
-  const { username, password } = section;
-  for (const name of ['host', 'hosts', 'proxy', 'port', 'protocol']) delete section[name];
-  const etcd = decodedEtcd({ ...section, url: endpoint }, map);
-  // A URL without a user decides that there is none, but -d only says where etcd is.
-  const login = decodedEtcd({ username, password, host: 'localhost' }, map);
-  return { ...etcd, username: login.username, password: login.password };
-}
-
-function decodedEtcd(section: SettingMap, map: SettingMap): EtcdConfig {
-  const report: Report = { document: { map, places: new Map() }, findings: [] };
-  const etcd = ETCD.decode(section, { path: [ETCD.key], report });
-  const [finding] = report.findings;
-  if (finding !== undefined) throw new Refusal(formatFinding(finding));
-  return etcd;
+  if (endpoint === undefined) return decoded(ETCD, report);
+  const withoutAddress = { host: 'localhost', hosts: null, url: null, proxy: null, port: null, protocol: null };
+  const etcd = decoded(ETCD, report, { ...mapAt(report.document, [ETCD.key]), ...withoutAddress });
+  return { ...etcd, endpoints: [endpoint], srv: undefined };
 }
 
 function ownApiUrl(restapi: SettingMap): string | undefined {
@@ -117,19 +112,6 @@ function ownApiUrl(restapi: SettingMap): string | undefined {
   const scheme = textOf(restapi, 'certfile') === undefined ? 'http' : 'https';
   const reachable = address.replace(/^(?:\*|0\.0\.0\.0)?(?=:\d+$)/, '127.0.0.1');
   return `${scheme}://${reachable}/patroni`;
-}
-
-function credentialsOf(section: SettingMap): BasicAuthentication | undefined {
-  const authentication = mapOf(section, 'authentication');
-  const username = textOf(authentication, 'username');
-  const password = textOf(authentication, 'password');
-  if (username === undefined || password === undefined) return undefined;
-  return { username, password: new Redacted(password) };
-}
-
-function mapOf(map: SettingMap, key: string): SettingMap {
-  const value = map[key];
-  return isRecord(value) ? value : {};
 }
 
 function textOf(map: SettingMap, key: string): string | undefined {

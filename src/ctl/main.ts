@@ -52,7 +52,8 @@ async function openSession(
     import('./ctl-config.ts'),
     import('./real-session.ts'),
   ]);
-  const config = await loadCtlConfig({ configFile, dcsUrl: dcs ?? dcsUrl, isInsecure: insecure === true }, process.env);
+  const options = { configFile, dcsUrl: dcs ?? dcsUrl, isInsecure: insecure === true };
+  const config = await loadCtlConfig(options, process.env, (line) => terminal.talk(`Warning: ${line}`));
   return realSession(config, terminal, strictExit === true);
 }
 

@@ -40,7 +40,7 @@ function plainLine(record: LogRecord, config: LogConfig): string {
     (whole, name: string | undefined, ...how: (string | undefined)[]) =>
       name === undefined ? whole.slice(1) : formatted(attributes.get(name) ?? '-', how),
   );
-  return (record.stack === undefined ? line : `${line}\n${masked(record.stack)}`).replaceAll('\n', '\n\t');
+  return (record.stack === undefined ? line : `${line}\n${masked(record.stack)}`).replaceAll(/\r\n?|\n/g, '\n\t');
 }
 
 function formatted(

@@ -5,6 +5,7 @@ import type { LocalConfig } from '../../config/local-config.ts';
 import { serverLayer, withServerLayer } from '../../config/sources/server-layer.ts';
 import { READ_AT_START } from '../../config/settings/catalog.ts';
 import { postgresqlOf, withShared } from '../../config/sources/with-shared.ts';
+import { differs } from '../../core/model/changed.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
@@ -34,6 +35,8 @@ export class LiveConfig {
   readonly #isRoot: boolean;
   #sources: Sources;
   #outcome: Outcome;
+  /** A reload checks a document and then takes it. Decoding it only once halves the time that it blocks the event loop. */
+  #last: { readonly sources: Sources; readonly outcome: Outcome } | undefined;
 
   constructor(document: ConfigDocument, shared: SettingMap, isRoot = process.getuid?.() === 0) {
     this.#isRoot = isRoot;
@@ -62,7 +65,13 @@ export class LiveConfig {
 
   /** What would be in force after that change. */
   outcomeOf(change: Partial<Sources>): Outcome {
-    const { document: written, shared: stored, layers } = { ...this.#sources, ...change };
+    const sources = { ...this.#sources, ...change };
+    if (this.#last === undefined || differs(this.#last.sources, sources))
+      this.#last = { sources, outcome: this.#decode(sources) };
+    return this.#last.outcome;
+  }
+
+  #decode({ document: written, shared: stored, layers }: Sources): Outcome {
     const own = asAtStart(written.map, this.#first.document.map, READ_AT_START);
     const common = asAtStart(
       stored,

@@ -1,22 +1,50 @@
-import { checkFiles } from '../../config/checks/check-environment.ts';
+import { once } from 'node:events';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
+import { type Finding, formatFinding } from '../../config/finding.ts';
 import type { ConfigDocument } from '../../config/sources/config-document.ts';
-import { finding, formatFinding } from '../../config/finding.ts';
-import { load } from '../../config/load.ts';
 import type { Log } from '../../ports/log.ts';
+import { reloadProgram } from '../own-programs.ts';
 
-/** Reads the configuration again and has it put in force. Rejects where it is wrong: then the one in force stays, all of it. */
+export interface Reread {
+  /** undefined: the configuration has errors. */
+  readonly document: ConfigDocument | undefined;
+  readonly findings: readonly Finding[];
+}
+
+const TIMEOUT_MS = 30_000;
+const FINDINGS_MAX = 100;
+/** By default a worker reserves far more address space for compiled code, which counts against ulimit -v. */
+const WORKER_LIMITS = { maxOldGenerationSizeMb: 256, codeRangeSizeMb: 32 };
+
+/** Reads the configuration again and applies it. Rejects if it has errors, and then none of it is applied. */
 export async function reload(
   paths: readonly string[],
-  putInForce: (document: ConfigDocument) => Promise<void>,
+  apply: (document: ConfigDocument) => Promise<void>,
   log: Log,
 ): Promise<void> {
-  const { config, findings, document, place } = await load(paths, process.env);
-  const lacking = (config === undefined ? [] : await checkFiles(config))
-    .filter(({ severity }) => severity === 'error')
-    .map((found) => finding({ ...found, location: place(found.path), severity: 'error' }));
-  for (const found of [...lacking, ...findings])
+  const { document, findings } = await readInWorker(paths);
+  await nextTurn();
+  for (const found of findings.slice(0, FINDINGS_MAX))
     log.log(found.severity === 'error' ? 'ERROR' : 'WARNING', formatFinding(found));
-  if (config === undefined || lacking.length > 0) throw new Error('it has errors');
-  await putInForce(document);
+  if (document === undefined) throw new Error('it has errors');
+  await nextTurn();
+  await apply(document);
   log.log('INFO', 'the configuration was reloaded');
+}
+
+/** Parsing a large file takes most of a second. The main thread renews the leader lease and cannot wait that long. */
+async function readInWorker(paths: readonly string[]): Promise<Reread> {
+  const worker = new Worker(reloadProgram, { workerData: paths, resourceLimits: WORKER_LIMITS });
+  // An error that arrives after the result or the timeout must not end the agent.
+  worker.on('error', () => undefined);
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  try {
+    const [result] = (await once(worker, 'message', { signal })) as [Reread];
+    return result;
+  } catch (error) {
+    throw signal.aborted ? new Error(`reading it took more than ${TIMEOUT_MS / 1000} s`) : error;
+  } finally {
+    void worker.terminate();
+  }
 }

@@ -1,6 +1,8 @@
 import { readFile } from 'node:fs/promises';
+import { get, type IncomingMessage } from 'node:http';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
+import { text as readText } from 'node:stream/consumers';
 import { isWildcard } from '../values/address.ts';
 import type { Observed } from './observed.ts';
 import type { HostPort, LocalConfig } from '../local-config.ts';
@@ -86,8 +88,12 @@ async function etcdProblem(endpoint: string): Promise<string | undefined> {
   const refused = await connectError(endpoint);
   if (refused !== undefined || !endpoint.startsWith('http:')) return refused;
   try {
-    const answer = await fetch(`${endpoint}/version`, { signal: AbortSignal.timeout(CONNECT_WAIT_MS) });
-    return (await answer.text()).includes('etcdserver') ? undefined : 'what answers there is not etcd';
+    // Not fetch: its WebAssembly parser reserves more address space than a typical ulimit -v allows.
+    const request = get(`${endpoint}/version`, { agent: false, signal: AbortSignal.timeout(CONNECT_WAIT_MS) });
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request.on('response', resolve).on('error', reject);
+    });
+    return (await readText(response)).includes('etcdserver') ? undefined : 'what answers there is not etcd';
   } catch {
     return 'no answer in time, or not by HTTP';
   }

@@ -5,7 +5,7 @@ import type { Observed } from './observed.ts';
 import type { Environment } from '../sources/environment.ts';
 import type { LocalConfig } from '../local-config.ts';
 
-/** Whether the programs of callbacks and hooks are there to be run: found out now, not when they are due. */
+/** Whether the programs of callbacks and hooks exist. As in Patroni, a missing one does not stop the agent from starting. */
 export async function checkCommands(
   { postgresql, bootstrap }: LocalConfig,
   env: Environment,
@@ -22,7 +22,7 @@ export async function checkCommands(
     const reason = program === undefined ? undefined : await objection(program, env);
     if (reason === undefined) return [];
     const remedy = 'correct the command, or make the file executable (chmod +x)';
-    return [{ path, value: words?.join(' '), reason, remedy, severity: 'error' as const }];
+    return [{ path, value: words?.join(' '), reason, remedy, severity: 'unreachable' as const }];
   });
   return (await Promise.all(checked)).flat();
 }

@@ -1,10 +1,11 @@
-import { access, constants, readdir } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import type { Environment } from '../sources/environment.ts';
 import { checkAddresses } from './check-addresses.ts';
 import { checkCommands } from './check-commands.ts';
+import { checkFiles } from './check-files.ts';
 import { checkPrograms } from './check-programs.ts';
 import { dataDirectoryMajor } from './find-bin-dir.ts';
-import type { Observed } from './observed.ts';
+import { errorCode, type Observed } from './observed.ts';
 import { type Finding, finding, type Location, type Path } from '../finding.ts';
 import type { LocalConfig } from '../local-config.ts';
 
@@ -51,42 +52,4 @@ async function checkDataDirectory({ postgresql }: LocalConfig): Promise<readonly
     if (code === 'ENOTDIR') return [{ ...at, reason: 'is not a directory', severity: 'error' }];
     return [{ ...at, reason: `cannot be looked into by this user (${code})`, severity: 'unreachable' }];
   }
-}
-
-/** Files and directories that the agent itself reads or writes into. */
-export async function checkFiles({ restapi, etcd, ctl, log, postgresql }: LocalConfig): Promise<readonly Observed[]> {
-  const ofRoles = (['superuser', 'replication', 'rewind'] as const).flatMap((role) =>
-    ['sslcert', 'sslkey', 'sslrootcert'].map(
-      (key) => [`postgresql.authentication.${role}.${key}`, postgresql[role]?.options[key]] as const,
-    ),
-  );
-  const files: readonly (readonly [string, string | undefined])[] = [
-    ['restapi.certfile', restapi.tls?.certFile],
-    ['restapi.keyfile', restapi.tls?.keyFile],
-    ['restapi.cafile', restapi.tls?.caFile],
-    ['ctl.certfile', ctl.certFile],
-    ['ctl.keyfile', ctl.keyFile],
-    ['etcd3.cacert', etcd.caFile],
-    ['etcd3.cert', etcd.certFile],
-    ['etcd3.key', etcd.keyFile],
-    ['log.dir', log.dir],
-    // Those in the data directory come with it.
-    ...ofRoles.filter(([, file]) => file?.startsWith('/') === true && !file.startsWith(`${postgresql.dataDir}/`)),
-  ];
-  const checked = files.map(async ([key, file]) => {
-    if (file === undefined) return [];
-    const code = await access(file, constants.R_OK).then(() => undefined, errorCode);
-    const at = { path: key.split('.'), value: file };
-    if (code === undefined) return [];
-    if (code === 'ENOENT')
-      return [
-        { ...at, reason: `there is no such ${key === 'log.dir' ? 'directory' : 'file'}`, severity: 'error' as const },
-      ];
-    return [{ ...at, reason: `cannot be read by this user (${code})`, severity: 'unreachable' as const }];
-  });
-  return (await Promise.all(checked)).flat();
-}
-
-function errorCode(thrown: unknown): string {
-  return thrown instanceof Error && 'code' in thrown ? String(thrown.code) : 'unknown error';
 }

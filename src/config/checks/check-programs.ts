@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Observed } from './observed.ts';
 import type { Environment } from '../sources/environment.ts';
-import { dataDirectoryMajor, findBinDir, missingPrograms, PROGRAMS } from './find-bin-dir.ts';
+import { dataDirectoryMajor, findBinDir, missingPrograms, PROGRAMS, REQUIRED_PROGRAMS } from './find-bin-dir.ts';
 import type { LocalConfig } from '../local-config.ts';
 
 const VERSION_WAIT_MS = 5000;
@@ -19,14 +19,19 @@ export async function checkPrograms({ postgresql }: LocalConfig, env: Environmen
   const names: Readonly<Record<string, string>> = postgresql.binNames;
   const missing = await missingPrograms(
     binDir,
-    Object.keys(PROGRAMS).map((name) => names[name] ?? name),
+    REQUIRED_PROGRAMS.map((name) => names[name] ?? name),
   );
   if (missing.length > 0) {
     const major = dataMajor ?? /\/(?:postgresql\/|pgsql-)([0-9]+)(?:\/|$)/.exec(binDir)?.[1];
     const reason = `${binDir} lacks ${missing.join(', ')}`;
     return [{ ...at, reason, remedy: installHint(major, missing), severity: 'error' }];
   }
-  return dataMajor === undefined ? [] : compareVersions(postgresql, dataMajor, binDir);
+  const optional = (await missingPrograms(binDir, [postgresql.binNames.pg_rewind])).map((name): Observed => ({
+    ...at,
+    reason: `${binDir} lacks ${name}, so this member cannot be rewound`,
+    severity: 'warning',
+  }));
+  return [...optional, ...(dataMajor === undefined ? [] : await compareVersions(postgresql, dataMajor, binDir))];
 }
 
 function installHint(major: string | undefined, programs: readonly string[] = ['postgres']): string {

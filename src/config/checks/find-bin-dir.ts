@@ -18,6 +18,9 @@ export const PROGRAMS: Readonly<Record<string, string>> = {
   pg_basebackup: 'postgresql-client-N',
 };
 
+/** Without pg_rewind, a diverged member is cloned again. */
+export const REQUIRED_PROGRAMS = Object.keys(PROGRAMS).filter((program) => program !== 'pg_rewind');
+
 /** Debian keeps these out of PATH. */
 const SERVER_PROGRAMS = ['postgres', 'initdb'];
 
@@ -26,12 +29,19 @@ const SERVER_PROGRAMS = ['postgres', 'initdb'];
  * version the data directory has, or is named after, else the newest. undefined: there is none.
  */
 export async function findBinDir(
-  { binDir, dataDir }: Pick<PostgresqlConfig, 'binDir' | 'dataDir'>,
+  {
+    binDir,
+    dataDir,
+    binNames,
+  }: Pick<PostgresqlConfig, 'binDir' | 'dataDir'> & { readonly binNames?: Readonly<Record<string, string>> },
   env: Environment,
 ): Promise<string | undefined> {
   if (binDir !== '') return binDir;
   const inPath = (env['PATH'] ?? '').split(delimiter).filter((directory) => directory.startsWith('/'));
-  const complete = await havingAll(inPath, Object.keys(PROGRAMS));
+  const complete = await havingAll(
+    inPath,
+    REQUIRED_PROGRAMS.map((program) => binNames?.[program] ?? program),
+  );
   if (complete[0] !== undefined) return complete[0];
   const packaged = await packagedDirectories();
   const wanted = (await dataDirectoryMajor(dataDir)) ?? /\/([0-9]{2})(?:\/|$)/.exec(dataDir)?.[1];

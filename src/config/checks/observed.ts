@@ -8,3 +8,7 @@ export interface Observed {
   readonly remedy?: string;
   readonly severity: 'error' | 'warning' | 'unreachable';
 }
+
+export function errorCode(thrown: unknown): string {
+  return thrown instanceof Error && 'code' in thrown ? String(thrown.code) : 'unknown error';
+}

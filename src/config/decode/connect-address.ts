@@ -1,4 +1,4 @@
-import { refuse, warn } from '../report.ts';
+import { tolerate, warn } from '../report.ts';
 import type { Place } from '../settings/declaration.ts';
 import { type HostPort, hostPortText, isLoopback, isWildcard } from '../values/address.ts';
 
@@ -10,14 +10,14 @@ export function settledConnectAddress(
 ): HostPort {
   const address = given ?? listen;
   if (isWildcard(address.host)) {
-    const reason =
+    const problem =
       given === undefined ? 'is required where listen is no single address' : 'is no address of one machine';
-    refuse(report, {
-      path,
-      reason,
-      remedy: `name this machine as the others reach it, for example 10.0.0.1:${listen.port}`,
-    });
-  } else if (given === undefined) {
+    const reason = `${problem}; localhost is published instead, which works only if all members run on this machine`;
+    const remedy = `name this machine as the others reach it, for example 10.0.0.1:${address.port}`;
+    tolerate(report, { path, reason, remedy });
+    return { host: 'localhost', port: address.port };
+  }
+  if (given === undefined) {
     warn(report, { path, reason: `is not given; ${hostPortText(address)} from listen is used` });
   } else if (isLoopback(address.host)) {
     warn(report, { path, reason: 'leads each other machine to itself; good only for a cluster on one machine' });

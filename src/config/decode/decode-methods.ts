@@ -5,10 +5,11 @@ import { valueAt } from '../sources/config-document.ts';
 import type { Path } from '../finding.ts';
 import type { BootstrapMethod, ReplicaMethod } from '../../core/model/user-programs.ts';
 import { refuse, type Report, warn } from '../report.ts';
-import { shellWords } from '../values/shell-words.ts';
+import { commandWords } from '../values/shell-words.ts';
 
 const INITDB = 'initdb';
 const BASEBACKUP = 'basebackup';
+const METHODS_MAX = 16;
 const BOOTSTRAP_OWN = ['command', 'no_params', 'keep_existing_recovery_conf', 'recovery_conf', 'scope', 'datadir'];
 const REPLICA_STANDARD = ['scope', 'role', 'datadir', 'connstring'];
 
@@ -18,8 +19,13 @@ export function decodeBootstrapMethod(report: Report): BootstrapMethod | undefin
   if (typeof name !== 'string' || name === INITDB) return undefined;
   const path = ['bootstrap', name];
   const section = valueAt(report.document, path);
-  // As in the contract: a method without a section is passed over.
-  if (!isRecord(section)) return undefined;
+  if (!isRecord(section)) {
+    warn(report, {
+      path: ['bootstrap', 'method'],
+      reason: 'names no section of bootstrap; initdb is used, as in Patroni',
+    });
+    return undefined;
+  }
   const words = wordsOf(section['command'], [...path, 'command'], report);
   if (words === undefined) return undefined;
   const recovery = section['recovery_conf'];
@@ -37,7 +43,7 @@ export function decodeBootstrapMethod(report: Report): BootstrapMethod | undefin
 export function decodeReplicaMethods(report: Report): readonly (typeof BASEBACKUP | ReplicaMethod)[] {
   const path = ['postgresql', 'create_replica_methods'];
   const listed = valueAt(report.document, path) ?? valueAt(report.document, ['postgresql', 'create_replica_method']);
-  if (listed === undefined || listed === null) return [BASEBACKUP];
+  if (!listed) return [BASEBACKUP];
   const names = Array.isArray(listed) ? listed.filter((name): name is string => typeof name === 'string') : [];
   if (!Array.isArray(listed) || names.length !== listed.length) {
     refuse(report, {
@@ -47,7 +53,8 @@ export function decodeReplicaMethods(report: Report): readonly (typeof BASEBACKU
     });
     return [BASEBACKUP];
   }
-  if (names.length === 0) return [BASEBACKUP];
+  if (names.length > METHODS_MAX) refuse(report, { path, reason: `lists more than ${METHODS_MAX} methods` });
+  if (names.length === 0 || names.length > METHODS_MAX) return [BASEBACKUP];
   return names
     .map((name) => (name === BASEBACKUP ? BASEBACKUP : replicaMethod(name, report)))
     .filter((method) => method !== undefined);
@@ -59,7 +66,9 @@ export function decodeNamedMethods(report: Report): Readonly<Record<string, Repl
   const names = Object.keys(isRecord(section) ? section : {}).filter(
     (name) => hasCommand(name, report) && !isListed(name, report),
   );
-  const methods = names.map((name) => [name, replicaMethod(name, report)] as const);
+  for (const name of names.slice(METHODS_MAX, METHODS_MAX + 1))
+    warn(report, { path: ['postgresql', name], reason: `only the first ${METHODS_MAX} unlisted methods are read` });
+  const methods = names.slice(0, METHODS_MAX).map((name) => [name, replicaMethod(name, report)] as const);
   return Object.fromEntries(
     methods.flatMap(([name, method]) => (method === undefined ? [] : [[name, method] as const])),
   );
@@ -68,7 +77,7 @@ export function decodeNamedMethods(report: Report): Readonly<Record<string, Repl
 function isListed(name: string, report: Report): boolean {
   const keys = ['create_replica_methods', 'create_replica_method'];
   const lists = keys.map((key) => valueAt(report.document, ['postgresql', key]));
-  return lists.some((list) => Array.isArray(list) && list.includes(name));
+  return lists.some((list) => Array.isArray(list) && list.slice(0, METHODS_MAX).includes(name));
 }
 
 function hasCommand(name: string, report: Report): boolean {
@@ -91,10 +100,9 @@ function replicaMethod(name: string, report: Report): ReplicaMethod | undefined 
 }
 
 function wordsOf(value: unknown, path: Path, report: Report): readonly string[] | undefined {
-  const words = typeof value === 'string' ? shellWords(value) : undefined;
-  if (words !== undefined && words.length > 0) return words;
-  const reason = typeof value === 'string' ? 'has a quote that is not closed, or is empty' : 'must be a command';
-  refuse(report, { path, reason });
+  const words = typeof value === 'string' ? commandWords(value) : [];
+  if (typeof words !== 'string' && words.length > 0) return words;
+  refuse(report, { path, reason: typeof words === 'string' ? words : 'must be a command' });
   return undefined;
 }
 
@@ -112,7 +120,7 @@ function extrasOf(map: SettingMap, own: readonly string[], path: Path, report: R
 function textsOf(map: SettingMap, path: Path, report: Report): Readonly<Record<string, string>> {
   const texts = Object.entries(map).flatMap(([name, value]) => {
     const text = parameterText(value);
-    if (text === undefined) warn(report, { path: [...path, name], reason: 'must be one line of text; left out' });
+    if (text === undefined) warn(report, { path: [...path, name], reason: 'must be a single value; left out' });
     return text === undefined ? [] : [[name.toLowerCase(), text] as const];
   });
   return Object.fromEntries(texts);

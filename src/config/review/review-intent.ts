@@ -2,13 +2,16 @@
 import { tagConflict } from '../../core/model/tags.ts';
 import { leaderTtlProblem } from '../../core/settings/leader-ttl.ts';
 import { controlledParameter, isFixedParameter } from '../../core/settings/controlled-parameters.ts';
+import { isRecoveryParameter } from '../../core/settings/recovery-parameters.ts';
 import { mapAt, valueAt } from '../sources/config-document.ts';
 import type { LocalConfig } from '../local-config.ts';
+import { bootstrapErrors } from '../sections/bootstrap.ts';
 import { refuse, type Report, warn } from '../report.ts';
 
 export function reviewIntent(config: LocalConfig, report: Report): void {
   reviewParameters(config, report);
   reviewRestoreCommand(config, report);
+  reviewRecoveryConf(config, report);
   reviewRewindUser(config, report);
   reviewBootstrap(config, report);
   reviewSynchronousMode(config, report);
@@ -16,6 +19,7 @@ export function reviewIntent(config: LocalConfig, report: Report): void {
   reviewLeaderTtl(config, report);
   reviewLeftOvers(config, report);
   reviewPasswords(config, report);
+  reviewUserNames(config, report);
 }
 
 function reviewLeftOvers({ postgresql }: LocalConfig, report: Report): void {
@@ -32,6 +36,15 @@ function reviewLeftOvers({ postgresql }: LocalConfig, report: Report): void {
       reason: 'is another directory wherever the agent is started',
       remedy: `write ${postgresql.dataDir}`,
     });
+}
+
+function reviewUserNames({ postgresql }: LocalConfig, report: Report): void {
+  for (const role of ['superuser', 'rewind'] as const) {
+    const path = ['postgresql', 'authentication', role, 'username'];
+    const username = postgresql[role]?.username;
+    if (username !== undefined && valueAt(report.document, path) !== username)
+      warn(report, { path, reason: `is not set; using ${username}` });
+  }
 }
 
 /** Only where every line that could let it stream asks for one. */
@@ -94,6 +107,17 @@ function reviewRestoreCommand(config: LocalConfig, report: Report): void {
   });
 }
 
+function reviewRecoveryConf({ postgresql, bootstrap }: LocalConfig, report: Report): void {
+  const names = Object.keys({ ...bootstrap?.dynamic.parameters, ...postgresql.parameters });
+  const replacing = names.find(isRecoveryParameter);
+  if (replacing === undefined || Object.keys(postgresql.recoveryConf).length === 0) return;
+  warn(report, {
+    path: ['postgresql', 'recovery_conf'],
+    reason: `is ignored, as in Patroni, because postgresql.parameters has the recovery setting ${replacing}`,
+    remedy: 'keep all recovery settings in one of the two',
+  });
+}
+
 function reviewRewindUser(config: LocalConfig, report: Report): void {
   const { usePgRewind, rewind, superuser } = config.postgresql;
   const isUsed = usePgRewind ?? config.bootstrap?.dynamic.usePgRewind ?? false;
@@ -108,6 +132,11 @@ function reviewRewindUser(config: LocalConfig, report: Report): void {
 
 function reviewBootstrap(config: LocalConfig, report: Report): void {
   if (config.bootstrap !== undefined) return;
+  if (bootstrapErrors(report.findings).length > 0)
+    return warn(report, {
+      path: ['bootstrap'],
+      reason: 'has errors, so this member can join a cluster but not create one',
+    });
   warn(report, {
     path: ['bootstrap'],
     reason: 'is not there, so this agent joins a cluster but never makes one by itself',

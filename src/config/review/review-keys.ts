@@ -6,14 +6,36 @@ import { NAMED_MAX } from './first-few.ts';
 import { finding, type Path } from '../finding.ts';
 import { KNOWN_KEYS, type KeyTree, type KnownKey, OPEN_SECTIONS } from '../settings/known-keys.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
+import { looksLikeSecurity, UNKNOWN_SECURITY_KEY } from './security-keys.ts';
 import { suggestedKey, UNKNOWN_KEY } from './suggested-key.ts';
 import { type Report, warn } from '../report.ts';
 
 /** Says of each key that has no effect why it has none: unknown, or set in the wrong place. */
 export function reviewKeys(report: Report): void {
+  const unknown = unknownKeys(report);
+  const isSecurity = new Set(unknown.filter((key) => isSecurityKey(key, report)));
+  reportUnknown([...isSecurity], UNKNOWN_SECURITY_KEY, report);
+  reportUnknown(
+    unknown.filter((key) => !isSecurity.has(key) && !isAllowed(key)),
+    UNKNOWN_KEY,
+    report,
+  );
+}
+
+/** Only the unknown keys that look like security settings, and only in these top-level sections. */
+export function reviewSecurityKeys(report: Report, sections: readonly string[]): void {
+  const unknown = unknownKeys({ ...report, findings: [] }).filter(({ path }) => sections.includes(path[0] ?? ''));
+  reportUnknown(
+    unknown.filter((key) => isSecurityKey(key, report)),
+    UNKNOWN_SECURITY_KEY,
+    report,
+  );
+}
+
+function unknownKeys(report: Report): readonly Unknown[] {
   const unknown: Unknown[] = [];
   reviewLevel({ path: [], tree: KNOWN_KEYS, map: report.document.map }, unknown, report);
-  tellUnknown(unknown, report);
+  return unknown;
 }
 
 interface Unknown {
@@ -32,7 +54,7 @@ function reviewLevel({ path, tree, map }: Level, found: Unknown[], report: Repor
     const below = [...path, key];
     const known = Object.hasOwn(tree, key) ? tree[key] : undefined;
     if (known === undefined && isMethodSection(below, report)) continue;
-    if (known === undefined) reviewUnknown(below, tree, found);
+    if (known === undefined) found.push({ path: below, siblings: tree });
     else if (known.use === 'shared') reviewShared(below, known, report);
     else if (known.inner !== undefined && isRecord(value)) {
       reviewLevel({ path: below, tree: known.inner, map: value }, found, report);
@@ -50,23 +72,35 @@ function reviewShared(path: Path, known: KnownKey, report: Report): void {
   });
 }
 
-function reviewUnknown(path: Path, siblings: KeyTree, unknown: Unknown[]): void {
+/** A misspelling may hide the telling word, so the nearest known key counts too. */
+function isSecurityKey({ path, siblings }: Unknown, report: Report): boolean {
   const key = path.at(-1) ?? '';
-  const section = path.slice(0, -1).join('.');
-  if (OPEN_SECTIONS.includes(section) && nearestName(key, Object.keys(siblings)) === undefined) return;
-  unknown.push({ path, siblings });
+  if (path[0] === 'tags') return false;
+  if (looksLikeSecurity(key, valueAt(report.document, path))) return true;
+  return (
+    nearestName(
+      key,
+      Object.keys(siblings).filter((name) => looksLikeSecurity(name)),
+    ) !== undefined
+  );
 }
 
-function tellUnknown(unknown: readonly Unknown[], report: Report): void {
+/** An open section may have any key that does not look like a misspelling. */
+function isAllowed({ path, siblings }: Unknown): boolean {
+  const isOpen = OPEN_SECTIONS.includes(path.slice(0, -1).join('.'));
+  return isOpen && nearestName(path.at(-1) ?? '', Object.keys(siblings)) === undefined;
+}
+
+function reportUnknown(unknown: readonly Unknown[], reason: string, report: Report): void {
   for (const { path, siblings } of unknown.slice(0, NAMED_MAX)) {
     const remedy = suggestedKey(path.at(-1) ?? '', siblings, KNOWN_KEYS);
     // Without the value: it may be a password under a misspelt key.
     const location = locate(report.document, path);
-    report.findings.push(finding({ path, reason: UNKNOWN_KEY, remedy, location, severity: 'warning' }));
+    report.findings.push(finding({ path, reason, remedy, location, severity: 'warning' }));
   }
   const [next] = unknown.slice(NAMED_MAX);
   if (next === undefined) return;
-  const reason = `and ${unknown.length - NAMED_MAX} more keys that Kornak and Patroni do not know; they have no effect`;
+  const more = `and ${unknown.length - NAMED_MAX} more keys that Kornak and Patroni do not know; they have no effect`;
   const location = locate(report.document, next.path);
-  report.findings.push(finding({ path: [], reason, location, severity: 'warning' }));
+  report.findings.push(finding({ path: [], reason: more, location, severity: 'warning' }));
 }

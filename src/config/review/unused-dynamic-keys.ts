@@ -2,6 +2,7 @@ import { isRecord } from '../../core/model/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { NAMED_MAX } from './first-few.ts';
 import { DYNAMIC_KEYS, type KeyTree, LOCAL_ONLY } from '../settings/known-keys.ts';
+import { looksLikeSecurity, UNKNOWN_SECURITY_KEY } from './security-keys.ts';
 import { suggestedKey, UNKNOWN_KEY } from './suggested-key.ts';
 
 const SHOWN_KEY_LENGTH_MAX = 80;
@@ -37,7 +38,8 @@ function unknownAt(path: readonly string[], value: unknown, siblings: KeyTree): 
   if (isOfPostgresql && LOCAL_ONLY.includes(key))
     return [() => line(path, "has no effect here: only a member's own file sets it", undefined)];
   const isMethod = isOfPostgresql && isRecord(value) && Object.hasOwn(value, 'command');
-  return isMethod ? [] : [() => line(path, UNKNOWN_KEY, suggestedKey(key, siblings, DYNAMIC_KEYS))];
+  const reason = looksLikeSecurity(key, value) ? UNKNOWN_SECURITY_KEY : UNKNOWN_KEY;
+  return isMethod ? [] : [() => line(path, reason, suggestedKey(key, siblings, DYNAMIC_KEYS))];
 }
 
 function line(path: readonly string[], reason: string, hint: string | undefined): string {

@@ -2,16 +2,17 @@ import type { BootstrapMethod } from '../../core/model/user-programs.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { serverParameters } from '../../core/settings/server-parameters.ts';
 import { decodeBootstrapMethod } from '../decode/decode-methods.ts';
+import type { Finding } from '../finding.ts';
 import { refuse, warn } from '../report.ts';
 import { kind, type Place, section, type ValuesOf } from '../settings/declaration.ts';
 import { command, freeMap, lines } from '../settings/kinds.ts';
 import { readOptionList } from '../values/option-list.ts';
 import { DYNAMIC_SECTION } from './dynamic.ts';
 
-const INITDB_FORBIDDEN = ['pgdata', 'nosync', 'no-sync', 'pwfile', 'pwprompt', 'sync-only', 'version'];
+const INITDB_FORBIDDEN = ['pgdata', 'nosync', 'pwfile', 'pwprompt', 'sync-only', 'version'];
 
 const SETTINGS = {
-  dcs: freeMap({ ...DYNAMIC_SECTION, isRequired: true, example: 'dcs: {}, which takes every default' }),
+  dcs: freeMap({ ...DYNAMIC_SECTION, default: {} }),
   /** undefined: initdb. */
   method: kind({ types: ['text'] }, (_, { report }): BootstrapMethod | undefined => decodeBootstrapMethod(report))({
     key: 'method',
@@ -44,12 +45,29 @@ export interface BootstrapConfig extends ValuesOf<typeof SETTINGS> {
   readonly pgHba: readonly string[];
 }
 
-export const BOOTSTRAP = section(SETTINGS, {
+const SECTION = section(SETTINGS, {
   ignored: {
     users: { key: 'users', types: ['map'], description: 'Ignored, as in Patroni 4. Create users in post_bootstrap.' },
   },
   finish,
 })({ key: 'bootstrap', effect: 'new cluster', description: 'How to create a new cluster. Not used afterwards.' });
+
+/** An existing cluster does not need this section, so its errors are tolerated. The member then cannot create a cluster. */
+export const BOOTSTRAP: typeof SECTION = {
+  ...SECTION,
+  decode(value, { path, report }) {
+    const findings: Finding[] = [];
+    const config = SECTION.decode(value, { path, report: { ...report, findings } });
+    for (const found of findings)
+      report.findings.push(found.severity === 'error' ? { ...found, severity: 'warning', isTolerated: true } : found);
+    return findings.some(({ severity }) => severity === 'error') ? undefined : config;
+  },
+};
+
+/** The errors that make the section unusable. */
+export function bootstrapErrors(findings: readonly Finding[]): readonly Finding[] {
+  return findings.filter(({ isTolerated, path }) => isTolerated === true && path.split('.')[0] === SECTION.key);
+}
 
 function finish(values: ValuesOf<typeof SETTINGS>, { path, report }: Place): BootstrapConfig {
   const dynamic = decodeDynamicConfig(values.dcs).config;
@@ -66,5 +84,7 @@ function finish(values: ValuesOf<typeof SETTINGS>, { path, report }: Place): Boo
 function parseInitdbOptions(value: unknown, { path, report }: Place): readonly string[] {
   const options = readOptionList(value, INITDB_FORBIDDEN);
   for (const reason of options.problems) refuse(report, { path, reason });
-  return options.arguments;
+  if (options.arguments.includes('--no-sync'))
+    warn(report, { path, reason: 'option no-sync could lose the new cluster in a crash; ignored' });
+  return options.arguments.filter((argument) => argument !== '--no-sync');
 }

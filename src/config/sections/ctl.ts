@@ -1,9 +1,9 @@
-import { plainSection, type ValuesOf } from '../settings/declaration.ts';
+import { section, type ValuesOf } from '../settings/declaration.ts';
 import { flag, secret, text } from '../settings/kinds.ts';
 import { basicAuthentication } from './basic-authentication.ts';
 
 const SETTINGS = {
-  authentication: basicAuthentication('CTL', 'Credentials sent with requests. The default is restapi.authentication.'),
+  ...basicAuthentication('CTL', 'Credentials sent with requests. The default is restapi.authentication.'),
   isInsecure: flag({
     key: 'insecure',
     env: 'CTL_INSECURE',
@@ -26,9 +26,11 @@ const SETTINGS = {
 };
 
 /** How the agent and kornakctl connect to the REST API of members. */
-export type CtlAccess = ValuesOf<typeof SETTINGS>;
+export type CtlAccess = Omit<ValuesOf<typeof SETTINGS>, 'auth'>;
 
-export const CTL = plainSection(SETTINGS)({
+export const CTL = section(SETTINGS, {
+  finish: ({ auth, ...values }): CtlAccess => ({ ...values, authentication: values.authentication ?? auth }),
+})({
   key: 'ctl',
   default: {},
   description: "Client settings for requests to members' REST APIs.",

@@ -1,13 +1,14 @@
 import { Redacted } from '../../core/model/redacted.ts';
 import { refuse } from '../report.ts';
 import { InvalidValue, kind, type Place, section, type ValuesOf } from '../settings/declaration.ts';
-import { flag, integer, oneOf, secret, text } from '../settings/kinds.ts';
+import { flag, integer, oneOf, secret, text, trimmedText } from '../settings/kinds.ts';
+import { valueAt } from '../sources/config-document.ts';
 import { hostPortText, splitHostPort } from '../values/address.ts';
 
 const DEFAULT_PORT = 2379;
 
 const SETTINGS = {
-  host: text({ key: 'host', env: 'ETCD3_HOST', description: 'One etcd member, as host or host:port.' }),
+  host: trimmedText({ key: 'host', env: 'ETCD3_HOST', description: 'One etcd member, as host or host:port.' }),
   hosts: kind(
     { types: ['lines', 'text'] },
     parseHosts,
@@ -24,12 +25,12 @@ const SETTINGS = {
     max: 65_535,
     description: 'Port for entries of host and hosts that have none.',
   }),
-  url: text({
+  url: trimmedText({
     key: 'url',
     env: 'ETCD3_URL',
     description: 'One etcd member as a URL, which may include a user name and password.',
   }),
-  proxy: text({ key: 'proxy', env: 'ETCD3_PROXY', description: 'URL of an etcd proxy. Implies use_proxies.' }),
+  proxy: trimmedText({ key: 'proxy', env: 'ETCD3_PROXY', description: 'URL of an etcd proxy. Implies use_proxies.' }),
   protocol: oneOf(
     'http',
     'https',
@@ -41,7 +42,12 @@ const SETTINGS = {
   }),
   username: text({ key: 'username', env: 'ETCD3_USERNAME', effect: 'reload', description: 'etcd user name.' }),
   password: secret({ key: 'password', env: 'ETCD3_PASSWORD', effect: 'reload', description: 'etcd password.' }),
-  caFile: text({ key: 'cacert', env: 'ETCD3_CACERT', description: "CA file for verifying etcd's certificate." }),
+  caFile: text({
+    key: 'cacert',
+    aliases: ['ca_cert'],
+    env: 'ETCD3_CACERT',
+    description: "CA file for verifying etcd's certificate.",
+  }),
   certFile: text({ key: 'cert', env: 'ETCD3_CERT', description: 'Client certificate, in PEM format.' }),
   keyFile: text({ key: 'key', env: 'ETCD3_KEY', description: 'Private key, if it is not in cert.' }),
   srv: text({
@@ -74,7 +80,17 @@ export interface EtcdConfig extends Omit<Values, 'host' | 'hosts' | 'port' | 'ur
   readonly endpoints: readonly string[];
 }
 
-export const ETCD = section(SETTINGS, { finish })({
+export const ETCD = section(SETTINGS, {
+  ignored: {
+    namespace: {
+      key: 'namespace',
+      env: 'ETCD3_NAMESPACE',
+      types: ['text'],
+      description: 'Not used. It is an error to set it without the top-level namespace.',
+    },
+  },
+  finish,
+})({
   key: 'etcd3',
   isRequired: true,
   effect: 'agent restart',
@@ -85,9 +101,18 @@ export const ETCD = section(SETTINGS, { finish })({
 /** Patroni's precedence: proxy or url, then hosts, then host. */
 function finish(values: Values, place: Place): EtcdConfig {
   const { host: _host, hosts: _hosts, port: _port, protocol: _protocol, url, proxy, ...rest } = values;
+  checkNamespace(place);
   if (proxy !== undefined) return { ...rest, ...fromUrl(proxy, 'proxy', place), isFixed: true };
   if (url !== undefined) return { ...rest, ...fromUrl(url, 'url', place) };
   return { ...rest, endpoints: endpointsFromHosts(values, place) };
+}
+
+/** Patroni falls back to this key, and Kornak 0.1 ignored it. Either choice could split a cluster across two prefixes. */
+function checkNamespace({ path, report }: Place): void {
+  const inner = valueAt(report.document, [...path, 'namespace']);
+  if (typeof inner !== 'string' || /^\/*service\/*$/.test(inner) || valueAt(report.document, ['namespace'])) return;
+  const remedy = 'set namespace at the top level to the prefix that this cluster has in etcd';
+  refuse(report, { path: [...path, 'namespace'], reason: 'is not supported in this section', remedy });
 }
 
 /** A URL also replaces the credentials, even if it has none. */

@@ -1,7 +1,9 @@
 import { isRecord } from '../../core/model/json-record.ts';
+import { withoutFinalBreaks } from '../../core/settings/parameter-text.ts';
 import { warn } from '../report.ts';
 import { below, kind, type Place, section, type ValuesOf } from '../settings/declaration.ts';
-import { flag, freeMap, integer, oneOf, parseMap, text } from '../settings/kinds.ts';
+import { flag, freeMap, integer, oneOf, parseAnyText, parseMap, text } from '../settings/kinds.ts';
+import { EMPTY_DOCUMENT } from '../sources/config-document.ts';
 
 const LOG_LEVELS = ['DEBUG', 'INFO', 'WARN', 'WARNING', 'ERROR', 'FATAL', 'CRITICAL'] as const;
 const DEFAULT_FORMAT = '%(asctime)s %(levelname)s: %(message)s';
@@ -15,7 +17,10 @@ const SETTINGS = {
     default: 'INFO',
     description: 'Lowest level that is logged.',
   }),
-  type: oneOf('plain', 'json')({ key: 'type', env: 'LOG_TYPE', default: 'plain', description: 'Output format.' }),
+  type: oneOf(
+    'plain',
+    'json',
+  )({ key: 'type', env: 'LOG_TYPE', default: 'plain', isLenient: true, description: 'Output format.' }),
   tracebackLevel: oneOf(
     'DEBUG',
     'ERROR',
@@ -23,6 +28,7 @@ const SETTINGS = {
     key: 'traceback_level',
     env: 'LOG_TRACEBACK_LEVEL',
     default: 'ERROR',
+    isLenient: true,
     description: 'With DEBUG, stack traces are logged only if level is DEBUG.',
   }),
   format: kind(
@@ -34,7 +40,7 @@ const SETTINGS = {
     default: DEFAULT_FORMAT,
     description: 'Line format with Python logging attributes such as %(message)s. For JSON, a list of attributes.',
   }),
-  dateFormat: text({
+  dateFormat: kind({ types: ['text'] }, (value) => withoutFinalBreaks(parseAnyText(value)))({
     key: 'dateformat',
     env: ['LOG_DATEFMT', 'LOG_DATEFORMAT'],
     description: 'Time format, as for strftime. The default is YYYY-MM-DD HH:MM:SS,mmm in local time.',
@@ -42,6 +48,7 @@ const SETTINGS = {
   staticFields: freeMap({
     key: 'static_fields',
     env: 'LOG_STATIC_FIELDS',
+    isLenient: true,
     default: {},
     description: 'Fields added to every JSON line.',
   }),
@@ -49,8 +56,9 @@ const SETTINGS = {
     key: 'max_queue_size',
     env: 'LOG_MAX_QUEUE_SIZE',
     default: 1000,
-    min: 1,
-    description: 'Maximum number of lines waiting to be written. Further lines are dropped and counted.',
+    min: 0,
+    description:
+      'Maximum number of lines waiting to be written. Further lines are dropped and counted. 0 means 100000.',
   }),
   dir: text({
     key: 'dir',
@@ -61,9 +69,9 @@ const SETTINGS = {
     key: 'file_size',
     env: 'LOG_FILE_SIZE',
     default: 25_000_000,
-    min: 1,
+    min: 0,
     unit: 'bytes',
-    description: 'Size at which the log file is rotated.',
+    description: 'Size at which the log file is rotated. 0 turns rotation off.',
   }),
   fileCount: integer({
     key: 'file_num',
@@ -77,6 +85,7 @@ const SETTINGS = {
     env: 'LOG_MODE',
     min: 0,
     max: 0o777,
+    isLenient: true,
     description: 'Permissions of the log files, such as 0644.',
   }),
   loggers: kind(
@@ -92,6 +101,7 @@ const SETTINGS = {
     key: 'deduplicate_heartbeat_logs',
     env: 'LOG_DEDUPLICATE_HEARTBEAT_LOGS',
     default: false,
+    isLenient: true,
     description: 'Skip a heartbeat line that is identical to the previous one.',
   }),
 };
@@ -110,17 +120,19 @@ export interface LogConfig extends ValuesOf<typeof SETTINGS> {
 }
 
 export const LOG = section(SETTINGS, {
-  finish: (values, place): LogConfig => ({ ...values, ...decodeFormat(values, below(place, 'format')) }),
+  finish: (values, place): LogConfig => ({
+    ...values,
+    maxQueueSize: values.maxQueueSize || 100_000,
+    fileSizeBytes: values.fileSizeBytes || Number.MAX_SAFE_INTEGER,
+    ...decodeFormat(values, below(place, 'format')),
+  }),
 })({ key: 'log', default: {}, description: "The agent's log." });
 
-export const DEFAULT_LOG = LOG.decode(
-  {},
-  { path: [], report: { document: { map: {}, places: new Map() }, findings: [] } },
-);
+export const DEFAULT_LOG = LOG.decode({}, { path: [], report: { document: EMPTY_DOCUMENT, findings: [] } });
 
 /** A text format also selects the JSON fields. A list is valid only for JSON. */
 function decodeFormat({ format, type }: ValuesOf<typeof SETTINGS>, place: Place): Pick<LogConfig, 'format' | 'fields'> {
-  if (typeof format === 'string') return { format, fields: fieldsOf(format) };
+  if (typeof format === 'string') return { format: withoutFinalBreaks(format), fields: fieldsOf(format) };
   const plain = { format: DEFAULT_FORMAT, fields: fieldsOf(DEFAULT_FORMAT) };
   if (type === 'plain' || !Array.isArray(format)) {
     const wanted = type === 'plain' ? 'must be text' : 'must be a list of attributes, or text';

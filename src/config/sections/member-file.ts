@@ -64,8 +64,8 @@ export interface LocalConfig extends Omit<Values, 'namespace' | 'restapi'> {
 
 export const MEMBER_FILE = section(SETTINGS, {
   ignored: {
-    poolSize: threadSetting('thread_pool_size', 'THREAD_POOL_SIZE'),
-    stackSize: threadSetting('thread_stack_size', 'THREAD_STACK_SIZE'),
+    poolSize: threadSetting('thread_pool_size', 'THREAD_POOL_SIZE', ['text', 'integer']),
+    stackSize: threadSetting('thread_stack_size', 'THREAD_STACK_SIZE', ['text', 'integer']),
   },
   finish: ({ namespace, restapi, ...values }): LocalConfig => ({
     ...values,

@@ -23,15 +23,19 @@ const BIN_NAMES = {
   pg_rewind: binName('pg_rewind'),
 };
 
+function callback(key: CallbackAction, description: string): LocalSetting<readonly string[] | undefined> {
+  return command({ key, isLenient: true, description });
+}
+
 const CALLBACKS = {
-  on_start: command({ key: 'on_start', description: 'Run after PostgreSQL starts.' }),
-  on_restart: command({ key: 'on_restart', description: 'Run after PostgreSQL restarts.' }),
-  on_stop: command({ key: 'on_stop', description: 'Run after PostgreSQL stops.' }),
-  on_reload: command({ key: 'on_reload', description: 'Run after PostgreSQL reloads its configuration.' }),
-  on_role_change: command({
-    key: 'on_role_change',
-    description: 'Run when this member becomes primary, replica, standby_leader or demoted.',
-  }),
+  on_start: callback('on_start', 'Run after PostgreSQL starts.'),
+  on_restart: callback('on_restart', 'Run after PostgreSQL restarts.'),
+  on_stop: callback('on_stop', 'Run after PostgreSQL stops.'),
+  on_reload: callback('on_reload', 'Run after PostgreSQL reloads its configuration.'),
+  on_role_change: callback(
+    'on_role_change',
+    'Run when this member becomes primary, replica, standby_leader or demoted.',
+  ),
 };
 
 export const PROGRAM_SETTINGS = {

@@ -1,11 +1,28 @@
 // The keys of `postgresql` that end up in PostgreSQL's configuration files.
 import { DYNAMIC_SETTINGS } from '../../core/settings/dynamic-settings.ts';
-import { parameterText } from '../../core/settings/parameter-text.ts';
+import { isParameterName, parameterText } from '../../core/settings/parameter-text.ts';
 import { isRecoveryParameter } from '../../core/settings/recovery-parameters.ts';
 import type { RoleSettings, SettingsRole } from '../../core/settings/role-settings.ts';
-import { warn } from '../report.ts';
-import { type Declared, kind, overrideOf, type Place, type ValuesOf } from '../settings/declaration.ts';
-import { freeMap, lines, parseMap, text } from '../settings/kinds.ts';
+import { tolerate, warn } from '../report.ts';
+import { type Declared, InvalidValue, kind, overrideOf, type Place, type ValuesOf } from '../settings/declaration.ts';
+import { lines, parseMap, text } from '../settings/kinds.ts';
+
+/** PostgreSQL has about 400. The limit bounds the time that checking them takes. */
+const PARAMETERS_MAX = 1000;
+
+const parameters = kind({ types: ['map'] }, (written, { path, report }) => {
+  const map = parseMap(written);
+  if (Object.keys(map).length > PARAMETERS_MAX) throw new InvalidValue(`has more than ${PARAMETERS_MAX} parameters`);
+  for (const [name, value] of Object.entries(map)) {
+    const at = [...path, name];
+    if (!isParameterName(name)) tolerate(report, { path: at, reason: 'is not a valid parameter name; ignored' });
+    else if (value === null)
+      warn(report, { path: at, reason: 'has no value; ignored', remedy: "write '' for an empty value" });
+    else if (parameterText(value) === undefined)
+      tolerate(report, { path: at, reason: 'must be a single value; ignored', remedy: "write a list as 'a, b'" });
+  }
+  return map;
+});
 
 function forRole(key: string, role: SettingsRole): Declared {
   const verb = key === 'parameters' ? 'Overrides' : 'Replaces';
@@ -15,7 +32,7 @@ function forRole(key: string, role: SettingsRole): Declared {
 
 export const SERVER_SETTINGS = {
   /** As written. `serverParameters` decides what PostgreSQL gets. */
-  parameters: freeMap({ ...overrideOf(DYNAMIC_SETTINGS.parameters), default: {}, isTried: true }),
+  parameters: parameters({ ...overrideOf(DYNAMIC_SETTINGS.parameters), default: {}, isTried: true }),
   pgHba: lines({ ...overrideOf(DYNAMIC_SETTINGS.pgHba), isTried: true }),
   pgIdent: lines({ ...overrideOf(DYNAMIC_SETTINGS.pgIdent), isTried: true }),
   customConf: text({
@@ -32,9 +49,9 @@ export const SERVER_SETTINGS = {
     isTried: true,
     description: 'Recovery settings for replicas, such as restore_command.',
   }),
-  parameters_primary: freeMap(forRole('parameters', 'primary')),
-  parameters_replica: freeMap(forRole('parameters', 'replica')),
-  parameters_standby_leader: freeMap(forRole('parameters', 'standby_leader')),
+  parameters_primary: parameters(forRole('parameters', 'primary')),
+  parameters_replica: parameters(forRole('parameters', 'replica')),
+  parameters_standby_leader: parameters(forRole('parameters', 'standby_leader')),
   pg_hba_primary: lines(forRole('pg_hba', 'primary')),
   pg_hba_replica: lines(forRole('pg_hba', 'replica')),
   pg_hba_standby_leader: lines(forRole('pg_hba', 'standby_leader')),
@@ -72,7 +89,7 @@ function parseRecoveryConf(map: unknown, { path: above, report }: Place): Readon
     if (!isRecoveryParameter(name)) warn(report, { path, reason: 'is no recovery setting; left out' });
     else if (isSetByAgent(name))
       warn(report, { path, reason: 'is set by the agent itself while it follows; left out' });
-    else if (value === undefined) warn(report, { path, reason: 'must be one line of text; left out' });
+    else if (value === undefined) warn(report, { path, reason: 'must be a single value; left out' });
     else kept.push([name.toLowerCase(), value]);
   }
   return Object.fromEntries(kept);

@@ -5,6 +5,7 @@ import { parameterText } from '../../core/settings/parameter-text.ts';
 import type { RoleSettings, SettingsRole } from '../../core/settings/role-settings.ts';
 import { settledConnectAddress } from '../decode/connect-address.ts';
 import { decodeNamedMethods } from '../decode/decode-methods.ts';
+import { tolerate } from '../report.ts';
 import {
   below,
   InvalidValue,
@@ -15,7 +16,7 @@ import {
   section,
   type ValuesOf,
 } from '../settings/declaration.ts';
-import { absolutePath, duration, flag, hostPort, parseText, text } from '../settings/kinds.ts';
+import { absolutePath, duration, flag, hostPort, parseAnyText, parseText, text } from '../settings/kinds.ts';
 import { type HostPort, hostPortText, isWildcard, type ListenAddresses, splitListen } from '../values/address.ts';
 import { PROGRAM_SETTINGS } from './postgresql-programs.ts';
 import { AUTHENTICATION, type Credentials } from './postgresql-roles.ts';
@@ -42,7 +43,7 @@ const SETTINGS = {
     isTried: true,
     description: 'Address and port at which other members and clients reach PostgreSQL.',
   }),
-  proxyAddress: hostPort()({
+  proxyAddress: hostPort(5432)({
     key: 'proxy_address',
     env: 'POSTGRESQL_PROXY_ADDRESS',
     fromEtcd: 'never',
@@ -96,6 +97,7 @@ const SETTINGS = {
   krbsrvname: text({ key: 'krbsrvname', description: 'Kerberos service name for connections to other members.' }),
   startTimeoutMs: duration({
     key: 'pg_ctl_timeout',
+    isLenient: true,
     min: 0,
     description: 'Time to wait for a replica to restart. If unset or 0, primary_start_timeout applies.',
   }),
@@ -179,11 +181,12 @@ function localHost({ usesSocket, parameters, listen: { addresses } }: Values): s
   return isLocal ? 'localhost' : (addresses[0] ?? 'localhost');
 }
 
-function parseListen(value: unknown): ListenAddresses {
-  const listen = splitListen(parseText(value));
+function parseListen(value: unknown, { path, report }: Place): ListenAddresses {
+  const listen = splitListen(parseAnyText(value));
   if (listen === undefined) throw new InvalidValue('must be addresses and a port from 1 to 65535');
-  if (listen.addresses.length > 1 && listen.addresses.includes('*')) throw new InvalidValue('* must stand alone');
-  return listen;
+  if (listen.addresses.length === 1 || !listen.addresses.includes('*')) return listen;
+  tolerate(report, { path, reason: '* must stand alone; the other addresses are ignored' });
+  return { ...listen, addresses: ['*'] };
 }
 
 function parseDataDirectory(value: unknown): string {

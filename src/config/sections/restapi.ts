@@ -2,9 +2,12 @@ import { isIP } from 'node:net';
 import { settledConnectAddress } from '../decode/connect-address.ts';
 import { refuse, warn } from '../report.ts';
 import { below, kind, type LocalInfo, type Place, section, type ValuesOf } from '../settings/declaration.ts';
-import { flag, hostPort, integer, oneOf, parseLines, parseMap, secret, text } from '../settings/kinds.ts';
+import { flag, hostPort, integer, oneOf, parseLines, parseMap, secret, text, trimmedText } from '../settings/kinds.ts';
 import { type HostPort, hostPortText } from '../values/address.ts';
 import { basicAuthentication } from './basic-authentication.ts';
+
+/** Stands for the protocol's default port until it is known whether TLS is on. */
+const NO_PORT = 0;
 
 const headers = kind({ types: ['map'] }, parseHeaders);
 
@@ -16,12 +19,12 @@ const SETTINGS = {
     example: 'listen: 0.0.0.0:8008',
     description: 'Address and port to listen on. An empty host or * means all addresses.',
   }),
-  connectAddress: hostPort()({
+  connectAddress: hostPort(NO_PORT)({
     key: 'connect_address',
     env: 'RESTAPI_CONNECT_ADDRESS',
     description: 'Address and port at which other members reach this REST API.',
   }),
-  authentication: basicAuthentication('RESTAPI', 'Credentials required for requests that change something.'),
+  ...basicAuthentication('RESTAPI', 'Credentials required for requests that change something.'),
   certFile: text({
     key: 'certfile',
     env: 'RESTAPI_CERTFILE',
@@ -34,7 +37,11 @@ const SETTINGS = {
     description: 'Passphrase of the private key.',
   }),
   caFile: text({ key: 'cafile', env: 'RESTAPI_CAFILE', description: 'CA file for verifying client certificates.' }),
-  ciphers: text({ key: 'ciphers', env: 'RESTAPI_CIPHERS', description: 'Allowed ciphers, as an OpenSSL cipher list.' }),
+  ciphers: trimmedText({
+    key: 'ciphers',
+    env: 'RESTAPI_CIPHERS',
+    description: 'Allowed ciphers, as an OpenSSL cipher list.',
+  }),
   verifyClient: oneOf(
     'none',
     'optional',
@@ -75,6 +82,7 @@ const SETTINGS = {
     env: 'RESTAPI_REQUEST_QUEUE_SIZE',
     min: 0,
     max: 4096,
+    isLenient: true,
     description: 'Maximum number of connections waiting to be accepted.',
   }),
   serverTokens: oneOf(
@@ -85,6 +93,7 @@ const SETTINGS = {
     key: 'server_tokens',
     env: 'RESTAPI_SERVER_TOKENS',
     default: 'original',
+    isLenient: true,
     description: 'Detail in the Server header: minimal gives the name and version, productonly only the name.',
   }),
 };
@@ -97,7 +106,7 @@ export interface RestapiTls extends Pick<Values, TlsField> {
   readonly certFile: string;
 }
 
-export interface RestapiConfig extends Omit<Values, TlsField | 'httpsHeaders'> {
+export interface RestapiConfig extends Omit<Values, TlsField | 'httpsHeaders' | 'auth'> {
   readonly connectAddress: HostPort;
   /** `http(s)://…/patroni`, as published to the other members. */
   readonly apiUrl: string;
@@ -106,12 +115,12 @@ export interface RestapiConfig extends Omit<Values, TlsField | 'httpsHeaders'> {
 }
 
 /** Patroni's thread settings, which have no meaning here. */
-export function threadSetting(key: string, env: string): LocalInfo {
-  return { key, env, types: ['integer'], description: 'Accepted and ignored: Kornak has no thread pool.' };
+export function threadSetting(key: string, env: string, types: LocalInfo['types']): LocalInfo {
+  return { key, env, types, description: 'Accepted and ignored: Kornak has no thread pool.' };
 }
 
 export const RESTAPI = section(SETTINGS, {
-  ignored: { poolSize: threadSetting('thread_pool_size', 'RESTAPI_THREAD_POOL_SIZE') },
+  ignored: { poolSize: threadSetting('thread_pool_size', 'RESTAPI_THREAD_POOL_SIZE', ['integer']) },
   // `ctl` inherits the CA file even if this member does not serve HTTPS.
   finish: (values, place) => ({ config: finish(values, place), caFile: values.caFile }),
 })({
@@ -121,18 +130,30 @@ export const RESTAPI = section(SETTINGS, {
   description: "This member's REST API.",
 });
 
+/** The part of `restapi` that `ctl` inherits. kornakctl reads nothing else from it, so it needs no `listen`. */
+export const RESTAPI_FOR_CLIENTS = section(
+  { authentication: SETTINGS.authentication, auth: SETTINGS.auth, caFile: SETTINGS.caFile },
+  { finish: ({ authentication, auth, caFile }) => ({ authentication: authentication ?? auth, caFile }) },
+)({ key: RESTAPI.key, default: {}, description: RESTAPI.description });
+
 function finish(values: Values, place: Place): RestapiConfig {
-  const { certFile, keyFile, keyPassword, caFile, ciphers, verifyClient, httpsHeaders, ...rest } = values;
-  const connectAddress = settledConnectAddress(rest.connectAddress, rest.listen, below(place, 'connect_address'));
+  const { certFile, keyFile, keyPassword, caFile, ciphers, verifyClient, httpsHeaders, auth, ...rest } = values;
+  const given = withDefaultPort(rest.connectAddress, certFile === undefined ? 80 : 443);
+  const connectAddress = settledConnectAddress(given, rest.listen, below(place, 'connect_address'));
   const tls = certFile === undefined ? undefined : { certFile, keyFile, keyPassword, caFile, ciphers, verifyClient };
   checkVerification(values, place);
   return {
     ...rest,
+    authentication: rest.authentication ?? auth,
     connectAddress,
     apiUrl: `${tls === undefined ? 'http' : 'https'}://${hostPortText(connectAddress)}/patroni`,
     tls,
     extraHeaders: { ...rest.extraHeaders, ...(tls && httpsHeaders) },
   };
+}
+
+function withDefaultPort(address: HostPort | undefined, port: number): HostPort | undefined {
+  return address?.port === NO_PORT ? { ...address, port } : address;
 }
 
 function checkVerification({ verifyClient, certFile, caFile }: Values, { path, report }: Place): void {
@@ -165,12 +186,24 @@ function headerProblem(name: string, value: unknown): string | undefined {
 
 /** If every entry is invalid, the list is empty and allows nobody. */
 function parseAllowlist(value: unknown, place: Place): readonly string[] | undefined {
-  return parseLines(value, place)?.filter((entry, index) => {
-    if (isHostOrNetwork(entry.trim())) return true;
-    const reason = 'is no host, address or network such as 10.0.0.0/24; left out';
-    warn(place.report, { path: [...place.path, String(index)], reason });
-    return false;
-  });
+  return parseLines(value, place)
+    ?.map((entry) => entry.trim())
+    .map(withPrefixLength)
+    .filter((entry, index) => {
+      if (isHostOrNetwork(entry)) return true;
+      const reason = 'is no host, address or network such as 10.0.0.0/24; left out';
+      warn(place.report, { path: [...place.path, String(index)], reason });
+      return false;
+    });
+}
+
+/** Patroni also accepts an IPv4 netmask: 10.0.0.0/255.255.255.0. */
+function withPrefixLength(entry: string): string {
+  const [address = '', mask = '', ...rest] = entry.split('/');
+  if (isIP(address) !== 4 || isIP(mask) !== 4 || rest.length > 0) return entry;
+  const bits = mask.split('.').map((octet) => Number(octet).toString(2).padStart(8, '0'));
+  const ones = /^(1*)0*$/.exec(bits.join(''))?.[1];
+  return ones === undefined ? entry : `${address}/${ones.length}`;
 }
 
 function isHostOrNetwork(entry: string): boolean {

@@ -26,6 +26,7 @@ const SETTINGS = {
   )({
     key: 'driver',
     default: 'default',
+    isLenient: true,
     description: 'With testing, device is a file or FIFO that receives the watchdog commands as text.',
   }),
 };
@@ -48,7 +49,7 @@ const MODES = new Map<string, WatchdogMode>([
 
 function parseMode(value: unknown, { path, report }: Place): WatchdogMode {
   // YAML reads an unquoted off as false.
-  const mode = value === false ? 'off' : MODES.get(typeof value === 'string' ? value.toLowerCase() : '');
+  const mode = value === false ? 'off' : MODES.get(typeof value === 'string' ? value.trim().toLowerCase() : '');
   if (mode === undefined) warn(report, { path, reason: 'must be off, automatic or required; off is used' });
   return mode ?? 'off';
 }

@@ -1,8 +1,9 @@
 // How a setting of a member's file is declared. The declarations themselves are in ../sections.
 import { isRecord } from '../../core/model/json-record.ts';
 import type { SettingInfo } from '../../core/settings/declaration.ts';
+import { isSecretPath } from '../../core/settings/mask.ts';
 import type { Path } from '../finding.ts';
-import { refuse, type Report } from '../report.ts';
+import { refuse, type Report, tolerate, warn } from '../report.ts';
 
 /** When a change to a setting takes effect. */
 export type Effect = 'reload' | 'PostgreSQL restart' | 'agent restart' | 'new cluster';
@@ -13,6 +14,8 @@ export interface LocalInfo extends SettingInfo {
   /** Inherited from the section. The default is `reload`. */
   readonly effect?: Effect;
   readonly isRequired?: true;
+  /** As in Patroni, an invalid value does not stop the agent, and the default is used. Never for a security setting. */
+  readonly isLenient?: true;
   /** Shown as the hint when the value is missing or invalid. */
   readonly example?: string;
   /** For keys of `postgresql`. never: /config cannot set it. unprivileged: it cannot if the agent runs as root. */
@@ -57,16 +60,22 @@ type Parser<Value> = (value: unknown, place: Place, info: LocalInfo) => Value;
 export function kind<Value>(shape: Pick<LocalInfo, 'types' | 'unit' | 'choices'>, parse: Parser<Value>): Kind<Value> {
   const declare = (declared: Declared): LocalSetting<Value | undefined> => {
     const info = { ...shape, ...declared };
+    const parseOrSkip = (value: unknown, place: Place): Value | undefined => {
+      if (value === undefined && info.isRequired) throw new InvalidValue('is required');
+      return value === undefined ? undefined : parse(value, place, info);
+    };
     const decode = (written: unknown, place: Place): Value | undefined => {
-      const value = isUnset(written, info) ? info.default : written;
+      const isSet = !isUnset(written, info);
+      if (!isSet && written === false && info.types.includes('text'))
+        warn(place.report, { path: place.path, reason: 'counts as not set', remedy: 'put it in quotes if it is text' });
       try {
-        if (value === undefined && info.isRequired) throw new InvalidValue('is required');
-        return value === undefined ? undefined : parse(value, place, info);
+        return parseOrSkip(isSet ? written : info.default, place);
       } catch (thrown) {
         if (!(thrown instanceof InvalidValue)) throw thrown;
         const hint = info.example === undefined ? {} : { remedy: `for example ${info.example}` };
-        refuse(place.report, { path: place.path, reason: thrown.message, ...hint });
-        return undefined;
+        const reason = info.isLenient ? `${thrown.message}; ignored` : thrown.message;
+        (info.isLenient ? tolerate : refuse)(place.report, { path: place.path, reason, ...hint });
+        return info.isLenient && parseOrSkip(info.default, place);
       }
     };
     return { ...info, decode };
@@ -74,8 +83,13 @@ export function kind<Value>(shape: Pick<LocalInfo, 'types' | 'unit' | 'choices'>
   return declare as Kind<Value>;
 }
 
-function isUnset(value: unknown, { types, isRequired }: LocalInfo): boolean {
-  return value === undefined || value === null || (value === '' && types.includes('text') && !isRequired);
+/** Templates write "nothing" in many ways, and Patroni accepts them. For credentials, only empty text counts. */
+function isUnset(value: unknown, { key, types, isRequired }: LocalInfo): boolean {
+  if (value === undefined || value === null) return true;
+  if (isRequired) return false;
+  if (value === '' || isSecretPath([key])) return value === '';
+  if (value === false) return !types.includes('boolean');
+  return typeof value === 'object' && Object.keys(value).length === 0 && !(isRecord(value) && types.includes('map'));
 }
 
 export function below({ path, report }: Place, ...keys: readonly string[]): Place {

@@ -4,31 +4,62 @@ import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { durationMsFromText, integerFromText } from '../../core/settings/quantity.ts';
-import { refuse } from '../report.ts';
+import { refuse, warn } from '../report.ts';
 import { type HostPort, splitHostPort } from '../values/address.ts';
-import { shellWords } from '../values/shell-words.ts';
+import { commandWords } from '../values/shell-words.ts';
 import { InvalidValue, type Kind, kind, type Place } from './declaration.ts';
 
 /** YAML changes some unquoted values: 0123 becomes 83. So a number or boolean is not accepted as text. */
-export function parseText(value: unknown): string {
+export function parseAnyText(value: unknown): string {
   if (typeof value === 'number' || typeof value === 'boolean') throw new InvalidValue('must be text; put it in quotes');
   if (typeof value !== 'string') throw new InvalidValue('must be text');
-  if (value === '') throw new InvalidValue('must not be empty');
   if (value.startsWith('#FIXME')) throw new InvalidValue('is still to be filled in');
+  if (value.includes('\uFFFD')) throw new InvalidValue('is not valid UTF-8');
   return value;
+}
+
+/** A password or an HTTP user name. Patroni uses a number as YAML read it, so that is what an existing cluster has. */
+export function parseCredential(value: unknown, { path, report }: Place): string {
+  if (typeof value !== 'number') return parseAnyText(value);
+  const reason = 'was read as a number, which can change it (0123 becomes 83)';
+  warn(report, { path, reason, remedy: 'put it in quotes' });
+  return String(value);
+}
+
+function singleLine(line: string): string {
+  if (/[\r\n]/.test(line))
+    throw new InvalidValue('must not contain a line break; a YAML block ends with one unless it starts with >- or |-');
+  return line;
+}
+
+/** A name or a path, which may appear in etcd keys, connection strings and output. */
+export function parseText(value: unknown): string {
+  const line = singleLine(parseAnyText(value));
+  if (line === '') throw new InvalidValue('must not be empty');
+  if (/\p{Cc}/u.test(line)) throw new InvalidValue('must not contain a tab or another control character');
+  return line;
 }
 
 export const text = kind({ types: ['text'] }, parseText);
 
-export const secret = kind({ types: ['text'] }, (value) => new Redacted(parseText(value)));
+/** Text in which whitespace at the ends has no meaning. */
+export const trimmedText = kind({ types: ['text'] }, (value) => parseText(parseAnyText(value).trim()));
+
+export const secret = kind({ types: ['text'] }, (value, place) => new Redacted(parseCredential(value, place)));
+
+/** A secret that goes into the pgpass file or a connection string. */
+export const oneLineSecret = kind(
+  { types: ['text'] },
+  (value, place) => new Redacted(singleLine(parseCredential(value, place))),
+);
 
 /** Made absolute, because the agent and PostgreSQL have different working directories. */
 export const absolutePath = kind({ types: ['text'] }, (value) => resolve(parseText(value)));
 
 /** A program and its arguments, split like shell words. It runs without a shell. */
 export const command = kind({ types: ['text'] }, (value) => {
-  const words = shellWords(parseText(value));
-  if (words === undefined) throw new InvalidValue('has a quote that is not closed');
+  const words = commandWords(parseAnyText(value));
+  if (typeof words === 'string') throw new InvalidValue(words);
   return words.length === 0 ? undefined : words;
 });
 
@@ -56,7 +87,9 @@ export const duration = kind({ types: ['duration'], unit: 's' }, (value, _, { mi
 /** One of a few words, in any letter case. */
 export function oneOf<const Word extends string>(...choices: readonly Word[]): Kind<Word> {
   return kind({ types: ['text'], choices }, (value) => {
-    const found = choices.find((word) => typeof value === 'string' && word.toLowerCase() === value.toLowerCase());
+    const found = choices.find(
+      (word) => typeof value === 'string' && word.toLowerCase() === value.trim().toLowerCase(),
+    );
     if (found !== undefined) return found;
     throw new InvalidValue(`must be ${choices.slice(0, -1).join(', ')} or ${choices.at(-1) ?? ''}`);
   });
@@ -65,7 +98,7 @@ export function oneOf<const Word extends string>(...choices: readonly Word[]): K
 /** `host:port`. The port is required unless there is a default. */
 export function hostPort(defaultPort?: number): Kind<HostPort> {
   return kind({ types: ['text'] }, (value) => {
-    const address = splitHostPort(parseText(value), defaultPort);
+    const address = splitHostPort(parseAnyText(value), defaultPort);
     if (address === undefined) throw new InvalidValue('must be host:port, the port 1 to 65535');
     return address;
   });
@@ -74,11 +107,12 @@ export function hostPort(defaultPort?: number): Kind<HostPort> {
 /** An empty list counts as unset. */
 export function parseLines(value: unknown, { path, report }: Place): readonly string[] | undefined {
   if (!Array.isArray(value)) throw new InvalidValue('must be a list of lines');
-  const valid = value.filter((line: unknown, index): line is string => {
-    if (typeof line !== 'string') refuse(report, { path: [...path, String(index)], reason: 'must be a line of text' });
-    return typeof line === 'string';
-  });
-  return valid.length === 0 ? undefined : valid;
+  const invalid = value.findIndex((line: unknown) => typeof line !== 'string');
+  if (invalid >= 0) {
+    const remedy = 'put it in quotes if it contains ": " or starts with #';
+    refuse(report, { path: [...path, String(invalid)], reason: 'must be a line of text', remedy });
+  }
+  return invalid >= 0 || value.length === 0 ? undefined : (value as readonly string[]);
 }
 
 export const lines = kind({ types: ['lines'] }, parseLines);

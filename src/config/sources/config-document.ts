@@ -1,12 +1,18 @@
 import { isRecord } from '../../core/model/json-record.ts';
+import { mergePatch } from '../../core/settings/merge-patch.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
-import { type Finding, finding, type FindingDetails, type Location, type Path } from '../finding.ts';
-import { pathKey } from '../yaml/yaml-places.ts';
+import { type Finding, finding, type FindingDetails, type Location, type Path, pathKey } from '../finding.ts';
 
 /** The configuration as written, from all files and the environment together, with the place of each value. */
 export interface ConfigDocument {
   readonly map: SettingMap;
   readonly places: ReadonlyMap<string, Location>;
+}
+
+export const EMPTY_DOCUMENT: ConfigDocument = { map: {}, places: new Map() };
+
+export function overlay(below: ConfigDocument, above: ConfigDocument): ConfigDocument {
+  return { map: mergePatch(below.map, above.map).value, places: new Map([...below.places, ...above.places]) };
 }
 
 /** The place of the value, or of the nearest map around it. */

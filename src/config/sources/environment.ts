@@ -1,11 +1,11 @@
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import type { ConfigDocument } from './config-document.ts';
 import { VARIABLES, variableNamed } from './environment-variables.ts';
-import { type Finding, finding, type Location, type Path } from '../finding.ts';
+import { type Finding, finding, type Location, type Path, pathKey } from '../finding.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
+import { looksLikeSecurity, UNKNOWN_SECURITY_KEY } from '../review/security-keys.ts';
 import { variableValue } from './variable-value.ts';
 import { readYaml } from '../yaml/yaml-file.ts';
-import { pathKey } from '../yaml/yaml-places.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -25,15 +25,29 @@ export function configFromEnvironment(env: Environment): EnvironmentConfig {
   const places = new Map<string, Location>();
   const map: Record<string, unknown> = {};
   const unknown: string[] = [];
+  const findings: Finding[] = [];
   for (const { variable, suffix, text } of PREFIXES.flatMap((prefix) => given(env, prefix))) {
     const known = variableNamed(suffix);
-    if (known === undefined) unknown.push(variable);
-    else {
-      setAt(map, known.path, variableValue(text, known.kind));
-      places.set(pathKey(known.path), { kind: 'variable', variable });
+    if (known === undefined) {
+      unknown.push(variable);
+      continue;
     }
+    const value = variableValue(text, known.kind);
+    const location: Location = { kind: 'variable', variable };
+    if (known.kind === 'number' && typeof value !== 'number') {
+      // As in Patroni. A Kubernetes service named patroni-etcd3 sets PATRONI_ETCD3_PORT to a URL.
+      findings.push(
+        finding({ path: known.path, value, reason: 'is not a number; ignored', location, severity: 'warning' }),
+      );
+      continue;
+    }
+    setAt(map, known.path, value);
+    places.set(pathKey(known.path), location);
   }
-  return { document: { map, places }, findings: unknown.length === 0 ? [] : [notActedOn(unknown)] };
+  for (const variable of unknown.filter((name) => looksLikeSecurity(name)))
+    findings.push(finding({ path: [variable], reason: UNKNOWN_SECURITY_KEY, severity: 'warning' }));
+  if (unknown.length > 0) findings.push(notActedOn(unknown));
+  return { document: { map, places }, findings };
 }
 
 interface Given {

@@ -9,8 +9,10 @@ export function withoutOlderForms(map: SettingMap): SettingMap {
   const { name, scope: _, pg_rewind: rewind, ...rest } = section;
   const named = name === undefined ? map : { name, ...map };
   const { superuser, replication, ...others } = rest;
-  if (rest['authentication'] !== undefined || (superuser ?? replication) === undefined)
-    return { ...named, postgresql: rest };
+  const { authentication } = rest;
+  if (isRecord(authentication) && rewind !== undefined)
+    return { ...named, postgresql: { ...rest, authentication: { superuser: rewind, ...authentication } } };
+  if (authentication !== undefined || (superuser ?? replication) === undefined) return { ...named, postgresql: rest };
   const moved = {
     authentication: { superuser: superuser ?? rewind, replication },
     use_pg_rewind: rewind !== undefined,

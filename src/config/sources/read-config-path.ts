@@ -1,7 +1,10 @@
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { lstat, readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { finding } from '../finding.ts';
-import { LENGTH_MAX, readYaml, type YamlFile } from '../yaml/yaml-file.ts';
+import { decodeText } from '../yaml/decode-text.ts';
+import { LENGTH_MAX, TOO_LARGE } from '../yaml/limits.ts';
+import { readYaml, type YamlFile } from '../yaml/yaml-file.ts';
 
 /** A file, or the `.yml` and `.yaml` files of a directory in the order of their names. What cannot be read is an error in its place. */
 export async function readConfigPath(path: string): Promise<readonly YamlFile[]> {
@@ -9,12 +12,19 @@ export async function readConfigPath(path: string): Promise<readonly YamlFile[]>
   if (file !== 'directory') return [file];
   try {
     const names = (await readdir(path)).filter((name) => /\.ya?ml$/.test(name)).toSorted();
-    const files = await Promise.all(names.map((name) => readOne(join(path, name))));
+    const files = await Promise.all(names.map((name) => readEntry(join(path, name))));
     const read = files.filter((found) => found !== 'directory');
     return read.length === 0 ? [refused(path, 'is a directory without a .yml or .yaml file')] : read;
   } catch (thrown) {
     return [refused(path, reasonFor(thrown))];
   }
+}
+
+/** As in Patroni, an entry that is not a file is skipped. Editors leave broken symbolic links as lock files. */
+async function readEntry(path: string): Promise<YamlFile | 'directory'> {
+  if (existsSync(path)) return readOne(path);
+  const skipped = finding({ path: [path], reason: 'is a broken symbolic link; ignored', severity: 'warning' });
+  return (await lstat(path)).isSymbolicLink() ? { map: {}, places: new Map(), findings: [skipped] } : readOne(path);
 }
 
 async function readOne(path: string): Promise<YamlFile | 'directory'> {
@@ -23,8 +33,8 @@ async function readOne(path: string): Promise<YamlFile | 'directory'> {
     if (state.isDirectory()) return 'directory';
     if (!state.isFile()) return refused(path, 'is neither a file nor a directory');
     // It would be read as a whole, whatever its size.
-    if (state.size > LENGTH_MAX) return refused(path, 'is larger than 1 MiB');
-    return readYaml(await readFile(path, 'utf8'), path);
+    if (state.size > LENGTH_MAX) return refused(path, TOO_LARGE);
+    return readYaml(decodeText(await readFile(path)), path);
   } catch (thrown) {
     return refused(path, reasonFor(thrown));
   }

@@ -1,9 +1,8 @@
-import { parse } from 'yaml';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { integerFromText } from '../../core/settings/quantity.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import type { VariableKind } from './environment-variables.ts';
-import { YAML_DIALECT } from '../yaml/yaml-dialect.ts';
+import { readYaml } from '../yaml/yaml-file.ts';
 
 /**
  * What the text of a variable stands for: `a, b` is a list and `a: 1, b: 2` a map, each with or without its brackets. Text that
@@ -29,9 +28,5 @@ function listFrom(text: string): unknown {
 }
 
 function yamlValue(text: string): unknown {
-  try {
-    return parse(text, YAML_DIALECT);
-  } catch {
-    return undefined;
-  }
+  return readYaml(`value:\n${text.replaceAll(/^/gm, ' ')}`, 'variable').map?.['value'];
 }

@@ -47,7 +47,7 @@ export function withShared(document: ConfigDocument, section: SettingMap, isRoot
   // A key that the schema refuses hides what decoders have against others, so each round leaves some out.
   for (let keys = offered.filter((key) => !barred.includes(key)); ;) {
     const { config, taken, findings } = decoded(keys);
-    const ofShared = findings.filter(({ path }) => keys.some((key) => isBelow(path, key)));
+    const ofShared = findings.filter(({ path }) => keysAbove(path).some((key) => Object.hasOwn(taken, key)));
     const errors = ofShared.filter(({ severity }) => severity === 'error');
     if (errors.length === 0)
       return {
@@ -56,10 +56,13 @@ export function withShared(document: ConfigDocument, section: SettingMap, isRoot
         warnings: [...warnings, ...ofShared.map(formatFinding)],
       };
     warnings.push(...errors.map((found) => `${formatFinding(found)}; ignored`));
-    keys = keys.filter((key) => !errors.some(({ path }) => isBelow(path, key)));
+    const invalid = new Set(errors.flatMap(({ path }) => keysAbove(path)));
+    keys = keys.filter((key) => !invalid.has(key));
   }
 }
 
-function isBelow(path: string, key: string): boolean {
-  return `${path}.`.startsWith(`postgresql.${key}.`);
+/** The keys of `postgresql` that a dotted path may lie below. There can be several, because a key may contain dots. */
+function keysAbove(path: string): readonly string[] {
+  const [section, ...parts] = path.split('.');
+  return section === 'postgresql' ? parts.map((_, index) => parts.slice(0, index + 1).join('.')) : [];
 }

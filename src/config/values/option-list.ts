@@ -1,4 +1,5 @@
 import { isRecord } from '../../core/model/json-record.ts';
+import { withoutFinalBreaks } from '../../core/settings/parameter-text.ts';
 
 /** Options for one of PostgreSQL's programs as the configuration lists them, turned into arguments. */
 interface OptionList {
@@ -15,10 +16,8 @@ const NAME = /^[A-Za-z][A-Za-z0-9-]*$/;
  */
 export function readOptionList(options: unknown, forbidden: readonly string[]): OptionList {
   const problems: string[] = [];
-  const list = Array.isArray(options) ? options.map((item: unknown) => item) : isRecord(options) ? [options] : [];
-  if (list.length === 0 && options !== undefined && options !== null && !Array.isArray(options)) {
-    problems.push('must be a list of options, or a map');
-  }
+  const list: readonly unknown[] = Array.isArray(options) ? options : isRecord(options) ? [options] : [];
+  if (typeof options !== 'object' && options !== undefined) problems.push('must be a list of options, or a map');
   const read = list.flatMap((item) => readItem(item, problems));
   const [refused, accepted] = [read.filter(isForbidden), read.filter((option) => !isForbidden(option))];
   problems.push(...refused.map(({ name }) => `option ${name} is set by the agent itself`));
@@ -39,8 +38,8 @@ function argumentFor({ name, value }: Option): string {
 }
 
 function readItem(item: unknown, problems: string[]): readonly Option[] {
-  const pairs = isRecord(item) ? Object.entries(item) : typeof item === 'string' ? [splitPair(item)] : [];
-  if (pairs.length === 0) problems.push('each option must be text, or a map of one key');
+  const pairs = isRecord(item) ? Object.entries(item) : typeof item === 'string' ? [splitPair(item.trim())] : [];
+  if (!isRecord(item) && pairs.length === 0) problems.push('each option must be text, or a map of one key');
   return pairs.flatMap(([name, value]) => readPair(name, value, problems));
 }
 
@@ -56,7 +55,8 @@ function readPair(name: string, value: unknown, problems: string[]): readonly Op
   }
   if (value === false || value === null) return [];
   if (value === true) return [{ name, value: undefined }];
-  if (typeof value === 'string' || typeof value === 'number') return [{ name, value: unquoted(String(value)) }];
+  if (typeof value === 'string' || typeof value === 'number')
+    return [{ name, value: unquoted(withoutFinalBreaks(String(value))) }];
   problems.push(`option ${name} must have text for a value`);
   return [];
 }

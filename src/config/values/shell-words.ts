@@ -1,6 +1,9 @@
 const WORD_PART = /\s+|'([^']*)'|"((?:[^"\\]|\\[\s\S])*)"|\\([\s\S])|([^\s'"\\]+)/gy;
 
-/** Splits a command as a POSIX shell splits words, with its quotes and backslashes; nothing is expanded. undefined: a quote is open. */
+/**
+ * Splits a command into words as Patroni does, with shell quotes and backslashes. Nothing is expanded, so `\$` in double quotes keeps
+ * its backslash. A backslash at the end of a line continues the line. undefined: a quote is not closed.
+ */
 export function shellWords(text: string): readonly string[] | undefined {
   const words: string[] = [];
   let word: string | undefined;
@@ -8,7 +11,8 @@ export function shellWords(text: string): readonly string[] | undefined {
   for (const match of text.matchAll(WORD_PART)) {
     const [whole, single, double, escaped, plain] = match;
     end = match.index + whole.length;
-    const part = single ?? double?.replaceAll(/\\([$`"\\\n])/g, '$1') ?? escaped ?? plain;
+    if (escaped === '\n') continue;
+    const part = single ?? double?.replaceAll(/\\(["\\])/g, '$1') ?? escaped ?? plain;
     if (part !== undefined) word = (word ?? '') + part;
     else if (word !== undefined) {
       words.push(word);
@@ -17,4 +21,12 @@ export function shellWords(text: string): readonly string[] | undefined {
   }
   if (end !== text.length) return undefined;
   return word === undefined ? words : [...words, word];
+}
+
+const COMMAND_LENGTH_MAX = 16_384;
+
+/** The words of a configured command, or the reason why it is invalid. */
+export function commandWords(text: string): readonly string[] | string {
+  if (text.length > COMMAND_LENGTH_MAX) return `is longer than ${COMMAND_LENGTH_MAX} characters; put it in a script`;
+  return shellWords(text) ?? 'has a quote that is not closed';
 }

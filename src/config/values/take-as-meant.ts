@@ -1,7 +1,6 @@
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { type ConfigDocument, findingAt, mapAt } from '../sources/config-document.ts';
-import type { Finding, Location } from '../finding.ts';
-import { pathKey } from '../yaml/yaml-places.ts';
+import { type Finding, type Location, pathKey } from '../finding.ts';
 
 /** Keys that Patroni ignores but whose meaning is plain: the name of the file instead of the key. */
 const MEANT: Readonly<Record<string, string>> = { 'pg_hba.conf': 'pg_hba', 'pg_ident.conf': 'pg_ident' };

@@ -28,9 +28,10 @@ function narrowed(tags: Tags): Tags {
 /** `prettyErrors` would quote the source, and with it perhaps a password. */
 export const YAML_DIALECT: ParseOptions & DocumentOptions & SchemaOptions = {
   version: '1.1',
+  // Also for a file that starts with %YAML 1.2, as in Patroni.
+  schema: 'yaml-1.1',
   uniqueKeys: false,
   prettyErrors: false,
-  // `silent` would take the first of several documents for the whole.
   logLevel: 'error',
   customTags: narrowed,
 };

@@ -1,65 +1,54 @@
-import { type Document, LineCounter, parseDocument } from 'yaml';
+import { LineCounter } from 'yaml';
 import { isRecord } from '../../core/model/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
-import { type Finding, finding, type Location, type Path } from '../finding.ts';
-import { YAML_DIALECT } from './yaml-dialect.ts';
-import { yamlPlaces } from './yaml-places.ts';
-import { yamlTrouble } from './yaml-trouble.ts';
+import { type Finding, finding, type Location } from '../finding.ts';
+import { indentContinuations } from './indent-continuations.ts';
+import { exceededLimit, LENGTH_MAX, TOO_LARGE } from './limits.ts';
+import { parseSyntax } from './yaml-syntax.ts';
+import { NOT_CLOSED, UnusableYaml } from './yaml-trouble.ts';
+import { YamlValues } from './yaml-values.ts';
 
-/** A YAML mapping with the place of each of its values. */
+/** A YAML mapping with the position of each of its values. */
 export interface YamlFile {
-  /** undefined where the text cannot be used; `findings` then say why. */
+  /** undefined: the text is unusable, and `findings` says why. */
   readonly map: SettingMap | undefined;
   /** By `pathKey`. */
   readonly places: ReadonlyMap<string, Location>;
   readonly findings: readonly Finding[];
 }
 
-/** Files larger than this are no configuration. */
-export const LENGTH_MAX = 1024 * 1024;
-
-interface Refused {
-  readonly reason: string;
-  readonly remedy?: string;
-  readonly path?: Path;
-  readonly offset?: number | undefined;
+/** Accepts any line ends and a byte order mark. Findings never quote the text, which may contain passwords. */
+export function readYaml(written: string, file: string): YamlFile {
+  const text = written.replace(/^\uFEFF+/, '').replaceAll(/\r{1,2}\n|\r/g, '\n');
+  const strict = readText(text, file);
+  const indented = strict.findings[0]?.reason.endsWith(NOT_CLOSED.reason) ? indentContinuations(text) : text;
+  const lenient = indented === text ? strict : readText(indented, file);
+  return lenient.map === undefined ? strict : lenient;
 }
 
-/** Never throws, and quotes nothing of the text. */
-export function readYaml(text: string, file: string): YamlFile {
-  const counter = new LineCounter();
-  const placeAt = (offset: number): Location => {
-    const { line, col } = counter.linePos(offset);
+function readText(text: string, file: string): YamlFile {
+  const lines = new LineCounter();
+  const locate = (offset: number): Location => {
+    const { line, col } = lines.linePos(offset);
     return { kind: 'file', file, line: Math.max(line, 1), column: Math.max(col, 1) };
   };
-  const refused = ({ offset = 0, path = [], ...said }: Refused): YamlFile => ({
-    map: undefined,
-    places: new Map(),
-    findings: [finding({ path, ...said, location: placeAt(offset), severity: 'error' })],
-  });
-  if (text.length > LENGTH_MAX) return refused({ reason: 'is larger than 1 MiB' });
   try {
-    const document = parseDocument(text, { ...YAML_DIALECT, lineCounter: counter });
-    const error = firstError(document);
-    if (error !== undefined) return refused(error);
-    const { places, findings, unusable } = yamlPlaces(document, placeAt);
-    if (unusable !== undefined) return refused({ ...unusable, ...notYaml(unusable.code, '') });
-    const map: unknown = document.toJS();
-    if (map === null || map === undefined) return refused({ reason: 'is empty' });
-    return isRecord(map) ? { map, places, findings } : refused({ reason: 'must be a map of keys and values' });
-  } catch {
-    // The library throws for anchors that would expand without end.
-    return refused({ reason: 'is not valid YAML: its anchors stand for too much' });
+    if (text.length > LENGTH_MAX) throw new UnusableYaml({ reason: TOO_LARGE });
+    const values = new YamlValues(text, locate);
+    const map = asMap(values.convert(parseSyntax(text, lines), []));
+    return { map, places: values.places, findings: values.warnings };
+  } catch (thrown) {
+    if (!(thrown instanceof UnusableYaml)) throw thrown;
+    const { trouble, offset, path } = thrown;
+    const refusal = finding({ ...trouble, path, location: locate(offset), severity: 'error' });
+    return { map: undefined, places: new Map(), findings: [refusal] };
   }
 }
 
-/** A tag that nobody resolves is only a warning to the library; its value would be taken for what the tag stands for. */
-function firstError({ errors, warnings }: Document.Parsed): Refused | undefined {
-  const error = errors[0] ?? warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED');
-  return error === undefined ? undefined : { ...notYaml(error.code, error.message), offset: error.pos[0] };
-}
-
-function notYaml(code: string, message: string): Refused {
-  const { reason, ...rest } = yamlTrouble({ code, message });
-  return { reason: `is not valid YAML: ${reason}`, ...rest };
+function asMap(value: unknown): SettingMap {
+  if (value === null) throw new UnusableYaml({ reason: 'is empty' });
+  if (!isRecord(value)) throw new UnusableYaml({ reason: 'must be a map of keys and values' });
+  const reason = exceededLimit(value);
+  if (reason !== undefined) throw new UnusableYaml({ reason });
+  return value;
 }

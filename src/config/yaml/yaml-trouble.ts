@@ -1,16 +1,27 @@
-/** What is wrong with a text that is no YAML, and what to write instead. */
+import type { Path } from '../finding.ts';
+
+/** What is wrong with a YAML text, and how to fix it. */
 export interface YamlTrouble {
   readonly reason: string;
   readonly remedy?: string;
 }
 
-interface LibraryError {
-  readonly code: string;
-  readonly message: string;
+/** Thrown while a text is read, and turned into a finding by `readYaml`. */
+export class UnusableYaml extends Error {
+  readonly trouble: YamlTrouble;
+  readonly offset: number;
+  readonly path: Path;
+
+  constructor(trouble: YamlTrouble, offset = 0, path: Path = []) {
+    super(trouble.reason);
+    this.trouble = trouble;
+    this.offset = offset;
+    this.path = path;
+  }
 }
 
 const QUOTE = 'put the whole value in quotes';
-const NOT_CLOSED: YamlTrouble = { reason: 'a quote, bracket or brace is not closed' };
+export const NOT_CLOSED: YamlTrouble = { reason: 'a quote, bracket or brace is not closed' };
 const NO_COLON: YamlTrouble = { reason: 'a colon with a space after it is missing', remedy: 'write key: value' };
 
 const TROUBLES: Readonly<Record<string, YamlTrouble>> = {
@@ -34,12 +45,14 @@ const TROUBLES: Readonly<Record<string, YamlTrouble>> = {
     remedy: `${QUOTE}, or fill in what the name stands for`,
   },
   BAD_ALIAS: { reason: 'a value begins with *, which stands for an anchor that is not there', remedy: QUOTE },
-  TOO_DEEP: { reason: 'it is nested more than 64 deep' },
+  CODE_FENCE: { reason: 'the line is a Markdown code fence', remedy: 'remove the lines that start with ```' },
+  CIRCULAR_ALIAS: { reason: 'an alias refers to the value that contains it' },
+  BAD_MERGE: { reason: '<< must be followed by a map, or a list of maps' },
   TEMPLATE: { reason: 'a key is a map or a list', remedy: 'fill in what {{ }} stands for, or put it in quotes' },
 };
 
-/** In words of our own: the library's quote the text, and with it perhaps a password. */
-export function yamlTrouble({ code, message }: LibraryError): YamlTrouble {
-  if (/^(Missing closing|Flow )/.test(message)) return NOT_CLOSED;
-  return TROUBLES[code] ?? { reason: 'it cannot be read' };
+/** Does not use the library's message, which may quote a password. */
+export function syntaxTrouble(code: string, message = ''): YamlTrouble {
+  const known = /^(Missing closing|Flow )/.test(message) ? NOT_CLOSED : TROUBLES[code];
+  return { ...known, reason: `is not valid YAML: ${known?.reason ?? code.toLowerCase().replaceAll('_', ' ')}` };
 }

@@ -12,7 +12,7 @@ export function masked(text: string): string {
 }
 
 /** Keys whose value is a secret, or holds one in part. A file that holds one is none. */
-const SECRET_KEY = /pass(?!file$)|secret|token|auth_data|^authentication$|conninfo|^https?_extra_headers$/i;
+const SECRET_KEY = /pass(?!file$)|secret|token|auth_data|^auth(entication)?$|conninfo|^https?_extra_headers$/i;
 const NO_SECRET = /^(pgpass|server_tokens|password_encryption)$/;
 
 /** A value below such a key must not be shown at all. */

@@ -27,8 +27,10 @@ export function nearestName(name: string, names: readonly string[]): string | un
   if (name.length > NAME_LENGTH_MAX) return undefined;
   const distanceMax = Math.max(1, Math.floor(name.length / 3));
   const plain = (text: string): string => text.toLowerCase().replaceAll(/[-.\s]/g, '_');
+  const wanted = plain(name);
   const ranked = names
-    .map((candidate) => ({ candidate, distance: editDistance(plain(name), plain(candidate)) }))
+    .filter((candidate) => Math.abs(candidate.length - name.length) <= distanceMax)
+    .map((candidate) => ({ candidate, distance: editDistance(wanted, plain(candidate)) }))
     .filter(({ distance }) => distance <= distanceMax)
     .toSorted((a, b) => a.distance - b.distance);
   return ranked[0]?.candidate;

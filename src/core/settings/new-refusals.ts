@@ -3,7 +3,10 @@ import { settingProblemToText } from './setting-problem.ts';
 
 function refusalsOf(document: unknown): readonly string[] {
   const { problems } = decodeDynamicConfig(document);
-  return problems.filter(({ severity }) => severity === 'rejects').map(settingProblemToText);
+  // Members tolerate a standby_cluster section without a source, but writing one could promote the cluster by accident.
+  return problems
+    .filter(({ severity, path }) => severity === 'rejects' || path.join('.') === 'standby_cluster')
+    .map(settingProblemToText);
 }
 
 /**

@@ -5,10 +5,14 @@ export function isParameterName(name: string): boolean {
   return NAME.test(name);
 }
 
-/** The value as text for PostgreSQL; undefined for what has none: null, maps, lists, and text with a line break, which the file cannot hold. */
+/** A YAML block ends with a line break that is not meant as part of the value. */
+export function withoutFinalBreaks(text: string): string {
+  return text.replace(/(?<![\r\n])[\r\n]+$/, '');
+}
+
+/** The value as text for PostgreSQL. It may contain line breaks. undefined: null, a map, a list, or text with a NUL character. */
 export function parameterText(value: unknown): string | undefined {
   if (typeof value === 'boolean') return value ? 'on' : 'off';
   if (typeof value === 'number') return Number.isFinite(value) ? String(value) : undefined;
-  // oxlint-disable-next-line no-control-regex -- these very characters are refused
-  return typeof value === 'string' && !/[\n\r\u0000]/.test(value) ? value : undefined;
+  return typeof value === 'string' && !value.includes('\0') ? withoutFinalBreaks(value) : undefined;
 }

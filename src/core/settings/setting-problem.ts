@@ -1,3 +1,4 @@
+import { oneLine } from '../layout/one-line.ts';
 import { isSecretPath, masked } from './mask.ts';
 
 /** What is wrong with one value of a configuration document, as data: the reader knows where the value stood. */
@@ -25,5 +26,5 @@ export function shownValue(path: readonly string[], value: unknown): string {
 }
 
 export function settingProblemToText({ path, value, reason }: SettingProblem): string {
-  return [path.join('.'), shownValue(path, value), reason].filter((part) => part !== '').join(': ');
+  return oneLine([path.join('.'), shownValue(path, value), reason].filter((part) => part !== '').join(': '));
 }

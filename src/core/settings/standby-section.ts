@@ -1,6 +1,7 @@
 import { slotNameOf } from '../layout/slot-name.ts';
 import { readSettings, type Setting, type Settings, type ValuesOf } from './declaration.ts';
 import { isStandbyCluster } from './is-standby-cluster.ts';
+import { parameterText } from './parameter-text.ts';
 import { integerFromText } from './quantity.ts';
 import { isRecord } from '../model/json-record.ts';
 import { note, readerBelow, type SettingReader, valueOf } from './read-settings.ts';
@@ -44,13 +45,13 @@ const SETTINGS = {
     key: 'restore_command',
     types: ['text'],
     description: "Command that fetches WAL from the remote cluster's archive.",
-    read: lineAt,
+    read: commandAt,
   },
   archiveCleanupCommand: {
     key: 'archive_cleanup_command',
     types: ['text'],
     description: 'Command that removes WAL that is no longer needed from that archive.',
-    read: lineAt,
+    read: commandAt,
   },
   recoveryMinApplyDelay: {
     key: 'recovery_min_apply_delay',
@@ -77,9 +78,12 @@ function readStandbySection(reader: SettingReader, key: string): StandbySettings
   const value = valueOf(reader, key);
   const isNone = value === undefined || value === null || value === false;
   if (isNone || (isRecord(value) && Object.keys(value).length === 0)) return undefined;
-  if (!isRecord(value) || !isStandbyCluster(reader.map))
-    return refuse(reader, key, 'must name whom to follow: host, port or restore_command');
-  return withDefaults(readSettings(SETTINGS, readerBelow(reader, key)));
+  if (isStandbyCluster(reader.map)) return withDefaults(readSettings(SETTINGS, readerBelow(reader, key)));
+  // Patroni ignores what is left of the section after a promotion. But a misspelled host must not promote the cluster.
+  const known = Object.values(SETTINGS).map((setting) => setting.key);
+  const isLeftOver = isRecord(value) && Object.keys(value).every((name) => known.includes(name));
+  note(reader, key, 'must name whom to follow: host, port or restore_command', isLeftOver ? 'warning' : 'rejects');
+  return undefined;
 }
 
 function withDefaults(given: ValuesOf<typeof SETTINGS>): StandbySettings {
@@ -116,6 +120,12 @@ function portOf(reader: SettingReader, key: string): number | undefined {
   const port = integerFromText(value);
   if (port !== undefined && port >= 1 && port <= PORT_MAX) return port;
   return refuse(reader, key, `must be a port between 1 and ${PORT_MAX}`);
+}
+
+function commandAt(reader: SettingReader, key: string): string | undefined {
+  const value = valueOf(reader, key);
+  if (isNothing(value)) return undefined;
+  return (typeof value === 'string' ? parameterText(value) : undefined) ?? refuse(reader, key, 'must be text');
 }
 
 /** One line of text. */

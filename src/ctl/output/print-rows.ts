@@ -1,4 +1,5 @@
 import { spacedJson } from '../../core/layout/compact-json.ts';
+import { oneLine } from '../../core/layout/one-line.ts';
 import type { Format } from './format.ts';
 import { type Column, prettyTable } from './pretty-table.ts';
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
@@ -24,12 +25,14 @@ export function printedRows(format: Format, { columns, names, rows, title }: Row
   if (format === 'pretty')
     return prettyTable(
       columns,
-      rows.map((row) => row.map(({ pretty }) => pretty)),
+      rows.map((row) => row.map(({ pretty }) => pretty.split('\n').map(oneLine).join('\n'))),
       title,
     );
   const keys = names ?? columns.map((column) => column.title);
   if (format === 'tsv')
-    return [keys, ...rows.map((row) => row.map(({ tsv }) => tsv))].map((line) => line.join(delimiter)).join('\n');
+    return [keys, ...rows.map((row) => row.map(({ tsv }) => oneLine(tsv)))]
+      .map((line) => line.join(delimiter))
+      .join('\n');
   const records = rows.map((row) => Object.fromEntries(keys.map((key, index) => [key, row[index]?.data])));
   if (format === 'json') return spacedJson(records);
   return yamlBlock(records.map(withoutGaps)).trimEnd();

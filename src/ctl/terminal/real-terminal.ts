@@ -1,7 +1,8 @@
 import { createInterface, type Interface } from 'node:readline';
 import { readFile } from 'node:fs/promises';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import colours from 'picocolors';
+import { decodeText } from '../../config/yaml/decode-text.ts';
 import { ProgressLine } from '../output/progress-line.ts';
 import { Aborted } from './terminal.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -80,9 +81,9 @@ export class RealTerminal implements Terminal {
   }
 
   async read(file: string): Promise<string> {
-    if (file === '-') return this.#progress.without(() => text(process.stdin));
+    if (file === '-') return decodeText(await this.#progress.without(() => buffer(process.stdin)));
     try {
-      return await readFile(file, 'utf8');
+      return decodeText(await readFile(file));
     } catch (error) {
       throw new Refusal(`${file} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
     }

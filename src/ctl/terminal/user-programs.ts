@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { decodeText } from '../../config/yaml/decode-text.ts';
 import { Refusal } from '../../system/refusal.ts';
 
 /** What the text is once the editor has ended. */
@@ -15,7 +16,7 @@ export function edited(text: string, name: string): string {
     const ended = ran(chosen === '' ? ['editor', 'vi'] : [chosen], file);
     if (ended === undefined) throw new Refusal('no editor is found: set EDITOR, or give the changes as options');
     if (ended !== 0) throw new Refusal(`the editor ended with ${ended}: nothing is changed`);
-    return readFileSync(file, 'utf8');
+    return decodeText(readFileSync(file));
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

@@ -1,4 +1,5 @@
 // Each parameter by itself: one that PostgreSQL would not take keeps the value it had, or is left out, and the others go on.
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { controlledParameter, isFixedParameter } from '../../core/settings/controlled-parameters.ts';
 import { isParameterName, parameterText } from '../../core/settings/parameter-text.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
@@ -37,6 +38,8 @@ export async function correctParameters(
   for (const [name, text] of pairs) {
     const found = flawOf([name, text], byProgram.get(name.toLowerCase()), catalogue);
     if (found === undefined) continue;
+    // Suggesting a name for each of many unknown ones would otherwise delay the lease renewal.
+    await nextTurn();
     const used = found.bound ?? parameterText(former[name]);
     if (used === undefined) parameters.delete(name);
     else parameters.set(name, used);

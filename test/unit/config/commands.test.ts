@@ -48,14 +48,14 @@ describe('the commands of callbacks and hooks', () => {
     expect(other.config?.bootstrap?.postBootstrap).toEqual([`${dir}/good.sh`]);
   });
 
-  test('must be there and executable', async () => {
+  test('are reported if they are missing or not executable, as an error only with --strict', async () => {
     const config = decoded(
       `{callbacks: {on_start: ${dir}/good.sh, on_stop: ${dir}/none.sh}, pre_promote: ${dir}/plain.sh x, before_stop: sh -c true}`,
     );
     const found = await checkCommands(config, { PATH: '/usr/bin:/bin' });
     expect(found.map(({ path, reason, severity }) => [path.join('.'), reason, severity])).toEqual([
-      ['postgresql.callbacks.on_stop', `there is no program ${dir}/none.sh`, 'error'],
-      ['postgresql.pre_promote', `${dir}/plain.sh is not executable`, 'error'],
+      ['postgresql.callbacks.on_stop', `there is no program ${dir}/none.sh`, 'unreachable'],
+      ['postgresql.pre_promote', `${dir}/plain.sh is not executable`, 'unreachable'],
     ]);
   });
 

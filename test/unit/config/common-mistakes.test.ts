@@ -41,7 +41,7 @@ const MISTAKES: readonly (readonly [what: string, text: string, message: string]
   [
     'a key that slipped out of its section',
     `${GOOD}pg_hba: [a]`,
-    'warning: pg_hba: is no key that Kornak or Patroni knows; it has no effect; it belongs at postgresql.pg_hba (k.yml line 17)',
+    'warning: pg_hba: SECURITY: this unknown key looks like a security setting and is NOT in effect; it belongs at postgresql.pg_hba (k.yml line 17)',
   ],
   ['a tab', swapped('  data_dir', '\tdata_dir'), 'a tab indents the line; use spaces (k.yml line 11)'],
   [
@@ -123,7 +123,7 @@ const MISTAKES: readonly (readonly [what: string, text: string, message: string]
   [
     'a password of digits',
     swapped('secret-s', '012345'),
-    'superuser.password: ***: must be text; put it in quotes (k.yml line 13)',
+    'superuser.password: ***: was read as a number, which can change it (0123 becomes 83); put it in quotes (k.yml line 13)',
   ],
   [
     'no role for streaming',

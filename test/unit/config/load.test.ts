@@ -53,36 +53,22 @@ const REFUSED: readonly (readonly [string, string, string])[] = [
   ['a number for a name', 'name: 5', 'name: 5: must be text; put it in quotes; for example name: node-1'],
   ['a list for a map', 'restapi: [1]', 'restapi: must be a map; for example'],
   ['a port beyond all ports', 'restapi: {listen: "h:70000"}', 'restapi.listen: h:70000: must be host:port'],
-  ['a password that YAML reads as a number', 'etcd3: {password: 0123}', 'etcd3.password: ***: must be text'],
+  ['a password that YAML reads as a boolean', 'etcd3: {password: no}', 'etcd3.password: ***: must be text'],
   ['a URL for an address', 'restapi: {listen: "http://0.0.0.0:8008"}', 'restapi.listen: http://0.0.0.0:8008: must be'],
   ['an IPv6 address without port', 'restapi: {connect_address: "2001:db8::1"}', 'restapi.connect_address: 2001:db8::1'],
   ['a name that the store would part', 'name: a/b', 'name: a/b: may hold neither a slash'],
   ['the root as data directory', 'postgresql: {data_dir: /}', 'postgresql.data_dir: /: must not be the root'],
-  ['* beside others', 'postgresql: {listen: "*,a:1"}', 'postgresql.listen: *,a:1: * must stand alone'],
   ['a number in pg_hba', 'postgresql: {pg_hba: [a, 1]}', 'postgresql.pg_hba.1: 1: must be a line of text'],
   ['parameters in a list', 'postgresql: {parameters: [a]}', 'postgresql.parameters: must be a map'],
   ['neither true nor false', 'postgresql: {use_pg_rewind: maybe}', 'postgresql.use_pg_rewind: maybe: must be true'],
-  ['every address as connect_address', 'restapi: {connect_address: "0.0.0.0:1"}', 'restapi.connect_address'],
   ['an unknown log level', 'log: {level: loud}', 'log.level: loud: must be DEBUG, INFO'],
   ['a leader_ttl below the floor', 'kornak: {leader_ttl: 1}', 'kornak.leader_ttl: 1: must be at least 2 s'],
   ['a leader_ttl far above ttl', 'kornak: {leader_ttl: 46}', 'kornak.leader_ttl: 46: must be at most 45 s beside'],
-  [
-    'a shared leader_ttl far above ttl',
-    'bootstrap: {dcs: {ttl: 20, kornak: {leader_ttl: 31}}}',
-    'bootstrap.dcs.kornak.leader_ttl: 31: must be at most 30 s beside a ttl of 20 s',
-  ],
-  ['an option that is the agent’s', 'bootstrap: {initdb: [pgdata]}', 'bootstrap.initdb: option pgdata is set by'],
-  ['a ttl that is no number', 'bootstrap: {dcs: {ttl: abc}}', 'bootstrap.dcs.ttl: abc: must be a whole number'],
   ['the reserved name', 'name: __patroni_strict_sync_replica_placeholder__', 'name: __patroni_strict'],
   ['etcd by its old API', 'etcd: {host: a}', 'etcd: Kornak does not work with etcd'],
   ['Consul, which Patroni would prefer', 'consul: {host: a}', 'consul: Kornak does not work with Consul, and Patroni'],
   ['a URL that is none', 'etcd3: {url: "a b"}', 'etcd3.url: a b: must be a URL'],
   ['a URL for a host', 'etcd3: {host: "http://a:1"}', 'etcd3.host: http://a:1: "http://a:1" is no host'],
-  [
-    'another method of bootstrap without its command',
-    'bootstrap: {method: wale, wale: {no_params: true}}',
-    'bootstrap.wale.command: must be a command',
-  ],
 ];
 
 test.each(REFUSED)('refused: %s', (_, over, expected) => {
@@ -92,6 +78,35 @@ test.each(REFUSED)('refused: %s', (_, over, expected) => {
   expect(errors(loaded)[0]).toContain('over.yml line 1');
 });
 
+/** Mistakes that Patroni runs with. */
+const TOLERATED: readonly (readonly [string, string, string])[] = [
+  ['* beside others', 'postgresql: {listen: "*,a:1"}', 'postgresql.listen: *,a:1: * must stand alone'],
+  ['every address as connect_address', 'restapi: {connect_address: "0.0.0.0:1"}', 'restapi.connect_address'],
+  [
+    'a shared leader_ttl far above ttl',
+    'bootstrap: {dcs: {ttl: 20, kornak: {leader_ttl: 31}}}',
+    'bootstrap.dcs.kornak.leader_ttl: 31: must be at most 30 s beside a ttl of 20 s',
+  ],
+  ['an option that is the agent’s', 'bootstrap: {initdb: [pgdata]}', 'bootstrap.initdb: option pgdata is set by'],
+  ['a ttl that is no number', 'bootstrap: {dcs: {ttl: abc}}', 'bootstrap.dcs.ttl: abc: must be a whole number'],
+  [
+    'another method of bootstrap without its command',
+    'bootstrap: {method: wale, wale: {no_params: true}}',
+    'bootstrap.wale.command: must be a command',
+  ],
+  ['an unknown log type', 'log: {type: text}', 'log.type: text: must be plain or json; ignored'],
+  ['a callback with an open quote', `postgresql: {callbacks: {on_stop: "a '"}}`, 'has a quote that is not closed'],
+  ['a list as a parameter', 'postgresql: {parameters: {search_path: [a, b]}}', 'must be a single value'],
+];
+
+test.each(TOLERATED)('the agent starts, but validation fails: %s', (_, over, expected) => {
+  const { config, findings } = decodeOver(over);
+  expect(config).toBeDefined();
+  expect(findings.filter(({ isTolerated }) => isTolerated).map(formatFinding)).toEqual([
+    expect.stringContaining(expected),
+  ]);
+});
+
 test.each(['zookeeper', 'kubernetes', 'raft', 'exhibitor', 'consul', 'etcd'])('refused by name: %s alone', (store) => {
   const loaded = decodeText(LEAST.replace('etcd3:', `${store}:`));
   expect(errors(loaded)).toEqual([expect.stringMatching(new RegExp(`^${store}: Kornak does not work with .*etcd3`))]);
@@ -99,7 +114,8 @@ test.each(['zookeeper', 'kubernetes', 'raft', 'exhibitor', 'consul', 'etcd'])('r
 
 test('everything that is wrong is told at once', () => {
   const loaded = decodeOver('name: 5\nkornak: {leader_ttl: x}\nbootstrap: {dcs: {ttl: abc}}');
-  expect(errors(loaded)).toHaveLength(3);
+  const reported = loaded.findings.filter(({ severity, isTolerated }) => severity === 'error' || isTolerated);
+  expect(reported).toHaveLength(3);
 });
 
 const REMARKED: readonly (readonly [string, string, string])[] = [
@@ -306,7 +322,7 @@ describe('files', () => {
     ['a list', '- a\n', /must be a map of keys and values/],
     ['an alias without anchor', 'a: *b\n', /is not valid YAML/],
     ['without end', `a: ${'['.repeat(200)}`, /not valid YAML|nested more than/],
-    ['deeper than anyone writes', `a: ${'['.repeat(100)}${']'.repeat(100)}`, /nested more than 64 deep/],
+    ['deeper than anyone writes', `a: ${'['.repeat(100)}${']'.repeat(100)}`, /nested more than 64 levels deep/],
     ['larger than any configuration', `a: ${'x'.repeat(1024 * 1024)}`, /larger than 1 MiB/],
   ];
 

@@ -8,6 +8,8 @@ test.each([
   [String.raw`cb a\ b "c\d" 'e\f'`, ['cb', 'a b', String.raw`c\d`, String.raw`e\f`]],
   [`cb ''`, ['cb', '']],
   ['cb $HOME;ls', ['cb', '$HOME;ls']],
+  ['cb \\\n  -v\n', ['cb', '-v']],
+  [String.raw`sh -c "echo \$1"`, ['sh', '-c', String.raw`echo \$1`]],
   ['', []],
 ])('%s', (text, words) => {
   expect(shellWords(text)).toEqual(words);

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { formatFinding } from '../../../src/config/finding.ts';
+import { decodeText } from '../../../src/config/yaml/decode-text.ts';
 import { readYaml } from '../../../src/config/yaml/yaml-file.ts';
 
 /** Plain scalars as Patroni's loader reads them. */
@@ -53,6 +54,7 @@ const REFUSED: readonly (readonly [string, string, RegExp])[] = [
   ['a line out of place', 'a:\n    b: 1\n  geheim: 2', /indented otherwise/],
   ['a line too deep', 'a:\n  b: 1\n   geheim: 2', /indented deeper than the one above/],
   ['a backslash', String.raw`p: "\geheim"`, /use single quotes/],
+  ['a code fence', '```yaml\np: geheim\n```', /Markdown code fence/],
   ['a second document', 'a: 1\n---\ngeheim: 2', /a second document begins/],
 ];
 
@@ -62,4 +64,94 @@ test.each(REFUSED)('%s is refused, and the file is not quoted: it may hold passw
   expect(findings.map(formatFinding)).toEqual([expect.stringMatching(expected)]);
   expect(findings.map(formatFinding)[0]).toMatch(/\(f\.yml line \d column \d+\)$/);
   expect(JSON.stringify(findings)).not.toContain('geheim');
+});
+
+const TEXT = 'tags:\n  site: Zürich 東京 🐘\n';
+const utf32 = (text: string): Buffer => Buffer.from(Uint32Array.from(text, (char) => char.codePointAt(0) ?? 0).buffer);
+const said = (text: string): readonly string[] => readYaml(text, 'f').findings.map(formatFinding);
+
+test.each([
+  ['UTF-8 with a byte order mark', Buffer.from(`\uFEFF${TEXT}`)],
+  ['UTF-16LE', Buffer.from(`\uFEFF${TEXT}`, 'utf16le')],
+  ['UTF-16BE', Buffer.from(`\uFEFF${TEXT}`, 'utf16le').swap16()],
+  ['UTF-16LE without a byte order mark', Buffer.from(TEXT, 'utf16le')],
+  ['UTF-16BE without a byte order mark', Buffer.from(TEXT, 'utf16le').swap16()],
+  ['UTF-32LE', utf32(`\uFEFF${TEXT}`)],
+  ['UTF-32BE', utf32(TEXT).swap32()],
+  ['CRLF line ends', Buffer.from(TEXT.replaceAll('\n', '\r\n'))],
+  ['CR line ends', Buffer.from(TEXT.replaceAll('\n', '\r'))],
+  ['Latin-1 only in a comment', Buffer.concat([Buffer.from('# café\n', 'latin1'), Buffer.from(TEXT)])],
+])('reads %s', (_, bytes) => {
+  expect(readYaml(decodeText(bytes), 'f')).toMatchObject({ map: { tags: { site: 'Zürich 東京 🐘' } }, findings: [] });
+});
+
+test.each(['a: 1\nb: café', 'a: 1\nb: "café"', 'a: 1\ncafé: 2', 'a:\n\u00a0\u00a0- b'])(
+  'names the encoding and the line of %j in Latin-1',
+  (text) => {
+    expect(said(decodeText(Buffer.from(text, 'latin1')))).toEqual([expect.stringMatching(/not valid UTF-8.* line 2 /)]);
+  },
+);
+
+test.each([
+  ['after a colon', 'a: 1\nb:\u00a0x\nc: 2', 'no-break space'],
+  ['after the only colon of a section', 'a:\n  b:\u00a0x', 'no-break space'],
+  ['as indentation', 'a:\n\u00a0\u00a0b: x', 'no-break space'],
+  ['after a dash', 'a:\n  -\u00a0x', 'no-break space'],
+  ['at the end of a value', 'a: 1\nb: true\u00a0', 'no-break space'],
+  ['after a quote', 'a: 1\nb: "x"\u00a0', 'no-break space'],
+  ['from joining two files', 'a: 1\n\uFEFFb: 2', 'U+FEFF'],
+  ['at the end of a DOS file', 'a: 1\n\u001a', 'U+001A'],
+  ['written as an escape', 'a: 1\nb: "\\0"', 'U+0000'],
+])('refuses and names a stray character %s', (_, text, name) => {
+  expect(readYaml(text, 'f').map).toBeUndefined();
+  expect(said(text)).toEqual([expect.stringContaining(name)]);
+  expect(said(text)[0]).toContain('line 2 ');
+});
+
+test('warns about doubtful characters unless they are in quotes', () => {
+  expect(said('a: x\u00a0y\nb: “x”')).toEqual([
+    expect.stringContaining('no-break'),
+    expect.stringContaining('typographic'),
+  ]);
+  expect(said('a: "\u00a0y"\nb: "“x”"')).toEqual([]);
+});
+
+test.each([
+  ['x:\n  a: [\n  1, "]",\n]\n  b: {\nc: 2}', { x: { a: [1, ']'], b: { c: 2 } } }],
+  ["x:\n  - a: 'one\n  two'\n    b: |\n      [ \"", { x: [{ a: 'one two', b: '[ "\n' }] }],
+  ["a: 'x'# comment", { a: 'x' }],
+  ['%YAML 1.2\n---\na: on\nb: 0644', { a: true, b: 420 }],
+  ['a: &a {k: 1}\nb: &b {k: 2, l: 2}\nc: {l: 3, <<: [*a, *b]}', { c: { k: 1, l: 3 } }],
+  ['a: 12345678901234567890\nb: .inf', { a: '12345678901234567890', b: '.inf' }],
+])('reads %j without losing anything', (text, map) => {
+  expect(readYaml(text, 'f').map).toMatchObject(map);
+});
+
+const repeated = (count: number, line: (index: number) => string): string =>
+  Array.from({ length: count }, (_, index) => `${line(index)}\n`).join('');
+
+test('reads thousands of anchors, and one anchor used thousands of times', () => {
+  const { map } = readYaml(
+    repeated(2000, (i) => `a${i}: &a${i} ${i}\nb${i}: [*a${i}, *a0]`),
+    'f',
+  );
+  expect(map?.['b1999']).toEqual([1999, 0]);
+});
+
+test.each([
+  [
+    'double at each level',
+    `a0: &a0 [x]\n${repeated(50, (i) => `a${i + 1}: &a${i + 1} [*a${i}, *a${i}]`)}`,
+    '20000 values',
+  ],
+  ['nest deeply', `a0: &a0 x\n${repeated(99, (i) => `a${i + 1}: &a${i + 1} [*a${i}]`)}`, '64 levels'],
+  [
+    'merge a large map often',
+    `a: &a\n${repeated(200, (i) => ` k${i}: 1`)}${repeated(200, (i) => `b${i}: {<<: *a}`)}`,
+    '20000 values',
+  ],
+  ['repeat a long text', `a: &a ${'x'.repeat(9000)}\n${repeated(200, (i) => `b${i}: *a`)}`, '1 MiB of text'],
+  ['contain themselves', 'a: &a [*a]', 'refers to the value that contains it'],
+])('refuses aliases that %s', (_, text, reason) => {
+  expect(said(text)).toEqual([expect.stringContaining(reason)]);
 });

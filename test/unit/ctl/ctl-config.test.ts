@@ -119,3 +119,24 @@ test.each(['user:secret@h:port', 'etcd3://user:secret@h:2379'])('the password in
   expect(() => dcsFromUrl(url)).toThrow(/-d /);
   expect(() => dcsFromUrl(url)).not.toThrow(/secret/);
 });
+
+test.each([
+  ["restapi: {auth: 'a:b:c'}", ['a', 'b:c']],
+  ["restapi: {authentication: {username: x, password: y}}\nctl: {auth: 'a:b'}", ['a', 'b']],
+])('reads the credentials of %j', async (text, expected) => {
+  const { authentication } = await loaded(`etcd3: {host: e}\n${text}`);
+  expect([authentication?.username, authentication?.password.reveal()]).toEqual(expected);
+});
+
+test('refuses incomplete credentials instead of sending none', async () => {
+  await expect(loaded('etcd3: {host: e}\nctl: {authentication: {username: a}}')).rejects.toThrow(
+    'ctl.authentication.password: is required',
+  );
+});
+
+test('warns about an unknown security key only in the sections that it reads', async () => {
+  const configFile = await file('etcd3: {host: e}\nctl: {ca_file: /ca.pem, colour: on}\npostgresql: {ssl: on}');
+  const warnings: string[] = [];
+  await loadCtlConfig({ configFile, dcsUrl: undefined, isInsecure: false }, HERE, (line) => warnings.push(line));
+  expect(warnings).toEqual([expect.stringMatching(/^ctl\.ca_file: SECURITY/)]);
+});

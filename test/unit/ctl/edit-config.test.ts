@@ -193,3 +193,14 @@ test('whatever changes, a diff leads from the one to the other', () => {
     }
   }
 });
+
+test('a file with a repeated key is applied with a warning', async () => {
+  const { session, written } = await edit({ replaceFile: 'new.yml' }, { 'new.yml': 'ttl: 40\rttl: 50\r' });
+  expect(written).toEqual({ ttl: 50 });
+  expect(session.terminal.talkLines[0]).toMatch(/^Warning: ttl: .*\(new\.yml line 2 /);
+});
+
+test('a no-break space is named as the cause, in a file and in an option', async () => {
+  await expect(edit({ applyFile: '-' }, { '-': 'ttl:\u00a040' })).rejects.toThrow(/no-break space.*standard input/);
+  await expect(edit({ pairs: ['pause=true\u00a0'] })).rejects.toThrow('no-break space');
+});

@@ -1,6 +1,7 @@
 // What edit-config makes of a configuration, apart from asking and writing.
 import { readYaml } from '../../../config/yaml/yaml-file.ts';
-import { formatFinding } from '../../../config/finding.ts';
+import { type Finding, formatFinding } from '../../../config/finding.ts';
+import { oneLine } from '../../../core/layout/one-line.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
 import type { SettingMap } from '../../../core/settings/read-settings.ts';
 import { Refusal } from '../../../system/refusal.ts';
@@ -8,10 +9,11 @@ import { Refusal } from '../../../system/refusal.ts';
 const PARAMETERS = ['postgresql', 'parameters'];
 
 /** A whole document. Throws Refusal where it is no YAML map. */
-export function mapFromYaml(text: string, name: string): SettingMap {
+export function mapFromYaml(text: string, name: string, warn: (line: string) => void): SettingMap {
   const { map, findings } = readYaml(text, name);
   const [finding] = findings;
   if (map === undefined) throw new Refusal(finding === undefined ? `${name} is no map` : formatFinding(finding));
+  for (const warning of findings) warn(formatFinding(warning));
   return map;
 }
 
@@ -20,13 +22,14 @@ export function withPair(config: SettingMap, pair: string): SettingMap {
   const at = pair.indexOf('=');
   const path = pair.slice(0, at).trim().split('.');
   if (at < 1 || path.includes('')) throw invalid(pair);
-  const { map } = readYaml(`value: ${pair.slice(at + 1)}`, pair);
-  if (map === undefined || Object.keys(map).length !== 1) throw invalid(pair);
+  const { map, findings } = readYaml(`value: ${pair.slice(at + 1)}`, pair);
+  if (map === undefined || Object.keys(map).length !== 1) throw invalid(pair, findings[0]);
   return withValue(config, namedPath(path), map['value']);
 }
 
-function invalid(pair: string): Refusal {
-  return new Refusal(`Invalid parameter setting ${pair}`);
+function invalid(pair: string, cause?: Finding): Refusal {
+  const said = [cause?.reason, cause?.remedy].filter((part) => part !== undefined).join('; ');
+  return new Refusal(`Invalid parameter setting ${oneLine(pair)}${said === '' ? '' : `: the value ${said}`}`);
 }
 
 /** Names of parameters may contain dots, and nothing is below them. */

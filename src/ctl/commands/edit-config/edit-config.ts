@@ -83,9 +83,11 @@ async function isToBeWritten(options: EditConfigOptions, terminal: Terminal): Pr
 
 async function changedConfig(raw: SettingMap, options: EditConfigOptions, terminal: Terminal): Promise<SettingMap> {
   const { replaceFile, applyFile, pairs } = options;
+  const warn = (line: string): void => terminal.talk(`Warning: ${line}`);
   if (replaceFile === undefined && applyFile === undefined && pairs.length === 0)
-    return mapFromYaml(await terminal.edit(yamlBlock(raw), 'config.yaml'), 'the edited configuration');
-  const read = async (file: string): Promise<SettingMap> => mapFromYaml(await terminal.read(file), file);
+    return mapFromYaml(await terminal.edit(yamlBlock(raw), 'config.yaml'), 'the edited configuration', warn);
+  const read = async (file: string): Promise<SettingMap> =>
+    mapFromYaml(await terminal.read(file), file === '-' ? 'standard input' : file, warn);
   const base = replaceFile === undefined ? raw : await read(replaceFile);
   const merged = applyFile === undefined ? base : mergePatch(base, await read(applyFile)).value;
   return pairs.reduce(withPair, merged);

@@ -60,7 +60,7 @@ const LEFT_OUT: readonly (readonly [string, string, object, object, string | und
   ['too little WAL', 'wal_keep_size', {}, { wal_keep_size: '8MB' }, '128MB', 1],
   ['a value of null', 'work_mem', { work_mem: null }, {}, undefined, 1],
   ['a map', 'work_mem', { work_mem: {} }, {}, undefined, 1],
-  ['a line break, which would start a line of its own', 'a.b', { 'a.b': "x'\nport = 1" }, {}, undefined, 1],
+  ['a NUL character', 'a.b', { 'a.b': 'x\0y' }, {}, undefined, 1],
   ['a name that is none', 'x = 1\ny', { 'x = 1\ny': 1 }, {}, undefined, 1],
 ];
 

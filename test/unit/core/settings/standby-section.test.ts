@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { decodeDynamicConfig } from '../../../../src/core/settings/dynamic-config.ts';
+import { newRefusals } from '../../../../src/core/settings/new-refusals.ts';
 
 const read = (section: unknown, more: Record<string, unknown> = {}) =>
   decodeDynamicConfig({ standby_cluster: section, ...more });
@@ -55,7 +56,7 @@ test.each([[undefined], [null], [false], [{}]])('%j: a cluster of its own', (sec
 
 test.each([
   ['no map', 'far', 'standby_cluster: far: must name whom to follow: host, port or restore_command'],
-  ['nobody to follow', { primary_slot_name: 'x' }, 'standby_cluster: must name whom to follow'],
+  ['a misspelled host', { hots: 'a', primary_slot_name: 'x' }, 'standby_cluster: must name whom to follow'],
   ['a host with a blank', { host: 'a b' }, 'standby_cluster.host: a b: must be a host name or an address'],
   ['a host that would end the line', { host: "a' user=x" }, 'standby_cluster.host'],
   ['an empty host in the list', { host: 'a,,b' }, 'standby_cluster.host: a,,b: must be a host name'],
@@ -64,7 +65,7 @@ test.each([
     { host: 'a', port: 70_000 },
     'standby_cluster.port: 70000: must be a port between 1 and 65535',
   ],
-  ['two lines', { restore_command: 'a\nb' }, 'standby_cluster.restore_command'],
+  ['a NUL character', { restore_command: 'a\0b' }, 'standby_cluster.restore_command'],
   [
     'a delay that is no time',
     { host: 'a', recovery_min_apply_delay: 'soon' },
@@ -78,6 +79,18 @@ test.each([
 ])('refused: %s', (_, section, why) => {
   const { rejected, warnings } = read(section);
   expect([rejected, warnings[0]]).toEqual([true, expect.stringContaining(why)]);
+});
+
+test('a section left over from a promotion is ignored, but cannot be written', () => {
+  const section = { host: '', primary_slot_name: 'x' };
+  const { config, rejected, warnings } = read(section);
+  expect([config.standbyCluster, rejected, warnings.length]).toEqual([undefined, false, 1]);
+  expect(newRefusals({ standby_cluster: { host: 'a' } }, { standby_cluster: section })).toHaveLength(1);
+  expect(newRefusals({ standby_cluster: section }, { standby_cluster: section, pause: true })).toEqual([]);
+});
+
+test('a command may be a YAML block', () => {
+  expect(read({ restore_command: 'a ||\n\tb\n' }).config.standbyCluster?.restoreCommand).toBe('a ||\n\tb');
 });
 
 test('whatever else is configured, nobody waits for standbys, and neither backoff nor timelines keep anybody from leading', () => {
