@@ -1,6 +1,7 @@
 import type { Job, JobOutcome, JobProgress, ServerSettings } from '../core/model/job.ts';
 import type { DivergenceRecord } from '../core/model/divergence-record.ts';
-import type { LocalPostgres } from '../core/model/local-postgres.ts';
+import type { RemoteServer } from '../core/model/inspection.ts';
+import type { LocalPostgres, Upstream } from '../core/model/local-postgres.ts';
 import type { HistoryEntry } from '../core/model/cluster.ts';
 import type { LogicalSlotWork } from '../core/model/logical-slot.ts';
 import type { Lsn } from '../core/model/lsn.ts';
@@ -45,6 +46,8 @@ export interface Postgres {
   kill(budgetMs: number): Promise<JobOutcome>;
   /** Position and timeline at the end of WAL; for the mark after a new setting, taken on a running primary. */
   flushLsn(budgetMs: number): Promise<Lsn | undefined>;
+  /** Connects to another member's PostgreSQL as the replication user. Never throws. */
+  inspect(address: Upstream, budgetMs: number): Promise<RemoteServer>;
   /** What was recorded before it was given up, oldest first. Rejects where it cannot be read. */
   divergences(): Promise<readonly DivergenceRecord[]>;
   /** Why the data directory could not be replaced; asked before a healthy server is stopped for that. */

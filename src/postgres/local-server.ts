@@ -4,7 +4,8 @@ import { type LocalHealth, NO_SERVER_HEALTH } from '../core/model/health.ts';
 import type { Job, JobOutcome, ServerSettings } from '../core/model/job.ts';
 import type { LogicalSlotWork } from '../core/model/logical-slot.ts';
 import type { ServerTrouble } from '../core/model/healing.ts';
-import type { LocalPostgres, PostmasterId, SqlStatus } from '../core/model/local-postgres.ts';
+import type { RemoteServer } from '../core/model/inspection.ts';
+import type { LocalPostgres, PostmasterId, SqlStatus, Upstream } from '../core/model/local-postgres.ts';
 import { type Lsn, lsnFromText } from '../core/model/lsn.ts';
 import { type Seen, seen, unknown } from '../core/model/seen.ts';
 import type { JobControl, Postgres } from '../ports/postgres.ts';
@@ -38,7 +39,8 @@ import { endArchiving, endArchivingAtExit } from './wal/last-archiving.ts';
 import { LogicalSlotTender } from './slots/logical-slot-tender.ts';
 import { advancePhysicalSlots, createPhysicalSlot, dropSlot } from './slots/physical-slots.ts';
 import { isPauseNoted, notePause } from './control/pause-note.ts';
-import { localPlace } from './sql/sql-places.ts';
+import { inspectRemote } from './status/inspect-remote.ts';
+import { localPlace, replicationPlace } from './sql/sql-places.ts';
 import { cannotConnectNow, type Sql, SqlConnection } from './sql/sql-connection.ts';
 import { StatusReader } from './status/status-reader.ts';
 import { ServerProbe } from './health/server-probe.ts';
@@ -249,6 +251,10 @@ export class LocalServer implements Postgres {
     } catch {
       return undefined;
     }
+  }
+
+  inspect(address: Upstream, budgetMs: number): Promise<RemoteServer> {
+    return inspectRemote(replicationPlace(this.#options, address), deadlineIn(this.#options.clock, budgetMs));
   }
 
   async timelineHistory(budgetMs = LOOK_MS): Promise<readonly HistoryEntry[]> {

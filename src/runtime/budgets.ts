@@ -9,6 +9,8 @@ export const BUDGETS = {
   /** For what leading rests on: a guard that is kept from running for a moment obeys all the same. */
   guardOrder: 1_000,
   probe: 1_000,
+  /** A login to another member's PostgreSQL and two statements. */
+  inspect: 2_000,
   /** For a leader that is overdue: to begin a heartbeat, to answer as PostgreSQL, and for the store to tell the age of its lease. */
   heartbeat: 500,
   probePostgres: 500,

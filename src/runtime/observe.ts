@@ -7,6 +7,7 @@ import type { Random } from '../ports/random.ts';
 import type { Watchdog } from '../ports/watchdog.ts';
 import { BUDGETS } from './budgets.ts';
 import type { Fence } from './fence.ts';
+import type { Inspector } from './inspector.ts';
 import type { JobRunner } from './jobs.ts';
 import type { LeaderWatch } from './leader-watch.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
@@ -35,6 +36,7 @@ export interface Sources {
   readonly jobs: JobRunner;
   readonly fence: Fence;
   readonly probes: Probes;
+  readonly inspector: Inspector;
   readonly requests: Requests;
   readonly unsettled: Unsettled;
   readonly promises: PromiseBook;
@@ -84,6 +86,7 @@ export async function observe(from: Sources, undone: Observation['undone']): Pro
     watchdog: from.watchdog.state(),
     job: jobBefore === undefined ? undefined : (from.jobs.running() ?? jobBefore),
     ended,
+    inspection: from.inspector.latest(),
     peers: from.probes.all(),
     unsettled: from.unsettled.all(),
     promise: from.promises.view(),

@@ -183,8 +183,9 @@ class Agent implements Runtime {
   }
 
   private async obey({ plan }: Decision): Promise<Undone | undefined> {
-    const { publisher, probes } = this.parts;
+    const { publisher, probes, inspector } = this.parts;
     probes.ask(plan.probe);
+    inspector.ask(plan.inspect);
     const said = plan.publish && this.spelled(plan.publish);
     if (plan.steps.some((step) => step.kind === 'exit')) await publisher.lastWord(said);
     // What was seen needs not wait for what is done about it, unless that has its own word to say in the member key.

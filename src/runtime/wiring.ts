@@ -21,6 +21,7 @@ import type { KeyChange } from './key-map.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { Mirror } from './mirror.ts';
+import { Inspector } from './inspector.ts';
 import { Probes } from './probes.ts';
 import { PromiseBook } from './promise-book.ts';
 import { Publisher } from './publish.ts';
@@ -75,6 +76,7 @@ export interface Parts extends RuntimePorts {
   readonly fence: Fence;
   readonly publisher: Publisher;
   readonly probes: Probes;
+  readonly inspector: Inspector;
   readonly requests: Requests;
   readonly unsettled: Unsettled;
   readonly promises: PromiseBook;
@@ -124,6 +126,7 @@ export function wire(ports: RuntimePorts, options: { readonly self: Self; readon
     fence: new Fence(postgres, jobs, () => feeder.disarm()),
     publisher: new Publisher({ store, transactor, mirror, clock, ...ownMember(options, config), onTrouble: trouble }),
     probes: new Probes({ peers, clock, wake: hooks.wake }),
+    inspector: new Inspector({ postgres, clock, wake: hooks.wake }),
     requests: new Requests(),
     unsettled: new Unsettled(),
     promises: new PromiseBook({

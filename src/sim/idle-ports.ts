@@ -19,6 +19,7 @@ export function idlePostgres(change: Partial<Postgres> = {}): Postgres {
     kill: () => Promise.resolve(done),
     flushLsn: () => Promise.resolve(undefined),
     timelineHistory: () => Promise.resolve([]),
+    inspect: () => Promise.resolve({ kind: 'unknown', why: 'not asked here' }),
     divergences: () => Promise.resolve([]),
     discardDivergence: () => Promise.resolve(undefined),
     ...change,

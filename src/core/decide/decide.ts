@@ -17,13 +17,15 @@ import { releaseToldOnce } from './memory/told-once.ts';
 import { pulseOf } from './lease/pulse-of.ts';
 import { leaderToWatch } from './failover/revocable.ts';
 import { noteSuspicion } from './failover/suspicion.ts';
+import { serverToInspect } from './failover/unguarded-leader.ts';
+import { withOutageNotice } from './failover/outage-notice.ts';
 import { leaseVerdict } from './lease/verdict.ts';
 import { FALLBACK, RULES } from './rules.ts';
 
 function firstMatch(ctx: Context): { rule: Rule; ruling: Ruling } {
   for (const rule of RULES) {
     const ruling = rule.match(ctx);
-    if (ruling !== undefined) return { rule, ruling };
+    if (ruling !== undefined) return { rule, ruling: withOutageNotice(ctx, ruling) };
   }
   return { rule: FALLBACK, ruling: { why: FALLBACK.title } };
 }
@@ -51,6 +53,7 @@ function planOf(ctx: Context, after: Context, ruling: Ruling, { published, probe
     watch: leaderToWatch(ctx),
     publish: published.data,
     probe,
+    inspect: serverToInspect(ctx),
     callbacks: calls,
     wakeMs: ctx.nowMs + wakeInMs,
   };

@@ -2,6 +2,12 @@
 export const LIMITS = {
   /** How long a candidate waits for the pledges of members that are up. */
   pledgeWaitMs: 1_000,
+  /** The same wait for a live member that may be ahead or has a higher failover_priority. */
+  rivalWaitMs: 4_000,
+  /** How long an inspection of the last leader's PostgreSQL is good for a takeover. */
+  inspectionFreshMs: 3_000,
+  /** After this long without a primary, members log a warning. */
+  outageNoticeMs: 10_000,
   /** How long a better candidate may leave the key untaken before the next one does. */
   betterWaitMs: 2_000,
   /** How long the candidate named by a switchover may leave the key untaken. */

@@ -96,12 +96,18 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...(free === undefined ? {} : { walFreeMiB: free }),
     ...(unfenced === 0 ? {} : { unfenced }),
     ...(boundByStartMs(ctx) === undefined ? {} : { bound: true }),
+    ...resignationOf(ctx),
     ...synchronousCommitOf(ctx),
     ...healingOf(ctx),
     ...catalogXmins(ctx),
     ...failoverSlots(ctx),
     ...(ctx.obs.self.settings && { settings: ctx.obs.self.settings }),
   };
+}
+
+/** Published until the next term begins. */
+function resignationOf({ mem: { resignedReign, reignSeen } }: Context): Pick<KornakCapabilities, 'resigned'> {
+  return resignedReign !== undefined && resignedReign === reignSeen?.revision ? { resigned: resignedReign } : {};
 }
 
 /** Of a leader; what it last told stands while the server does not answer. */
@@ -145,7 +151,7 @@ function healingOf({ mem }: Context): Pick<KornakCapabilities, 'healing'> {
   return { healing: { rung, tries, why } };
 }
 
-const HEALTH = ['unfit', 'unfenced', 'bound', 'synchronousCommit', 'healing'] as const;
+const HEALTH = ['unfit', 'unfenced', 'bound', 'resigned', 'synchronousCommit', 'healing'] as const;
 
 function sameHealth({ kornak: a }: MemberData, { kornak: b }: MemberData): boolean {
   return HEALTH.every((field) => sameJson(a?.[field], b?.[field]));

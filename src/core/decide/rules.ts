@@ -1,5 +1,5 @@
 // Collects the rule definitions. Their priority is in rule-order.ts; the order here has no effect.
-import type { Rule } from './context.ts';
+import type { Context, Rule } from './context.ts';
 import { LIMITS } from './limits.ts';
 import { RULE_ORDER } from './rule-order.ts';
 import { ADOPTED_RULES } from './bootstrap/rules-adopted.ts';
@@ -31,10 +31,17 @@ import { START_RULES } from './server/rules-start.ts';
 import { CONVERSION_RULES } from './standby-cluster/rules-conversion.ts';
 import { DEMOTE_RULES, STANDBY_LEADER_RULES, STANDBY_UPKEEP_RULES } from './standby-cluster/rules-standby-cluster.ts';
 
+/** In practice no rule applies only while PostgreSQL runs and cannot be queried. */
+function waitingFor({ obs: { postgres } }: Context): string {
+  if (postgres.sql.kind === 'seen') return 'PostgreSQL is running; waiting for a change in the cluster';
+  if (postgres.starting) return 'waiting for PostgreSQL to accept connections';
+  return postgres.loginRefused ?? `cannot query PostgreSQL: ${postgres.sql.why}`;
+}
+
 export const FALLBACK: Rule = {
   id: 'Z90',
   title: 'wait for the next event',
-  match: () => ({ why: 'nothing to do for now', wakeInMs: LIMITS.primaryQuietMs }),
+  match: (ctx) => ({ why: waitingFor(ctx), wakeInMs: LIMITS.primaryQuietMs }),
 };
 
 const DEFINED: readonly Rule[] = [

@@ -17,6 +17,8 @@ export interface Candidate {
   readonly expected: readonly string[];
   /** Patroni members that have not answered since the key went, and may. */
   readonly unasked: readonly string[];
+  /** Live members that may beat this one. Their positions are awaited even when the wait for the others is over. */
+  readonly rivals?: readonly string[];
   /** Whom an operator named to lead. */
   readonly named: string | undefined;
   /** From whom an operator wanted the leadership to go: not waited for as a better one, unless it has more. */
@@ -60,7 +62,7 @@ export function elect(view: ClusterView, me: Candidate, patience: Patience): Ele
   const result = count(race);
   const isAskedFor = me.named === me.name;
   if (isAskedFor && result.kind === 'take') return result;
-  const missing = patience.pledgesOver ? [] : missingOf(race);
+  const missing = missingOf(race, patience);
   if (missing.length > 0)
     return { kind: 'wait', for: 'pledges', why: `waiting for the pledge of ${missing.join(', ')}` };
   return (isAskedFor ? undefined : waitForBetter(race, patience)) ?? result;
@@ -86,12 +88,11 @@ function raceOf(view: ClusterView, me: Candidate, mine: Pledge): Race {
   return { view, me, mine, pledges: standingPledges(view).filter((pledge) => counts(pledge.name)), polled };
 }
 
-function missingOf({ view, me, pledges }: Race): readonly string[] {
+function missingOf({ view, me, pledges, polled }: Race, { pledgesOver }: Patience): readonly string[] {
   const union = unionOf(view);
-  const missing = [
-    ...me.expected.filter((name) => name !== me.name && !pledges.some((pledge) => pledge.name === name)),
-    ...me.unasked,
-  ];
+  const awaited = new Set([...(pledgesOver ? [] : [...me.expected, ...me.unasked]), ...(me.rivals ?? [])]);
+  const heard = new Set([me, ...pledges, ...polled].map(({ name }) => name));
+  const missing = [...awaited].filter((name) => !heard.has(name));
   return union.length === 0 ? missing : missing.filter((name) => containsName(union, name));
 }
 

@@ -146,7 +146,7 @@ function pledgesFrom(reading: Reading, keys: Keys): readonly Pledge[] {
 function marksFrom(reading: Reading, keys: Keys): readonly UnguardedMark[] {
   return below(reading, keys.unguardedMarks).map(({ name, stored }) => ({
     name,
-    reign: understood(reading, stored, decodeUnguarded).reign,
+    ...understood(reading, stored, decodeUnguarded),
     revision: stored.modRevision,
   }));
 }

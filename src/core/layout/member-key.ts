@@ -118,6 +118,7 @@ function kornakFields(told: KornakCapabilities | undefined): Readonly<Record<str
     wal_free_mib: walFreeMiB,
     unfenced,
     bound: told.bound,
+    resigned: told.resigned,
     synchronous_commit: synchronousCommit,
     healing,
     catalog_xmin: catalogXmins,
@@ -143,6 +144,11 @@ function boundFrom(value: unknown): Pick<KornakCapabilities, 'bound'> {
   return value === true ? { bound: true } : {};
 }
 
+function resignedFrom(record: JsonRecord): Pick<KornakCapabilities, 'resigned'> {
+  const resigned = countField(record, 'resigned');
+  return resigned === undefined ? {} : { resigned };
+}
+
 function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
   if (!isRecord(value)) return undefined;
   const protocol = countField(value, 'protocol');
@@ -165,6 +171,7 @@ function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
     ...(catalogXmins === undefined ? {} : { catalogXmins }),
     ...failoverSlotsFrom(fieldOf(value, 'failover_slots')),
     ...boundFrom(fieldOf(value, 'bound')),
+    ...resignedFrom(value),
     ...settingsFrom(fieldOf(value, 'settings')),
   };
 }

@@ -76,16 +76,19 @@ export function encodePledge(reign: number, { timeline, lsn }: WalPosition): str
 }
 
 /** A mark that means nothing is one all the same: whoever wrote it meant to keep the key from others. */
-export function decodeUnguarded(text: string): Decoded<Pick<UnguardedMark, 'reign'>> {
+export function decodeUnguarded(text: string): Decoded<Pick<UnguardedMark, 'reign' | 'connUrl'>> {
   const record = recordFromJson(text);
   const reign = record && countField(record, 'reign');
+  const connUrl = record && textField(record, 'conn_url');
   return reign === undefined
     ? { value: { reign: 0 }, why: 'no mark of an unguarded PostgreSQL' }
-    : { value: { reign } };
+    : { value: { reign, ...(connUrl === undefined ? {} : { connUrl }) } };
 }
 
-export function encodeUnguarded({ reign, systemId }: { readonly reign: number; readonly systemId: string }): string {
-  return compactJson({ reign, system_id: systemId });
+export function encodeUnguarded(
+  mark: Pick<UnguardedMark, 'reign' | 'connUrl'> & { readonly systemId: string },
+): string {
+  return compactJson({ reign: mark.reign, system_id: mark.systemId, conn_url: mark.connUrl });
 }
 
 export function decodeEvents(text: string): Decoded<readonly unknown[]> {

@@ -36,6 +36,8 @@ export interface KornakCapabilities {
   readonly unfenced?: number;
   /** Its agent has just started, and waits out what an earlier one may have promised: it may not lead yet. */
   readonly bound?: true;
+  /** The term that this member gave up because its PostgreSQL could not serve. Replicas need not wait for it to return. */
+  readonly resigned?: number;
   /** Of a leader that keeps logical slots: `catalog_xmin` of its slots, by slot. */
   readonly catalogXmins?: Readonly<Record<string, number>>;
   /** Positions of a primary's permanent slots that have `failover = true`. Not in /status, or Patroni would copy them. */
@@ -188,6 +190,8 @@ export interface UnguardedMark {
   readonly name: string;
   /** The newest reign when it was written. */
   readonly reign: number;
+  /** The address of that PostgreSQL, which outlives the member key here. Absent in markers of earlier releases. */
+  readonly connUrl?: string;
   /** Modification revision of the mark's key. */
   readonly revision: number;
 }

@@ -1,5 +1,6 @@
 import type { LocalOverrides } from '../settings/effective-config.ts';
 import type { ClusterView, SettingsStanding, Tags } from './cluster.ts';
+import type { Inspection } from './inspection.ts';
 import type { FinishedJob, RunningJob } from './job.ts';
 import type { LocalPostgres } from './local-postgres.ts';
 import type { LeaderSigns } from './leader-signs.ts';
@@ -162,6 +163,8 @@ export interface Observation {
   readonly vacancy: Vacancy | undefined;
   /** Of the leader that this member was told to watch; undefined: of none. */
   readonly leaderSigns?: LeaderSigns | undefined;
+  /** The latest result for `Plan.inspect`. */
+  readonly inspection?: Inspection | undefined;
   readonly postgres: LocalPostgres;
   readonly lease: LeaseState;
   /** The shortest lease that etcd grants; undefined: not measured yet. */

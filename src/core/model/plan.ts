@@ -3,6 +3,7 @@ import type { ClusterEvent } from './event.ts';
 import type { FailoverRequest, FailsafeMembers, HistoryEntry, MemberData, Pledge, SyncState } from './cluster.ts';
 import type { BeatState, LeaderToWatch } from './leader-signs.ts';
 import type { Job, ServerSettings } from './job.ts';
+import type { Upstream } from './local-postgres.ts';
 import type { LogicalSlotWork } from './logical-slot.ts';
 import type { Lsn, WalPosition } from './lsn.ts';
 import type { Memory } from './memory.ts';
@@ -208,6 +209,8 @@ export interface Plan {
   readonly callbacks?: readonly CallbackCall[];
   /** Members whose status is to be asked for beside everything else; the answers stand in later observations. */
   readonly probe: readonly PeerAddress[];
+  /** Another member's PostgreSQL to inspect in the background; the result appears in later observations. */
+  readonly inspect?: Upstream | undefined;
   /** Boot-clock time at which to decide again if no event comes first. */
   readonly wakeMs: number;
 }

@@ -60,6 +60,10 @@ export class StandbyTimeline {
     if (receiving > 0 && (await this.#hasReceivedOn(receiving, received))) {
       return { timeline: receiving, lsn: end, isCertain: true };
     }
+    return this.#findWithoutReceiver(answer, received, end, deadline);
+  }
+
+  async #findWithoutReceiver(answer: StatusAnswer, received: Lsn, end: Lsn, deadline: Deadline): Promise<HeldWal> {
     // After a backend crash, replay starts again from an earlier position, possibly on an earlier timeline.
     const last = this.#lastCertain !== undefined && this.#lastCertain.lsn <= end ? this.#lastCertain : undefined;
     if (last !== undefined && !(await this.#hasLaterTimeline(last.timeline, end)))

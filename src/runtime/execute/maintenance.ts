@@ -20,7 +20,7 @@ export const markUnguarded: Perform<'markUnguarded'> = async ({ systemId, reignR
       {
         kind: 'put',
         key: keys.unguarded(self.name),
-        value: encodeUnguarded({ reign: reignRevision, systemId }),
+        value: encodeUnguarded({ reign: reignRevision, systemId, connUrl: self.connUrl }),
       },
     ],
   );

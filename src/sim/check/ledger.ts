@@ -31,6 +31,8 @@ export interface Reign {
   endedAtMs: number | undefined;
   /** Its lease ran out, as opposed to the key being deleted. */
   hasExpired: boolean;
+  /** Its holder gave it up because PostgreSQL could not serve, and published that. */
+  hasResigned?: boolean;
   /** There was no /sync when it ended. */
   endedAsynchronous?: boolean;
   /** True time past which its holder must not write, by the last renewal that reached the store. */
@@ -127,6 +129,13 @@ export class Ledger {
     }
   }
 
+  private noteMember(name: string, text: string | undefined): void {
+    this.memberTexts.set(name, text);
+    const resigned = text?.includes('"resigned"') === true ? decodeMember(text).value.kornak?.resigned : undefined;
+    const reign = this.reigns.findLast((each) => each.reign === resigned);
+    if (reign?.name === name) reign.hasResigned = true;
+  }
+
   /** Nonsense in the key changes nothing for a leader that does not see it, nor for those who go on promising. */
   private noteFailsafe(text: string | undefined): void {
     const members = text === undefined ? {} : decodeFailsafe(text).value;
@@ -148,7 +157,7 @@ export class Ledger {
 
   private noteOfMember(key: string, value: string | undefined): void {
     const member = nameBelow(this.keys.members, key);
-    if (member !== undefined) this.memberTexts.set(member, value);
+    if (member !== undefined) this.noteMember(member, value);
     const pledging = nameBelow(this.keys.pledges, key);
     if (pledging !== undefined) this.pledges.set(pledging, decodePledge(value ?? '').value);
     const marked = nameBelow(this.keys.unguardedMarks, key);

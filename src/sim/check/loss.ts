@@ -86,6 +86,8 @@ export class LossCheck {
     if (previous.name === host.name || !this.isNew(host, agentStartedAtMs, previous.endedAtMs)) return undefined;
     // Who held the key and gave it up without having served has nothing to be waited for.
     if (previous.name !== this.newestBy) return undefined;
+    // Not a total outage: maximum_lag_on_failover alone applies.
+    if (previous.hasResigned === true) return undefined;
     if (nowMs - agentStartedAtMs >= this.primaryStartTimeoutMs / (1 + CLOCK_ERROR) || contains(from, newest))
       return undefined;
     return `${host.name}, back after an outage, leads from ${walEndToText(from)} without waiting for ${previous.name}, which led last and has the commit at ${walEndToText(newest)}`;

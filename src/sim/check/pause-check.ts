@@ -1,4 +1,5 @@
 import type { GuardState } from '../../ports/guard.ts';
+import { priorityOf } from '../database/sync-names.ts';
 import type { PgHost } from '../database/world.ts';
 import { type Change, keyOf } from '../keystore/state.ts';
 import type { Ledger } from './ledger.ts';
@@ -71,8 +72,13 @@ export class PauseCheck {
     const wasPrimary = ledger.marks.has(name) && this.scene.hosts.get(name)?.server === undefined;
     if (ledger.isPaused && !wasPrimary) fail('I9', `${name} takes the key in pause, a standby that nobody has named`);
     const last = ledger.reigns.at(-1)?.name;
-    if (last !== undefined && last !== name && ledger.marks.has(last) && this.isPrimary(last))
+    if (last !== undefined && last !== name && ledger.marks.has(last) && this.commitsWithout(last, name))
       fail('I9', `${name} takes the key while ${last}, unguarded, runs as a primary`);
+  }
+
+  /** If the taker is one of its synchronous standbys instead, I1 and I2 check that the primary acknowledges nothing more. */
+  private commitsWithout(primary: string, taker: string): boolean {
+    return this.isPrimary(primary) && priorityOf(this.scene.hosts.get(primary)?.server?.sync.names, taker) === 0;
   }
 
   private isPrimary(name: string): boolean {

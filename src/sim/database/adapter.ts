@@ -2,7 +2,8 @@ import type { HistoryEntry } from '../../core/model/cluster.ts';
 import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
 import type { Job, JobOutcome, ServerSettings } from '../../core/model/job.ts';
 import type { LogicalSlotWork } from '../../core/model/logical-slot.ts';
-import type { LocalPostgres } from '../../core/model/local-postgres.ts';
+import type { RemoteServer } from '../../core/model/inspection.ts';
+import type { LocalPostgres, Upstream } from '../../core/model/local-postgres.ts';
 import { type Lsn, lsn } from '../../core/model/lsn.ts';
 import { unknown } from '../../core/model/seen.ts';
 import type { JobControl, Postgres } from '../../ports/postgres.ts';
@@ -142,6 +143,24 @@ export class SimPostgres implements Postgres {
           }));
     });
     return rows ?? [];
+  }
+
+  inspect({ host }: Upstream, budgetMs: number): Promise<RemoteServer> {
+    const { network, hosts } = this.world;
+    const me = this.host.machine;
+    return new Promise((resolve) => {
+      this.process.after(budgetMs / me.clockRate, () => resolve({ kind: 'unknown', why: 'no answer in time' }));
+      const reply = (found: RemoteServer): void =>
+        network.send(host, me.name, () => this.process.after(0, () => resolve(found)));
+      network.send(me.name, host, () => {
+        const other = hosts.get(host);
+        if (other?.machine.up !== true) return;
+        const { server } = other;
+        if (server === undefined) reply({ kind: 'down' });
+        else if (server.phase === 'up' && server.deafSinceMs === undefined)
+          server.process.run(() => reply({ kind: 'running', syncNames: server.sync.text, synchronousCommit: 'on' }));
+      });
+    });
   }
 
   divergences(): Promise<readonly DivergenceRecord[]> {

@@ -172,6 +172,7 @@ export function delegate(postgres: Postgres): Postgres {
     kill: (budgetMs) => postgres.kill(budgetMs),
     flushLsn: (budgetMs) => postgres.flushLsn(budgetMs),
     timelineHistory: (budgetMs) => postgres.timelineHistory(budgetMs),
+    inspect: (address, budgetMs) => postgres.inspect(address, budgetMs),
     divergences: () => postgres.divergences(),
     discardDivergence: (id) => postgres.discardDivergence(id),
   };

@@ -211,20 +211,23 @@ describe('a synchronous cluster of three', () => {
     await cluster.synchronous();
   });
 
-  test('nobody leads beside a PostgreSQL that a pause left unguarded, until people say that it is down', async () => {
+  test('nobody leads beside a PostgreSQL that a pause left unguarded, while it can commit without its standbys', async () => {
     await pause();
     const before = leader;
     await before.killAgent();
+    await before.sql('alter system set synchronous_commit = local');
+    await before.sql('select pg_reload_conf()');
     await until('the key is gone', async () => (await leaderKey()) === undefined);
     await resume().catch(() => undefined);
     const others = cluster.others(before);
     for (const other of others) await decides(other, 'V48');
-    expect((await others[0]?.api('/kornak/explain'))?.text).toContain(`start the agent of ${before.name}`);
+    const sync = (await keysBelow('sync '))[0] ?? '';
+    const candidate = others.find(({ name }) => sync.includes(`"sync_standby":"${name}"`));
+    await until('the standby logs why it does not take over', async () =>
+      /ERROR.*synchronous_commit = local.*start the agent of/.test((await candidate?.log()) ?? ''),
+    );
     expect((await before.sql('select not pg_is_in_recovery() as writes'))[0]).toEqual({ writes: true });
     await before.killPostgres();
-    const sync = (await keysBelow('sync '))[0] ?? '';
-    const candidate = others.find(({ name }) => sync.includes(`"sync_standby":"${name}"`)) ?? others[0];
-    await ctl('failover', SCOPE, '--candidate', candidate?.name ?? '', '--force');
     leader = await cluster.primary(60_000, before);
     expect(leader).toBe(candidate);
     before.start();

@@ -380,7 +380,7 @@ describe('a Patroni member, which cannot pledge', () => {
       name: 'but not for ever',
       cluster: { members: [member('a'), patroni] },
       more: { peers: answers('c', peerStatus({ receivedLsn: at(1001) })) },
-      mem: { better: { name: 'c', sinceMs: NOW_MS - 2_000 } },
+      mem: { ...longAgo, better: { name: 'c', sinceMs: NOW_MS - 2_000 } },
       rule: 'V80',
     },
     {
@@ -400,7 +400,7 @@ describe('a Patroni member, which cannot pledge', () => {
       name: 'counts for nothing where it is ahead',
       cluster: { members: [member('a'), patroni], sync },
       more: { peers: answers('c', peerStatus({ receivedLsn: at(1001) })) },
-      mem: { better: { name: 'c', sinceMs: NOW_MS - 2_000 } },
+      mem: { ...longAgo, better: { name: 'c', sinceMs: NOW_MS - 2_000 } },
       rule: 'V85',
     },
     {

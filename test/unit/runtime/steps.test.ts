@@ -341,7 +341,9 @@ test('the mark of an unguarded PostgreSQL lands only under the reign and the con
     configRevision: store.keys.get(keys.config)?.modRevision ?? 0,
   } as const;
   expect(await execute([mark], hands)).toBeUndefined();
-  expect(store.keys.get(keys.unguarded('ada'))?.value).toBe('{"reign":0,"system_id":"7"}');
+  expect(store.keys.get(keys.unguarded('ada'))?.value).toBe(
+    '{"reign":0,"system_id":"7","conn_url":"postgres://ada:5432/postgres"}',
+  );
   store.write(keys.config, '{"pause":false}');
   expect(await execute([mark], hands)).toMatchObject({ why: 'the store has moved on' });
   store.write(keys.reign, '{}');

@@ -4,12 +4,10 @@ import { unionOf } from '../../election/election.ts';
 import { containsName } from '../../election/union.ts';
 import type { ClusterView, LeaderKey, MemberData } from '../../model/cluster.ts';
 import type { LeaderToWatch } from '../../model/leader-signs.ts';
+import { waitsForStandby } from '../../sync/waiting-commits.ts';
 import type { Context } from '../context.ts';
 import { memberOf } from '../context.ts';
 import { upstreamOf } from '../replica/upstream.ts';
-
-/** With these a standby has what was acknowledged; `local` and `off` acknowledge what nobody has. */
-const COMMITS_WAIT: ReadonlySet<string> = new Set(['remote_write', 'on', 'remote_apply']);
 
 export interface Revocable {
   readonly view: ClusterView;
@@ -42,7 +40,7 @@ function bindsCommits(view: ClusterView, leader: string, me: string): boolean {
 
 /** With whatever else is set, a commit waits until a standby has it. */
 function doCommitsWait({ kornak }: MemberData): boolean {
-  return kornak?.synchronousCommit !== undefined && COMMITS_WAIT.has(kornak.synchronousCommit);
+  return waitsForStandby(kornak?.synchronousCommit);
 }
 
 /** Nobody is to lead by what people do; and who leads a standby cluster, or is about to, has no power over commits. */

@@ -6,14 +6,12 @@ import type { ControlData } from '../../model/local-postgres.ts';
 import type { PeerStatus } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 import { isNeverLeader } from '../../model/tags.ts';
+import { waitsForStandby } from '../../sync/waiting-commits.ts';
 import type { Context, HeldLease, Rule, Ruling } from '../context.ts';
 import { controlOf, memberOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { releaseStep } from '../lease/release.ts';
 import { isReignOfStandby } from '../standby-cluster/remote.ts';
-
-/** At these a commit waits until a standby has it. */
-const WAITING_COMMITS: ReadonlySet<string> = new Set(['remote_write', 'on', 'remote_apply']);
 
 interface Crash {
   readonly held: HeldLease;
@@ -28,7 +26,12 @@ interface Crash {
 function isWanted({ config, mem }: Context, control: ControlData): boolean {
   // Whoever was replaced has more than its successor: where it could not be rewound, a restart is cheaper than a new copy.
   const isRejoinCheap = config.usePgRewind && control.rewindable;
-  return config.primaryStartTimeoutMs > 0 && config.failoverOnCrash && isRejoinCheap && isSafe(mem.synchronousCommit);
+  return (
+    config.primaryStartTimeoutMs > 0 &&
+    config.failoverOnCrash &&
+    isRejoinCheap &&
+    waitsForStandby(mem.synchronousCommit)
+  );
 }
 
 /** Whether a synchronous standby that could take over is preferred to a recovery here. */
@@ -36,10 +39,6 @@ export function prefersStandby(ctx: Context): boolean {
   const { data } = ctx.obs.postgres;
   const voters = ctx.view?.sync.value.voters ?? [];
   return data.kind === 'cluster' && voters.length > 0 && isWanted(ctx, data.control);
-}
-
-function isSafe(synchronousCommit: string | undefined): boolean {
-  return synchronousCommit !== undefined && WAITING_COMMITS.has(synchronousCommit);
 }
 
 function crashed(ctx: Context): { readonly held: HeldLease; readonly control: ControlData } | undefined {

@@ -8,9 +8,10 @@ import type { PeerStatus } from '../../model/observation.ts';
 import type { Seen } from '../../model/seen.ts';
 import { sizeText } from '../../model/size-text.ts';
 import { failoverPriority, isNeverLeader } from '../../model/tags.ts';
-import type { Context, Rule, Ruling } from '../context.ts';
+import { type Context, memberOf, type Rule, type Ruling } from '../context.ts';
 import { failsafeListed } from '../failsafe/failsafe.ts';
 import { LIMITS } from '../limits.ts';
+import { liveRivals } from './rivals.ts';
 import { takeOverOf } from './take-over.ts';
 import { formerLeader, positionOf, vacant, type Vacant } from './vacant.ts';
 import { shortLeaseMs } from '../../settings/leader-lease.ts';
@@ -62,6 +63,17 @@ function isAccountedFor({ obs }: Context, { view, standby }: Vacant, name: strin
   return comparePositions(pledge.position, positionOf(standby)) <= 0 || obs.peers.get(name)?.kind !== 'unknown';
 }
 
+/** Its agent outlived its PostgreSQL and released the lock for a replica to take: an ordinary failover, not a total outage. */
+function hasResigned(ctx: Context, { view }: Vacant, name: string): boolean {
+  return memberOf(ctx, name)?.data.kornak?.resigned === view.reign.revision;
+}
+
+function isWorthAwaiting(ctx: Context, it: Vacant, last: string): boolean {
+  return (
+    !holdsEverything(it.view, positionOf(it.standby)) && !isAccountedFor(ctx, it, last) && !hasResigned(ctx, it, last)
+  );
+}
+
 /**
  * After an outage of everything the first who is back may not be the one who has most. With synchronous replication the pledges
  * tell; without, only who led last surely has everything, and it is waited for as long as a primary may take to start.
@@ -72,7 +84,7 @@ function awaitLastLeader(ctx: Context): Ruling | undefined {
   const last = it.view.reign.value?.name;
   const leftMs = ctx.config.primaryStartTimeoutMs - it.waitedMs;
   if (last === undefined || last === ctx.me || leftMs <= 0) return undefined;
-  if (holdsEverything(it.view, positionOf(it.standby)) || isAccountedFor(ctx, it, last)) return undefined;
+  if (!isWorthAwaiting(ctx, it, last)) return undefined;
   const pledges = standingPledges(it.view).filter((pledge) => pledge.name !== last);
   const behind = [positionOf(it.standby), ...pledges.map((pledge) => pledge.position)]
     .map((position) => bytesBehind(it.view, position))
@@ -163,13 +175,16 @@ function resultOf(ctx: Context, it: Vacant): ElectionResult {
   const canPledge = (name: string): boolean =>
     up.some((each) => each.name === name && each.data.kornak?.can.includes('pledge') === true);
   const names = up.map((member) => member.name);
+  const field = fieldOf(ctx, it);
+  const rivals = waitedMs < LIMITS.rivalWaitMs ? liveRivals(ctx, it, field) : [];
   return elect(
     view,
     {
       name: ctx.me,
       position: positionOf(it.standby),
       priority: failoverPriority(ctx.obs.self.tags),
-      field: fieldOf(ctx, it),
+      field,
+      rivals,
       expected: [...names.filter(canPledge), ...notBackYet(ctx, it)],
       unasked: names.filter((name) => !canPledge(name) && answers.get(name) === undefined),
       named: view.failover.value?.candidate,
@@ -179,7 +194,8 @@ function resultOf(ctx: Context, it: Vacant): ElectionResult {
       pledgesOver: waitedMs >= LIMITS.pledgeWaitMs,
       turnsOver: (best) => {
         const { better } = ctx.mem;
-        return better?.name === best ? Math.floor((ctx.nowMs - better.sinceMs) / betterWaitMs(ctx, it)) : 0;
+        if (better?.name !== best || rivals.includes(best)) return 0;
+        return Math.floor((ctx.nowMs - better.sinceMs) / betterWaitMs(ctx, it));
       },
     },
   );

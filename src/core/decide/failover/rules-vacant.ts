@@ -14,6 +14,7 @@ import { mayOthersLead } from './may-others-lead.ts';
 import { KEEP_PROMISE, NOT_LISTED } from '../failsafe/rules-failsafe.ts';
 import { isSystemId } from '../bootstrap/rules-identity.ts';
 import { watchdogLacks } from '../lease/rules-watchdog.ts';
+import { unguardedLeader } from './unguarded-leader.ts';
 import { positionOf, vacant, type Vacant } from './vacant.ts';
 import { betterOff, storageBarsStart, unfitOf } from '../server/unfit.ts';
 import { lastLeaseMs } from '../lease/lease-length.ts';
@@ -175,20 +176,6 @@ function unableNow(ctx: Context, waitedMs: number): string | undefined {
   return leftMs > 0 ? `others first for ${Math.ceil(leftMs / 1000)} s` : undefined;
 }
 
-/** Whoever led last may still write: its own agent, or people, must say that it does not. */
-function unguardedLeader(ctx: Context): Ruling | undefined {
-  const it = vacant(ctx);
-  const last = it?.view.reign.value?.name;
-  if (it === undefined || last === ctx.me || it.view.failover.value?.candidate === ctx.me) return undefined;
-  // Where nobody can tell who led last, it may be any of those that are marked.
-  const marked = it.view.unguarded.find(({ name }) => name !== ctx.me && (last === undefined || name === last))?.name;
-  if (marked === undefined) return undefined;
-  return {
-    why: `a pause left the PostgreSQL of ${marked} unguarded, and nobody has seen it stop: start the agent of ${marked}, or name a candidate with kornakctl failover once ${marked} is surely down`,
-    wakeInMs: LIMITS.primaryQuietMs,
-  };
-}
-
 /** In pause a request names who leads; the others only pledge for it. */
 function awaitNamed(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
@@ -222,7 +209,7 @@ export const VACANT_RULES: readonly Rule[] = [
   { id: 'V45', title: 'leave the lead to the last leader while /sync cannot be read', match: unreadableSync },
   NOT_LISTED,
   { id: 'V46', title: 'leave the key to whom a request names in pause', match: awaitNamed },
-  { id: 'V48', title: 'no leader while the last one may be unguarded', match: unguardedLeader },
+  { id: 'V48', title: 'no takeover while an unguarded last leader may acknowledge commits', match: unguardedLeader },
   { id: 'V50', title: 'wait out the deadline of a leader that vanished', match: waitOutDeadline },
   { id: 'V60', title: 'stand aside for whom a request names, or while unable to lead', match: standAside },
 ];

@@ -98,7 +98,7 @@ function yieldKey(ctx: Context): Ruling | undefined {
   return {
     why: `${bars.why}: the key is given up`,
     steps: [releaseStep(ctx, held.reign, undefined)],
-    memory: { standAsideUntilMs: ctx.nowMs + LIMITS.unfitAsideMs },
+    memory: { standAsideUntilMs: ctx.nowMs + LIMITS.unfitAsideMs, resignedReign: held.reign },
     events: [
       {
         kind: 'leader.released',

@@ -40,6 +40,8 @@ export interface LeaderMemory {
   readonly yielding: (Unfit & { readonly reign: number }) | undefined;
   /** After a failed switchover for lack of disk space: the earliest time for the next try. */
   readonly handOverAgainMs: number;
+  /** The term that this member gave up because its PostgreSQL could not serve. */
+  readonly resignedReign: number | undefined;
   /** The term whose release has been reported. */
   readonly releaseTold: number | undefined;
   /** The term whose loss has been reported. */
@@ -60,6 +62,7 @@ export const INITIAL_LEADER_MEMORY: LeaderMemory = {
   isolation: undefined,
   yielding: undefined,
   handOverAgainMs: 0,
+  resignedReign: undefined,
   releaseTold: undefined,
   lossTold: undefined,
 };

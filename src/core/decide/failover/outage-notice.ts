@@ -1,0 +1,21 @@
+import { whyNoPrimary } from '../../explain/no-primary.ts';
+import { isSystemId } from '../bootstrap/rules-identity.ts';
+import type { Context, Ruling } from '../context.ts';
+import { LIMITS } from '../limits.ts';
+
+function outageSinceMs({ leader, held, mem }: Context): number | undefined {
+  if (leader === undefined) return mem.candidateSinceMs;
+  return held === undefined ? undefined : mem.startingSinceMs;
+}
+
+/** Once an outage has outlasted any election, a member that only waits logs a warning with the cause and the way out. */
+export function withOutageNotice(ctx: Context, ruling: Ruling): Ruling {
+  const { view, nowMs } = ctx;
+  if (view === undefined || ctx.primary !== undefined || !isSystemId(view.initialize.value)) return ruling;
+  const isWaiting = ruling.level === undefined && (ruling.steps ?? []).length === 0;
+  if (!isWaiting || nowMs - (outageSinceMs(ctx) ?? nowMs) < LIMITS.outageNoticeMs) return ruling;
+  const outage = whyNoPrimary(view);
+  if (outage === undefined) return ruling;
+  const why = `${ruling.why}; the cluster has no primary: ${outage.reason}; hint: ${outage.hint}`;
+  return { ...ruling, why, level: 'WARNING' };
+}

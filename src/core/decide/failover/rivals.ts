@@ -1,0 +1,28 @@
+import type { Contender } from '../../election/contenders.ts';
+import { holdsEverything, rememberedOf } from '../../election/remembered.ts';
+import { failoverPriority, isNeverLeader } from '../../model/tags.ts';
+import { type Context, memberOf } from '../context.ts';
+import { formerLeader, positionOf, type Vacant } from './vacant.ts';
+
+/**
+ * A member that does not answer may have died with the leader, and must not delay that failover. After a clean shutdown of
+ * the leader there is no such reason to doubt the member key: the member is more likely busy.
+ */
+function isAlive({ obs }: Context, { view }: Vacant, name: string): boolean {
+  const answer = obs.peers.get(name);
+  if (answer?.kind === 'seen') return answer.value.state === 'running';
+  return obs.vacancy?.manner === 'released' && rememberedOf(view)?.final === true;
+}
+
+/** Live replicas that would win the election against this member if they have more WAL, or as much and a higher priority. */
+export function liveRivals(ctx: Context, it: Vacant, field: readonly Contender[]): readonly string[] {
+  const hasAll = holdsEverything(it.view, positionOf(it.standby));
+  const ownPriority = failoverPriority(ctx.obs.self.tags);
+  const isRival = ({ name, priority }: Contender): boolean => {
+    const data = memberOf(ctx, name)?.data;
+    if (name === ctx.me || name === formerLeader(ctx, it) || data?.state !== 'running') return false;
+    if (data.role === 'primary' || isNeverLeader(data.tags) || data.kornak?.unfit !== undefined) return false;
+    return (!hasAll || priority > ownPriority) && isAlive(ctx, it, name);
+  };
+  return field.filter(isRival).map(({ name }) => name);
+}

@@ -1,0 +1,123 @@
+// Why a cluster has no primary and what ends the outage, as far as the keys in etcd show. Used by the log and by kornakctl.
+import { type Contender, contenders } from '../election/contenders.ts';
+import { holdsEverything } from '../election/remembered.ts';
+import { unguardedLeaderOf } from '../election/unguarded.ts';
+import { containsName, unionOf } from '../election/union.ts';
+import { unlistedBar } from '../election/unlisted.ts';
+import type { ClusterView } from '../model/cluster.ts';
+import { comparePositions } from '../model/lsn.ts';
+import { isNeverLeader } from '../model/tags.ts';
+import { decodeDynamicConfig } from '../settings/dynamic-config.ts';
+
+export interface NoPrimary {
+  readonly reason: string;
+  /** What to do, with the command. */
+  readonly hint: string;
+}
+
+const RECOVER = 'run "kornakctl recover --plan" to compare the members';
+
+/** Undefined if the cluster has a primary or a standby leader, or if etcd knows no such cluster. */
+export function whyNoPrimary(view: ClusterView): NoPrimary | undefined {
+  if (view.leader !== undefined) return withLeader(view, view.leader.name);
+  if (view.initialize.value === undefined && view.members.length === 0) return undefined;
+  const { maximumLagOnFailoverBytes: maximumLagBytes, checkTimeline } =
+    view.config.value ?? decodeDynamicConfig({}).config;
+  const field = contenders({ view, peers: new Map(), maximumLagBytes, checkTimeline });
+  const best = field.find(({ rank }) => rank === 1);
+  const name = best?.name ?? mostAdvanced(view, field);
+  return (
+    uninitialized(view, name) ?? suspended(view, name) ?? (best ? waiting(view, best) : noCandidate(view, field, name))
+  );
+}
+
+function failover(name: string | undefined): string {
+  return `run "kornakctl failover --candidate ${name ?? 'NAME'}"`;
+}
+
+function withLeader({ members }: ClusterView, leader: string): NoPrimary | undefined {
+  const data = members.find(({ name }) => name === leader)?.data;
+  if (data === undefined || (data.state === 'running' && ['primary', 'standby_leader'].includes(data.role)))
+    return undefined;
+  const state = data.state === 'running' ? 'it is not serving as a primary yet' : `its state is "${data.state}"`;
+  return {
+    reason: `${leader} holds the leader lock, but ${state}`,
+    hint: `if this lasts, run "kornakctl events" and read the PostgreSQL log on ${leader}; stopping its agent releases the lock`,
+  };
+}
+
+function uninitialized(
+  { initialize, bootstrapper }: ClusterView,
+  candidate: string | undefined,
+): NoPrimary | undefined {
+  if (initialize.value === '')
+    return {
+      reason: `${bootstrapper ?? 'a member'} is initializing it`,
+      hint: 'run "kornakctl events" to follow the progress',
+    };
+  if (initialize.value !== undefined || candidate !== undefined) return undefined;
+  return {
+    reason: 'it has not been initialized',
+    hint: 'run "kornakctl bootstrap", unless a member with data is still to be started',
+  };
+}
+
+/** Maintenance mode, or what it left behind, keeps the election from taking place. */
+function suspended(view: ClusterView, candidate: string | undefined): NoPrimary | undefined {
+  const unguarded = unguardedLeaderOf(view)?.name;
+  if (unguarded !== undefined)
+    return {
+      reason: `${unguarded} lost the leader lock in maintenance mode, and its PostgreSQL may still be running unguarded`,
+      hint: `start the agent of ${unguarded}, or make sure that its PostgreSQL is stopped and ${failover(candidate)}`,
+    };
+  if (view.config.value?.paused !== true) return undefined;
+  return {
+    reason: 'it is in maintenance mode, where no replica is promoted automatically',
+    hint: `run "kornakctl resume", or ${failover(candidate)}`,
+  };
+}
+
+/** The member that loses least if an operator overrides the rules. Undefined if even a manual failover has no candidate. */
+function mostAdvanced(view: ClusterView, field: readonly Contender[]): string | undefined {
+  const possible = field.flatMap(({ name, position }) => {
+    const data = view.members.find((member) => member.name === name)?.data;
+    const isPossible = data?.state === 'running' && !isNeverLeader(data.tags) && unlistedBar(view, name) === undefined;
+    return isPossible && position !== undefined ? [{ name, position }] : [];
+  });
+  return possible.toSorted((a, b) => comparePositions(b.position, a.position))[0]?.name;
+}
+
+function noCandidate(view: ClusterView, field: readonly Contender[], fallback: string | undefined): NoPrimary {
+  const start = `start ${view.reign.value?.name ?? 'the last leader'}`;
+  if (field.length === 0)
+    return { reason: 'no agent is running', hint: `${start} and the other members, then ${RECOVER}` };
+  const bars = field.map(({ name, bars: [first] }) => `${name}: ${first}`);
+  return {
+    reason: `no member may be promoted (${bars.join('; ')})`,
+    hint: `${start}, or ${fallback === undefined ? RECOVER : `${failover(fallback)} to accept possible data loss`}`,
+  };
+}
+
+/** There is a candidate, but members that may have more WAL could be missing. */
+function waiting(view: ClusterView, { name, position }: Contender): NoPrimary {
+  const running = view.members.filter(({ data }) => data.state === 'running').map((member) => member.name);
+  const union = unionOf(view);
+  const absent = union.filter((each) => !containsName(running, each));
+  const needed = view.sync.value.quorum + 1;
+  if (absent.length > 0 && union.length - absent.length < needed)
+    return {
+      reason: `${needed} of the synchronous members ${union.join(', ')} must be running to elect one`,
+      hint: `start ${absent.join(' or ')}; meanwhile, ${RECOVER}`,
+    };
+  const last = view.reign.value?.name;
+  const hasAll = union.length > 0 || (position !== undefined && holdsEverything(view, position));
+  if (!hasAll && last !== undefined && !running.includes(last))
+    return {
+      reason: `the last leader, ${last}, is down and may have WAL that ${name} lacks`,
+      hint: `if no replica takes over, start ${last}, or ${failover(name)} to accept possible data loss`,
+    };
+  return {
+    reason: `${name} is the best candidate and has not taken over yet`,
+    hint: `if this lasts, ${failover(name)}`,
+  };
+}
