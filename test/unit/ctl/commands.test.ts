@@ -6,7 +6,7 @@ import { history } from '../../../src/ctl/commands/history/history.ts';
 import { list } from '../../../src/ctl/commands/list/list.ts';
 import { showConfig } from '../../../src/ctl/commands/show-config/show-config.ts';
 import { serverVersion, version } from '../../../src/ctl/commands/version/version.ts';
-import { aSession, BATMAN } from './a-session.ts';
+import { aSession, BATMAN, member } from './a-session.ts';
 
 const LIST = { clusters: [], format: 'tsv', isExtended: false, withTimestamp: false, everyMs: undefined } as const;
 
@@ -196,6 +196,7 @@ describe('explain', () => {
     batman: {
       ...BATMAN,
       leader: 'postgresql1',
+      'members/postgresql1': member(35431, 'primary'),
       'kornak/events': JSON.stringify([
         ...EVENTS.slice(0, 1),
         UNRELATED,
@@ -222,7 +223,7 @@ describe('explain', () => {
       '    +1.250 s  b  V05   b leads',
       '                       lagBytes=0, reign=12',
       '    +2.000 s  b  L02   b serves',
-      'Timers: leader_ttl 6 s, ttl 30 s, loop_wait 10 s, retry_timeout 10 s, health_timeout 5 s, primary_start_timeout 300 s, primary_stop_timeout 0 s',
+      'Timers: leader_ttl 17 s, ttl 30 s, loop_wait 10 s, retry_timeout 10 s, health_timeout 5 s, primary_start_timeout 300 s, primary_stop_timeout 0 s',
     ]);
     expect(session.terminal.talkLines).toEqual([
       'postgresql0 does not answer (refused): events that only it knows are missing',
@@ -237,7 +238,7 @@ describe('explain', () => {
       cluster: 'batman',
       leader: 'postgresql1',
       events: [{ rule: 'V01' }, { rule: 'V05', evidence: { reign: 11.6 } }, { rule: 'L02' }],
-      timers: { leader_ttl: 6 },
+      timers: { leader_ttl: 17 },
     });
   });
 

@@ -8,12 +8,14 @@ import {
   type RoleChange,
   type ToldEvent,
 } from '../../../core/explain/failover-chain.ts';
-import { fieldOf, isList, recordFromJson } from '../../../core/layout/fields.ts';
+import { whyNoPrimary } from '../../../core/explain/no-primary.ts';
+import { fieldOf, isList, recordFromJson, textField } from '../../../core/layout/fields.ts';
 import { historyRow } from '../../../core/layout/history-key.ts';
 import { decodeEvents } from '../../../core/layout/own-keys.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { chainFields, chainLines } from './chain-lines.ts';
 import { eventFields, factsOf } from '../../output/event-text.ts';
+import { noPrimaryLines } from '../../output/no-primary-lines.ts';
 import { namedCluster } from '../../cluster/named-cluster.ts';
 import type { Session } from '../../session.ts';
 import { toldEvents } from '../../../api/status/told-event.ts';
@@ -45,6 +47,7 @@ export async function explain(options: ExplainOptions, session: Session): Promis
         spacedJson({
           cluster,
           leader: view.leader?.name ?? null,
+          no_primary: outageFields(view, own),
           chain: chain === undefined ? null : chainFields(chain),
           history: newestHistory(view),
           events: story.map(eventFields),
@@ -54,6 +57,7 @@ export async function explain(options: ExplainOptions, session: Session): Promis
       ]
     : [
         ...headline(cluster, view, change),
+        ...outageLines(cluster, view, own),
         ...failsafe,
         ...(options.isChain === true ? chainOrHistory(view, chain) : told(story)),
         timerLine(view),
@@ -67,6 +71,8 @@ interface OwnWord {
   readonly events: readonly unknown[];
   /** What it says of failsafe mode, while that carries the cluster. */
   readonly failsafe?: string | undefined;
+  /** Its latest decision. */
+  readonly decision?: { readonly name: string; readonly rule: string; readonly why: string } | undefined;
 }
 
 async function askMember({ name, data }: Member, { callApi, terminal }: Session): Promise<OwnWord> {
@@ -79,7 +85,23 @@ async function askMember({ name, data }: Member, { callApi, terminal }: Session)
   }
   const document = reply.status === 200 ? (recordFromJson(reply.body) ?? {}) : {};
   const events = fieldOf(document, 'events');
-  return { events: isList(events) ? events : [], failsafe: failsafeLine(name, fieldOf(document, 'failsafe')) };
+  const [rule, why] = [textField(document, 'rule'), textField(document, 'why')];
+  return {
+    events: isList(events) ? events : [],
+    failsafe: failsafeLine(name, fieldOf(document, 'failsafe')),
+    decision: rule === undefined || why === undefined ? undefined : { name, rule, why },
+  };
+}
+
+function outageFields(view: ClusterView, own: readonly OwnWord[]): Readonly<Record<string, unknown>> | null {
+  const outage = whyNoPrimary(view);
+  return outage === undefined ? null : { ...outage, members: own.flatMap((each) => each.decision ?? []) };
+}
+
+function outageLines(cluster: string, view: ClusterView, own: readonly OwnWord[]): readonly string[] {
+  const lines = noPrimaryLines(cluster, view);
+  const decisions = lines.length === 0 ? [] : own.flatMap((each) => each.decision ?? []);
+  return [...lines, ...decisions.map(({ name, rule, why }) => `  ${name} (rule ${rule}): ${why}`)];
 }
 
 function failsafeLine(name: string, failsafe: unknown): string | undefined {

@@ -4,6 +4,7 @@ import { isNeverLeader } from '../../../core/model/tags.ts';
 import { askedTime } from '../../asked-time.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
+import { replayWarnings } from './replay-warning.ts';
 
 export type Action = 'switchover' | 'failover';
 
@@ -33,6 +34,9 @@ export async function settledRequest(action: Action, options: ManualFailoverOpti
   const question = (example: string): string => `When should the switchover take place (e.g. ${example} ) `;
   const timeWanted = { ...options, action: 'switchover', question, view: asking.view } as const;
   const scheduledAt = action === 'switchover' ? await askedTime(timeWanted, asking) : undefined;
+  // Today's lag says nothing about a scheduled switchover.
+  if (scheduledAt === undefined)
+    for (const warning of replayWarnings(asking.view, candidate)) asking.terminal.talk(warning);
   if (!options.isForced) await confirm(action, scheduledAt, asking);
   return {
     request: {

@@ -1,4 +1,5 @@
 import { localSeconds } from '../../output/local-time.ts';
+import { noPrimaryLines } from '../../output/no-primary-lines.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import type { Format } from '../../output/format.ts';
 import type { Session } from '../../session.ts';
@@ -27,9 +28,17 @@ export async function list(options: ListOptions, session: Session): Promise<numb
   return 0;
 }
 
-async function shown(cluster: string, { format, isExtended, isTree }: ListOptions, { dcs }: Session): Promise<string> {
+async function shown(
+  cluster: string,
+  { format, isExtended, isTree }: ListOptions,
+  { dcs, terminal }: Session,
+): Promise<string> {
   const { view } = await dcs.read(cluster);
-  return printedMembers({ cluster, view, format, isExtended, isTree });
+  const members = printedMembers({ cluster, view, format, isExtended, isTree });
+  const outage = noPrimaryLines(cluster, view);
+  if (format === 'pretty') return [members, ...outage].join('\n');
+  for (const line of outage) terminal.talk(line);
+  return members;
 }
 
 function namedClusters(named: readonly string[], { scope, terminal }: Session): readonly string[] {
