@@ -1,5 +1,4 @@
 // The types of a decoded configuration. They derive from the declarations in ./sections.
-export type { BasicAuthentication } from './sections/basic-authentication.ts';
 export type { CtlAccess } from './sections/ctl.ts';
 export type { EtcdConfig } from './sections/etcd.ts';
 export type { LocalConfig } from './sections/member-file.ts';
