@@ -21,6 +21,7 @@ import { createRuntime, type Runtime } from '../runtime/runtime.ts';
 import { AuditTrail } from '../store/audit-trail.ts';
 import type { EtcdStore } from '../store/etcd-store.ts';
 import { CallbackRunner } from './callbacks/callback-runner.ts';
+import { watchEtcdSpace } from './etcd-space.ts';
 import { GuardClient } from './guard/guard-client.ts';
 import { HttpPeers } from './http-peers.ts';
 import type { AgentLog } from './log/agent-log.ts';
@@ -113,6 +114,7 @@ export function compose(outset: Outset, owner: Owner): Agent {
     runtime,
     async start(isOver) {
       void followMembers(store, live.now.etcd, clock, isOver);
+      void watchEtcdSpace({ store, ownKey: keysBelow(live.now.storePrefix).events, log: log.of('dcs'), isOver });
       await refuseWithoutWatchdog(live.now);
       const found = await ports.postgres.observe(firstLookMs);
       refuseLogin(found);

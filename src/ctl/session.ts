@@ -10,8 +10,10 @@ export interface ClusterReading {
   readonly config: JsonRecord | undefined;
   /** Other clusters whose namespace lies below this one's name. */
   readonly nested?: readonly string[];
-  /** Keys that no agent reads; undefined: not there. */
-  readonly audit?: StoredKey | undefined;
+  /** The entries of the two journals, oldest first. They are parsed on each call. */
+  readonly events: () => readonly unknown[];
+  readonly audit: () => readonly unknown[];
+  /** The record of a rolling restart, if there is one. */
   readonly rolling?: StoredKey | undefined;
 }
 

@@ -1,5 +1,6 @@
 // Keeps a copy of the cluster's keys: one range, then a watch, again and again for as long as the agent runs. Own writes are
 // seen in it at once, and nothing older ever replaces something newer.
+import { isInJournal } from '../core/layout/journal.ts';
 import type { ClusterView } from '../core/model/cluster.ts';
 import { seen, type Seen, unknown } from '../core/model/seen.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
@@ -17,6 +18,8 @@ export interface MirrorOptions {
   readonly store: Store;
   readonly clock: Clock;
   readonly prefix: string;
+  /** Roots of journals. Their keys are many and decide nothing, so they are neither decoded nor reported as changes. */
+  readonly journals?: readonly string[];
   readonly decode: (keyValues: readonly KeyValue[], revision: Revision) => ClusterView;
   readonly onChanges: (changes: readonly KeyChange[]) => void;
   /** The view became unknown, or known again. */
@@ -28,6 +31,8 @@ export interface MirrorOptions {
 export class Mirror {
   private readonly options: MirrorOptions;
   private readonly keys = new KeyMap();
+  private readonly journal = new KeyMap();
+  private listedJournal: readonly KeyValue[] | undefined;
   private revision: Revision = 0;
   private currentMs = 0;
   /** Why the keys are not known now; undefined: they are. */
@@ -65,6 +70,12 @@ export class Mirror {
     return seen(this.decoded, this.currentMs);
   }
 
+  /** The keys of all journals as last seen, even while the view is unknown. */
+  journalKeys(): readonly KeyValue[] {
+    this.listedJournal ??= this.journal.all();
+    return this.listedJournal;
+  }
+
   /** The key as last learnt, even while the view is unknown. */
   get(key: string): KeyValue | undefined {
     return this.keys.get(key);
@@ -73,8 +84,19 @@ export class Mirror {
   /** What an answered transaction told of one key. */
   learn(key: string, keyValue: KeyValue | undefined, revision: Revision): void {
     this.currentMs = this.options.clock.bootMs();
-    const change = this.keys.learn(key, keyValue, revision);
+    const change = this.learnKey(key, keyValue, revision);
     if (change !== undefined) this.took([change], revision);
+  }
+
+  /** Returns the change, unless the key belongs to a journal. */
+  private learnKey(key: string, keyValue: KeyValue | undefined, revision: Revision): KeyChange | undefined {
+    if (!this.isJournalKey(key)) return this.keys.learn(key, keyValue, revision);
+    if (this.journal.learn(key, keyValue, revision) !== undefined) this.listedJournal = undefined;
+    return undefined;
+  }
+
+  private isJournalKey(key: string): boolean {
+    return this.options.journals?.some((root) => isInJournal(root, key)) ?? false;
   }
 
   private async range(): Promise<void> {
@@ -90,10 +112,14 @@ export class Mirror {
       return;
     }
     // It was asked of a majority: nothing that was known before can be newer in the same store.
-    const isAnother = answer.revision < knownRevision || this.keys.contradicts(answer.keyValues);
-    const changes = isAnother
-      ? this.keys.replaceAll(answer.keyValues, answer.revision)
-      : this.keys.learnAll(answer.keyValues, answer.revision);
+    const state = answer.keyValues.filter(({ key }) => !this.isJournalKey(key));
+    const journal = answer.keyValues.filter(({ key }) => this.isJournalKey(key));
+    const isAnother =
+      answer.revision < knownRevision || this.keys.contradicts(state) || this.journal.contradicts(journal);
+    const update = isAnother ? 'replaceAll' : 'learnAll';
+    const changes = this.keys[update](state, answer.revision);
+    this.journal[update](journal, answer.revision);
+    this.listedJournal = undefined;
     if (isAnother) this.revision = answer.revision;
     const wasMissing = this.missing !== undefined;
     this.missing = undefined;
@@ -129,11 +155,12 @@ export class Mirror {
     for (const event of events) {
       const change =
         event.kind === 'put'
-          ? this.keys.learn(event.keyValue.key, event.keyValue, event.keyValue.modRevision)
-          : this.keys.learn(event.key, undefined, event.modRevision);
+          ? this.learnKey(event.keyValue.key, event.keyValue, event.keyValue.modRevision)
+          : this.learnKey(event.key, undefined, event.modRevision);
       if (change !== undefined) changes.push(change);
     }
     this.keys.completeUpTo(revision);
+    this.journal.completeUpTo(revision);
     this.took(changes, revision);
   }
 

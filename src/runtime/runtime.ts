@@ -1,5 +1,6 @@
 // The agent's life: cycles until the plan says exit. Everything in here reaches the world through the ports alone, so that the
 // simulation runs the same code.
+import { journalEntries } from '../core/layout/journal.ts';
 import { encodeMember } from '../core/layout/member-key.ts';
 import { EXIT_UPGRADE } from '../core/model/exit-upgrade.ts';
 import { initialMemory } from '../core/model/memory.ts';
@@ -204,7 +205,7 @@ class Agent implements Runtime {
 
   private show(observation: Observation, decision: Decision, timing: CycleTiming): void {
     this.cycle += 1;
-    const { clock, contact, history, config } = this.parts;
+    const { clock, contact, history, config, keys, mirror } = this.parts;
     const atMs = clock.bootMs();
     const answeredMs = contact.lastAnswerMs();
     const { cluster, wallMs, nowMs } = observation;
@@ -218,6 +219,7 @@ class Agent implements Runtime {
       timing,
       cycle: this.cycle,
       events: history.recent(),
+      clusterEvents: () => journalEntries(keys.events, mirror.journalKeys()),
       config: config(),
       lastCluster: this.lastCluster,
       healing: decision.memory.healing,

@@ -1,51 +1,58 @@
-// The last requests of a cluster, in a key of their own: however many there are, they push no failover out of its events.
-import { compactJson } from '../core/layout/compact-json.ts';
-import { decodeEvents } from '../core/layout/own-keys.ts';
+// The latest requests to a cluster. They have a journal of their own, so that no number of them displaces the events of a failover.
+import { type Batch, expiredKeys, RETAINED_BYTES, takeBatch } from '../core/layout/journal.ts';
 import type { AuditEntry } from '../core/model/audit-entry.ts';
 import type { Store } from '../ports/store.ts';
 
-const BYTES_MAX = 32 * 1024;
 const WAITING_MAX = 100;
-const TRIES_MAX = 4;
+const FAILURES_MAX = 4;
 const BUDGET = { budgetMs: 2_000 };
 
 export class AuditTrail {
   readonly #store: Pick<Store, 'range' | 'txn'>;
-  readonly #key: string;
-  #waiting: readonly string[] = [];
+  readonly #root: string;
+  #waiting: readonly AuditEntry[] = [];
+  /** Kept unchanged until etcd confirms it, so that a retry writes the same key. */
+  #unconfirmed: Batch | undefined;
   #writing = Promise.resolve();
 
-  constructor(store: Pick<Store, 'range' | 'txn'>, key: string) {
+  constructor(store: Pick<Store, 'range' | 'txn'>, root: string) {
     this.#store = store;
-    this.#key = key;
+    this.#root = root;
   }
 
-  /** Best effort, and never rejects: what the store does not take now goes with the next entry. */
+  /** Best effort, and never rejects. What etcd does not accept now is written with the next entry. */
   add(entry: AuditEntry): Promise<void> {
-    this.#waiting = [...this.#waiting, compactJson(entry)].slice(-WAITING_MAX);
+    this.#waiting = [...this.#waiting, entry].slice(-WAITING_MAX);
     this.#writing = this.#writing.then(() => this.#write()).catch(() => undefined);
     return this.#writing;
   }
 
   async #write(): Promise<void> {
-    const key = this.#key;
-    for (let tries = 0; tries < TRIES_MAX && this.#waiting.length > 0; tries += 1) {
-      const read = await this.#store.range(key, BUDGET);
+    for (let failures = 0; failures < FAILURES_MAX;) {
+      const batch = this.#nextBatch();
+      if (batch === undefined) return;
+      const read = await this.#store.range(this.#root, BUDGET);
       if (read.kind === 'unanswered') return;
-      const { value: before = '[]', modRevision: revision = 0 } = read.keyValues.find((it) => it.key === key) ?? {};
-      // After an unknown outcome some are there already.
-      const all = new Set([...decodeEvents(before).value.map((entry) => compactJson(entry)), ...this.#waiting]);
-      const value = `[${newest([...all]).join(',')}]`;
+      const expired = expiredKeys(this.#root, read.keyValues, batch, RETAINED_BYTES.audit);
       const { kind } = await this.#store.txn(
-        { compares: [{ target: 'mod', key, revision }], success: [{ kind: 'put', key, value }] },
+        {
+          compares: [{ target: 'mod', key: batch.key, revision: 0 }],
+          success: [{ kind: 'put', ...batch }, ...expired.map((key) => ({ kind: 'delete', key }) as const)],
+        },
         BUDGET,
       );
-      if (kind === 'done') this.#waiting = this.#waiting.filter((entry) => !all.has(entry));
+      // Refused means that an earlier attempt with an unknown outcome has written it.
+      if (kind === 'done' || kind === 'refused') this.#unconfirmed = undefined;
+      else failures += 1;
     }
   }
-}
 
-function newest(entries: readonly string[]): readonly string[] {
-  let bytes = 1;
-  return entries.slice(entries.findLastIndex(({ length }) => (bytes += length + 1) > BYTES_MAX) + 1);
+  #nextBatch(): Batch | undefined {
+    if (this.#unconfirmed === undefined) {
+      const { batch, rest } = takeBatch(this.#root, this.#waiting);
+      this.#unconfirmed = batch;
+      this.#waiting = rest;
+    }
+    return this.#unconfirmed;
+  }
 }

@@ -16,11 +16,13 @@ import type {
 import { headerFrom, keyValuesFrom, leaseTimesFrom, txnAnswerFrom } from './answers.ts';
 import type { EtcdOptions } from './etcd-options.ts';
 import { EtcdWatch } from './etcd-watch.ts';
-import { concernsOneMember, isLeaseNotFound } from './gateway-error.ts';
+import { concernsOneMember, isLeaseNotFound, isQuotaExceeded } from './gateway-error.ts';
+import type { Reply } from './gateway-reply.ts';
 import { Gateway } from './gateway.ts';
 import { HttpLine } from './http-line.ts';
 import type { JsonRecord } from '../core/model/json-record.ts';
 import { isRecord } from '../core/model/json-record.ts';
+import { listFrom } from './json-record.ts';
 import { prefixRange } from './key-range.ts';
 import { Login } from './login.ts';
 import { Rotation, type Try } from './rotation.ts';
@@ -79,11 +81,32 @@ export class EtcdStore implements Store {
   }
 
   /** etcd's list of its members, as it is; undefined: nobody answers. */
-  async members({ budgetMs }: Budget): Promise<unknown> {
-    const ending = await this.#rotation.spend({ budgetMs, mayRepeat: true }, async (gateway, deadlineMs) => {
-      const reply = await gateway.call('/cluster/member/list', {}, deadlineMs);
+  async members(budget: Budget): Promise<unknown> {
+    const reply = await this.#administer('/cluster/member/list', budget);
+    return reply?.kind === 'ok' ? reply.body['members'] : undefined;
+  }
+
+  /**
+   * Whether etcd refuses writes because it has reached its quota. Undefined if etcd does not answer.
+   * `ownKey` is any key that this client may write. It is never changed.
+   */
+  async isFull(ownKey: string, budget: Budget): Promise<boolean | undefined> {
+    const status = await this.#administer('/maintenance/status', budget);
+    if (status === undefined) return undefined;
+    if (status.kind === 'ok') return (listFrom(status.body['errors']) ?? []).some(isSpaceAlarm);
+    // Newer versions show their status only to root. A full etcd also refuses a write whose condition cannot hold.
+    const never = { target: 'mod', key: ownKey, revision: Number.MAX_SAFE_INTEGER } as const;
+    const outcome = await this.txn({ compares: [never], success: [{ kind: 'put', key: ownKey, value: '' }] }, budget);
+    if (!('why' in outcome)) return false;
+    return isQuotaExceeded(outcome.why) ? true : undefined;
+  }
+
+  /** A call without arguments that changes nothing. Undefined if no endpoint answers. */
+  async #administer(path: string, { budgetMs }: Budget): Promise<Reply | undefined> {
+    const ending = await this.#rotation.spend<Reply>({ budgetMs, mayRepeat: true }, async (gateway, deadlineMs) => {
+      const reply = await gateway.call(path, {}, deadlineMs);
       if (reply.kind === 'failed') return { kind: 'next', sent: reply.sent, why: reply.why };
-      return { kind: 'final', value: reply.kind === 'ok' ? reply.body['members'] : undefined };
+      return { kind: 'final', value: reply };
     });
     return ending.kind === 'final' ? ending.value : undefined;
   }
@@ -120,7 +143,8 @@ export class EtcdStore implements Store {
     if (asked.kind === 'answer') {
       return { kind: asked.value.kind, revision: asked.revision, reads: asked.value.reads, sentAtMs: asked.sentAtMs };
     }
-    return { kind: asked.kind === 'spent' && asked.sent ? 'unknown' : 'notDone', why: asked.why };
+    const mayBeApplied = asked.kind === 'spent' ? asked.sent : isQuotaExceeded(asked.why);
+    return { kind: mayBeApplied ? 'unknown' : 'notDone', why: asked.why };
   }
 
   /** An unanswered one may leave a lease behind that nobody uses, until it runs out. */
@@ -221,6 +245,10 @@ export class EtcdStore implements Store {
 function afterRejection(gateway: Gateway, why: string): Try<Asked<never>> {
   if (concernsOneMember(why)) return { kind: 'next', sent: false, why };
   return { kind: 'final', value: { kind: 'rejected', why: `${gateway.name}: ${why}` } };
+}
+
+function isSpaceAlarm(error: unknown): boolean {
+  return typeof error === 'string' && error.includes('NOSPACE');
 }
 
 function unanswered(why: string): Unanswered {

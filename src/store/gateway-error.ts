@@ -22,7 +22,8 @@ export function gatewayErrorFrom(body: JsonRecord): GatewayError | undefined {
 
 /**
  * Invalid argument, not found, already exists, permission denied, resource exhausted, failed precondition,
- * out of range, unimplemented, unauthenticated: etcd gives these only when it did nothing and will do nothing.
+ * out of range, unimplemented, unauthenticated: etcd gives these only when it did nothing and will do nothing
+ * (with one exception, see `isQuotaExceeded`).
  * After all others (unavailable, deadline exceeded, unknown …) a write may have happened or may still happen.
  */
 const codesOfNothingDone: ReadonlySet<number> = new Set([3, 5, 6, 7, 8, 9, 11, 12, 16]);
@@ -39,6 +40,14 @@ export function wantsNewToken(message: string): boolean {
 /** Another may serve it: this one is still joining, or behind with applying. */
 export function concernsOneMember(message: string): boolean {
   return /not supported for learner|too many requests/.test(message);
+}
+
+/**
+ * etcd checks its quota before and again while it applies a write. A write that fails only the second check is applied all the
+ * same, and gets the same error as one that was refused.
+ */
+export function isQuotaExceeded(message: string): boolean {
+  return message.includes('database space exceeded');
 }
 
 export function isAuthOff(message: string): boolean {

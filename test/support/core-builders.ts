@@ -84,7 +84,6 @@ export function view(more: Partial<ClusterView> = {}): ClusterView {
     failsafe: { value: undefined, revision: 0 },
     pledges: [],
     unguarded: [],
-    events: { value: '[]', revision: 0 },
     nonsense: [],
     ...more,
   };

@@ -19,6 +19,7 @@ import type {
   TxnOutcome,
   Unanswered,
   Watch,
+  WatchEvent,
   WatchSink,
 } from '../../src/ports/store.ts';
 
@@ -90,6 +91,7 @@ export class FakeStore implements Store {
   readonly keepAliveTroubles: Trouble[] = [];
   readonly rangeTroubles: Trouble[] = [];
   readonly sinks = new Set<WatchSink>();
+  private readonly unsent: WatchEvent[] = [];
   private readonly clock: FakeClock;
 
   constructor(clock: FakeClock) {
@@ -126,6 +128,7 @@ export class FakeStore implements Store {
       if (op.kind === 'put') this.put(op.key, op.value, op.leaseId);
       if (op.kind === 'delete') this.remove(op.key);
     }
+    this.notify();
     return { kind: holds ? 'done' : 'refused', revision: this.revision, reads, sentAtMs };
   }
 
@@ -133,11 +136,13 @@ export class FakeStore implements Store {
   write(key: string, value: string, leaseId?: string): void {
     this.revision += 1;
     this.put(key, value, leaseId);
+    this.notify();
   }
 
   erase(key: string): void {
     this.revision += 1;
     this.remove(key);
+    this.notify();
   }
 
   async grantLease(ttlMs: number): Promise<LeaseAnswer> {
@@ -198,12 +203,18 @@ export class FakeStore implements Store {
     const createRevision = this.keys.get(key)?.createRevision ?? this.revision;
     const keyValue: KeyValue = { key, value, createRevision, modRevision: this.revision, leaseId };
     this.keys.set(key, keyValue);
-    for (const sink of this.sinks) sink.onEvents([{ kind: 'put', keyValue }], this.revision);
+    this.unsent.push({ kind: 'put', keyValue });
   }
 
   private remove(key: string): void {
     if (!this.keys.delete(key)) return;
-    for (const sink of this.sinks) sink.onEvents([{ kind: 'delete', key, modRevision: this.revision }], this.revision);
+    this.unsent.push({ kind: 'delete', key, modRevision: this.revision });
+  }
+
+  /** As in etcd, the changes of one revision reach a watch together. */
+  private notify(): void {
+    const events = this.unsent.splice(0);
+    if (events.length > 0) for (const sink of this.sinks) sink.onEvents(events, this.revision);
   }
 
   private holds(compare: Compare): boolean {

@@ -1,5 +1,4 @@
 import { type FailoverChain, failoverChain, lastRoleChange } from '../../core/explain/failover-chain.ts';
-import { decodeEvents } from '../../core/layout/own-keys.ts';
 import type { Observation } from '../../core/model/observation.ts';
 import type { Situation } from '../status/situation.ts';
 import { toldEvents } from '../status/told-event.ts';
@@ -53,7 +52,6 @@ export const OWN_METRICS: readonly Metric<Reading>[] = [
 ];
 
 export function readingOf(situation: Situation, meter: Meter): Reading {
-  const { events, reign } = situation.lastView ?? {};
-  const change = lastRoleChange(toldEvents([decodeEvents(events?.value ?? '[]').value]), reign?.value?.name);
+  const change = lastRoleChange(toldEvents([situation.clusterEvents()]), situation.lastView?.reign.value?.name);
   return { ...situation, meter, chain: change && failoverChain(change) };
 }

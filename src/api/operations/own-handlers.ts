@@ -1,7 +1,6 @@
 // Endpoints that Patroni does not have.
 import { type Answer, json, text } from '../http/answer.ts';
 import type { ApiRequest, Office } from '../endpoint.ts';
-import { decodeEvents } from '../../core/layout/own-keys.ts';
 import { known } from '../../core/model/seen.ts';
 import { recoveryDocument } from '../status/recovery-document.ts';
 import type { Situation } from '../status/situation.ts';
@@ -36,7 +35,7 @@ export function getExplain(_: ApiRequest, { desk, situation, scope, name }: Offi
     store: situation.observation.cluster.kind === 'seen' ? undefined : situation.observation.cluster.why,
     nonsense: situation.view?.nonsense,
     events: snapshot.events,
-    cluster_events: decodeEvents(situation.view?.events.value ?? '[]').value,
+    cluster_events: situation.view === undefined ? [] : situation.clusterEvents(),
   });
 }
 

@@ -16,6 +16,8 @@ export interface Situation {
   readonly view: ClusterView | undefined;
   /** What the cluster was when the store last answered; its roles and names, for want of better. */
   readonly lastView: ClusterView | undefined;
+  /** The events of all members as last seen in etcd, oldest first. */
+  readonly clusterEvents: () => readonly unknown[];
   /** In force, whether the store answers or not. */
   readonly config: DynamicConfig;
   /** undefined: SQL does not answer. */
@@ -56,6 +58,7 @@ export function situationOf(snapshot: Snapshot, nowMs: number): Situation {
     observation,
     view,
     lastView,
+    clusterEvents: snapshot.clusterEvents ?? (() => []),
     config,
     sql,
     leads,

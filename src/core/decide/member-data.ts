@@ -1,3 +1,4 @@
+import { encodeMember } from '../layout/member-key.ts';
 import type { KornakCapabilities, MemberData, MemberState } from '../model/cluster.ts';
 import { stateOfJob } from '../model/state-of-job.ts';
 import { maxLsn } from '../model/lsn.ts';
@@ -6,6 +7,7 @@ import { replicationStateOf } from '../model/replication-state.ts';
 import { scheduledRestartFields } from '../model/restart.ts';
 import type { Context } from './context.ts';
 import { boundByStartMs } from './failsafe/failsafe.ts';
+import { LIMITS } from './limits.ts';
 import { withLeaving } from './leader/leave-sync.ts';
 import { leadsStandby } from './standby-cluster/remote.ts';
 import { catalogXmins, failoverSlots } from './slots/slots-ready.ts';
@@ -183,10 +185,30 @@ function sameStanding(a: MemberData, b: MemberData): boolean {
   );
 }
 
-/** What to publish: the last published data again while only positions moved and a loop_wait has not passed. */
+/** Free space drifts with everything else on the disk. Only a change that could affect a handover is worth a write. */
+function similarFreeSpace(a: number | undefined, b: number | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  if (a >= LIMITS.roomMiB !== b >= LIMITS.roomMiB) return false;
+  return Math.abs(a - b) <= Math.max(a / 4, LIMITS.roomMiB / 4);
+}
+
+/** Whether `now` differs from `last` by no more than a drift in free space. */
+function isUnchanged(last: MemberData, now: MemberData): boolean {
+  return (
+    similarFreeSpace(last.kornak?.walFreeMiB, now.kornak?.walFreeMiB) &&
+    textWithoutFreeSpace(last) === textWithoutFreeSpace(now)
+  );
+}
+
+function textWithoutFreeSpace(data: MemberData): string {
+  return encodeMember(data.kornak === undefined ? data : { ...data, kornak: { ...data.kornak, walFreeMiB: 0 } });
+}
+
+/** What to publish. Positions are refreshed once per `loop_wait`, and an idle member keeps what it last published. */
 export function publication(ctx: Context): NonNullable<Memory['published']> {
   const data = memberDataNow(ctx);
   const last = ctx.mem.published;
-  const fresh = last !== undefined && ctx.nowMs - last.atMs < ctx.config.loopWaitMs;
-  return last !== undefined && fresh && sameStanding(last.data, data) ? last : { data, atMs: ctx.nowMs };
+  if (last === undefined || !sameStanding(last.data, data)) return { data, atMs: ctx.nowMs };
+  if (ctx.nowMs - last.atMs < ctx.config.loopWaitMs) return last;
+  return { data: isUnchanged(last.data, data) ? last.data : data, atMs: ctx.nowMs };
 }

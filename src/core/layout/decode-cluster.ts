@@ -53,7 +53,6 @@ export function decodeCluster(keyValues: readonly StoredKey[], revision: number,
     failsafe: valueAt(reading, keys.failsafe, { absent: undefined, decode: decodeFailsafe }),
     pledges: pledgesFrom(reading, keys),
     unguarded: marksFrom(reading, keys),
-    events: valueAt(reading, keys.events, { absent: '[]', decode: eventsText }),
     nonsense: reading.nonsense,
   };
 }
@@ -149,12 +148,6 @@ function marksFrom(reading: Reading, keys: Keys): readonly UnguardedMark[] {
     ...understood(reading, stored, decodeUnguarded),
     revision: stored.modRevision,
   }));
-}
-
-/** It is long, and hardly anybody wants to know: what it looks like is all that every reading tells. */
-function eventsText(text: string): Decoded<string> {
-  const array = text.trim();
-  return array.startsWith('[') && array.endsWith(']') ? { value: array } : { value: '[]', why: 'not a JSON array' };
 }
 
 function statusFrom(reading: Reading, keys: Keys): ClusterView['status'] {

@@ -20,6 +20,7 @@ export interface Keys {
   readonly last: string;
   readonly unguardedMarks: string;
   readonly bootstrap: string;
+  /** The roots of two journals, see `journal.ts`. */
   readonly events: string;
   readonly audit: string;
   readonly rolling: string;

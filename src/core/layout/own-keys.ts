@@ -1,7 +1,7 @@
 // Values of Kornak's own keys, which Patroni ignores.
 import type { LastPosition, Pledge, ReignRecord, UnguardedMark } from '../model/cluster.ts';
 import type { WalPosition } from '../model/lsn.ts';
-import { compactJson, parseJson } from './compact-json.ts';
+import { compactJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
 import { countField, fieldOf, lsnField, recordFromJson, textField, timelineFrom } from './fields.ts';
 import type { JsonRecord } from '../model/json-record.ts';
@@ -89,13 +89,4 @@ export function encodeUnguarded(
   mark: Pick<UnguardedMark, 'reign' | 'connUrl'> & { readonly systemId: string },
 ): string {
   return compactJson({ reign: mark.reign, system_id: mark.systemId, conn_url: mark.connUrl });
-}
-
-export function decodeEvents(text: string): Decoded<readonly unknown[]> {
-  const events = parseJson(text)?.value;
-  return Array.isArray(events) ? { value: events } : { value: [], why: 'not a JSON array' };
-}
-
-export function encodeEvents(events: readonly unknown[]): string {
-  return compactJson(events);
 }

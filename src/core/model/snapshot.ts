@@ -23,6 +23,8 @@ export interface Snapshot {
   readonly cycle: number;
   /** This member's own events, oldest first, at most 200. */
   readonly events: readonly ClusterEvent[];
+  /** The events of all members as last seen in etcd, oldest first. They are parsed on each call. */
+  readonly clusterEvents?: () => readonly unknown[];
   /** The dynamic configuration in force: the last good one while the store is silent or /config cannot be used. */
   readonly config: DynamicConfig;
   /** The last reading of the cluster, and the boot-clock time at which the store last answered while it was good. */

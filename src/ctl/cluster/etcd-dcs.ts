@@ -1,11 +1,12 @@
 import { compactJson } from '../../core/layout/compact-json.ts';
-import { decodeCluster } from '../../core/layout/decode-cluster.ts';
+import { decodeCluster, type StoredKey } from '../../core/layout/decode-cluster.ts';
 import { encodeFailover } from '../../core/layout/failover-key.ts';
-import { keysFor } from '../../core/layout/keys.ts';
+import { journalEntries } from '../../core/layout/journal.ts';
+import { type Keys, keysFor } from '../../core/layout/keys.ts';
 import { AuditTrail } from '../../store/audit-trail.ts';
 import type { EtcdStore } from '../../store/etcd-store.ts';
 import { Refusal } from '../../system/refusal.ts';
-import type { Dcs } from '../session.ts';
+import type { ClusterReading, Dcs } from '../session.ts';
 import { whoAsks } from './who-asks.ts';
 
 const BUDGET_MS = 5_000;
@@ -27,12 +28,7 @@ export function etcdDcs(store: Pick<EtcdStore, 'range' | 'txn'>, namespace: stri
       const keys = keysFor(namespace, cluster);
       const answer = await store.range(keys.prefix, { budgetMs: BUDGET_MS });
       if (answer.kind === 'unanswered') throw new Refusal(`etcd does not answer: ${answer.why}`);
-      const view = decodeCluster(answer.keyValues, answer.revision, keys);
-      const [audit, rolling] = [keys.audit, keys.rolling].map((key) => answer.keyValues.find((it) => it.key === key));
-      const nested = answer.keyValues.flatMap(
-        ({ key }) => /^.+(?=\/initialize$)/.exec(key.slice(keys.prefix.length)) ?? [],
-      );
-      return { view, config: view.config.raw, nested, audit, rolling };
+      return readingOf(answer.keyValues, answer.revision, keys);
     },
     async writeConfig(cluster, config, revision) {
       const outcome = await write(keysFor(namespace, cluster).config, compactJson(config), revision);
@@ -70,6 +66,18 @@ export function etcdDcs(store: Pick<EtcdStore, 'range' | 'txn'>, namespace: stri
         text: text.slice(0, RECORD_MAX),
         evidence: { claims: whoAsks() },
       }),
+  };
+}
+
+function readingOf(stored: readonly StoredKey[], revision: number, keys: Keys): ClusterReading {
+  const view = decodeCluster(stored, revision, keys);
+  return {
+    view,
+    config: view.config.raw,
+    nested: stored.flatMap(({ key }) => /^.+(?=\/initialize$)/.exec(key.slice(keys.prefix.length)) ?? []),
+    events: () => journalEntries(keys.events, stored),
+    audit: () => journalEntries(keys.audit, stored),
+    rolling: stored.find(({ key }) => key === keys.rolling),
   };
 }
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { decodeCluster, type StoredKey } from '../../../src/core/layout/decode-cluster.ts';
+import { journalEntries } from '../../../src/core/layout/journal.ts';
 import { keysFor } from '../../../src/core/layout/keys.ts';
 import { encodeMember } from '../../../src/core/layout/member-key.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
@@ -24,7 +25,8 @@ function ctlSession(): FakeSession {
   const reading = {
     view: viewAt('afterFailover'),
     config: undefined,
-    audit: keyAt('afterFailover', KEYS.audit),
+    events: () => journalEntries(KEYS.events, moments.afterFailover.keys),
+    audit: () => journalEntries(KEYS.audit, moments.afterFailover.keys),
     rolling: keyAt('switchover', KEYS.rolling),
   };
   return { ...session, dcs: { ...session.dcs, read: () => Promise.resolve(reading) } };

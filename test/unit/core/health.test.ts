@@ -392,3 +392,33 @@ test('PostgreSQL in the middle of starting is not judged by questions that it ca
   const it = decided(leading(starting), { ...settled, startingSinceMs: NOW_MS - LONG_MS });
   expect(it).toMatchObject({ rule: 'L50', verdict: 'renew', steps: [] });
 });
+
+describe('the free space that a member publishes', () => {
+  /** What is published a `loop_wait` after `fromMiB` was. */
+  function published(fromMiB: number, toMiB: number, server = serving): number | undefined {
+    const { plan } = decided(leading(sick(serving, storage('ok', LONG_MS, fromMiB))));
+    const last = plan.publish && { data: plan.publish, atMs: NOW_MS - 60_000 };
+    const next = decided(leading(sick(server, storage('ok', LONG_MS, toMiB))), { ...settled, published: last });
+    return next.plan.publish?.kornak?.walFreeMiB;
+  }
+
+  test.each([
+    [5_000, 4_900],
+    [5_000, 5_100],
+    [10, 20],
+  ])('stays at %i MiB on an idle member when it drifts to %i MiB', (fromMiB, toMiB) => {
+    expect(published(fromMiB, toMiB)).toBe(fromMiB);
+  });
+
+  test.each([
+    [5_000, 3_000],
+    [65, 63],
+    [63, 65],
+  ])('goes from %i MiB to %i MiB, which can affect a handover', (fromMiB, toMiB) => {
+    expect(published(fromMiB, toMiB)).toBe(toMiB);
+  });
+
+  test('is exact when the member key is written for a new position', () => {
+    expect(published(5_000, 4_900, primary({ senders: [sender('b')], flushLsn: at(2_000) }))).toBe(4_900);
+  });
+});

@@ -1,6 +1,7 @@
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
 import { decodeCluster, type StoredKey } from '../../../src/core/layout/decode-cluster.ts';
 import { recordFromJson } from '../../../src/core/layout/fields.ts';
+import { journalEntries } from '../../../src/core/layout/journal.ts';
 import { keysFor } from '../../../src/core/layout/keys.ts';
 import type { FailoverRequest } from '../../../src/core/model/cluster.ts';
 import { Aborted } from '../../../src/ctl/terminal/terminal.ts';
@@ -109,7 +110,12 @@ export function readingOf(values: Readonly<Record<string, string>>): ClusterRead
     modRevision: index + 10,
     leaseId: undefined,
   }));
-  return { view: decodeCluster(stored, 100, keys), config: recordFromJson(values['config'] ?? '') };
+  return {
+    view: decodeCluster(stored, 100, keys),
+    config: recordFromJson(values['config'] ?? ''),
+    events: () => journalEntries(keys.events, stored),
+    audit: () => journalEntries(keys.audit, stored),
+  };
 }
 
 export interface FakeSession extends Session {

@@ -34,7 +34,6 @@ test('an empty store is a cluster without anything', () => {
     failsafe: { value: undefined, revision: 0 },
     pledges: [],
     unguarded: [],
-    events: { value: '[]', revision: 0 },
     nonsense: [],
   });
 });
@@ -53,7 +52,6 @@ test('everything is read with its revision', () => {
     'kornak/reign': '{"name":"a","timeline":4}',
     'kornak/pledge/b': '{"reign":12,"timeline":3,"lsn":5}',
     'kornak/bootstrap': 'a',
-    'kornak/events': '[1]',
     'kornak/last': '{"name":"a","reign":12,"timeline":3,"lsn":500,"final":true}',
     'kornak/other': 'ignored',
     other: 'ignored',
@@ -70,8 +68,7 @@ test('everything is read with its revision', () => {
   expect(read.reign).toEqual({ value: { name: 'a', timeline: 4 }, revision: 19 });
   expect(read.pledges).toEqual([{ name: 'b', reign: 12, position: { timeline: 3, lsn: 5n }, revision: 20 }]);
   expect(read.bootstrapper).toBe('a');
-  expect(read.events).toEqual({ value: '[1]', revision: 22 });
-  expect(read.last).toEqual({ value: { name: 'a', reign: 12, timeline: 3, lsn: 500n, final: true }, revision: 23 });
+  expect(read.last).toEqual({ value: { name: 'a', reign: 12, timeline: 3, lsn: 500n, final: true }, revision: 22 });
   expect(read.nonsense).toEqual([]);
 });
 
@@ -87,7 +84,6 @@ test('nonsense counts as absent, keeps its revision, and is told', () => {
     'kornak/reign': 'x',
     'kornak/last': 'x',
     'kornak/pledge/a': 'x',
-    'kornak/events': 'x',
   });
   expect(read.initialize).toEqual({ value: 'nonsense', revision: 10 });
   expect(read.config).toEqual({ value: undefined, revision: 11 });
@@ -104,7 +100,6 @@ test('nonsense counts as absent, keeps its revision, and is told', () => {
     'kornak/last',
     'kornak/reign',
     'kornak/pledge/a',
-    'kornak/events',
   ]);
 });
 

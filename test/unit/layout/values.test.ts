@@ -5,12 +5,10 @@ import { decodeFailsafe, encodeFailsafe } from '../../../src/core/layout/failsaf
 import { decodeHistory, encodeHistory } from '../../../src/core/layout/history-key.ts';
 import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.ts';
 import {
-  decodeEvents,
   decodePledge,
   decodeLast,
   decodeReign,
   encodeLast,
-  encodeEvents,
   encodePledge,
   encodeReign,
 } from '../../../src/core/layout/own-keys.ts';
@@ -226,8 +224,6 @@ test('own keys come back as they were written', () => {
   expect(decodeReign(encodeReign(reign))).toEqual({ value: reign });
   const last = { name: 'a', reign: 9, timeline: 3, lsn: lsn(70), final: false };
   expect(decodeLast(encodeLast(last))).toEqual({ value: last });
-  expect(decodeEvents(encodeEvents([{ a: 1 }, 'x']))).toEqual({ value: [{ a: 1 }, 'x'] });
   expect(decodeFailsafe(encodeFailsafe({ a: 'http://h/patroni' }))).toEqual({ value: { a: 'http://h/patroni' } });
   for (const decode of [decodePledge, decodeReign, decodeFailsafe]) expect(decode('7').value).toBeUndefined();
-  expect(decodeEvents('7')).toEqual({ value: [], why: 'not a JSON array' });
 });

@@ -1,8 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import { decodeCluster } from '../../../src/core/layout/decode-cluster.ts';
 import { keysBelow } from '../../../src/core/layout/keys.ts';
-import type { ClusterEvent } from '../../../src/core/model/event.ts';
-import { boundedHistory, EventHistory } from '../../../src/runtime/event-history.ts';
 import { Mirror } from '../../../src/runtime/mirror.ts';
 import { Publisher } from '../../../src/runtime/publish.ts';
 import { Transactor } from '../../../src/runtime/transactor.ts';
@@ -129,42 +127,4 @@ test('the last word is written before the agent goes', async () => {
   await clock.advance(2_000);
   await said;
   expect(store.keys.get(MEMBER)?.value).toBe('{"state":"stopped"}');
-});
-
-function event(text: string): ClusterEvent {
-  return { kind: 'leader.acquired', member: 'ada', wallAt: '', atMs: 1, rule: 'V80', text, evidence: {} };
-}
-
-test('events go to the store in one write, behind what is there', async () => {
-  const history = new EventHistory({ clock, mirror, transactor, key: keys.events });
-  store.write(keys.events, '[{"text":"before"}]');
-  history.add([event('one')]);
-  history.add([event('two')]);
-  await clock.advance(1_000);
-  const stored: unknown = JSON.parse(store.keys.get(keys.events)?.value ?? '');
-  expect(stored).toMatchObject([{ text: 'before' }, { text: 'one' }, { text: 'two' }]);
-  expect(store.txns).toHaveLength(1);
-});
-
-test('an event whose writing was not answered is there once', async () => {
-  const history = new EventHistory({ clock, mirror, transactor, key: keys.events });
-  store.writeTroubles.push('lost answer, done');
-  history.add([event('one')]);
-  await clock.advance(10_000);
-  const stored: unknown = JSON.parse(store.keys.get(keys.events)?.value ?? '');
-  expect(stored).toHaveLength(1);
-});
-
-test('the history keeps the newest events that fit', () => {
-  const many = Array.from({ length: 1_500 }, (_, n) => String(n));
-  expect(boundedHistory(many)).toEqual(many.slice(500));
-  const large = Array.from({ length: 10 }, (_, n) => `${n}${'x'.repeat(60_000)}`);
-  expect(boundedHistory(large)).toEqual(large.slice(6));
-});
-
-test('no more than two hundred events are kept at hand', () => {
-  const history = new EventHistory({ clock, mirror, transactor, key: keys.events });
-  for (let n = 0; n < 300; n += 1) history.add([event(String(n))]);
-  expect(history.recent()).toHaveLength(200);
-  expect(history.recent().at(-1)?.text).toBe('299');
 });

@@ -1,7 +1,6 @@
 import { toldEvents } from '../../../api/status/told-event.ts';
 import type { ToldEvent } from '../../../core/explain/failover-chain.ts';
 import { spacedJson } from '../../../core/layout/compact-json.ts';
-import { decodeEvents } from '../../../core/layout/own-keys.ts';
 import { eventFields, factsOf } from '../../output/event-text.ts';
 import { localSeconds } from '../../output/local-time.ts';
 import { namedCluster } from '../../cluster/named-cluster.ts';
@@ -52,8 +51,8 @@ async function follow(
   }
 }
 
-function wanted({ view, audit }: ClusterReading, { member, kind = '' }: EventsOptions): readonly ToldEvent[] {
-  const all = toldEvents([view.events.value, audit?.value ?? '[]'].map((text) => decodeEvents(text).value));
+function wanted(reading: ClusterReading, { member, kind = '' }: EventsOptions): readonly ToldEvent[] {
+  const all = toldEvents([reading.events(), reading.audit()]);
   return all.filter((event) => event.kind.startsWith(kind) && event.member === (member ?? event.member));
 }
 

@@ -11,7 +11,6 @@ import {
 import { whyNoPrimary } from '../../../core/explain/no-primary.ts';
 import { fieldOf, isList, recordFromJson, textField } from '../../../core/layout/fields.ts';
 import { historyRow } from '../../../core/layout/history-key.ts';
-import { decodeEvents } from '../../../core/layout/own-keys.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { chainFields, chainLines } from './chain-lines.ts';
 import { eventFields, factsOf } from '../../output/event-text.ts';
@@ -33,12 +32,9 @@ const BUDGET_MS = 3_000;
 /** Tells why the last role change happened: each event that led to it or the links of its chain, and the timers in force. */
 export async function explain(options: ExplainOptions, session: Session): Promise<number> {
   const cluster = namedCluster(options.cluster, session);
-  const { view } = await session.dcs.read(cluster);
+  const { view, events: stored } = await session.dcs.read(cluster);
   const own = await Promise.all(view.members.map((member) => askMember(member, session)));
-  const change = lastRoleChange(
-    toldEvents([decodeEvents(view.events.value).value, ...own.map(({ events }) => events)]),
-    view.reign.value?.name,
-  );
+  const change = lastRoleChange(toldEvents([stored(), ...own.map(({ events }) => events)]), view.reign.value?.name);
   const chain = change && failoverChain(change);
   const failsafe = own.flatMap((each) => each.failsafe ?? []);
   const story = change?.story ?? [];

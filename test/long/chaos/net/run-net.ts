@@ -106,7 +106,7 @@ class NetRun {
 
   async #keep({ cluster, machines }: Arena, seed: number): Promise<string> {
     const more: Record<string, string> = {};
-    for (const key of ['history', 'sync', 'kornak/events', 'leader'])
+    for (const key of ['history', 'sync', 'leader'])
       more[`${key.replace('/', '-')}.txt`] = (await cluster.storeValue(key).catch(String)) ?? '';
     for (const { member, etcd, disk } of machines) {
       for (const [file, path] of [
