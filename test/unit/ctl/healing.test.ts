@@ -171,6 +171,16 @@ describe('divergence', () => {
     expect(open.terminal.questions.join()).toContain('the data directory /data.diverged-1');
   });
 
+  test('names the directories that --force deletes', async () => {
+    const record = { ...WHOLE, setAside: '/data.diverged-1', kept: { directory: '/data.kornak/diverged/1' } };
+    const open = session({
+      api: (call) => (call.method === 'GET' && call.url.endsWith(LINE.id) ? ok(JSON.stringify(record)) : api(call)),
+    });
+    await divergence('discard', { ...ALL, isForced: true }, open);
+    expect(open.terminal.talkLines.join()).toMatch(/\/data\.kornak\/diverged\/1 .* \/data\.diverged-1/);
+    expect(open.calls.at(-1)?.method).toBe('DELETE');
+  });
+
   test('discards only when told so', async () => {
     const no = session({ api, answers: ['n'] });
     expect(await divergence('discard', ALL, no)).toBe(0);

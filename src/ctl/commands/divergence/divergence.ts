@@ -189,7 +189,9 @@ function relationLine(relation: JsonRecord): string {
 
 async function discard(member: Member, id: string, { isForced }: DivergenceOptions, session: Session): Promise<number> {
   const { terminal } = session;
-  if (!isForced && !(await terminal.confirm(await discardQuestion(member, id, session)))) return 0;
+  const what = await whatIsDeleted(member, id, session);
+  if (isForced) terminal.talk(`Deleting ${what}`);
+  else if (!(await terminal.confirm(`Permanently delete ${what}?`))) return 0;
   const reply = await session.callApi({ method: 'DELETE', url: urlOf(member, id), budgetMs: DISCARD_MS });
   if (reply.kind !== 'answered')
     throw new Refusal(`${member.name} does not answer: ${reply.why}; whether it is discarded is not known`);
@@ -198,10 +200,15 @@ async function discard(member: Member, id: string, { isForced }: DivergenceOptio
   return 0;
 }
 
-async function discardQuestion(member: Member, id: string, session: Session): Promise<string> {
-  const aside = textField(await recordOf(member, id, session), 'setAside');
-  const withData = aside === undefined ? '' : `, with the data directory ${aside}`;
-  return `Delete what ${member.name} keeps of divergence ${id}${withData}, for good?`;
+async function whatIsDeleted(member: Member, id: string, session: Session): Promise<string> {
+  const record = await recordOf(member, id, session);
+  const wal = isRecord(record['kept']) ? textField(record['kept'], 'directory') : undefined;
+  const data = textField(record, 'setAside');
+  const directories = [
+    ...(wal === undefined ? [] : [`the WAL in ${wal}`]),
+    ...(data === undefined ? [] : [`the data directory ${data}`]),
+  ];
+  return `divergence ${id} on ${member.name}${directories.length === 0 ? '' : `, including ${directories.join(' and ')}`}`;
 }
 
 function urlOf({ name, data }: Member, id: string): string {
