@@ -2,6 +2,7 @@
 import type { AgentLog } from './log/agent-log.ts';
 import { reasonOf } from '../postgres/job-failure.ts';
 import { type Agent, compose, type Outset } from './compose.ts';
+import { dismissGuard } from './guard/dismiss-guard.ts';
 import { notifyService } from './notify-service.ts';
 import { oneAfterAnother } from './one-after-another.ts';
 import { leavePlace } from './prepare.ts';
@@ -45,7 +46,10 @@ export async function live(paths: readonly string[], outset: Outset): Promise<nu
     process.on('SIGHUP', () => undefined).off('SIGHUP', readAgain);
     // The agent that follows a broken one is to be there within the leader lease: nothing is waited for.
     if (code !== exitBroken) await agent.close();
-    return code === exitStopped ? await afterArchiving(agent, log) : code;
+    if (code !== exitStopped) return code;
+    const finalCode = await afterArchiving(agent, log);
+    await dismissGuard(place.stateDir);
+    return finalCode;
   } catch (error) {
     if (error instanceof Refusal) leavePlace(place);
     await agent.close();

@@ -37,7 +37,7 @@ function main(dataDir: string, stateDir: string): void {
     leaveStandbySignal,
     log,
   });
-  const server = new SocketServer(watch, dataDir, nowMs);
+  const server = new SocketServer(watch, dataDir, nowMs, () => exitIfSafe(watch, dataDir));
   surviveWhileArmed(watch, log);
   server.listen(
     stateDir,
@@ -51,6 +51,13 @@ function main(dataDir: string, stateDir: string): void {
     watch.check();
     if (watch.isIdle && server.aloneMs() >= aloneMsMax) process.exit(0);
   }, idleCheckMs);
+}
+
+/** For an agent that has stopped cleanly. Returns why the guard keeps running. */
+function exitIfSafe(watch: DeadlineWatch, dataDir: string): string {
+  if (!watch.isIdle) return 'a deadline is in effect';
+  if (findPrey({ dataDir, postmaster: undefined }).length > 0) return 'PostgreSQL is still running';
+  return process.exit(0);
 }
 
 /** The last to be killed and the first to run. Refused without the rights to it, which is no reason to stop. */

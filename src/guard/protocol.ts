@@ -21,8 +21,9 @@ export type WatchState =
   | { readonly kind: 'disarmed' }
   | { readonly kind: 'fired'; readonly reign: number; readonly left: number };
 
+/** `exit` is answered only if it is refused. */
 export type Request = { readonly id: number } & (
-  { readonly op: 'arm'; readonly order: Order } | { readonly op: 'disarm' | 'state' }
+  { readonly op: 'arm'; readonly order: Order } | { readonly op: 'disarm' | 'state' | 'exit' }
 );
 
 /** `refused`: why the request changed nothing; the state is told all the same. */
@@ -71,7 +72,7 @@ export function requestFrom(line: string): Request | undefined {
   const fields = parse(line);
   if (fields === undefined || !isWhole(fields['id'])) return undefined;
   const { id, op } = fields;
-  if (op === 'disarm' || op === 'state') return { id, op };
+  if (op === 'disarm' || op === 'state' || op === 'exit') return { id, op };
   const order = op === 'arm' ? orderFrom(fields['order']) : undefined;
   return order === undefined ? undefined : { id, op: 'arm', order };
 }

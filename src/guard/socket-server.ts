@@ -31,8 +31,11 @@ export class SocketServer {
   readonly #connections = new Set<Socket>();
   #lastSeenMs: number;
   readonly #nowMs: () => number;
+  readonly #exit: () => string;
 
-  constructor(watch: DeadlineWatch, dataDir: string, nowMs: () => number) {
+  /** `exit` ends the process, or returns why it must not. */
+  constructor(watch: DeadlineWatch, dataDir: string, nowMs: () => number, exit: () => string) {
+    this.#exit = exit;
     this.#watch = watch;
     this.#dataDir = dataDir;
     this.#nowMs = nowMs;
@@ -88,6 +91,7 @@ export class SocketServer {
 
   #obey(request: Request): string | undefined {
     if (request.op === 'arm') return this.#watch.arm(request.order);
+    if (request.op === 'exit') return this.#exit();
     return request.op === 'disarm' ? this.#watch.disarm() : undefined;
   }
 }

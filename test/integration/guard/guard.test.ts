@@ -4,6 +4,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { dismissGuard } from '../../../src/agent/guard/dismiss-guard.ts';
 import { GuardClient } from '../../../src/agent/guard/guard-client.ts';
 import { GuardRig, bootMs, isAlive, kill, present, printReaction, program, until } from './guard-rig.ts';
 
@@ -219,5 +220,26 @@ describe('the guard', () => {
     const answer = await rig.client.state(5_000);
     expect(answer).toMatchObject({ state: { kind: 'armed', order: { reign: 7, postmaster } } });
     expect(bootMs()).toBeGreaterThan(0);
+  });
+});
+
+describe('dismissed by an agent that has stopped', () => {
+  test('it exits if it is disarmed and PostgreSQL is down', async () => {
+    const { guardPid } = rig;
+    await dismissGuard(rig.stateDir);
+    await until(() => !isAlive(guardPid) || undefined);
+    await expect(dismissGuard(rig.stateDir)).resolves.toBeUndefined();
+  });
+
+  test('it stays while it is armed, and while PostgreSQL runs', async () => {
+    const { guardPid } = rig;
+    await rig.client.arm(rig.order(undefined, 60_000), 5_000);
+    await dismissGuard(rig.stateDir);
+    rig.startTree();
+    await until(() => rig.working() > 0 || undefined);
+    await rig.client.disarm(5_000);
+    await dismissGuard(rig.stateDir);
+    expect(await rig.client.state(5_000)).toMatchObject({ kind: 'ok' });
+    expect([rig.guardPid, isAlive(guardPid)]).toEqual([guardPid, true]);
   });
 });
