@@ -5,22 +5,27 @@ import { readArguments, usage } from './arguments.ts';
 import type { Arguments } from './arguments.ts';
 import { ownVersion } from './member-version.ts';
 import { Refusal, WrongUsage } from '../system/refusal.ts';
+import { runBelowReaper } from './supervise/process-one.ts';
 import { supervise } from './supervise/supervisor.ts';
 
 const exitStopped = 0;
 const exitRefused = 1;
 const exitUsage = 2;
 const flushMs = 1_000;
-/** Node.js waits only for children that it started itself. */
-const noInit =
-  'WARNING: as process 1, kornak leaves orphans unreaped. Start it by `tini -- kornak`, or `docker run --init`\n';
+const noReaper =
+  'WARNING: as process 1, kornak cannot reap orphaned processes here: that needs /bin/sh, and either Node.js 22.15 or perl. ' +
+  'Start it with `tini -- kornak` or `docker run --init`\n';
 
 /** The exit code. The caller ends the process with it, whatever is still open. */
 export async function main(args: readonly string[]): Promise<number> {
   // Unheard, it would open Node's debugger to every user of the machine.
   process.on('SIGUSR1', () => undefined);
   try {
-    return await obey(readArguments(args));
+    const wanted = readArguments(args);
+    const isProcessOne = process.pid === 1 && (wanted.kind === 'run' || wanted.kind === 'supervise');
+    const reaped = isProcessOne ? runBelowReaper(ownCommand(args)) : undefined;
+    if (isProcessOne && reaped === undefined) process.stderr.write(noReaper);
+    return await (reaped ?? obey(wanted));
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
     process.stderr.write(`${error.message}\n`);
@@ -33,17 +38,20 @@ async function obey(wanted: Arguments): Promise<number> {
   if (wanted.kind === 'version') process.stdout.write(`kornak ${ownVersion()}\n`);
   if (wanted.kind === 'validate') return (await import('./validate.ts')).validate(wanted);
   if (wanted.kind === 'generate') await (await import('./generate/generate.ts')).generate(wanted);
-  if (process.pid === 1 && (wanted.kind === 'run' || wanted.kind === 'supervise')) process.stderr.write(noInit);
   if (wanted.kind === 'supervise') return superviseAgent(wanted.agentArgs);
   if (wanted.kind !== 'run') return exitStopped;
   const { run } = await import('./run.ts');
   return run(wanted.paths);
 }
 
-/** The same launcher under the same Node.js, without `--supervise`. */
+/** The same launcher under the same Node.js. */
+function ownCommand(args: readonly string[]): readonly [string, ...string[]] {
+  return [process.execPath, ...process.execArgv, process.argv[1] ?? '', ...args];
+}
+
 async function superviseAgent(agentArgs: readonly string[]): Promise<number> {
   const log = new AgentLog();
-  const command = [process.execPath, ...process.execArgv, process.argv[1] ?? '', ...agentArgs] as const;
+  const command = ownCommand(agentArgs);
   const code = await supervise({ command, signals: process, say: (text) => log.log('WARNING', text) });
   await log.end(flushMs);
   return code;
