@@ -21,13 +21,14 @@ import { createRuntime, type Runtime } from '../runtime/runtime.ts';
 import { AuditTrail } from '../store/audit-trail.ts';
 import type { EtcdStore } from '../store/etcd-store.ts';
 import { CallbackRunner } from './callbacks/callback-runner.ts';
+import { followMembers } from './etcd-members.ts';
 import { watchEtcdSpace } from './etcd-space.ts';
 import { GuardClient } from './guard/guard-client.ts';
 import { HttpPeers } from './http-peers.ts';
 import type { AgentLog } from './log/agent-log.ts';
 import { contractVersion } from './member-version.ts';
 import { checkName } from './name-check.ts';
-import { followMembers, storedConfig } from './open-store.ts';
+import { storedConfig } from './open-store.ts';
 import type { Place } from './prepare.ts';
 import { Refusal } from '../system/refusal.ts';
 import { guardProgram } from './own-programs.ts';
@@ -113,7 +114,7 @@ export function compose(outset: Outset, owner: Owner): Agent {
   return {
     runtime,
     async start(isOver) {
-      void followMembers(store, live.now.etcd, clock, isOver);
+      void followMembers({ store, etcd: live.now.etcd, clock, log: log.of('dcs'), isOver });
       void watchEtcdSpace({ store, ownKey: keysBelow(live.now.storePrefix).events, log: log.of('dcs'), isOver });
       await refuseWithoutWatchdog(live.now);
       const found = await ports.postgres.observe(firstLookMs);

@@ -1,4 +1,4 @@
-// From the section etcd3 to a store whose endpoints keep up with etcd's members.
+// Opens the store that the section etcd3 describes.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EtcdConfig, LocalConfig } from '../config/local-config.ts';
 import { recordFromJson } from '../core/layout/fields.ts';
@@ -7,39 +7,21 @@ import { keysBelow } from '../core/layout/keys.ts';
 import { decodeDynamicConfig } from '../core/settings/dynamic-config.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
-import { withMembers } from '../store/discovery.ts';
 import { etcdOptionsOf } from '../store/etcd-access.ts';
 import { EtcdStore } from '../store/etcd-store.ts';
+import { systemAuthorities } from '../system/trust-store.ts';
 
 const AGAIN_MS = 5_000;
-const MEMBERS_EVERY_MS = 300_000;
-const ANSWER_MS = 3_000;
 
 /** Where only SRV records name members it waits for those, as long as it takes. Connects to nothing yet. */
 export async function openStore(etcd: EtcdConfig, clock: Clock, log: Log): Promise<EtcdStore> {
   // A leader's agent that starts anew has no time for a name service that hangs; the records are added afterwards.
   const srv = etcd.endpoints.length > 0 && !etcd.isFixed ? undefined : etcd.srv;
   for (;;) {
-    const options = await etcdOptionsOf({ ...etcd, srv }, clock);
+    const options = await etcdOptionsOf({ ...etcd, srv }, clock, systemAuthorities);
     if (options.endpoints.length > 0) return new EtcdStore(options);
     log.log('WARNING', `waiting on etcd: no SRV record of ${etcd.srv ?? ''} names a member`);
     await sleep(AGAIN_MS);
-  }
-}
-
-/** Now, and every few minutes until `isOver` is. */
-export async function followMembers(
-  store: EtcdStore,
-  etcd: EtcdConfig,
-  clock: Clock,
-  isOver: () => boolean,
-): Promise<void> {
-  let members: unknown;
-  while (!etcd.isFixed && !isOver()) {
-    const told = await store.members({ budgetMs: ANSWER_MS });
-    members = told ?? members;
-    store.useEndpoints(withMembers((await etcdOptionsOf(etcd, clock)).endpoints, members));
-    await sleep(told === undefined ? MEMBERS_EVERY_MS / 10 : MEMBERS_EVERY_MS, undefined, { ref: false });
   }
 }
 

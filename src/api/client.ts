@@ -7,6 +7,7 @@ import type { Redacted } from '../core/model/redacted.ts';
 import { compactJson } from '../core/layout/compact-json.ts';
 import { afterReading } from './http/after-reading.ts';
 import type { BasicAuthentication } from './security/access.ts';
+import { systemAuthorities } from '../system/trust-store.ts';
 
 export interface ApiClientOptions {
   /** Who asks, for the audit of the member that is asked. */
@@ -151,11 +152,13 @@ export function trust(options: ApiClientOptions): ConnectionOptions {
   const known = trusted.get(options);
   if (known !== undefined) return known;
   const { caFile, certFile, keyFile = certFile, keyPassword, isInsecure } = options;
-  const [ca, cert, key] = [caFile, certFile, keyFile].map((path) =>
+  const [named, cert, key] = [caFile, certFile, keyFile].map((path) =>
     path === undefined ? undefined : readFileSync(path),
   );
+  const rejectUnauthorized = isInsecure !== true || certFile !== undefined;
+  const ca = named ?? (rejectUnauthorized ? systemAuthorities() : undefined);
   const made = {
-    rejectUnauthorized: isInsecure !== true || certFile !== undefined,
+    rejectUnauthorized,
     ...(isInsecure === true && { checkServerIdentity: () => undefined }),
     ...((ca ?? cert) && { secureContext: createSecureContext({ ca, cert, key, passphrase: keyPassword?.reveal() }) }),
   };

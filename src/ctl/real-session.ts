@@ -2,6 +2,7 @@ import { apiClient } from '../api/client.ts';
 import { etcdOptionsOf } from '../store/etcd-access.ts';
 import { EtcdStore } from '../store/etcd-store.ts';
 import type { CtlConfig } from './ctl-config.ts';
+import { systemAuthorities } from '../system/trust-store.ts';
 import { etcdDcs } from './cluster/etcd-dcs.ts';
 import { Refusal } from '../system/refusal.ts';
 import type { Session } from './session.ts';
@@ -21,7 +22,7 @@ const CLOCK = {
 };
 
 export async function realSession(config: CtlConfig, terminal: Terminal, isStrict: boolean): Promise<Session> {
-  const options = await etcdOptionsOf(config.etcd, CLOCK);
+  const options = await etcdOptionsOf(config.etcd, CLOCK, systemAuthorities);
   if (options.endpoints.length === 0)
     throw new Refusal(`etcd3.srv: no SRV record of ${config.etcd.srv ?? ''} names a member of etcd`);
   const store = new EtcdStore(options);

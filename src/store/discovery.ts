@@ -2,7 +2,7 @@
 import { getServers, Resolver } from 'node:dns/promises';
 import type { EtcdOptions } from './etcd-options.ts';
 import { HttpLine } from './http-line.ts';
-import { isRecord } from '../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../core/model/json-record.ts';
 
 export interface SrvQuestion extends Pick<EtcdOptions, 'tls' | 'clock'> {
   readonly domain: string;
@@ -53,23 +53,29 @@ async function askPeerPort(url: string, { tls, clock }: SrvQuestion): Promise<re
 }
 
 /**
- * `known`, and behind them the others of etcd's `members`. Who lists as many as there are has listed all, by whatever names. An
- * address that means another machine here than there is left out, and so is one that would be spoken to less safely.
+ * `known`, followed by an address for each of etcd's `members` whose ID is not in `reached`. A member that already answers
+ * under another name is not added twice. An address is left out if it uses another protocol, or if it is a loopback address
+ * that would mean the wrong machine here.
  */
-export function withMembers(known: readonly string[], members: unknown): readonly string[] {
-  const all = clientUrls(members);
-  if (all.length <= known.length) return known;
+export function withMembers(
+  known: readonly string[],
+  members: unknown,
+  reached: readonly unknown[],
+): readonly string[] {
+  const others = listOf(members).filter((member) => !reached.includes(member['ID']));
   const isLocal = (url: string): boolean => /^(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])$/.test(new URL(url).hostname);
   const fits = (url: string): boolean =>
     known.some((one) => new URL(one).protocol === new URL(url).protocol && (isLocal(one) || !isLocal(url)));
-  return [...new Set([...known, ...all.flatMap((urls) => urls.find(fits) ?? [])])];
+  return [...new Set([...known, ...clientUrls(others).flatMap((urls) => urls.find(fits) ?? [])])];
+}
+
+function listOf(members: unknown): readonly JsonRecord[] {
+  return (Array.isArray(members) ? members : []).filter(isRecord);
 }
 
 function clientUrls(members: unknown): readonly (readonly string[])[] {
-  const voting = (Array.isArray(members) ? members : [])
-    .filter(isRecord)
-    .filter((member) => member['isLearner'] !== true);
-  return voting
+  return listOf(members)
+    .filter((member) => member['isLearner'] !== true)
     .slice(0, ENDPOINTS_MAX)
     .map(({ clientURLs: urls }) => (Array.isArray(urls) ? urls.filter(isEndpoint) : []));
 }

@@ -17,9 +17,9 @@ export interface EtcdAccess {
 }
 
 /** With what SRV records name before what is listed; there may be no endpoint at all. */
-export async function etcdOptionsOf(access: EtcdAccess, clock: Clock): Promise<EtcdOptions> {
+export async function etcdOptionsOf(access: EtcdAccess, clock: Clock, defaultCa: () => string[]): Promise<EtcdOptions> {
   const { srv: domain, srvSuffix: suffix, username, password, versionPrefix } = access;
-  const tls = { ca: access.caFile, cert: access.certFile, key: access.keyFile };
+  const tls = { ca: access.caFile, defaultCa, cert: access.certFile, key: access.keyFile };
   const named = domain === undefined ? [] : await srvEndpoints({ domain, suffix, tls, clock });
   return {
     endpoints: [...new Set([...named, ...access.endpoints])],

@@ -2,8 +2,9 @@ import type { Clock } from '../ports/clock.ts';
 
 /** Paths, not contents: a renewed certificate is read again without a restart. */
 export interface TlsFiles {
-  /** Undefined: the certificates that the system trusts. */
   readonly ca: string | undefined;
+  /** The authorities to trust without `ca`, in PEM form. Called only for an endpoint that uses TLS. */
+  readonly defaultCa?: () => string[];
   readonly cert: string | undefined;
   /** Undefined: the key is in the file of the certificate. */
   readonly key: string | undefined;

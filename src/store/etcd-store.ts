@@ -86,6 +86,14 @@ export class EtcdStore implements Store {
     return reply?.kind === 'ok' ? reply.body['members'] : undefined;
   }
 
+  /** The ID of the etcd member that answers at `endpoint`. Undefined if none does. */
+  async memberIdAt(endpoint: string, { budgetMs }: Budget): Promise<unknown> {
+    const gateway = this.#gatewayTo(endpoint);
+    const reply = await gateway.call('/cluster/member/list', {}, this.#options.clock.bootMs() + budgetMs);
+    gateway.line.close();
+    return reply.kind === 'ok' && isRecord(reply.body['header']) ? reply.body['header']['member_id'] : undefined;
+  }
+
   /**
    * Whether etcd refuses writes because it has reached its quota. Undefined if etcd does not answer.
    * `ownKey` is any key that this client may write. It is never changed.

@@ -1,6 +1,6 @@
 // What the TLS files hold now.
 import { readFileSync, statSync } from 'node:fs';
-import { createSecureContext, type SecureContext } from 'node:tls';
+import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import type { TlsFiles } from './etcd-options.ts';
 
 export type TlsMaterial =
@@ -10,9 +10,7 @@ export type TlsMaterial =
 export function readTls(files: TlsFiles | undefined): TlsMaterial {
   try {
     const stamp = tlsStamp(files);
-    const [ca, cert, key] = [files?.ca, files?.cert, files?.key ?? files?.cert].map(contentOf);
-    const context = createSecureContext({ ...(ca && { ca }), ...(cert && { cert }), ...(key && { key }) });
-    return { kind: 'ok', context, stamp };
+    return { kind: 'ok', context: createSecureContext(files && contentsOf(files)), stamp };
   } catch (error) {
     const reason = error instanceof Error ? error.message : 'unknown error';
     return { kind: 'unusable', why: `certificate, key or authority cannot be used: ${reason}` };
@@ -26,6 +24,10 @@ export function tlsStamp(files: TlsFiles | undefined): string {
     return stat === undefined ? '-' : `${stat.mtimeMs}/${stat.ino}`;
   });
   return stamps.join(' ');
+}
+
+function contentsOf({ ca, defaultCa, cert, key = cert }: TlsFiles): SecureContextOptions {
+  return { ca: contentOf(ca) ?? defaultCa?.(), cert: contentOf(cert), key: contentOf(key) };
 }
 
 function contentOf(path: string | undefined): Buffer | undefined {

@@ -1,10 +1,12 @@
 // Members of a real etcd that no configuration lists, found by its own word and by a name server on the loopback address.
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { followMembers } from '../../src/agent/etcd-members.ts';
 import { srvEndpoints, withMembers } from '../../src/store/discovery.ts';
 import { EtcdStore } from '../../src/store/etcd-store.ts';
 import { type EtcdCluster, startEtcd } from '../support/etcd-cluster.ts';
+import { freePorts } from '../support/free-ports.ts';
 import { realClock as clock } from '../support/real-clock.ts';
 
 const budget = { budgetMs: 15_000 };
@@ -54,16 +56,72 @@ test('a record of where members speak to each other leads to where they serve', 
   expect(found.toSorted()).toEqual(etcd.endpoints.toSorted());
 });
 
-test.each([
-  [['https://127.0.0.1:1']],
-  [['http://etcd.test:1']],
-  [['http://localhost:1', 'http://localhost:2', 'http://localhost:3']],
-])('nothing is added to %j', async (known) => {
-  expect(withMembers(known, await store.members(budget))).toEqual(known);
+test.each(['https://127.0.0.1:1', 'http://etcd.test:1'])(
+  'plain loopback addresses are not added to %s',
+  async (known) => {
+    expect(withMembers([known], await store.members(budget), [])).toEqual([known]);
+  },
+);
+
+/** A store that follows the membership, starting from `endpoints`. */
+function following(endpoints: readonly string[]) {
+  const follower = new EtcdStore({ endpoints, clock });
+  const chosen = vi.spyOn(follower, 'useEndpoints');
+  const warnings: string[] = [];
+  let isOver = false;
+  onTestFinished(() => {
+    isOver = true;
+    follower.close();
+  });
+  const unset = {
+    srv: undefined,
+    srvSuffix: undefined,
+    username: undefined,
+    password: undefined,
+    versionPrefix: undefined,
+  };
+  void followMembers({
+    store: follower,
+    etcd: { ...unset, caFile: undefined, certFile: undefined, keyFile: undefined, endpoints, isFixed: false },
+    clock,
+    log: { log: (_, text) => void warnings.push(text) },
+    isOver: () => isOver,
+    everyMs: 50,
+  });
+  return { follower, warnings, inUse: () => chosen.mock.lastCall?.[0].toSorted() };
+}
+
+const patience = { timeout: 20_000 };
+
+test('members that are configured under other names are not added again', async () => {
+  const names = etcd.endpoints.map((endpoint) => endpoint.replace('127.0.0.1', 'localhost'));
+  await expect.poll(following(names).inUse, patience).toEqual(names.toSorted());
 });
 
-test('who was told of one member goes on without it', async () => {
-  store.useEndpoints(withMembers(etcd.endpoints.slice(0, 1), await store.members(budget)));
+test('members are found although the configuration lists as many retired ones', async () => {
+  const retired = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+  const { inUse } = following([...etcd.endpoints.slice(0, 1), ...retired]);
+  await expect.poll(inUse, patience).toEqual([...etcd.endpoints, ...retired].toSorted());
+});
+
+test('the last member stays in use when the only configured one is removed', async () => {
+  const pair = await startEtcd({ size: 2 });
+  onTestFinished(() => pair.stop());
+  const [first = '', second = ''] = pair.endpoints;
+  const { follower, warnings, inUse } = following([first]);
+  await expect.poll(inUse, patience).toContain(second);
+  const body = JSON.stringify({ ID: await follower.memberIdAt(first, budget) });
+  // etcd refuses a removal until its members have been connected for a few seconds.
+  const remove = async () => (await fetch(`${second}/v3/cluster/member/remove`, { method: 'POST', body })).ok;
+  await expect.poll(remove, patience).toBe(true);
+  await pair.members[0]?.kill();
+  await expect.poll(() => warnings.join(), patience).toContain(`using the discovered members ${second}`);
+  expect((await follower.range('/', budget)).kind).toBe('ok');
+});
+
+test('a client that was given one member continues without it', async () => {
+  const { follower, inUse } = following(etcd.endpoints.slice(0, 1));
+  await expect.poll(inUse, patience).toHaveLength(3);
   await etcd.members[0]?.kill();
-  expect((await store.range('/', budget)).kind).toBe('ok');
+  expect((await follower.range('/', budget)).kind).toBe('ok');
 });

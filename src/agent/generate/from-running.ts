@@ -15,9 +15,9 @@ import { UNKNOWN } from './sample.ts';
 
 const ANSWER_MS = 10_000;
 /** What this session has set for itself hides what the files say. */
-const QUERY = `SELECT s.name, CASE WHEN s.source = 'client' THEN f.setting ELSE current_setting(s.name) END AS value,
+const QUERY = `SELECT s.name, CASE WHEN s.source IN ('client', 'session') THEN f.setting ELSE current_setting(s.name) END AS value,
     s.source IN ('configuration file', 'command line', 'environment variable') OR f.setting IS NOT NULL AS given
-  FROM pg_settings s LEFT JOIN pg_file_settings f ON f.name = s.name AND f.applied AND s.source = 'client'
+  FROM pg_settings s LEFT JOIN pg_file_settings f ON f.name = s.name AND f.applied AND s.source IN ('client', 'session')
   WHERE s.context <> 'internal' AND s.setting <> '(disabled)' ORDER BY s.name`;
 /** They become other keys, or are the agent's to set. */
 const ELSEWHERE =

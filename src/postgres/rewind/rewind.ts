@@ -12,6 +12,7 @@ import { type ProgramResult, programFailure } from '../../system/run-program.ts'
 import { putStandbySignal } from '../conf/signal-files.ts';
 import { clearUnfinished, markUnfinished } from '../data/unfinished-mark.ts';
 import { accessRemedy } from '../sql/access-remedy.ts';
+import { sessionOptions } from '../sql/session-settings.ts';
 import { assertStopped, type JobContext, tool } from '../jobs/job-context.ts';
 import { rewindLogin } from './rewind-login.ts';
 import { type ToolLogin, withToolLogin } from '../sql/tool-login.ts';
@@ -67,7 +68,7 @@ async function runRewind(context: JobContext, job: Rewind, { dsn, env }: ToolLog
     runFilling(context, {
       program: tool(context, 'pg_rewind'),
       args,
-      env: { ...copyToolEnvironment(env), PGOPTIONS: '-c statement_timeout=0' },
+      env: { ...copyToolEnvironment(env), PGOPTIONS: sessionOptions(0, context.binaries.majorVersion) },
       // It may run restore_command.
       cwd: options.dataDir,
       onStderr: (chunk) => tellProgress(context, member, chunk),

@@ -5,6 +5,8 @@ import { type Deadline, remainingMs } from '../../system/deadline.ts';
 import { reasonOf } from '../job-failure.ts';
 import { OneAtATime } from '../../system/one-at-a-time.ts';
 import type { Login } from '../options.ts';
+import { defaultPassword, withDefaultOptions } from './libpq-defaults.ts';
+import { newerTimeouts, sessionOptions } from './session-settings.ts';
 import { tlsOptions, type Transport, transportsFor } from './sql-tls.ts';
 
 export interface SqlPlace {
@@ -40,6 +42,7 @@ const STATEMENT_TIMEOUT_MS = 5_000;
 const needsTls = new Set<string>();
 /** Certificates may lie on a disk that does not answer. */
 const certificateReads = new OneAtATime();
+const passwordReads = new OneAtATime();
 
 /**
  * One connection, without hidden reconnecting. A question that misses its deadline ends the connection, because the driver
@@ -55,7 +58,8 @@ export class SqlConnection {
     this.#socket = socket;
   }
 
-  static async open(place: SqlPlace, purpose: string, deadline: Deadline): Promise<SqlConnection> {
+  static async open(wanted: SqlPlace, purpose: string, deadline: Deadline): Promise<SqlConnection> {
+    const place = { ...wanted, login: withDefaultOptions(wanted.login) };
     const [first, second] = transportsFor(place.host, place.login);
     const key = `${place.host} ${place.port} ${place.login.username}`;
     const [one, other] = second === 'tls' && needsTls.has(key) ? [second, first] : [first, second];
@@ -80,13 +84,32 @@ export class SqlConnection {
   ): Promise<SqlConnection> {
     const ssl = transport === 'tls' && (await tlsInTime(place, deadline));
     const socket = new Socket();
-    const client = new Client({ ...clientConfig(place, purpose, socket), ssl });
+    const client = new Client({
+      ...clientConfig(place, purpose, socket),
+      ssl,
+      password: () => passwordFor(place, deadline),
+    });
     const connection = new SqlConnection(client, socket);
     client.on('error', () => connection.destroy()); // Lost; whoever asks next is told.
     client.on('end', () => {
       connection.#isOpen = false;
     });
-    await connection.#within(client.connect(), deadline, `connecting to ${place.host}:${place.port}`);
+    let majorVersion = 0;
+    client.connection.on('parameterStatus', ({ parameterName, parameterValue }: Record<string, string>) => {
+      if (parameterName === 'server_version') majorVersion = Number.parseInt(parameterValue ?? '', 10);
+    });
+    const connect = async (): Promise<void> => {
+      await client.connect();
+      // A physical replication connection accepts no SQL.
+      const timeouts = place.replication === 'true' ? [] : newerTimeouts(majorVersion);
+      if (timeouts.length > 0) await client.query(timeouts.map((name) => `SET ${name} = 0`).join('; '));
+    };
+    await connection
+      .#within(connect(), deadline, `connecting to ${place.host}:${place.port}`)
+      .catch((error: unknown) => {
+        connection.destroy();
+        throw error;
+      });
     return connection;
   }
 
@@ -165,23 +188,37 @@ export function literal(text: string): string {
 }
 
 function clientConfig(place: SqlPlace, purpose: string, socket: Socket): ClientConfig {
-  const password = place.login.password?.reveal();
   const config: ClientConfig & { replication?: string | undefined } = {
     host: place.host,
     port: place.port,
     database: place.database,
     user: place.login.username,
-    // Never undefined: the driver would look into the agent's own environment and home.
-    password: () => password ?? '',
     application_name: `Kornak ${purpose}`,
     stream: () => socket,
     enableChannelBinding: place.login.options?.['channel_binding'] === 'require',
-    statement_timeout: STATEMENT_TIMEOUT_MS,
-    // A standby runs nothing that is serializable.
-    options: String.raw`-c search_path=pg_catalog -c default_transaction_isolation=read\ committed`,
+    options: sessionOptions(STATEMENT_TIMEOUT_MS),
     replication: place.replication,
   };
   return config;
+}
+
+/** Called only if the server asks for a password. */
+async function passwordFor(
+  { host, port, database, login, replication }: SqlPlace,
+  deadline: Deadline,
+): Promise<string> {
+  const configured = login.password?.reveal() ?? '';
+  if (configured !== '') return configured;
+  const { username } = login;
+  const databases = replication === 'true' ? ['replication', database] : [database];
+  const read = await passwordReads.run(() => defaultPassword({ host, port, databases, username }), deadline);
+  if (read === undefined) throw new SqlFailure('the password file was not read in time', undefined);
+  if (read.value.password !== undefined) return read.value.password;
+  // The code is that of a wrong password, because the remedy is the same.
+  throw new SqlFailure(
+    `no password supplied for user "${username}": none is configured, and ${read.value.why}`,
+    '28P01',
+  );
 }
 
 async function tlsInTime({ host, login }: SqlPlace, deadline: Deadline): Promise<ConnectionOptions> {

@@ -1,9 +1,16 @@
 // libpq's sslmode and its kin, for the connections that the agent makes itself.
 import { readdir, readFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
+import {
+  checkServerIdentity,
+  type ConnectionOptions,
+  createSecureContext,
+  type SecureContext,
+  type SecureContextOptions,
+} from 'node:tls';
+import { systemAuthorities } from '../../system/trust-store.ts';
 import type { Login } from '../options.ts';
+import { inHome } from './libpq-defaults.ts';
 
 export type Transport = 'plain' | 'tls';
 
@@ -16,28 +23,55 @@ export function transportsFor(host: string, { options = {} }: Login): readonly [
   return sslmode === 'allow' || isLocal ? ['plain', 'tls'] : ['tls', 'plain'];
 }
 
-/** As libpq has it: a root certificate that is named is checked against in every mode, the name only with verify-full. */
+/**
+ * As in libpq: files that are not named are looked for in `~/.postgresql`. If there is a root certificate, the server is verified
+ * in every mode. The host name is compared only with `verify-full`.
+ */
 export async function tlsOptions(host: string, { options = {}, sslPassword }: Login): Promise<ConnectionOptions> {
-  const { sslmode = '', sslcert, sslkey = sslcert, sslrootcert } = options;
-  const root = sslrootcert ?? (sslmode.startsWith('verify') ? join(homedir(), '.postgresql/root.crt') : undefined);
-  return {
-    rejectUnauthorized: root !== undefined,
-    checkServerIdentity: (_, shown) => (sslmode === 'verify-full' ? checkServerIdentity(host, shown) : undefined),
-    ca: await contentOf(root === 'system' ? undefined : root),
-    cert: await contentOf(sslcert),
-    key: await contentOf(sslkey),
+  const { sslmode = '', sslrootcert } = options;
+  const usesSystem = sslrootcert === 'system';
+  const root = sslrootcert ?? (sslmode.startsWith('verify') ? inHome('.postgresql/root.crt') : undefined);
+  const ca = usesSystem ? undefined : await namedOrDefault(root, 'root.crt');
+  const material = {
+    ...(await clientCertificate(options)),
     passphrase: sslPassword?.reveal(),
     crl: await revocations(options),
   };
+  return {
+    rejectUnauthorized: usesSystem || ca !== undefined,
+    checkServerIdentity: (_, shown) => (sslmode === 'verify-full' ? checkServerIdentity(host, shown) : undefined),
+    ...(usesSystem ? { secureContext: systemContext(material) } : { ca, ...material }),
+  };
+}
+
+/** Without `sslkey`, the key is in the file of the certificate or at its default place. */
+async function clientCertificate({ sslcert, sslkey }: Readonly<Record<string, string>>): Promise<SecureContextOptions> {
+  const cert = await namedOrDefault(sslcert, 'postgresql.crt');
+  if (cert === undefined) return {};
+  if (sslkey === undefined && cert.includes('PRIVATE KEY')) return { cert, key: cert };
+  return { cert, key: await readFile(sslkey ?? inHome('.postgresql/postgresql.key')) };
+}
+
+/** One for each login. Parsing the system's authorities takes too long to repeat for every connection. */
+const systemContexts = new Map<string, SecureContext>();
+const SYSTEM_CONTEXTS_MAX = 8;
+
+function systemContext(material: SecureContextOptions): SecureContext {
+  const content = JSON.stringify(material);
+  const context = systemContexts.get(content) ?? createSecureContext({ ...material, ca: systemAuthorities() });
+  if (systemContexts.size >= SYSTEM_CONTEXTS_MAX) systemContexts.clear();
+  systemContexts.set(content, context);
+  return context;
 }
 
 async function revocations({ sslcrl, sslcrldir }: Readonly<Record<string, string>>): Promise<Buffer[]> {
   const names = sslcrldir === undefined ? [] : await readdir(sslcrldir);
   const paths = names.filter((name) => /\.r\d+$/.test(name)).map((name) => join(sslcrldir ?? '', name));
-  const lists = await Promise.all([sslcrl, ...paths].map(contentOf));
-  return lists.filter((list) => list !== undefined);
+  const file = sslcrl === undefined && sslcrldir !== undefined ? undefined : await namedOrDefault(sslcrl, 'root.crl');
+  return [...(file === undefined ? [] : [file]), ...(await Promise.all(paths.map((path) => readFile(path))))];
 }
 
-async function contentOf(path: string | undefined): Promise<Buffer | undefined> {
-  return path === undefined ? undefined : readFile(path);
+/** A file that is named must be readable. The default one may be missing. */
+function namedOrDefault(path: string | undefined, defaultName: string): Promise<Buffer | undefined> {
+  return path === undefined ? readFile(inHome(`.postgresql/${defaultName}`)).catch(() => undefined) : readFile(path);
 }

@@ -1,7 +1,9 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Upstream } from '../../core/model/local-postgres.ts';
+import { Redacted } from '../../core/model/redacted.ts';
 import { loginConninfo } from './conninfo.ts';
+import { defaultPassword, withDefaultOptions } from './libpq-defaults.ts';
 import type { Login } from '../options.ts';
 import { writePgpass } from '../conf/pgpass.ts';
 import { writeFileIfChanged } from '../../system/write-file.ts';
@@ -23,9 +25,11 @@ interface Wanted {
 /** For a program that connects by libpq: its secrets lie in files for as long as the work takes. */
 export async function withToolLogin<T>(
   { options, binaries }: JobContext,
-  { login, upstream, pairs }: Wanted,
+  wanted: Wanted,
   work: (given: ToolLogin) => Promise<T>,
 ): Promise<T> {
+  const { upstream, pairs } = wanted;
+  const login = await completeLogin(wanted, options.database);
   const passwords = join(options.stateDir, 'pgpass-tool');
   const service = { path: join(options.stateDir, 'service-tool'), mode: 0o600, owner: options.runAs };
   const passphrase = login.sslPassword?.reveal();
@@ -42,4 +46,17 @@ export async function withToolLogin<T>(
   } finally {
     for (const path of [passwords, service.path]) await rm(path, { force: true });
   }
+}
+
+/** A tool does not inherit libpq's variables and may run under another account, so the agent looks up their values for it. */
+async function completeLogin({ login: configured, upstream, pairs }: Wanted, database: string): Promise<Login> {
+  const login = withDefaultOptions(configured);
+  if (login.password !== undefined) return login;
+  // Only pg_rewind needs a database. For the other tools, the password file calls it "replication".
+  const databases = [...(pairs?.['dbname'] === undefined ? ['replication'] : []), database];
+  for (const host of upstream.host.split(',')) {
+    const { password } = await defaultPassword({ host, port: upstream.port, databases, username: login.username });
+    if (password !== undefined) return { ...login, password: new Redacted(password) };
+  }
+  return login;
 }

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
 import { Client, type ClientConfig, DatabaseError } from 'pg';
+import { systemAuthorities } from '../../../system/trust-store.ts';
 import { userName } from '../../cluster/who-asks.ts';
 
 export type SqlTarget = Pick<ClientConfig, 'host' | 'port' | 'user' | 'password' | 'database'>;
@@ -16,7 +17,7 @@ const PARSERS: Readonly<Record<number, (text: string) => unknown>> = {
 };
 
 export async function connected(target: SqlTarget): Promise<Client> {
-  const mode = process.env['PGSSLMODE'] ?? 'prefer';
+  const mode = process.env['PGSSLMODE'] ?? (process.env['PGSSLROOTCERT'] === 'system' ? 'verify-full' : 'prefer');
   try {
     return await connect(target, mode !== 'disable' && tlsOptions(mode));
   } catch (error) {
@@ -51,5 +52,6 @@ function tlsOptions(mode: string): ConnectionOptions {
   });
   const rejectUnauthorized = ca !== undefined || mode.startsWith('verify');
   const needsName = mode === 'verify-full' || ca === undefined;
-  return { ca, cert, key, rejectUnauthorized, ...(!needsName && { checkServerIdentity: () => undefined }) };
+  const trusted = ca ?? (rejectUnauthorized ? systemAuthorities() : undefined);
+  return { ca: trusted, cert, key, rejectUnauthorized, ...(!needsName && { checkServerIdentity: () => undefined }) };
 }

@@ -1,0 +1,32 @@
+// The settings that the agent's sessions rely on. They override the defaults of the server, the database and the role, which
+// operators choose for their applications.
+
+const EVERY_VERSION = {
+  search_path: 'pg_catalog',
+  default_transaction_read_only: 'off',
+  // A standby cannot run serializable transactions.
+  default_transaction_isolation: 'read committed',
+  lock_timeout: '0',
+  idle_in_transaction_session_timeout: '0',
+  exit_on_error: 'off',
+  // With a low jit_above_cost, compiling a status query takes longer than its deadline.
+  jit: 'off',
+};
+
+/** Timeouts that end a session, with the major version that introduced them. Older servers refuse a connection that names them. */
+const NEWER_TIMEOUTS = { idle_session_timeout: 14, transaction_timeout: 17 };
+
+/** The names of the timeouts that `sessionOptions` turns off only if it is given the server's version. */
+export function newerTimeouts(majorVersion: number): readonly string[] {
+  return Object.entries(NEWER_TIMEOUTS).flatMap(([name, since]) => (majorVersion >= since ? [name] : []));
+}
+
+/** In the form of `PGOPTIONS`. A `statementTimeoutMs` of 0 means no limit. */
+export function sessionOptions(statementTimeoutMs: number, majorVersion = 0): string {
+  const settings = [
+    ...Object.entries(EVERY_VERSION).map(([name, value]) => `${name}=${value.replaceAll(' ', String.raw`\ `)}`),
+    ...newerTimeouts(majorVersion).map((name) => `${name}=0`),
+    `statement_timeout=${statementTimeoutMs}`,
+  ];
+  return settings.map((setting) => `-c ${setting}`).join(' ');
+}
