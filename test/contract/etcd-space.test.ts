@@ -1,10 +1,14 @@
 // What Kornak costs a real etcd, and how it behaves when etcd reaches its quota.
+import { once } from 'node:events';
+import { createServer, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { watchEtcdSpace } from '../../src/agent/etcd-space.ts';
 import { journalEntries, RETAINED_BYTES } from '../../src/core/layout/journal.ts';
 import { keysFor } from '../../src/core/layout/keys.ts';
 import { etcdDcs } from '../../src/ctl/cluster/etcd-dcs.ts';
 import { AuditTrail } from '../../src/store/audit-trail.ts';
+import type { EtcdOptions } from '../../src/store/etcd-options.ts';
 import { EtcdStore } from '../../src/store/etcd-store.ts';
 import { startEtcd } from '../support/etcd-cluster.ts';
 import { eventually, realClock } from '../support/real-clock.ts';
@@ -20,8 +24,8 @@ async function smallEtcd() {
     for (const store of stores) store.close();
     await etcd.stop();
   });
-  const connect = (login = {}): EtcdStore => {
-    const store = new EtcdStore({ endpoints: etcd.endpoints, clock: realClock, ...login });
+  const connect = (options: Partial<EtcdOptions> = {}): EtcdStore => {
+    const store = new EtcdStore({ endpoints: etcd.endpoints, clock: realClock, ...options });
     stores.push(store);
     return store;
   };
@@ -30,7 +34,25 @@ async function smallEtcd() {
     expect(answer.status).toBe(200);
     return (await answer.json()) as Record<string, unknown>;
   };
-  return { store: connect(), connect, post };
+  return { store: connect(), connect, post, endpoint: etcd.endpoints[0] ?? '' };
+}
+
+/** A proxy that denies the status call, as etcd 3.6 does for users without the root role. */
+async function withoutStatus(endpoint: string): Promise<string> {
+  const proxy = createServer((incoming, response) => {
+    const { url = '', method, headers } = incoming;
+    if (url.endsWith('/maintenance/status'))
+      response.writeHead(403).end('{"code":7,"message":"etcdserver: permission denied"}');
+    else
+      incoming.pipe(
+        request(endpoint + url, { method, headers }, (answer) =>
+          answer.pipe(response.writeHead(answer.statusCode ?? 500)),
+        ),
+      );
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void proxy.close());
+  await once(proxy, 'listening');
+  return `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
 }
 
 /** Returns the outcome of the first write that etcd does not confirm. */
@@ -66,7 +88,7 @@ test('a full etcd is logged as an error with the fix, and so is its recovery', a
 });
 
 test('a user without the root role can tell that etcd is full, and writes nothing to find out', async () => {
-  const { connect, post } = await smallEtcd();
+  const { connect, post, endpoint } = await smallEtcd();
   for (const name of ['root', 'kornak']) {
     await post('auth/user/add', { name, password: name });
     await post('auth/role/add', { name });
@@ -77,7 +99,7 @@ test('a user without the root role can tell that etcd is full, and writes nothin
     perm: { permType: 'READWRITE', key: btoa('/'), range_end: btoa('0') },
   });
   await post('auth/enable', {});
-  const store = connect({ username: 'kornak', password: 'kornak' });
+  const store = connect({ endpoints: [await withoutStatus(endpoint)], username: 'kornak', password: 'kornak' });
   expect(await store.isFull(keys.events, budget)).toBe(false);
   expect(expectKind(await store.range('/', budget), 'ok').revision).toBe(1);
   await fill(store);
