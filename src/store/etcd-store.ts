@@ -27,7 +27,7 @@ import { prefixRange } from './key-range.ts';
 import { Login } from './login.ts';
 import { Rotation, type Try } from './rotation.ts';
 import { TermGuard } from './term-guard.ts';
-import { isReadOnly, txnRequest } from './txn-request.ts';
+import { comparesBrokenBy, isReadOnly, txnRequest } from './txn-request.ts';
 
 /** Rare enough for an idle member to make few requests. Whether the endpoint is current is asked half as often. */
 const PROBE_EVERY_MS = 5_000;
@@ -103,7 +103,7 @@ export class EtcdStore implements Store {
     if (status === undefined) return undefined;
     if (status.kind === 'ok') return (listFrom(status.body['errors']) ?? []).some(isSpaceAlarm);
     // Newer versions show their status only to root. A full etcd also refuses a write whose condition cannot hold.
-    const never = { target: 'mod', key: ownKey, revision: Number.MAX_SAFE_INTEGER } as const;
+    const never = { target: 'create', key: ownKey, revision: Number.MAX_SAFE_INTEGER } as const;
     const outcome = await this.txn({ compares: [never], success: [{ kind: 'put', key: ownKey, value: '' }] }, budget);
     if (!('why' in outcome)) return false;
     return isQuotaExceeded(outcome.why) ? true : undefined;
@@ -146,13 +146,26 @@ export class EtcdStore implements Store {
   }
 
   async txn(txn: Txn, { budgetMs }: Budget): Promise<TxnOutcome> {
+    const endMs = this.#options.clock.bootMs() + budgetMs;
     const call = { path: '/kv/txn', body: txnRequest(txn), budgetMs, mayRepeat: isReadOnly(txn), isLinearizable: true };
     const asked = await this.#ask(call, (body) => txnAnswerFrom(body, txn));
     if (asked.kind === 'answer') {
       return { kind: asked.value.kind, revision: asked.revision, reads: asked.value.reads, sentAtMs: asked.sentAtMs };
     }
-    const mayBeApplied = asked.kind === 'spent' ? asked.sent : isQuotaExceeded(asked.why);
+    const mayBeApplied =
+      asked.kind === 'spent' ? asked.sent : isQuotaExceeded(asked.why) && !(await this.#hadNoEffect(txn, endMs));
     return { kind: mayBeApplied ? 'unknown' : 'notDone', why: asked.why };
+  }
+
+  /**
+   * A quota error is final: etcd has applied the write already or never will, so a read can prove that it has not.
+   * Without that proof, every write to a full etcd would stay unknown, and no later write could settle it.
+   */
+  async #hadNoEffect(txn: Txn, endMs: number): Promise<boolean> {
+    const compares = comparesBrokenBy(txn);
+    if (compares.length === 0) return false;
+    const check = await this.txn({ compares, success: [] }, { budgetMs: endMs - this.#options.clock.bootMs() });
+    return check.kind === 'done';
   }
 
   /** An unanswered one may leave a lease behind that nobody uses, until it runs out. */

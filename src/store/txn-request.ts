@@ -17,6 +17,13 @@ export function isReadOnly(txn: Txn): boolean {
   return [...txn.success, ...(txn.failure ?? [])].every((op) => op.kind === 'read');
 }
 
+/** The comparisons that can never hold again once the transaction has been applied. */
+export function comparesBrokenBy({ compares, success }: Txn): readonly Compare[] {
+  const written = new Set(success.flatMap((op) => (op.kind === 'put' || op.kind === 'delete' ? [op.key] : [])));
+  // Revision 0 means that the key is absent, which can become true again.
+  return compares.filter((compare) => compare.target === 'mod' && compare.revision > 0 && written.has(compare.key));
+}
+
 /**
  * A member cut off from all others answers a transaction that only compares from its own memory.
  * With one linearizable read in it, etcd asks its leader first.

@@ -71,6 +71,21 @@ test('a write that exceeds the quota has an unknown outcome, while reads and lea
   expectKind(await store.range(keys.prefix, budget), 'ok');
 });
 
+test('a guarded write that a full etcd answers with an error counts as not done only if it was not applied', async () => {
+  const { store } = await smallEtcd();
+  let { revision } = expectKind(await store.txn(putTxn('/k', ''), budget), 'done');
+  const read = async () => expectKind(await store.range('/k', budget), 'ok').keyValues[0]?.modRevision ?? 0;
+  const write = () =>
+    store.txn({ ...putTxn('/k', 'x'.repeat(300_000)), compares: [{ target: 'mod', key: '/k', revision }] }, budget);
+  for (let isFull = false; !isFull;) {
+    const { kind } = await write();
+    const now = await read();
+    isFull = now === revision;
+    expect(kind === 'notDone').toBe(isFull);
+    revision = now;
+  }
+});
+
 test('a full etcd is logged as an error with the fix, and so is its recovery', async () => {
   const { store, post } = await smallEtcd();
   const lines: string[] = [];

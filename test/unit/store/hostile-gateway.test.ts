@@ -94,11 +94,11 @@ describe.concurrent('a gateway that answers nonsense', () => {
     expect((await storeOn([first.endpoint, second.endpoint]).txn(write, { budgetMs: 5_000 })).kind).toBe('done');
   });
 
-  it('a write to a full database is not done: as unknown, no later write could settle it', async () => {
+  it('a write to a full database is unknown unless a read proves that it had no effect', async () => {
     const full = { code: 8, message: 'etcdserver: mvcc: database space exceeded' };
     const gateway = await answering((_, response) => json(response, 429, full));
     const outcome = await storeOn([gateway.endpoint]).txn(write, { budgetMs: 5_000 });
-    expect(outcome).toMatchObject({ kind: 'notDone', why: textWith('space exceeded') });
+    expect(outcome).toMatchObject({ kind: 'unknown', why: textWith('space exceeded') });
   });
 
   it('a lease of another number is not taken for ours', async () => {
