@@ -36,7 +36,7 @@ export class StandingConnection {
     this.#onLost = onLost;
   }
 
-  /** Statements for this postmaster, run one at a time. They must leave the session's settings unchanged. */
+  /** Statements for this postmaster, run one at a time. They must be safe to repeat, and leave the session's settings unchanged. */
   to(postmaster: PostmasterId): Sql {
     const query: Sql['query'] = (statement, deadline) => this.#query(postmaster, statement, deadline);
     return {
@@ -55,6 +55,17 @@ export class StandingConnection {
 
   async #query(postmaster: PostmasterId, statement: Statement, deadline: Deadline): ReturnType<Sql['query']> {
     const session = await this.#sessionFor(postmaster, deadline);
+    try {
+      return await this.#run(session, statement, deadline);
+    } catch (error) {
+      // Another caller replaced the connection while this statement was using it or waiting for it.
+      const next = this.#openSession();
+      if (next === undefined || next === session || !isSameProcess(postmaster, this.#postmaster)) throw error;
+      return this.#run(next, statement, deadline);
+    }
+  }
+
+  async #run(session: Session, statement: Statement, deadline: Deadline): ReturnType<Sql['query']> {
     const budgetMs = Math.round(remainingMs(deadline));
     // A replication connection supports only the simple query protocol.
     const text = session.exchangeAtMs !== undefined && typeof statement !== 'string' ? statement.text : statement;

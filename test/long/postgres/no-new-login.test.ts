@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import type { ServerSettings } from '../../../src/core/model/job.ts';
 import { childrenOf, isAlive } from '../../../src/system/process-table.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
@@ -125,4 +125,16 @@ describe('failing over to a standby that accepts no new login', () => {
     process.kill(backend.pid, 'SIGCONT');
     await expectFailover(REJECTING);
   });
+});
+
+test('a statement that waits behind a stuck one runs on the connection that replaces it', async () => {
+  const bench = new PostgresBench();
+  onTestFinished(() => bench.close());
+  const a = await bench.primary('a');
+  process.kill((await agentBackend(a)).pid, 'SIGSTOP');
+  const stuck = a.server.flushLsn(200);
+  const queued = a.server.flushLsn(20_000);
+  expect(await stuck).toBeUndefined();
+  await eventually('the server answers on a new connection', async () => (await a.observe()).sql.kind === 'seen');
+  expect(await queued).toBeDefined();
 });
