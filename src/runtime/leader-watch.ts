@@ -14,6 +14,8 @@ const STREAM_SILENT_MS = 1_000;
 const RELINK_MS = 250;
 /** After that many tries in vain they come less often. */
 const RELINKS_QUICK = 40;
+/** After this many tries without a first heartbeat, the leader may have died right after its promotion. */
+const FIRST_BEAT_TRIES = 3;
 const RELINK_SLOW_MS = 2_000;
 /** Between two questions of a kind, while something may come of it soon. */
 const ASK_MS = 100;
@@ -113,7 +115,7 @@ class Vigil {
     this.timers.get('silent')?.();
     this.failures += 1;
     this.later('link', this.failures < RELINKS_QUICK ? RELINK_MS : RELINK_SLOW_MS, () => this.connect());
-    if (this.beat !== undefined) this.suspectBeats();
+    if (this.beat !== undefined || this.failures >= FIRST_BEAT_TRIES) this.suspectBeats();
     if (isNews && how === 'refused') this.parts.wake('the heartbeat of the leader broke off');
   }
 

@@ -155,7 +155,8 @@ export class LeaseKeeper {
     if (held?.reign !== reign) return 'no lease of that reign is held';
     if (!held.unguarded) return undefined;
     const { store } = this.options;
-    const { requestMs, intervalMs } = renewalPace(held.ttlMs);
+    const { intervalMs } = renewalPace(held.ttlMs);
+    const requestMs = Math.min(held.ttlMs / 6, BUDGETS.lease);
     const lease = await store.keepAlive(held.leaseId, { budgetMs: requestMs });
     if (lease.kind !== 'alive') return 'the store did not renew the lease';
     const outcome = await readOwnKey(store, this.ownKey(held), requestMs);
@@ -292,7 +293,11 @@ export class LeaseKeeper {
 
   private requestMs({ ttlMs, deadlineMs: untilMs, failingSinceMs }: Held): number {
     const nowMs = this.options.clock.bootMs();
-    return requestTimeoutMs(ttlMs, nowMs - (failingSinceMs ?? nowMs), untilMs - nowMs);
+    return requestTimeoutMs(ttlMs, nowMs - (failingSinceMs ?? nowMs), untilMs - nowMs, this.isFrequent());
+  }
+
+  private isFrequent(): boolean {
+    return this.verdict?.said.kind === 'renew' && this.verdict.said.everyMs !== undefined;
   }
 
   private mayRenew(held: Held): boolean {
@@ -306,7 +311,7 @@ export class LeaseKeeper {
     // Without leave nothing is scheduled either: the next verdict does that, and until then the deadline draws near.
     if (held === undefined || this.renewing || !this.mayRenew(held)) return;
     this.renewing = true;
-    const { pauseMs } = renewalPace(held.ttlMs);
+    const { pauseMs } = renewalPace(held.ttlMs, this.isFrequent());
     const requestMs = this.requestMs(held);
     this.begunMs = this.options.clock.bootMs();
     this.dueMs = this.begunMs + this.intervalMs(held);

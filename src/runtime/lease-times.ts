@@ -27,9 +27,9 @@ export interface RenewalPace extends RenewalTry {
   readonly verdictAgeMaxMs: number;
 }
 
-export function renewalPace(ttlMs: number): RenewalPace {
+export function renewalPace(ttlMs: number, isFrequent = false): RenewalPace {
   const verdictAgeMaxMs = Math.max((ttlMs * 2) / 3, LOOP_SILENT_MS);
-  const { requestMs, pauseMs } = renewalTry(ttlMs);
+  const { requestMs, pauseMs } = renewalTry(ttlMs, isFrequent);
   return { intervalMs: ttlMs / 3, requestMs, pauseMs, verdictAgeMaxMs };
 }
 
@@ -37,8 +37,8 @@ export function renewalPace(ttlMs: number): RenewalPace {
 const ELECTION_MS = 3_500;
 
 /** The timeout for one request of a renewal. It grows when quick tries keep failing, but leaves room for more before the deadline. */
-export function requestTimeoutMs(ttlMs: number, failingForMs: number, leftMs: number): number {
-  const { requestMs } = renewalTry(ttlMs);
+export function requestTimeoutMs(ttlMs: number, failingForMs: number, leftMs: number, isFrequent: boolean): number {
+  const { requestMs } = renewalTry(ttlMs, isFrequent);
   const patientMs = failingForMs < ELECTION_MS ? 0 : Math.min(ttlMs / 6, leftMs / 3);
   return Math.min(Math.max(requestMs, patientMs), Math.max(1, leftMs));
 }

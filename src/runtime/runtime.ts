@@ -224,6 +224,7 @@ class Agent implements Runtime {
       lastCluster: this.lastCluster,
       healing: decision.memory.healing,
       unreadySlots: decision.memory.slots.readiness?.unready,
+      mayBeReplaced: decision.plan.mayBeReplaced === true,
       isReinitializing: decision.memory.reclone?.cause === 'reinitialize',
       member: decision.memory.published?.data,
       storeSeenAtS: answeredMs === undefined ? 0 : Math.floor((wallMs - (nowMs - answeredMs)) / 1_000),

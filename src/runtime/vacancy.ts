@@ -23,7 +23,7 @@ export interface VacancyOptions {
   readonly get: (key: string) => KeyValue | undefined;
   /** Life of leases as configured: the leader's own and a member's, which a Patroni leader's key is on. */
   readonly ttls: () => { readonly leaderTtlMs: number; readonly ttlMs: number };
-  /** In synchronous mode pledges decide, and nobody needs to watch the lease. */
+  /** In synchronous mode votes decide. The lease matters only for a forced failover, so it is watched only once the stream is lost. */
   readonly isSynchronous: () => boolean;
   /** The manner of a standing vacancy became another. */
   readonly onChange: (reason: string) => void;
@@ -184,7 +184,7 @@ export class VacancyWatch {
   }
 
   private isWorthPolling(): boolean {
-    if (this.stopped || this.leaseEnded || this.options.isSynchronous()) return false;
+    if (this.stopped || this.leaseEnded || (this.options.isSynchronous() && !this.receiverLost)) return false;
     if (this.leader?.leaseId === undefined || this.leader.name === this.options.name) return false;
     if (this.gone === undefined) return true;
     return this.options.clock.bootMs() - this.gone.sinceMs <= this.gone.previousTtlMs + OVERDUE_MAX_MS;

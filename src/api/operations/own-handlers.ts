@@ -118,7 +118,7 @@ function timerFields({ observation, config }: Situation, nowMs: number): Readonl
     ttl_ms: config.ttlMs,
     loop_wait_ms: config.loopWaitMs,
     retry_timeout_ms: config.retryTimeoutMs,
-    leader_ttl_ms: leaderLeaseMs(config),
+    leader_ttl_ms: lease.kind === 'held' ? lease.ttlMs : leaderLeaseMs(config),
     health_timeout_ms: config.healthTimeoutMs,
     primary_start_timeout_ms: config.primaryStartTimeoutMs,
     lease_left_ms: lease.kind === 'held' ? Math.round(lease.deadlineMs - nowMs) : undefined,

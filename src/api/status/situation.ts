@@ -53,7 +53,7 @@ export function situationOf(snapshot: Snapshot, nowMs: number): Situation {
   const lastView = snapshot.lastCluster?.view;
   const sql = known(postgres.sql);
   const isStandbyCluster = followsAnother(config.raw);
-  const leads = leadsNow(observation, nowMs) || (view === undefined && ledWhenPaused(snapshot, isStandbyCluster));
+  const leads = leadsNow(snapshot, nowMs) || (view === undefined && ledWhenPaused(snapshot, isStandbyCluster));
   return {
     observation,
     view,
@@ -78,8 +78,8 @@ export function situationOf(snapshot: Snapshot, nowMs: number): Situation {
   };
 }
 
-function leadsNow({ lease }: Observation, nowMs: number): boolean {
-  return lease.kind === 'held' && lease.deadlineMs > nowMs;
+function leadsNow({ observation: { lease }, mayBeReplaced }: Snapshot, nowMs: number): boolean {
+  return lease.kind === 'held' && lease.deadlineMs > nowMs && mayBeReplaced !== true;
 }
 
 function isFailsafe({ lease, promise }: Observation, nowMs: number): boolean {

@@ -21,6 +21,7 @@ import { serverToInspect } from './failover/unguarded-leader.ts';
 import { withOutageNotice } from './failover/outage-notice.ts';
 import { leaseVerdict } from './lease/verdict.ts';
 import { FALLBACK, RULES } from './rules.ts';
+import { mayBeReplaced } from './lease/isolation.ts';
 
 function firstMatch(ctx: Context): { rule: Rule; ruling: Ruling } {
   for (const rule of RULES) {
@@ -50,6 +51,7 @@ function planOf(ctx: Context, after: Context, ruling: Ruling, { published, probe
     verdict: leaseVerdict(ctx, after),
     promise: promiseVerdict(after, ruling.steps ?? []),
     pulse: pulseOf(after, ruling.steps ?? []),
+    ...(mayBeReplaced(ctx) && { mayBeReplaced: true }),
     watch: leaderToWatch(ctx),
     publish: published.data,
     probe,

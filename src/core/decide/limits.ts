@@ -20,6 +20,10 @@ export const LIMITS = {
   refusedMs: 1_000,
   /** A leader renews this often: an outage then begins with most of the lease left, and an older renewal shows that the leader is gone. */
   renewMs: 1_000,
+  /** A leader without etcd and its synchronous standbys fails its health checks after this. It is longer than an etcd election. */
+  isolatedMs: 3_500,
+  /** A leader is replaced whatever it was doing, once its lease has not been renewed for this long and nothing on its host answers. */
+  abandonedMs: 3_000,
   /** What a renewal may take over that. */
   renewalLateMs: 250,
   /** Only an answer of the store as young as this tells that a lease is overdue. */

@@ -201,6 +201,8 @@ export interface Plan {
   readonly promise: PromiseVerdict;
   /** What the heartbeat says while the lease keeper goes on renewing. */
   readonly pulse: Exclude<BeatState, 'withheld'>;
+  /** This leader is cut off, and its synchronous standbys may have replaced it. */
+  readonly mayBeReplaced?: true;
   /** The leader whose signs of life matter; undefined: nobody's do. */
   readonly watch: LeaderToWatch | 'as before' | undefined;
   /** Member data to publish if they differ from what is published. */

@@ -11,6 +11,7 @@ const SCALED_MS_MAX = 6_000;
 /** A live leader with a longer lease still renews within 600 ms after an etcd election. That is how standbys tell it from a dead one. */
 const QUICK: RenewalTry = { requestMs: 500, pauseMs: 100 };
 
-export function renewalTry(ttlMs: number): RenewalTry {
-  return ttlMs > SCALED_MS_MAX ? QUICK : { requestMs: ttlMs / 6, pauseMs: ttlMs / 30 };
+/** `isFrequent`: the lease is renewed every second, as it always is while standbys watch it. */
+export function renewalTry(ttlMs: number, isFrequent = true): RenewalTry {
+  return isFrequent && ttlMs > SCALED_MS_MAX ? QUICK : { requestMs: ttlMs / 6, pauseMs: ttlMs / 30 };
 }

@@ -33,6 +33,8 @@ export interface Snapshot {
   readonly healing?: Healing | undefined;
   /** Copied logical slots that are not known to be good for a failover; undefined: there are no copies here. */
   readonly unreadySlots?: readonly string[] | undefined;
+  /** This leader is cut off, and its synchronous standbys may have replaced it. */
+  readonly mayBeReplaced?: boolean;
   /** Asked for by an operator and not done yet. */
   readonly isReinitializing?: boolean;
   /** Wall-clock epoch seconds of the last good answer from the store, 0 before the first. */

@@ -21,7 +21,8 @@ export const TIMINGS = {
     key: 'retry_timeout',
     default: 10,
     min: 3,
-    description: 'An etcd outage shorter than this does not stop the primary, unless kornak.leader_ttl is set.',
+    description:
+      'With failsafe_mode off and kornak.leader_ttl unset, an etcd outage shorter than this does not stop the primary.',
   }),
 };
 

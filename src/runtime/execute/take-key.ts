@@ -14,6 +14,7 @@ import { DONE, type Hands, notDone, type Perform, type StepOutcome } from './han
 import { fromTxn, leaderIsOurs } from './store-outcome.ts';
 
 const ASK_AGAIN_MS = 200;
+const RECREATE_SETTLE_MS = 3_000;
 const NO_LEASE = notDone('the store granted no lease for the leader key');
 
 type Granted = Extract<LeaseAnswer, { kind: 'alive' }>;
@@ -32,9 +33,17 @@ export const moveKey: Perform<'moveKey'> = async ({ takeOver }, hands) => {
   return outcome;
 };
 
-/** When it returns, the transaction cannot land any more. */
+/**
+ * A primary in failsafe mode that re-creates its key must not block the HA loop for a whole lease, or its grants would run out. If
+ * the transaction lands later, the primary finds a term that it does not know and fences itself.
+ */
+function settleWithinMs({ goesOn, revokes }: TakeOver, lease: Granted): number {
+  return goesOn === true && revokes === undefined ? Math.min(lease.ttlMs, RECREATE_SETTLE_MS) : lease.ttlMs;
+}
+
+/** When it returns, the transaction cannot land any more, except as `settleWithinMs` describes. */
 async function putKey(takeOver: TakeOver, lease: Granted, hands: Hands): Promise<StepOutcome> {
-  const deadMs = hands.clock.bootMs() + lease.ttlMs;
+  const deadMs = hands.clock.bootMs() + settleWithinMs(takeOver, lease);
   if (hands.promises.isBound()) {
     await revoke(lease.leaseId, 0, hands);
     return notDone('a promise not to lead runs');

@@ -8,7 +8,10 @@ const OUTAGE_MS = 20_000;
 describe('three etcd members, without failsafe mode', () => {
   let cluster: TestCluster;
   beforeAll(async () => {
-    cluster = await prepareCluster({ etcdMembers: 3, dcs: { synchronous_mode: true, failsafe_mode: false } });
+    cluster = await prepareCluster({
+      etcdMembers: 3,
+      dcs: { synchronous_mode: true, failsafe_mode: false, kornak: { leader_ttl: 6 } },
+    });
     cluster.startAll();
     await cluster.streaming();
     await cluster.synchronous();

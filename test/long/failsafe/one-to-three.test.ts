@@ -9,7 +9,7 @@ import { sleep } from '../../support/real-clock.ts';
 import { slotsOf, upstreamOf } from '../../support/slots-of.ts';
 
 /** Longer than the lease of a leader. */
-const OUTAGE_MS = 4_000;
+const OUTAGE_MS = 7_000;
 const REPORTED_MS = 12_000;
 const COPIED_MS = 90_000;
 const DECO = { type: 'logical', database: 'postgres', plugin: 'test_decoding' };

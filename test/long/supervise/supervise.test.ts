@@ -152,7 +152,7 @@ describe('a synchronous cluster of supervised agents', () => {
         async () => agentPid(member) !== agent && (await member.api('/health')).status === 200,
       );
     }
-    await until('the lease is short again', async () => !(await cluster.storeDump()).includes('upgrade_ttl_ms'));
+    await until('the lease is short again', async () => (await cluster.storeDump()).includes('"upgrade_ttl_ms":6000,'));
     expect(await Promise.all(cluster.members.map(startOf))).toEqual(before);
   });
 

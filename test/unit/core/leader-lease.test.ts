@@ -91,6 +91,10 @@ describe('a running leader', () => {
     expect(movedTo(leading({}, 6_000, { cluster: { reign } }))).toBe(17_000);
   });
 
+  test('moves a key that it adopted from Patroni to a lease of its own', () => {
+    expect(movedTo(leading({}, 6_000, { cluster: { reign: { value: undefined, revision: 0 } } }))).toBe(17_000);
+  });
+
   test('keeps its failsafe grants short under a long lease', () => {
     const failsafe = { value: { a: 'http://a', b: 'http://b' }, revision: 5 };
     const { verdict } = decide(
@@ -187,6 +191,14 @@ describe('a synchronous leader that cannot renew its lease', () => {
     ['leader_ttl is set', { raw: { ...SYNC, kornak: { leader_ttl: 30 } } }],
   ])('keeps running while %s', (_, scene) => {
     expect(givesUpAt(scene)).toBeUndefined();
+  });
+
+  test('fails its health checks before it fences itself', () => {
+    const lease = { ...held(), failingSinceMs: NOW_MS - 3_500 };
+    const sync = { value: syncOf('a', ['b']), revision: 20 };
+    const planOf = (more) => decide(leading(SYNC, 30_000, { cluster: { sync }, lease, ...more }), memory(SERVING)).plan;
+    expect(planOf({}).mayBeReplaced).toBe(true);
+    expect(planOf(answering()).mayBeReplaced).toBeUndefined();
   });
 
   test('asks its standbys at the addresses that it last read from etcd', () => {

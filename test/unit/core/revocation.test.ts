@@ -584,7 +584,23 @@ describe('under a long lease', () => {
     expect(ruleOf(agentDown(NOW_MS - 1_600))).not.toBe('V10');
   });
 
-  test('but it is after health_timeout without an answer', () => {
+  test('nor is one whose agent is frozen, once it has answered a probe since', () => {
+    expect(ruleOf({ ...agentDown(NOW_MS - 1_600), link: 'silent' })).not.toBe('V10');
+    expect(ruleOf({ ...agentDown(NOW_MS - 16_000), link: 'silent' })).toBe('V10');
+  });
+
+  test.each([
+    ['during a planned stop', { said: 'stopping' }],
+    ['before its first heartbeat', { beat: undefined, said: undefined }],
+  ])('a leader that dies %s is replaced after 3 s of silence', (_, more) => {
+    const dead = (minAgeMs, link = 'silent') =>
+      silent({ beat: { atMs: NOW_MS - 4_000, renewMs: 1_000 }, link, lease: { askedMs: NOW_MS, minAgeMs }, ...more });
+    expect(ruleOf(dead(3_000))).toBe('V10');
+    expect(ruleOf(dead(2_000))).not.toBe('V10');
+    expect(ruleOf(dead(3_000, 'open'))).not.toBe('V10');
+  });
+
+  test('a primary without an agent is replaced after health_timeout without an answer', () => {
     expect(ruleOf(agentDown(NOW_MS - 5_100))).toBe('V10');
   });
 

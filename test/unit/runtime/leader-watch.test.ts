@@ -151,7 +151,16 @@ test('a member that never tells anything is asked less often after ten seconds',
   }
   const begun = peers.streams.length;
   expect(begun).toBeLessThan(46);
-  expect({ asked: peers.postgresAsked, leaseAsked }).toEqual({ asked: [], leaseAsked: [] });
+});
+
+test('a leader that has never sent a heartbeat is probed after the third try', async () => {
+  for (let tries = 0; tries < 3; tries += 1) {
+    expect({ asked: peers.postgresAsked, leaseAsked }).toEqual({ asked: [], leaseAsked: [] });
+    sink().onEnd('refused', 'connection refused');
+    await clock.advance(250);
+  }
+  expect(watch.signs()).toMatchObject({ beat: undefined, postgres: { kind: 'answers' } });
+  expect(leaseAsked).not.toEqual([]);
 });
 
 test('beats of another reign, and those that do not say that it leads, are none', async () => {

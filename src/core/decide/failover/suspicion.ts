@@ -84,20 +84,40 @@ function isLong(silentMs: number, isCut: boolean): boolean {
 }
 
 /**
- * The leader's host is up, because it refuses connections to the agent, and its PostgreSQL still streams. An idle primary sends
- * nothing and a busy one may miss a probe, so it gets the same `health_timeout` that its own agent would give it.
+ * The leader's PostgreSQL still streams and its host is up: it refuses connections to the agent, or PostgreSQL has answered since the
+ * last heartbeat. An idle primary sends nothing and a busy one may miss a probe, so it gets `health_timeout`, as from its own agent.
  */
 function isOnlyAgentDown({ standby, nowMs, config }: Context, signs: LeaderSigns, heardMs: number): boolean {
-  if (signs.link !== 'refused' || standby === undefined || !isStreaming(standby)) return false;
-  return nowMs - Math.max(heardMs, signs.postgresAnsweredMs ?? heardMs) < config.healthTimeoutMs;
+  const { link, beat, postgresAnsweredMs = -Infinity } = signs;
+  const isHostUp = link === 'refused' || postgresAnsweredMs > (beat?.atMs ?? -Infinity);
+  if (!isHostUp || standby === undefined || !isStreaming(standby)) return false;
+  return nowMs - Math.max(heardMs, postgresAnsweredMs) < config.healthTimeoutMs;
 }
 
-/** The leader asks to be replaced. Its PostgreSQL may still answer, for example on a stalled disk. */
-function resignation({ obs, mem, nowMs }: Context, { leader }: Revocable): Suspicion | undefined {
-  if (obs.leaderSigns?.reign !== leader.reign || obs.leaderSigns.said !== 'resigns') return undefined;
-  if (mem.suspicion?.reign === leader.reign) return mem.suspicion;
-  const why = `${leader.name} is unfit to lead and asks to be replaced`;
-  return { leader: leader.name, reign: leader.reign, sinceMs: nowMs, heardMs: nowMs, isAtOnce: false, why };
+/** Agent, PostgreSQL and lease have all been silent for as long as a short lease would have lasted. */
+function isAbandoned(ctx: Context, signs: LeaderSigns): boolean {
+  const heardMs = Math.max(signs.beat?.atMs ?? -Infinity, walMs(ctx));
+  const ageMs = leaseSince(ctx, signs, heardMs)?.minAgeMs ?? 0;
+  if (signs.link === 'open' || Math.min(ageMs, ctx.nowMs - heardMs) < LIMITS.abandonedMs) return false;
+  return isDeaf(signs, heardMs) && !isOnlyAgentDown(ctx, signs, heardMs);
+}
+
+/** Reasons that hold even during a planned stop, with a failover request pending, or before the first heartbeat. */
+function overridingReason(ctx: Context, { leader }: Revocable): string | undefined {
+  const signs = ctx.obs.leaderSigns;
+  if (signs?.reign !== leader.reign || boundMs(ctx) > 0) return undefined;
+  // Its PostgreSQL may still answer, for example on a stalled disk.
+  if (signs.said === 'resigns') return `${leader.name} is unfit to lead and asks to be replaced`;
+  return isAbandoned(ctx, signs) ? `${leader.name} does not answer and has stopped renewing its lease` : undefined;
+}
+
+function overridingSuspicion(ctx: Context, it: Revocable): Suspicion | undefined {
+  const { mem, nowMs } = ctx;
+  const { name, reign } = it.leader;
+  const why = overridingReason(ctx, it);
+  if (why === undefined) return undefined;
+  if (mem.suspicion?.reign === reign) return mem.suspicion;
+  return { leader: name, reign, sinceMs: nowMs, heardMs: nowMs, isAtOnce: false, why };
 }
 
 /** Why the leader is taken for dead; undefined: something tells that it may live. */
@@ -146,8 +166,8 @@ export function noteSuspicion(ctx: Context): Memory['suspicion'] {
   const { standby, mem } = ctx;
   const it = revocableLeader(ctx);
   if (it === undefined) return undefined;
-  const resigned = boundMs(ctx) === 0 ? resignation(ctx, it) : undefined;
-  if (resigned !== undefined || isAtWork(ctx, it)) return resigned;
+  const overriding = overridingSuspicion(ctx, it);
+  if (overriding !== undefined || isAtWork(ctx, it)) return overriding;
   const { suspicion } = mem;
   if (suspicion?.reign === it.leader.reign) return isCleared(ctx, suspicion) ? undefined : suspicion;
   if (standby === undefined || !standby.replayedAll || !mem.hasStreamed) return undefined;

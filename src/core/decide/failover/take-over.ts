@@ -33,7 +33,7 @@ function nextTimeline(ctx: Context, view: ClusterView): number {
 
 /** Creates the key of our own reign again, under PostgreSQL as it runs: on its timeline, with /sync as it stands. */
 export function takeOverAgain(ctx: Context, view: ClusterView): TakeOver {
-  const timeline = view.reign.value?.timeline ?? ctx.primary?.timeline ?? 0;
+  const timeline = Math.max(view.reign.value?.timeline ?? 0, ctx.primary?.timeline ?? 0);
   return { ...takeOverOf(ctx, view), sync: undefined, timeline, from: view.reign.value?.from, goesOn: true };
 }
 

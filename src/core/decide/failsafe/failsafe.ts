@@ -13,6 +13,7 @@ import { shortLeaseMs } from '../../settings/leader-lease.ts';
 import { wantedLeaseMs } from '../lease/lease-length.ts';
 
 const NOBODY: FailsafeMembers = {};
+const LONG_GRANTS_WITHIN_MS = 6_000;
 
 /** Of a reign that is carried on: whom the earlier agent wrote into /failsafe is known only once a write of ours is answered. */
 export const UNKNOWN_MAP: Memory['failsafe'] = { stored: undefined, asked: {} };
@@ -84,6 +85,11 @@ function servesIn(ctx: Context, held: HeldLease): boolean {
   return ctx.primary !== undefined || ctx.mem.servingReign === held.reign;
 }
 
+/** Long grants delay a failover, so they are asked for only once the lease itself is nearly over. */
+function feedsWatchdog({ obs, nowMs }: Context, held: HeldLease): boolean {
+  return obs.watchdog.kind === 'armed' && held.deadlineMs - nowMs < LONG_GRANTS_WITHIN_MS;
+}
+
 /** undefined: nothing but the store may carry the lead. */
 export function failsafeCall(ctx: Context): FailsafeCall | undefined {
   const { held, mem, config } = ctx;
@@ -96,7 +102,7 @@ export function failsafeCall(ctx: Context): FailsafeCall | undefined {
     members: others.map(([name, apiUrl]) => ({ name, apiUrl })),
     // Who cannot read back what it promised waits for `leader_ttl`; a Patroni member promises its own `ttl`, whatever it is asked.
     promiseMs: Math.min(held.ttlMs, shortLeaseMs(config), sharedTtlMs(ctx), config.ttlMs),
-    ...(ctx.obs.watchdog.kind === 'armed' && { watchdogPromiseMs: Math.min(held.ttlMs, config.ttlMs) }),
+    ...(feedsWatchdog(ctx, held) && { watchdogPromiseMs: Math.min(held.ttlMs, config.ttlMs) }),
     connUrl: ctx.obs.self.connUrl,
     apiUrl: ctx.obs.self.apiUrl,
     slots: slotsOf(ctx),

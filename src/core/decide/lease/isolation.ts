@@ -69,9 +69,18 @@ export function votersToAsk(ctx: Context): readonly PeerAddress[] {
   return ctx.mem.voters.members.flatMap(({ name, apiUrl }) => (apiUrl === undefined ? [] : [{ name, apiUrl }]));
 }
 
+function isolatedForMs(ctx: Context): number {
+  return isWatched(ctx) ? ctx.nowMs - (ctx.mem.isolation?.sinceMs ?? ctx.nowMs) : 0;
+}
+
+/** Health checks fail from then on, so that proxies do not see two primaries. PostgreSQL keeps running in case the network returns. */
+export function mayBeReplaced(ctx: Context): boolean {
+  return isolatedForMs(ctx) >= LIMITS.isolatedMs;
+}
+
 function abandonLease(ctx: Context): Ruling | undefined {
-  const { mem, nowMs, config } = ctx;
-  if (!isWatched(ctx) || nowMs - (mem.isolation?.sinceMs ?? nowMs) < config.retryTimeoutMs) return undefined;
+  const { config } = ctx;
+  if (isolatedForMs(ctx) < config.retryTimeoutMs) return undefined;
   const why = `etcd and the synchronous standbys have been unreachable for retry_timeout (${config.retryTimeoutMs / 1000} s); another member may be the primary`;
   return { why, steps: [{ kind: 'abandonLease', why }], wakeInMs: LIMITS.paceMs };
 }

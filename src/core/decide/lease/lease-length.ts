@@ -30,8 +30,10 @@ export function lastLeaseMs({ config, obs }: Context, { reign }: ClusterView): n
  */
 export function isLeaseOutdated(ctx: Context): boolean {
   const { held, view, paused, obs } = ctx;
-  if (held === undefined || held.unguarded || paused || view?.reign.revision !== held.reign) return false;
+  if (held === undefined || held.unguarded || paused || view?.leader?.reign !== held.reign) return false;
   if (obs.etcdMinimumLeaseMs === undefined) return false;
+  // A key that was adopted from Patroni has no term record.
+  if (view.reign.revision !== held.reign) return true;
   // After a failed move the lease counts as the shorter of the two.
   return view.reign.value?.requestedTtlMs !== wantedLeaseMs(ctx) || held.ttlMs !== view.reign.value.grantedTtlMs;
 }
