@@ -247,15 +247,15 @@ test('a configuration that members could not use is refused with the place and t
   const { revision } = store;
   const change = {
     synchronous_node_count: 0,
-    standby_cluster: { primary_slot_name: 'x' },
+    standby_cluster: { hots: 'x' },
     kornak: { leader_ttl: 46 },
   };
   const outcome = await runtime.desk.changeConfig({ kind: 'patch', value: change });
   expect(outcome).toEqual({
     kind: 'refused',
     why:
-      'standby_cluster: must name whom to follow: host, port or restore_command; ' +
       'synchronous_node_count: 0: must be at least 1; to wait for nobody set synchronous_mode: off; ' +
+      'standby_cluster: must name whom to follow: host, port or restore_command; ' +
       'kornak.leader_ttl: 46: must be at most 45 s beside a ttl of 30 s: lower it, or raise ttl',
   });
   expect(store.revision).toBe(revision);
@@ -290,7 +290,7 @@ test('a configuration with a value that cannot be used is warned of once, patche
 
 test('a standby cluster that names nobody to follow, in the store, keeps the last good configuration', async () => {
   await clock.advance(500);
-  store.write(keys.config, '{"ttl":40,"standby_cluster":{"primary_slot_name":"x"}}');
+  store.write(keys.config, '{"ttl":40,"standby_cluster":{"hots":"x"}}');
   await clock.advance(500);
   expect(runtime.desk.snapshot()?.config.raw).toEqual({ loop_wait: 10 });
 });
