@@ -72,6 +72,15 @@ describe('a primary that crashed and cannot start', () => {
     expect(decideAfter(100, withB(resigned()), {}, neverStreamed).rule).toBe('V80');
   });
 
+  test('does not keep a stopped replica from starting, which it needs before it releases the lock', () => {
+    const decideOn = (state: string) => {
+      const cluster = view({ leader: leaderKey('b'), reign: LED_BY_B, ...withB({ state, role: 'primary' }) });
+      return decide(observation({ postgres: down({ state: 'shut down in recovery' }, true), cluster }), memory());
+    };
+    expect(decideOn('starting').rule).toBe('D53');
+    expect(decideOn('start failed').plan.steps).toMatchObject([{ job: { kind: 'startStandby', follow: undefined } }]);
+  });
+
   test('is not replaced by a replica beyond maximum_lag_on_failover', () => {
     const { rule, why } = decideAfter(20_000, withB(resigned(), 5_000_000), {}, neverStreamed);
     expect(rule).toBe('V70');

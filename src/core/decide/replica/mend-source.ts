@@ -45,6 +45,7 @@ function remoteSource(target: FollowTarget): MendSource {
 export function suspicionOf(ctx: Context, source: MendSource, local: LocalEnd): Suspicion {
   if (source.isRemote) return ofRemote(ctx, source, local);
   if (source.isStandby) return ofStandby(ctx, source, local);
+  if (hasFailedToStart(ctx, source)) return { kind: 'none' };
   const line = leaderLine(ctx);
   if (line === undefined) return { kind: 'wait', why: `waiting for ${source.name} to serve and to tell its history` };
   const verdict = judgeDivergence(local, line);
@@ -53,6 +54,14 @@ export function suspicionOf(ctx: Context, source: MendSource, local: LocalEnd): 
   if (verdict.kind === 'unknown' && line.history.length === 0 && line.timeline > 1)
     return { kind: 'wait', why: verdict.why };
   return { kind: 'ask', why: `diverged: ${verdict.why}` };
+}
+
+/**
+ * Such a leader releases the lock only to a running replica, so waiting for it would be a deadlock. The replica starts without
+ * an upstream, as it does when there is no leader.
+ */
+function hasFailedToStart(ctx: Context, { name }: MendSource): boolean {
+  return ['start failed', 'restart failed'].includes(memberOf(ctx, name)?.data.state ?? '');
 }
 
 /** A standby goes on from where it was; it parts from the other cluster only where its server has said so. */
