@@ -6,7 +6,7 @@ import { keysFor } from '../../src/core/layout/keys.ts';
 import type { Guard, GuardState } from '../../src/ports/guard.ts';
 import type { Log } from '../../src/ports/log.ts';
 import type { Peers } from '../../src/ports/peers.ts';
-import type { PromiseFile } from '../../src/ports/promises.ts';
+import type { GrantFile } from '../../src/ports/grants.ts';
 import { createRuntime, type Runtime } from '../../src/runtime/runtime.ts';
 import { EtcdStore } from '../../src/store/etcd-store.ts';
 import { startEtcd } from '../../src/lab/etcd/etcd-cluster.ts';
@@ -138,7 +138,7 @@ function startAgent({ endpoint, scope, name, port, servers, counter }: AgentOrde
       log,
       postgres: servers.add(name, port),
       guard: new ObedientGuard(),
-      promiseFile: NO_PROMISE_FILE,
+      grantFile: NO_PROMISE_FILE,
       peers: NO_PEERS,
       random: { next: () => Math.random() },
       callbacks: { call: () => undefined },
@@ -170,7 +170,7 @@ function startAgent({ endpoint, scope, name, port, servers, counter }: AgentOrde
 }
 
 /** etcd stays reachable, so no failsafe grant is ever stored. */
-const NO_PROMISE_FILE: PromiseFile = {
+const NO_PROMISE_FILE: GrantFile = {
   read: () => Promise.resolve({ kind: 'absent' }),
   write: () => Promise.resolve(undefined),
   remove: () => Promise.resolve(undefined),

@@ -3,8 +3,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fieldOf, isList, recordFromJson } from '../../src/core/layout/fields.ts';
-import type { ToldEvent } from '../../src/core/explain/failover-chain.ts';
-import { toldEvents } from '../../src/api/status/told-event.ts';
+import type { StoredEvent } from '../../src/core/explain/failover-chain.ts';
+import { storedEventsOf } from '../../src/api/status/stored-event.ts';
 import type { Member } from '../../src/lab/cluster/member.ts';
 import type { KeyMoment } from './leader-key.ts';
 
@@ -21,7 +21,7 @@ export interface ChainSources {
   readonly firstAckMs: number | undefined;
   readonly key: readonly KeyMoment[];
   readonly serverLog: string;
-  readonly events: readonly ToldEvent[];
+  readonly events: readonly StoredEvent[];
 }
 
 const STAMP = /^(\d{4}-\d{2}-\d{2} \d{2}:\d{2}:\d{2}\.\d{3}) UTC \[\d+\] LOG: {2}(.*)$/;
@@ -79,12 +79,12 @@ export async function serverLogOf(node: Member | undefined): Promise<string> {
 }
 
 /** Everything that the agents remember; nothing where the product has no such thing. */
-export async function eventsOf(nodes: readonly Member[]): Promise<readonly ToldEvent[]> {
+export async function eventsOf(nodes: readonly Member[]): Promise<readonly StoredEvent[]> {
   const lists = nodes.map(async (node) => {
     if (node.product.name !== 'kornak') return [];
     const answer = await node.api('/kornak/explain').catch(() => undefined);
     const events = fieldOf(recordFromJson(answer?.text ?? '') ?? {}, 'events');
     return isList(events) ? events : [];
   });
-  return toldEvents(await Promise.all(lists));
+  return storedEventsOf(await Promise.all(lists));
 }

@@ -11,8 +11,8 @@ import { keysBelow } from '../core/layout/keys.ts';
 import type { LocalPostgres } from '../core/model/local-postgres.ts';
 import type { SettingMap } from '../core/settings/read-settings.ts';
 import type { Clock } from '../ports/clock.ts';
-import type { ConfigDesk } from '../ports/config-desk.ts';
-import type { Desk } from '../ports/desk.ts';
+import type { ConfigApi } from '../ports/config-api.ts';
+import type { RuntimeApi } from '../ports/runtime-api.ts';
 import { reasonOf } from '../postgres/job-failure.ts';
 import { LocalServer } from '../postgres/local-server.ts';
 import type { PostgresOptions } from '../postgres/options.ts';
@@ -32,7 +32,7 @@ import { storedConfig } from './open-store.ts';
 import type { Place } from './prepare.ts';
 import { Refusal } from '../system/refusal.ts';
 import { guardProgram } from './own-programs.ts';
-import { configDeskOf } from './settings/config-desk.ts';
+import { configApiOf } from './settings/config-api.ts';
 import type { LiveConfig } from './settings/live-config.ts';
 import { selfOf } from './settings/self-of.ts';
 import { serverOptions } from './settings/server-options.ts';
@@ -40,7 +40,7 @@ import { SettingsGate } from './settings/settings-gate.ts';
 import { settingsKeeper } from './settings/settings-keeper.ts';
 import { TriedSettings } from './settings/tried-settings.ts';
 import { viewOf } from './settings/view-of.ts';
-import { hasPromised, StatePromises } from './state-promises.ts';
+import { hasGranted, GrantStateFile } from './grant-state-file.ts';
 import { DeviceWatchdog } from './watchdog/device-watchdog.ts';
 import { loadIoctl } from './watchdog/native-ioctl.ts';
 import { systemRandom } from './system-random.ts';
@@ -70,7 +70,7 @@ export interface Owner {
 }
 
 /** What is there before anything is put together. */
-export interface Outset {
+export interface InitialState {
   readonly live: LiveConfig;
   /** What the store is given where it has no dynamic configuration. */
   readonly initialConfig: SettingMap;
@@ -81,8 +81,8 @@ export interface Outset {
   readonly handOver: HandOver;
 }
 
-export function compose(outset: Outset, owner: Owner): Agent {
-  const { live, store, clock, place, log } = outset;
+export function compose(initial: InitialState, owner: Owner): Agent {
+  const { live, store, clock, place, log } = initial;
   const { storePrefix } = live.now;
   const around = { ...place, clock, served: new ServedAddress(), log: log.of('postgresql') };
   const tried = new TriedSettings(live, around, log.of('config'));
@@ -93,13 +93,13 @@ export function compose(outset: Outset, owner: Owner): Agent {
     wake: () => runtime.wake('settings were tried'),
   });
   const ports = portsOf(
-    outset,
+    initial,
     viewOf(
       () => [live.now, gate.leadsStandby],
       () => serverOptions(live.now, around, gate.leadsStandby),
     ),
   );
-  const self = selfOf(live, gate, { initialConfig: outset.initialConfig, unmanagedPid: place.unmanagedPid });
+  const self = selfOf(live, gate, { initialConfig: initial.initialConfig, unmanagedPid: place.unmanagedPid });
   const runtime = createRuntime(ports, {
     self,
     keys: keysBelow(storePrefix),
@@ -107,10 +107,10 @@ export function compose(outset: Outset, owner: Owner): Agent {
     reviewConfig: unusedDynamicKeys,
     ...owner,
   });
-  const { desk } = runtime;
-  desk.onSnapshot((snapshot) => gate.look(snapshot));
-  desk.onSnapshot(settingsKeeper(live, tried, place, log.of('config')));
-  const api = apiOf(outset, desk, configDeskOf(live, tried, desk));
+  const { runtimeApi } = runtime;
+  runtimeApi.onSnapshot((snapshot) => gate.look(snapshot));
+  runtimeApi.onSnapshot(settingsKeeper(live, tried, place, log.of('config')));
+  const api = apiOf(initial, runtimeApi, configApiOf(live, tried, runtimeApi));
   return {
     runtime,
     async start(isOver) {
@@ -120,18 +120,18 @@ export function compose(outset: Outset, owner: Owner): Agent {
       const found = await ports.postgres.observe(firstLookMs);
       refuseLogin(found);
       // Under a promise it was a member seconds ago, and a leader without the store waits for its answer.
-      const isAwaited = await hasPromised(ports.promiseFile, clock);
-      if (!isAwaited) await askStore(outset, ports.peers.access, isOver);
+      const isAwaited = await hasGranted(ports.grantFile, clock);
+      if (!isAwaited) await askStore(initial, ports.peers.access, isOver);
       await gate.begin(found, isAwaited);
       if (isOver()) return;
       await listen(api, live.now);
-      await outset.handOver();
+      await initial.handOver();
       if (isOver()) return;
       runtime.start();
     },
     duringReload: (reload) => gate.duringReload(reload),
     async reconfigure(document) {
-      await putInForce(outset, document, api, ports.peers);
+      await putInEffect(initial, document, api, ports.peers);
       gate.reloaded();
     },
     awaitArchiver: () => ports.postgres.awaitArchiver(),
@@ -142,27 +142,27 @@ export function compose(outset: Outset, owner: Owner): Agent {
   };
 }
 
-function apiOf({ live, store, log }: Outset, desk: Desk, configDesk: ConfigDesk): ApiServer {
+function apiOf({ live, store, log }: InitialState, runtimeApi: RuntimeApi, configApi: ConfigApi): ApiServer {
   const { scope, name, storePrefix } = live.now;
   const trail = new AuditTrail(store, keysBelow(storePrefix).audit);
-  return createApiServer(desk, {
+  return createApiServer(runtimeApi, {
     ...apiSettings(live.now),
     scope,
     name,
-    configDesk,
+    configApi,
     log: log.of('api'),
     logBacklog: () => log.backlog(),
     onAudit: (entry) => void trail.add(entry),
   });
 }
 
-function portsOf({ live, store, clock, place: { dataDir, stateDir }, log }: Outset, options: PostgresOptions) {
+function portsOf({ live, store, clock, place: { dataDir, stateDir }, log }: InitialState, options: PostgresOptions) {
   const note = (text: string, level: 'WARNING' | 'ERROR' = 'WARNING'): void => log.of('watchdog').log(level, text);
   return {
     store,
     postgres: new LocalServer(options),
     guard: new GuardClient({ dataDir, stateDir, program: guardProgram }, note),
-    promiseFile: new StatePromises(stateDir),
+    grantFile: new GrantStateFile(stateDir),
     peers: new HttpPeers(clock, checkedAccess(live.now)),
     clock,
     random: systemRandom,
@@ -173,7 +173,11 @@ function portsOf({ live, store, clock, place: { dataDir, stateDir }, log }: Outs
 }
 
 /** Whether the name is free, and what the dynamic configuration has become. */
-async function askStore({ live, store, log }: Outset, access: ApiClientOptions, isOver: () => boolean): Promise<void> {
+async function askStore(
+  { live, store, log }: InitialState,
+  access: ApiClientOptions,
+  isOver: () => boolean,
+): Promise<void> {
   const { storePrefix, name } = live.now;
   await checkName({ store, log: log.of('dcs'), storePrefix, name, access, isOver, sleep: (ms) => sleep(ms) });
   const shared = await storedConfig(store, live.now, firstLookMs);
@@ -181,8 +185,8 @@ async function askStore({ live, store, log }: Outset, access: ApiClientOptions, 
 }
 
 /** What may fail comes first. */
-async function putInForce(
-  { live, store, log }: Outset,
+async function putInEffect(
+  { live, store, log }: InitialState,
   document: ConfigDocument,
   api: ApiServer,
   peers: HttpPeers,

@@ -9,8 +9,8 @@ import { apiClient, type ApiClientOptions, httpUrlFrom, trust, withPath } from '
 import { heartbeatClient, type HeartbeatStream } from '../api/peers/heartbeat-client.ts';
 import type { PostgresSign } from '../core/model/leader-signs.ts';
 import type { Upstream } from '../core/model/local-postgres.ts';
-import type { BeatSink, ForgetRequest, Peers, PromiseAnswer, PromiseRequest } from '../ports/peers.ts';
-import { forgetBody, promiseBody } from '../api/peers/failsafe-body.ts';
+import type { BeatSink, ForgetRequest, Peers, GrantAnswer, GrantRequest } from '../ports/peers.ts';
+import { forgetBody, grantBody } from '../api/peers/failsafe-body.ts';
 import { peerStatusFrom } from '../api/peers/peer-status.ts';
 import { probePostgres } from './probe-postgres.ts';
 
@@ -70,10 +70,10 @@ export class HttpPeers implements Peers {
     return status === undefined ? unknown(`the answer of ${apiUrl} holds no status`) : seen(status, askedMs);
   }
 
-  async askFailsafe(apiUrl: string, request: PromiseRequest, budgetMs: number): Promise<PromiseAnswer> {
+  async askFailsafe(apiUrl: string, request: GrantRequest, budgetMs: number): Promise<GrantAnswer> {
     const url = withPath(apiUrl, '/failsafe');
     if (url === undefined) return { kind: 'refused', why: `${apiUrl} is no URL of a REST API` };
-    const reply = await apiClient(this.access)({ method: 'POST', url, body: promiseBody(request), budgetMs });
+    const reply = await apiClient(this.access)({ method: 'POST', url, body: grantBody(request), budgetMs });
     if (reply.kind !== 'answered') return { kind: 'refused', why: reply.why };
     if (reply.status === 200 && reply.body === 'Accepted') return { kind: 'accepted', reachedLsn: lsnFrom(reply.lsn) };
     return { kind: 'refused', why: `${reply.status} ${reply.body.slice(0, refusalShown)}` };

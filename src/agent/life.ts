@@ -1,7 +1,7 @@
 // From a prepared place to the exit code: what signals do, and what happens when something breaks.
 import type { AgentLog } from './log/agent-log.ts';
 import { reasonOf } from '../postgres/job-failure.ts';
-import { type Agent, compose, type Outset } from './compose.ts';
+import { type Agent, compose, type InitialState } from './compose.ts';
 import { dismissGuard } from './guard/dismiss-guard.ts';
 import { notifyService } from './notify-service.ts';
 import { oneAfterAnother } from './one-after-another.ts';
@@ -15,8 +15,8 @@ const exitBroken = 70;
 const flushMs = 1_000;
 
 /** Resolves with the exit code; rejects with a Refusal where the agent must not start. `paths` are read again by a reload. */
-export async function live(paths: readonly string[], outset: Outset): Promise<number> {
-  const { place, log } = outset;
+export async function live(paths: readonly string[], initial: InitialState): Promise<number> {
+  const { place, log } = initial;
   dieOfTheUnexpected(log);
   const ended = promised<number>();
   const started = promised<undefined>();
@@ -30,7 +30,7 @@ export async function live(paths: readonly string[], outset: Outset): Promise<nu
     },
     (error) => log.log('ERROR', `the configuration was not reloaded: ${reasonOf(error)}`),
   );
-  const agent: Agent = compose(outset, { onExit: ended.resolve, onReload: readAgain });
+  const agent: Agent = compose(initial, { onExit: ended.resolve, onReload: readAgain });
   const stopping = stopOnSignals(agent, log, () => ended.resolve(exitStopped));
   process.on('SIGHUP', readAgain);
   process.on('SIGUSR2', () => agent.runtime.requestUpgrade());

@@ -35,15 +35,15 @@ export async function run(paths: readonly string[]): Promise<number> {
       kept === undefined || Object.keys(postgresqlOf(kept)).some((key) => READ_AT_START.includes(`postgresql.${key}`));
     const stored = mayBeStale ? await storedConfig(store, config, firstReadMs) : undefined;
     if ((stored ?? kept) === undefined) requireBootstrapSection(findings);
-    const inForce = new LiveConfig(loaded.document, stored ?? initialConfig);
+    const inEffect = new LiveConfig(loaded.document, stored ?? initialConfig);
     // An error stands alone on the screen: the warnings come once there is none.
-    const place = await prepare({ ...loaded, config: withOwnCommands(inForce.now, config) });
+    const place = await prepare({ ...loaded, config: withOwnCommands(inEffect.now, config) });
     for (const found of [...findings, ...place.warnings]) log.log('WARNING', formatFinding(found));
-    for (const text of inForce.outcome.warnings) log.log('WARNING', text);
+    for (const text of inEffect.outcome.warnings) log.log('WARNING', text);
     warnOfOldNode(log);
     const who = `member ${config.name} of ${config.scope}, data directory ${place.dataDir}`;
     log.log('INFO', `kornak ${ownVersion()}: ${who}`);
-    return await live(paths.filter(existsSync), { live: inForce, initialConfig, store, clock, place, log, handOver });
+    return await live(paths.filter(existsSync), { live: inEffect, initialConfig, store, clock, place, log, handOver });
   } finally {
     await log.end(flushMs);
   }

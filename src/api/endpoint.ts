@@ -1,5 +1,5 @@
-import type { ConfigDesk } from '../ports/config-desk.ts';
-import type { Desk } from '../ports/desk.ts';
+import type { ConfigApi } from '../ports/config-api.ts';
+import type { RuntimeApi } from '../ports/runtime-api.ts';
 import type { Answer } from './http/answer.ts';
 import type { Meter } from './metrics/meter.ts';
 import type { Query } from './http/query.ts';
@@ -14,9 +14,9 @@ export interface ApiRequest {
 }
 
 /** What handlers answer from. */
-export interface Office {
-  readonly desk: Desk;
-  readonly configDesk: ConfigDesk;
+export interface HandlerContext {
+  readonly runtimeApi: RuntimeApi;
+  readonly configApi: ConfigApi;
   readonly scope: string;
   readonly name: string;
   readonly startedMs: number;
@@ -43,5 +43,5 @@ export interface Endpoint {
   readonly isCostly?: true;
   /** One sentence for the reference. */
   readonly doc: string;
-  readonly handle: (request: ApiRequest, office: Office) => Answer | Promise<Answer>;
+  readonly handle: (request: ApiRequest, context: HandlerContext) => Answer | Promise<Answer>;
 }

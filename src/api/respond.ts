@@ -1,12 +1,12 @@
 // One request from its first line to its answer, apart from the socket.
 import type { IncomingMessage } from 'node:http';
-import type { ConfigDesk } from '../ports/config-desk.ts';
-import type { Desk } from '../ports/desk.ts';
+import type { ConfigApi } from '../ports/config-api.ts';
+import type { RuntimeApi } from '../ports/runtime-api.ts';
 import type { Admission } from './http/admission.ts';
 import { type Answer, page, text } from './http/answer.ts';
 import type { Audit } from './security/audit.ts';
 import { endpointFor } from './contract.ts';
-import type { Endpoint, Office } from './endpoint.ts';
+import type { Endpoint, HandlerContext } from './endpoint.ts';
 import type { Meter } from './metrics/meter.ts';
 import { queryFrom } from './http/query.ts';
 import { readBody } from './http/request-body.ts';
@@ -14,10 +14,10 @@ import { situationOf } from './status/situation.ts';
 import type { Turnstile } from './http/turnstile.ts';
 
 export interface Responder {
-  readonly desk: Desk;
+  readonly runtimeApi: RuntimeApi;
   readonly scope: string;
   readonly name: string;
-  readonly configDesk: ConfigDesk;
+  readonly configApi: ConfigApi;
   readonly admission: Admission;
   readonly audit: Audit;
   readonly turnstile: Turnstile;
@@ -60,14 +60,14 @@ async function handle(
   responder: Responder,
   from: string | undefined,
 ): Promise<Answer> {
-  const { desk, configDesk, scope, name, startedMs, meter, turnstile } = responder;
+  const { runtimeApi, configApi, scope, name, startedMs, meter, turnstile } = responder;
   const { maxAgeMs } = endpoint;
-  if (maxAgeMs !== undefined) await desk.fresh(maxAgeMs, FRESH_MS);
+  if (maxAgeMs !== undefined) await runtimeApi.fresh(maxAgeMs, FRESH_MS);
   if (endpoint.isCostly === true && !(await turnstile.pass(from))) return text(429, 'too many requests wait');
-  const snapshot = desk.snapshot();
-  const situation = snapshot && situationOf(snapshot, desk.nowMs());
-  const office: Office = { desk, configDesk, scope, name, startedMs, meter, situation };
-  return endpoint.handle(request, office);
+  const snapshot = runtimeApi.snapshot();
+  const situation = snapshot && situationOf(snapshot, runtimeApi.nowMs());
+  const context: HandlerContext = { runtimeApi, configApi, scope, name, startedMs, meter, situation };
+  return endpoint.handle(request, context);
 }
 
 /** A length of 0 says that there is none. */

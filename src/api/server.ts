@@ -1,8 +1,8 @@
 // The REST listener. It never talks to the store or to PostgreSQL: it answers from the last snapshot and hands requests in.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AuditEntry } from '../core/model/audit-entry.ts';
-import type { ConfigDesk } from '../ports/config-desk.ts';
-import type { Desk } from '../ports/desk.ts';
+import type { ConfigApi } from '../ports/config-api.ts';
+import type { RuntimeApi } from '../ports/runtime-api.ts';
 import type { Log, LogBacklog } from '../ports/log.ts';
 import { Admission } from './http/admission.ts';
 import { type Answer, text } from './http/answer.ts';
@@ -17,7 +17,7 @@ import { Turnstile } from './http/turnstile.ts';
 export interface ApiOptions extends ApiSettings {
   readonly scope: string;
   readonly name: string;
-  readonly configDesk: ConfigDesk;
+  readonly configApi: ConfigApi;
   readonly log: Log;
   readonly logBacklog?: () => LogBacklog;
   /** For what is to be kept beyond the log. */
@@ -35,17 +35,17 @@ export interface ApiServer {
   address(): ApiSettings['listen'] | undefined;
 }
 
-export function createApiServer(desk: Desk, options: ApiOptions): ApiServer {
-  const { scope, name, configDesk, log } = options;
+export function createApiServer(runtimeApi: RuntimeApi, options: ApiOptions): ApiServer {
+  const { scope, name, configApi, log } = options;
   let settings: ApiSettings = options;
   const meter = new Meter(options.logBacklog);
-  desk.onSnapshot((snapshot) => meter.countCycle(snapshot));
-  const admission = new Admission(desk, () => settings);
+  runtimeApi.onSnapshot((snapshot) => meter.countCycle(snapshot));
+  const admission = new Admission(runtimeApi, () => settings);
   const user = (): string | undefined => settings.authentication?.username;
   const audit = new Audit({ name, log, user, keep: (entry) => options.onAudit?.(entry) });
   const responder = {
-    desk,
-    configDesk,
+    runtimeApi,
+    configApi,
     scope,
     name,
     admission,
@@ -64,7 +64,7 @@ export function createApiServer(desk: Desk, options: ApiOptions): ApiServer {
   }, log);
   return {
     start() {
-      responder.startedMs = desk.nowMs();
+      responder.startedMs = runtimeApi.nowMs();
       return listener.listen(settings);
     },
     async reconfigure(next) {

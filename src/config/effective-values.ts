@@ -5,7 +5,7 @@ import { isRecord } from '../core/model/json-record.ts';
 import type { SettingMap } from '../core/settings/read-settings.ts';
 import type { SettingsRole } from '../core/settings/role-settings.ts';
 import { serverParameters } from '../core/settings/server-parameters.ts';
-import type { EffectiveValue } from '../ports/config-desk.ts';
+import type { EffectiveValue } from '../ports/config-api.ts';
 import { type ConfigDocument, locate } from './sources/config-document.ts';
 import { LOCAL_DEFAULTS, SHARED_DEFAULTS } from './settings/catalog.ts';
 import { locationToText, type Path } from './finding.ts';
@@ -14,7 +14,7 @@ import type { LocalConfig } from './local-config.ts';
 import { leaderLeaseMs } from '../core/settings/leader-lease.ts';
 
 /** The two documents as they are in force, and what was made of them. */
-export interface InForce {
+export interface InEffect {
   readonly document: ConfigDocument;
   readonly shared: SettingMap;
   /** Keys of `postgresql` that count from `shared`. */
@@ -28,8 +28,12 @@ const STORE = '/config';
 /** Told by what they come to. */
 const MERGED = /^(bootstrap\.|postgresql\.(parameters|pg_hba_|pg_ident_))/;
 
-export function effectiveValues(inForce: InForce, role: SettingsRole, majorVersion: number): readonly EffectiveValue[] {
-  const { document, shared, taken } = inForce;
+export function effectiveValues(
+  inEffect: InEffect,
+  role: SettingsRole,
+  majorVersion: number,
+): readonly EffectiveValue[] {
+  const { document, shared, taken } = inEffect;
   const rows = [
     ...Object.entries({ ...LOCAL_DEFAULTS, ...SHARED_DEFAULTS }).map(([key, value]) => ({
       key,
@@ -45,10 +49,10 @@ export function effectiveValues(inForce: InForce, role: SettingsRole, majorVersi
     ...leaves(document.map, KNOWN_KEYS).map(([path, value]) => ({
       key: path.join('.'),
       value,
-      source: sourceOf(inForce, path),
+      source: sourceOf(inEffect, path),
     })),
   ].filter(({ key }) => !MERGED.test(key));
-  const last = new Map([...rows, ...serverValues(inForce, role, majorVersion)].map((row) => [row.key, row]));
+  const last = new Map([...rows, ...serverValues(inEffect, role, majorVersion)].map((row) => [row.key, row]));
   return [...last.values()]
     .map((row) => ({ ...row, value: withoutSecrets({ [row.key]: row.value })[row.key] }))
     .toSorted((a, b) => (a.key < b.key ? -1 : 1));
@@ -82,14 +86,14 @@ function adjustable(config: DynamicConfig): SettingMap {
   };
 }
 
-function serverValues(inForce: InForce, role: SettingsRole, majorVersion: number): readonly EffectiveValue[] {
-  const { postgresql, scope } = inForce.config;
+function serverValues(inEffect: InEffect, role: SettingsRole, majorVersion: number): readonly EffectiveValue[] {
+  const { postgresql, scope } = inEffect.config;
   const ofRole = postgresql.byRole[role];
   const own = { ...postgresql.parameters, ...ofRole.parameters };
   const fixed = { ...postgresql, clusterName: scope, majorVersion };
-  const { parameters, recovery } = serverParameters(own, decodeDynamicConfig(inForce.shared).config, fixed);
+  const { parameters, recovery } = serverParameters(own, decodeDynamicConfig(inEffect.shared).config, fixed);
   const ofOwn = (name: string): string =>
-    sourceOf(inForce, ['postgresql', name in ofRole.parameters ? `parameters_${role}` : 'parameters', name]);
+    sourceOf(inEffect, ['postgresql', name in ofRole.parameters ? `parameters_${role}` : 'parameters', name]);
   const all = [
     ...parameters.values(),
     ...[...recovery].map(([name, text]) => ({ name, text, from: name in own ? 'local' : 'dynamic' }) as const),
@@ -108,12 +112,12 @@ function serverValues(inForce: InForce, role: SettingsRole, majorVersion: number
     .map(([key, value]) => ({
       key: `postgresql.${key}`,
       value,
-      source: sourceOf(inForce, ['postgresql', `${key}_${role}`]),
+      source: sourceOf(inEffect, ['postgresql', `${key}_${role}`]),
     }));
   return [...rows, ...lists];
 }
 
-function sourceOf({ document, taken }: InForce, path: Path): string {
+function sourceOf({ document, taken }: InEffect, path: Path): string {
   if (path[0] === 'postgresql' && Object.hasOwn(taken, path[1] ?? '')) return STORE;
   const place = locate(document, path);
   return place === undefined ? 'the own file' : locationToText(place);

@@ -18,12 +18,12 @@ const NOT_STARTED: Verdict = {
 export async function main(argv: readonly string[]): Promise<number> {
   const read = readOptions(argv);
   if (read.kind === 'help') return print(USAGE, 0);
-  if (read.kind === 'run') return runAndTell(read.options);
+  if (read.kind === 'run') return runAndReport(read.options);
   console.error(`${read.why}\n\n${USAGE}`);
   return print(verdictLine(NOT_STARTED), EXIT.notStarted);
 }
 
-async function runAndTell(options: DemoOptions): Promise<number> {
+async function runAndReport(options: DemoOptions): Promise<number> {
   const interruption = new AbortController();
   const interrupt = (): void => interruption.abort();
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;

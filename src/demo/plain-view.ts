@@ -13,8 +13,8 @@ export class PlainView implements View {
   #timer: NodeJS.Timeout | undefined;
   #topology = '';
   #hadOutage = false;
-  #writerToldMs = 0;
-  #connectionTold = false;
+  #writerReportedMs = 0;
+  #connectionReported = false;
 
   constructor(print: (line: string) => void) {
     this.#print = print;
@@ -37,19 +37,19 @@ export class PlainView implements View {
     const isKnown = picture.members.some(({ role }) => role !== '');
     if (isKnown && topology !== this.#topology) this.#line(picture.sinceStartMs, topology);
     this.#topology = topology;
-    this.#tellConnection(picture);
+    this.#reportConnection(picture);
     const { writer, sinceStartMs } = picture;
     const hasOutage = writer.presentOutageMs !== undefined;
-    const isDue = writer.acknowledged > 0 && sinceStartMs - this.#writerToldMs >= WRITER_EVERY_MS;
+    const isDue = writer.acknowledged > 0 && sinceStartMs - this.#writerReportedMs >= WRITER_EVERY_MS;
     if (hasOutage === this.#hadOutage && !isDue) return;
     this.#hadOutage = hasOutage;
-    this.#writerToldMs = sinceStartMs;
+    this.#writerReportedMs = sinceStartMs;
     this.#line(sinceStartMs, `writer: ${writerText(writer)}`);
   }
 
-  #tellConnection({ sinceStartMs, writer, connection }: Picture): void {
-    if (this.#connectionTold || writer.acknowledged === 0) return;
-    this.#connectionTold = true;
+  #reportConnection({ sinceStartMs, writer, connection }: Picture): void {
+    if (this.#connectionReported || writer.acknowledged === 0) return;
+    this.#connectionReported = true;
     this.#line(sinceStartMs, `connect with: psql '${connection}'`);
   }
 

@@ -1,6 +1,6 @@
 // The guard's one duty: past the deadline, nothing works in the data directory. Every entry into the guard, be it a timer,
 // a request or a signal, goes through check() first, so that a guard that was stopped itself kills before it listens.
-import type { Prey } from './kill-directory.ts';
+import type { KillTarget } from './kill-directory.ts';
 import type { Order, WatchState } from './protocol.ts';
 
 export interface WatchParts {
@@ -8,9 +8,9 @@ export interface WatchParts {
   readonly nowMs: () => number;
   /** How far the clock's reading may be behind. */
   readonly clockLagMs: number;
-  readonly killRound: (prey: Prey) => number;
+  readonly killRound: (target: KillTarget) => number;
   /** The kill without the signals: keeps its code and what it reads in memory. */
-  readonly rehearse: (prey: Prey) => void;
+  readonly rehearse: (target: KillTarget) => void;
   readonly leaveStandbySignal: (dataDir: string) => Promise<void>;
   readonly log: (text: string) => void;
 }
@@ -62,12 +62,12 @@ export class DeadlineWatch {
   arm(order: Order): string | undefined {
     const state = this.#state;
     if (this.#acting) return 'the last deadline is still being enforced';
-    if (state.kind === 'fired' && order.reign <= state.reign)
-      return `reign ${order.reign} is over: its deadline has passed`;
-    if (state.kind === 'armed' && order.reign < state.order.reign) return `reign ${state.order.reign} is in force`;
-    const isNew = state.kind !== 'armed' || state.order.reign !== order.reign;
+    if (state.kind === 'fired' && order.term <= state.term)
+      return `reign ${order.term} is over: its deadline has passed`;
+    if (state.kind === 'armed' && order.term < state.order.term) return `reign ${state.order.term} is in force`;
+    const isNew = state.kind !== 'armed' || state.order.term !== order.term;
     this.#state = { kind: 'armed', order };
-    if (isNew) this.#parts.log(`armed for reign ${order.reign}`);
+    if (isNew) this.#parts.log(`armed for reign ${order.term}`);
     this.check();
     return undefined;
   }
@@ -88,39 +88,39 @@ export class DeadlineWatch {
     this.#parts.rehearse({ dataDir: this.#parts.dataDir, postmaster });
   }
 
-  #fire({ reign, postmaster, deadlineMs }: Order): void {
+  #fire({ term, postmaster, deadlineMs }: Order): void {
     clearTimeout(this.#timer);
     this.#acting = true;
-    const prey = { dataDir: this.#parts.dataDir, postmaster };
-    const left = this.#round(prey);
-    this.#state = { kind: 'fired', reign, left };
+    const target = { dataDir: this.#parts.dataDir, postmaster };
+    const left = this.#round(target);
+    this.#state = { kind: 'fired', term, left };
     const lateMs = Math.max(0, this.#checkedMs - deadlineMs);
-    this.#parts.log(`the deadline of reign ${reign} passed ${lateMs} ms ago: SIGKILL to ${left} processes`);
-    const signal = this.#parts.leaveStandbySignal(prey.dataDir).then(
+    this.#parts.log(`the deadline of reign ${term} passed ${lateMs} ms ago: SIGKILL to ${left} processes`);
+    const signal = this.#parts.leaveStandbySignal(target.dataDir).then(
       () => this.#parts.log('left standby.signal'),
       (error: unknown) => this.#parts.log(`no standby.signal: ${String(error)}`),
     );
-    this.#lookAgain(prey, reign, signal, 1);
+    this.#lookAgain(target, term, signal, 1);
   }
 
   /** A round that failed leaves somebody alive, for all we know. */
-  #round(prey: Prey): number {
+  #round(target: KillTarget): number {
     try {
-      return this.#parts.killRound(prey);
+      return this.#parts.killRound(target);
     } catch (error) {
       this.#parts.log(`could not look: ${String(error)}`);
       return 1;
     }
   }
 
-  #lookAgain(prey: Prey, reign: number, signal: Promise<void>, looks: number): void {
+  #lookAgain(target: KillTarget, term: number, signal: Promise<void>, looks: number): void {
     setTimeout(
       () => {
-        const left = this.#round(prey);
-        this.#state = { kind: 'fired', reign, left };
+        const left = this.#round(target);
+        this.#state = { kind: 'fired', term, left };
         if (left > 0) {
           if (looks === quickLooks) this.#parts.log(`${left} processes do not die: waiting for the kernel`);
-          this.#lookAgain(prey, reign, signal, looks + 1);
+          this.#lookAgain(target, term, signal, looks + 1);
           return;
         }
         this.#parts.log('nothing works in the data directory');

@@ -26,7 +26,7 @@ export function takeLock(path: string): LockOutcome {
     timeout: lockWaitMs,
   });
   if (flock.status === 0) {
-    tellPid(fd);
+    reportPid(fd);
     return { kind: 'taken', release: () => closeSync(fd) };
   }
   closeSync(fd);
@@ -38,7 +38,7 @@ export function takeLock(path: string): LockOutcome {
 }
 
 /** For people and messages: a full disk must not keep anybody from the lock. */
-function tellPid(fd: number): void {
+function reportPid(fd: number): void {
   try {
     ftruncateSync(fd);
     writeSync(fd, `${process.pid}\n`);

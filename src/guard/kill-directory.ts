@@ -2,7 +2,7 @@ import { isServerIn, readProcess, readProcesses } from './process-table.ts';
 import type { ProcessEntry } from './process-table.ts';
 import type { WatchedPostmaster } from './protocol.ts';
 
-export interface Prey {
+export interface KillTarget {
   readonly dataDir: string;
   /** undefined: whatever works in the data directory. */
   readonly postmaster: WatchedPostmaster | undefined;
@@ -12,16 +12,16 @@ export interface Prey {
  * One round: stops the postmaster, so that it forks no more, then sends SIGKILL to all that works in the data directory and
  * to all that descends from the postmaster. Returns how many lived; the caller looks again until that is 0.
  */
-export function killRound(prey: Prey): number {
-  const { postmaster } = prey;
-  if (postmaster !== undefined) stopIfRight(postmaster, prey.dataDir);
-  const found = findPrey(prey);
+export function killRound(target: KillTarget): number {
+  const { postmaster } = target;
+  if (postmaster !== undefined) stopIfRight(postmaster, target.dataDir);
+  const found = findKillTarget(target);
   for (const entry of found) signal(entry.pid, 'SIGKILL');
   return found.length;
 }
 
 /** Who would be killed. Backends are in process groups of their own, so only the working directory shows them all. */
-export function findPrey({ dataDir, postmaster }: Prey): readonly ProcessEntry[] {
+export function findKillTarget({ dataDir, postmaster }: KillTarget): readonly ProcessEntry[] {
   const living = readProcesses().filter((entry) => !entry.dead && entry.pid !== process.pid);
   const working = living.filter((entry) => isServerIn(entry, dataDir));
   const roots = postmaster === undefined ? working : working.filter((entry) => isSame(entry, postmaster));

@@ -5,7 +5,7 @@ import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { DeadlineWatch } from './deadline-watch.ts';
 import { takeLock } from './exclusive-lock.ts';
-import { findPrey, killRound } from './kill-directory.ts';
+import { findKillTarget, killRound } from './kill-directory.ts';
 import { ALREADY_RUNNING_EXIT_CODE } from './protocol.ts';
 import { openQuietLog } from './quiet-log.ts';
 import { SocketServer } from './socket-server.ts';
@@ -27,7 +27,7 @@ function main(dataDir: string, stateDir: string): void {
   process.chdir('/');
   raisePriority();
   const nowMs = openUptimeClock();
-  const rehearse = (prey: Parameters<typeof findPrey>[0]): void => void findPrey(prey);
+  const rehearse = (target: Parameters<typeof findKillTarget>[0]): void => void findKillTarget(target);
   const watch = new DeadlineWatch({
     dataDir,
     nowMs,
@@ -56,7 +56,7 @@ function main(dataDir: string, stateDir: string): void {
 /** For an agent that has stopped cleanly. Returns why the guard keeps running. */
 function exitIfSafe(watch: DeadlineWatch, dataDir: string): string {
   if (!watch.isIdle) return 'a deadline is in effect';
-  if (findPrey({ dataDir, postmaster: undefined }).length > 0) return 'PostgreSQL is still running';
+  if (findKillTarget({ dataDir, postmaster: undefined }).length > 0) return 'PostgreSQL is still running';
   return process.exit(0);
 }
 

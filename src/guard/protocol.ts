@@ -11,7 +11,7 @@ export interface WatchedPostmaster {
 
 export interface Order {
   readonly postmaster: WatchedPostmaster | undefined;
-  readonly reign: number;
+  readonly term: number;
   readonly leaseId: string;
   readonly deadlineMs: number;
 }
@@ -19,7 +19,7 @@ export interface Order {
 export type WatchState =
   | { readonly kind: 'armed'; readonly order: Order }
   | { readonly kind: 'disarmed' }
-  | { readonly kind: 'fired'; readonly reign: number; readonly left: number };
+  | { readonly kind: 'fired'; readonly term: number; readonly left: number };
 
 /** `exit` is answered only if it is refused. */
 export type Request = { readonly id: number } & (
@@ -58,14 +58,26 @@ function isWhole(value: unknown): value is number {
 function orderFrom(value: unknown): Order | undefined {
   const fields = fieldsOf(value);
   if (fields === undefined) return undefined;
-  const { reign, leaseId, deadlineMs, postmaster } = fields;
-  if (!isWhole(reign) || typeof leaseId !== 'string') return undefined;
+  const { reign: term, leaseId, deadlineMs, postmaster } = fields;
+  if (!isWhole(term) || typeof leaseId !== 'string') return undefined;
   if (typeof deadlineMs !== 'number' || !Number.isFinite(deadlineMs)) return undefined;
-  if (postmaster === undefined || postmaster === null) return { postmaster: undefined, reign, leaseId, deadlineMs };
+  if (postmaster === undefined || postmaster === null) return { postmaster: undefined, term, leaseId, deadlineMs };
   const { pid, startTicks } = fieldsOf(postmaster) ?? {};
   // Pid 0 and 1 name process groups and init: never a postmaster.
   if (!isWhole(pid) || pid < 2 || !isWhole(startTicks)) return undefined;
-  return { postmaster: { pid, startTicks }, reign, leaseId, deadlineMs };
+  return { postmaster: { pid, startTicks }, term, leaseId, deadlineMs };
+}
+
+/** On the wire a term is called `reign`. A guard of an older version keeps running when its agent is upgraded. */
+function wireForm(_key: string, value: unknown): unknown {
+  const fields = fieldsOf(value);
+  if (fields?.['term'] === undefined) return value;
+  const { term, ...rest } = fields;
+  return { ...rest, reign: term };
+}
+
+export function encodeMessage(message: Request | Reply): string {
+  return JSON.stringify(message, wireForm);
 }
 
 export function requestFrom(line: string): Request | undefined {
@@ -81,7 +93,7 @@ function stateFrom(value: unknown): WatchState | undefined {
   const fields = fieldsOf(value);
   if (fields?.['kind'] === 'disarmed') return { kind: 'disarmed' };
   if (fields?.['kind'] === 'fired' && isWhole(fields['reign']) && isWhole(fields['left'])) {
-    return { kind: 'fired', reign: fields['reign'], left: fields['left'] };
+    return { kind: 'fired', term: fields['reign'], left: fields['left'] };
   }
   const order = fields?.['kind'] === 'armed' ? orderFrom(fields['order']) : undefined;
   return order === undefined ? undefined : { kind: 'armed', order };

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import type { DeadlineWatch } from './deadline-watch.ts';
 import { LineSplitter } from './line-splitter.ts';
-import { requestFrom } from './protocol.ts';
+import { encodeMessage, requestFrom } from './protocol.ts';
 import type { Reply, Request } from './protocol.ts';
 
 export const socketName = 'guard.sock';
@@ -86,7 +86,7 @@ export class SocketServer {
       state: this.#watch.state,
       ...(refused !== undefined && { refused }),
     };
-    return JSON.stringify(reply);
+    return encodeMessage(reply);
   }
 
   #obey(request: Request): string | undefined {

@@ -4,7 +4,7 @@ import type { PostmasterId } from '../core/model/local-postgres.ts';
 export interface GuardOrder {
   /** undefined: whatever postmaster runs in the data directory. */
   readonly postmaster: PostmasterId | undefined;
-  readonly reign: number;
+  readonly term: number;
   readonly leaseId: string;
   readonly deadlineMs: number;
 }
@@ -13,7 +13,7 @@ export type GuardState =
   | { readonly kind: 'armed'; readonly order: GuardOrder }
   | { readonly kind: 'disarmed' }
   /** The deadline passed and it acted; `left` processes still live (state D cannot be killed). */
-  | { readonly kind: 'fired'; readonly reign: number; readonly left: number };
+  | { readonly kind: 'fired'; readonly term: number; readonly left: number };
 
 export type GuardAnswer =
   { readonly kind: 'ok'; readonly state: GuardState } | { readonly kind: 'unanswered'; readonly why: string };

@@ -5,21 +5,21 @@ import type { Upstream } from '../core/model/local-postgres.ts';
 import type { PeerStatus } from '../core/model/observation.ts';
 
 /** Asks a member to promise not to lead and not to pledge. The fields outside of `own` are Patroni's. */
-export interface PromiseRequest {
+export interface GrantRequest {
   readonly name: string;
   readonly connUrl: string | undefined;
   readonly apiUrl: string | undefined;
   readonly slots: Readonly<Record<string, Lsn>>;
   /** undefined: asked by a Patroni leader. */
-  readonly own: OwnPromiseRequest | undefined;
+  readonly own: OwnGrantRequest | undefined;
 }
 
-export interface OwnPromiseRequest {
+export interface OwnGrantRequest {
   readonly scope: string;
   /** Who is asked: an address may have become somebody else's. */
   readonly to: string;
-  readonly promiseMs: number;
-  readonly reign: number;
+  readonly grantMs: number;
+  readonly term: number;
   /** Greater in each later request of one reign. */
   readonly number: number;
 }
@@ -29,12 +29,12 @@ export interface ForgetRequest {
   readonly name: string;
   readonly scope: string;
   readonly to: string;
-  readonly reign: number;
+  readonly term: number;
   readonly upTo: number;
 }
 
 /** `reachedLsn`: how far the WAL of the member that promises reaches. */
-export type PromiseAnswer =
+export type GrantAnswer =
   | { readonly kind: 'accepted'; readonly reachedLsn?: Lsn | undefined }
   | { readonly kind: 'refused'; readonly why: string };
 
@@ -53,7 +53,7 @@ export interface Peers {
   /** Status document of the member behind `apiUrl`, or why there is none within `budgetMs`. */
   probe(apiUrl: string, budgetMs: number): Promise<Seen<PeerStatus>>;
   /** POST /failsafe of the member behind `apiUrl`. Refused: also without an answer in time. */
-  askFailsafe(apiUrl: string, request: PromiseRequest, budgetMs: number): Promise<PromiseAnswer>;
+  askFailsafe(apiUrl: string, request: GrantRequest, budgetMs: number): Promise<GrantAnswer>;
   /** DELETE /failsafe, which a Patroni member does not know. Whether it arrived does not matter: a promise runs out by itself. */
   forgetFailsafe(apiUrl: string, request: ForgetRequest, budgetMs: number): Promise<void>;
   /**

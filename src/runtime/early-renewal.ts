@@ -1,7 +1,7 @@
 // A restarted agent inherits a lease that is already running out. This keeps it alive while the agent checks its configuration and
 // its host. It only extends what the local guard already enforces, with the same proof as a regular renewal.
 import type { Keys } from '../core/layout/keys.ts';
-import { decodeReign } from '../core/layout/own-keys.ts';
+import { decodeTerm } from '../core/layout/own-keys.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Guard, GuardOrder } from '../ports/guard.ts';
 import type { Store } from '../ports/store.ts';
@@ -58,12 +58,12 @@ export class EarlyRenewal {
     const { order } = answer.state;
     const lease = await store.keepAlive(order.leaseId, { budgetMs: REQUEST_MS });
     if (lease.kind !== 'alive') return lease.kind === 'unanswered';
-    const own = { key: keys.leader, name, leaseId: order.leaseId, reign: order.reign };
-    const outcome = await readOwnKey(store, own, REQUEST_MS, [keys.reign]);
+    const own = { key: keys.leader, name, leaseId: order.leaseId, term: order.term };
+    const outcome = await readOwnKey(store, own, REQUEST_MS, [keys.term]);
     if (outcome.kind !== 'done') return outcome.kind !== 'refused';
     if (!isOwnKey(outcome, own)) return false;
     // A successor waits for the recorded length, even if etcd grants more by now.
-    const recordedMs = decodeReign(outcome.reads[1]?.value ?? '').value?.grantedTtlMs ?? lease.ttlMs;
+    const recordedMs = decodeTerm(outcome.reads[1]?.value ?? '').value?.grantedTtlMs ?? lease.ttlMs;
     await this.extend(order, deadlineMs(lease.sentAtMs, Math.min(lease.ttlMs, recordedMs)));
     return true;
   }

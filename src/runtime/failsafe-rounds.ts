@@ -12,15 +12,15 @@ export interface RoundsOptions {
   readonly scope: string;
   /** undefined: nobody is to be asked now. */
   readonly call: () => FailsafeCall | undefined;
-  readonly reign: () => number | undefined;
+  readonly term: () => number | undefined;
   /** All have promised what was asked at `sentAtMs`. */
-  readonly onPromised: (sentAtMs: number, call: FailsafeCall, isStill: () => boolean) => Promise<void>;
+  readonly onGranted: (sentAtMs: number, call: FailsafeCall, isStill: () => boolean) => Promise<void>;
   readonly onTrouble: (text: string) => void;
 }
 
 /** Whoever was asked in one stretch without the store, to be told to forget it. */
 export interface Asked {
-  readonly reign: number;
+  readonly term: number;
   readonly upTo: number;
   readonly members: readonly FailsafePeer[];
 }
@@ -64,7 +64,7 @@ export class FailsafeRounds {
 
   /** No promise that was asked for moves anything from here on. */
   end(): Asked | undefined {
-    const reign = this.options.reign();
+    const term = this.options.term();
     this.stretch += 1;
     this.running = false;
     this.asking = false;
@@ -73,37 +73,37 @@ export class FailsafeRounds {
     const members = [...this.asked.values()];
     this.asked.clear();
     this.reachedBy.clear();
-    return members.length === 0 || reign === undefined ? undefined : { reign, upTo: this.number, members };
+    return members.length === 0 || term === undefined ? undefined : { term, upTo: this.number, members };
   }
 
   /** Only once the guard enforces a deadline that rests on the store again. */
-  forget({ reign, upTo, members }: Asked): void {
+  forget({ term, upTo, members }: Asked): void {
     const { name, scope, peers } = this.options;
     for (const member of members)
-      void peers.forgetFailsafe(member.apiUrl, { name, scope, to: member.name, reign, upTo }, FORGET_MS);
+      void peers.forgetFailsafe(member.apiUrl, { name, scope, to: member.name, term, upTo }, FORGET_MS);
   }
 
   private async round(): Promise<void> {
-    const { clock, onPromised } = this.options;
+    const { clock, onGranted } = this.options;
     const call = this.options.call();
-    const reign = this.options.reign();
+    const term = this.options.term();
     if (!this.running || this.asking) return;
-    if (call === undefined || reign === undefined) return this.again(100);
+    if (call === undefined || term === undefined) return this.again(100);
     const { stretch } = this;
     this.asking = true;
     const sentAtMs = clock.bootMs();
-    const refusals = await this.ask(call, reign);
+    const refusals = await this.ask(call, term);
     if (stretch !== this.stretch) return;
     const names = new Set(call.members.map((member) => member.name));
     // Whom /failsafe has come to name meanwhile was not asked.
     const isStill = (): boolean =>
       stretch === this.stretch && (this.options.call()?.members.every((member) => names.has(member.name)) ?? false);
-    if (refusals.length === 0) await onPromised(sentAtMs, call, isStill);
+    if (refusals.length === 0) await onGranted(sentAtMs, call, isStill);
     if (stretch !== this.stretch) return;
     this.asking = false;
     this.note(refusals);
-    const pauseMs = refusals.length === 0 ? call.promiseMs / 6 : call.promiseMs / 30;
-    this.again(Math.max(pauseMs, sentAtMs + call.promiseMs / 10 - clock.bootMs()));
+    const pauseMs = refusals.length === 0 ? call.grantMs / 6 : call.grantMs / 30;
+    this.again(Math.max(pauseMs, sentAtMs + call.grantMs / 10 - clock.bootMs()));
   }
 
   private again(delayMs: number): void {
@@ -113,15 +113,15 @@ export class FailsafeRounds {
     });
   }
 
-  private async ask(call: FailsafeCall, reign: number): Promise<readonly string[]> {
+  private async ask(call: FailsafeCall, term: number): Promise<readonly string[]> {
     const { name, scope, peers } = this.options;
-    const { connUrl, apiUrl, slots, promiseMs } = call;
+    const { connUrl, apiUrl, slots, grantMs } = call;
     this.number += 1;
     const { number } = this;
     for (const member of call.members) this.asked.set(member.name, member);
     const answers = call.members.map(async (member) => {
-      const own = { scope, to: member.name, promiseMs: call.watchdogPromiseMs ?? promiseMs, reign, number };
-      const answer = await peers.askFailsafe(member.apiUrl, { name, connUrl, apiUrl, slots, own }, promiseMs / 3);
+      const own = { scope, to: member.name, grantMs: call.watchdogGrantMs ?? grantMs, term, number };
+      const answer = await peers.askFailsafe(member.apiUrl, { name, connUrl, apiUrl, slots, own }, grantMs / 3);
       if (answer.kind === 'accepted' && answer.reachedLsn !== undefined)
         this.reachedBy.set(member.name, answer.reachedLsn);
       return answer.kind === 'refused' ? [`${member.name}: ${answer.why}`] : [];

@@ -13,7 +13,7 @@ export interface GuardOrdersOptions {
 }
 
 interface Enforced {
-  readonly reign: number;
+  readonly term: number;
   readonly leaseId: LeaseId;
   readonly deadlineMs: number;
 }
@@ -37,8 +37,8 @@ export class GuardOrders {
   }
 
   /** To be called in turn. */
-  async arm({ reign, leaseId, deadlineMs }: Enforced): Promise<string | undefined> {
-    const order = { postmaster: this.options.postmaster(), reign, leaseId, deadlineMs };
+  async arm({ term, leaseId, deadlineMs }: Enforced): Promise<string | undefined> {
+    const order = { postmaster: this.options.postmaster(), term, leaseId, deadlineMs };
     const answer = await this.options.guard.arm(order, BUDGETS.guardOrder);
     if (answer.kind === 'unanswered') {
       this.unsureUntilMs = Math.max(this.unsureUntilMs, deadlineMs);

@@ -12,7 +12,7 @@ export interface JobRunnerOptions {
   readonly postgres: Postgres;
   readonly clock: Clock;
   /** Whether the key is ours in that reign, proven by the store and the guard. */
-  readonly confirm: (reign: number) => Promise<boolean>;
+  readonly confirm: (term: number) => Promise<boolean>;
   /** A job ended, or came a step further. */
   readonly onChange: (reason: string) => void;
   readonly onOverrun: (why: string) => void;
@@ -95,7 +95,7 @@ export class JobRunner {
     return {
       mayPromote: async () => {
         if (job.kind !== 'promote' || work.running.cancelled) return false;
-        const confirmed = await this.options.confirm(job.reign);
+        const confirmed = await this.options.confirm(job.term);
         return confirmed && !work.running.cancelled && this.work === work;
       },
       progress: (progress: JobProgress) => {

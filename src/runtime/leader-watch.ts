@@ -35,7 +35,7 @@ export interface LeaderWatchParts {
 }
 
 /** Of one leader's reign, from the first look to the last. */
-class Vigil {
+class TermWatch {
   readonly leader: LeaderToWatch;
   private readonly parts: LeaderWatchParts;
   private beat: LeaderSigns['beat'];
@@ -59,7 +59,7 @@ class Vigil {
 
   signs(): LeaderSigns {
     const { beat, said, link, postgres, postgresAnsweredMs, lease } = this;
-    return { reign: this.leader.reign, beat, said, link, postgres, postgresAnsweredMs, lease };
+    return { term: this.leader.term, beat, said, link, postgres, postgresAnsweredMs, lease };
   }
 
   end(): void {
@@ -119,11 +119,11 @@ class Vigil {
     if (isNews && how === 'refused') this.parts.wake('the heartbeat of the leader broke off');
   }
 
-  private noteBeat({ reign, state, renewMs }: Beat): void {
+  private noteBeat({ term, state, renewMs }: Beat): void {
     this.link = 'open';
     this.failures = 0;
     this.later('silent', STREAM_SILENT_MS, () => this.relink());
-    if (reign !== this.leader.reign) return;
+    if (term !== this.leader.term) return;
     const isNews = state !== this.said;
     this.said = state;
     if (state !== 'leads') {
@@ -196,7 +196,7 @@ function isUnrenewed(lease: LeaseAgeSeen | undefined): boolean {
 
 export class LeaderWatch {
   private readonly parts: LeaderWatchParts;
-  private vigil: Vigil | undefined;
+  private termWatch: TermWatch | undefined;
 
   constructor(parts: LeaderWatchParts) {
     this.parts = parts;
@@ -204,14 +204,14 @@ export class LeaderWatch {
 
   /** Whom to watch from now on; undefined: nobody. */
   watch(leader: LeaderToWatch | undefined): void {
-    if (leader !== undefined && this.vigil !== undefined && isSame(leader, this.vigil.leader)) return;
-    this.vigil?.end();
-    this.vigil = leader && new Vigil(leader, this.parts);
+    if (leader !== undefined && this.termWatch !== undefined && isSame(leader, this.termWatch.leader)) return;
+    this.termWatch?.end();
+    this.termWatch = leader && new TermWatch(leader, this.parts);
   }
 
   /** undefined: nobody is watched. */
   signs(): LeaderSigns | undefined {
-    return this.vigil?.signs();
+    return this.termWatch?.signs();
   }
 
   stop(): void {
@@ -220,6 +220,6 @@ export class LeaderWatch {
 }
 
 function isSame(a: LeaderToWatch, b: LeaderToWatch): boolean {
-  const isReign = a.reign === b.reign && a.leaseId === b.leaseId && a.name === b.name;
-  return isReign && a.apiUrl === b.apiUrl && a.postgres.host === b.postgres.host && a.postgres.port === b.postgres.port;
+  const isTerm = a.term === b.term && a.leaseId === b.leaseId && a.name === b.name;
+  return isTerm && a.apiUrl === b.apiUrl && a.postgres.host === b.postgres.host && a.postgres.port === b.postgres.port;
 }

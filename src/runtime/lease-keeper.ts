@@ -9,7 +9,7 @@ import { BUDGETS } from './budgets.ts';
 import { FailsafeRounds } from './failsafe-rounds.ts';
 import { GuardOrders, type GuardOrdersOptions } from './guard-orders.ts';
 import { deadlineMs, renewalPace, requestTimeoutMs } from './lease-times.ts';
-import type { Leading } from './pulse.ts';
+import type { Leading } from './heartbeat-sender.ts';
 import { isOwnKey, type OwnKey, readOwnKey } from './own-key.ts';
 
 export interface LeaseKeeperOptions extends GuardOrdersOptions {
@@ -32,8 +32,8 @@ export interface LeaseKeeperOptions extends GuardOrdersOptions {
 }
 
 /** A lease just granted for a key just taken. */
-export interface NewReign {
-  readonly reign: number;
+export interface NewTerm {
+  readonly term: number;
   readonly leaseId: LeaseId;
   readonly ttlMs: number;
   readonly sentAtMs: number;
@@ -73,25 +73,25 @@ export class LeaseKeeper {
       name,
       scope,
       onTrouble,
-      reign: () => this.held?.reign,
+      term: () => this.held?.term,
       call: () => this.failsafe(),
-      onPromised: (sentAtMs, call, isStill) => this.carry(sentAtMs, call, isStill),
+      onGranted: (sentAtMs, call, isStill) => this.carry(sentAtMs, call, isStill),
     });
   }
 
   state(): LeaseState {
     this.checkDeadline();
-    if (this.lost !== undefined || this.held?.carriedSinceMs === undefined)
+    if (this.lost !== undefined || this.held?.failsafeSinceMs === undefined)
       return this.lost ?? this.held ?? { kind: 'none' };
     return { ...this.held, reached: this.rounds.reached() };
   }
 
   /** Arms the guard for a new reign and holds it from then on; the reason if the guard does not say that it is armed. */
-  async begin(start: NewReign): Promise<string | undefined> {
+  async begin(start: NewTerm): Promise<string | undefined> {
     const { clock } = this.options;
     const held: Held = {
       kind: 'held',
-      reign: start.reign,
+      term: start.term,
       leaseId: start.leaseId,
       deadlineMs: this.deadline(start.sentAtMs, start.ttlMs),
       ttlMs: start.ttlMs,
@@ -110,7 +110,7 @@ export class LeaseKeeper {
 
   /** Goes on with a lease that this machine's guard enforces already; it is renewed at once. */
   adopt(lease: {
-    readonly reign: number;
+    readonly term: number;
     readonly leaseId: LeaseId;
     readonly deadlineMs: number;
     readonly ttlMs: number;
@@ -124,7 +124,7 @@ export class LeaseKeeper {
    * Before the key is moved to `next`: nothing is renewed until `resume`, and the guard enforces what holds under either lease. Its
    * order fits neither key, so that no agent adopts a reign which a transaction on its way may end. The reason if that is not so.
    */
-  async suspend(next: Pick<NewReign, 'leaseId' | 'sentAtMs' | 'ttlMs'>): Promise<string | undefined> {
+  async suspend(next: Pick<NewTerm, 'leaseId' | 'sentAtMs' | 'ttlMs'>): Promise<string | undefined> {
     if (this.held === undefined || this.rounds.isRunning()) return 'the lead does not rest on the store';
     const untilMs = Math.min(this.held.deadlineMs, this.deadline(next.sentAtMs, next.ttlMs));
     const held = { ...this.held, deadlineMs: untilMs, ttlMs: Math.min(this.held.ttlMs, next.ttlMs) };
@@ -144,15 +144,15 @@ export class LeaseKeeper {
     return this.orders.inTurn(async () => {
       const refusal = await this.orders.disarm();
       if (refusal !== undefined) return refusal;
-      if (this.held !== undefined) this.hold({ ...this.held, carriedSinceMs: undefined, unguarded: true }, this.dueMs);
+      if (this.held !== undefined) this.hold({ ...this.held, failsafeSinceMs: undefined, unguarded: true }, this.dueMs);
       return undefined;
     });
   }
 
   /** Holds the lease anew and has the guard enforce it from now on; the reason if that could not be done. */
-  async guardAgain(reign: number): Promise<string | undefined> {
+  async guardAgain(term: number): Promise<string | undefined> {
     const { held, epoch } = this;
-    if (held?.reign !== reign) return 'no lease of that reign is held';
+    if (held?.term !== term) return 'no lease of that reign is held';
     if (!held.unguarded) return undefined;
     const { store } = this.options;
     const { intervalMs } = renewalPace(held.ttlMs);
@@ -195,7 +195,7 @@ export class LeaseKeeper {
   }
 
   /** The key is given up or about to be: nothing is renewed or enforced by this keeper any more. */
-  letGo(): void {
+  release(): void {
     this.clear();
     this.lost = undefined;
   }
@@ -206,14 +206,14 @@ export class LeaseKeeper {
   }
 
   /** Linearizable proof that the key is ours in this reign, with a deadline ahead that the guard enforces. */
-  async confirm(reign: number): Promise<boolean> {
+  async confirm(term: number): Promise<boolean> {
     const { held, epoch } = this;
-    if (held === undefined || held.reign !== reign) return false;
+    if (held === undefined || held.term !== term) return false;
     const outcome = await readOwnKey(this.options.store, this.ownKey(held), BUDGETS.confirm);
     if (outcome.kind !== 'done' || !isOwnKey(outcome, this.ownKey(held))) return false;
     if (held.unguarded) return epoch === this.epoch && this.state().kind === 'held';
     const answer = await this.options.guard.state(BUDGETS.guardOrder);
-    if (answer.kind !== 'ok' || answer.state.kind !== 'armed' || answer.state.order.reign !== reign) return false;
+    if (answer.kind !== 'ok' || answer.state.kind !== 'armed' || answer.state.order.term !== term) return false;
     const nowMs = this.options.clock.bootMs();
     return epoch === this.epoch && answer.state.order.deadlineMs > nowMs && this.state().kind === 'held';
   }
@@ -242,14 +242,14 @@ export class LeaseKeeper {
   /** Ends the lease now. Unless it was unguarded, PostgreSQL is fenced. */
   lose(why: string): void {
     if (this.held === undefined) return;
-    const { reign, unguarded } = this.held;
+    const { term, unguarded } = this.held;
     this.clear();
     // Nothing enforced it, so nothing follows from it but that there is none.
     if (unguarded) {
       this.options.onChange(why);
       return;
     }
-    this.lost = { kind: 'lost', reign, why };
+    this.lost = { kind: 'lost', term, why };
     this.options.onLost(why);
   }
 
@@ -281,7 +281,7 @@ export class LeaseKeeper {
   leading(): Leading | undefined {
     this.checkDeadline();
     const { held } = this;
-    return held && { reign: held.reign, renewMs: this.intervalMs(held), isRenewed: this.mayRenew(held) };
+    return held && { term: held.term, renewMs: this.intervalMs(held), isRenewed: this.mayRenew(held) };
   }
 
   private intervalMs({ ttlMs }: Held): number {
@@ -353,13 +353,13 @@ export class LeaseKeeper {
       ...held,
       ttlMs: lease.ttlMs,
       deadlineMs: this.deadline(lease.sentAtMs, lease.ttlMs),
-      carriedSinceMs: undefined,
+      failsafeSinceMs: undefined,
       failingSinceMs: undefined,
     };
     const asked = this.rounds.end();
     // Promises that are about to be forgotten carry nothing any more: the deadline may move back to the lease's.
-    const isCarried = this.held?.carriedSinceMs !== undefined;
-    if (!isCarried && next.deadlineMs <= held.deadlineMs) return 'again';
+    const isInFailsafe = this.held?.failsafeSinceMs !== undefined;
+    if (!isInFailsafe && next.deadlineMs <= held.deadlineMs) return 'again';
     const refusal = await this.arm(next);
     if (epoch !== this.epoch) return 'over';
     this.checkDeadline();
@@ -369,7 +369,7 @@ export class LeaseKeeper {
     this.watchDeadline(next);
     this.options.watchdog?.renewed(lease.sentAtMs, lease.ttlMs);
     if (asked !== undefined && this.orders.areSettled()) this.rounds.forget(asked);
-    if (isCarried) this.options.onChange('the lead is carried by the store again');
+    if (isInFailsafe) this.options.onChange('the lead is carried by the store again');
     return 'renewed';
   }
 
@@ -386,20 +386,20 @@ export class LeaseKeeper {
   /** All have promised: the deadline counts from the sending of the questions. */
   private async carry(sentAtMs: number, call: FailsafeCall, isStill: () => boolean): Promise<void> {
     const { epoch } = this;
-    const { promiseMs, watchdogPromiseMs = promiseMs } = call;
+    const { grantMs, watchdogGrantMs = grantMs } = call;
     const refusal = await this.orders.inTurn(async () => {
       const { held } = this;
       if (held === undefined || epoch !== this.epoch || !isStill()) return undefined;
-      const carriedSinceMs = held.carriedSinceMs ?? this.options.clock.bootMs();
-      const next: Held = { ...held, deadlineMs: this.deadline(sentAtMs, promiseMs, watchdogPromiseMs), carriedSinceMs };
+      const failsafeSinceMs = held.failsafeSinceMs ?? this.options.clock.bootMs();
+      const next: Held = { ...held, deadlineMs: this.deadline(sentAtMs, grantMs, watchdogGrantMs), failsafeSinceMs };
       if (next.deadlineMs <= held.deadlineMs) return undefined;
       const why = await this.orders.arm(next);
       this.checkDeadline();
       if (why === undefined && epoch === this.epoch && isStill()) {
         this.held = next;
         this.watchDeadline(next);
-        if (held.carriedSinceMs === undefined) this.options.onChange('the members carry the lead without the store');
-        this.options.watchdog?.renewed(sentAtMs, watchdogPromiseMs);
+        if (held.failsafeSinceMs === undefined) this.options.onChange('the members carry the lead without the store');
+        this.options.watchdog?.renewed(sentAtMs, watchdogGrantMs);
       }
       return why;
     });
@@ -414,12 +414,12 @@ export class LeaseKeeper {
   }
 
   private arm(held: Held): Promise<string | undefined> {
-    const isStoodDown = (): boolean => this.held?.reign === held.reign && this.held.unguarded;
+    const isStoodDown = (): boolean => this.held?.term === held.term && this.held.unguarded;
     return this.orders.inTurn(async () => (held.unguarded || isStoodDown() ? undefined : await this.orders.arm(held)));
   }
 
-  private ownKey({ leaseId, reign }: Held): OwnKey {
-    return { key: this.options.leaderKey, name: this.options.name, leaseId, reign };
+  private ownKey({ leaseId, term }: Held): OwnKey {
+    return { key: this.options.leaderKey, name: this.options.name, leaseId, term };
   }
 
   private failed(text: string): Renewal {
@@ -445,7 +445,7 @@ export class LeaseKeeper {
 
   /** Nobody's key: where every member has promised not to take it, the core may create it again. */
   private gone(why: string): Renewal {
-    const isBridged = this.held?.carriedSinceMs !== undefined && this.failsafe()?.mayLeadAgain === true;
+    const isBridged = this.held?.failsafeSinceMs !== undefined && this.failsafe()?.mayLeadAgain === true;
     if (!isBridged) return this.ended(why);
     this.options.onChange(why);
     return this.failed(`${why}; the members carry the lead`);

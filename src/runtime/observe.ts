@@ -13,7 +13,7 @@ import type { LeaderWatch } from './leader-watch.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
 import type { Mirror } from './mirror.ts';
 import type { Probes } from './probes.ts';
-import type { PromiseBook } from './promise-book.ts';
+import type { FailsafeGrants } from './failsafe-grants.ts';
 import type { Requests } from './requests.ts';
 import type { Unsettled } from './unsettled.ts';
 import type { VacancyWatch } from './vacancy.ts';
@@ -39,14 +39,14 @@ export interface Sources {
   readonly inspector: Inspector;
   readonly requests: Requests;
   readonly unsettled: Unsettled;
-  readonly promises: PromiseBook;
+  readonly grants: FailsafeGrants;
 }
 
 function guardView(answer: GuardAnswer): GuardView {
   if (answer.kind === 'unanswered') return answer;
   if (answer.state.kind !== 'armed') return answer.state;
-  const { reign, leaseId, deadlineMs } = answer.state.order;
-  return { kind: 'armed', reign, leaseId, deadlineMs };
+  const { term, leaseId, deadlineMs } = answer.state.order;
+  return { kind: 'armed', term, leaseId, deadlineMs };
 }
 
 /** A standby whose stream is gone; no word from it counts as well. */
@@ -89,7 +89,7 @@ export async function observe(from: Sources, undone: Observation['undone']): Pro
     inspection: from.inspector.latest(),
     peers: from.probes.all(),
     unsettled: from.unsettled.all(),
-    promise: from.promises.view(),
+    grant: from.grants.view(),
     requests: from.requests.all(),
     undone,
     random: from.random.next(),

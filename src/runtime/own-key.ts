@@ -5,13 +5,13 @@ export interface OwnKey {
   readonly key: string;
   readonly name: string;
   readonly leaseId: LeaseId;
-  readonly reign: number;
+  readonly term: number;
 }
 
 /** Reads, because a store member that is cut off answers a transaction that only compares from its own memory. */
 export function readOwnKey(
   store: Store,
-  { key, name, leaseId, reign }: OwnKey,
+  { key, name, leaseId, term }: OwnKey,
   budgetMs: number,
   alsoRead: readonly string[] = [],
 ): Promise<TxnOutcome> {
@@ -19,13 +19,13 @@ export function readOwnKey(
   const compares = [
     { target: 'value', key, value: name },
     { target: 'lease', key, leaseId },
-    { target: 'mod', key, revision: reign },
+    { target: 'mod', key, revision: term },
   ] as const;
   return store.txn({ compares, success: read, failure: read }, { budgetMs });
 }
 
-export function isOwnKey(outcome: TxnOutcome, { name, leaseId, reign }: OwnKey): boolean {
+export function isOwnKey(outcome: TxnOutcome, { name, leaseId, term }: OwnKey): boolean {
   if (outcome.kind !== 'done') return false;
   const found = outcome.reads[0];
-  return found?.value === name && found.leaseId === leaseId && found.modRevision === reign;
+  return found?.value === name && found.leaseId === leaseId && found.modRevision === term;
 }

@@ -11,20 +11,20 @@ import type { Decision, StepKind } from '../core/model/plan.ts';
 import { known } from '../core/model/seen.ts';
 import type { CycleTiming, Snapshot } from '../core/model/snapshot.ts';
 import type { Keys } from '../core/layout/keys.ts';
-import type { Desk } from '../ports/desk.ts';
-import { RuntimeDesk } from './desk.ts';
-import type { Hands } from './execute/hands.ts';
+import type { RuntimeApi } from '../ports/runtime-api.ts';
+import { OperatorRequests } from './operator-requests.ts';
+import type { StepContext } from './execute/step-context.ts';
 import { execute, type Undone } from './execute/index.ts';
 import { renewalPace } from './lease-times.ts';
 import { type Decide, Loop } from './loop.ts';
 import { observe } from './observe.ts';
-import { type ReviewConfig, TroubleTeller } from './trouble-teller.ts';
+import { type ReviewConfig, ErrorReporter } from './error-reporter.ts';
 import { type Parts, type RuntimePorts, wire } from './wiring.ts';
 
 const EXIT_BROKEN = 70;
 
 /** Steps whose transaction holds the member key. */
-const WRITES_MEMBER: ReadonlySet<StepKind> = new Set(['putPledge', 'withdrawPledge', 'releaseKey']);
+const WRITES_MEMBER: ReadonlySet<StepKind> = new Set(['putVote', 'withdrawVote', 'releaseKey']);
 
 export interface RuntimeOptions {
   readonly self: Self;
@@ -40,7 +40,7 @@ export interface RuntimeOptions {
 
 export interface Runtime {
   start(): void;
-  readonly desk: Desk;
+  readonly runtimeApi: RuntimeApi;
   /** Ends the wait between two cycles. */
   wake(reason: string): void;
   /** Resolves once the plan said exit. */
@@ -54,10 +54,10 @@ export function createRuntime(ports: RuntimePorts, options: RuntimeOptions): Run
 }
 
 class Agent implements Runtime {
-  readonly desk: RuntimeDesk;
+  readonly runtimeApi: OperatorRequests;
   private readonly options: RuntimeOptions;
   private readonly parts: Parts;
-  private readonly hands: Hands;
+  private readonly context: StepContext;
   private readonly loop: Loop;
   private postmaster: PostmasterId | undefined;
   private isStalled = false;
@@ -66,7 +66,7 @@ class Agent implements Runtime {
   private cycle = 0;
   private lastDecision: Pick<Decision, 'rule' | 'level'> | undefined;
   private lastCluster: Snapshot['lastCluster'];
-  private readonly teller: TroubleTeller;
+  private readonly reporter: ErrorReporter;
   private exited = false;
   private readonly onExited: (() => void)[] = [];
 
@@ -84,7 +84,7 @@ class Agent implements Runtime {
       postmaster: () => this.postmaster,
       isStalled: () => this.isStalled,
     });
-    this.hands = {
+    this.context = {
       ...this.parts,
       exit: (code, why) => {
         this.exit(code, why);
@@ -93,8 +93,8 @@ class Agent implements Runtime {
     const warn = (text: string): void => {
       ports.log.log('WARNING', text);
     };
-    this.teller = new TroubleTeller(warn, options.reviewConfig);
-    this.desk = new RuntimeDesk({ ...this.parts, wake, reload: () => options.onReload?.() });
+    this.reporter = new ErrorReporter(warn, options.reviewConfig);
+    this.runtimeApi = new OperatorRequests({ ...this.parts, wake, reload: () => options.onReload?.() });
     this.loop = this.makeLoop(broken);
   }
 
@@ -108,9 +108,9 @@ class Agent implements Runtime {
 
   /** Nothing is decided before it is known what this member has promised. */
   private async begin(): Promise<void> {
-    const { promises, unsettled } = this.parts;
+    const { grants, unsettled } = this.parts;
     // Where a record stands, no pledge was made since it was written.
-    if (await promises.load()) unsettled.settle('pledge');
+    if (await grants.load()) unsettled.settle('vote');
     if (!this.exited) this.loop.start();
   }
 
@@ -165,12 +165,12 @@ class Agent implements Runtime {
 
   /** What must be known before the first step is done. */
   private takeNote(observation: Observation, decision: Decision): void {
-    const { callbacks, history, jobs, keeper, leaderWatch, log, promises, pulse } = this.parts;
-    this.teller.look(observation.cluster);
+    const { callbacks, history, jobs, keeper, leaderWatch, log, grants, heartbeat } = this.parts;
+    this.reporter.look(observation.cluster);
     keeper.judge(decision.plan.verdict, observation.nowMs);
-    promises.judge(decision.plan.promise);
+    grants.judge(decision.plan.grant);
     // Before the first step: a stop on purpose is announced before anything of it can be seen.
-    pulse.say(decision.plan.pulse);
+    heartbeat.say(decision.plan.heartbeat);
     if (decision.plan.watch !== 'as before') leaderWatch.watch(decision.plan.watch);
     if (observation.ended !== undefined) jobs.noted(observation.ended);
     history.add(decision.events);
@@ -192,7 +192,7 @@ class Agent implements Runtime {
     // What was seen needs not wait for what is done about it, unless that has its own word to say in the member key.
     const isFirst = !plan.steps.some((step) => WRITES_MEMBER.has(step.kind));
     if (isFirst) publisher.publish(said);
-    this.undone = await execute(plan.steps, this.hands);
+    this.undone = await execute(plan.steps, this.context);
     if (!isFirst && !this.exited) publisher.publish(said);
     return this.undone;
   }
@@ -229,7 +229,7 @@ class Agent implements Runtime {
       member: decision.memory.published?.data,
       storeSeenAtS: answeredMs === undefined ? 0 : Math.floor((wallMs - (nowMs - answeredMs)) / 1_000),
     };
-    this.desk.show(snapshot, decision.memory.bootstrapRequest);
+    this.runtimeApi.show(snapshot, decision.memory.bootstrapRequest);
   }
 
   /** The core must have its say well before a verdict gets too old to renew by. */
@@ -242,11 +242,11 @@ class Agent implements Runtime {
   private exit(code: number, why: string): void {
     if (this.exited) return;
     this.exited = true;
-    const { history, keeper, leaderWatch, log, mirror, publisher, pulse, vacancy } = this.parts;
+    const { history, keeper, leaderWatch, log, mirror, publisher, heartbeat, vacancy } = this.parts;
     this.loop.stop();
-    for (const part of [mirror, vacancy, publisher, history, leaderWatch, pulse]) part.stop();
+    for (const part of [mirror, vacancy, publisher, history, leaderWatch, heartbeat]) part.stop();
     // The guard stays as it is: where it is armed, it acts unless another agent adopts the lease in time.
-    keeper.letGo();
+    keeper.release();
     log.log(code === 0 || code === EXIT_UPGRADE ? 'INFO' : 'ERROR', `exit ${code}: ${why}`);
     this.options.onExit(code, why);
     for (const resolve of this.onExited) resolve();

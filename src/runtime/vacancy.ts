@@ -31,7 +31,7 @@ export interface VacancyOptions {
 
 interface Leader {
   readonly name: string;
-  readonly reign: number;
+  readonly term: number;
   readonly leaseId: LeaseId | undefined;
 }
 
@@ -104,7 +104,7 @@ export class VacancyWatch {
     const { previous, previousTtlMs, sinceMs } = this.gone;
     return {
       sinceMs,
-      previous: previous && { name: previous.name, reign: previous.reign, leaseTtlMs: previousTtlMs },
+      previous: previous && { name: previous.name, term: previous.term, leaseTtlMs: previousTtlMs },
       manner: this.manner(this.gone),
     };
   }
@@ -131,7 +131,7 @@ export class VacancyWatch {
       this.lastPoll = undefined;
       this.leaseEnded = false;
     }
-    this.leader = { name: key.value, reign: key.modRevision, leaseId: key.leaseId };
+    this.leader = { name: key.value, term: key.modRevision, leaseId: key.leaseId };
     this.gone = undefined;
     this.ranOut = false;
     this.seemedOver = false;
@@ -174,7 +174,7 @@ export class VacancyWatch {
     const member = this.options.get(this.options.memberKey(previous.name));
     if (member === undefined) return false;
     if (member.modRevision === revision) return true;
-    return member.modRevision > previous.reign && standingOf(member)?.state === 'stopped';
+    return member.modRevision > previous.term && standingOf(member)?.state === 'stopped';
   }
 
   private shouldBeOver(nowMs: number): boolean {

@@ -11,7 +11,7 @@ import type { Guard } from '../ports/guard.ts';
 import type { Log } from '../ports/log.ts';
 import type { Peers } from '../ports/peers.ts';
 import type { Postgres } from '../ports/postgres.ts';
-import type { PromiseFile } from '../ports/promises.ts';
+import type { GrantFile } from '../ports/grants.ts';
 import type { Random } from '../ports/random.ts';
 import type { Store } from '../ports/store.ts';
 import { EventHistory } from './event-history.ts';
@@ -23,9 +23,9 @@ import { LeaseKeeper } from './lease-keeper.ts';
 import { Mirror } from './mirror.ts';
 import { Inspector } from './inspector.ts';
 import { Probes } from './probes.ts';
-import { PromiseBook } from './promise-book.ts';
+import { FailsafeGrants } from './failsafe-grants.ts';
 import { Publisher } from './publish.ts';
-import { Pulse } from './pulse.ts';
+import { HeartbeatSender } from './heartbeat-sender.ts';
 import { Requests } from './requests.ts';
 import { noteContact, type StoreContact } from './store-contact.ts';
 import { Transactor } from './transactor.ts';
@@ -41,7 +41,7 @@ export interface RuntimePorts {
   readonly store: Store;
   readonly postgres: Postgres;
   readonly guard: Guard;
-  readonly promiseFile: PromiseFile;
+  readonly grantFile: GrantFile;
   readonly peers: Peers;
   readonly clock: Clock;
   readonly random: Random;
@@ -67,7 +67,7 @@ export interface Parts extends RuntimePorts {
   readonly mirror: Mirror;
   readonly vacancy: VacancyWatch;
   readonly leaderWatch: LeaderWatch;
-  readonly pulse: Pulse;
+  readonly heartbeat: HeartbeatSender;
   readonly transactor: Transactor;
   readonly keeper: LeaseKeeper;
   readonly minimumLease: MinimumLease;
@@ -79,7 +79,7 @@ export interface Parts extends RuntimePorts {
   readonly inspector: Inspector;
   readonly requests: Requests;
   readonly unsettled: Unsettled;
-  readonly promises: PromiseBook;
+  readonly grants: FailsafeGrants;
   readonly history: EventHistory;
   /** The dynamic configuration in force, or what it begins with. */
   readonly config: () => DynamicConfig;
@@ -105,7 +105,7 @@ export function wire(ports: RuntimePorts, options: { readonly self: Self; readon
     onContact: hooks.wake,
     onTrouble: trouble,
   });
-  const config = configInForce(mirror, self);
+  const config = configInEffect(mirror, self);
   const transactor = new Transactor(store, mirror);
   const feeder = new WatchdogFeeder({ watchdog: ports.watchdog, clock, onTrouble: trouble });
   const keeper = makeKeeper({ ports, store, options, hooks, trouble, feeder }, () => parts.fence);
@@ -118,7 +118,7 @@ export function wire(ports: RuntimePorts, options: { readonly self: Self; readon
     mirror,
     vacancy: makeVacancy({ store, clock, mirror, config, wake: hooks.wake }, options),
     leaderWatch: new LeaderWatch({ peers, store, clock, wake: hooks.wake }),
-    pulse: new Pulse(clock, () => keeper.leading()),
+    heartbeat: new HeartbeatSender(clock, () => keeper.leading()),
     transactor,
     keeper,
     minimumLease: new MinimumLease(store, clock),
@@ -130,8 +130,8 @@ export function wire(ports: RuntimePorts, options: { readonly self: Self; readon
     inspector: new Inspector({ postgres, clock, wake: hooks.wake }),
     requests: new Requests(),
     unsettled: new Unsettled(),
-    promises: new PromiseBook({
-      file: ports.promiseFile,
+    grants: new FailsafeGrants({
+      file: ports.grantFile,
       clock,
       name: self.name,
       scope: self.scope,
@@ -145,7 +145,7 @@ export function wire(ports: RuntimePorts, options: { readonly self: Self; readon
 }
 
 /** The last good one stays in force while the key is absent or nonsense. */
-function configInForce(mirror: Mirror, self: Self): () => DynamicConfig {
+function configInEffect(mirror: Mirror, self: Self): () => DynamicConfig {
   let last = decodeDynamicConfig(self.initialConfig).config;
   return () => {
     last = known(mirror.view())?.config.value ?? last;
@@ -194,7 +194,7 @@ function makeJobs({ postgres, clock }: RuntimePorts, hooks: Hooks, keeper: Lease
   return new JobRunner({
     postgres,
     clock,
-    confirm: (reign) => keeper.confirm(reign),
+    confirm: (term) => keeper.confirm(term),
     onChange: hooks.wake,
     onOverrun: hooks.broken,
     isStalled: hooks.isStalled,
@@ -240,10 +240,10 @@ function takeChanges(changes: readonly KeyChange[], parts: Parts, wake: (reason:
       keys.sync,
       keys.failover,
       keys.failsafe,
-      keys.reign,
+      keys.term,
     ]),
     memberPrefix: keys.members,
-    ownPrefixes: [keys.pledges, keys.unguardedMarks],
+    ownPrefixes: [keys.votes, keys.unguardedMarks],
     ownMember: keys.member(self.name),
   });
   if (reason !== undefined) wake(reason);

@@ -18,7 +18,7 @@ export class GuardProgram {
   /** True time until which the last order on this machine lets PostgreSQL write, whichever program had it. */
   dutyUntilMs: number | undefined;
   private order: GuardOrder | undefined;
-  private firedReign: number | undefined;
+  private firedTerm: number | undefined;
   private call = 0;
 
   private readonly awakeMs: number;
@@ -41,7 +41,7 @@ export class GuardProgram {
     const state = this.state();
     if (state.kind === 'fired' && state.left > 0) return state;
     this.order = order;
-    this.firedReign = undefined;
+    this.firedTerm = undefined;
     this.dutyUntilMs = this.process.machine.agenda.nowMs + this.process.machine.untilMs(order.deadlineMs);
     this.watch();
     return this.state();
@@ -49,7 +49,7 @@ export class GuardProgram {
 
   disarm(): GuardState {
     this.order = undefined;
-    this.firedReign = undefined;
+    this.firedTerm = undefined;
     this.dutyUntilMs = undefined;
     this.call += 1;
     return this.state();
@@ -57,7 +57,7 @@ export class GuardProgram {
 
   state(): GuardState {
     const left = this.host.server?.process.alive === false ? 1 : 0;
-    if (this.firedReign !== undefined) return { kind: 'fired', reign: this.firedReign, left };
+    if (this.firedTerm !== undefined) return { kind: 'fired', term: this.firedTerm, left };
     return this.order === undefined ? { kind: 'disarmed' } : { kind: 'armed', order: this.order };
   }
 
@@ -86,9 +86,9 @@ export class GuardProgram {
       return;
     }
     this.order = undefined;
-    this.firedReign = order.reign;
+    this.firedTerm = order.term;
     this.world.witness.fenced(this.host);
-    this.world.trace.note(this.host.name, () => `guard fires, reign ${order.reign}`);
+    this.world.trace.note(this.host.name, () => `guard fires, reign ${order.term}`);
     this.process.after(this.world.chance.next() * KILL_MS, () => killFenced(this.host));
   }
 }

@@ -27,7 +27,7 @@ export interface Options {
   /** Mean time between two agents that are asked to make way; absent: none is. */
   readonly upgradesEveryMs?: number;
   /** Mean time between two restarts of all agents that are bound by a promise; absent: only chance brings one about. */
-  readonly restartsUnderPromiseEveryMs?: number;
+  readonly restartsUnderGrantEveryMs?: number;
   /** Mean time between two voters that come back with an empty disk; absent: none does. */
   readonly disksLostEveryMs?: number;
   readonly divergence: 'keep' | 'hold';

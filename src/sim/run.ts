@@ -6,7 +6,7 @@ import { Injector } from './fault/injector.ts';
 import { lostDisks } from './fault/lost-disks.ts';
 import { ProgramPauses } from './fault/program-pauses.ts';
 import { RareFaults } from './fault/rare.ts';
-import { restartsUnderPromise } from './fault/restarts-under-promise.ts';
+import { restartsUnderGrant } from './fault/restarts-under-grant.ts';
 import { StandbySpells } from './fault/standby-spells.ts';
 import { upgrades } from './fault/upgrades.ts';
 import { type FaultKind, ONE_WAY_CUTS } from './fault/kinds.ts';
@@ -88,7 +88,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   const spells = mutant === undefined ? new StandbySpells(cluster, new Chance(options.seed ^ 0x27d4eb2f)) : undefined;
   const pauses = new ProgramPauses(cluster, new Chance(options.seed ^ 0x165667b1));
   const upgrading = upgrades(cluster, new Chance(options.seed ^ 0x1f83d9ab));
-  const restarts = restartsUnderPromise(cluster, new Chance(options.seed ^ 0x5be0cd19));
+  const restarts = restartsUnderGrant(cluster, new Chance(options.seed ^ 0x5be0cd19));
   const losses = lostDisks(cluster, new Chance(options.seed ^ 0x9b05688c));
   const disturbing = disturbances(cluster, new Chance(options.seed ^ 0x428a2f98));
   if (options.leaderHangsMsMax !== undefined) watchHangs(cluster, options.leaderHangsMsMax);
@@ -137,7 +137,7 @@ function withUpgrades(options: Options): Options {
 /** In one seed of eleven, where there are promises. */
 function withRestarts(options: Options): Options {
   const isChosen = options.seed % 11 === 7 && options.isFailsafe;
-  return isChosen ? { ...options, restartsUnderPromiseEveryMs: 2 * options.faultEveryMs } : options;
+  return isChosen ? { ...options, restartsUnderGrantEveryMs: 2 * options.faultEveryMs } : options;
 }
 
 /** In one seed of thirteen, where there are voters. */
@@ -193,7 +193,7 @@ function resultOf(
   const { violation } = checker;
   const count = (kinds: readonly FaultKind[]): number =>
     kinds.reduce((sum, kind) => sum + (injector.counts.get(kind) ?? 0), 0);
-  const changes = ledger.reigns.filter((each, at) => at > 0 && each.name !== ledger.reigns[at - 1]?.name);
+  const changes = ledger.terms.filter((each, at) => at > 0 && each.name !== ledger.terms[at - 1]?.name);
   if (violation !== undefined) cluster.trace.note('BROKEN', () => violation.message);
   return {
     seed: options.seed,

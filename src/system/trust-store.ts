@@ -15,12 +15,14 @@ const BUNDLES = [
 const DIRECTORIES = ['/etc/ssl/certs', '/etc/pki/tls/certs'];
 const CERTIFICATE = /-----BEGIN ((?:TRUSTED )?CERTIFICATE)-----[\sA-Za-z0-9+/=]+-----END \1-----/g;
 
-let cached: readonly string[] | undefined;
+let cached: { readonly paths: string; readonly authorities: readonly string[] } | undefined;
 
-/** In PEM form. Read once per process. */
+/** In PEM form. Read once for each choice of paths. */
 export function systemAuthorities(): string[] {
-  cached ??= readAuthorities(process.env);
-  return [...cached];
+  const { SSL_CERT_FILE, SSL_CERT_DIR, NODE_EXTRA_CA_CERTS } = process.env;
+  const paths = JSON.stringify([SSL_CERT_FILE, SSL_CERT_DIR, NODE_EXTRA_CA_CERTS]);
+  if (cached?.paths !== paths) cached = { paths, authorities: readAuthorities(process.env) };
+  return [...cached.authorities];
 }
 
 /** As in OpenSSL, `SSL_CERT_FILE` replaces the default bundle and `SSL_CERT_DIR` the default directories. */

@@ -3,20 +3,21 @@ import { buildScratchHouse, layers, type ScratchHouse } from './scratch-house.ts
 
 /** The arrows of the architecture: who may import whom. */
 const mayImport: Record<string, readonly string[]> = {
-  core: [],
-  ports: ['core'],
-  runtime: ['core', 'ports'],
-  store: ['core', 'ports'],
-  postgres: ['system', 'core', 'ports'],
-  system: ['core', 'ports'],
+  core: ['errors'],
+  ports: ['errors', 'core'],
+  runtime: ['errors', 'core', 'ports'],
+  store: ['errors', 'core', 'ports'],
+  postgres: ['errors', 'system', 'core', 'ports'],
+  system: ['errors', 'core', 'ports'],
+  errors: [],
   guard: [],
-  config: ['system', 'core', 'ports'],
-  api: ['system', 'core', 'ports'],
-  agent: ['system', 'core', 'ports', 'runtime', 'store', 'postgres', 'guard', 'config', 'api'],
-  ctl: ['system', 'core', 'store', 'api', 'config'],
-  lab: ['system', 'core'],
-  demo: ['system', 'ctl', 'lab'],
-  sim: ['core', 'ports', 'runtime'],
+  config: ['errors', 'system', 'core', 'ports'],
+  api: ['errors', 'system', 'core', 'ports'],
+  agent: ['errors', 'system', 'core', 'ports', 'runtime', 'store', 'postgres', 'guard', 'config', 'api'],
+  ctl: ['errors', 'system', 'core', 'store', 'api', 'config'],
+  lab: ['errors', 'system', 'core'],
+  demo: ['errors', 'system', 'ctl', 'lab'],
+  sim: ['errors', 'core', 'ports', 'runtime'],
 };
 const pure = ['core', 'ports', 'runtime', 'sim'];
 

@@ -6,7 +6,7 @@ import { decodeFailover, encodeFailover } from '../../src/core/layout/failover-k
 import { decodeHistory, encodeHistory } from '../../src/core/layout/history-key.ts';
 import { keysFor } from '../../src/core/layout/keys.ts';
 import { decodeMember, encodeMember } from '../../src/core/layout/member-key.ts';
-import { decodePledge, encodePledge } from '../../src/core/layout/own-keys.ts';
+import { decodeVote, encodeVote } from '../../src/core/layout/own-keys.ts';
 import { slotNameOf } from '../../src/core/layout/slot-name.ts';
 import { decodeStatus, encodeStatus } from '../../src/core/layout/status-key.ts';
 import { decodeSync, encodeSync } from '../../src/core/layout/sync-key.ts';
@@ -86,8 +86,8 @@ test('values come back as they were written', () => {
         slots: { ...slots },
         retainSlots: [],
       });
-      expect(decodePledge(encodePledge(3, { timeline: 4, lsn: at })).value).toEqual({
-        reign: 3,
+      expect(decodeVote(encodeVote(3, { timeline: 4, lsn: at })).value).toEqual({
+        term: 3,
         position: { timeline: 4, lsn: at },
       });
     }),

@@ -124,9 +124,9 @@ class World {
     }
     this.sync = value;
     this.revision += 1;
-    const isTold = isSmooth || chance.happens(0.95);
-    this.isUnsettled = !isTold;
-    return isTold;
+    const isReported = isSmooth || chance.happens(0.95);
+    this.isUnsettled = !isReported;
+    return isReported;
   }
 
   land(): void {

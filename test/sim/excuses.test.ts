@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { Checker } from '../../src/sim/check/checker.ts';
 import { type Fencers, GuardWatch } from '../../src/sim/check/guard-watch.ts';
-import { Ledger, type Reign } from '../../src/sim/check/ledger.ts';
+import { Ledger, type Term } from '../../src/sim/check/ledger.ts';
 import { LossCheck } from '../../src/sim/check/loss.ts';
 import { PauseCheck } from '../../src/sim/check/pause-check.ts';
 import { keysBelow } from '../../src/core/layout/keys.ts';
@@ -54,7 +54,7 @@ describe('I6: a voter without an acknowledged commit', () => {
 });
 
 describe('I3: a promotion behind the published position', () => {
-  const reign = ledgerWith({ [keys.leader]: 'bob' }).current as Reign;
+  const term = ledgerWith({ [keys.leader]: 'bob' }).current as Term;
 
   function judged(fromLsn: number, givenUpFromLsn?: number): string | undefined {
     const losses = new LossCheck({ maximumLagBytes: 1_000, primaryStartTimeoutMs: 0 });
@@ -65,7 +65,7 @@ describe('I3: a promotion behind the published position', () => {
     return losses.judge({
       host,
       from,
-      reign,
+      term,
       previous: undefined,
       agentStartedAtMs: 0,
       isPreviousBack: false,
@@ -100,7 +100,7 @@ describe('I9: a key taken in pause by a member whose server is down', () => {
       fail: (invariant) => failed.push(invariant),
     });
     const keyValue = { key: keys.leader, value: 'bob', createRevision: 8, modRevision: 8, leaseId: undefined };
-    check.checkReign({ revision: 8, events: [{ kind: 'put', keyValue }], txn: undefined });
+    check.checkTerm({ revision: 8, events: [{ kind: 'put', keyValue }], txn: undefined });
     expect(failed).toEqual(broken);
   });
 });

@@ -1,6 +1,6 @@
 import { NO_HEALTH } from '../../src/core/model/health.ts';
 import { decodeDynamicConfig } from '../../src/core/settings/dynamic-config.ts';
-import type { ClusterView, LeaderKey, Member, MemberData, Pledge, SyncState } from '../../src/core/model/cluster.ts';
+import type { ClusterView, LeaderKey, Member, MemberData, Vote, SyncState } from '../../src/core/model/cluster.ts';
 import type {
   ControlData,
   LocalPostgres,
@@ -50,7 +50,7 @@ export function patroniMember(name: string, data: Partial<MemberData> = {}): Mem
   return { ...ours, data: rest };
 }
 
-export const leaderKey = (name: string, reign = 10): LeaderKey => ({ name, reign, leaseId: 'lease-leader' });
+export const leaderKey = (name: string, term = 10): LeaderKey => ({ name, term, leaseId: 'lease-leader' });
 
 export const syncOf = (leader: string | undefined, voters: readonly string[] = [], quorum = 0): SyncState => ({
   leader,
@@ -58,10 +58,10 @@ export const syncOf = (leader: string | undefined, voters: readonly string[] = [
   quorum,
 });
 
-export function pledgeOf(name: string, position: number, more: Partial<Pledge> & { timeline?: number } = {}): Pledge {
+export function voteOf(name: string, position: number, more: Partial<Vote> & { timeline?: number } = {}): Vote {
   return {
     name,
-    reign: more.reign ?? 10,
+    term: more.term ?? 10,
     position: { timeline: more.timeline ?? 1, lsn: at(position) },
     revision: more.revision ?? 50,
   };
@@ -79,10 +79,10 @@ export function view(more: Partial<ClusterView> = {}): ClusterView {
     failover: { value: undefined, revision: 0 },
     history: { value: [], revision: 0 },
     status: { optime: undefined, slots: {}, retainSlots: [] },
-    reign: { value: { name: 'a', timeline: 1 }, revision: 10 },
+    term: { value: { name: 'a', timeline: 1 }, revision: 10 },
     last: { value: undefined, revision: 0 },
     failsafe: { value: undefined, revision: 0 },
-    pledges: [],
+    votes: [],
     unguarded: [],
     nonsense: [],
     ...more,
@@ -195,12 +195,12 @@ export const down = (more: Partial<ControlData> = {}, standbySignal = false): Lo
   postgres({ postmaster: undefined, data: { kind: 'cluster', control: control(more), standbySignal } });
 
 export function held(
-  reign = 10,
+  term = 10,
   more: { deadlineMs?: number; takenMs?: number; unguarded?: boolean } = {},
 ): Extract<LeaseState, { kind: 'held' }> {
   return {
     kind: 'held',
-    reign,
+    term,
     leaseId: 'lease-leader',
     deadlineMs: more.deadlineMs ?? NOW_MS + 4_000,
     ttlMs: 6_000,
@@ -240,7 +240,7 @@ export function observation(
     ended: undefined,
     peers: new Map(),
     unsettled: new Set(),
-    promise: { kind: 'none' },
+    grant: { kind: 'none' },
     undone: undefined,
     requests: [],
     random: 0.5,
@@ -275,7 +275,7 @@ export function peerStatus(more: Partial<PeerStatus> = {}): PeerStatus {
 /** The leader key has been gone for a moment, given back by b in good order. */
 export const RELEASED: Vacancy = {
   sinceMs: NOW_MS - 20,
-  previous: { name: 'b', reign: 10, leaseTtlMs: 6_000 },
+  previous: { name: 'b', term: 10, leaseTtlMs: 6_000 },
   manner: 'released',
 };
 

@@ -14,7 +14,7 @@ export const FAILSAFE = {
 };
 
 /** Of a leader that has nothing left to do. */
-export const SERVING = { servingReign: 10, checkpointReign: 10, historyReign: 10, statusAtMs: NOW_MS } as const;
+export const SERVING = { servingTerm: 10, checkpointTerm: 10, historyTerm: 10, statusAtMs: NOW_MS } as const;
 
 export function decided(
   obs: Partial<Omit<Observation, 'cluster'>> & { cluster?: Observation['cluster'] | ClusterView },

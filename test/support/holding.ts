@@ -17,7 +17,7 @@ export interface Holding {
 
 const WITNESS = resolve(import.meta.dirname, 'witness.mjs');
 const MIB = 2 ** 20;
-const TELLS_MS = 30_000;
+const REPORTS_MS = 30_000;
 
 function told(dir: string): string {
   return join(dir, 'witness.json');
@@ -35,7 +35,7 @@ export async function holdingOf(member: TestMember): Promise<Holding> {
   const file = told(member.dir);
   await rm(file, { force: true });
   member.signal('SIGWINCH');
-  const text = await until(`${member.name} tells what it holds`, () => readFile(file, 'utf8'), TELLS_MS);
+  const text = await until(`${member.name} tells what it holds`, () => readFile(file, 'utf8'), REPORTS_MS);
   const { heapUsed, codeUsed, active } = JSON.parse(text) as { heapUsed: number; codeUsed: number; active: string[] };
   const { rssMiB } = await memoryOf(member.agentPid);
   return {

@@ -9,7 +9,7 @@ export { idlePostgres, NO_WATCHDOG } from '../../src/sim/idle-ports.ts';
 export function takeOverNow(store: FakeStore, keys: Keys, change: Partial<TakeOver> = {}): TakeOver {
   const revision = (key: string): number => store.keys.get(key)?.modRevision ?? 0;
   return {
-    reignRevision: revision(keys.reign),
+    termRevision: revision(keys.term),
     syncRevision: revision(keys.sync),
     configRevision: revision(keys.config),
     failoverRevision: revision(keys.failover),
@@ -19,7 +19,7 @@ export function takeOverNow(store: FakeStore, keys: Keys, change: Partial<TakeOv
     unguarded: false,
     from: undefined,
     priority: 1,
-    pledges: [],
+    votes: [],
     sync: undefined,
     timeline: 7,
     leaderTtlMs: 6_000,

@@ -1,4 +1,4 @@
-import { LeaseKeeper, type NewReign } from '../../src/runtime/lease-keeper.ts';
+import { LeaseKeeper, type NewTerm } from '../../src/runtime/lease-keeper.ts';
 import { FakeClock, FakeGuard, FakePeers, FakeStore } from './runtime-ports.ts';
 
 export const LEADER_KEY = '/service/test/leader';
@@ -38,9 +38,9 @@ export function keptLease(): KeptLease {
 }
 
 /** The leader key as it stands once `ada` has taken it under a lease of her own. */
-export async function takeKey(store: FakeStore, ttlMs: number): Promise<NewReign> {
+export async function takeKey(store: FakeStore, ttlMs: number): Promise<NewTerm> {
   const lease = await store.grantLease(ttlMs);
   if (lease.kind !== 'alive') throw new Error('no lease');
   store.write(LEADER_KEY, 'ada', lease.leaseId);
-  return { reign: store.revision, leaseId: lease.leaseId, ttlMs, sentAtMs: lease.sentAtMs, unguarded: false };
+  return { term: store.revision, leaseId: lease.leaseId, ttlMs, sentAtMs: lease.sentAtMs, unguarded: false };
 }

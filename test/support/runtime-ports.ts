@@ -4,8 +4,8 @@ import type { Guard, GuardAnswer, GuardOrder, GuardState } from '../../src/ports
 import type { Log } from '../../src/ports/log.ts';
 import type { PostgresSign } from '../../src/core/model/leader-signs.ts';
 import type { Upstream } from '../../src/core/model/local-postgres.ts';
-import type { BeatSink, ForgetRequest, Peers, PromiseAnswer, PromiseRequest } from '../../src/ports/peers.ts';
-import type { PromiseFile, PromisesRead, StandingPromise } from '../../src/ports/promises.ts';
+import type { BeatSink, ForgetRequest, Peers, GrantAnswer, GrantRequest } from '../../src/ports/peers.ts';
+import type { GrantFile, GrantsRead, ActiveGrant } from '../../src/ports/grants.ts';
 import type { PeerStatus, Self } from '../../src/core/model/observation.ts';
 import type { Seen } from '../../src/core/model/seen.ts';
 import type {
@@ -259,15 +259,15 @@ export class FakeLog implements Log {
 
 /** Members that promise what they are asked for, unless a test has them refuse or stay silent. */
 export class FakePeers implements Peers {
-  readonly asked: { readonly apiUrl: string; readonly request: PromiseRequest; readonly budgetMs: number }[] = [];
+  readonly asked: { readonly apiUrl: string; readonly request: GrantRequest; readonly budgetMs: number }[] = [];
   readonly forgotten: ForgetRequest[] = [];
-  answer: (apiUrl: string) => Promise<PromiseAnswer> = () => Promise.resolve({ kind: 'accepted' });
+  answer: (apiUrl: string) => Promise<GrantAnswer> = () => Promise.resolve({ kind: 'accepted' });
 
   probe(): Promise<Seen<PeerStatus>> {
     return Promise.resolve({ kind: 'unknown', why: 'not asked here' });
   }
 
-  askFailsafe(apiUrl: string, request: PromiseRequest, budgetMs: number): Promise<PromiseAnswer> {
+  askFailsafe(apiUrl: string, request: GrantRequest, budgetMs: number): Promise<GrantAnswer> {
     this.asked.push({ apiUrl, request, budgetMs });
     return this.answer(apiUrl);
   }
@@ -300,19 +300,19 @@ export class FakePeers implements Peers {
 }
 
 /** What a test puts in `found` is read back; `trouble` keeps it from being written or removed. */
-export class FakePromiseFile implements PromiseFile {
-  found: PromisesRead = { kind: 'absent' };
+export class FakeGrantFile implements GrantFile {
+  found: GrantsRead = { kind: 'absent' };
   trouble: string | undefined;
   /** Until this resolves, nothing is on disk. */
   slow: Promise<void> = Promise.resolve();
 
-  read(): Promise<PromisesRead> {
+  read(): Promise<GrantsRead> {
     return Promise.resolve(this.found);
   }
 
-  async write(promises: readonly StandingPromise[]): Promise<string | undefined> {
+  async write(grants: readonly ActiveGrant[]): Promise<string | undefined> {
     await this.slow;
-    if (this.trouble === undefined) this.found = { kind: 'read', promises: [...promises] };
+    if (this.trouble === undefined) this.found = { kind: 'read', grants: [...grants] };
     return this.trouble;
   }
 

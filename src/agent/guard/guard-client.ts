@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { patienceOf } from '../../api/http/after-reading.ts';
 import { LineSplitter } from '../../guard/line-splitter.ts';
-import { replyFrom } from '../../guard/protocol.ts';
+import { encodeMessage, replyFrom } from '../../guard/protocol.ts';
 import type { Reply, Request } from '../../guard/protocol.ts';
 import { openStateDir, shortSocketPath } from '../../guard/socket-server.ts';
 import type { Guard, GuardAnswer, GuardOrder } from '../../ports/guard.ts';
@@ -35,7 +35,7 @@ export class GuardClient implements Guard {
   #isStarting = false;
   #lastId = 0;
   /** What the guard has said that it enforces; undefined also while it is being told something else. */
-  #inForce: GuardOrder | undefined;
+  #inEffect: GuardOrder | undefined;
 
   constructor(place: ClientPlace, onTrouble: TroubleReporter) {
     this.#place = place;
@@ -44,16 +44,16 @@ export class GuardClient implements Guard {
   }
 
   async arm(order: GuardOrder, budgetMs: number): Promise<GuardAnswer> {
-    this.#inForce = undefined;
+    this.#inEffect = undefined;
     const answer = await this.#ask({ op: 'arm', order }, budgetMs);
-    if (answer.kind === 'ok' && answer.state.kind === 'armed') this.#inForce = answer.state.order;
+    if (answer.kind === 'ok' && answer.state.kind === 'armed') this.#inEffect = answer.state.order;
     return answer;
   }
 
   async disarm(budgetMs: number): Promise<GuardAnswer> {
-    this.#inForce = undefined;
+    this.#inEffect = undefined;
     const answer = await this.#ask({ op: 'disarm' }, budgetMs);
-    this.#inForce = undefined;
+    this.#inEffect = undefined;
     return answer;
   }
 
@@ -63,7 +63,7 @@ export class GuardClient implements Guard {
 
   /** Hangs up; the guard goes on. */
   close(): void {
-    this.#inForce = undefined;
+    this.#inEffect = undefined;
     this.#socket?.destroy();
     closeSync(this.#stateDirFd);
   }
@@ -86,11 +86,11 @@ export class GuardClient implements Guard {
   }
 
   /** A guard that died leaves PostgreSQL to one without orders; an agent that freezes now would be fenced by nobody. */
-  async #tellSuccessor(order: GuardOrder): Promise<void> {
+  async #reportSuccessor(order: GuardOrder): Promise<void> {
     const patience = patienceOf(successorMs);
     const socket = await this.#connected(patience);
     // Another order may have been given meanwhile, and must stay the last.
-    if (socket === undefined || this.#inForce !== order) return;
+    if (socket === undefined || this.#inEffect !== order) return;
     await this.#exchange(socket, { op: 'arm', order }, patience);
   }
 
@@ -110,7 +110,7 @@ export class GuardClient implements Guard {
       this.#waiting.set(request.id, end);
       // A guard that does not read must not fill our memory.
       if (socket.writableLength > unsentBytesMax) socket.destroy();
-      else socket.write(`${JSON.stringify(request)}\n`);
+      else socket.write(`${encodeMessage(request)}\n`);
       if (patience.aborted) giveUp();
     });
   }
@@ -157,7 +157,7 @@ export class GuardClient implements Guard {
       else for (const line of complete) this.#deliver(line);
     });
     socket.on('close', () => {
-      if (this.#inForce !== undefined) void this.#tellSuccessor(this.#inForce);
+      if (this.#inEffect !== undefined) void this.#reportSuccessor(this.#inEffect);
     });
     return socket;
   }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type ConfigDocument, valueAt } from '../../config/sources/config-document.ts';
-import type { InForce } from '../../config/effective-values.ts';
+import type { InEffect } from '../../config/effective-values.ts';
 import type { LocalConfig } from '../../config/local-config.ts';
 import { serverLayer, withServerLayer } from '../../config/sources/server-layer.ts';
 import { READ_AT_START } from '../../config/settings/catalog.ts';
@@ -22,7 +22,7 @@ export interface Sources {
   readonly layers: Layers;
 }
 
-export interface Outcome extends InForce {
+export interface Outcome extends InEffect {
   readonly sharedParameters: SettingMap;
   /** What is written and not in force, and why. */
   readonly warnings: readonly string[];

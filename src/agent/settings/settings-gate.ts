@@ -1,7 +1,7 @@
 // Between what people write and what PostgreSQL is given. It works beside the loop and holds up no decision: the core sees
 // settings only once they have passed (docs/adr/0024).
 import { isDeepStrictEqual } from 'node:util';
-import type { SettingsStanding } from '../../core/model/cluster.ts';
+import type { SettingsStatus } from '../../core/model/cluster.ts';
 import type { LocalPostgres } from '../../core/model/local-postgres.ts';
 import { known } from '../../core/model/seen.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
@@ -14,7 +14,7 @@ import type { TriedSettings } from './tried-settings.ts';
 /** What the core is told; another object whenever something of it changes. */
 export interface Told {
   readonly localRevision: number;
-  readonly settings: SettingsStanding | undefined;
+  readonly settings: SettingsStatus | undefined;
   readonly isTestingLocal: boolean;
   /** Where the server listens now, which is not where it is to until it is restarted. */
   readonly connUrl: string;
@@ -29,7 +29,7 @@ interface GateParts {
 
 /** Who is to try first and says nothing for so long is not waited for. */
 const FIRST_MS = 60_000;
-const TOLD_LENGTH_MAX = 300;
+const REPORTED_LENGTH_MAX = 300;
 
 export class SettingsGate {
   told: Told;
@@ -152,7 +152,7 @@ export class SettingsGate {
     return turn.kind === 'wait' && !isPatient ? { kind: 'go' } : turn;
   }
 
-  #standing(): SettingsStanding | undefined {
+  #standing(): SettingsStatus | undefined {
     const { tried } = this.#parts;
     if (this.#read === undefined) return undefined;
     const { local, shared } = tried.accepted;
@@ -165,7 +165,7 @@ export class SettingsGate {
   }
 
   /** Until /config is settled, what was last said of it stands. */
-  #ofShared(revision: number): SettingsStanding {
+  #ofShared(revision: number): SettingsStatus {
     const { tried } = this.#parts;
     if (!tried.isDue('shared')) return { revision, refused: shortened(tried.refusal('shared')) };
     const turn = this.#turn();
@@ -181,5 +181,5 @@ export class SettingsGate {
 }
 
 function shortened(text: string | undefined): string | undefined {
-  return text !== undefined && text.length > TOLD_LENGTH_MAX ? `${text.slice(0, TOLD_LENGTH_MAX)}…` : text;
+  return text !== undefined && text.length > REPORTED_LENGTH_MAX ? `${text.slice(0, REPORTED_LENGTH_MAX)}…` : text;
 }

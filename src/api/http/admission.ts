@@ -1,7 +1,7 @@
 // Who may ask: by address, by certificate, by password, in the order of the contract.
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
-import type { Desk } from '../../ports/desk.ts';
+import type { RuntimeApi } from '../../ports/runtime-api.ts';
 import { refusal } from '../security/access.ts';
 import { Allowlist } from '../security/allowlist.ts';
 import { type Answer, text } from './answer.ts';
@@ -10,11 +10,11 @@ import type { Endpoint } from '../endpoint.ts';
 
 export class Admission {
   readonly #allowlist = new Allowlist();
-  readonly #desk: Desk;
+  readonly #runtimeApi: RuntimeApi;
   readonly #settings: () => ApiSettings;
 
-  constructor(desk: Desk, settings: () => ApiSettings) {
-    this.#desk = desk;
+  constructor(runtimeApi: RuntimeApi, settings: () => ApiSettings) {
+    this.#runtimeApi = runtimeApi;
     this.#settings = settings;
   }
 
@@ -39,9 +39,9 @@ export class Admission {
 
   /** While the store is away, an agent that has just started knows only whom it has promised something. */
   #memberHosts(): readonly string[] {
-    const { lastCluster, observation } = this.#desk.snapshot() ?? {};
-    const promised = observation?.promise.kind === 'given' ? [observation.promise.connUrl] : [];
-    const urls = lastCluster?.view.members.map(({ data }) => data.apiUrl) ?? promised;
+    const { lastCluster, observation } = this.#runtimeApi.snapshot() ?? {};
+    const granted = observation?.grant.kind === 'given' ? [observation.grant.connUrl] : [];
+    const urls = lastCluster?.view.members.map(({ data }) => data.apiUrl) ?? granted;
     return urls.flatMap((url = '') => (URL.canParse(url) ? new URL(url).hostname.replaceAll(/[[\]]/g, '') : []));
   }
 }

@@ -1,7 +1,7 @@
 import { type FailoverChain, failoverChain, lastRoleChange } from '../../core/explain/failover-chain.ts';
 import type { Observation } from '../../core/model/observation.ts';
 import type { Situation } from '../status/situation.ts';
-import { toldEvents } from '../status/told-event.ts';
+import { storedEventsOf } from '../status/stored-event.ts';
 import { type Metric, metricsOf } from './exposition.ts';
 import type { Meter } from './meter.ts';
 
@@ -52,6 +52,6 @@ export const OWN_METRICS: readonly Metric<Reading>[] = [
 ];
 
 export function readingOf(situation: Situation, meter: Meter): Reading {
-  const change = lastRoleChange(toldEvents([situation.clusterEvents()]), situation.lastView?.reign.value?.name);
+  const change = lastRoleChange(storedEventsOf([situation.clusterEvents()]), situation.lastView?.term.value?.name);
   return { ...situation, meter, chain: change && failoverChain(change) };
 }

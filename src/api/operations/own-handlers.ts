@@ -1,22 +1,22 @@
 // Endpoints that Patroni does not have.
 import { type Answer, json, text } from '../http/answer.ts';
-import type { ApiRequest, Office } from '../endpoint.ts';
+import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import { known } from '../../core/model/seen.ts';
 import { recoveryDocument } from '../status/recovery-document.ts';
 import type { Situation } from '../status/situation.ts';
 import { leaderLeaseMs } from '../../core/settings/leader-lease.ts';
 
-export async function postBootstrap(_: ApiRequest, { desk }: Office): Promise<Answer> {
-  const outcome = await desk.bootstrap();
+export async function postBootstrap(_: ApiRequest, { runtimeApi }: HandlerContext): Promise<Answer> {
+  const outcome = await runtimeApi.bootstrap();
   if (outcome.kind === 'done') return text(202, outcome.value);
   if (outcome.kind === 'unknown') return text(503, outcome.why);
   return text(409, outcome.kind === 'conflict' ? 'somebody else was faster' : outcome.why);
 }
 
-export function getExplain(_: ApiRequest, { desk, situation, scope, name }: Office): Answer {
-  const snapshot = desk.snapshot();
+export function getExplain(_: ApiRequest, { runtimeApi, situation, scope, name }: HandlerContext): Answer {
+  const snapshot = runtimeApi.snapshot();
   if (situation === undefined || snapshot === undefined) return text(503, 'the first cycle has not ended yet');
-  const nowMs = desk.nowMs();
+  const nowMs = runtimeApi.nowMs();
   return json(200, {
     scope,
     member: name,
@@ -39,8 +39,8 @@ export function getExplain(_: ApiRequest, { desk, situation, scope, name }: Offi
   });
 }
 
-export function getRecovery(_: ApiRequest, { desk, situation, scope, name }: Office): Answer {
-  const snapshot = desk.snapshot();
+export function getRecovery(_: ApiRequest, { runtimeApi, situation, scope, name }: HandlerContext): Answer {
+  const snapshot = runtimeApi.snapshot();
   if (situation === undefined || snapshot === undefined) return text(503, 'the first cycle has not ended yet');
   const { rule, why } = snapshot;
   return json(200, recoveryDocument(situation, { scope, name, rule, why }));
@@ -89,20 +89,20 @@ function jobFields({ observation }: Situation, nowMs: number): unknown {
 
 /** undefined: the store carries the lead. */
 function failsafeFields({ observation, isFailsafe }: Situation, nowMs: number): unknown {
-  const { lease, promise } = observation;
+  const { lease, grant } = observation;
   if (!isFailsafe) return undefined;
-  if (lease.kind === 'held') return { leads: true, since_ms: Math.round(nowMs - (lease.carriedSinceMs ?? nowMs)) };
-  if (promise.kind !== 'given') return undefined;
-  return { leads: false, leader: promise.leader, promised_ms: Math.round(promise.untilMs - nowMs) };
+  if (lease.kind === 'held') return { leads: true, since_ms: Math.round(nowMs - (lease.failsafeSinceMs ?? nowMs)) };
+  if (grant.kind !== 'given') return undefined;
+  return { leads: false, leader: grant.leader, promised_ms: Math.round(grant.untilMs - nowMs) };
 }
 
 /** Of the leader that this member listens to; undefined: of none. */
 function heartbeatFields({ observation }: Situation, nowMs: number): unknown {
   const { leaderSigns } = observation;
   if (leaderSigns === undefined) return undefined;
-  const { reign, beat, said, link, postgres, lease } = leaderSigns;
+  const { term, beat, said, link, postgres, lease } = leaderSigns;
   return {
-    reign,
+    reign: term,
     heard_ms_ago: beat && Math.round(nowMs - beat.atMs),
     said,
     link,

@@ -1,13 +1,13 @@
 // The bodies of POST and DELETE /failsafe: Patroni's fields, and ours below `kornak`.
 import { isRecord } from '../../core/model/json-record.ts';
 import { lsn, type Lsn } from '../../core/model/lsn.ts';
-import type { ForgetRequest, OwnPromiseRequest, PromiseRequest } from '../../ports/peers.ts';
+import type { ForgetRequest, OwnGrantRequest, GrantRequest } from '../../ports/peers.ts';
 import type { JsonObject } from '../http/request-body.ts';
 
 /** Names and addresses are far shorter; who asks is kept on disk. */
 const TEXT_MAX = 1024;
 
-export function promiseBody({ name, connUrl, apiUrl, slots, own }: PromiseRequest): JsonObject {
+export function grantBody({ name, connUrl, apiUrl, slots, own }: GrantRequest): JsonObject {
   return {
     name,
     conn_url: connUrl,
@@ -16,19 +16,19 @@ export function promiseBody({ name, connUrl, apiUrl, slots, own }: PromiseReques
     kornak: own && {
       scope: own.scope,
       to: own.to,
-      promise_ms: own.promiseMs,
-      reign: own.reign,
+      promise_ms: own.grantMs,
+      reign: own.term,
       number: own.number,
     },
   };
 }
 
-export function forgetBody({ name, scope, to, reign, upTo }: ForgetRequest): JsonObject {
-  return { name, kornak: { scope, to, reign, number: upTo } };
+export function forgetBody({ name, scope, to, term, upTo }: ForgetRequest): JsonObject {
+  return { name, kornak: { scope, to, reign: term, number: upTo } };
 }
 
 /** Or what is wrong with it. */
-export function promiseFrom(body: JsonObject): PromiseRequest | string {
+export function grantFrom(body: JsonObject): GrantRequest | string {
   const name = textAt(body, 'name');
   if (name === undefined) return 'name must be the name of the member that asks';
   const own = body['kornak'] === undefined ? undefined : ownFrom(body['kornak']);
@@ -48,26 +48,26 @@ export function forgetFrom(body: JsonObject): ForgetRequest | string {
   if (name === undefined) return 'name must be the name of the member that asked';
   const order = orderFrom(body['kornak']);
   if (typeof order === 'string') return order;
-  const { scope, to, reign, number } = order;
-  return { name, scope, to, reign, upTo: number };
+  const { scope, to, term, number } = order;
+  return { name, scope, to, term, upTo: number };
 }
 
-function ownFrom(value: unknown): OwnPromiseRequest | string {
+function ownFrom(value: unknown): OwnGrantRequest | string {
   const order = orderFrom(value);
   if (typeof order === 'string') return order;
-  const promiseMs = isRecord(value) ? countAt(value, 'promise_ms') : undefined;
-  return promiseMs === undefined ? 'kornak.promise_ms must be a number of milliseconds' : { ...order, promiseMs };
+  const grantMs = isRecord(value) ? countAt(value, 'promise_ms') : undefined;
+  return grantMs === undefined ? 'kornak.promise_ms must be a number of milliseconds' : { ...order, grantMs };
 }
 
-function orderFrom(value: unknown): Omit<OwnPromiseRequest, 'promiseMs'> | string {
+function orderFrom(value: unknown): Omit<OwnGrantRequest, 'grantMs'> | string {
   if (!isRecord(value)) return 'kornak must be an object';
   const scope = textAt(value, 'scope');
   const to = textAt(value, 'to');
-  const reign = countAt(value, 'reign');
+  const term = countAt(value, 'reign');
   const number = countAt(value, 'number');
   if (scope === undefined || to === undefined) return 'kornak.scope and kornak.to must say who is asked';
-  if (reign === undefined || number === undefined) return 'kornak.reign and kornak.number must be numbers';
-  return { scope, to, reign, number };
+  if (term === undefined || number === undefined) return 'kornak.reign and kornak.number must be numbers';
+  return { scope, to, term, number };
 }
 
 /** Positions are numbers or their text; what is neither is left out. */

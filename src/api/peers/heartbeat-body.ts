@@ -6,8 +6,8 @@ import type { Beat, BeatState } from '../../core/model/leader-signs.ts';
 const VERSION = 1;
 const STATES: readonly BeatState[] = ['leads', 'stopping', 'resigns', 'withheld'];
 
-export function beatLine({ reign, state, renewMs }: Beat): string {
-  return `${compactJson({ v: VERSION, reign, state, renewMs: Math.ceil(renewMs) })}\n`;
+export function beatLine({ term, state, renewMs }: Beat): string {
+  return `${compactJson({ v: VERSION, reign: term, state, renewMs: Math.ceil(renewMs) })}\n`;
 }
 
 /**
@@ -17,11 +17,10 @@ export function beatLine({ reign, state, renewMs }: Beat): string {
 export function beatFrom(line: string): Beat | undefined {
   const record = recordFromJson(line);
   const version = record && countField(record, 'v');
-  const reign = record && countField(record, 'reign');
+  const term = record && countField(record, 'reign');
   const renewMs = record && countField(record, 'renewMs');
-  if (record === undefined || version === undefined || version < 1 || reign === undefined || reign < 1)
-    return undefined;
+  if (record === undefined || version === undefined || version < 1 || term === undefined || term < 1) return undefined;
   if (renewMs === undefined || renewMs < 1) return undefined;
   const said = textField(record, 'state');
-  return { reign, renewMs, state: STATES.find((state) => state === said) ?? 'stopping' };
+  return { term, renewMs, state: STATES.find((state) => state === said) ?? 'stopping' };
 }

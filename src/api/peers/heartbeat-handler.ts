@@ -1,14 +1,14 @@
 import { type Answer, text } from '../http/answer.ts';
-import type { ApiRequest, Office } from '../endpoint.ts';
+import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import { beatLine } from './heartbeat-body.ts';
 
 /** Lines of beats for as long as this member leads and somebody listens. */
-export function getHeartbeat(_: ApiRequest, { desk }: Office): Answer {
+export function getHeartbeat(_: ApiRequest, { runtimeApi }: HandlerContext): Answer {
   return {
     status: 200,
     contentType: 'application/x-ndjson',
     stream: (lines) => {
-      const stop = desk.heartbeat((beat) => {
+      const stop = runtimeApi.heartbeat((beat) => {
         if (beat === undefined) lines.end();
         else lines.write(beatLine(beat));
       });

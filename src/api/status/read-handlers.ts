@@ -2,7 +2,7 @@ import { historyRow } from '../../core/layout/history-key.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import { type Answer, bare, json, page, text } from '../http/answer.ts';
 import { clusterDocument } from './cluster-document.ts';
-import type { ApiRequest, Office } from '../endpoint.ts';
+import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import { isHealthy } from './health.ts';
 import { exposition } from '../metrics/exposition.ts';
 import { OWN_METRICS, readingOf } from '../metrics/own-metrics.ts';
@@ -10,41 +10,41 @@ import { PATRONI_METRICS } from '../metrics/patroni-metrics.ts';
 import { isAlive, isReady } from './probes.ts';
 import { statusDocument, unknownStatus } from './status-document.ts';
 
-export function getHealth({ path, query }: ApiRequest, office: Office): Answer {
-  const { situation } = office;
+export function getHealth({ path, query }: ApiRequest, context: HandlerContext): Answer {
+  const { situation } = context;
   const isGood = situation !== undefined && isHealthy(path, query, situation);
-  return json(isGood ? 200 : 503, documentOf(office));
+  return json(isGood ? 200 : 503, documentOf(context));
 }
 
-export function getStatus(_: ApiRequest, office: Office): Answer {
-  return json(200, documentOf(office));
+export function getStatus(_: ApiRequest, context: HandlerContext): Answer {
+  return json(200, documentOf(context));
 }
 
-export function getLiveness(_: ApiRequest, { situation, desk, startedMs }: Office): Answer {
-  return bare(isAlive(situation, desk.nowMs(), startedMs));
+export function getLiveness(_: ApiRequest, { situation, runtimeApi, startedMs }: HandlerContext): Answer {
+  return bare(isAlive(situation, runtimeApi.nowMs(), startedMs));
 }
 
-export function getReadiness({ query }: ApiRequest, { situation }: Office): Answer {
+export function getReadiness({ query }: ApiRequest, { situation }: HandlerContext): Answer {
   return bare(situation !== undefined && isReady(situation, query));
 }
 
-export function getCluster(_: ApiRequest, { situation, scope }: Office): Answer {
+export function getCluster(_: ApiRequest, { situation, scope }: HandlerContext): Answer {
   if (situation?.view === undefined) return storeSilent();
   return json(200, clusterDocument(situation.view, scope));
 }
 
-export function getHistory(_: ApiRequest, { situation }: Office): Answer {
+export function getHistory(_: ApiRequest, { situation }: HandlerContext): Answer {
   if (situation?.view === undefined) return storeSilent();
   return json(200, (situation.view.history.value ?? []).map(historyRow));
 }
 
-export function getConfig(_: ApiRequest, { situation }: Office): Answer {
+export function getConfig(_: ApiRequest, { situation }: HandlerContext): Answer {
   if (situation?.view === undefined) return storeSilent();
   const { raw } = situation.view.config;
   return raw === undefined ? page(502, 'There is no valid config key') : json(200, withoutSecrets(raw));
 }
 
-export function getMetrics(_: ApiRequest, { situation, meter, scope, name }: Office): Answer {
+export function getMetrics(_: ApiRequest, { situation, meter, scope, name }: HandlerContext): Answer {
   if (situation === undefined) return text(503, 'the first cycle has not ended yet');
   const body = exposition([...PATRONI_METRICS, ...OWN_METRICS], readingOf(situation, meter), { scope, name });
   return { status: 200, contentType: 'text/plain', body };
@@ -54,6 +54,6 @@ export function storeSilent(): Answer {
   return text(503, 'the store does not answer');
 }
 
-function documentOf({ situation, name, scope, meter }: Office): Readonly<Record<string, unknown>> {
+function documentOf({ situation, name, scope, meter }: HandlerContext): Readonly<Record<string, unknown>> {
   return situation === undefined ? unknownStatus(name, scope) : statusDocument(situation, meter.logBacklog());
 }

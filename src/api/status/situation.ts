@@ -82,9 +82,9 @@ function leadsNow({ observation: { lease }, mayBeReplaced }: Snapshot, nowMs: nu
   return lease.kind === 'held' && lease.deadlineMs > nowMs && mayBeReplaced !== true;
 }
 
-function isFailsafe({ lease, promise }: Observation, nowMs: number): boolean {
-  if (lease.kind === 'held') return lease.carriedSinceMs !== undefined && lease.deadlineMs > nowMs;
-  return promise.kind === 'given' && promise.untilMs > nowMs;
+function isFailsafe({ lease, grant }: Observation, nowMs: number): boolean {
+  if (lease.kind === 'held') return lease.failsafeSinceMs !== undefined && lease.deadlineMs > nowMs;
+  return grant.kind === 'given' && grant.untilMs > nowMs;
 }
 
 /** In pause a primary stays one while the store is silent: then what PostgreSQL is counts as leading. */

@@ -1,5 +1,5 @@
 import { settingsFields } from '../../core/layout/member-key.ts';
-import type { MemberData, SettingsStanding } from '../../core/model/cluster.ts';
+import type { MemberData, SettingsStatus } from '../../core/model/cluster.ts';
 import { hasWatchdogFailed } from '../../core/model/watchdog.ts';
 import type { Sender, SqlStatus } from '../../core/model/local-postgres.ts';
 import type { LogBacklog } from '../../ports/log.ts';
@@ -73,7 +73,7 @@ function healingFields({ healing, observation }: Situation): unknown {
   return { healing: healing === undefined ? undefined : { rung, try: tries, why }, job, settings };
 }
 
-function settingsTrouble(told: SettingsStanding | undefined): unknown {
+function settingsTrouble(told: SettingsStatus | undefined): unknown {
   if (told === undefined || (told.refused ?? told.refusedLocal ?? told.corrected) === undefined) return undefined;
   return settingsFields(told);
 }

@@ -1,6 +1,6 @@
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
-import type { Desk } from '../../ports/desk.ts';
+import type { RuntimeApi } from '../../ports/runtime-api.ts';
 import { type Answer, text } from '../http/answer.ts';
 import type { Wanted } from './switchover-request.ts';
 
@@ -14,7 +14,7 @@ export interface Begun {
 }
 
 /** Waits for the cycle that shows another leader, or that the request was dropped, and says which. */
-export function awaitLeader(desk: Desk, begun: Begun): Promise<Answer> {
+export function awaitLeader(runtimeApi: RuntimeApi, begun: Begun): Promise<Answer> {
   return new Promise((resolve) => {
     const settle = (answer: Answer): void => {
       clearTimeout(timer);
@@ -29,8 +29,8 @@ export function awaitLeader(desk: Desk, begun: Begun): Promise<Answer> {
     const timer = setTimeout(() => {
       settle(text(503, statusUnknown(begun)));
     }, begun.budgetMs);
-    const stop = desk.onSnapshot(look);
-    look(desk.snapshot());
+    const stop = runtimeApi.onSnapshot(look);
+    look(runtimeApi.snapshot());
   });
 }
 

@@ -4,18 +4,22 @@ import { unlistedBar } from '../../core/explain/candidates.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import type { DynamicConfig } from '../../core/settings/dynamic-config.ts';
-import type { Desk } from '../../ports/desk.ts';
+import type { RuntimeApi } from '../../ports/runtime-api.ts';
 import { type Answer, text } from '../http/answer.ts';
 import type { Wanted } from './switchover-request.ts';
 
 /** undefined: the request may be written. */
-export async function clusterRefusal(wanted: Wanted, view: ClusterView, desk: Desk): Promise<Answer | undefined> {
+export async function clusterRefusal(
+  wanted: Wanted,
+  view: ClusterView,
+  runtimeApi: RuntimeApi,
+): Promise<Answer | undefined> {
   const isSynchronous = isPriorityMode(view.config.value);
   const refusal = namesRefusal(wanted, view, isSynchronous) ?? failsafeRefusal(wanted, view);
   if (refusal !== undefined) return text(412, refusal);
   const eligible = eligibleMembers(wanted, view, isSynchronous);
   if (eligible.length === 0) return text(412, `${wanted.action} is not possible: ${nobody(wanted, isSynchronous)}`);
-  const answers = await Promise.all(eligible.map((member) => canLead(member, desk)));
+  const answers = await Promise.all(eligible.map((member) => canLead(member, runtimeApi)));
   if (answers.includes(true)) return undefined;
   return text(412, `${wanted.action} is not possible: no good candidates have been found`);
 }
@@ -49,9 +53,9 @@ function nobody({ candidate }: Wanted, isSynchronous: boolean): string {
     : 'cluster does not have members except leader';
 }
 
-async function canLead({ data }: Member, desk: Desk): Promise<boolean> {
+async function canLead({ data }: Member, runtimeApi: RuntimeApi): Promise<boolean> {
   if (data.apiUrl === undefined) return false;
-  const status = await desk.probe(data.apiUrl);
+  const status = await runtimeApi.probe(data.apiUrl);
   return status.kind === 'seen' && !isNeverLeader(status.value.tags) && !status.value.watchdogFailed;
 }
 

@@ -7,7 +7,7 @@ import { suggestedKey, UNKNOWN_KEY } from './suggested-key.ts';
 
 const SHOWN_KEY_LENGTH_MAX = 80;
 /** What else there is to say about it, its own reader says. */
-const TOLD_ELSEWHERE = ['standby_cluster'];
+const REPORTED_ELSEWHERE = ['standby_cluster'];
 
 /**
  * Of the keys of a dynamic configuration that have no effect, a line each with its path and what may have been meant; beyond the
@@ -24,7 +24,7 @@ export function unusedDynamicKeys(document: unknown): readonly string[] {
 
 function unusedIn(map: SettingMap, tree: KeyTree, path: readonly string[]): readonly (() => string)[] {
   return Object.entries(map).flatMap(([key, value]) => {
-    if (value === null || (path.length === 0 && TOLD_ELSEWHERE.includes(key))) return [];
+    if (value === null || (path.length === 0 && REPORTED_ELSEWHERE.includes(key))) return [];
     const known = Object.hasOwn(tree, key) ? tree[key] : undefined;
     const below = [...path, key];
     if (known === undefined) return unknownAt(below, value, tree);

@@ -1,13 +1,13 @@
 // When the user's callbacks are due. Derived from what is, not from what was done: a change is told once it is seen, whoever made it.
 import { changed } from '../model/changed.ts';
-import type { CallbackCall, CallbackRole, CallbacksTold } from '../model/callback.ts';
+import type { CallbackCall, CallbackRole, CallbacksCalled } from '../model/callback.ts';
 import type { PostmasterId } from '../model/local-postgres.ts';
 import type { Context } from './context.ts';
 import { leadsStandby } from './standby-cluster/remote.ts';
 
 export interface CallbacksDue {
   readonly calls: readonly CallbackCall[];
-  readonly told: CallbacksTold;
+  readonly told: CallbacksCalled;
 }
 
 function isSame(a: PostmasterId | undefined, b: PostmasterId | undefined): boolean {
@@ -33,7 +33,7 @@ function isShuttingDown(ctx: Context): boolean {
 }
 
 /** A server that was told of is gone by our own doing, and not to come back at once. */
-function afterStop(ctx: Context, told: CallbacksTold): CallbacksDue | undefined {
+function afterStop(ctx: Context, told: CallbacksCalled): CallbacksDue | undefined {
   const { ended, postgres } = ctx.obs;
   if (told.server === undefined || postgres.postmaster !== undefined) return undefined;
   const isStopped = ended?.job.kind === 'stop' && ended.outcome.kind === 'done';
@@ -44,7 +44,7 @@ function afterStop(ctx: Context, told: CallbacksTold): CallbacksDue | undefined 
 }
 
 /** Who led cannot any more, and no stop has said so: what follows the leader, such as an address, must let go of this member. */
-function afterLoss(ctx: Context, told: CallbacksTold): CallbacksDue | undefined {
+function afterLoss(ctx: Context, told: CallbacksCalled): CallbacksDue | undefined {
   if (!leads(told.role) || ctx.held !== undefined || ctx.paused || ctx.obs.job !== undefined) return undefined;
   if (ctx.obs.postgres.postmaster !== undefined) return undefined;
   return {
@@ -53,13 +53,13 @@ function afterLoss(ctx: Context, told: CallbacksTold): CallbacksDue | undefined 
   };
 }
 
-function afterStart(ctx: Context, told: CallbacksTold): CallbacksDue | undefined {
+function afterStart(ctx: Context, told: CallbacksCalled): CallbacksDue | undefined {
   const server = ctx.obs.postgres.postmaster;
   const role = roleNow(ctx);
   if (role === undefined || server === undefined) return undefined;
   const isNew = !isSame(server, told.server);
   if (!isNew && role === told.role) return undefined;
-  const now: CallbacksTold = { role, server, restarting: false };
+  const now: CallbacksCalled = { role, server, restarting: false };
   if (told.role === undefined) return { calls: [{ action: 'on_start', role }], told: now };
   if (role !== told.role) return { calls: [{ action: 'on_role_change', role }], told: now };
   return { calls: [{ action: told.restarting ? 'on_restart' : 'on_start', role }], told: now };

@@ -12,7 +12,7 @@ import { effectiveConfig } from '../settings/effective-config.ts';
 import { isStandbyCluster } from '../settings/is-standby-cluster.ts';
 import { recoveryOf } from '../settings/standby-recovery.ts';
 import { needsFeedback } from '../slots/needs-feedback.ts';
-import { tagsInForce } from '../topology/detour.ts';
+import { tagsInEffect } from '../topology/detour.ts';
 import type { Topology } from '../topology/whom-to-follow.ts';
 import { slotNameOf } from '../layout/slot-name.ts';
 import { upstreamOf } from './replica/upstream.ts';
@@ -99,7 +99,7 @@ function areUntagged(told: Tags | undefined, own: Tags): boolean {
 
 function topologyOf(obs: Observation, mem: Memory, view: ClusterView | undefined): Topology {
   const { name } = obs.self;
-  const tags = tagsInForce(obs.self.tags, mem.detour);
+  const tags = tagsInEffect(obs.self.tags, mem.detour);
   const members = (view?.members ?? []).map((member) =>
     member.name === name && !areUntagged(member.data.tags, tags)
       ? { ...member, data: { ...member.data, tags } }
@@ -162,8 +162,8 @@ export function isTagged(ctx: Context, name: string, tag: string): boolean {
 
 /** The timeline number that came with the key; undefined while the view does not show our reign yet. */
 export function claimedTimeline(ctx: Context): number | undefined {
-  const record = ctx.view?.reign;
-  return ctx.held !== undefined && record?.revision === ctx.held.reign ? record.value?.timeline : undefined;
+  const record = ctx.view?.term;
+  return ctx.held !== undefined && record?.revision === ctx.held.term ? record.value?.timeline : undefined;
 }
 
 /** Settings to run with; `syncNames` is what commits are to wait for. */

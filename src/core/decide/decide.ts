@@ -6,15 +6,15 @@ import type { Decision, PeerAddress, Plan } from '../model/plan.ts';
 import { callbacksDue } from './callbacks.ts';
 import { type Context, makeContext, type Rule, type Ruling, toEvent } from './context.ts';
 import { LIMITS } from './limits.ts';
-import { boundByStartMs, promiseVerdict } from './failsafe/failsafe.ts';
+import { boundByStartMs, grantVerdict } from './failsafe/failsafe.ts';
 import { publication } from './member-data.ts';
 import { note } from './memory/note.ts';
 import { peersToAsk } from './failover/peers-to-ask.ts';
 import { untilRestartMs } from './server/rules-restart.ts';
 import { situationOf } from './situation-of.ts';
 import { withReadiness } from './slots/slots-ready.ts';
-import { releaseToldOnce } from './memory/told-once.ts';
-import { pulseOf } from './lease/pulse-of.ts';
+import { releaseReportedOnce } from './memory/report-once.ts';
+import { heartbeatOf } from './lease/heartbeat-of.ts';
 import { leaderToWatch } from './failover/revocable.ts';
 import { noteSuspicion } from './failover/suspicion.ts';
 import { serverToInspect } from './failover/unguarded-leader.ts';
@@ -49,8 +49,8 @@ function planOf(ctx: Context, after: Context, ruling: Ruling, { published, probe
   return {
     steps: ruling.steps ?? [],
     verdict: leaseVerdict(ctx, after),
-    promise: promiseVerdict(after, ruling.steps ?? []),
-    pulse: pulseOf(after, ruling.steps ?? []),
+    grant: grantVerdict(after, ruling.steps ?? []),
+    heartbeat: heartbeatOf(after, ruling.steps ?? []),
     ...(mayBeReplaced(ctx) && { mayBeReplaced: true }),
     watch: leaderToWatch(ctx),
     publish: published.data,
@@ -78,7 +78,7 @@ export function decide(obs: Observation, before: Memory): Decision {
   const callbacks = callbacksDue(after);
   const probe = peersToAsk(ctx, ruling);
   const startsJob = ruling.steps?.some((step) => step.kind === 'startJob') === true;
-  const told = releaseToldOnce(ctx.mem, ruling);
+  const told = releaseReportedOnce(ctx.mem, ruling);
   const events: ClusterEvent[] = [
     ...noted.events.map((draft) => toEvent(ctx, before.jobRule ?? rule.id, draft)),
     ...told.events.map((draft) => toEvent(ctx, rule.id, draft)),
@@ -89,7 +89,7 @@ export function decide(obs: Observation, before: Memory): Decision {
       published,
       callbacks: callbacks.told,
       gaveSettings: ruling.memory?.appliedConfig !== undefined,
-      releaseTold: told.releaseTold,
+      releaseReported: told.releaseReported,
       slots: withReadiness(after),
       jobRule: startsJob ? rule.id : mem.jobRule,
       probedMs: probe.length > 0 ? ctx.nowMs : mem.probedMs,

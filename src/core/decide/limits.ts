@@ -1,7 +1,7 @@
 /** Bounds of the core's waits, in milliseconds, and of its tries. */
 export const LIMITS = {
   /** How long a candidate waits for the pledges of members that are up. */
-  pledgeWaitMs: 1_000,
+  voteWaitMs: 1_000,
   /** The same wait for a live member that may be ahead or has a higher failover_priority. */
   rivalWaitMs: 4_000,
   /** How long an inspection of the last leader's PostgreSQL is good for a takeover. */
@@ -27,7 +27,7 @@ export const LIMITS = {
   /** What a renewal may take over that. */
   renewalLateMs: 250,
   /** Only an answer of the store as young as this tells that a lease is overdue. */
-  leaseToldMs: 1_500,
+  leaseReportedMs: 1_500,
   /** WAL that arrived so long ago tells of a leader that still writes. */
   streamingMs: 1_000,
   /** A process of the server that has not read for so long whom commits wait for is told of. */
@@ -64,7 +64,7 @@ export const LIMITS = {
   staleScheduleLoops: 1.5,
 
   /** Trouble with server or storage that is over sooner is not told. */
-  troubleToldMs: 2_000,
+  troubleReportedMs: 2_000,
   /** So many times `health_timeout` a server may leave new connections unanswered whose WAL moves on for those that stand. */
   patienceWhileServing: 3,
   /** What a PostgreSQL that is gone has left may end by itself for so long. */
@@ -119,7 +119,7 @@ export const LIMITS = {
   /** How long a standby goes without WAL that nobody seems to have before it is cloned anew. */
   walGoneMs: 15_000,
   /** A standby that does not stream for so long tells why. */
-  tellMs: 5_000,
+  reportMs: 5_000,
   replayStuckMs: 60_000,
   /** How often it is looked whether people have discarded what is held. */
   heldLookMs: 5_000,
@@ -134,7 +134,7 @@ export const LIMITS = {
   copyPauseMs: 2_000,
   copyPauseMaxMs: 600_000,
   /** What is left of such a pause at most when a reign begins. */
-  copyPauseOfReignMs: 160_000,
+  copyPauseOfTermMs: 160_000,
   copySlotsMs: 600_000,
   /** Logical slots are tended this often at most. */
   logicalPauseMs: 2_000,

@@ -34,7 +34,7 @@ function failureOf({ mem, obs }: Context): MemberState | undefined {
   if (mem.bootstrapFailed && obs.postgres.data.kind !== 'cluster')
     return obs.self.hasCustomBootstrap === true ? 'custom bootstrap failed' : 'initdb failed';
   if (mem.startTries > 0) return obs.ended?.job.kind === 'restart' ? 'restart failed' : 'start failed';
-  return mem.role === 'primary' && mem.servingReign !== undefined && mem.switchover === undefined
+  return mem.role === 'primary' && mem.servingTerm !== undefined && mem.switchover === undefined
     ? 'crashed'
     : undefined;
 }
@@ -108,8 +108,8 @@ function kornakOf(ctx: Context): KornakCapabilities {
 }
 
 /** Published until the next term begins. */
-function resignationOf({ mem: { resignedReign, reignSeen } }: Context): Pick<KornakCapabilities, 'resigned'> {
-  return resignedReign !== undefined && resignedReign === reignSeen?.revision ? { resigned: resignedReign } : {};
+function resignationOf({ mem: { resignedTerm, termSeen } }: Context): Pick<KornakCapabilities, 'resigned'> {
+  return resignedTerm !== undefined && resignedTerm === termSeen?.revision ? { resigned: resignedTerm } : {};
 }
 
 /** Of a leader; what it last told stands while the server does not answer. */
@@ -130,7 +130,7 @@ function restartsOf({ mem }: Context): Partial<MemberData> {
 /** `members/NAME` as it is now. */
 export function memberDataNow(ctx: Context): MemberData {
   const { self } = ctx.obs;
-  const promoted = ctx.held !== undefined && ctx.mem.checkpointReign !== ctx.held.reign && !leadsStandby(ctx);
+  const promoted = ctx.held !== undefined && ctx.mem.checkpointTerm !== ctx.held.term && !leadsStandby(ctx);
   return {
     connUrl: self.connUrl,
     apiUrl: self.apiUrl,

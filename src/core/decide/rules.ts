@@ -18,7 +18,7 @@ import { PAUSED_PRIMARY_RULES, PAUSED_REST_RULES } from './operator/rules-paused
 import { RESUME_RULES, FORGET_PAUSE_RULES } from './operator/rules-resume.ts';
 import { CANCEL_SWITCHOVER_RULES, SWITCHOVER_RULES } from './operator/rules-switchover.ts';
 import { REINITIALIZE_RULES, HEAL_RULES } from './replica/rules-heal.ts';
-import { MEND_RULES } from './replica/rules-mend.ts';
+import { REPAIR_RULES } from './replica/rules-repair.ts';
 import { REPLICA_RULES } from './replica/rules-replica.ts';
 import { BEFORE_STOP_RULES } from './server/rules-before-stop.ts';
 import { BUSY_RULES } from './server/rules-busy.ts';
@@ -71,7 +71,7 @@ const DEFINED: readonly Rule[] = [
   SWITCHOVER_RULES,
   REINITIALIZE_RULES,
   HEAL_RULES,
-  MEND_RULES,
+  REPAIR_RULES,
   REPLICA_RULES,
   BEFORE_STOP_RULES,
   BUSY_RULES,

@@ -5,7 +5,7 @@ import { known, type Seen } from '../model/seen.ts';
 import { failoverPriority, neverLeaderBecause } from '../model/tags.ts';
 import { compareRanked } from './order.ts';
 import { bytesBehind, clusterTimeline, isOnOldTimeline } from './remembered.ts';
-import { containsName, standingPledges, unionOf } from './union.ts';
+import { containsName, currentVotes, unionOf } from './union.ts';
 import { unlistedBar } from './unlisted.ts';
 
 /** What the standing of everybody is worked out from. */
@@ -31,7 +31,7 @@ export interface Contender {
   /** Behind the last position that the store remembers; undefined: not known. */
   readonly behindBytes: bigint | undefined;
   /** It can bind itself by a pledge; a Patroni member cannot. */
-  readonly canPledge: boolean;
+  readonly canVote: boolean;
   /** It was seen running as primary. */
   readonly isPrimary: boolean;
   /** Why it may not lead; empty: it may. */
@@ -44,7 +44,7 @@ export interface Contender {
 export function contenders(input: RaceInput): readonly Contender[] {
   const { members } = input.view;
   // A pledge stands on its owner's lease: it lives, even where its member key has not come back yet.
-  const names = new Set([...members, ...standingPledges(input.view)].map(({ name }) => name));
+  const names = new Set([...members, ...currentVotes(input.view)].map(({ name }) => name));
   if (input.self !== undefined) names.add(input.self.name);
   const all = [...names].map((name) => unranked(name, input));
   const fit = all.filter((each) => each.bars.length === 0).toSorted(byRank);
@@ -80,7 +80,7 @@ function unranked(name: string, input: RaceInput): Contender {
     priority: failoverPriority(facts.tags),
     isVoter: containsName(unionOf(view), name),
     behindBytes,
-    canPledge: isSelf || member?.data.kornak?.can.includes('pledge') === true,
+    canVote: isSelf || member?.data.kornak?.can.includes('pledge') === true,
     isPrimary: isRunningPrimary(peer),
     bars: barsOf(name, facts, { input, ...at, behindBytes, silence: silenceOf(answer) }),
     rank: undefined,
@@ -105,8 +105,8 @@ function positionOf(
   { view, self }: RaceInput,
 ): Pick<Contender, 'position' | 'source'> {
   if (isSelf && self?.position !== undefined) return { position: self.position, source: 'itself' };
-  const pledge = standingPledges(view).find((each) => each.name === name);
-  if (pledge !== undefined) return { position: pledge.position, source: 'pledge' };
+  const vote = currentVotes(view).find((each) => each.name === name);
+  if (vote !== undefined) return { position: vote.position, source: 'pledge' };
   const probed = peer === undefined ? undefined : probedPosition(peer);
   if (probed !== undefined) return { position: probed, source: 'probe' };
   const { timeline, xlogLocation } = member?.data ?? {};

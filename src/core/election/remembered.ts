@@ -10,41 +10,41 @@ export interface Remembered {
   readonly final: boolean;
 }
 
-export function rememberedOf({ last, status, reign }: ClusterView): Remembered | undefined {
+export function rememberedOf({ last, status, term }: ClusterView): Remembered | undefined {
   const { optime } = status;
   const record = last.value;
   // A Patroni leader tells /status alone.
   if (record === undefined || (optime !== undefined && optime > record.lsn))
     return optime === undefined ? undefined : { lsn: optime, timeline: undefined, final: false };
   const { lsn, timeline } = record;
-  return { lsn, timeline, final: record.final && record.reign === reign.revision };
+  return { lsn, timeline, final: record.final && record.term === term.revision };
 }
 
 /** Nobody has led since this member told its position in the newest reign, be it of Kornak or, by what it writes to /status, of Patroni. */
-export function ledLast(name: string, { last, reign, status }: ClusterView): boolean {
+export function ledLast(name: string, { last, term, status }: ClusterView): boolean {
   const record = last.value;
-  if (record?.name !== name || record.reign !== reign.revision) return false;
+  if (record?.name !== name || record.term !== term.revision) return false;
   return (status.optime ?? record.lsn) <= record.lsn;
 }
 
 /** Whoever told last told both keys, as ours do: a leader of Patroni's tells /status alone, and goes on behind what ours told. */
-export function hasPatroniTold({ last, status }: ClusterView): boolean {
+export function hasPatroniReported({ last, status }: ClusterView): boolean {
   return (status.optime ?? LSN_ZERO) > (last.value?.lsn ?? LSN_ZERO);
 }
 
 /** It makes no record of its reign: only /status and /history tell that one of Patroni was promoted past this timeline. */
 export function hasPatroniLedBeyond(view: ClusterView, timeline: number): boolean {
-  const isToldSince = hasPatroniTold(view) || view.history.revision > view.last.revision;
-  return isToldSince && timeline < clusterTimeline(view);
+  const isReportedSince = hasPatroniReported(view) || view.history.revision > view.last.revision;
+  return isReportedSince && timeline < clusterTimeline(view);
 }
 
 /** Who was promoted in the place of a primary on this timeline, as people are told; undefined: nobody that the store knows of. */
 export function whoLedSince(name: string, view: ClusterView, timeline: number): string | undefined {
-  const reign = view.reign.value;
-  if (reign === undefined || reign.name === name)
+  const term = view.term.value;
+  if (term === undefined || term.name === name)
     return hasPatroniLedBeyond(view, timeline) ? 'a member of Patroni' : undefined;
-  const isLeftBehind = timeline <= (reign.from?.timeline ?? 0) || timeline < (view.last.value?.timeline ?? 0);
-  return isLeftBehind ? reign.name : undefined;
+  const isLeftBehind = timeline <= (term.from?.timeline ?? 0) || timeline < (view.last.value?.timeline ?? 0);
+  return isLeftBehind ? term.name : undefined;
 }
 
 /** A crash cuts off a record that was not whole; no record is as long. */
@@ -71,7 +71,7 @@ export function bytesBehind(view: ClusterView, position: WalPosition): bigint {
  */
 function reachOfNewer(view: ClusterView, { timeline }: WalPosition, told: Lsn): Lsn {
   const reach = view.status.optime ?? told;
-  const { timeline: claimed, from } = view.reign.value ?? {};
+  const { timeline: claimed, from } = view.term.value ?? {};
   // Ours tell both keys alike: one of Patroni has led since.
   if (from === undefined || reach !== told) return reach;
   return (timeline === claimed || timeline === from.timeline) && from.lsn < reach ? from.lsn : reach;
@@ -89,8 +89,8 @@ function sharedReach(view: ClusterView, position: WalPosition, timeline: number 
  * record of the reign. A timeline that is not in the line has forked twice or more, nobody here knows where: it is taken to share
  * no more than any other, and nothing where all that is known of the line begins after it.
  */
-function leftOlderAt({ history, reign }: ClusterView, timeline: number): Lsn | undefined {
-  const { from } = reign.value ?? {};
+function leftOlderAt({ history, term }: ClusterView, timeline: number): Lsn | undefined {
+  const { from } = term.value ?? {};
   const ends = [...(history.value ?? []), ...(from === undefined ? [] : [from])];
   const end = ends.findLast((each) => each.timeline === timeline) ?? ends[0];
   return end !== undefined && end.timeline > timeline ? LSN_ZERO : end?.lsn;
@@ -115,7 +115,7 @@ export function clusterTimeline({ last, history }: ClusterView): number {
  */
 export function isOnOldTimeline(name: string, view: ClusterView, timeline: number): boolean {
   const newest = clusterTimeline(view);
-  const reign = view.reign.value;
-  const isYetToPromote = reign?.name === name && reign.from?.timeline === timeline && reign.timeline > newest;
+  const term = view.term.value;
+  const isYetToPromote = term?.name === name && term.from?.timeline === timeline && term.timeline > newest;
   return timeline < newest && !(isYetToPromote && view.sync.value.leader === name);
 }

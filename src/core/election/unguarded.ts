@@ -1,7 +1,7 @@
 import type { ClusterView, UnguardedMark } from '../model/cluster.ts';
 
 /** The last leader's maintenance marker, unless that leader is `me`. If the last leader is unknown, any marker counts. */
-export function unguardedLeaderOf({ reign, unguarded }: ClusterView, me?: string): UnguardedMark | undefined {
-  const last = reign.value?.name;
+export function unguardedLeaderOf({ term, unguarded }: ClusterView, me?: string): UnguardedMark | undefined {
+  const last = term.value?.name;
   return unguarded.find(({ name }) => name !== me && (last === undefined || name === last));
 }

@@ -1,8 +1,8 @@
-import type { ClusterView, Pledge } from '../model/cluster.ts';
+import type { ClusterView, Vote } from '../model/cluster.ts';
 
 /** Pledges that stand against the reign that ended. Those of an earlier one say nothing. */
-export function standingPledges(view: ClusterView): readonly Pledge[] {
-  return view.pledges.filter((pledge) => pledge.reign === view.reign.revision);
+export function currentVotes(view: ClusterView): readonly Vote[] {
+  return view.votes.filter((vote) => vote.term === view.term.revision);
 }
 
 /** `U`: those who together hold every acknowledged commit; empty where synchronous replication is not active. */

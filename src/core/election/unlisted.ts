@@ -1,5 +1,5 @@
 import type { ClusterView } from '../model/cluster.ts';
-import { hasPatroniTold } from './remembered.ts';
+import { hasPatroniReported } from './remembered.ts';
 
 /** Why whom /failsafe does not name may not lead, even by an order, and the way out (docs/adr/0013). */
 export function unlistedText(listed: readonly string[]): string {
@@ -10,9 +10,9 @@ export function unlistedText(listed: readonly string[]): string {
 
 /** As far as the store alone tells; undefined: /failsafe does not keep this member from leading. */
 export function unlistedBar(view: ClusterView, name: string): string | undefined {
-  const { config, failsafe, reign } = view;
+  const { config, failsafe, term } = view;
   const listed = Object.keys(failsafe.value ?? {});
-  const lastLeader = hasPatroniTold(view) ? undefined : reign.value?.name;
+  const lastLeader = hasPatroniReported(view) ? undefined : term.value?.name;
   // A leader of ours may not know yet that the mode is off; one of Patroni's leaves the map behind.
   const binds = config.value?.failsafeMode === true || lastLeader !== undefined;
   if (!binds || listed.length === 0) return undefined;

@@ -4,7 +4,7 @@ import { fieldOf } from '../layout/fields.ts';
 import type { JsonRecord } from '../model/json-record.ts';
 
 /** An event as a member told it; what this version does not know of it is left as it is. */
-export interface ToldEvent {
+export interface StoredEvent {
   readonly kind: string;
   readonly member: string;
   readonly wallAt: string;
@@ -57,12 +57,12 @@ const FAULTS: ReadonlySet<string> = new Set([
   'member.unfit',
 ]);
 
-function momentOf(event: ToldEvent, name: LinkName, agoMs = 0): Moment {
+function momentOf(event: StoredEvent, name: LinkName, agoMs = 0): Moment {
   const { member, rule, text, wallMs } = event;
   return { name, wallMs: wallMs - agoMs, member, rule, text };
 }
 
-function numberIn(event: ToldEvent | undefined, name: string): number | undefined {
+function numberIn(event: StoredEvent | undefined, name: string): number | undefined {
   const value = event === undefined ? undefined : fieldOf(event.evidence, name);
   return typeof value === 'number' && Number.isFinite(value) ? value : undefined;
 }
@@ -94,24 +94,24 @@ function since({ wallMs }: Moment, before: Moment | undefined): number | undefin
   return before === undefined ? undefined : wallMs - before.wallMs;
 }
 
-function faultOf(story: readonly ToldEvent[], leader: string): Moment | undefined {
+function faultOf(story: readonly StoredEvent[], leader: string): Moment | undefined {
   const fault = story.find(({ kind, member }) => FAULTS.has(kind) && member !== leader);
   return fault && momentOf(fault, 'fault');
 }
 
 /** A key that was taken from somebody was vacant at no time: what counts then is the suspicion. */
-function isRevoked({ evidence }: ToldEvent): boolean {
+function isRevoked({ evidence }: StoredEvent): boolean {
   return fieldOf(evidence, 'manner') === 'revoked';
 }
 
-function suspicionOf(story: readonly ToldEvent[], taken: ToldEvent): Moment | undefined {
+function suspicionOf(story: readonly StoredEvent[], taken: StoredEvent): Moment | undefined {
   const told = ofLeaderOrFirst(story, 'leader.suspected', taken);
   const sinceMs = isRevoked(taken) ? numberIn(taken, 'vacantMs') : undefined;
   if (sinceMs === undefined) return told && momentOf(told, 'suspected');
   return byLeader(taken, told, { name: 'suspected', agoMs: sinceMs, text: 'the leader is suspected' });
 }
 
-function keyGone(story: readonly ToldEvent[], taken: ToldEvent): Moment | undefined {
+function keyGone(story: readonly StoredEvent[], taken: StoredEvent): Moment | undefined {
   if (isRevoked(taken)) return undefined;
   const told = ofLeaderOrFirst(story, 'leader.gone', taken);
   const vacantMs = numberIn(taken, 'vacantMs');
@@ -119,15 +119,15 @@ function keyGone(story: readonly ToldEvent[], taken: ToldEvent): Moment | undefi
   return byLeader(taken, told, { name: 'key gone', agoMs: vacantMs, text: 'nobody holds the leader key' });
 }
 
-function ofLeaderOrFirst(story: readonly ToldEvent[], kind: string, taken: ToldEvent): ToldEvent | undefined {
+function ofLeaderOrFirst(story: readonly StoredEvent[], kind: string, taken: StoredEvent): StoredEvent | undefined {
   const all = story.filter((event) => event.kind === kind);
   return all.find(({ member }) => member === taken.member) ?? all[0];
 }
 
 /** By the clock of the new leader, so that all that follows is by the same one. */
 function byLeader(
-  taken: ToldEvent,
-  told: ToldEvent | undefined,
+  taken: StoredEvent,
+  told: StoredEvent | undefined,
   { name, agoMs, text }: { readonly name: LinkName; readonly agoMs: number; readonly text: string },
 ): Moment {
   const own = momentOf(taken, name, agoMs);
@@ -135,13 +135,13 @@ function byLeader(
 }
 
 /** Going for the key is one thing, having it another: only who was promoted tells when it had it. */
-function keyTaken(taken: ToldEvent, promoted: ToldEvent | undefined): Moment {
+function keyTaken(taken: StoredEvent, promoted: StoredEvent | undefined): Moment {
   const agoMs = numberIn(promoted, 'keyAgoMs');
   const moment = momentOf(taken, 'key taken');
   return promoted === undefined || agoMs === undefined ? moment : { ...moment, wallMs: promoted.wallMs - agoMs };
 }
 
-function promotion(promoted: ToldEvent | undefined): readonly (Moment | undefined)[] {
+function promotion(promoted: StoredEvent | undefined): readonly (Moment | undefined)[] {
   if (promoted === undefined) return [];
   const sentAgoMs = numberIn(promoted, 'sentAgoMs') ?? numberIn(promoted, 'tookMs');
   const sent = sentAgoMs === undefined ? undefined : momentOf(promoted, 'promote sent', sentAgoMs);
@@ -151,7 +151,7 @@ function promotion(promoted: ToldEvent | undefined): readonly (Moment | undefine
   ];
 }
 
-function previousOf(story: readonly ToldEvent[], taken: ToldEvent): string | undefined {
+function previousOf(story: readonly StoredEvent[], taken: StoredEvent): string | undefined {
   const previous = fieldOf(taken.evidence, 'previous');
   if (typeof previous === 'string') return previous;
   return story.find(({ kind, member }) => FAULTS.has(kind) && member !== taken.member)?.member;
@@ -167,9 +167,9 @@ function longestOf(links: readonly Link[]): FailoverChain['longest'] {
 
 export interface RoleChange {
   /** Somebody took the leadership. */
-  readonly taken: ToldEvent;
+  readonly taken: StoredEvent;
   /** From its cause to the promotion, oldest first. */
-  readonly story: readonly ToldEvent[];
+  readonly story: readonly StoredEvent[];
 }
 
 /** A clock of another machine may be off; so old an event has nothing to do with it. */
@@ -183,7 +183,7 @@ const CAUSES: ReadonlySet<string> = new Set([...FAULTS, 'leader.suspected', 'lea
  * The last time that somebody came to lead, and what led to it; undefined: none is recorded. Several go for the key and one gets
  * it: `holder` is who the record of the reign names.
  */
-export function lastRoleChange(events: readonly ToldEvent[], holder?: string): RoleChange | undefined {
+export function lastRoleChange(events: readonly StoredEvent[], holder?: string): RoleChange | undefined {
   const change = changeAt(events, holder);
   const taken = events[change];
   if (taken === undefined) return undefined;
@@ -199,9 +199,9 @@ export function lastRoleChange(events: readonly ToldEvent[], holder?: string): R
   return { taken, story: story.slice(Math.max(0, cause)) };
 }
 
-function changeAt(events: readonly ToldEvent[], holder: string | undefined): number {
-  const lastOf = (test: (event: ToldEvent) => boolean): number => events.findLastIndex(test);
-  const isHolder = ({ member }: ToldEvent): boolean => member === holder;
+function changeAt(events: readonly StoredEvent[], holder: string | undefined): number {
+  const lastOf = (test: (event: StoredEvent) => boolean): number => events.findLastIndex(test);
+  const isHolder = ({ member }: StoredEvent): boolean => member === holder;
   const byHolder = lastOf((event) => event.kind === 'leader.acquired' && isHolder(event));
   if (byHolder >= 0) return byHolder;
   const acquired = lastOf(({ kind }) => kind === 'leader.acquired');
@@ -209,10 +209,10 @@ function changeAt(events: readonly ToldEvent[], holder: string | undefined): num
 }
 
 /** Where the change before ended. A try of another member in the same vacancy belongs to this one. */
-function beforeThat(events: readonly ToldEvent[], change: number): number {
+function beforeThat(events: readonly StoredEvent[], change: number): number {
   const taken = events[change];
   const previous = taken === undefined ? undefined : fieldOf(taken.evidence, 'previous');
-  const isEarlier = ({ kind, member }: ToldEvent): boolean =>
+  const isEarlier = ({ kind, member }: StoredEvent): boolean =>
     kind === 'postgres.promoted' ||
     (kind === 'leader.acquired' && (typeof previous !== 'string' || member === previous));
   return events.slice(0, change).findLastIndex(isEarlier);

@@ -88,7 +88,7 @@ function mostAdvanced(view: ClusterView, field: readonly Contender[]): string | 
 }
 
 function noCandidate(view: ClusterView, field: readonly Contender[], fallback: string | undefined): NoPrimary {
-  const start = `start ${view.reign.value?.name ?? 'the last leader'}`;
+  const start = `start ${view.term.value?.name ?? 'the last leader'}`;
   if (field.length === 0)
     return { reason: 'no agent is running', hint: `${start} and the other members, then ${RECOVER}` };
   const bars = field.map(({ name, bars: [first] }) => `${name}: ${first}`);
@@ -109,7 +109,7 @@ function waiting(view: ClusterView, { name, position }: Contender): NoPrimary {
       reason: `${needed} of the synchronous members ${union.join(', ')} must be running to elect one`,
       hint: `start ${absent.join(' or ')}; meanwhile, ${RECOVER}`,
     };
-  const last = view.reign.value?.name;
+  const last = view.term.value?.name;
   const hasAll = union.length > 0 || (position !== undefined && holdsEverything(view, position));
   if (!hasAll && last !== undefined && !running.includes(last))
     return {

@@ -1,5 +1,5 @@
 import { compareRanked } from '../election/order.ts';
-import { bytesBehind, hasPatroniTold, holdsEverything, wasPutBack, whoLedSince } from '../election/remembered.ts';
+import { bytesBehind, hasPatroniReported, holdsEverything, wasPutBack, whoLedSince } from '../election/remembered.ts';
 import { containsName, unionOf } from '../election/union.ts';
 import { unlistedBar } from '../election/unlisted.ts';
 import type { ClusterView } from '../model/cluster.ts';
@@ -127,18 +127,18 @@ function synchronous(fit: readonly Candidate[], view: ClusterView): RecoveryPlan
 }
 
 function asynchronous(fit: readonly Candidate[], view: ClusterView): RecoveryPlan {
-  const ours = fit.find((each) => each.name === view.reign.value?.name);
+  const ours = fit.find((each) => each.name === view.term.value?.name);
   const whole = fit.find((each) => each.isExact && holdsEverything(view, each.position));
   if (whole !== undefined)
     return settled(
       whole.name,
       `it has everything up to the clean shutdown of ${view.last.value?.name ?? 'the last leader'}`,
     );
-  if (hasPatroniTold(view)) return withoutLastLeader(fit, view, 'a member of Patroni');
+  if (hasPatroniReported(view)) return withoutLastLeader(fit, view, 'a member of Patroni');
   if (ours !== undefined && isAsRemembered(ours, view))
     return settled(ours.name, `${ours.name} led last: nobody can have more`);
   const since = ours && whoLedSince(ours.name, view, ours.position.timeline);
-  return withoutLastLeader(fit, view, since ?? view.reign.value?.name);
+  return withoutLastLeader(fit, view, since ?? view.term.value?.name);
 }
 
 function withoutLastLeader([best]: readonly Candidate[], view: ClusterView, last: string | undefined): RecoveryPlan {
@@ -159,7 +159,7 @@ function withoutLastLeader([best]: readonly Candidate[], view: ClusterView, last
 /** Its data were not put back; and if it passes for the leader, nobody has replaced it. */
 function isAsRemembered({ name, position, isExact, server }: Candidate, view: ClusterView): boolean {
   if (isExact && wasPutBack(name, view, position)) return false;
-  const passesForLeader = server === 'primary' || [view.reign.value?.name, view.sync.value.leader].includes(name);
+  const passesForLeader = server === 'primary' || [view.term.value?.name, view.sync.value.leader].includes(name);
   return !passesForLeader || whoLedSince(name, view, position.timeline) === undefined;
 }
 

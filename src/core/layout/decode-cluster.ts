@@ -7,7 +7,7 @@ import type {
   Keyed,
   LeaderKey,
   Member,
-  Pledge,
+  Vote,
   SyncState,
   UnguardedMark,
 } from '../model/cluster.ts';
@@ -20,7 +20,7 @@ import { recordFromJson } from './fields.ts';
 import { decodeHistory } from './history-key.ts';
 import { type Keys, nameBelow } from './keys.ts';
 import { decodeMember, NO_MEMBER_DATA } from './member-key.ts';
-import { decodeLast, decodePledge, decodeReign, decodeUnguarded } from './own-keys.ts';
+import { decodeLast, decodeVote, decodeTerm, decodeUnguarded } from './own-keys.ts';
 import { decodeStatus, NO_STATUS } from './status-key.ts';
 import { decodeSync, NO_SYNC } from './sync-key.ts';
 
@@ -49,9 +49,9 @@ export function decodeCluster(keyValues: readonly StoredKey[], revision: number,
     history: valueAt(reading, keys.history, { absent: undefined, decode: decodeHistory }),
     status: statusFrom(reading, keys),
     last: valueAt(reading, keys.last, { absent: undefined, decode: decodeLast }),
-    reign: valueAt(reading, keys.reign, { absent: undefined, decode: decodeReign }),
+    term: valueAt(reading, keys.term, { absent: undefined, decode: decodeTerm }),
     failsafe: valueAt(reading, keys.failsafe, { absent: undefined, decode: decodeFailsafe }),
-    pledges: pledgesFrom(reading, keys),
+    votes: votesFrom(reading, keys),
     unguarded: marksFrom(reading, keys),
     nonsense: reading.nonsense,
   };
@@ -123,7 +123,7 @@ function below({ stored }: Reading, folder: string): readonly { readonly name: s
 
 /** Without a value it names nobody; it still is a leader key, so nobody may take it. */
 function leaderFrom(stored: StoredKey | undefined): LeaderKey | undefined {
-  return stored && { name: stored.value, reign: stored.modRevision, leaseId: stored.leaseId };
+  return stored && { name: stored.value, term: stored.modRevision, leaseId: stored.leaseId };
 }
 
 function membersFrom(reading: Reading, keys: Keys): readonly Member[] {
@@ -135,10 +135,10 @@ function membersFrom(reading: Reading, keys: Keys): readonly Member[] {
   }));
 }
 
-function pledgesFrom(reading: Reading, keys: Keys): readonly Pledge[] {
-  return below(reading, keys.pledges).flatMap(({ name, stored }) => {
-    const pledge = understood(reading, stored, decodePledge);
-    return pledge === undefined ? [] : [{ name, ...pledge, revision: stored.modRevision }];
+function votesFrom(reading: Reading, keys: Keys): readonly Vote[] {
+  return below(reading, keys.votes).flatMap(({ name, stored }) => {
+    const vote = understood(reading, stored, decodeVote);
+    return vote === undefined ? [] : [{ name, ...vote, revision: stored.modRevision }];
   });
 }
 

@@ -15,8 +15,8 @@ export interface Keys {
   /** All member keys start with it. */
   readonly members: string;
   /** Own keys: Patroni ignores them. */
-  readonly pledges: string;
-  readonly reign: string;
+  readonly votes: string;
+  readonly term: string;
   readonly last: string;
   readonly unguardedMarks: string;
   readonly bootstrap: string;
@@ -25,7 +25,7 @@ export interface Keys {
   readonly audit: string;
   readonly rolling: string;
   member(name: string): string;
-  pledge(name: string): string;
+  vote(name: string): string;
   unguarded(name: string): string;
 }
 
@@ -37,7 +37,7 @@ export function keysFor(namespace: string, scope: string): Keys {
 /** For a prefix that is complete already, such as `/service/batman/`. */
 export function keysBelow(prefix: string): Keys {
   const members = `${prefix}members/`;
-  const pledges = `${prefix}kornak/pledge/`;
+  const votes = `${prefix}kornak/pledge/`;
   const unguardedMarks = `${prefix}kornak/unguarded/`;
   return {
     prefix,
@@ -51,16 +51,16 @@ export function keysBelow(prefix: string): Keys {
     history: `${prefix}history`,
     failsafe: `${prefix}failsafe`,
     members,
-    pledges,
+    votes,
     unguardedMarks,
-    reign: `${prefix}kornak/reign`,
+    term: `${prefix}kornak/reign`,
     last: `${prefix}kornak/last`,
     bootstrap: `${prefix}kornak/bootstrap`,
     events: `${prefix}kornak/events`,
     audit: `${prefix}kornak/audit`,
     rolling: `${prefix}kornak/rolling`,
     member: (name) => members + name,
-    pledge: (name) => pledges + name,
+    vote: (name) => votes + name,
     unguarded: (name) => unguardedMarks + name,
   };
 }

@@ -1,4 +1,4 @@
-import type { KornakCapabilities, MemberData, SettingsStanding, Tags } from '../model/cluster.ts';
+import type { KornakCapabilities, MemberData, SettingsStatus, Tags } from '../model/cluster.ts';
 import type { UnfitKind } from '../model/health.ts';
 import { compactJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
@@ -128,7 +128,7 @@ function kornakFields(told: KornakCapabilities | undefined): Readonly<Record<str
 }
 
 /** As the store and the REST API have it. */
-export function settingsFields({ revision, refused, refusedLocal, corrected }: SettingsStanding): JsonRecord {
+export function settingsFields({ revision, refused, refusedLocal, corrected }: SettingsStatus): JsonRecord {
   return { revision, refused, refused_local: refusedLocal, corrected };
 }
 

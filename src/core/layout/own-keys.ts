@@ -1,12 +1,12 @@
 // Values of Kornak's own keys, which Patroni ignores.
-import type { LastPosition, Pledge, ReignRecord, UnguardedMark } from '../model/cluster.ts';
+import type { LastPosition, Vote, TermRecord, UnguardedMark } from '../model/cluster.ts';
 import type { WalPosition } from '../model/lsn.ts';
 import { compactJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
 import { countField, fieldOf, lsnField, recordFromJson, textField, timelineFrom } from './fields.ts';
 import type { JsonRecord } from '../model/json-record.ts';
 
-export function decodeReign(text: string): Decoded<ReignRecord | undefined> {
+export function decodeTerm(text: string): Decoded<TermRecord | undefined> {
   const record = recordFromJson(text);
   const name = record && textField(record, 'name');
   const timeline = record && timelineFrom(fieldOf(record, 'timeline'));
@@ -23,7 +23,7 @@ export function decodeReign(text: string): Decoded<ReignRecord | undefined> {
 }
 
 /** Versions that do not know the position read the rest of it. */
-export function encodeReign({ name, timeline, from, priority, grantedTtlMs, requestedTtlMs }: ReignRecord): string {
+export function encodeTerm({ name, timeline, from, priority, grantedTtlMs, requestedTtlMs }: TermRecord): string {
   return compactJson({
     name,
     timeline,
@@ -49,44 +49,42 @@ function numberIn(record: JsonRecord, name: string): number | undefined {
 export function decodeLast(text: string): Decoded<LastPosition | undefined> {
   const record = recordFromJson(text);
   const name = record && textField(record, 'name');
-  const reign = record && countField(record, 'reign');
+  const term = record && countField(record, 'reign');
   const timeline = record && timelineFrom(fieldOf(record, 'timeline'));
   const lsn = record && lsnField(record, 'lsn');
-  if (record === undefined || name === undefined || reign === undefined || timeline === undefined || lsn === undefined)
+  if (record === undefined || name === undefined || term === undefined || timeline === undefined || lsn === undefined)
     return { value: undefined, why: 'no last position' };
-  return { value: { name, reign, timeline, lsn, final: fieldOf(record, 'final') === true } };
+  return { value: { name, term, timeline, lsn, final: fieldOf(record, 'final') === true } };
 }
 
-export function encodeLast({ name, reign, timeline, lsn, final }: LastPosition): string {
-  return compactJson({ name, reign, timeline, lsn, final });
+export function encodeLast({ name, term, timeline, lsn, final }: LastPosition): string {
+  return compactJson({ name, reign: term, timeline, lsn, final });
 }
 
 /** `revision` and `name` come from the key. */
-export function decodePledge(text: string): Decoded<Pick<Pledge, 'reign' | 'position'> | undefined> {
+export function decodeVote(text: string): Decoded<Pick<Vote, 'term' | 'position'> | undefined> {
   const record = recordFromJson(text);
-  const reign = record && countField(record, 'reign');
+  const term = record && countField(record, 'reign');
   const timeline = record && timelineFrom(fieldOf(record, 'timeline'));
   const lsn = record && lsnField(record, 'lsn');
-  if (reign === undefined || timeline === undefined || lsn === undefined) return { value: undefined, why: 'no pledge' };
-  return { value: { reign, position: { timeline, lsn } } };
+  if (term === undefined || timeline === undefined || lsn === undefined) return { value: undefined, why: 'no pledge' };
+  return { value: { term, position: { timeline, lsn } } };
 }
 
-export function encodePledge(reign: number, { timeline, lsn }: WalPosition): string {
-  return compactJson({ reign, timeline, lsn });
+export function encodeVote(term: number, { timeline, lsn }: WalPosition): string {
+  return compactJson({ reign: term, timeline, lsn });
 }
 
 /** A mark that means nothing is one all the same: whoever wrote it meant to keep the key from others. */
-export function decodeUnguarded(text: string): Decoded<Pick<UnguardedMark, 'reign' | 'connUrl'>> {
+export function decodeUnguarded(text: string): Decoded<Pick<UnguardedMark, 'term' | 'connUrl'>> {
   const record = recordFromJson(text);
-  const reign = record && countField(record, 'reign');
+  const term = record && countField(record, 'reign');
   const connUrl = record && textField(record, 'conn_url');
-  return reign === undefined
-    ? { value: { reign: 0 }, why: 'no mark of an unguarded PostgreSQL' }
-    : { value: { reign, ...(connUrl === undefined ? {} : { connUrl }) } };
+  return term === undefined
+    ? { value: { term: 0 }, why: 'no mark of an unguarded PostgreSQL' }
+    : { value: { term, ...(connUrl === undefined ? {} : { connUrl }) } };
 }
 
-export function encodeUnguarded(
-  mark: Pick<UnguardedMark, 'reign' | 'connUrl'> & { readonly systemId: string },
-): string {
-  return compactJson({ reign: mark.reign, system_id: mark.systemId, conn_url: mark.connUrl });
+export function encodeUnguarded(mark: Pick<UnguardedMark, 'term' | 'connUrl'> & { readonly systemId: string }): string {
+  return compactJson({ reign: mark.term, system_id: mark.systemId, conn_url: mark.connUrl });
 }

@@ -12,7 +12,7 @@ export interface CallbackCall {
 }
 
 /** What the callbacks have been told so far, so that each change is told once. */
-export interface CallbacksTold {
+export interface CallbacksCalled {
   /** undefined: nothing yet in this agent's life. */
   readonly role: CallbackRole | undefined;
   /** The server whose start was told, while it runs; undefined: none runs, or the callbacks do not know of it. */
@@ -21,4 +21,4 @@ export interface CallbacksTold {
   readonly restarting: boolean;
 }
 
-export const NOTHING_TOLD: CallbacksTold = { role: undefined, server: undefined, restarting: false };
+export const NO_CALLBACKS_CALLED: CallbacksCalled = { role: undefined, server: undefined, restarting: false };

@@ -46,11 +46,11 @@ export interface KornakCapabilities {
   readonly synchronousCommit?: string;
   /** What is being done about a member that does not follow, and why. */
   readonly healing?: { readonly rung: string; readonly tries: number; readonly why: string };
-  readonly settings?: SettingsStanding;
+  readonly settings?: SettingsStatus;
 }
 
 /** What a member has made of the settings for its PostgreSQL. */
-export interface SettingsStanding {
+export interface SettingsStatus {
   /** Of /config: up to it all is tried. */
   readonly revision: number;
   /** Why it goes on with earlier ones than /config has. */
@@ -97,7 +97,7 @@ export interface Member {
 /** Holder of the leader key. The reign is the modification revision: nobody writes the key while it lasts. */
 export interface LeaderKey {
   readonly name: string;
-  readonly reign: number;
+  readonly term: number;
   readonly leaseId: string | undefined;
 }
 
@@ -137,7 +137,7 @@ export interface HistoryEntry {
 }
 
 /** Own key `kornak/reign`: written in every take-over, so its revision equals that reign. Outlives the leader key. */
-export interface ReignRecord {
+export interface TermRecord {
   readonly name: string;
   /** The highest timeline number that any reign has claimed. */
   readonly timeline: number;
@@ -156,7 +156,7 @@ export interface ReignRecord {
  */
 export interface LastPosition {
   readonly name: string;
-  readonly reign: number;
+  readonly term: number;
   readonly timeline: number;
   readonly lsn: Lsn;
   /** Written after a clean shutdown: nothing was written behind it in that reign. */
@@ -164,10 +164,10 @@ export interface LastPosition {
 }
 
 /** A member's promise, while it stands, to stream from nobody; with how far its WAL reaches. */
-export interface Pledge {
+export interface Vote {
   readonly name: string;
   /** The last reign its owner knew of when it cut its receiver; a pledge counts against no other. */
-  readonly reign: number;
+  readonly term: number;
   readonly position: WalPosition;
   /** Modification revision of the pledge's key. */
   readonly revision: number;
@@ -189,7 +189,7 @@ export interface ClusterStatus {
 export interface UnguardedMark {
   readonly name: string;
   /** The newest reign when it was written. */
-  readonly reign: number;
+  readonly term: number;
   /** The address of that PostgreSQL, which outlives the member key here. Absent in markers of earlier releases. */
   readonly connUrl?: string;
   /** Modification revision of the mark's key. */
@@ -210,10 +210,10 @@ export interface ClusterView {
   readonly failover: Keyed<FailoverRequest | undefined>;
   readonly history: Keyed<readonly HistoryEntry[] | undefined>;
   readonly status: ClusterStatus;
-  readonly reign: Keyed<ReignRecord | undefined>;
+  readonly term: Keyed<TermRecord | undefined>;
   readonly last: Keyed<LastPosition | undefined>;
   readonly failsafe: Keyed<FailsafeMembers | undefined>;
-  readonly pledges: readonly Pledge[];
+  readonly votes: readonly Vote[];
   readonly unguarded: readonly UnguardedMark[];
   /** Keys whose value could not be understood, with the reason; they count as absent. */
   readonly nonsense: readonly { readonly key: string; readonly why: string }[];

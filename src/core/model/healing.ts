@@ -48,7 +48,7 @@ export interface Reclone {
 /** A member of a cascade takes from the leader what its upstream has no more. */
 export interface Detour {
   /** Another leader is worth another try. */
-  readonly reign: number;
+  readonly term: number;
   /** The leader gave nothing: the member is back with its upstream, and is cloned if that still lacks the WAL. */
   readonly hasFailed: boolean;
 }

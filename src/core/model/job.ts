@@ -2,6 +2,7 @@ import type { DivergenceCause } from './divergence-record.ts';
 import type { Lsn } from './lsn.ts';
 import type { UnfinishedWork, Upstream } from './local-postgres.ts';
 import type { LogicalSlotCopy } from './logical-slot.ts';
+import type { Problem } from '../../errors/problem.ts';
 
 export type StopMode = 'fast' | 'immediate';
 
@@ -75,7 +76,7 @@ export type Job =
    */
   | {
       readonly kind: 'promote';
-      readonly reign: number;
+      readonly term: number;
       readonly aboveTimeline: number;
       readonly settings: ServerSettings;
     }
@@ -172,6 +173,8 @@ export type JobOutcome =
   | {
       readonly kind: 'failed';
       readonly why: string;
+      /** The catalog entry whose message is `why`. */
+      readonly problem?: Problem;
       /** The server that it needed did not answer, and nothing was done. */
       readonly wasUnreached?: true;
     };

@@ -13,7 +13,7 @@ export type BeatState =
 
 /** One line of a leader's heartbeat. */
 export interface Beat {
-  readonly reign: number;
+  readonly term: number;
   readonly state: BeatState;
   /** It begins a renewal of its lease at least this often. */
   readonly renewMs: number;
@@ -42,7 +42,7 @@ export interface Rearm {
 
 /** What was last heard of the leader. All times are of this member's boot clock. */
 export interface LeaderSigns {
-  readonly reign: number;
+  readonly term: number;
   /** The last beat that says `leads`; undefined: there has been none of this reign. */
   readonly beat: { readonly atMs: number; readonly renewMs: number } | undefined;
   /** What the last beat of this reign said, whatever it was. */
@@ -58,7 +58,7 @@ export interface LeaderSigns {
 /** Whom to listen to, and where to ask about it. */
 export interface LeaderToWatch {
   readonly name: string;
-  readonly reign: number;
+  readonly term: number;
   readonly leaseId: string;
   readonly apiUrl: string;
   readonly postgres: Upstream;

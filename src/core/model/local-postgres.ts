@@ -94,7 +94,7 @@ export interface Slot {
 }
 
 /** What commits wait for, as the running server has it. */
-export interface SyncInForce {
+export interface SyncInEffect {
   /** `synchronous_standby_names` as SHOW tells it. */
   readonly names: string;
   readonly synchronousCommit: string;
@@ -111,7 +111,7 @@ export interface PrimaryStatus {
   readonly flushLsn: Lsn;
   readonly senders: readonly Sender[];
   readonly slots: readonly Slot[];
-  readonly sync: SyncInForce;
+  readonly sync: SyncInEffect;
   readonly serverVersion: number;
   readonly startedAt: string;
   /** Parameters that only a restart changes, as far as one may be due; undefined: not known. */

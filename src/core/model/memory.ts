@@ -1,5 +1,5 @@
 import { NO_SLOT_MEMORY, type SlotMemory } from '../slots/slot-memory.ts';
-import { type CallbacksTold, NOTHING_TOLD } from './callback.ts';
+import { type CallbacksCalled, NO_CALLBACKS_CALLED } from './callback.ts';
 import { type ElectionMemory, INITIAL_ELECTION_MEMORY } from './memory/election.ts';
 import { INITIAL_LEADER_MEMORY, type LeaderMemory } from './memory/leader.ts';
 import { INITIAL_OPERATOR_MEMORY, type OperatorMemory } from './memory/operator.ts';
@@ -29,7 +29,7 @@ export interface Memory
     SettingsMemory,
     StoreMemory {
   readonly slots: SlotMemory;
-  readonly callbacks: CallbacksTold;
+  readonly callbacks: CallbacksCalled;
   /** The rule that started the running job. The job's events name this rule. */
   readonly jobRule: RuleId | undefined;
   /** A failed job is not retried before this time. */
@@ -48,7 +48,7 @@ export function initialMemory(nowMs: number): Memory {
     ...INITIAL_SETTINGS_MEMORY,
     ...INITIAL_STORE_MEMORY,
     slots: NO_SLOT_MEMORY,
-    callbacks: NOTHING_TOLD,
+    callbacks: NO_CALLBACKS_CALLED,
     jobRule: undefined,
     holdOffMs: 0,
   };

@@ -1,5 +1,5 @@
 import type { LocalOverrides } from '../settings/effective-config.ts';
-import type { ClusterView, SettingsStanding, Tags } from './cluster.ts';
+import type { ClusterView, SettingsStatus, Tags } from './cluster.ts';
 import type { Inspection } from './inspection.ts';
 import type { FinishedJob, RunningJob } from './job.ts';
 import type { LocalPostgres } from './local-postgres.ts';
@@ -25,7 +25,7 @@ export interface Self {
   /** Counts the readings of the local file: what it sets for the server is told to it again after each. */
   readonly localRevision: number;
   /** undefined: what /config has for the server is given to it untried. */
-  readonly settings?: SettingsStanding | undefined;
+  readonly settings?: SettingsStatus | undefined;
   /** The local file is being reloaded, and its PostgreSQL settings have not been tested yet. */
   readonly isTestingLocal?: boolean;
   /** Of a postmaster that ran when this agent began, with a configuration that no agent had written. */
@@ -55,13 +55,13 @@ export type LeaseState =
   | { readonly kind: 'none' }
   | {
       readonly kind: 'held';
-      readonly reign: number;
+      readonly term: number;
       readonly leaseId: string;
       readonly deadlineMs: number;
       readonly ttlMs: number;
       readonly takenMs: number;
       /** Since when the deadline rests on the promises of all members in /failsafe, and not on the store. */
-      readonly carriedSinceMs?: number | undefined;
+      readonly failsafeSinceMs?: number | undefined;
       /** When the first of the renewals that etcd has left unanswered was sent. */
       readonly failingSinceMs?: number | undefined;
       /** The store has ended it while its deadline was ahead (docs/adr/0023). */
@@ -72,17 +72,17 @@ export type LeaseState =
       readonly unguarded: boolean;
     }
   /** The store refused a renewal or the deadline passed: PostgreSQL must not accept a write any more. */
-  | { readonly kind: 'lost'; readonly reign: number; readonly why: string };
+  | { readonly kind: 'lost'; readonly term: number; readonly why: string };
 
 export type GuardView =
-  | { readonly kind: 'armed'; readonly reign: number; readonly leaseId: string; readonly deadlineMs: number }
+  | { readonly kind: 'armed'; readonly term: number; readonly leaseId: string; readonly deadlineMs: number }
   | { readonly kind: 'disarmed' }
   /** The deadline passed and it killed; `left` processes still live, and it goes on trying. */
-  | { readonly kind: 'fired'; readonly reign: number; readonly left: number }
+  | { readonly kind: 'fired'; readonly term: number; readonly left: number }
   | { readonly kind: 'unanswered'; readonly why: string };
 
 /** What this member has promised to leaders that carry on without the store: not to lead and not to pledge until then. */
-export type PromiseView =
+export type GrantView =
   | { readonly kind: 'none' }
   | {
       readonly kind: 'given';
@@ -115,7 +115,7 @@ export interface PeerStatus {
 export interface Vacancy {
   readonly sinceMs: number;
   /** The reign that ended and whose it was; undefined where this member never saw a leader. */
-  readonly previous: { readonly name: string; readonly reign: number; readonly leaseTtlMs: number } | undefined;
+  readonly previous: { readonly name: string; readonly term: number; readonly leaseTtlMs: number } | undefined;
   /**
    * released: PostgreSQL was down first, and its member data say so. expired: its lease was watched running out.
    * vanished: neither was seen; the old leader may still be inside its deadline.
@@ -177,8 +177,8 @@ export interface Observation {
   /** The newest answer of each member that was probed in the last seconds; `seen` at the time of the question. */
   readonly peers: ReadonlyMap<string, Seen<PeerStatus>>;
   /** Writes whose outcome is unknown: settled by writing again, never by reading. */
-  readonly unsettled: ReadonlySet<'sync' | 'pledge' | 'failsafe' | 'release'>;
-  readonly promise: PromiseView;
+  readonly unsettled: ReadonlySet<'sync' | 'vote' | 'failsafe' | 'release'>;
+  readonly grant: GrantView;
   /** The step at which the last plan ended early, if it did. */
   readonly undone: StepKind | undefined;
   readonly requests: readonly OperatorRequest[];

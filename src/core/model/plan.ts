@@ -1,6 +1,6 @@
 import type { CallbackCall } from './callback.ts';
 import type { ClusterEvent } from './event.ts';
-import type { FailoverRequest, FailsafeMembers, HistoryEntry, MemberData, Pledge, SyncState } from './cluster.ts';
+import type { FailoverRequest, FailsafeMembers, HistoryEntry, MemberData, Vote, SyncState } from './cluster.ts';
 import type { BeatState, LeaderToWatch } from './leader-signs.ts';
 import type { Job, ServerSettings } from './job.ts';
 import type { Upstream } from './local-postgres.ts';
@@ -17,14 +17,14 @@ import type { Situation } from './situation.ts';
 export interface TakeOver {
   /** The reign that the key still shows, and that ends with this; undefined: there is no key. */
   readonly revokes?: number | undefined;
-  readonly reignRevision: number;
+  readonly termRevision: number;
   readonly syncRevision: number;
   readonly configRevision: number;
   readonly failoverRevision: number;
   readonly initializeRevision: number;
   /** Of `kornak/last`: how far behind this member is was judged by it. */
   readonly lastRevision: number;
-  readonly pledges: readonly Pledge[];
+  readonly votes: readonly Vote[];
   /** Written to /sync with it; undefined: /sync stays as it is. */
   readonly sync: SyncState | undefined;
   /** The timeline number claimed for this reign: above every number used or claimed before. */
@@ -47,9 +47,9 @@ export interface FailsafeCall {
   /** All of them must agree. */
   readonly members: readonly FailsafePeer[];
   /** The length of a grant, from its receipt. The lease deadline is counted from this. */
-  readonly promiseMs: number;
+  readonly grantMs: number;
   /** A longer grant to ask for, so that an armed watchdog can be fed; absent: `promiseMs`. */
-  readonly watchdogPromiseMs?: number;
+  readonly watchdogGrantMs?: number;
   readonly connUrl: string;
   readonly apiUrl: string;
   readonly slots: Readonly<Record<string, Lsn>>;
@@ -65,8 +65,8 @@ export interface FailsafePeer {
 }
 
 /** What to answer a leader that asks for a promise. `status` and `why` are the answer to HTTP. */
-export type PromiseVerdict =
-  | { readonly kind: 'give'; /** Where the request names no length. */ readonly promiseMs: number }
+export type GrantVerdict =
+  | { readonly kind: 'give'; /** Where the request names no length. */ readonly grantMs: number }
   | { readonly kind: 'refuse'; readonly status: 500 | 502 | 503; readonly why: string };
 
 /** One thing to do, complete: whoever executes it has nothing left to choose. */
@@ -84,7 +84,7 @@ export type Step =
   /** Keeps the lease that this machine's guard names for a key that bears our name. */
   | {
       readonly kind: 'adoptKey';
-      readonly reign: number;
+      readonly term: number;
       readonly leaseId: string;
       readonly deadlineMs: number;
       /** The lease is never counted as longer than this, whatever a renewal reports. */
@@ -98,7 +98,7 @@ export type Step =
    */
   | {
       readonly kind: 'releaseKey';
-      readonly reign: number;
+      readonly term: number;
       readonly optime: Lsn | undefined;
       /** Of a clean shutdown, whose position `optime` is. */
       readonly timeline: number | undefined;
@@ -108,42 +108,42 @@ export type Step =
   | {
       readonly kind: 'markUnguarded';
       readonly systemId: string;
-      readonly reignRevision: number;
+      readonly termRevision: number;
       readonly configRevision: number;
     }
   /** Our mark stands: the guard is disarmed, and the lease, if one is held, is renewed without it. */
   | { readonly kind: 'standDown' }
   /** Renews the lease of the reign and arms the guard with the new deadline. */
-  | { readonly kind: 'armGuard'; readonly reign: number }
+  | { readonly kind: 'armGuard'; readonly term: number }
   /** The guard is armed, or nothing here accepts writes: our mark goes. */
   | { readonly kind: 'clearUnguarded'; readonly revision: number; readonly configRevision: number }
   /** Leaves a note beside the data directory for an agent that starts while the store is silent, or takes it away. */
   | { readonly kind: 'notePause'; readonly paused: boolean }
   | { readonly kind: 'resumeReplay' }
-  | { readonly kind: 'putPledge'; readonly reign: number; readonly position: WalPosition }
+  | { readonly kind: 'putVote'; readonly term: number; readonly position: WalPosition }
   /** Done only when the deletion is confirmed. Compares the leader key: `reign` is the one that is to be followed. */
-  | { readonly kind: 'withdrawPledge'; readonly reign: number }
+  | { readonly kind: 'withdrawVote'; readonly term: number }
   /** Compares the leader key and the revision of /sync that was read. */
   | {
       readonly kind: 'writeSync';
       /** The holder of the leader key, if it is not this member. */
       readonly leader?: string;
-      readonly reign: number;
+      readonly term: number;
       readonly value: SyncState;
       readonly revision: number;
     }
-  | { readonly kind: 'deleteSync'; readonly reign: number; readonly revision: number }
+  | { readonly kind: 'deleteSync'; readonly term: number; readonly revision: number }
   /** Compares the leader key (our reign) and the revision read; undefined deletes. */
   | {
       readonly kind: 'writeFailsafe';
-      readonly reign: number;
+      readonly term: number;
       readonly value: FailsafeMembers | undefined;
       readonly revision: number;
     }
   | { readonly kind: 'writeFailover'; readonly value: FailoverRequest | undefined; readonly revision: number }
   | {
       readonly kind: 'writeStatus';
-      readonly reign: number;
+      readonly term: number;
       readonly timeline: number;
       readonly optime: Lsn;
       readonly slots: Readonly<Record<string, Lsn>>;
@@ -151,12 +151,12 @@ export type Step =
     }
   | {
       readonly kind: 'writeHistory';
-      readonly reign: number;
+      readonly term: number;
       readonly entries: readonly HistoryEntry[];
       readonly revision: number;
     }
   /** Reads the newest history file and writes /history from it, keeping what older entries know. */
-  | { readonly kind: 'refreshHistory'; readonly reign: number }
+  | { readonly kind: 'refreshHistory'; readonly term: number }
   /** `callback`: to be called once the server has been told. */
   | { readonly kind: 'applySettings'; readonly settings: ServerSettings; readonly callback?: CallbackCall }
   /** A physical slot that keeps WAL from now on. */
@@ -198,9 +198,9 @@ export type LeaseVerdict =
 export interface Plan {
   readonly steps: readonly Step[];
   readonly verdict: LeaseVerdict;
-  readonly promise: PromiseVerdict;
+  readonly grant: GrantVerdict;
   /** What the heartbeat says while the lease keeper goes on renewing. */
-  readonly pulse: Exclude<BeatState, 'withheld'>;
+  readonly heartbeat: Exclude<BeatState, 'withheld'>;
   /** This leader is cut off, and its synchronous standbys may have replaced it. */
   readonly mayBeReplaced?: true;
   /** The leader whose signs of life matter; undefined: nobody's do. */

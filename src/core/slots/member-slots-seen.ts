@@ -3,12 +3,12 @@ import { isNostream, type Topology } from '../topology/whom-to-follow.ts';
 
 /** When the leader last saw each member whose slot is kept, by slot name; of one reign. */
 export interface MemberSlotsSeen {
-  readonly reign: number;
+  readonly term: number;
   readonly atMs: Readonly<Record<string, number>>;
 }
 
 export interface SightOfMembers {
-  readonly reign: number;
+  readonly term: number;
   readonly nowMs: number;
   readonly ttlMs: number;
   readonly topology: Topology;
@@ -20,12 +20,12 @@ export interface SightOfMembers {
 
 /** A reign begins with everybody's full time; who is there has it again, and whose time is up is forgotten. */
 export function memberSlotsSeen(before: MemberSlotsSeen | undefined, sight: SightOfMembers): MemberSlotsSeen {
-  const { nowMs, reign, topology, ttlMs } = sight;
-  const known = before?.reign === reign ? before.atMs : Object.fromEntries(sight.retained.map((name) => [name, nowMs]));
+  const { nowMs, term, topology, ttlMs } = sight;
+  const known = before?.term === term ? before.atMs : Object.fromEntries(sight.retained.map((name) => [name, nowMs]));
   const atMs: Record<string, number> = {};
   for (const [name, seenMs] of Object.entries(known))
     if (sight.wasSilent || nowMs - seenMs <= ttlMs) atMs[name] = sight.wasSilent ? nowMs : seenMs;
   for (const { name } of topology.members) atMs[slotNameOf(name)] = nowMs;
   for (const { name } of topology.members) if (isNostream(topology, name)) delete atMs[slotNameOf(name)];
-  return { reign, atMs };
+  return { term, atMs };
 }

@@ -3,7 +3,7 @@ import type { SlotSettings } from '../settings/slot-settings.ts';
 import { isNostream, tagsOf, type Topology, upstreamsOf } from '../topology/whom-to-follow.ts';
 
 /** What says who keeps permanent logical slots. */
-export interface FeedbackScene {
+export interface FeedbackContext {
   readonly me: string;
   readonly topology: Topology;
   readonly settings: SlotSettings & { readonly useSlots: boolean };
@@ -17,7 +17,7 @@ export function mayHoldLogical(topology: Topology, name: string): boolean {
 }
 
 /** Whether this member must tell its upstream which rows it still needs: for logical slots of its own or of who streams from it. */
-export function needsFeedback({ settings, topology, me, isStandbyCluster }: FeedbackScene): boolean {
+export function needsFeedback({ settings, topology, me, isStandbyCluster }: FeedbackContext): boolean {
   const hasLogical = Object.values(settings.permanentSlots).some((slot) => slot.kind === 'logical');
   if (!hasLogical || !settings.useSlots || isStandbyCluster) return false;
   const below = topology.members

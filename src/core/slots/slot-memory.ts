@@ -17,7 +17,7 @@ export interface SlotMemory {
   /** It has followed with `use_slots` on and has neither led nor been a primary since: its permanent slots are copies. */
   readonly hasCopies: boolean;
   /** Contradictions that people have been told of. */
-  readonly clashesTold: string;
+  readonly clashesReported: string;
   /** Of a standby's copies; undefined: there are none. */
   readonly readiness: SlotReadiness | undefined;
 }
@@ -30,6 +30,6 @@ export const NO_SLOT_MEMORY: SlotMemory = {
   copies: 0,
   copyHoldOffMs: 0,
   hasCopies: false,
-  clashesTold: '',
+  clashesReported: '',
   readiness: undefined,
 };

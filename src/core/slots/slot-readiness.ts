@@ -6,7 +6,7 @@ import type { Slot } from '../model/local-postgres.ts';
  */
 export interface SlotReadiness {
   /** Another reign or another start of the server begins anew. */
-  readonly reign: number;
+  readonly term: number;
   readonly startedAt: string;
   /** catalog_xmin that the leader's own slot had when the leader was first seen to keep rows for this standby, by slot. */
   readonly floors: Readonly<Record<string, number>>;
@@ -17,7 +17,7 @@ export interface SlotReadiness {
 }
 
 export interface ReadinessInput {
-  readonly reign: number;
+  readonly term: number;
   readonly startedAt: string;
   /** catalog_xmin of the leader's slots, by slot, as it tells them. */
   readonly told: Readonly<Record<string, number>>;
@@ -35,10 +35,10 @@ function isUpTo(a: number, b: number): boolean {
 }
 
 export function slotReadiness(before: SlotReadiness | undefined, input: ReadinessInput): SlotReadiness | undefined {
-  const { reign, startedAt, told, feedbackSlot, copies, unusable = [] } = input;
+  const { term, startedAt, told, feedbackSlot, copies, unusable = [] } = input;
   if (copies.length === 0) return undefined;
   const kept = told[feedbackSlot];
-  const isSame = before?.reign === reign && before.startedAt === startedAt && kept !== undefined;
+  const isSame = before?.term === term && before.startedAt === startedAt && kept !== undefined;
   const floors = isSame ? before.floors : {};
   const found = copies.map(({ name, catalogXmin, isLost }) => {
     const floor = kept === undefined ? undefined : (floors[name] ?? told[name]);
@@ -48,7 +48,7 @@ export function slotReadiness(before: SlotReadiness | undefined, input: Readines
     return { name, floor, isReady: isUsable && (isNew || (isSame && before.ready.includes(name))) };
   });
   return {
-    reign,
+    term,
     startedAt,
     floors: Object.fromEntries(found.flatMap(({ name, floor }) => (floor === undefined ? [] : [[name, floor]]))),
     ready: found.filter(({ isReady }) => isReady).map(({ name }) => name),

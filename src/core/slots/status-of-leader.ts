@@ -3,25 +3,25 @@ import type { ClusterStatus } from '../model/cluster.ts';
 import type { Slot } from '../model/local-postgres.ts';
 import type { Lsn } from '../model/lsn.ts';
 import type { MemberSlotsSeen } from './member-slots-seen.ts';
-import { keepsAllMemberSlots, type SlotScene } from './wanted-slots.ts';
+import { keepsAllMemberSlots, type SlotContext } from './wanted-slots.ts';
 
 /** What the leader tells in /status: from its slots' positions the others move theirs. */
 export function statusOfLeader(
-  scene: SlotScene,
+  scene: SlotContext,
   leader: { readonly flushLsn: Lsn; readonly slots: readonly Slot[] },
   seen: MemberSlotsSeen | undefined,
 ): ClusterStatus & { readonly optime: Lsn } {
   const permanent = scene.settings.permanentSlots;
-  const tellsAll = keepsAllMemberSlots(scene);
+  const reportsAll = keepsAllMemberSlots(scene);
   const slots: Record<string, Lsn> = {};
   for (const slot of leader.slots) {
     const at = slot.kind === 'logical' ? slot.confirmedFlushLsn : slot.restartLsn;
-    const isTold = tellsAll || Object.hasOwn(permanent, slot.name);
-    if (at !== undefined && slot.isFailover !== true && isTold) slots[slot.name] = at;
+    const isReported = reportsAll || Object.hasOwn(permanent, slot.name);
+    if (at !== undefined && slot.isFailover !== true && isReported) slots[slot.name] = at;
   }
   const own = slotNameOf(scene.me);
-  if (tellsAll || Object.hasOwn(permanent, own)) slots[own] = leader.flushLsn;
-  const retainSlots = tellsAll ? retained(seen, permanent) : [];
+  if (reportsAll || Object.hasOwn(permanent, own)) slots[own] = leader.flushLsn;
+  const retainSlots = reportsAll ? retained(seen, permanent) : [];
   return { optime: leader.flushLsn, slots, retainSlots };
 }
 

@@ -4,13 +4,13 @@ import { type Lsn, maxLsn } from '../model/lsn.ts';
 import { isNeverLeader } from '../model/tags.ts';
 import type { PermanentSlot } from '../settings/slot-settings.ts';
 import { circles, isNostream, tagsOf, type Topology, whomToFollow } from '../topology/whom-to-follow.ts';
-import { type FeedbackScene, mayHoldLogical } from './needs-feedback.ts';
+import { type FeedbackContext, mayHoldLogical } from './needs-feedback.ts';
 
 /** Slots can be advanced from version 11 on, so only then other members than the upstream keep them. */
 const ADVANCES_SINCE = 110_000;
 
 /** Everything that says which slots a member keeps. */
-export interface SlotScene extends FeedbackScene {
+export interface SlotContext extends FeedbackContext {
   readonly status: ClusterStatus;
   /** Slots of members that were here a moment ago: they are expected back, as after an outage of the store. */
   readonly recentlyGone: ReadonlySet<string>;
@@ -43,12 +43,12 @@ export interface WantedSlots {
 }
 
 /** Whether every member keeps the slots of all others, so that whoever is promoted has them. */
-export function keepsAllMemberSlots({ settings, serverVersion }: SlotScene): boolean {
+export function keepsAllMemberSlots({ settings, serverVersion }: SlotContext): boolean {
   return settings.memberSlotsTtlMs > 0 && serverVersion >= ADVANCES_SINCE;
 }
 
 /** Which slots this member should have (spec: ha.md 5.4). */
-export function wantedSlots(scene: SlotScene): WantedSlots {
+export function wantedSlots(scene: SlotContext): WantedSlots {
   const { settings, topology } = scene;
   if (!settings.useSlots) return { slots: new Map(), clashes: [] };
   const clashes = [...nameClashes(topology.members), ...circleClashes(topology)];
@@ -64,7 +64,7 @@ export function wantedSlots(scene: SlotScene): WantedSlots {
   return { slots, clashes };
 }
 
-function isKept(scene: SlotScene, member: Member): boolean {
+function isKept(scene: SlotContext, member: Member): boolean {
   const { me, topology } = scene;
   if (member.name === me || isNostream(topology, member.name)) return false;
   if (slotNameOf(member.name) === slotNameOf(me)) return false;
@@ -75,16 +75,16 @@ function isKept(scene: SlotScene, member: Member): boolean {
 }
 
 /** It would stream from here, were the upstream on the leader's timeline already. */
-function isTiedTo({ me, topology }: SlotScene, member: Member): boolean {
+function isTiedTo({ me, topology }: SlotContext, member: Member): boolean {
   return member.name !== topology.leader && tagsOf(topology, member.name)['replicatefrom'] === me;
 }
 
 /** Tagged never to lead, so nobody will look for slots here who does not stream from here. */
-function isKeptAway({ me, topology }: SlotScene): boolean {
+function isKeptAway({ me, topology }: SlotContext): boolean {
   return topology.leader !== me && isNeverLeader(tagsOf(topology, me));
 }
 
-function retained(scene: SlotScene): readonly string[] {
+function retained(scene: SlotContext): readonly string[] {
   if (!keepsAllMemberSlots(scene) || isKeptAway(scene)) return [];
   const nostream = new Set(
     scene.topology.members
@@ -94,7 +94,7 @@ function retained(scene: SlotScene): readonly string[] {
   return scene.status.retainSlots.filter((name) => name !== slotNameOf(scene.me) && !nostream.has(name));
 }
 
-function memberSlot(scene: SlotScene, member: Member): WantedSlot {
+function memberSlot(scene: SlotContext, member: Member): WantedSlot {
   const name = slotNameOf(member.name);
   return {
     kind: 'physical',
@@ -105,11 +105,11 @@ function memberSlot(scene: SlotScene, member: Member): WantedSlot {
 }
 
 /** Of who does not stream from the leader, and where the leader tells no slots of members, the member itself knows best. */
-function memberPosition({ status, topology }: SlotScene, member: Member): Lsn | undefined {
+function memberPosition({ status, topology }: SlotContext, member: Member): Lsn | undefined {
   const told = status.slots[slotNameOf(member.name)];
-  const leaderTells = isSinceVersion4(topology.members.find(({ name }) => name === topology.leader)?.data.version);
+  const leaderReports = isSinceVersion4(topology.members.find(({ name }) => name === topology.leader)?.data.version);
   const cascades = typeof tagsOf(topology, member.name)['replicatefrom'] === 'string';
-  const own = cascades || !leaderTells ? member.data.xlogLocation : undefined;
+  const own = cascades || !leaderReports ? member.data.xlogLocation : undefined;
   return told === undefined || own === undefined ? (told ?? own) : maxLsn(told, own);
 }
 
@@ -117,13 +117,13 @@ function isSinceVersion4(version: string | undefined): boolean {
   return !/^[0-3]\./.test(version ?? '');
 }
 
-function absentMemberSlot({ status, recentlyGone }: SlotScene, name: string): WantedSlot {
+function absentMemberSlot({ status, recentlyGone }: SlotContext, name: string): WantedSlot {
   return { kind: 'physical', name, isExpectedActive: recentlyGone.has(name), position: status.slots[name] };
 }
 
 /** Adds a permanent slot where it belongs; tells why it cannot be had, if its name is taken. */
 function addPermanent(
-  scene: SlotScene,
+  scene: SlotContext,
   slots: Map<string, WantedSlot>,
   name: string,
   slot: PermanentSlot,
@@ -144,20 +144,20 @@ function addPermanent(
   return undefined;
 }
 
-function asFailover({ topology }: SlotScene, slot: string): { isFailover?: true; position?: Lsn } {
+function asFailover({ topology }: SlotContext, slot: string): { isFailover?: true; position?: Lsn } {
   const leader = topology.members.find(({ name }) => name === topology.leader);
   const positions = leader?.data.kornak?.failoverSlots ?? {};
   const position = Object.hasOwn(positions, slot) ? positions[slot] : undefined;
   return position === undefined ? {} : { isFailover: true, position };
 }
 
-function isPhysicalKept(scene: SlotScene, clusterType: 'primary' | 'standby' | undefined): boolean {
+function isPhysicalKept(scene: SlotContext, clusterType: 'primary' | 'standby' | undefined): boolean {
   const isOfThisCluster = clusterType === undefined || (clusterType === 'standby') === scene.isStandbyCluster;
   const isElsewhere = scene.serverVersion < ADVANCES_SINCE && scene.topology.leader !== scene.me;
   return isOfThisCluster && !isElsewhere && !isKeptAway(scene);
 }
 
-function isLogicalKept(scene: SlotScene): boolean {
+function isLogicalKept(scene: SlotContext): boolean {
   return scene.serverVersion >= ADVANCES_SINCE && !scene.isStandbyCluster && mayHoldLogical(scene.topology, scene.me);
 }
 

@@ -13,7 +13,7 @@ function textOf(names: readonly string[], count: number, { mode, strict }: Manne
 }
 
 /** What a new reign's commits wait for from the first on: so many of the voters that no quorum without them elects anybody (F14). */
-export function namesOfNewReign(others: readonly string[], quorum: number, manner: Manner): string | undefined {
+export function namesOfNewTerm(others: readonly string[], quorum: number, manner: Manner): string | undefined {
   return textOf(others, Math.max(others.length - quorum, Math.min(1, others.length)), manner);
 }
 

@@ -1,7 +1,7 @@
 import { leastQuorum } from './footing.ts';
-import { markMove } from './in-force.ts';
+import { markMove } from './in-effect.ts';
 import { settingMove } from './setting-move.ts';
-import type { SyncMove, SyncScene } from './sync-move.ts';
+import type { SyncMove, SyncContext } from './sync-move.ts';
 import { formatSyncNames } from './sync-names.ts';
 
 function isSame(a: readonly string[], b: readonly string[]): boolean {
@@ -9,7 +9,7 @@ function isSame(a: readonly string[], b: readonly string[]): boolean {
 }
 
 /** Voters whom commits go on waiting for. Without a quorum each of them may lead alone, so each must hold everything. */
-function keptVoters({ footing }: SyncScene, chosen: readonly string[]): readonly string[] {
+function keptVoters({ footing }: SyncContext, chosen: readonly string[]): readonly string[] {
   const { sync, names, me } = footing;
   if (sync.leader !== me) return [];
   const kept = sync.voters.filter((name) => chosen.includes(name) && names.names.includes(name));
@@ -17,7 +17,7 @@ function keptVoters({ footing }: SyncScene, chosen: readonly string[]): readonly
 }
 
 /** Priority mode: commits wait for all of the chosen ones, and any of them may lead. */
-export function planPriority(scene: SyncScene): SyncMove | undefined {
+export function planPriority(scene: SyncContext): SyncMove | undefined {
   const { input, footing, active } = scene;
   const { me, sync } = footing;
   const chosen = active.slice(0, Math.max(1, input.count)).toSorted();
@@ -37,7 +37,7 @@ export function planPriority(scene: SyncScene): SyncMove | undefined {
 }
 
 /** The setting is written; whoever has flushed a mark taken while it was in force holds everything acknowledged. */
-function admit(scene: SyncScene, joining: readonly string[]): SyncMove {
+function admit(scene: SyncContext, joining: readonly string[]): SyncMove {
   const { footing } = scene;
   const { me, sync, holders } = footing;
   const mark = markMove(scene);

@@ -1,20 +1,20 @@
 import { mayWaitFor, safeSync } from './footing.ts';
-import { markMove } from './in-force.ts';
+import { markMove } from './in-effect.ts';
 import { resolveQuorum } from './quorum-resolver.ts';
 import type { QuorumOp, QuorumState } from './quorum-state.ts';
 import { settingMove } from './setting-move.ts';
-import type { SyncMove, SyncScene } from './sync-move.ts';
+import type { SyncMove, SyncContext } from './sync-move.ts';
 import { formatAnyOf } from './sync-names.ts';
 import type { SyncState } from '../model/cluster.ts';
 
 /** Everybody who acknowledges; who may not lead only while there are not enough others. */
-function electorate({ input, active, nofailover }: SyncScene): readonly string[] {
+function electorate({ input, active, nofailover }: SyncContext): readonly string[] {
   const able = active.filter((name) => !nofailover.has(name));
   const unable = active.filter((name) => nofailover.has(name));
   return [...able, ...unable.slice(0, Math.max(0, input.count - able.length))];
 }
 
-function stateOf(scene: SyncScene): QuorumState {
+function stateOf(scene: SyncContext): QuorumState {
   const { input, footing } = scene;
   const { me, sync, names, holders } = footing;
   const active = new Set(electorate(scene));
@@ -43,7 +43,7 @@ function isSameSync(a: SyncState, b: SyncState): boolean {
 type Steps = Pick<SyncMove, 'writeSync' | 'setNames' | 'mark'> & { readonly wait?: string };
 
 /** What can be done of the resolver's moves now: up to the first change of the setting, each only as far as it is safe. */
-function firstSteps(scene: SyncScene, ops: readonly QuorumOp[]): Steps {
+function firstSteps(scene: SyncContext, ops: readonly QuorumOp[]): Steps {
   let sync: SyncState = scene.footing.sync;
   for (const op of ops) {
     if (op.kind === 'voters') {
@@ -62,7 +62,7 @@ function firstSteps(scene: SyncScene, ops: readonly QuorumOp[]): Steps {
 }
 
 /** The setting names the right ones in priority's way: it is written anew. */
-function asAny(scene: SyncScene): SyncMove | undefined {
+function asAny(scene: SyncContext): SyncMove | undefined {
   const { names } = scene.footing;
   if (names.method !== 'first' || names.names.length === 0 || !names.readable) return undefined;
   const { now } = settingMove(scene, names, formatAnyOf(names.names, names.count));
@@ -70,7 +70,7 @@ function asAny(scene: SyncScene): SyncMove | undefined {
 }
 
 /** Names nobody that could be waited for, and commits wait all the same: strict mode's placeholder, or what cannot be read. */
-function isLeftover({ input, footing, active }: SyncScene): boolean {
+function isLeftover({ input, footing, active }: SyncContext): boolean {
   return active.length === 0 && footing.names.names.length === 0 && input.primary.sync.names !== '';
 }
 
@@ -81,7 +81,7 @@ function why(steps: Steps): string {
 }
 
 /** Quorum mode: commits wait for any `count` of all standbys, and whoever has the votes of the quorum may lead. */
-export function planQuorum(scene: SyncScene): SyncMove | undefined {
+export function planQuorum(scene: SyncContext): SyncMove | undefined {
   const { ops, restart, warning } = resolveQuorum(stateOf(scene));
   const steps = firstSteps(scene, ops);
   const { wait, ...done } = steps;

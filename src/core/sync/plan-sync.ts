@@ -4,7 +4,7 @@ import { planPriority } from './plan-priority.ts';
 import { planQuorum } from './plan-quorum.ts';
 import { acknowledgingStandbys, type Standby, withinLag } from './standbys.ts';
 import { strictHold } from './strict-hold.ts';
-import type { SyncInput, SyncMove, SyncScene } from './sync-move.ts';
+import type { SyncInput, SyncMove, SyncContext } from './sync-move.ts';
 import { isSameName, parseSyncNames } from './sync-names.ts';
 
 function switchOff(input: SyncInput): SyncMove | undefined {
@@ -48,7 +48,7 @@ function footingOf(input: SyncInput, leader: string, standbys: readonly Standby[
   };
 }
 
-function sceneOf(input: SyncInput, leader: string): SyncScene {
+function sceneOf(input: SyncInput, leader: string): SyncContext {
   const holding = acknowledgingStandbys({ ...input, voters: input.sync.value.voters });
   const footing = footingOf(input, leader, holding);
   // Whoever lags too far is not waited for, and holds what it holds all the same.

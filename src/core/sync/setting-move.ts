@@ -1,4 +1,4 @@
-import type { SyncMove, SyncScene } from './sync-move.ts';
+import type { SyncMove, SyncContext } from './sync-move.ts';
 import { isSameName, parseSyncNames } from './sync-names.ts';
 
 /** A change of what commits wait for: to be made now, to be waited with, or none at all. */
@@ -18,7 +18,7 @@ function says(text: string, wanted: string): boolean {
 
 /** `text`: the setting for any `count` of `names`; undefined: nobody, for whom strict mode is not asked here. */
 export function settingMove(
-  { input }: SyncScene,
+  { input }: SyncContext,
   wanted: { readonly names: readonly string[]; readonly count: number },
   text: string | undefined,
 ): SettingMove {

@@ -1,5 +1,5 @@
 import { isBroken, safeSync } from './footing.ts';
-import type { SyncMove, SyncScene } from './sync-move.ts';
+import type { SyncMove, SyncContext } from './sync-move.ts';
 import { settingMove } from './setting-move.ts';
 import { formatAnyOf, formatPlaceholder, formatSyncNames, isSameName } from './sync-names.ts';
 
@@ -9,7 +9,7 @@ const HELD = 'No active replication connections from Patroni members and synchro
  * Strict mode without a standby: commits wait for those who were voters last, who therefore stay electable; for nobody's
  * acknowledgement if there were none. undefined: not the case.
  */
-export function strictHold(scene: SyncScene): SyncMove | undefined {
+export function strictHold(scene: SyncContext): SyncMove | undefined {
   const { input, footing, active } = scene;
   if (!input.strict || active.length > 0 || footing.sync.leader !== footing.me) return undefined;
   const { voters, quorum } = footing.sync;

@@ -47,7 +47,7 @@ export interface SyncMove {
 }
 
 /** An input with what both modes ask of it, worked out once. Names are spelled as the members spell them. */
-export interface SyncScene {
+export interface SyncContext {
   readonly input: SyncInput;
   readonly footing: Footing;
   /** Who acknowledges, the best first; then voters that are expected back. */

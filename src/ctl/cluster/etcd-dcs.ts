@@ -47,7 +47,7 @@ export function etcdDcs(store: Pick<EtcdStore, 'range' | 'txn'>, namespace: stri
     },
     async remove(cluster, { leader }) {
       const { prefix, leader: key } = keysFor(namespace, cluster);
-      const compares = [{ target: 'mod', key, revision: leader?.reign ?? 0 } as const];
+      const compares = [{ target: 'mod', key, revision: leader?.term ?? 0 } as const];
       const outcome = await store.txn(
         { compares, success: [{ kind: 'deletePrefix', prefix }] },
         { budgetMs: BUDGET_MS },

@@ -1,6 +1,6 @@
-import type { ToldEvent } from '../../core/explain/failover-chain.ts';
+import type { StoredEvent } from '../../core/explain/failover-chain.ts';
 
-export function factsOf(evidence: ToldEvent['evidence']): readonly string[] {
+export function factsOf(evidence: StoredEvent['evidence']): readonly string[] {
   return Object.entries(evidence).map(([name, value]) => `${name}=${factText(value)}`);
 }
 
@@ -17,6 +17,6 @@ export function eventFields({
   rule,
   text,
   evidence,
-}: ToldEvent): Readonly<Record<string, unknown>> {
+}: StoredEvent): Readonly<Record<string, unknown>> {
   return { kind, member, at: wallAt, rule, text, evidence };
 }

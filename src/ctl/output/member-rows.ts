@@ -1,6 +1,6 @@
 // The members of a cluster as rows of a table, whatever it is printed as.
 import { type LagShown, type ShownMember, shownMembers } from '../../api/status/cluster-document.ts';
-import type { ClusterView, MemberData, SettingsStanding, Tags, TagValue } from '../../core/model/cluster.ts';
+import type { ClusterView, MemberData, SettingsStatus, Tags, TagValue } from '../../core/model/cluster.ts';
 
 /** '' where there is nothing to show. */
 export interface MemberRow {
@@ -73,7 +73,7 @@ function trouble({ kornak }: MemberData): string {
   ].join('; ');
 }
 
-function settingsTrouble(told: SettingsStanding | undefined): readonly string[] {
+function settingsTrouble(told: SettingsStatus | undefined): readonly string[] {
   const said = {
     '/config refused': told?.refused,
     'own file refused': told?.refusedLocal,

@@ -206,12 +206,12 @@ async function basebackup(context: JobContext, from: FollowTarget): Promise<Prog
         ...options.basebackupOptions,
       ],
       env: copyToolEnvironment(env),
-      onStderr: (chunk) => tellProgress(context, member, chunk),
+      onStderr: (chunk) => reportProgress(context, member, chunk),
     }),
   );
 }
 
-function tellProgress(context: JobContext, member: string, chunk: string): void {
+function reportProgress(context: JobContext, member: string, chunk: string): void {
   const percent = percentFromText(chunk);
   if (percent !== undefined) context.progress(`copying from ${member}`, percent);
 }

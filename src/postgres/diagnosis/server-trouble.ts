@@ -108,7 +108,7 @@ export class TroubleReader {
     ];
     const translations = await this.#translationsFor(messages);
     for (const message of messages) {
-      if (this.#last?.kind === 'walRemoved' && tellsOfWal(message, translations)) this.#last = undefined;
+      if (this.#last?.kind === 'walRemoved' && reportsOfWal(message, translations)) this.#last = undefined;
       this.#last = troubleFrom(message, translations) ?? this.#last;
     }
   }
@@ -128,7 +128,7 @@ function looksEnglish({ severity, text }: LogMessage): boolean {
   return labels.every((label) => ENGLISH_LABELS.test(label)) && /^[ -~\s]*$/.test(text);
 }
 
-function tellsOfWal({ text }: LogMessage, translations: Translations | undefined): boolean {
+function reportsOfWal({ text }: LogMessage, translations: Translations | undefined): boolean {
   if (WAL_ARRIVES.test(text)) return true;
   const forms = translations?.english(text) ?? [];
   return !text.includes('.history') && forms.some((form) => TRANSLATED_WAL_ARRIVES.test(form));

@@ -111,13 +111,13 @@ export class ServerProbe {
     const isSilence = this.#clock.bootMs() - sentMs >= PATIENCE_MS;
     const why = error instanceof Error ? error.message : String(error);
     // Starting, stopping, or not letting us in is told elsewhere.
-    const isToldElsewhere = isLoginRefusal(error) || cannotConnectNow(error);
+    const isReportedElsewhere = isLoginRefusal(error) || cannotConnectNow(error);
     const isAnswer = isCrowded(error) && sentMs - (this.#crowdedSinceMs ??= sentMs) <= CROWDED_MS;
     this.#health = {
       ...this.#health,
       answeredMs: isAnswer ? sentMs : answeredMs,
       silentSinceMs: isSilence ? (silentSinceMs ?? sentMs) : undefined,
-      refusal: isSilence || isToldElsewhere ? undefined : why,
+      refusal: isSilence || isReportedElsewhere ? undefined : why,
     };
   }
 

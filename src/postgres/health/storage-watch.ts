@@ -68,7 +68,7 @@ export class StorageWatch {
     const wanted = this.#watched();
     for (const key of this.#volumes.keys()) if (!wanted.some((one) => keyOf(one) === key)) this.#volumes.delete(key);
     for (const watched of wanted) this.#consider(watched);
-    this.#tellChange();
+    this.#reportChange();
     this.#cancelTimer = this.#clock.after(LOOK_MS, () => this.#tick());
   }
 
@@ -87,7 +87,7 @@ export class StorageWatch {
     volume.sentMs = undefined;
     volume.nextMs = sentMs + EVERY_MS;
     if (came !== undefined) volume.last = this.#judge(volume, watched, came);
-    this.#tellChange();
+    this.#reportChange();
   }
 
   #judge({ last }: Volume, { use, path, isOptional }: Watched, came: WriteProbe): VolumeHealth | undefined {
@@ -105,7 +105,7 @@ export class StorageWatch {
     return { use, path, state: 'stalled', sinceMs: sentMs, freeBytes: last?.freeBytes, why: undefined };
   }
 
-  #tellChange(): void {
+  #reportChange(): void {
     const found = this.health();
     const text = found.kind === 'seen' ? found.value.map(({ use, state }) => `${use} ${state}`).join() : '';
     if (text === this.#told) return;

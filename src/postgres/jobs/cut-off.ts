@@ -8,7 +8,7 @@ import { namelessChildren, receiverProcesses } from '../status/receiver-process.
 import { startupHasRead } from '../control/startup-process.ts';
 import { follow, RELOADABLE_SINCE } from './follow.ts';
 import { type JobContext, runningPostmaster } from './job-context.ts';
-import { notInForce, reload, upstreamSettings, waitForPostmaster, waitInForce } from './reload.ts';
+import { notInEffect, reload, upstreamSettings, waitForPostmaster, waitInEffect } from './reload.ts';
 
 type CutOff = Extract<Job, { kind: 'cutOff' }>;
 
@@ -22,13 +22,13 @@ const LOOK_EVERY_MS = 5;
 export async function cutOff(context: JobContext, job: CutOff): Promise<JobFacts> {
   const wanted = upstreamSettings(context, undefined);
   // Not again where it was started so: a start that outlasts this job would be begun anew for ever.
-  if (context.binaries.majorVersion < RELOADABLE_SINCE && (await notInForce(context, wanted)).length > 0)
+  if (context.binaries.majorVersion < RELOADABLE_SINCE && (await notInEffect(context, wanted)).length > 0)
     return follow(context, { kind: 'follow', follow: undefined, settings: job.settings });
   const postmaster = runningPostmaster(context);
   context.progress('cutting the receiver off');
   await context.configuration.write({ settings: job.settings, role: { kind: 'standby', follow: undefined } });
   reload(postmaster);
-  await waitInForce(context, wanted);
+  await waitInEffect(context, wanted);
   if (!(await startupHasRead(postmaster, context.deadline)))
     throw new JobFailure('the startup process did not read the new upstream in time; it may ask for a receiver yet');
   await endReceivers(context, postmaster);

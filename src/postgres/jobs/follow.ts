@@ -3,7 +3,7 @@ import { JobFailure } from '../job-failure.ts';
 import { putStandbySignal } from '../conf/signal-files.ts';
 import { exists } from '../../system/write-file.ts';
 import { type JobContext, runningPostmaster } from './job-context.ts';
-import { reload, upstreamSettings, waitInForce } from './reload.ts';
+import { reload, upstreamSettings, waitInEffect } from './reload.ts';
 import { startStandby } from './start.ts';
 import { stop } from './stop.ts';
 
@@ -27,6 +27,6 @@ export async function follow(context: JobContext, job: Follow): Promise<JobFacts
   }
   await context.configuration.write({ settings: job.settings, role: { kind: 'standby', follow: job.follow } });
   reload(postmaster);
-  await waitInForce(context, upstreamSettings(context, job.follow));
+  await waitInEffect(context, upstreamSettings(context, job.follow));
   return {};
 }

@@ -13,7 +13,7 @@ import { removeFile, touch } from '../../system/write-file.ts';
 import { requestCheckpoint } from './checkpoint.ts';
 import { endSlotSyncWorker } from './cut-off.ts';
 import { assertNotCancelled, type JobContext, runningPostmaster } from './job-context.ts';
-import { reload, upstreamSettings, waitInForce } from './reload.ts';
+import { reload, upstreamSettings, waitInEffect } from './reload.ts';
 
 type Promote = Extract<Job, { kind: 'promote' }>;
 
@@ -30,7 +30,7 @@ export async function promote(context: JobContext, job: Promote): Promise<JobFac
     throw new JobFailure('a WAL receiver runs; cut it off before promoting');
   const request = { isOut: false };
   try {
-    const { hasRemoteArchive } = await putInForce(context, postmaster, job);
+    const { hasRemoteArchive } = await putInEffect(context, postmaster, job);
     await putPlaceholders(options, await heldTimeline(context, postmaster), job.aboveTimeline);
     endSlotSyncWorker(postmaster);
     const sentMs = await sendPromotion(context, postmaster, request);
@@ -51,7 +51,7 @@ export async function promote(context: JobContext, job: Promote): Promise<JobFac
 }
 
 /** Streams from nobody, and commits will wait for whom they are to wait for from the first on. */
-async function putInForce(
+async function putInEffect(
   context: JobContext,
   postmaster: PostmasterId,
   { settings }: Promote,
@@ -65,7 +65,7 @@ async function putInForce(
   const syncNames = settings.syncNames ?? '';
   const isOurs = settings.managesSync || syncNames !== '';
   const names = isOurs ? { synchronous_standby_names: syncNames } : {};
-  await waitInForce(context, { ...upstreamSettings(context, undefined), ...names });
+  await waitInEffect(context, { ...upstreamSettings(context, undefined), ...names });
   if (receiverProcesses(postmaster).length > 0)
     throw new JobFailure('a WAL receiver still runs; cut it off before promoting');
   if (syncNames !== '') await waitForCheckpointer(context, postmaster);

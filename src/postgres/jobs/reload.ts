@@ -15,7 +15,7 @@ export function reload(postmaster: PostmasterId): void {
 }
 
 /** The names of those settings that the server runs with another value of. */
-export async function notInForce(context: JobContext, wanted: Readonly<Record<string, string>>): Promise<string[]> {
+export async function notInEffect(context: JobContext, wanted: Readonly<Record<string, string>>): Promise<string[]> {
   const names = Object.keys(wanted);
   const text = `SELECT ${names.map((name) => `current_setting('${name}') AS ${name}`).join(', ')}`;
   const [found] = await context.reader.sql(runningPostmaster(context)).query(text, context.deadline);
@@ -23,13 +23,13 @@ export async function notInForce(context: JobContext, wanted: Readonly<Record<st
 }
 
 /** Waits until the server runs with these values and the postmaster has passed the reload on to all of its children. */
-export async function waitInForce(context: JobContext, wanted: Readonly<Record<string, string>>): Promise<void> {
+export async function waitInEffect(context: JobContext, wanted: Readonly<Record<string, string>>): Promise<void> {
   let wrong = Object.keys(wanted);
-  const isInForce = async (): Promise<true | undefined> => {
-    wrong = await notInForce(context, wanted);
+  const isInEffect = async (): Promise<true | undefined> => {
+    wrong = await notInEffect(context, wanted);
     return wrong.length === 0 ? true : undefined;
   };
-  if ((await poll(isInForce, LOOK_EVERY_MS, context.deadline)) === true) return waitForPostmaster(context);
+  if ((await poll(isInEffect, LOOK_EVERY_MS, context.deadline)) === true) return waitForPostmaster(context);
   const { stateDir, dataDir } = context.options;
   throw new JobFailure(
     `after a reload the server still runs with another ${wrong.join(', ')}; ` +

@@ -71,7 +71,7 @@ async function runRewind(context: JobContext, job: Rewind, { dsn, env }: ToolLog
       env: { ...copyToolEnvironment(env), PGOPTIONS: sessionOptions(0, context.binaries.majorVersion) },
       // It may run restore_command.
       cwd: options.dataDir,
-      onStderr: (chunk) => tellProgress(context, member, chunk),
+      onStderr: (chunk) => reportProgress(context, member, chunk),
     });
   const result = await withArchive(context, once);
   if (result.kind === 'exited' && result.code === 0) return;
@@ -111,7 +111,7 @@ async function archiveArguments(context: JobContext): Promise<readonly string[]>
   return ['--restore-target-wal', ...config];
 }
 
-function tellProgress(context: JobContext, member: string, chunk: string): void {
+function reportProgress(context: JobContext, member: string, chunk: string): void {
   const found = [...chunk.matchAll(/\d+\/\d+ kB \((\d+)%\) copied/g)].at(-1)?.[1];
   if (found !== undefined) context.progress(`rewinding to ${member}`, Number(found));
 }

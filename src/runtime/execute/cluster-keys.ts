@@ -8,31 +8,31 @@ import type { Compare } from '../../ports/store.ts';
 import { BUDGETS } from '../budgets.ts';
 import type { Write } from '../transactor.ts';
 import { lastPosition } from './last-position.ts';
-import { type Hands, notDone, type Perform, type StepOutcome } from './hands.ts';
+import { type StepContext, notDone, type Perform, type StepOutcome } from './step-context.ts';
 import { mergeHistory } from './merge-history.ts';
 import { fromTxn, leaderIsOurs } from './store-outcome.ts';
 
 async function commit(
-  { transactor }: Hands,
+  { transactor }: StepContext,
   compares: readonly Compare[],
   writes: readonly Write[],
 ): Promise<StepOutcome> {
   return fromTxn(await transactor.commit(compares, writes));
 }
 
-export const raceInitialize: Perform<'raceInitialize'> = (_step, hands) => {
-  const { keys, self } = hands;
+export const raceInitialize: Perform<'raceInitialize'> = (_step, context) => {
+  const { keys, self } = context;
   const absent = [keys.initialize, keys.leader].map((key) => ({ target: 'create', key, revision: 0 }) as const);
-  return commit(hands, absent, [
+  return commit(context, absent, [
     { kind: 'put', key: keys.initialize, value: '' },
     { kind: 'put', key: keys.bootstrap, value: self.name },
   ]);
 };
 
-export const setInitialize: Perform<'setInitialize'> = ({ systemId, revision }, hands) => {
-  const { keys } = hands;
+export const setInitialize: Perform<'setInitialize'> = ({ systemId, revision }, context) => {
+  const { keys } = context;
   return commit(
-    hands,
+    context,
     [{ target: 'mod', key: keys.initialize, revision }],
     [
       { kind: 'put', key: keys.initialize, value: systemId },
@@ -41,10 +41,10 @@ export const setInitialize: Perform<'setInitialize'> = ({ systemId, revision }, 
   );
 };
 
-export const cancelInitialize: Perform<'cancelInitialize'> = ({ revision }, hands) => {
-  const { keys } = hands;
+export const cancelInitialize: Perform<'cancelInitialize'> = ({ revision }, context) => {
+  const { keys } = context;
   return commit(
-    hands,
+    context,
     [{ target: 'mod', key: keys.initialize, revision }],
     [
       { kind: 'delete', key: keys.initialize },
@@ -53,38 +53,38 @@ export const cancelInitialize: Perform<'cancelInitialize'> = ({ revision }, hand
   );
 };
 
-export const writeConfig: Perform<'writeConfig'> = ({ value, revision }, hands) => {
-  const key = hands.keys.config;
-  return commit(hands, [{ target: 'mod', key, revision }], [{ kind: 'put', key, value: compactJson(value) }]);
+export const writeConfig: Perform<'writeConfig'> = ({ value, revision }, context) => {
+  const key = context.keys.config;
+  return commit(context, [{ target: 'mod', key, revision }], [{ kind: 'put', key, value: compactJson(value) }]);
 };
 
-export const writeFailover: Perform<'writeFailover'> = ({ value, revision }, hands) => {
-  const key = hands.keys.failover;
-  return commit(hands, [{ target: 'mod', key, revision }], [{ kind: 'put', key, value: encodeFailover(value) }]);
+export const writeFailover: Perform<'writeFailover'> = ({ value, revision }, context) => {
+  const key = context.keys.failover;
+  return commit(context, [{ target: 'mod', key, revision }], [{ kind: 'put', key, value: encodeFailover(value) }]);
 };
 
-export const writeStatus: Perform<'writeStatus'> = ({ reign, timeline, optime, slots, retainSlots }, hands) =>
-  commit(hands, leaderIsOurs(hands, reign), [
-    { kind: 'put', key: hands.keys.status, value: encodeStatus(optime, { slots, retainSlots }) },
-    lastPosition({ reign, timeline, lsn: optime, final: false }, hands),
+export const writeStatus: Perform<'writeStatus'> = ({ term, timeline, optime, slots, retainSlots }, context) =>
+  commit(context, leaderIsOurs(context, term), [
+    { kind: 'put', key: context.keys.status, value: encodeStatus(optime, { slots, retainSlots }) },
+    lastPosition({ term, timeline, lsn: optime, final: false }, context),
   ]);
 
-export const writeHistory: Perform<'writeHistory'> = ({ reign, entries, revision }, hands) => {
-  const key = hands.keys.history;
-  const compares = [...leaderIsOurs(hands, reign), { target: 'mod', key, revision } as const];
-  return commit(hands, compares, [{ kind: 'put', key, value: encodeHistory(entries) }]);
+export const writeHistory: Perform<'writeHistory'> = ({ term, entries, revision }, context) => {
+  const key = context.keys.history;
+  const compares = [...leaderIsOurs(context, term), { target: 'mod', key, revision } as const];
+  return commit(context, compares, [{ kind: 'put', key, value: encodeHistory(entries) }]);
 };
 
-export const refreshHistory: Perform<'refreshHistory'> = async ({ reign }, hands) => {
-  const view = known(hands.mirror.view());
+export const refreshHistory: Perform<'refreshHistory'> = async ({ term }, context) => {
+  const view = known(context.mirror.view());
   if (view === undefined) return notDone('the history in the store is not known');
-  const rows = await hands.postgres.timelineHistory(BUDGETS.observe);
+  const rows = await context.postgres.timelineHistory(BUDGETS.observe);
   if (rows.length === 0) return notDone('the history file was not read');
   const entries = mergeHistory(rows, {
     known: view.history.value ?? [],
-    newLeader: hands.self.name,
-    at: hands.clock.wallAt(),
+    newLeader: context.self.name,
+    at: context.clock.wallAt(),
     lengthMax: view.config.value?.maxTimelinesHistory ?? 0,
   });
-  return writeHistory({ kind: 'writeHistory', reign, entries, revision: view.history.revision }, hands);
+  return writeHistory({ kind: 'writeHistory', term, entries, revision: view.history.revision }, context);
 };

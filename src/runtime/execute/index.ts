@@ -11,7 +11,7 @@ import {
   writeHistory,
   writeStatus,
 } from './cluster-keys.ts';
-import type { Hands, Perform, StepOf, StepOutcome } from './hands.ts';
+import type { StepContext, Perform, StepOf, StepOutcome } from './step-context.ts';
 import { armGuard, clearUnguarded, markUnguarded, notePause, standDown } from './maintenance.ts';
 import { abandonLease, adoptKey, disarmGuard, fence, releaseKey } from './leadership.ts';
 import {
@@ -24,8 +24,8 @@ import {
   startJob,
   tendLogicalSlots,
 } from './local-work.ts';
-import { answer, exit } from './people.ts';
-import { putPledge, withdrawPledge } from './pledge.ts';
+import { answer, exit } from './requests.ts';
+import { putVote, withdrawVote } from './vote.ts';
 import { moveKey, takeKey } from './take-key.ts';
 import { writeFailsafe } from './write-failsafe.ts';
 import { armWatchdog, disarmWatchdog } from './watchdog.ts';
@@ -47,8 +47,8 @@ const PERFORM: { readonly [K in StepKind]: Perform<K> } = {
   clearUnguarded,
   notePause,
   resumeReplay,
-  putPledge,
-  withdrawPledge,
+  putVote,
+  withdrawVote,
   writeSync,
   deleteSync,
   writeFailover,
@@ -72,8 +72,8 @@ const PERFORM: { readonly [K in StepKind]: Perform<K> } = {
 };
 
 /** The kind stands beside the step, so that the compiler ties the two together. */
-function perform<K extends StepKind>(kind: K, step: StepOf<K>, hands: Hands): Promise<StepOutcome> {
-  return PERFORM[kind](step, hands);
+function perform<K extends StepKind>(kind: K, step: StepOf<K>, context: StepContext): Promise<StepOutcome> {
+  return PERFORM[kind](step, context);
 }
 
 export interface Undone {
@@ -82,11 +82,11 @@ export interface Undone {
 }
 
 /** Does the steps in order. The first that is not done, or whose decision has got old, ends the list and is told. */
-export async function execute(steps: readonly Step[], hands: Hands): Promise<Undone | undefined> {
-  const decidedMs = hands.clock.bootMs();
+export async function execute(steps: readonly Step[], context: StepContext): Promise<Undone | undefined> {
+  const decidedMs = context.clock.bootMs();
   for (const step of steps) {
-    if (hands.clock.bootMs() - decidedMs > BUDGETS.steps) return { step, why: 'the steps before it took too long' };
-    const outcome = await perform(step.kind, step, hands);
+    if (context.clock.bootMs() - decidedMs > BUDGETS.steps) return { step, why: 'the steps before it took too long' };
+    const outcome = await perform(step.kind, step, context);
     if (outcome.kind === 'notDone') return { step, why: outcome.why };
   }
   return undefined;

@@ -1,6 +1,6 @@
 import type { JobOutcome } from '../../core/model/job.ts';
 import { BUDGETS } from '../budgets.ts';
-import { DONE, notDone, type Perform, type StepOutcome } from './hands.ts';
+import { DONE, notDone, type Perform, type StepOutcome } from './step-context.ts';
 
 function fromJob(outcome: JobOutcome): StepOutcome {
   return outcome.kind === 'done' ? DONE : notDone(outcome.why);

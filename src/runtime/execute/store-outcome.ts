@@ -1,5 +1,5 @@
 import type { Compare, TxnOutcome } from '../../ports/store.ts';
-import { DONE, type Hands, notDone, type StepOutcome } from './hands.ts';
+import { DONE, type StepContext, notDone, type StepOutcome } from './step-context.ts';
 
 /** What a transaction means to a step: anything but done is looked at anew by the next cycle. */
 export function fromTxn(outcome: TxnOutcome): StepOutcome {
@@ -9,9 +9,9 @@ export function fromTxn(outcome: TxnOutcome): StepOutcome {
 }
 
 /** The leader key is ours, and it is the same reign. */
-export function leaderIsOurs({ keys, self }: Hands, reign: number): readonly Compare[] {
+export function leaderIsOurs({ keys, self }: StepContext, term: number): readonly Compare[] {
   return [
     { target: 'value', key: keys.leader, value: self.name },
-    { target: 'mod', key: keys.leader, revision: reign },
+    { target: 'mod', key: keys.leader, revision: term },
   ];
 }

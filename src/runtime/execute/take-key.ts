@@ -1,16 +1,16 @@
 // Takes the leader key in one transaction that compares everything the decision rests on. An outcome that the store did not
 // tell is read until it is known, or until the lease under it can no longer be alive.
-import type { ReignRecord } from '../../core/model/cluster.ts';
+import type { TermRecord } from '../../core/model/cluster.ts';
 import type { TakeOver } from '../../core/model/plan.ts';
 import { known } from '../../core/model/seen.ts';
 import { encodeFailover } from '../../core/layout/failover-key.ts';
-import { encodeReign } from '../../core/layout/own-keys.ts';
+import { encodeTerm } from '../../core/layout/own-keys.ts';
 import { encodeSync } from '../../core/layout/sync-key.ts';
 import type { Compare, KeyValue, LeaseAnswer, LeaseId } from '../../ports/store.ts';
 import { BUDGETS } from '../budgets.ts';
 import { pause } from '../pause.ts';
 import type { Write } from '../transactor.ts';
-import { DONE, type Hands, notDone, type Perform, type StepOutcome } from './hands.ts';
+import { DONE, type StepContext, notDone, type Perform, type StepOutcome } from './step-context.ts';
 import { fromTxn, leaderIsOurs } from './store-outcome.ts';
 
 const ASK_AGAIN_MS = 200;
@@ -19,17 +19,17 @@ const NO_LEASE = notDone('the store granted no lease for the leader key');
 
 type Granted = Extract<LeaseAnswer, { kind: 'alive' }>;
 
-export const takeKey: Perform<'takeKey'> = async ({ takeOver }, hands) => {
-  const lease = await hands.store.grantLease(takeOver.leaderTtlMs, { budgetMs: budgetOf(takeOver) });
-  return lease.kind === 'alive' ? putKey(takeOver, lease, hands) : NO_LEASE;
+export const takeKey: Perform<'takeKey'> = async ({ takeOver }, context) => {
+  const lease = await context.store.grantLease(takeOver.leaderTtlMs, { budgetMs: budgetOf(takeOver) });
+  return lease.kind === 'alive' ? putKey(takeOver, lease, context) : NO_LEASE;
 };
 
-export const moveKey: Perform<'moveKey'> = async ({ takeOver }, hands) => {
-  const lease = await hands.store.grantLease(takeOver.leaderTtlMs, { budgetMs: budgetOf(takeOver) });
+export const moveKey: Perform<'moveKey'> = async ({ takeOver }, context) => {
+  const lease = await context.store.grantLease(takeOver.leaderTtlMs, { budgetMs: budgetOf(takeOver) });
   if (lease.kind !== 'alive') return NO_LEASE;
-  const refusal = await hands.keeper.suspend(lease);
-  const outcome = refusal === undefined ? await putKey(takeOver, lease, hands) : notDone(refusal);
-  hands.keeper.resume();
+  const refusal = await context.keeper.suspend(lease);
+  const outcome = refusal === undefined ? await putKey(takeOver, lease, context) : notDone(refusal);
+  context.keeper.resume();
   return outcome;
 };
 
@@ -42,24 +42,24 @@ function settleWithinMs({ goesOn, revokes }: TakeOver, lease: Granted): number {
 }
 
 /** When it returns, the transaction cannot land any more, except as `settleWithinMs` describes. */
-async function putKey(takeOver: TakeOver, lease: Granted, hands: Hands): Promise<StepOutcome> {
-  const deadMs = hands.clock.bootMs() + settleWithinMs(takeOver, lease);
-  if (hands.promises.isBound()) {
-    await revoke(lease.leaseId, 0, hands);
+async function putKey(takeOver: TakeOver, lease: Granted, context: StepContext): Promise<StepOutcome> {
+  const deadMs = context.clock.bootMs() + settleWithinMs(takeOver, lease);
+  if (context.grants.isBound()) {
+    await revoke(lease.leaseId, 0, context);
     return notDone('a promise not to lead runs');
   }
-  const writes = writesOf(takeOver, lease, hands);
-  const commit = () => hands.transactor.commit(comparesOf(takeOver, hands), writes, budgetOf(takeOver));
+  const writes = writesOf(takeOver, lease, context);
+  const commit = () => context.transactor.commit(comparesOf(takeOver, context), writes, budgetOf(takeOver));
   const outcome = await commit();
-  if (outcome.kind === 'done') return reignBegins(takeOver, outcome.revision, lease, hands);
+  if (outcome.kind === 'done') return termBegins(takeOver, outcome.revision, lease, context);
   if (outcome.kind === 'unknown') {
     // One copy lands at most. A move that landed after the reading would go with its lease, and leave no key at all.
     if (takeOver.goesOn === true && takeOver.revokes !== undefined) await commit();
-    const reign = await findOut(lease.leaseId, deadMs, hands);
-    if (reign !== undefined) return reignBegins(takeOver, reign, lease, hands);
+    const term = await findOut(lease.leaseId, deadMs, context);
+    if (term !== undefined) return termBegins(takeOver, term, lease, context);
   }
   // With its lease gone, a transaction that is still under way cannot be done any more; one that was refused never will be.
-  await revoke(lease.leaseId, outcome.kind === 'unknown' ? deadMs : 0, hands);
+  await revoke(lease.leaseId, outcome.kind === 'unknown' ? deadMs : 0, context);
   return fromTxn(outcome);
 }
 
@@ -68,18 +68,18 @@ function budgetOf({ goesOn, leaderTtlMs }: TakeOver): number {
   return goesOn === true ? Math.min(leaderTtlMs / 6, BUDGETS.write) : BUDGETS.write;
 }
 
-function comparesOf(takeOver: TakeOver, { keys }: Hands): readonly Compare[] {
+function comparesOf(takeOver: TakeOver, { keys }: StepContext): readonly Compare[] {
   const unchanged = (key: string, revision: number): Compare => ({ target: 'mod', key, revision });
   return [
     keyCompare(takeOver, keys.leader),
-    unchanged(keys.reign, takeOver.reignRevision),
+    unchanged(keys.term, takeOver.termRevision),
     unchanged(keys.sync, takeOver.syncRevision),
     unchanged(keys.config, takeOver.configRevision),
     unchanged(keys.failover, takeOver.failoverRevision),
     unchanged(keys.initialize, takeOver.initializeRevision),
     unchanged(keys.last, takeOver.lastRevision),
     ...markOf(takeOver).map(({ name, revision }) => unchanged(keys.unguarded(name), revision)),
-    ...takeOver.pledges.map((pledge) => unchanged(keys.pledge(pledge.name), pledge.revision)),
+    ...takeOver.votes.map((vote) => unchanged(keys.vote(vote.name), vote.revision)),
   ];
 }
 
@@ -93,38 +93,43 @@ function markOf({ lastLeaderMark }: TakeOver): readonly { readonly name: string;
   return lastLeaderMark === undefined ? [] : [lastLeaderMark];
 }
 
-function writesOf(takeOver: TakeOver, { leaseId, ttlMs }: Granted, hands: Hands): readonly Write[] {
-  const { keys, self } = hands;
+function writesOf(takeOver: TakeOver, { leaseId, ttlMs }: Granted, context: StepContext): readonly Write[] {
+  const { keys, self } = context;
   const writes: Write[] = [
     { kind: 'put', key: keys.leader, value: self.name, leaseId },
-    { kind: 'put', key: keys.reign, value: encodeReign(reignRecord(takeOver, self.name, ttlMs)) },
+    { kind: 'put', key: keys.term, value: encodeTerm(termRecord(takeOver, self.name, ttlMs)) },
   ];
   if (takeOver.sync !== undefined) writes.push({ kind: 'put', key: keys.sync, value: encodeSync(takeOver.sync) });
-  if (takeOver.goesOn !== true && fulfils(hands))
+  if (takeOver.goesOn !== true && fulfils(context))
     writes.push({ kind: 'put', key: keys.failover, value: encodeFailover(undefined) });
-  writes.push({ kind: 'delete', key: keys.pledge(self.name) });
+  writes.push({ kind: 'delete', key: keys.vote(self.name) });
   return writes;
 }
 
-function reignRecord(
+function termRecord(
   { timeline, from, priority, leaderTtlMs }: TakeOver,
   name: string,
   grantedTtlMs: number,
-): ReignRecord {
+): TermRecord {
   return { name, timeline, ...(from && { from }), priority, grantedTtlMs, requestedTtlMs: leaderTtlMs };
 }
 
 /** Our leading is what the request asked for. The transaction compares that it is still the same one. */
-function fulfils({ mirror, self }: Hands): boolean {
+function fulfils({ mirror, self }: StepContext): boolean {
   const request = known(mirror.view())?.failover.value;
   return request !== undefined && (request.candidate === undefined || request.candidate === self.name);
 }
 
-async function reignBegins(takeOver: TakeOver, reign: number, lease: Granted, hands: Hands): Promise<StepOutcome> {
+async function termBegins(
+  takeOver: TakeOver,
+  term: number,
+  lease: Granted,
+  context: StepContext,
+): Promise<StepOutcome> {
   // What was sent in the reign before compares that reign, and cannot land any more.
-  for (const write of ['sync', 'failsafe', 'pledge', 'release'] as const) hands.unsettled.settle(write);
-  const refusal = await hands.keeper.begin({
-    reign,
+  for (const write of ['sync', 'failsafe', 'vote', 'release'] as const) context.unsettled.settle(write);
+  const refusal = await context.keeper.begin({
+    term,
     leaseId: lease.leaseId,
     ttlMs: lease.ttlMs,
     sentAtMs: lease.sentAtMs,
@@ -133,30 +138,30 @@ async function reignBegins(takeOver: TakeOver, reign: number, lease: Granted, ha
   if (refusal === undefined) return DONE;
   // PostgreSQL runs: the key stays until it is fenced, and the guard stays armed.
   if (takeOver.goesOn === true) return notDone(`the reign cannot go on: ${refusal}`);
-  await hands.transactor.commit(leaderIsOurs(hands, reign), [{ kind: 'delete', key: hands.keys.leader }]);
-  await revoke(lease.leaseId, 0, hands);
+  await context.transactor.commit(leaderIsOurs(context, term), [{ kind: 'delete', key: context.keys.leader }]);
+  await revoke(lease.leaseId, 0, context);
   // It may have taken the order without saying so, and would kill a standby at the deadline.
-  await hands.guard.disarm(BUDGETS.guard);
+  await context.guard.disarm(BUDGETS.guard);
   return notDone(`the key is given back: ${refusal}`);
 }
 
-function isOurs(key: KeyValue | undefined, leaseId: LeaseId, { self }: Hands): boolean {
+function isOurs(key: KeyValue | undefined, leaseId: LeaseId, { self }: StepContext): boolean {
   return key?.value === self.name && key.leaseId === leaseId;
 }
 
 /** The reign, if the key turns out to be ours; undefined if it is not, or was not to be read in the life of the lease. */
-async function findOut(leaseId: LeaseId, deadMs: number, hands: Hands): Promise<number | undefined> {
-  while (hands.clock.bootMs() < deadMs) {
-    const reads = await hands.transactor.read([hands.keys.leader], BUDGETS.write);
+async function findOut(leaseId: LeaseId, deadMs: number, context: StepContext): Promise<number | undefined> {
+  while (context.clock.bootMs() < deadMs) {
+    const reads = await context.transactor.read([context.keys.leader], BUDGETS.write);
     const key = reads?.[0];
-    if (reads !== undefined) return isOurs(key, leaseId, hands) ? key?.modRevision : undefined;
-    await pause(hands.clock, ASK_AGAIN_MS);
+    if (reads !== undefined) return isOurs(key, leaseId, context) ? key?.modRevision : undefined;
+    await pause(context.clock, ASK_AGAIN_MS);
   }
   return undefined;
 }
 
 /** Once, then again until `deadMs`, when the lease is dead anyway. */
-async function revoke(leaseId: LeaseId, deadMs: number, { clock, store }: Hands): Promise<void> {
+async function revoke(leaseId: LeaseId, deadMs: number, { clock, store }: StepContext): Promise<void> {
   for (;;) {
     const answer = await store.revokeLease(leaseId, { budgetMs: BUDGETS.lease });
     if (answer.kind === 'done' || clock.bootMs() >= deadMs) return;

@@ -1,4 +1,4 @@
-import { DONE, notDone, type Perform } from './hands.ts';
+import { DONE, notDone, type Perform } from './step-context.ts';
 
 export const armWatchdog: Perform<'armWatchdog'> = async ({ timeoutS }, { feeder, keeper }) => {
   if (!feeder.mayArm(timeoutS)) {

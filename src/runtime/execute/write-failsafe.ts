@@ -1,14 +1,14 @@
 import { encodeFailsafe } from '../../core/layout/failsafe-key.ts';
-import { notDone, type Perform } from './hands.ts';
+import { notDone, type Perform } from './step-context.ts';
 import { fromTxn, leaderIsOurs } from './store-outcome.ts';
 
 /** An unknown outcome is told to the core, which asks everybody who may be in the map and writes again. */
-export const writeFailsafe: Perform<'writeFailsafe'> = async ({ reign, revision, value }, hands) => {
-  const { keeper, keys, transactor, unsettled } = hands;
+export const writeFailsafe: Perform<'writeFailsafe'> = async ({ term, revision, value }, context) => {
+  const { keeper, keys, transactor, unsettled } = context;
   // Decided before the members' promises began to carry the lead: they do not bind whom this would let lead.
   if (keeper.isAskingMembers()) return notDone('the store does not carry the lead now');
   const key = keys.failsafe;
-  const compares = [...leaderIsOurs(hands, reign), { target: 'mod', key, revision } as const];
+  const compares = [...leaderIsOurs(context, term), { target: 'mod', key, revision } as const];
   const write =
     value === undefined
       ? ({ kind: 'delete', key } as const)

@@ -2,13 +2,13 @@ import { holds } from '../database/disk.ts';
 import { contains, normalized, type WalEnd, walEndToText } from '../database/wal.ts';
 import type { PgHost, Witness } from '../database/world.ts';
 import type { Agenda } from '../time/agenda.ts';
-import type { Ledger, Reign } from './ledger.ts';
+import type { Ledger, Term } from './ledger.ts';
 import type { GuardState } from '../../ports/guard.ts';
 import { BUDGETS } from '../../runtime/budgets.ts';
 import type { Options } from '../options.ts';
 import { LossCheck } from './loss.ts';
 import { PauseCheck } from './pause-check.ts';
-import { brokenPledge } from './pledge-check.ts';
+import { brokenVote } from './vote-check.ts';
 import { type Beginning, isForeign, isLossy, PromotionCheck } from './promotion-check.ts';
 import { type Fencers, GuardWatch, type Program, THAW_MS } from './guard-watch.ts';
 import { RefusalWatch } from './refusal-watch.ts';
@@ -92,7 +92,7 @@ export class Checker implements Witness {
       nowMs: () => this.agenda.nowMs,
       hosts,
       losses: this.losses,
-      excuses: (host, reign) => this.excusePromotion(host, reign),
+      excuses: (host, term) => this.excusePromotion(host, term),
       fail,
     });
     this.isGuarded = scene.options.isGuarded !== false;
@@ -102,7 +102,7 @@ export class Checker implements Witness {
   serving(
     host: PgHost,
     how:
-      | { readonly kind: 'promoted'; readonly reign: number; readonly from: WalEnd }
+      | { readonly kind: 'promoted'; readonly term: number; readonly from: WalEnd }
       | { readonly kind: 'started' | 'byHand' },
   ): void {
     const log = host.disk.files?.log;
@@ -138,7 +138,7 @@ export class Checker implements Witness {
       }
       if (!this.hasJustThawed(host)) this.checkGuarded(host);
     }
-    if (!this.pause.isExcused(host)) this.checkReign(host);
+    if (!this.pause.isExcused(host)) this.checkTerm(host);
   }
 
   /** To be called before a program that may end PostgreSQL begins or goes on. */
@@ -153,20 +153,20 @@ export class Checker implements Witness {
     if (late !== undefined) this.fail('I4', `${host.name} accepts a write ${late}`);
   }
 
-  private checkReign(host: PgHost): void {
+  private checkTerm(host: PgHost): void {
     const ledger = this.ledger();
     const nowMs = this.agenda.nowMs;
-    const reign = ledger.lastReignOf(host.name);
-    if (reign === undefined) {
+    const term = ledger.lastTermOf(host.name);
+    if (term === undefined) {
       this.fail('I4', `${host.name} accepts a write and has never led`);
       return;
     }
     const isAlone = ledger.failsafe.length === 1 && ledger.failsafe[0] === host.name;
-    const refused = nowMs > reign.promisedUntilMs ? this.refusals.overstayed(host.name, reign.reign) : undefined;
-    const why = isAlone ? undefined : (overstayed(reign, nowMs) ?? refused);
+    const refused = nowMs > term.grantedUntilMs ? this.refusals.overstayed(host.name, term.term) : undefined;
+    const why = isAlone ? undefined : (overstayed(term, nowMs) ?? refused);
     if (why === undefined) return;
     if (this.hasJustThawed(host)) this.tally.excusedAfterThaw += 1;
-    else this.fail('I4', `${host.name} accepts a write in reign ${reign.reign} ${why}`);
+    else this.fail('I4', `${host.name} accepts a write in reign ${term.term} ${why}`);
   }
 
   acknowledged(host: PgHost, at: WalEnd, acceptedAtMs: number): void {
@@ -179,7 +179,7 @@ export class Checker implements Witness {
     if (later !== undefined) this.checkLate(host, { at, acceptedAtMs, isSynchronous }, later);
     if (!isSynchronous) return;
     this.protect(at);
-    const broken = brokenPledge(this.ledger(), this.hosts.values(), host, at);
+    const broken = brokenVote(this.ledger(), this.hosts.values(), host, at);
     if (broken !== undefined) this.fail('I5', broken);
   }
 
@@ -199,7 +199,7 @@ export class Checker implements Witness {
   /** What its successor switches on promises nothing about a primary that thaws. */
   private wasLeftAsynchronous({ name }: PgHost): boolean {
     const ledger = this.ledger();
-    return ledger.sync.leader !== name && ledger.lastReignOf(name)?.endedAsynchronous === true;
+    return ledger.sync.leader !== name && ledger.lastTermOf(name)?.endedAsynchronous === true;
   }
 
   replaced(host: PgHost): void {
@@ -266,8 +266,8 @@ export class Checker implements Witness {
     return host !== undefined && holds(host.disk, commit);
   }
 
-  private excusePromotion(host: PgHost, reign: number): boolean {
-    const isExcused = this.hasJustThawed(host) || this.hasJustGone(reign);
+  private excusePromotion(host: PgHost, term: number): boolean {
+    const isExcused = this.hasJustThawed(host) || this.hasJustGone(term);
     if (isExcused) this.tally.excusedAfterThaw += 1;
     return isExcused;
   }
@@ -300,8 +300,8 @@ export class Checker implements Witness {
   }
 
   /** Deleted by hand while its holder was inside its deadline and the signal was out. */
-  private hasJustGone(reign: number): boolean {
-    const ended = this.ledger().reigns.find((each) => each.reign === reign);
+  private hasJustGone(term: number): boolean {
+    const ended = this.ledger().terms.find((each) => each.term === term);
     if (ended?.endedAtMs === undefined || ended.hasExpired) return false;
     return this.agenda.nowMs - ended.endedAtMs <= this.promoteMs;
   }
@@ -312,12 +312,12 @@ export class Checker implements Witness {
 }
 
 /** Why the holder of a reign must not write any more; undefined: it may. */
-function overstayed(reign: Reign, nowMs: number): string | undefined {
-  if (nowMs <= reign.promisedUntilMs + KILL_MS) return undefined;
-  if (nowMs > reign.deadlineAtMs + KILL_MS) return `${Math.round(nowMs - reign.deadlineAtMs)} ms past its deadline`;
-  if (reign.endedAtMs === undefined) return undefined;
-  if (reign.hasExpired) return 'after its lease ran out';
-  return nowMs > reign.endedAtMs + reign.ttlMs
-    ? `${Math.round(nowMs - reign.endedAtMs)} ms after the key was gone`
+function overstayed(term: Term, nowMs: number): string | undefined {
+  if (nowMs <= term.grantedUntilMs + KILL_MS) return undefined;
+  if (nowMs > term.deadlineAtMs + KILL_MS) return `${Math.round(nowMs - term.deadlineAtMs)} ms past its deadline`;
+  if (term.endedAtMs === undefined) return undefined;
+  if (term.hasExpired) return 'after its lease ran out';
+  return nowMs > term.endedAtMs + term.ttlMs
+    ? `${Math.round(nowMs - term.endedAtMs)} ms after the key was gone`
     : undefined;
 }

@@ -57,9 +57,9 @@ function topologyOf(members: readonly SimMember[], primary: SimMember): Topology
 
 /** Whatever follows the callbacks, such as an address, must be where they said. */
 function misled({ name, agent }: SimMember, role: CallbackRole): string | undefined {
-  return agent?.lastTold === role
+  return agent?.lastReported === role
     ? undefined
-    : `the callbacks of ${name} were told ${agent?.lastTold ?? 'nothing'}, not ${role}`;
+    : `the callbacks of ${name} were told ${agent?.lastReported ?? 'nothing'}, not ${role}`;
 }
 
 function lackOf(member: SimMember, topology: Topology, reached: WalEnd | undefined): string | undefined {

@@ -6,17 +6,17 @@ import { decodeFailover } from '../../core/layout/failover-key.ts';
 import { decodeMember } from '../../core/layout/member-key.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import { containsName, unionOf } from '../../core/election/union.ts';
-import { decodePledge } from '../../core/layout/own-keys.ts';
-import type { FailoverRequest, Pledge, SyncState } from '../../core/model/cluster.ts';
+import { decodeVote } from '../../core/layout/own-keys.ts';
+import type { FailoverRequest, Vote, SyncState } from '../../core/model/cluster.ts';
 import type { WalPosition } from '../../core/model/lsn.ts';
 import { isStandbyCluster } from '../../core/settings/is-standby-cluster.ts';
-import type { PromiseRequest } from '../../ports/peers.ts';
+import type { GrantRequest } from '../../ports/peers.ts';
 import type { Txn } from '../../ports/store.ts';
 import { type Change, keyOf, type Lease } from '../keystore/state.ts';
 
 /** One holding of the leader key, as the store's own truth has it. */
-export interface Reign {
-  readonly reign: number;
+export interface Term {
+  readonly term: number;
   readonly name: string;
   readonly lease: Lease | undefined;
   readonly ttlMs: number;
@@ -38,16 +38,16 @@ export interface Reign {
   /** True time past which its holder must not write, by the last renewal that reached the store. */
   deadlineAtMs: number;
   /** The same by the promises of everybody in /failsafe. */
-  promisedUntilMs: number;
+  grantedUntilMs: number;
   /** Of the last question that each member promised upon: until when that lets the leader write. */
-  readonly promises: Map<string, number>;
+  readonly grants: Map<string, number>;
 }
 
 /** The store's truth about who leads and who may, from its changes. */
 export class Ledger {
   readonly keys: Keys;
-  readonly reigns: Reign[] = [];
-  current: Reign | undefined;
+  readonly terms: Term[] = [];
+  current: Term | undefined;
   sync: SyncState = NO_SYNC;
   private request: FailoverRequest | undefined;
   /** Names in /failsafe. */
@@ -60,7 +60,7 @@ export class Ledger {
   named: string | undefined;
   private readonly memberTexts = new Map<string, string | undefined>();
   /** What stands in the store, by member. */
-  private readonly pledges = new Map<string, Pick<Pledge, 'reign' | 'position'> | undefined>();
+  private readonly votes = new Map<string, Pick<Vote, 'term' | 'position'> | undefined>();
   /** Members whose mark says that nothing guards their PostgreSQL. */
   readonly marks = new Set<string>();
   private readonly leases: ReadonlyMap<string, Lease>;
@@ -78,14 +78,14 @@ export class Ledger {
   }
 
   /** The position that a member's pledge against the last reign tells; undefined: none stands. */
-  pledgedAt(name: string): WalPosition | undefined {
-    const pledge = this.pledges.get(name);
-    return pledge?.reign === this.reigns.at(-1)?.reign ? pledge?.position : undefined;
+  votedAt(name: string): WalPosition | undefined {
+    const vote = this.votes.get(name);
+    return vote?.term === this.terms.at(-1)?.term ? vote?.position : undefined;
   }
 
   /** The last reign of a member, over or not. */
-  lastReignOf(name: string): Reign | undefined {
-    return this.reigns.findLast((each) => each.name === name);
+  lastTermOf(name: string): Term | undefined {
+    return this.terms.findLast((each) => each.name === name);
   }
 
   get isSynchronous(): boolean {
@@ -115,25 +115,25 @@ export class Ledger {
   }
 
   /** A member has promised what a leader asked for at `sentAtMs` of true time. Only all of them together let it write. */
-  notePromise(member: string, { name: leader, own }: PromiseRequest, sentAtMs: number): void {
-    const reign = this.reigns.find((each) => each.reign === own?.reign && each.name === leader);
-    const promiseMs = own?.promiseMs ?? 0;
-    if (reign === undefined || !this.failsafe.includes(leader)) return;
-    const untilMs = sentAtMs + (promiseMs * 5) / 6 / this.clockRateOf(leader);
-    reign.promises.set(member, Math.max(untilMs, reign.promises.get(member) ?? untilMs));
-    const all = this.failsafe.filter((name) => name !== leader).map((name) => reign.promises.get(name) ?? 0);
+  noteGrant(member: string, { name: leader, own }: GrantRequest, sentAtMs: number): void {
+    const term = this.terms.find((each) => each.term === own?.term && each.name === leader);
+    const grantMs = own?.grantMs ?? 0;
+    if (term === undefined || !this.failsafe.includes(leader)) return;
+    const untilMs = sentAtMs + (grantMs * 5) / 6 / this.clockRateOf(leader);
+    term.grants.set(member, Math.max(untilMs, term.grants.get(member) ?? untilMs));
+    const all = this.failsafe.filter((name) => name !== leader).map((name) => term.grants.get(name) ?? 0);
     // A promise is given to a member, which may not have heard yet that it has created its key again.
-    for (const each of this.reigns.slice(this.reigns.indexOf(reign))) {
+    for (const each of this.terms.slice(this.terms.indexOf(term))) {
       if (each.name !== leader) break;
-      each.promisedUntilMs = Math.max(each.promisedUntilMs, Math.min(...all));
+      each.grantedUntilMs = Math.max(each.grantedUntilMs, Math.min(...all));
     }
   }
 
   private noteMember(name: string, text: string | undefined): void {
     this.memberTexts.set(name, text);
     const resigned = text?.includes('"resigned"') === true ? decodeMember(text).value.kornak?.resigned : undefined;
-    const reign = this.reigns.findLast((each) => each.reign === resigned);
-    if (reign?.name === name) reign.hasResigned = true;
+    const term = this.terms.findLast((each) => each.term === resigned);
+    if (term?.name === name) term.hasResigned = true;
   }
 
   /** Nonsense in the key changes nothing for a leader that does not see it, nor for those who go on promising. */
@@ -158,8 +158,8 @@ export class Ledger {
   private noteOfMember(key: string, value: string | undefined): void {
     const member = nameBelow(this.keys.members, key);
     if (member !== undefined) this.noteMember(member, value);
-    const pledging = nameBelow(this.keys.pledges, key);
-    if (pledging !== undefined) this.pledges.set(pledging, decodePledge(value ?? '').value);
+    const voting = nameBelow(this.keys.votes, key);
+    if (voting !== undefined) this.votes.set(voting, decodeVote(value ?? '').value);
     const marked = nameBelow(this.keys.unguardedMarks, key);
     if (marked === undefined) return;
     if (value === undefined) this.marks.delete(marked);
@@ -181,25 +181,25 @@ export class Ledger {
     const lease = key.leaseId === undefined ? undefined : this.leases.get(key.leaseId);
     const ttlMs = lease?.ttlMs ?? 0;
     this.current = {
-      reign: change.revision,
+      term: change.revision,
       name: key.value,
       lease,
       ttlMs,
-      counted: pledgesCompared(change.txn, this.keys),
+      counted: votesCompared(change.txn, this.keys),
       isOrdered: this.request?.candidate === key.value,
       ofStandby: this.isStandbyCluster,
       isOutsider: this.sync.leader !== undefined && !containsName(unionOf({ sync: { value: this.sync } }), key.value),
       endedAtMs: undefined,
       hasExpired: false,
       deadlineAtMs: nowMs + (ttlMs * 5) / 6 / this.clockRateOf(key.value),
-      promisedUntilMs: Number.NEGATIVE_INFINITY,
-      promises: new Map(),
+      grantedUntilMs: Number.NEGATIVE_INFINITY,
+      grants: new Map(),
     };
-    this.reigns.push(this.current);
+    this.terms.push(this.current);
   }
 }
 
-function pledgesCompared(txn: Txn | undefined, keys: Keys): readonly string[] {
-  const names = (txn?.compares ?? []).map((compare) => nameBelow(keys.pledges, compare.key));
+function votesCompared(txn: Txn | undefined, keys: Keys): readonly string[] {
+  const names = (txn?.compares ?? []).map((compare) => nameBelow(keys.votes, compare.key));
   return names.filter((name) => name !== undefined);
 }

@@ -1,6 +1,6 @@
 import { commonLsn, contains, cutAt, type WalEnd, walEndToText } from '../database/wal.ts';
 import type { PgHost } from '../database/world.ts';
-import type { Reign } from './ledger.ts';
+import type { Term } from './ledger.ts';
 
 /** Clocks may run a twelfth fast. */
 const CLOCK_ERROR = 1 / 12;
@@ -9,8 +9,8 @@ const CLOCK_ERROR = 1 / 12;
 export interface Promotion {
   readonly host: PgHost;
   readonly from: WalEnd;
-  readonly reign: Reign;
-  readonly previous: Reign | undefined;
+  readonly term: Term;
+  readonly previous: Term | undefined;
   /** When the agent that promotes was started. */
   readonly agentStartedAtMs: number;
   /** Whoever led last runs as a standby. */
@@ -63,9 +63,9 @@ export class LossCheck {
     return why;
   }
 
-  private tooMuch({ host, from, reign }: Promotion): string | undefined {
+  private tooMuch({ host, from, term }: Promotion): string | undefined {
     const { published } = this;
-    if (published === undefined || reign.isOrdered) return undefined;
+    if (published === undefined || term.isOrdered) return undefined;
     const lost = published.lsn - commonLsn(from, published);
     if (lost <= this.maximumLagBytes) return undefined;
     return `${host.name} leads from ${walEndToText(from)} without the last ${lost} bytes up to ${walEndToText(published)}, which was published`;
@@ -74,15 +74,14 @@ export class LossCheck {
   private tooSoon({
     host,
     from,
-    reign,
+    term,
     previous,
     agentStartedAtMs,
     isPreviousBack,
     nowMs,
   }: Promotion): string | undefined {
     const { newest } = this;
-    if (newest === undefined || previous?.endedAtMs === undefined || reign.isOrdered || isPreviousBack)
-      return undefined;
+    if (newest === undefined || previous?.endedAtMs === undefined || term.isOrdered || isPreviousBack) return undefined;
     if (previous.name === host.name || !this.isNew(host, agentStartedAtMs, previous.endedAtMs)) return undefined;
     // Who held the key and gave it up without having served has nothing to be waited for.
     if (previous.name !== this.newestBy) return undefined;
@@ -98,9 +97,9 @@ export class LossCheck {
     return agentStartedAtMs > endedAtMs || host.machine.upSinceMs > this.newestAtMs;
   }
 
-  private atHandOver({ host, from, reign, previous }: Promotion): string | undefined {
+  private atHandOver({ host, from, term, previous }: Promotion): string | undefined {
     const { newest } = this;
-    if (newest === undefined || !reign.isOrdered || previous?.reign !== this.handedOver || contains(from, newest))
+    if (newest === undefined || !term.isOrdered || previous?.term !== this.handedOver || contains(from, newest))
       return undefined;
     return `${host.name} was handed the leadership and leads from ${walEndToText(from)} without the commit at ${walEndToText(newest)}`;
   }

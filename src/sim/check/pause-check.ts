@@ -28,7 +28,7 @@ export class PauseCheck {
   }
 
   /** To be called before the ledger takes note of the change: a take-over also clears what it was asked by. */
-  checkReign(change: Change): void {
+  checkTerm(change: Change): void {
     const ledger = this.scene.ledger();
     this.notePause(ledger.isPaused);
     for (const event of change.events) {
@@ -71,7 +71,7 @@ export class PauseCheck {
     // People may stop a primary while its request is on its way: its mark still tells that it was one.
     const wasPrimary = ledger.marks.has(name) && this.scene.hosts.get(name)?.server === undefined;
     if (ledger.isPaused && !wasPrimary) fail('I9', `${name} takes the key in pause, a standby that nobody has named`);
-    const last = ledger.reigns.at(-1)?.name;
+    const last = ledger.terms.at(-1)?.name;
     if (last !== undefined && last !== name && ledger.marks.has(last) && this.commitsWithout(last, name))
       fail('I9', `${name} takes the key while ${last}, unguarded, runs as a primary`);
   }

@@ -3,7 +3,7 @@ import { comparePositions, positionToText } from '../../core/model/lsn.ts';
 import { heldBy } from '../database/disk.ts';
 import { type Branch, contains, positionOf, type WalEnd } from '../database/wal.ts';
 import type { PgHost } from '../database/world.ts';
-import type { Ledger, Reign } from './ledger.ts';
+import type { Ledger, Term } from './ledger.ts';
 import type { LossCheck } from './loss.ts';
 
 /** A timeline that began: where it forked, and when. */
@@ -16,7 +16,7 @@ export interface Beginning {
 }
 
 export interface Promoted {
-  readonly reign: number;
+  readonly term: number;
   readonly from: WalEnd;
 }
 
@@ -26,7 +26,7 @@ interface Scene {
   readonly hosts: ReadonlyMap<string, PgHost>;
   readonly losses: LossCheck;
   /** Whether a promotion under a reign that is over could not have been held back any more. */
-  readonly excuses: (host: PgHost, reign: number) => boolean;
+  readonly excuses: (host: PgHost, term: number) => boolean;
   readonly fail: (invariant: string, text: string) => void;
 }
 
@@ -37,23 +37,23 @@ export class PromotionCheck {
   private readonly scene: Scene;
   private readonly beginnings: Beginning[] = [];
   private readonly timelines = new Set<number>([1]);
-  private readonly byHand = new Map<string, { readonly timeline: number; readonly reign: number | undefined }>();
+  private readonly byHand = new Map<string, { readonly timeline: number; readonly term: number | undefined }>();
 
   constructor(scene: Scene) {
     this.scene = scene;
   }
 
   promoted(host: PgHost, how: Promoted, log: WalEnd): void {
-    const { reigns, isSynchronous } = this.scene.ledger();
+    const { terms, isSynchronous } = this.scene.ledger();
     // `maximum_lag_on_failover` binds neither a synchronous member nor one that people named.
-    const mayLag = isSynchronous || reigns.some(({ reign, isOrdered }) => reign === how.reign && isOrdered);
+    const mayLag = isSynchronous || terms.some(({ term, isOrdered }) => term === how.term && isOrdered);
     if (mayLag) this.scene.losses.gaveUp(how.from);
     this.check(host, how, log);
   }
 
   promotedByHand({ name }: PgHost, { branch: { timeline } }: WalEnd): void {
     this.timelines.add(timeline);
-    this.byHand.set(name, { timeline, reign: this.scene.ledger().lastReignOf(name)?.reign });
+    this.byHand.set(name, { timeline, term: this.scene.ledger().lastTermOf(name)?.term });
   }
 
   /** The later timelines that do not have a commit. */
@@ -73,9 +73,8 @@ export class PromotionCheck {
     const { timeline } = log.branch;
     if (this.timelines.has(timeline)) fail('I5', `${host.name} starts timeline ${timeline}, which was used before`);
     this.timelines.add(timeline);
-    if (current?.name !== host.name || current.reign !== how.reign) {
-      if (!excuses(host, how.reign))
-        fail('I5', `${host.name} promotes under reign ${how.reign} while ${holds(current)}`);
+    if (current?.name !== host.name || current.term !== how.term) {
+      if (!excuses(host, how.term)) fail('I5', `${host.name} promotes under reign ${how.term} while ${holds(current)}`);
       return;
     }
     // Whoever follows another cluster ends that reign before it is promoted in another.
@@ -85,14 +84,14 @@ export class PromotionCheck {
     this.checkLoss(host, current, how.from);
   }
 
-  private checkLoss(host: PgHost, reign: Reign, from: WalEnd): void {
-    const { reigns, isSynchronous } = this.scene.ledger();
+  private checkLoss(host: PgHost, term: Term, from: WalEnd): void {
+    const { terms, isSynchronous } = this.scene.ledger();
     if (isSynchronous) return;
-    const previous = reigns.findLast((each) => each.reign < reign.reign);
+    const previous = terms.findLast((each) => each.term < term.term);
     const agentStartedAtMs = this.agentStarts.get(host.name) ?? 0;
     const nowMs = this.scene.nowMs();
     const isPreviousBack = previous !== undefined && this.hadItsTurn(previous.name, nowMs);
-    const why = this.scene.losses.judge({ host, from, reign, previous, agentStartedAtMs, isPreviousBack, nowMs });
+    const why = this.scene.losses.judge({ host, from, term, previous, agentStartedAtMs, isPreviousBack, nowMs });
     if (why !== undefined) this.scene.fail('I3', why);
   }
 
@@ -120,16 +119,16 @@ export class PromotionCheck {
   /** Still on the timeline that people gave it, restarted or not, and it has not led on it. */
   private strayed(name: string, log: WalEnd): boolean {
     const made = this.byHand.get(name);
-    return made?.timeline === log.branch.timeline && made.reign === this.scene.ledger().lastReignOf(name)?.reign;
+    return made?.timeline === log.branch.timeline && made.term === this.scene.ledger().lastTermOf(name)?.term;
   }
 }
 
-function holds(current: Reign | undefined): string {
-  return `${current?.name ?? 'nobody'} holds the key, reign ${current?.reign ?? 0}`;
+function holds(current: Term | undefined): string {
+  return `${current?.name ?? 'nobody'} holds the key, reign ${current?.term ?? 0}`;
 }
 
 /** By order of people, whatever only the synchronous members hold. */
-export function isLossy({ isOutsider, isOrdered }: Reign): boolean {
+export function isLossy({ isOutsider, isOrdered }: Term): boolean {
   return isOutsider && isOrdered;
 }
 

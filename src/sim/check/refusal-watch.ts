@@ -4,7 +4,7 @@ import type { Process } from '../time/process.ts';
 const FENCE_MS = 400;
 
 interface Refusal {
-  readonly reign: number;
+  readonly term: number;
   readonly atMs: number;
   readonly process: Process;
 }
@@ -19,8 +19,8 @@ export class RefusalWatch {
   }
 
   /** The store has answered a renewal so. */
-  note(name: string, reign: number, process: Process): void {
-    if (this.refusals.get(name)?.reign !== reign) this.refusals.set(name, { reign, atMs: this.nowMs(), process });
+  note(name: string, term: number, process: Process): void {
+    if (this.refusals.get(name)?.term !== term) this.refusals.set(name, { term, atMs: this.nowMs(), process });
   }
 
   /** Its agent stood still meanwhile, or its machine did: what it learnt it may learn again. */
@@ -29,9 +29,9 @@ export class RefusalWatch {
   }
 
   /** Why it must not write any more under that reign; undefined: it has not learnt that. */
-  overstayed(name: string, reign: number): string | undefined {
+  overstayed(name: string, term: number): string | undefined {
     const refusal = this.refusals.get(name);
-    if (refusal?.reign !== reign || !refusal.process.canRun()) return undefined;
+    if (refusal?.term !== term || !refusal.process.canRun()) return undefined;
     const lateMs = this.nowMs() - refusal.atMs;
     return lateMs > FENCE_MS ? `${Math.round(lateMs)} ms after the store refused to renew it` : undefined;
   }

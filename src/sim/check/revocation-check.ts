@@ -1,6 +1,6 @@
 import type { ClusterContext } from '../cluster/context.ts';
 import type { SimMember } from '../cluster/member.ts';
-import type { Reign } from './ledger.ts';
+import type { Term } from './ledger.ts';
 
 const LOOK_MS = 50;
 /** A leader that has been well for so long has been heard, or has renewed its lease, by everybody who can hear it. */
@@ -14,7 +14,7 @@ export class RevocationCheck {
   /** Reigns that ended so. */
   count = 0;
   private readonly cluster: ClusterContext;
-  private reign: Reign | undefined;
+  private term: Term | undefined;
   private leader: SimMember | undefined;
   private wellSinceMs: number | undefined;
   /** By the name of who asks: since when the leader's PostgreSQL would have answered. */
@@ -27,15 +27,15 @@ export class RevocationCheck {
   }
 
   /** A key that was replaced in one change, and not deleted first, was taken from a reign that stood. */
-  noteReign(before: Reign | undefined, now: Reign | undefined): void {
-    if (before === undefined || now === undefined || before.reign === now.reign || before.name === now.name) return;
+  noteTerm(before: Term | undefined, now: Term | undefined): void {
+    if (before === undefined || now === undefined || before.term === now.term || before.name === now.name) return;
     this.count += 1;
     const { checker, agenda, members } = this.cluster;
     // It may have gone since the last look.
     const leader = members.find(({ name }) => name === before.name);
     if (leader !== undefined) this.lookAt(leader);
     const isLong = (sinceMs: number | undefined): boolean => sinceMs !== undefined && agenda.nowMs - sinceMs >= WELL_MS;
-    if (this.reign?.reign !== before.reign) return;
+    if (this.term?.term !== before.term) return;
     if (isLong(this.wellSinceMs))
       checker.fail('A1', `${now.name} revokes the reign of ${before.name}, which is well and reaches store and voters`);
     if (isLong(this.answersSinceMs.get(now.name)))
@@ -44,9 +44,9 @@ export class RevocationCheck {
 
   private look(): void {
     const { agenda, ledger, members } = this.cluster;
-    if (this.reign !== ledger.current) {
-      this.reign = ledger.current;
-      this.leader = members.find(({ name }) => name === this.reign?.name);
+    if (this.term !== ledger.current) {
+      this.term = ledger.current;
+      this.leader = members.find(({ name }) => name === this.term?.name);
       this.wellSinceMs = undefined;
       this.answersSinceMs.clear();
     }

@@ -11,9 +11,9 @@ import type { WatchdogMode } from '../../core/model/watchdog.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Guard } from '../../ports/guard.ts';
-import type { ForgetRequest, PromiseRequest } from '../../ports/peers.ts';
+import type { ForgetRequest, GrantRequest } from '../../ports/peers.ts';
 import type { Postgres } from '../../ports/postgres.ts';
-import type { PromiseFile, PromiseGiven } from '../../ports/promises.ts';
+import type { GrantFile, GrantGiven } from '../../ports/grants.ts';
 import type { Store, Txn } from '../../ports/store.ts';
 import { createRuntime, type Runtime } from '../../runtime/runtime.ts';
 import { GuardLine } from '../guard.ts';
@@ -46,7 +46,7 @@ export class Agent implements MemberAgent {
   private situation: Decision['situation'] | undefined;
   private lastRule = '';
   /** The role that the callbacks were told last. */
-  lastTold: CallbackRole | undefined;
+  lastReported: CallbackRole | undefined;
   private postgres: SimPostgres | undefined;
 
   constructor(cluster: ClusterContext, member: SimMember) {
@@ -78,29 +78,29 @@ export class Agent implements MemberAgent {
   }
 
   /** As POST /failsafe does. */
-  promise(request: PromiseRequest): Promise<PromiseGiven> {
-    const give = (asked: PromiseRequest): Promise<PromiseGiven> => this.runtime.desk.promise(asked);
-    return (this.cluster.mutant?.promise?.(give) ?? give)(request);
+  grant(request: GrantRequest): Promise<GrantGiven> {
+    const give = (asked: GrantRequest): Promise<GrantGiven> => this.runtime.runtimeApi.grant(asked);
+    return (this.cluster.mutant?.grant?.(give) ?? give)(request);
   }
 
   /** As DELETE /failsafe does. */
   forget(request: ForgetRequest): void {
-    this.runtime.desk.forget(request);
+    this.runtime.runtimeApi.forget(request);
   }
 
   /** As GET /kornak/heartbeat does. */
   heartbeat(listener: (beat: Beat | undefined) => void): (() => void) | undefined {
-    return this.runtime.desk.heartbeat(listener);
+    return this.runtime.runtimeApi.heartbeat(listener);
   }
 
   /** As `kornakctl bootstrap` does. */
   askForBootstrap(): void {
-    this.process.run(() => void this.runtime.desk.bootstrap());
+    this.process.run(() => void this.runtime.runtimeApi.bootstrap());
   }
 
   /** As `kornakctl reinit` does. */
   askToReinitialize(how: { readonly force: boolean; readonly fromLeader: boolean }): void {
-    this.process.run(() => void this.runtime.desk.reinitialize(how));
+    this.process.run(() => void this.runtime.runtimeApi.reinitialize(how));
   }
 
   /** As `kornakctl restart` does, at once or in a while. */
@@ -108,14 +108,14 @@ export class Agent implements MemberAgent {
     const wish = timeoutMs === undefined ? {} : { timeoutMs };
     const wallMs = this.snapshot()?.observation.wallMs ?? 0;
     this.process.run(() => {
-      const { desk } = this.runtime;
-      if (afterMs === undefined) void desk.operate({ kind: 'restart', wish }, RESTART_PATIENCE_MS);
-      else void desk.operate({ kind: 'scheduleRestart', wish, at: 'later', atMs: wallMs + afterMs });
+      const { runtimeApi } = this.runtime;
+      if (afterMs === undefined) void runtimeApi.operate({ kind: 'restart', wish }, RESTART_PATIENCE_MS);
+      else void runtimeApi.operate({ kind: 'scheduleRestart', wish, at: 'later', atMs: wallMs + afterMs });
     });
   }
 
   takeRestartBack(): void {
-    this.process.run(() => void this.runtime.desk.operate({ kind: 'cancelRestart' }));
+    this.process.run(() => void this.runtime.runtimeApi.operate({ kind: 'cancelRestart' }));
   }
 
   /** A server that this agent did not start itself. */
@@ -124,7 +124,7 @@ export class Agent implements MemberAgent {
   }
 
   snapshot(): Snapshot | undefined {
-    return this.runtime.desk.snapshot();
+    return this.runtime.runtimeApi.snapshot();
   }
 
   private makeRuntime(): Runtime {
@@ -136,7 +136,7 @@ export class Agent implements MemberAgent {
     const ports = {
       ...bent({ store: this.store, postgres, guard }, process, mutant),
       peers: mutant?.peers?.(new SimPeers(cluster, process)) ?? new SimPeers(cluster, process),
-      promiseFile: promiseFileOf(member, process, mutant),
+      grantFile: grantFileOf(member, process, mutant),
       clock: clockOf(process),
       random: member.machine.chance.fork(),
       log: this.log(),
@@ -167,7 +167,7 @@ export class Agent implements MemberAgent {
         );
       }
       this.lastRule = made.rule;
-      if (made.rule === 'S10') this.cluster.checker.losses.handedOver = this.cluster.ledger.current?.reign;
+      if (made.rule === 'S10') this.cluster.checker.losses.handedOver = this.cluster.ledger.current?.term;
       return made;
     };
   }
@@ -203,7 +203,7 @@ export class Agent implements MemberAgent {
 
   /** The simulated world has no addresses to move: what was told last is held against what is in the end. */
   private told({ action, role }: CallbackCall): void {
-    if (action !== 'on_reload') this.lastTold = role;
+    if (action !== 'on_reload') this.lastReported = role;
     this.cluster.trace.note(this.member.name, () => `callback ${action} ${role}`);
   }
 
@@ -217,9 +217,9 @@ export class Agent implements MemberAgent {
   }
 }
 
-function promiseFileOf(member: SimMember, process: Process, mutant: Mutant | undefined): PromiseFile {
-  const file = member.promises.fileFor(process);
-  return mutant?.promiseFile?.(file, process) ?? file;
+function grantFileOf(member: SimMember, process: Process, mutant: Mutant | undefined): GrantFile {
+  const file = member.grants.fileFor(process);
+  return mutant?.grantFile?.(file, process) ?? file;
 }
 
 interface Bendable {

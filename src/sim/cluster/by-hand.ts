@@ -1,4 +1,4 @@
-import { decodeReign } from '../../core/layout/own-keys.ts';
+import { decodeTerm } from '../../core/layout/own-keys.ts';
 import { Server } from '../database/server.ts';
 import { normalized } from '../database/wal.ts';
 import type { Chance } from '../time/chance.ts';
@@ -39,7 +39,7 @@ export class ByHand {
     const { files, unfinished } = host.disk;
     if (files === undefined || unfinished !== undefined) return;
     const { checker, ledger } = this.cluster;
-    const mayBePrimary = ledger.reigns.at(-1)?.name === member.name && checker.isWhole(files.log) && !this.hasPrimary();
+    const mayBePrimary = ledger.terms.at(-1)?.name === member.name && checker.isWhole(files.log) && !this.hasPrimary();
     if (!files.standbySignal && !mayBePrimary) return;
     this.note(member, 'start');
     const server = new Server(host, this.cluster.world, files);
@@ -83,7 +83,7 @@ export class ByHand {
   /** The highest number that any reign has claimed. */
   private claimed(): number {
     const { store, keys } = this.cluster;
-    return decodeReign(store.state.keys.get(keys.reign)?.value ?? '').value?.timeline ?? 0;
+    return decodeTerm(store.state.keys.get(keys.term)?.value ?? '').value?.timeline ?? 0;
   }
 
   private hasPrimary(): boolean {

@@ -2,7 +2,7 @@ import { decodeStatus } from '../../core/layout/status-key.ts';
 import { type Keys, keysBelow } from '../../core/layout/keys.ts';
 import { Checker } from '../check/checker.ts';
 import { isLossy } from '../check/promotion-check.ts';
-import { Ledger, type Reign } from '../check/ledger.ts';
+import { Ledger, type Term } from '../check/ledger.ts';
 import { RevocationCheck } from '../check/revocation-check.ts';
 import { Client } from '../client.ts';
 import { GuardProgram } from '../guard.ts';
@@ -25,7 +25,7 @@ import { Trace } from '../time/trace.ts';
 import { Agent } from './agent.ts';
 import type { ClusterContext } from './context.ts';
 import type { SimMember } from './member.ts';
-import { PromiseDisk } from './promise-disk.ts';
+import { GrantDisk } from './grant-disk.ts';
 import { Operator } from './operator.ts';
 
 const CLIENTS = ['client1', 'client2', 'client3', 'client4'] as const;
@@ -57,7 +57,7 @@ export class Cluster implements ClusterContext {
   readonly operator: Operator;
   readonly world: PgWorld;
   /** Called once, when somebody takes the leader key. */
-  nextReign: ((name: string) => void) | undefined;
+  nextTerm: ((name: string) => void) | undefined;
   readonly mutant: Mutant | undefined;
   /** Rules that decided, with how often. */
   readonly rules = new Map<string, number>();
@@ -84,12 +84,12 @@ export class Cluster implements ClusterContext {
     this.store = new StoreServer(this.agenda, this.chance.fork(), this.trace, (change) => {
       const before = this.ledger.current;
       const wasSynchronous = this.ledger.isSynchronous;
-      this.checker.pause.checkReign(change);
+      this.checker.pause.checkTerm(change);
       this.ledger.note(change, this.agenda.nowMs);
       if (wasSynchronous && !this.ledger.isSynchronous) this.checker.release();
-      this.noteReign(before);
-      this.revocations.noteReign(before, this.ledger.current);
-      this.noteTold(change, before);
+      this.noteTerm(before);
+      this.revocations.noteTerm(before, this.ledger.current);
+      this.noteReported(change, before);
       this.checker.checkElectable('/sync or a key changed');
       for (const event of change.events) this.trace.note('store', () => `${change.revision} ${storedText(event)}`);
     });
@@ -268,22 +268,22 @@ export class Cluster implements ClusterContext {
     this.boot(member);
   }
 
-  private noteReign(before: Reign | undefined): void {
+  private noteTerm(before: Term | undefined): void {
     const { current } = this.ledger;
-    const { nextReign } = this;
-    if (current === undefined || current === before || nextReign === undefined) return;
-    this.nextReign = undefined;
-    nextReign(current.name);
+    const { nextTerm } = this;
+    if (current === undefined || current === before || nextTerm === undefined) return;
+    this.nextTerm = undefined;
+    nextTerm(current.name);
   }
 
   /** An operator may order what loses acknowledged commits: then nothing is promised beyond what the new leader has. */
-  private noteTold({ events }: Change, before: Reign | undefined): void {
+  private noteReported({ events }: Change, before: Term | undefined): void {
     const { current } = this.ledger;
     if (current !== before && current !== undefined && isLossy(current)) this.checker.release();
     const told = events.find((event) => event.kind === 'put' && event.keyValue.key === this.keys.status);
     const lsn = told?.kind === 'put' ? decodeStatus(told.keyValue.value).value.optime : undefined;
-    const teller = this.world.hosts.get((current ?? before)?.name ?? '');
-    if (lsn !== undefined) this.checker.losses.told(teller, Number(lsn));
+    const reporter = this.world.hosts.get((current ?? before)?.name ?? '');
+    if (lsn !== undefined) this.checker.losses.told(reporter, Number(lsn));
   }
 
   private makeMember(name: string, hosts: Map<string, PgHost>): SimMember {
@@ -301,7 +301,7 @@ export class Cluster implements ClusterContext {
       name,
       machine,
       host,
-      promises: new PromiseDisk(),
+      grants: new GrantDisk(),
       guard: this.newGuard(host),
       watchdog: new WatchdogDevice(this.agenda, () => this.reset(name)),
       agent: undefined,

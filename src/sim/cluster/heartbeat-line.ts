@@ -36,7 +36,7 @@ export class HeartbeatLine {
     cluster.network.send(me.name, other.name, () => {
       if (!other.machine.up) return;
       const { agent } = other;
-      if (agent === undefined || !agent.process.alive) this.toldEnd(other, 'refused', 'connection refused');
+      if (agent === undefined || !agent.process.alive) this.reportedEnd(other, 'refused', 'connection refused');
       else agent.process.run(() => this.admit(other, agent));
     });
   }
@@ -49,10 +49,10 @@ export class HeartbeatLine {
   private admit(other: SimMember, agent: MemberAgent): void {
     if (this.isOver) return;
     const stop = agent.heartbeat((beat) => {
-      if (beat === undefined) this.toldEnd(other, 'refused', 'the stream ended');
+      if (beat === undefined) this.reportedEnd(other, 'refused', 'the stream ended');
       else this.send(other, beat);
     });
-    if (stop === undefined) this.toldEnd(other, 'silent', '503');
+    if (stop === undefined) this.reportedEnd(other, 'silent', '503');
     else {
       const reset = (): void => this.reset(other);
       agent.process.mourners.add(reset);
@@ -74,7 +74,7 @@ export class HeartbeatLine {
     });
   }
 
-  private toldEnd(other: SimMember, how: 'refused' | 'silent', why: string): void {
+  private reportedEnd(other: SimMember, how: 'refused' | 'silent', why: string): void {
     this.carry(other, () => this.end(how, why));
   }
 
@@ -91,7 +91,7 @@ export class HeartbeatLine {
 
   private reset(other: SimMember): void {
     this.cluster.agenda.after(RESET_MS, () => {
-      if (other.machine.up) this.toldEnd(other, 'refused', 'connection reset');
+      if (other.machine.up) this.reportedEnd(other, 'refused', 'connection reset');
     });
   }
 

@@ -2,25 +2,25 @@ import type { Tags } from '../../core/model/cluster.ts';
 import type { CallbackRole } from '../../core/model/callback.ts';
 import type { Beat } from '../../core/model/leader-signs.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
-import type { ForgetRequest, PromiseRequest } from '../../ports/peers.ts';
-import type { PromiseGiven } from '../../ports/promises.ts';
+import type { ForgetRequest, GrantRequest } from '../../ports/peers.ts';
+import type { GrantGiven } from '../../ports/grants.ts';
 import type { StoreClient } from '../keystore/client.ts';
 import type { Process } from '../time/process.ts';
 import type { GuardProgram } from '../guard.ts';
 import type { PgHost, PgServer } from '../database/world.ts';
 import type { Machine } from '../time/machine.ts';
 import type { WatchdogDevice } from '../watchdog.ts';
-import type { PromiseDisk } from './promise-disk.ts';
+import type { GrantDisk } from './grant-disk.ts';
 
 /** A running agent, as seen by peers, operators, faults and checks. `Agent` implements and documents it. */
 export interface MemberAgent {
   readonly process: Process;
   readonly store: StoreClient;
-  readonly lastTold: CallbackRole | undefined;
+  readonly lastReported: CallbackRole | undefined;
   snapshot(): Snapshot | undefined;
   shutdown(): void;
   upgrade(): void;
-  promise(request: PromiseRequest): Promise<PromiseGiven>;
+  grant(request: GrantRequest): Promise<GrantGiven>;
   forget(request: ForgetRequest): void;
   heartbeat(listener: (beat: Beat | undefined) => void): (() => void) | undefined;
   askForBootstrap(): void;
@@ -35,7 +35,7 @@ export interface SimMember {
   readonly name: string;
   readonly machine: Machine;
   readonly host: PgHost;
-  readonly promises: PromiseDisk;
+  readonly grants: GrantDisk;
   guard: GuardProgram;
   readonly watchdog: WatchdogDevice;
   agent: MemberAgent | undefined;

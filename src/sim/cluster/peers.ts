@@ -5,7 +5,7 @@ import { seen, type Seen, unknown } from '../../core/model/seen.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
 import type { PostgresSign } from '../../core/model/leader-signs.ts';
 import type { Upstream } from '../../core/model/local-postgres.ts';
-import type { BeatSink, ForgetRequest, Peers, PromiseAnswer, PromiseRequest } from '../../ports/peers.ts';
+import type { BeatSink, ForgetRequest, Peers, GrantAnswer, GrantRequest } from '../../ports/peers.ts';
 import type { Process } from '../time/process.ts';
 import type { ClusterContext } from './context.ts';
 import { HeartbeatLine } from './heartbeat-line.ts';
@@ -31,14 +31,14 @@ export class SimPeers implements Peers {
     return status === undefined ? unknown('503') : seen(status, askedMs);
   }
 
-  async askFailsafe(apiUrl: string, request: PromiseRequest, budgetMs: number): Promise<PromiseAnswer> {
+  async askFailsafe(apiUrl: string, request: GrantRequest, budgetMs: number): Promise<GrantAnswer> {
     const { cluster } = this;
     const { members } = cluster;
     const sentAtMs = cluster.agenda.nowMs;
-    const given = await this.ask<PromiseAnswer>(apiUrl, budgetMs, (agent, reply) => {
+    const given = await this.ask<GrantAnswer>(apiUrl, budgetMs, (agent, reply) => {
       const answered = async (): Promise<void> => {
-        const answer = await agent.promise(request);
-        if (answer.kind === 'accepted') cluster.ledger.notePromise(hostOf(apiUrl) ?? '', request, sentAtMs);
+        const answer = await agent.grant(request);
+        if (answer.kind === 'accepted') cluster.ledger.noteGrant(hostOf(apiUrl) ?? '', request, sentAtMs);
         else cluster.trace.note(request.name, () => `${apiUrl} refuses: ${answer.why}`);
         const reached = members.find((each) => each.name === hostOf(apiUrl))?.host.server?.log().lsn;
         const isKnown = answer.kind === 'accepted' && reached !== undefined;

@@ -153,7 +153,7 @@ async function promote(job: JobOf<'promote'>, run: JobRun, place: JobPlace): Pro
   // From here on the signal is out: only the end of the server calls it back.
   const timeline = job.aboveTimeline + 1;
   server.process.after(world.chance.between(20, 180), () => {
-    if (server.phase === 'up' && server.role === 'standby') server.promote(timeline, job.reign);
+    if (server.phase === 'up' && server.role === 'standby') server.promote(timeline, job.term);
   });
   if (!(await run.until(() => server.role === 'primary' || !server.process.alive))) {
     server.kill();

@@ -181,7 +181,7 @@ export class Server implements PgServer {
   }
 
   /** Leaves recovery on a timeline of its own. */
-  promote(timeline: number, reign: number | undefined): void {
+  promote(timeline: number, term: number | undefined): void {
     this.endReceiver('promoted');
     const from = this.files.log;
     this.files.log = this.world.forest.fork(from, timeline);
@@ -190,8 +190,8 @@ export class Server implements PgServer {
     this.files.control = 'in production';
     this.role = 'primary';
     this.sync.restarted();
-    this.isByHand = reign === undefined;
-    this.world.witness.serving(this.host, reign === undefined ? { kind: 'byHand' } : { kind: 'promoted', reign, from });
+    this.isByHand = term === undefined;
+    this.world.witness.serving(this.host, term === undefined ? { kind: 'byHand' } : { kind: 'promoted', term, from });
     this.forceCheckpoint();
     this.changed('promoted');
   }

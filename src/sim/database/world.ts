@@ -50,7 +50,7 @@ export interface PgServer {
   turnTo(follow: FollowTarget | undefined): void;
   endReceiver(why: string): void;
   stallReplay(lengthMs: number): void;
-  promote(timeline: number, reign: number | undefined): void;
+  promote(timeline: number, term: number | undefined): void;
   forceCheckpoint(): number;
   stopFast(ended: (shutdown: WalEnd | undefined) => void): void;
   orphan(): void;
@@ -96,7 +96,7 @@ export interface Witness {
   serving(
     host: PgHost,
     how:
-      | { readonly kind: 'promoted'; readonly reign: number; readonly from: WalEnd }
+      | { readonly kind: 'promoted'; readonly term: number; readonly from: WalEnd }
       | { readonly kind: 'started' | 'byHand' },
   ): void;
   /** Somebody is about to kill it, lest it write. */

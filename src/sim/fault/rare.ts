@@ -46,15 +46,15 @@ const STRIKES: Readonly<Record<RareKind, (blow: Blow) => void>> = {
     victim.agent?.store.holdNextWrite(chance.between(HELD_MS_MIN, 5_000), () => undefined);
   },
   'promise-disk-slow': ({ cluster, chance, victim }) => {
-    victim.promises.slowMs = chance.between(200, 6_000);
+    victim.grants.slowMs = chance.between(200, 6_000);
     cluster.agenda.after(chance.between(5_000, 40_000), () => {
-      victim.promises.slowMs = 0;
+      victim.grants.slowMs = 0;
     });
   },
   'key-nonsense': ({ cluster, chance, victim }) => {
     const { keys } = cluster;
     const key = chance.oneOf(keys.sync, keys.failsafe, keys.failover, keys.status, keys.last, keys.history);
-    const member = chance.oneOf(keys.member(victim.name), keys.pledge(victim.name));
+    const member = chance.oneOf(keys.member(victim.name), keys.vote(victim.name));
     const text = chance.oneOf('', '{', '[1', '{"leader":7}', '{"leader":"ada","sync_standby":[]}', '{"quorum":-1}');
     cluster.operator.scribble(chance.happens(0.2) ? member : key, text);
   },
@@ -87,6 +87,6 @@ export class RareFaults {
 
   end(): void {
     this.recurring.end();
-    for (const { promises } of this.cluster.members) promises.slowMs = 0;
+    for (const { grants } of this.cluster.members) grants.slowMs = 0;
   }
 }

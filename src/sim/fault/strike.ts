@@ -158,7 +158,7 @@ const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
   'new-leader-cut': ({ cluster, chance }) => {
     const cuts: Undo[] = [];
     let isOver = false;
-    cluster.nextReign = (name) => {
+    cluster.nextTerm = (name) => {
       const victim = cluster.members.find((each) => each.name === name);
       if (isOver || victim === undefined) return;
       cluster.agenda.after(chance.between(0, 100), () => {
@@ -168,7 +168,7 @@ const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
     };
     return () => {
       isOver = true;
-      cluster.nextReign = undefined;
+      cluster.nextTerm = undefined;
       for (const undo of cuts) undo?.();
     };
   },
@@ -261,7 +261,7 @@ const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
   },
   'promises-lost': ({ cluster, victim }) => {
     cluster.killAgent(victim);
-    victim.promises.lose();
+    victim.grants.lose();
     return () => cluster.startAgent(victim);
   },
 };

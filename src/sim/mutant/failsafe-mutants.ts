@@ -1,4 +1,4 @@
-import type { Peers, PromiseAnswer, PromiseRequest } from '../../ports/peers.ts';
+import type { Peers, GrantAnswer, GrantRequest } from '../../ports/peers.ts';
 import type { FaultKind } from '../fault/kinds.ts';
 import type { Options } from '../options.ts';
 import { troubled } from './bias.ts';
@@ -18,28 +18,28 @@ export function bridged(options: Options, weights: Partial<Readonly<Record<Fault
   };
 }
 
-export function restartedUnderPromise(options: Options): Options {
-  return { ...bridged(options, {}), leaderTtlMs: 10_000, faultEveryMs: 60_000, restartsUnderPromiseEveryMs: 15_000 };
+export function restartedUnderGrant(options: Options): Options {
+  return { ...bridged(options, {}), leaderTtlMs: 10_000, faultEveryMs: 60_000, restartsUnderGrantEveryMs: 15_000 };
 }
 
-export const promiseNotOnDisk: Mutant = {
+export const grantNotOnDisk: Mutant = {
   name: 'promise-not-on-disk',
   without: 'the record of a promise: an agent that starts anew knows of none',
-  options: restartedUnderPromise,
-  promiseFile: (file) => ({
+  options: restartedUnderGrant,
+  grantFile: (file) => ({
     ...file,
-    read: () => Promise.resolve({ kind: 'read', promises: [] }),
+    read: () => Promise.resolve({ kind: 'read', grants: [] }),
     write: () => Promise.resolve(undefined),
   }),
 };
 
 /** The first answer that is there when the next question is put counts for that one. */
-export const promisedFromAnswer: Mutant = {
+export const grantedFromAnswer: Mutant = {
   name: 'promise-counted-from-its-answer',
   without: 'the deadline by promises counted from the sending of the questions',
   options: (options) => ({ ...bridged(options, { 'link-cut': 3, 'agent-freeze': 1 }), slowRate: 0.15 }),
   peers: (peers) => {
-    const answered = new Map<string, PromiseAnswer>();
+    const answered = new Map<string, GrantAnswer>();
     return asking(peers, async (apiUrl, request, budgetMs) => {
       const asked = peers.askFailsafe(apiUrl, request, 3 * budgetMs);
       const before = answered.get(apiUrl);
@@ -51,10 +51,10 @@ export const promisedFromAnswer: Mutant = {
 };
 
 async function keepAnswer(
-  asked: Promise<PromiseAnswer>,
-  answered: Map<string, PromiseAnswer>,
+  asked: Promise<GrantAnswer>,
+  answered: Map<string, GrantAnswer>,
   apiUrl: string,
-): Promise<PromiseAnswer> {
+): Promise<GrantAnswer> {
   const answer = await asked;
   answered.set(apiUrl, answer);
   return answer;
@@ -73,11 +73,11 @@ export const acceptedByMost: Mutant = {
     }),
 };
 
-export const promiseNotKept: Mutant = {
+export const grantNotKept: Mutant = {
   name: 'promise-not-kept',
   without: 'what a promise binds its giver to',
   options: (options) => bridged(options, {}),
-  promise: (give) => (request) => give({ ...request, own: request.own && { ...request.own, promiseMs: 1 } }),
+  grant: (give) => (request) => give({ ...request, own: request.own && { ...request.own, grantMs: 1 } }),
 };
 
 export const ledUnlisted: Mutant = {
@@ -92,7 +92,7 @@ export const ledUnlisted: Mutant = {
   },
 };
 
-type Ask = (apiUrl: string, request: PromiseRequest, budgetMs: number) => Promise<PromiseAnswer>;
+type Ask = (apiUrl: string, request: GrantRequest, budgetMs: number) => Promise<GrantAnswer>;
 
 /** The same peers, but for what they promise. */
 function asking(peers: Peers, ask: Ask): Peers {

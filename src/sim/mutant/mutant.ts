@@ -2,16 +2,16 @@ import type { Observation } from '../../core/model/observation.ts';
 import type { Decision } from '../../core/model/plan.ts';
 import type { Memory } from '../../core/model/memory.ts';
 import type { Guard } from '../../ports/guard.ts';
-import type { Peers, PromiseRequest } from '../../ports/peers.ts';
+import type { Peers, GrantRequest } from '../../ports/peers.ts';
 import type { Postgres } from '../../ports/postgres.ts';
-import type { PromiseFile, PromiseGiven } from '../../ports/promises.ts';
+import type { GrantFile, GrantGiven } from '../../ports/grants.ts';
 import type { Store } from '../../ports/store.ts';
 import type { Options } from '../options.ts';
 import type { Process } from '../time/process.ts';
 
 export type Decide = (observation: Observation, memory: Memory) => Decision;
 
-export type GivePromise = (request: PromiseRequest) => Promise<PromiseGiven>;
+export type GiveGrant = (request: GrantRequest) => Promise<GrantGiven>;
 
 /** A safety mechanism taken away, by bending what an adapter says or does, or what the core reads or decides. */
 export interface Mutant {
@@ -32,9 +32,9 @@ export interface Mutant {
   readonly guard?: (guard: Guard) => Guard;
   readonly postgres?: (postgres: Postgres, process: Process) => Postgres;
   readonly peers?: (peers: Peers) => Peers;
-  readonly promiseFile?: (file: PromiseFile, process: Process) => PromiseFile;
+  readonly grantFile?: (file: GrantFile, process: Process) => GrantFile;
   /** Who answers a leader that asks for a promise. */
-  readonly promise?: (give: GivePromise) => GivePromise;
+  readonly grant?: (give: GiveGrant) => GiveGrant;
   /** Called once for each agent. */
   readonly decide?: (decide: Decide) => Decide;
 }

@@ -1,25 +1,19 @@
 import { clockStopsAsleep, keyReadFirst, marginForgotten, ttlNotAsGranted } from './clock-mutants.ts';
 import { guardLooksLate, guardUnheard } from './guard-mutants.ts';
-import { checkpointerUnasked, moreNamedThanWait, settledByReading } from './in-force-mutants.ts';
+import { checkpointerUnasked, moreNamedThanWait, settledByReading } from './in-effect-mutants.ts';
 import { releasedFirst, takenAtOnce } from './vacancy-mutants.ts';
-import { connectingUnseen, pledgedBeforeReplay, timelineOfUpstream } from './position-mutants.ts';
-import { lossUnnoticed, promisedForLess, promisedUnwritten } from './promise-mutants.ts';
+import { connectingUnseen, votedBeforeReplay, timelineOfUpstream } from './position-mutants.ts';
+import { lossUnnoticed, grantedForLess, grantedUnwritten } from './grant-mutants.ts';
 import { configUncompared, syncWrittenBlindly, timelineUnclaimed } from './transaction-mutants.ts';
 import { compareOnly, deadlineFromReply, guardOff, keepAliveAlone, refusalBorne } from './lease-mutants.ts';
 import { filledAsVoter, givenUpAsVoter, givenUpUnrecorded, halfDoneStarted } from './healing-mutants.ts';
-import {
-  acceptedByMost,
-  ledUnlisted,
-  promiseNotKept,
-  promiseNotOnDisk,
-  promisedFromAnswer,
-} from './failsafe-mutants.ts';
+import { acceptedByMost, ledUnlisted, grantNotKept, grantNotOnDisk, grantedFromAnswer } from './failsafe-mutants.ts';
 import { leftoversUnseen, storageUnjudged } from './health-mutants.ts';
 import { clearedTooEarly, markIgnored, unmarkedPause } from './pause-mutants.ts';
 import { longLeaseUnheeded } from './upgrade-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { firstBackLeads, handedOverUnchecked, lagUnjudged } from './outage-mutants.ts';
-import { bestOfThoseWhoMay, streamedUnderPledge, votesForPledges, withdrawnBlindly } from './pledge-mutants.ts';
+import { bestOfThoseWhoMay, streamedUnderVote, positionsAsVotes, withdrawnBlindly } from './vote-mutants.ts';
 import { countLoweredFirst, promotedForTooFew, quorumLoweredFirst, votersUnmarked } from './quorum-mutants.ts';
 import {
   revokedAsynchronous,
@@ -33,7 +27,7 @@ import {
 import { grownInReverse, shrunkInReverse, unknownForNotDone, unmarked, walsendersUnasked } from './sync-mutants.ts';
 import {
   lsnBeforeTimeline,
-  pledgedTooEarly,
+  votedTooEarly,
   promotedUnchecked,
   promotedUnlisted,
   replayedForReceived,
@@ -58,7 +52,7 @@ export const MUTANTS: readonly Mutant[] = [
   promotedUnchecked,
   promotedUnlisted,
   guardOff,
-  pledgedTooEarly,
+  votedTooEarly,
   unknownForNotDone,
   marginForgotten,
   ttlNotAsGranted,
@@ -69,10 +63,10 @@ export const MUTANTS: readonly Mutant[] = [
   guardUnheard,
   takenAtOnce,
   releasedFirst,
-  promisedForLess,
-  promisedUnwritten,
+  grantedForLess,
+  grantedUnwritten,
   lossUnnoticed,
-  pledgedBeforeReplay,
+  votedBeforeReplay,
   timelineOfUpstream,
   connectingUnseen,
   syncWrittenBlindly,
@@ -88,10 +82,10 @@ export const MUTANTS: readonly Mutant[] = [
   firstBackLeads,
   lagUnjudged,
   handedOverUnchecked,
-  promiseNotOnDisk,
-  promisedFromAnswer,
+  grantNotOnDisk,
+  grantedFromAnswer,
   acceptedByMost,
-  promiseNotKept,
+  grantNotKept,
   ledUnlisted,
   storageUnjudged,
   leftoversUnseen,
@@ -106,8 +100,8 @@ export const MUTANTS: readonly Mutant[] = [
   revokedAsynchronous,
   revokedWhileReceiving,
   revokedInPause,
-  votesForPledges,
-  streamedUnderPledge,
+  positionsAsVotes,
+  streamedUnderVote,
   withdrawnBlindly,
   bestOfThoseWhoMay,
   longLeaseUnheeded,

@@ -27,7 +27,7 @@ export const firstBackLeads: Mutant = {
 function asIfWatched(observation: Observation): Observation {
   const { cluster, vacancy } = observation;
   if (cluster.kind !== 'seen' || vacancy === undefined || vacancy.previous !== undefined) return observation;
-  const previous = { name: '', reign: cluster.value.reign.revision, leaseTtlMs: 0 };
+  const previous = { name: '', term: cluster.value.term.revision, leaseTtlMs: 0 };
   return { ...observation, vacancy: { ...vacancy, previous } };
 }
 

@@ -35,7 +35,7 @@ function asStandby(
   };
 }
 
-export const pledgedBeforeReplay: Mutant = {
+export const votedBeforeReplay: Mutant = {
   name: 'pledged-before-replay-ends',
   without: 'the wait of a restarted standby until replay has got to the end of its WAL',
   options: (options) => {
@@ -60,9 +60,9 @@ export const timelineOfUpstream: Mutant = {
     thinkMs: 60,
     faultEveryMs: 4000,
   }),
-  decide: asStandby((status, { reign }, name) => ({
+  decide: asStandby((status, { term }, name) => ({
     ...status,
-    timeline: MISLED.includes(name) ? Math.max(status.timeline, reign.value?.timeline ?? 0) : status.timeline,
+    timeline: MISLED.includes(name) ? Math.max(status.timeline, term.value?.timeline ?? 0) : status.timeline,
   })),
 };
 

@@ -50,7 +50,7 @@ function withLowerQuorum(plan: Plan, { cluster, lease, postgres }: Observation):
   if (!isLower || plan.steps.some((step) => step.kind === 'writeSync')) return plan;
   const write: SyncStep = {
     kind: 'writeSync',
-    reign: lease.reign,
+    term: lease.term,
     value: { ...value, quorum: Math.max(0, value.quorum - (countIn(settings) - before)) },
     revision,
   };

@@ -38,7 +38,7 @@ function withSyncFirst(plan: Plan, observation: Observation): Plan {
   if (!isGrowing || plan.steps.some((step) => step.kind === 'writeSync')) return plan;
   const write: SyncStep = {
     kind: 'writeSync',
-    reign: lease.reign,
+    term: lease.term,
     value: { leader: self.name, voters, quorum: Math.max(0, voters.length - (asked?.count ?? 0)) },
     revision: view.sync.revision,
   };

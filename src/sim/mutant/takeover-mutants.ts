@@ -39,10 +39,10 @@ function onOneTimeline(observation: Observation): Observation {
   if (cluster.kind !== 'seen' || cluster.value.leader !== undefined || postgres.sql.kind !== 'seen') return observation;
   const status = postgres.sql.value;
   if (status.kind !== 'standby') return observation;
-  const pledges = cluster.value.pledges.map((each) => ({ ...each, position: { ...each.position, timeline: 1 } }));
+  const votes = cluster.value.votes.map((each) => ({ ...each, position: { ...each.position, timeline: 1 } }));
   return {
     ...observation,
-    cluster: { ...cluster, value: { ...cluster.value, pledges } },
+    cluster: { ...cluster, value: { ...cluster.value, votes } },
     postgres: { ...postgres, sql: { ...postgres.sql, value: { ...status, timeline: 1 } } },
   };
 }
@@ -95,7 +95,7 @@ export const promotedUnlisted: Mutant = {
   }),
 };
 
-export const pledgedTooEarly: Mutant = {
+export const votedTooEarly: Mutant = {
   name: 'position-before-receiver-stops',
   without: 'the end of the receiver before the position is read',
   options: (options) => ({

@@ -5,11 +5,11 @@ import type { Mutant } from './mutant.ts';
 /** Neither the reign record nor the polls of the lease tell how long it was. */
 function unaware(observation: Observation): Observation {
   const { cluster, vacancy } = observation;
-  if (cluster.kind !== 'seen' || cluster.value.reign.value === undefined || vacancy === undefined) return observation;
-  const reign = { ...cluster.value.reign, value: { ...cluster.value.reign.value, grantedTtlMs: undefined } };
+  if (cluster.kind !== 'seen' || cluster.value.term.value === undefined || vacancy === undefined) return observation;
+  const term = { ...cluster.value.term, value: { ...cluster.value.term.value, grantedTtlMs: undefined } };
   return {
     ...observation,
-    cluster: { ...cluster, value: { ...cluster.value, reign } },
+    cluster: { ...cluster, value: { ...cluster.value, term } },
     vacancy: { ...vacancy, previous: vacancy.previous && { ...vacancy.previous, leaseTtlMs: 0 } },
   };
 }

@@ -45,6 +45,6 @@ function withRelease(plan: Plan, { cluster, lease, self }: Observation): Plan {
   const own = known(cluster)?.members.find(({ name }) => name === self.name)?.data;
   if (!isStop || own === undefined || lease.kind !== 'held') return plan;
   const member: MemberData = { ...own, role: 'demoted', state: 'stopped' };
-  const release: Step = { kind: 'releaseKey', reign: lease.reign, optime: undefined, timeline: undefined, member };
+  const release: Step = { kind: 'releaseKey', term: lease.term, optime: undefined, timeline: undefined, member };
   return { ...plan, steps: [release, ...plan.steps] };
 }

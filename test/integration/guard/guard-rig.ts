@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { GuardClient } from '../../../src/agent/guard/guard-client.ts';
-import { findPrey } from '../../../src/guard/kill-directory.ts';
+import { findKillTarget } from '../../../src/guard/kill-directory.ts';
 import { readProcess } from '../../../src/guard/process-table.ts';
 import { openUptimeClock } from '../../../src/guard/uptime-clock.ts';
 import type { PostmasterId } from '../../../src/core/model/local-postgres.ts';
@@ -116,13 +116,13 @@ export class GuardRig {
     return { pid, startTicks };
   }
 
-  order(postmaster: PostmasterId | undefined, aheadMs: number, reign = 7): GuardOrder {
-    return { postmaster, reign, leaseId: 'l1', deadlineMs: bootMs() + aheadMs };
+  order(postmaster: PostmasterId | undefined, aheadMs: number, term = 7): GuardOrder {
+    return { postmaster, term, leaseId: 'l1', deadlineMs: bootMs() + aheadMs };
   }
 
   /** How many processes work in the data directory or descend from those. */
   working(): number {
-    return findPrey({ dataDir: this.dataDir, postmaster: undefined }).length;
+    return findKillTarget({ dataDir: this.dataDir, postmaster: undefined }).length;
   }
 
   /** Until an agent has its first order in force. */
@@ -135,7 +135,7 @@ export class GuardRig {
     await until(async () => {
       const answer = await this.client.arm(order, 1_000);
       return (
-        (answer.kind === 'ok' && answer.state.kind === 'armed' && answer.state.order.reign === order.reign) || undefined
+        (answer.kind === 'ok' && answer.state.kind === 'armed' && answer.state.order.term === order.term) || undefined
       );
     });
   }
@@ -148,7 +148,7 @@ export class GuardRig {
   }
 
   async dispose(): Promise<void> {
-    for (const entry of findPrey({ dataDir: this.dataDir, postmaster: undefined })) kill(entry.pid, 'SIGKILL');
+    for (const entry of findKillTarget({ dataDir: this.dataDir, postmaster: undefined })) kill(entry.pid, 'SIGKILL');
     const lock = join(this.stateDir, 'guard.lock');
     const guard = existsSync(lock) ? Number(readFileSync(lock, 'utf8')) : undefined;
     for (const child of this.#children) if (child.pid !== undefined && child.exitCode === null) child.kill('SIGKILL');

@@ -26,7 +26,7 @@ describe('the deadline', () => {
     expect(rig.working()).toBeGreaterThan(4);
     await dead();
     printReaction('agent idle', order.deadlineMs);
-    expect(await rig.fired()).toMatchObject({ state: { reign: 7, left: 0 } });
+    expect(await rig.fired()).toMatchObject({ state: { term: 7, left: 0 } });
     await until(() => rig.hasStandbySignal() || undefined);
   });
 
@@ -111,7 +111,7 @@ describe('orders', () => {
     await rig.armedFor(rig.order(undefined, 60_000, 8));
     expect(rig.hasStandbySignal()).toBe(true);
     expect(await rig.client.arm(rig.order(undefined, 90_000, 7), 5_000)).toMatchObject({
-      state: { order: { reign: 8 } },
+      state: { order: { term: 8 } },
     });
   });
 
@@ -218,7 +218,7 @@ describe('the guard', () => {
     agent.kill('SIGKILL');
     await once(agent, 'exit');
     const answer = await rig.client.state(5_000);
-    expect(answer).toMatchObject({ state: { kind: 'armed', order: { reign: 7, postmaster } } });
+    expect(answer).toMatchObject({ state: { kind: 'armed', order: { term: 7, postmaster } } });
     expect(bootMs()).toBeGreaterThan(0);
   });
 });

@@ -44,8 +44,8 @@ test('who comes to work in the directory during the first round is killed by the
     dataDir: rig.dataDir,
     nowMs: bootMs,
     clockLagMs: 0,
-    killRound: (prey) => {
-      const killed = killRound(prey);
+    killRound: (target) => {
+      const killed = killRound(target);
       if (late.length === 0) late.push(rig.startAnother().pid);
       return killed;
     },

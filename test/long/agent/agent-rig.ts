@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, 
 import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findPrey } from '../../../src/guard/kill-directory.ts';
+import { findKillTarget } from '../../../src/guard/kill-directory.ts';
 import { type EtcdCluster, startEtcd } from '../../support/etcd-cluster.ts';
 import { freePorts } from '../../support/free-ports.ts';
 
@@ -82,7 +82,7 @@ export class AgentRig {
   async dispose(): Promise<void> {
     for (const agent of this.#agents) agent.kill('SIGKILL');
     for (const member of this.#members) {
-      for (const { pid } of findPrey({ dataDir: member.dataDir, postmaster: undefined })) end(pid);
+      for (const { pid } of findKillTarget({ dataDir: member.dataDir, postmaster: undefined })) end(pid);
       try {
         end(this.guardPid(member));
       } catch {

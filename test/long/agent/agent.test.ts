@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { findPrey } from '../../../src/guard/kill-directory.ts';
+import { findKillTarget } from '../../../src/guard/kill-directory.ts';
 import { ran } from '../../support/ran.ts';
 import { eventually } from '../../support/real-clock.ts';
 import { AgentRig, type Member, postmasterPid, statusOf } from './agent-rig.ts';
@@ -19,7 +19,7 @@ afterEach(() => rig.dispose());
 
 const serves = (member: Member) =>
   eventually(`${member.name} is primary`, async () => /"role": "primary".*"xlog"/.test(await statusOf(member)), 40_000);
-const works = ({ dataDir }: Member) => findPrey({ dataDir, postmaster: undefined }).length > 0;
+const works = ({ dataDir }: Member) => findKillTarget({ dataDir, postmaster: undefined }).length > 0;
 
 test('bootstraps, is adopted after kill -9, and stops cleanly on SIGTERM', async () => {
   const member = await rig.member('one', { leaderTtl: 15 });

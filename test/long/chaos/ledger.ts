@@ -52,7 +52,7 @@ interface Entry {
   readonly needless?: number;
   /** Without synchronous replication: of the log, behind a fork, and what of it was promised at most. */
   readonly lostBytes?: number;
-  readonly promisedBytes?: number;
+  readonly grantedBytes?: number;
   /** Primaries that began further behind than that. */
   readonly beyond?: number;
 }

@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 
-interface ToldRecord {
+interface ReportedRecord {
   readonly id: string;
   readonly member: string;
   readonly cause: string;
@@ -13,9 +13,9 @@ interface ToldRecord {
   readonly state: string;
 }
 
-async function records(cluster: TestCluster): Promise<readonly ToldRecord[]> {
+async function records(cluster: TestCluster): Promise<readonly ReportedRecord[]> {
   const { stdout } = await cluster.ctl('divergence', 'list', cluster.scope, '--json');
-  return (JSON.parse(stdout) as { divergences: ToldRecord[] }).divergences;
+  return (JSON.parse(stdout) as { divergences: ReportedRecord[] }).divergences;
 }
 
 function aside(member: TestMember): readonly string[] {

@@ -61,13 +61,13 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
     return lines.find((line) => line.includes(`/members/${member.name} `)) ?? '';
   }
 
-  const tellOnFailure = (): void =>
+  const reportOnFailure = (): void =>
     onTestFailed(async () => {
       process.stderr.write(`${await cluster.lastWords()}\n`);
     });
 
   test('a frozen disk under the leader: another leads, and the old one is not fenced before it is gone', async () => {
-    tellOnFailure();
+    reportOnFailure();
     const before = await cluster.streaming();
     await diskOf(before).freeze();
     const after = await cluster.primary(30_000, before);
@@ -88,7 +88,7 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
   }, 90_000);
 
   test('a frozen disk under a replica does not disturb the leader', async () => {
-    tellOnFailure();
+    reportOnFailure();
     const leader = await cluster.streaming();
     const [replica] = cluster.others(leader);
     if (replica === undefined) throw new Error('no replica');
@@ -102,7 +102,7 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
   }, 90_000);
 
   test('a frozen postmaster is noticed by new connections, and another member leads', async () => {
-    tellOnFailure();
+    reportOnFailure();
     const before = await cluster.streaming();
     const [postmaster] = await before.sql("select pg_read_file('postmaster.pid') as pid");
     const pid = Number.parseInt(String(postmaster?.['pid']), 10);
@@ -115,7 +115,7 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
   }, 120_000);
 
   test('a read-only disk under the leader: another leads once it has everything', async () => {
-    tellOnFailure();
+    reportOnFailure();
     const before = await cluster.streaming();
     await diskOf(before).makeReadOnly();
     const after = await cluster.primary(30_000, before);
@@ -134,7 +134,7 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
   }, 90_000);
 
   test('a full disk under the leader: it hands over to a member with room', async () => {
-    tellOnFailure();
+    reportOnFailure();
     const before = await cluster.streaming();
     await diskOf(before).fill();
     const after = await cluster.primary(40_000, before);

@@ -60,7 +60,7 @@ describe.skipIf(refused !== undefined)(
       return disk;
     };
 
-    const isTold = (member: TestMember, use: 'log' | 'state', state: string): Promise<unknown> =>
+    const isReported = (member: TestMember, use: 'log' | 'state', state: string): Promise<unknown> =>
       until(`${member.name} tells that its ${use} directory is ${state}`, async () => {
         const { health } = (await member.api('/kornak/explain')).json as {
           health?: { storage?: readonly { use?: string; state?: string }[] };
@@ -86,38 +86,38 @@ describe.skipIf(refused !== undefined)(
       expect((await writer.lost()).filter((number) => settled.has(number))).toEqual([]);
     }
 
-    const tellOnFailure = (): void =>
+    const reportOnFailure = (): void =>
       onTestFailed(async () => {
         process.stderr.write(`${await cluster.lastWords()}\n`);
       });
 
     test('a frozen state directory of the leader: it leads on', async () => {
-      tellOnFailure();
+      reportOnFailure();
       const leader = await cluster.streaming();
       await diskOf(leader, 'state').freeze();
-      await isTold(leader, 'state', 'stalled');
+      await isReported(leader, 'state', 'stalled');
       await leadsOn(leader);
       await diskOf(leader, 'state').thaw();
-      await isTold(leader, 'state', 'ok');
+      await isReported(leader, 'state', 'ok');
       expect(await cluster.streaming()).toBe(leader);
     }, 60_000);
 
     test('a full log directory of the leader: it leads on', async () => {
-      tellOnFailure();
+      reportOnFailure();
       const leader = await cluster.streaming();
       await diskOf(leader, 'log').fill();
-      await isTold(leader, 'log', 'full');
+      await isReported(leader, 'log', 'full');
       await leadsOn(leader);
       diskOf(leader, 'log').unfill();
-      await isTold(leader, 'log', 'ok');
+      await isReported(leader, 'log', 'ok');
       expect(await cluster.streaming()).toBe(leader);
     }, 60_000);
 
     test('a frozen log directory of the leader: it leads on as long as it serves; one that hangs in its log is replaced', async () => {
-      tellOnFailure();
+      reportOnFailure();
       const leader = await cluster.streaming();
       await diskOf(leader, 'log').freeze();
-      await isTold(leader, 'log', 'stalled');
+      await isReported(leader, 'log', 'stalled');
       await leadsOn(leader);
       // The pipe to the log's writer is full: whoever has something to log now hangs, and so does who connects.
       await leader.sql("alter system set log_connections = 'on'");
@@ -133,13 +133,13 @@ describe.skipIf(refused !== undefined)(
     }, 120_000);
 
     test('a read-only log directory, and a read-only state directory, of the leader: it leads on', async () => {
-      tellOnFailure();
+      reportOnFailure();
       const leader = await cluster.streaming();
       await diskOf(leader, 'log').makeReadOnly();
-      await isTold(leader, 'log', 'readOnly');
+      await isReported(leader, 'log', 'readOnly');
       await leadsOn(leader);
       await diskOf(leader, 'state').makeReadOnly();
-      await isTold(leader, 'state', 'readOnly');
+      await isReported(leader, 'state', 'readOnly');
       await leadsOn(leader);
       expect(await cluster.streaming()).toBe(leader);
       await nothingLost();

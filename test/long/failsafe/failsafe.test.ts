@@ -11,7 +11,7 @@ const LEADER_TTL = 12;
 /** Longer than the lease of a leader and than that of a member's promise. */
 const OUTAGE_MS = 15_000;
 /** Longer than any promise that was given before a promotion. */
-const PROMISED_MS = 14_000;
+const GRANTED_MS = 14_000;
 const REPORTED_MS = 20_000;
 
 const isActive = async (member: TestMember): Promise<boolean> =>
@@ -183,7 +183,7 @@ describe('three members', () => {
     await cluster.etcd.heal();
     const winner = await cluster.primary(40_000, leader);
     await writer.acknowledges();
-    await sleep(PROMISED_MS);
+    await sleep(GRANTED_MS);
     await writer.acknowledges();
     expect(await cluster.primary(5_000, leader)).toBe(winner);
     expect(await winner.log()).not.toContain('PostgreSQL killed: the leader lease is lost: the members');

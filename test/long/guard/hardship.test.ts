@@ -74,7 +74,7 @@ describe('agent and guard are stopped past the deadline, then go on', () => {
     if (first === 'agent') await pushed(agent);
     for (const pid of Object.values(pids)) kill(pid, 'SIGCONT');
     await dead();
-    expect(await rig.fired()).toMatchObject({ state: { kind: 'fired', reign: 7 } });
+    expect(await rig.fired()).toMatchObject({ state: { kind: 'fired', term: 7 } });
     expect(rig.log).toContain('did not run for');
   });
 });

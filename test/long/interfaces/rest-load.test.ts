@@ -11,10 +11,10 @@ let member: TestMember;
 shareRestMember((cluster) => (member = cluster.member('a')));
 
 const sent = (request: string) => exchanged(member.apiPort, request);
-const reign = async () => [member.exitCode, await member.sql('select pg_postmaster_start_time()')];
+const term = async () => [member.exitCode, await member.sql('select pg_postmaster_start_time()')];
 
 test('silent, slow and pipelining clients keep nobody from a health check, and cost no lease', async () => {
-  const before = await reign();
+  const before = await term();
   const openings = ['', 'GET / HTTP/1.1\r\nX: ', 'GET /kornak/explain HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(1_500)];
   const sockets = Array.from({ length: 450 }, (_, at) => {
     const socket = connect({ port: member.apiPort, host: '127.0.0.1', localAddress: '127.0.0.2' });
@@ -30,11 +30,11 @@ test('silent, slow and pipelining clients keep nobody from a health check, and c
     return sockets.filter(({ destroyed }) => !destroyed).length;
   };
   await expect.poll(left, { timeout: 60_000 }).toBe(0);
-  expect([[...checks], await reign()]).toEqual([[200], before]);
+  expect([[...checks], await term()]).toEqual([[200], before]);
 });
 
 test('10,000 random requests: refusals and reads, no secret, no restart, and nothing is left of them', async () => {
-  const [before, held] = [await reign(), await holdingOf(member)];
+  const [before, held] = [await term(), await holdingOf(member)];
   const requests = randomRequests(10_000, 5);
   const statuses = new Set<number>();
   const client = async () => {
@@ -50,7 +50,7 @@ test('10,000 random requests: refusals and reads, no secret, no restart, and not
     [],
   );
   expect([...statuses]).toEqual(expect.arrayContaining([200, 400, 401, 501, 503]));
-  expect(await reign()).toEqual(before);
+  expect(await term()).toEqual(before);
   const grown = async () => {
     const { heapMiB, descriptors } = await holdingOf(member);
     return {

@@ -101,7 +101,7 @@ async function allHave(cluster: TestCluster, rows: number): Promise<void> {
 }
 
 /** With what the agents said last, where it goes wrong. */
-async function toldBy(cluster: TestCluster, work: (cluster: TestCluster) => Promise<void>): Promise<void> {
+async function reportedBy(cluster: TestCluster, work: (cluster: TestCluster) => Promise<void>): Promise<void> {
   try {
     await work(cluster);
   } catch (error) {
@@ -154,6 +154,6 @@ describe.skipIf(missing !== undefined)(title, () => {
 
   test('ours dies and Patroni’s leads, Patroni’s dies and ours leads: synchronous under writes, asynchronous with all received, nothing is lost', async () => {
     const [first, second] = clusters;
-    await Promise.all([toldBy(first, synchronous), toldBy(second, asynchronous)]);
+    await Promise.all([reportedBy(first, synchronous), reportedBy(second, asynchronous)]);
   });
 });

@@ -49,7 +49,7 @@ test.each([
     await member.server.applySettings(settings, 5_000);
     member.restartAgent();
     await member.done({ kind: 'cutOff', settings });
-    await member.done({ kind: 'promote', reign: 2, aboveTimeline: 1, settings });
+    await member.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings });
     expect(await member.sql(`SELECT n FROM of_${own}`)).toEqual([{ n: 1 }]);
     await member.server.applySettings(settings, 5_000);
     await eventually('the other’s archive is forgotten', async () => {
@@ -65,7 +65,7 @@ test('a promotion for which that archive takes too long is tried again with it',
   await member.done({ kind: 'cutOff', settings: SETTINGS });
   writeFileSync(slow, '');
   await archived('CREATE TABLE late AS SELECT 1 AS n');
-  const promote = { kind: 'promote', reign: 2, aboveTimeline: 1, settings: SETTINGS } as const;
+  const promote = { kind: 'promote', term: 2, aboveTimeline: 1, settings: SETTINGS } as const;
   expect(await member.failure(promote, { withinMs: 2_000 })).toContain('still in recovery');
   rmSync(slow);
   await member.done({ kind: 'startStandby', follow: undefined, settings: SETTINGS });
@@ -78,7 +78,7 @@ test('one whose command ends as ssh to a lost site does keeps no server from sta
   const settings = { ...SETTINGS, recovery: { restore_command: 'exit 255' } };
   await member.done({ kind: 'clone', from: a.asTarget(undefined), settings });
   await member.done({ kind: 'startStandby', follow: undefined, settings: SETTINGS });
-  await member.done({ kind: 'promote', reign: 2, aboveTimeline: 1, settings: SETTINGS });
+  await member.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings: SETTINGS });
   expect((await member.primaryStatus()).timeline).toBe(2);
 });
 

@@ -212,7 +212,7 @@ describe('data that are put aside', () => {
     test('what cannot be kept for want of room is held until people discard it, then rewound', async () => {
       const { options } = m;
       await m.done({ kind: 'cutOff', settings: SETTINGS });
-      await m.done({ kind: 'promote', reign: 2, aboveTimeline: 1, settings: SETTINGS });
+      await m.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings: SETTINGS });
       await m.sql('INSERT INTO there VALUES (666)');
       await m.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
       // A tenth of it is less than one segment of WAL.

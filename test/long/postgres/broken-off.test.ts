@@ -105,7 +105,7 @@ describe.skipIf(refused !== undefined)(`on disks of their own (${refused ?? 'loo
     stateDisk = diskAt('diverged/kornak');
     diverged = await bench.standby('diverged', a);
     await diverged.done({ kind: 'cutOff', settings: SETTINGS });
-    await diverged.done({ kind: 'promote', reign: 2, aboveTimeline: 1, settings: SETTINGS });
+    await diverged.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings: SETTINGS });
     await diverged.sql('CREATE TABLE only_here AS SELECT 1 AS n');
     await diverged.done(STOP);
   });

@@ -65,7 +65,7 @@ test('SQL and pg_rewind work with read-only transactions and timeouts as default
   const b = await bench.standby('b', a);
   await b.done({ kind: 'cutOff', settings: SETTINGS });
   await withoutPassword(a, 'CREATE TABLE public.lost ()');
-  await b.done({ kind: 'promote', reign: 2, aboveTimeline: 1, settings: SETTINGS });
+  await b.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings: SETTINGS });
   await b.done({ kind: 'checkpoint' });
   await a.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
   const from = b.asTarget(undefined);

@@ -25,7 +25,7 @@ describe('the timeline of the last WAL record held', () => {
     c = await bench.standby('c', a);
     await a.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
     for (const member of [b, c]) await member.done({ kind: 'cutOff', settings: SETTINGS });
-    await b.done({ kind: 'promote', reign: 2, aboveTimeline: 1, settings: SETTINGS });
+    await b.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings: SETTINGS });
     fork = (await b.server.timelineHistory())[0]?.lsn ?? LSN_ZERO;
     await b.server.createSlot('c', 2_000);
   });

@@ -62,7 +62,7 @@ describe('failing over to a standby that accepts no new login', () => {
     expect(await b.standbyStatus()).toMatchObject({ timeline: 1, replayedAll: true, receiverRuns: false });
 
     const settings = { ...base, syncNames: 'a' };
-    expect(await b.done({ kind: 'promote', reign: 2, aboveTimeline: 1, settings })).toMatchObject({ timeline: 2 });
+    expect(await b.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings })).toMatchObject({ timeline: 2 });
     await b.done({ kind: 'checkpoint' });
     expect(await b.server.createSlot('a', 3_000)).toMatchObject({ kind: 'done' });
 

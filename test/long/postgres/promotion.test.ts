@@ -12,7 +12,7 @@ describe('promotion', () => {
   let c: PostgresMember;
 
   const promote = (aboveTimeline: number, syncNames?: string) =>
-    ({ kind: 'promote', reign: 7, aboveTimeline, settings: { ...SETTINGS, syncNames } }) as const;
+    ({ kind: 'promote', term: 7, aboveTimeline, settings: { ...SETTINGS, syncNames } }) as const;
 
   beforeAll(async () => {
     a = await bench.primary('a');
@@ -115,7 +115,7 @@ describe('a promotion that does not end in time', () => {
     const b = await bench.standby('b', a);
     await b.done({ kind: 'cutOff', settings: SETTINGS });
     const settings = { ...SETTINGS, parameters: { ...SETTINGS.parameters, recovery_end_command: 'sleep 4' } };
-    const why = await b.failure({ kind: 'promote', reign: 7, aboveTimeline: 1, settings }, { withinMs: 2_500 });
+    const why = await b.failure({ kind: 'promote', term: 7, aboveTimeline: 1, settings }, { withinMs: 2_500 });
     expect(why).toContain('still in recovery');
     await sleep(3_000);
     expect((await b.observe()).postmaster).toBeUndefined();
@@ -128,7 +128,7 @@ describe('a promotion that does not end in time', () => {
     await c.done({ kind: 'cutOff', settings: SETTINGS });
     const [{ pid } = {}] = await c.sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'");
     const mayPromote = (): Promise<boolean> => Promise.resolve(process.kill(Number(pid), 'SIGSTOP'));
-    const job = { kind: 'promote', reign: 7, aboveTimeline: 1, settings: SETTINGS } as const;
+    const job = { kind: 'promote', term: 7, aboveTimeline: 1, settings: SETTINGS } as const;
     expect(await c.failure(job, { mayPromote, withinMs: 2_500 })).toContain('still in recovery');
     expect((await c.observe()).postmaster).toBeUndefined();
     expect(existsSync(join(c.options.dataDir, 'promote'))).toBe(false);

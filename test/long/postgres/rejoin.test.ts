@@ -45,7 +45,7 @@ describe('a former primary comes back', () => {
     );
     await b.done({ kind: 'cutOff', settings: SETTINGS });
     await a.sql('INSERT INTO kept VALUES (666)', 'SELECT pg_switch_wal()');
-    await b.done({ kind: 'promote', reign: 2, aboveTimeline: 1, settings: SETTINGS });
+    await b.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings: SETTINGS });
     await b.sql('INSERT INTO kept VALUES (2)');
     await b.done({ kind: 'checkpoint' });
     await a.server.kill(2_000);
@@ -125,7 +125,7 @@ describe('a former primary comes back', () => {
 
   test('a rewind whose source is lost midway is never started, and is set aside whole (known failure 64)', async () => {
     await a.done({ kind: 'cutOff', settings: SETTINGS });
-    await a.done({ kind: 'promote', reign: 3, aboveTimeline: 2, settings: SETTINGS });
+    await a.done({ kind: 'promote', term: 3, aboveTimeline: 2, settings: SETTINGS });
     await a.sql('INSERT INTO kept VALUES (667)');
     await a.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
     const { recorded } = await a.done(recording(b));
@@ -226,7 +226,7 @@ describe('one timeline number, taken twice from one position', () => {
     await a.done(stop);
     for (const [index, member] of [b, c].entries()) {
       await member.done({ kind: 'cutOff', settings: SETTINGS });
-      await member.done({ kind: 'promote', reign: 2, aboveTimeline: 1, settings: SETTINGS });
+      await member.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings: SETTINGS });
       await member.sql(`INSERT INTO kept VALUES (${index})`);
     }
     await b.done(stop);

@@ -37,6 +37,6 @@ test.skipIf(binDir === undefined)(
 
     await b.done({ kind: 'cutOff', settings });
     await eventually('the worker has exited', () => !isAlive(worker));
-    expect(await b.done({ kind: 'promote', reign: 2, aboveTimeline: 1, settings })).toMatchObject({ timeline: 2 });
+    expect(await b.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings })).toMatchObject({ timeline: 2 });
   },
 );

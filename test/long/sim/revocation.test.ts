@@ -96,7 +96,7 @@ test('asynchronous: the lease decides', async () => {
 type Told = NonNullable<MemberData['kornak']>;
 
 /** Everybody but cyd-3 says of itself what another version would. */
-const toldBy =
+const reportedBy =
   (version: (told: Told) => Told | undefined) =>
   (decide: Decide): Decide =>
   (observation, memory) => {
@@ -109,14 +109,14 @@ const toldBy =
   };
 
 test('two versions side by side: where /sync names members that do not know how, the lease decides', async () => {
-  const older = toldBy((told) => ({ ...told, can: told.can.filter((what) => what !== 'revoke') }));
+  const older = reportedBy((told) => ({ ...told, can: told.can.filter((what) => what !== 'revoke') }));
   const { revocations, leaderChanges } = await run(9, { faults: ['machine-freeze'], decide: older });
   expect(revocations).toBe(0);
   expect(leaderChanges).toBeGreaterThan(0);
 });
 
 test('two versions side by side: what a later one can as well changes nothing', async () => {
-  const later = toldBy((told) => ({ ...told, protocol: 2, can: ['more', ...told.can] }));
+  const later = reportedBy((told) => ({ ...told, protocol: 2, can: ['more', ...told.can] }));
   const { revocations } = await run(1, { faults: ['machine-freeze'], decide: later });
   expect(revocations).toBeGreaterThan(3);
 });
@@ -124,7 +124,7 @@ test('two versions side by side: what a later one can as well changes nothing', 
 test('F23: among members that tell no more than those of Patroni, the lease decides', async () => {
   const { revocations, leaderChanges } = await run(10, {
     faults: ['machine-freeze'],
-    decide: toldBy(() => undefined),
+    decide: reportedBy(() => undefined),
   });
   expect(revocations).toBe(0);
   expect(leaderChanges).toBeGreaterThan(0);

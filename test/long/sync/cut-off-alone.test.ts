@@ -50,19 +50,19 @@ describe('the only voter, behind a way that can be cut', () => {
     await cluster.stop();
   });
 
-  const reign = async (): Promise<string | undefined> =>
+  const term = async (): Promise<string | undefined> =>
     (await cluster.storeDump()).split('\n').find((line) => line.includes('/kornak/reign '));
 
   /** Nobody else leads while the way is cut, and the voter follows again once it is not. */
   async function outlasts(cut: () => Promise<void>): Promise<void> {
-    const before = await reign();
+    const before = await term();
     await cut();
     const sinceMs = performance.now();
     await until('time goes by', async () => {
       await voter.api('/patroni');
       return performance.now() - sinceMs > CUT_MS;
     });
-    expect(await reign()).toBe(before);
+    expect(await term()).toBe(before);
     await way.api.heal();
     await way.postgres.heal();
     await cluster.streaming(1);

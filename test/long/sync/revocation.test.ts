@@ -24,7 +24,7 @@ async function count(cluster: TestCluster): Promise<number> {
   return [...(await logs(cluster)).matchAll(REVOKED)].length;
 }
 
-async function reign(cluster: TestCluster): Promise<string> {
+async function term(cluster: TestCluster): Promise<string> {
   return (
     (await cluster.storeDump())
       .split('\n')
@@ -132,7 +132,7 @@ describe('a leader that goes silent', () => {
       const told = await Promise.all(cluster.members.map(async (each) => (await each.api('/patroni')).json['pause']));
       return told.every((pause) => pause === true);
     });
-    const reigns = await reign(cluster);
+    const terms = await term(cluster);
     await leader.freeze();
     try {
       // Somebody who saw it silent would have acted by then.
@@ -142,7 +142,7 @@ describe('a leader that goes silent', () => {
         await other?.api('/patroni');
         return performance.now() - sinceMs > 4_000;
       });
-      expect(await reign(cluster)).toBe(reigns);
+      expect(await term(cluster)).toBe(terms);
     } finally {
       await leader.thaw();
     }

@@ -65,7 +65,7 @@ test('of a member that was asked for its promise', async () => {
 test('of a leader whose heartbeat it listens to', async () => {
   const url = await listening((_, response) => {
     response.writeHead(200, { 'content-type': 'application/x-ndjson' });
-    response.write(beatLine({ reign: 7, state: 'leads', renewMs: 1_000 }));
+    response.write(beatLine({ term: 7, state: 'leads', renewMs: 1_000 }));
     standStill();
   });
   const heard = await new Promise((resolve) => {
@@ -73,7 +73,7 @@ test('of a leader whose heartbeat it listens to', async () => {
     const stream = heartbeatClient({})(url, sink, BUDGET_MS);
     onTestFinished(() => stream.close());
   });
-  expect(heard).toMatchObject({ reign: 7, state: 'leads' });
+  expect(heard).toMatchObject({ term: 7, state: 'leads' });
 });
 
 test("of a leader's PostgreSQL", async () => {

@@ -2,14 +2,14 @@
 import { describe, expect, test } from 'vitest';
 import type { Answer } from '../../../src/api/http/answer.ts';
 import { endpointFor } from '../../../src/api/contract.ts';
-import { forgetBody, promiseBody } from '../../../src/api/peers/failsafe-body.ts';
+import { forgetBody, grantBody } from '../../../src/api/peers/failsafe-body.ts';
 import { isReady } from '../../../src/api/status/probes.ts';
 import { queryFrom } from '../../../src/api/http/query.ts';
 import { Meter } from '../../../src/api/metrics/meter.ts';
 import { situationOf } from '../../../src/api/status/situation.ts';
 import { statusDocument } from '../../../src/api/status/status-document.ts';
 import { lsn } from '../../../src/core/model/lsn.ts';
-import { configDesk, FakeDesk } from './a-desk.ts';
+import { configApi, FakeDesk } from './fake-runtime.ts';
 import { aPrimary, aSnapshot, aStandby, aView, HELD, NOW_MS, type Told, TWO } from './snapshots.ts';
 
 const MAP = '{"postgresql0":"http://127.0.0.1:38008/patroni"}';
@@ -19,14 +19,14 @@ async function ask(
   method: string,
   body: object = {},
   told: Told = { sql: aStandby() },
-  desk = new FakeDesk(),
+  runtimeApi = new FakeDesk(),
 ): Promise<Answer> {
   const endpoint = endpointFor(method, '/failsafe');
   if (endpoint === undefined) throw new Error('no such endpoint');
   const situation = situationOf(aSnapshot(told), NOW_MS);
   return endpoint.handle(
     { path: '/failsafe', query: queryFrom(''), body: { ...body } },
-    { desk, scope: 'batman', name: 'postgresql1', configDesk, meter: new Meter(), startedMs: 0, situation },
+    { runtimeApi, scope: 'batman', name: 'postgresql1', configApi, meter: new Meter(), startedMs: 0, situation },
   );
 }
 
@@ -45,10 +45,10 @@ describe('GET /failsafe', () => {
 
 describe('POST /failsafe', () => {
   test("Patroni's request is answered with Patroni's words and the position", async () => {
-    const desk = new FakeDesk();
-    const answer = await ask('POST', ASKED, { sql: aStandby() }, desk);
+    const runtimeApi = new FakeDesk();
+    const answer = await ask('POST', ASKED, { sql: aStandby() }, runtimeApi);
     expect(answer).toMatchObject({ status: 200, body: 'Accepted', headers: { lsn: '67393056' } });
-    expect(desk.asked).toEqual([
+    expect(runtimeApi.asked).toEqual([
       {
         name: 'postgresql0',
         connUrl: 'postgres://x',
@@ -60,23 +60,23 @@ describe('POST /failsafe', () => {
   });
 
   test('our own request says whom it is for, for how long and in which order', async () => {
-    const desk = new FakeDesk();
-    const own = { scope: 'batman', to: 'postgresql1', promiseMs: 3_000, reign: 12, number: 7 };
+    const runtimeApi = new FakeDesk();
+    const own = { scope: 'batman', to: 'postgresql1', grantMs: 3_000, term: 12, number: 7 };
     const request = { name: 'postgresql0', connUrl: 'c', apiUrl: 'a', slots: {}, own };
-    expect(await ask('POST', promiseBody(request), { sql: aStandby() }, desk)).toMatchObject({ status: 200 });
-    expect(desk.asked).toEqual([request]);
+    expect(await ask('POST', grantBody(request), { sql: aStandby() }, runtimeApi)).toMatchObject({ status: 200 });
+    expect(runtimeApi.asked).toEqual([request]);
   });
 
   test('a running primary answers 500 in the words that Patroni knows', async () => {
-    const desk = new FakeDesk();
-    desk.given = { kind: 'refused', status: 500, why: 'Running as a leader' };
-    expect(await ask('POST', ASKED, {}, desk)).toMatchObject({ status: 500, body: 'Running as a leader' });
+    const runtimeApi = new FakeDesk();
+    runtimeApi.given = { kind: 'refused', status: 500, why: 'Running as a leader' };
+    expect(await ask('POST', ASKED, {}, runtimeApi)).toMatchObject({ status: 500, body: 'Running as a leader' });
   });
 
   test('502 is a page where the mode is off', async () => {
-    const desk = new FakeDesk();
-    desk.given = { kind: 'refused', status: 502, why: 'failsafe_mode is off' };
-    const answer = await ask('POST', ASKED, {}, desk);
+    const runtimeApi = new FakeDesk();
+    runtimeApi.given = { kind: 'refused', status: 502, why: 'failsafe_mode is off' };
+    const answer = await ask('POST', ASKED, {}, runtimeApi);
     expect(answer.status).toBe(502);
     expect(answer.body).toContain('<!DOCTYPE html>');
   });
@@ -90,11 +90,11 @@ describe('POST /failsafe', () => {
     ['no length', { name: 'a', kornak: { scope: 's', to: 'b', reign: 1, number: 1 } }],
     ['no order', { name: 'a', kornak: { scope: 's', to: 'b', promise_ms: 1 } }],
   ])('a body with %s is refused with the field, and nothing is promised', async (_, body) => {
-    const desk = new FakeDesk();
-    const answer = await ask('POST', body, {}, desk);
+    const runtimeApi = new FakeDesk();
+    const answer = await ask('POST', body, {}, runtimeApi);
     expect(answer).toMatchObject({ status: 400 });
     expect(answer.body).toMatch(/name|kornak/);
-    expect(desk.asked).toEqual([]);
+    expect(runtimeApi.asked).toEqual([]);
   });
 
   test('asks for the password, as all that change something do', () => {
@@ -105,11 +105,11 @@ describe('POST /failsafe', () => {
 });
 
 test('DELETE /failsafe hands in what is to be forgotten', async () => {
-  const desk = new FakeDesk();
-  const request = { name: 'postgresql0', scope: 'batman', to: 'postgresql1', reign: 12, upTo: 9 };
-  expect(await ask('DELETE', forgetBody(request), {}, desk)).toMatchObject({ status: 200 });
-  expect(desk.asked).toEqual([request]);
-  expect(await ask('DELETE', { name: 'x' }, {}, desk)).toMatchObject({ status: 400 });
+  const runtimeApi = new FakeDesk();
+  const request = { name: 'postgresql0', scope: 'batman', to: 'postgresql1', term: 12, upTo: 9 };
+  expect(await ask('DELETE', forgetBody(request), {}, runtimeApi)).toMatchObject({ status: 200 });
+  expect(runtimeApi.asked).toEqual([request]);
+  expect(await ask('DELETE', { name: 'x' }, {}, runtimeApi)).toMatchObject({ status: 400 });
 });
 
 describe('failsafe_mode_is_active', () => {
@@ -118,20 +118,20 @@ describe('failsafe_mode_is_active', () => {
   const given = { kind: 'given', leader: 'postgresql0', connUrl: undefined, sinceMs: NOW_MS - 1_000 } as const;
 
   test('on a leader that leads by promises', () => {
-    const lease = { ...HELD, carriedSinceMs: NOW_MS - 1_000 };
+    const lease = { ...HELD, failsafeSinceMs: NOW_MS - 1_000 };
     expect(shown({ sql: aPrimary(), lease })).toBe(true);
     expect(shown({ sql: aPrimary(), lease: HELD })).toBeUndefined();
   });
 
   test('on a replica whose promise runs', () => {
-    expect(shown({ sql: aStandby(), observation: { promise: { ...given, untilMs: NOW_MS + 1 } } })).toBe(true);
-    expect(shown({ sql: aStandby(), observation: { promise: { ...given, untilMs: NOW_MS } } })).toBeUndefined();
+    expect(shown({ sql: aStandby(), observation: { grant: { ...given, untilMs: NOW_MS + 1 } } })).toBe(true);
+    expect(shown({ sql: aStandby(), observation: { grant: { ...given, untilMs: NOW_MS } } })).toBeUndefined();
   });
 
   test('a streaming replica that knows nothing of its leader is ready while it is', () => {
     const ready = (untilMs: number): boolean =>
       isReady(
-        situationOf(aSnapshot({ sql: aStandby(), observation: { promise: { ...given, untilMs } } }), NOW_MS),
+        situationOf(aSnapshot({ sql: aStandby(), observation: { grant: { ...given, untilMs } } }), NOW_MS),
         queryFrom(''),
       );
     expect([ready(NOW_MS + 1), ready(NOW_MS - 1)]).toEqual([true, false]);

@@ -7,11 +7,11 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type ApiServer, createApiServer } from '../../../src/api/server.ts';
 import type { DivergenceRecord } from '../../../src/core/model/divergence-record.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
-import type { DeskOutcome } from '../../../src/ports/desk.ts';
+import type { RequestOutcome } from '../../../src/ports/runtime-api.ts';
 import { discardRecord, readRecords, walDirOf, writeRecord } from '../../../src/postgres/rewind/divergence-archive.ts';
 import type { PostgresOptions } from '../../../src/postgres/options.ts';
 import { realClock } from '../../support/real-clock.ts';
-import { configDesk, FakeDesk } from './a-desk.ts';
+import { configApi, FakeDesk } from './fake-runtime.ts';
 import { aPrimary, aSnapshot, aView, HELD, TWO } from './snapshots.ts';
 
 const ID = '20261126T030000';
@@ -19,7 +19,7 @@ const LEADER = aSnapshot({ view: aView(TWO), sql: aPrimary(), lease: HELD });
 const PASSWORD = { Authorization: `Basic ${btoa('admin:s3cret')}` };
 
 let home: string;
-let desk: FakeDesk;
+let runtimeApi: FakeDesk;
 let options: PostgresOptions;
 let server: ApiServer | undefined;
 
@@ -30,10 +30,10 @@ beforeEach(async () => {
   mkdirSync(walDirOf(options, ID), { recursive: true });
   writeFileSync(join(walDirOf(options, ID), '000000010000000000000003'), 'wal');
   mkdirSync(`${options.dataDir}.diverged-2026-11-26T030000`);
-  desk = new FakeDesk(LEADER);
-  desk.divergences = () => readRecords(options);
-  desk.discardDivergence = async (id): Promise<DeskOutcome<DivergenceRecord>> => {
-    desk.asked.push(id);
+  runtimeApi = new FakeDesk(LEADER);
+  runtimeApi.divergences = () => readRecords(options);
+  runtimeApi.discardDivergence = async (id): Promise<RequestOutcome<DivergenceRecord>> => {
+    runtimeApi.asked.push(id);
     const found = await discardRecord(options, id);
     return found === undefined
       ? { kind: 'absent', why: `there is no divergence ${id}` }
@@ -100,8 +100,8 @@ interface Ask {
 
 /** The path goes out as it is written here. */
 async function ask(path: string, { method, body, headers = {} }: Ask): Promise<{ status: number; body: string }> {
-  server ??= createApiServer(desk, {
-    configDesk,
+  server ??= createApiServer(runtimeApi, {
+    configApi,
     listen: { host: '127.0.0.1', port: 0 },
     authentication: { username: 'admin', password: new Redacted('s3cret') },
     scope: 'batman',
@@ -137,7 +137,7 @@ describe('what changes something', () => {
     const wrong = { Authorization: `Basic ${btoa('admin:wrong')}` };
     expect((await ask(path, { method })).status).toBe(401);
     expect((await ask(path, { method, headers: wrong })).status).toBe(401);
-    expect(desk.asked).toEqual([]);
+    expect(runtimeApi.asked).toEqual([]);
     expect(everything()).toEqual(before);
   });
 
@@ -150,7 +150,7 @@ describe('what changes something', () => {
     ['PATCH', `/kornak/divergence/${ID}`, 501],
   ] as const)('%s %s does nothing of the kind', async (method, path, status) => {
     expect((await ask(path, { method, headers: PASSWORD })).status).toBe(status);
-    expect(desk.asked).toEqual([]);
+    expect(runtimeApi.asked).toEqual([]);
   });
 });
 
@@ -165,24 +165,24 @@ describe('POST /reinitialize', () => {
   ])('with the body %j', async (body, how) => {
     const given = { method: 'POST', headers: PASSWORD, ...(body === undefined ? {} : { body }) };
     expect(await ask('/reinitialize', given)).toEqual({ status: 200, body: 'reinitialize started' });
-    expect(desk.asked).toEqual([how]);
+    expect(runtimeApi.asked).toEqual([how]);
   });
 
   test.each(['{"force":1}', '{"force":"yes"}', '{"from_leader":null,"from-leader":"x"}', '[]', '{', 'null', '"force"'])(
     'the body %j is refused and changes nothing',
     async (body) => {
       expect((await ask('/reinitialize', { method: 'POST', headers: PASSWORD, body })).status).toBe(400);
-      expect(desk.asked).toEqual([]);
+      expect(runtimeApi.asked).toEqual([]);
     },
   );
 
-  test.each<[DeskOutcome<string>, string]>([
+  test.each<[RequestOutcome<string>, string]>([
     [{ kind: 'notDone', why: 'I am the leader, can not reinitialize' }, 'I am the leader, can not reinitialize'],
     [{ kind: 'notDone', why: 'clone already in progress' }, 'clone already in progress'],
     [{ kind: 'unknown', why: 'not in time' }, 'not in time'],
     [{ kind: 'conflict' }, 'somebody else was faster'],
   ])('%j is told with 503', async (outcome, text) => {
-    desk.reinitializing = outcome;
+    runtimeApi.reinitializing = outcome;
     expect(await ask('/reinitialize', { method: 'POST', headers: PASSWORD })).toEqual({ status: 503, body: text });
   });
 });
@@ -196,7 +196,7 @@ describe('/kornak/divergence', () => {
   });
 
   test('what cannot be read is told', async () => {
-    desk.divergences = () => Promise.reject(new Error('EIO'));
+    runtimeApi.divergences = () => Promise.reject(new Error('EIO'));
     const answer = await ask('/kornak/divergence', { method: 'GET' });
     expect([answer.status, answer.body]).toEqual([503, expect.stringContaining('EIO')]);
   });
@@ -247,7 +247,7 @@ describe('/kornak/divergence', () => {
     async (path) => {
       const answer = await ask(path, { method: 'DELETE', headers: PASSWORD });
       expect(answer).toEqual({ status: 400, body: 'say which one: /kornak/divergence/ID' });
-      expect(desk.asked).toEqual([]);
+      expect(runtimeApi.asked).toEqual([]);
     },
   );
 
@@ -260,7 +260,7 @@ describe('/kornak/divergence', () => {
   });
 
   test('what fails is told', async () => {
-    desk.discardDivergence = () => Promise.reject(new Error('EROFS'));
+    runtimeApi.discardDivergence = () => Promise.reject(new Error('EROFS'));
     const answer = await ask(`/kornak/divergence/${ID}`, { method: 'DELETE', headers: PASSWORD });
     expect([answer.status, answer.body]).toEqual([503, expect.stringContaining('EROFS')]);
   });

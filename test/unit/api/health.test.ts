@@ -10,7 +10,7 @@ import { aPrimary, aSnapshot, aStandby, aView, HELD, NOW_MS, type Told, TWO } fr
 const LEADER: Told = { view: aView(TWO), sql: aPrimary(), lease: HELD };
 const EXPIRED: LeaseState = {
   kind: 'held',
-  reign: 12,
+  term: 12,
   leaseId: '77',
   deadlineMs: NOW_MS,
   ttlMs: 6_000,
@@ -74,7 +74,7 @@ test.each<{ readonly name: string; readonly told: Told; readonly primary: number
   },
   {
     name: 'a primary whose lease is lost',
-    told: { ...LEADER, lease: { kind: 'lost', reign: 12, why: 'x' } },
+    told: { ...LEADER, lease: { kind: 'lost', term: 12, why: 'x' } },
     primary: 503,
     leader: 503,
   },

@@ -25,9 +25,9 @@ import { type ApiServer, createApiServer } from '../../../src/api/server.ts';
 import type { Beat } from '../../../src/core/model/leader-signs.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { makeCertificates } from '../../support/certificates.ts';
-import { configDesk, FakeDesk } from './a-desk.ts';
+import { configApi, FakeDesk } from './fake-runtime.ts';
 
-const BEAT: Beat = { reign: 4_711, state: 'leads', renewMs: 1_000 };
+const BEAT: Beat = { term: 4_711, state: 'leads', renewMs: 1_000 };
 const PASSWORD = new Redacted('s3cret:ü');
 const OWN = '127.0.0.1';
 
@@ -37,9 +37,9 @@ afterEach(async () => {
   for (const close of closing.splice(0)) await close();
 });
 
-async function api(desk: FakeDesk, withPassword = false, tls?: ApiTls): Promise<string> {
-  const server: ApiServer = createApiServer(desk, {
-    configDesk,
+async function api(runtimeApi: FakeDesk, withPassword = false, tls?: ApiTls): Promise<string> {
+  const server: ApiServer = createApiServer(runtimeApi, {
+    configApi,
     listen: { host: OWN, port: 0 },
     authentication: withPassword ? { username: 'admin', password: PASSWORD } : undefined,
     scope: 'batman',
@@ -53,13 +53,13 @@ async function api(desk: FakeDesk, withPassword = false, tls?: ApiTls): Promise<
 }
 
 function leading(): FakeDesk {
-  const desk = new FakeDesk();
-  desk.beat = BEAT;
-  return desk;
+  const runtimeApi = new FakeDesk();
+  runtimeApi.beat = BEAT;
+  return runtimeApi;
 }
 
-function tell(desk: FakeDesk, beat: Beat | undefined): void {
-  for (const listener of desk.beatListeners) listener(beat);
+function tell(runtimeApi: FakeDesk, beat: Beat | undefined): void {
+  for (const listener of runtimeApi.beatListeners) listener(beat);
 }
 
 interface Heard {
@@ -115,7 +115,7 @@ function portOf(server: Server | TcpServer): number {
 const NDJSON = { 'Content-Type': 'application/x-ndjson' };
 
 test('a beat is a line of at most 200 bytes that reads back, whatever the numbers', () => {
-  const longest: Beat = { reign: Number.MAX_SAFE_INTEGER, state: 'withheld', renewMs: 3_600_000 };
+  const longest: Beat = { term: Number.MAX_SAFE_INTEGER, state: 'withheld', renewMs: 3_600_000 };
   expect(Buffer.byteLength(beatLine(longest))).toBeLessThanOrEqual(200);
   for (const beat of [BEAT, longest]) expect(beatFrom(beatLine(beat))).toEqual(beat);
   expect(beatLine(BEAT)).toBe('{"v":1,"reign":4711,"state":"leads","renewMs":1000}\n');
@@ -125,17 +125,17 @@ test.each<{ name: string; line: string; beat: Beat | undefined }>([
   {
     name: 'a later version that says more',
     line: '{"v":2,"reign":5,"state":"leads","renewMs":500,"new":[1]}',
-    beat: { reign: 5, state: 'leads', renewMs: 500 },
+    beat: { term: 5, state: 'leads', renewMs: 500 },
   },
   {
     name: 'a state that is not known here is no promise to lead on',
     line: '{"v":9,"reign":5,"state":"moving","renewMs":500}',
-    beat: { reign: 5, state: 'stopping', renewMs: 500 },
+    beat: { term: 5, state: 'stopping', renewMs: 500 },
   },
   {
     name: 'no state at all',
     line: '{"v":1,"reign":5,"renewMs":500}',
-    beat: { reign: 5, state: 'stopping', renewMs: 500 },
+    beat: { term: 5, state: 'stopping', renewMs: 500 },
   },
   { name: 'no version', line: '{"reign":5,"state":"leads","renewMs":500}', beat: undefined },
   { name: 'version 0', line: '{"v":0,"reign":5,"state":"leads","renewMs":500}', beat: undefined },
@@ -151,26 +151,26 @@ test.each<{ name: string; line: string; beat: Beat | undefined }>([
 });
 
 test('a leader tells its first beat at once and each further one as it comes', async () => {
-  const desk = leading();
-  const heard = listen(await api(desk));
+  const runtimeApi = leading();
+  const heard = listen(await api(runtimeApi));
   await heard.count(1);
-  tell(desk, { ...BEAT, state: 'stopping' });
+  tell(runtimeApi, { ...BEAT, state: 'stopping' });
   await heard.count(2);
   expect(heard.beats).toEqual([BEAT, { ...BEAT, state: 'stopping' }]);
 });
 
 test('the end of the lead ends the stream, and the end of the listener the listening', async () => {
-  const desk = leading();
-  const url = await api(desk);
+  const runtimeApi = leading();
+  const url = await api(runtimeApi);
   const heard = listen(url);
   await heard.count(1);
-  tell(desk, undefined);
+  tell(runtimeApi, undefined);
   expect(await heard.ended).toContain('refused');
-  await expect.poll(() => desk.beatListeners.size).toBe(0);
+  await expect.poll(() => runtimeApi.beatListeners.size).toBe(0);
   const other = listen(url);
   await other.count(1);
   other.close();
-  await expect.poll(() => desk.beatListeners.size).toBe(0);
+  await expect.poll(() => runtimeApi.beatListeners.size).toBe(0);
 });
 
 test('whoever does not lead has no heartbeat, which is no refusal of its machine', async () => {
@@ -186,8 +186,8 @@ test('access is asked for where the API is configured with it', async () => {
 });
 
 test('the end of the agent is a refusal, and so is nobody at the port', async () => {
-  const desk = leading();
-  const url = await api(desk);
+  const runtimeApi = leading();
+  const url = await api(runtimeApi);
   const heard = listen(url);
   await heard.count(1);
   await closing[0]?.();
@@ -196,19 +196,19 @@ test('the end of the agent is a refusal, and so is nobody at the port', async ()
 });
 
 test('more listeners than any cluster has members are sent away', async () => {
-  const desk = leading();
-  const url = await api(desk);
+  const runtimeApi = leading();
+  const url = await api(runtimeApi);
   const all = Array.from({ length: 64 }, () => listen(url, { budgetMs: 10_000 }));
   for (const each of all) await each.count(1);
   expect(await listen(url, { budgetMs: 10_000 }).ended).toBe('silent: answered with 503, which is no heartbeat');
   all[0]?.close();
-  await expect.poll(() => desk.beatListeners.size).toBe(63);
+  await expect.poll(() => runtimeApi.beatListeners.size).toBe(63);
   await listen(url).count(1);
 });
 
 test('a reader that takes nothing is sent no more than its connection holds, and keeps nobody else waiting', async () => {
-  const desk = leading();
-  const url = new URL(await api(desk));
+  const runtimeApi = leading();
+  const url = new URL(await api(runtimeApi));
   const slow = connect(Number(url.port), OWN);
   closing.push(() => {
     slow.destroy();
@@ -216,23 +216,23 @@ test('a reader that takes nothing is sent no more than its connection holds, and
   await once(slow, 'connect');
   slow.pause();
   slow.write('GET /kornak/heartbeat HTTP/1.1\r\nHost: x\r\n\r\n');
-  await expect.poll(() => desk.beatListeners.size).toBe(1);
+  await expect.poll(() => runtimeApi.beatListeners.size).toBe(1);
   const before = process.memoryUsage().arrayBuffers;
   // Far more than what kernels hold for a connection.
-  for (let beats = 0; beats < 200_000; beats += 1) tell(desk, BEAT);
+  for (let beats = 0; beats < 200_000; beats += 1) tell(runtimeApi, BEAT);
   expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(8 * 1024 * 1024);
   const heard = listen(url.href);
   await heard.count(1);
-  tell(desk, { ...BEAT, state: 'stopping' });
+  tell(runtimeApi, { ...BEAT, state: 'stopping' });
   await heard.count(2);
 });
 
 /** A server that tells lines for as long as somebody listens, and a reader that never reads. */
-async function stuck(tellFew: (lines: LineSink) => void): Promise<{ readonly cut: Promise<void> }> {
+async function stuck(reportFew: (lines: LineSink) => void): Promise<{ readonly cut: Promise<void> }> {
   const streams = new LineStreams(300);
   const server = createServer((_, response) => {
     const stream = (lines: LineSink): (() => void) => {
-      setImmediate(() => tellFew(lines));
+      setImmediate(() => reportFew(lines));
       return () => undefined;
     };
     streams.begin(response, { status: 200, stream });
@@ -274,12 +274,12 @@ test('nor when the end of the stream is what it does not take', async () => {
 });
 
 test('a line that must wait for another is not lost, and of two only the newer one comes', async () => {
-  const desk = leading();
-  const heard = listen(await api(desk));
+  const runtimeApi = leading();
+  const heard = listen(await api(runtimeApi));
   await heard.count(1);
-  tell(desk, BEAT);
-  tell(desk, { ...BEAT, state: 'withheld' });
-  tell(desk, { ...BEAT, state: 'stopping' });
+  tell(runtimeApi, BEAT);
+  tell(runtimeApi, { ...BEAT, state: 'withheld' });
+  tell(runtimeApi, { ...BEAT, state: 'stopping' });
   await heard.count(3);
   expect(heard.beats.map(({ state }) => state)).toEqual(['leads', 'leads', 'stopping']);
 });
@@ -288,16 +288,16 @@ test('over TLS as well, with the access that the API is configured with', async 
   const certificates = makeCertificates();
   closing.push(() => certificates.remove());
   const { serverCert, serverKey } = certificates;
-  const desk = leading();
-  const url = await api(desk, true, { certFile: serverCert, keyFile: serverKey, keyPassword: undefined });
+  const runtimeApi = leading();
+  const url = await api(runtimeApi, true, { certFile: serverCert, keyFile: serverKey, keyPassword: undefined });
   expect(url.startsWith('https:')).toBe(true);
   expect(await listen(url).ended).toBe('silent: answered with 401, which is no heartbeat');
   const heard = listen(url, { password: true });
   await heard.count(1);
-  tell(desk, { ...BEAT, state: 'stopping' });
+  tell(runtimeApi, { ...BEAT, state: 'stopping' });
   await heard.count(2);
   expect(heard.beats.map(({ state }) => state)).toEqual(['leads', 'stopping']);
-  tell(desk, undefined);
+  tell(runtimeApi, undefined);
   expect(await heard.ended).toContain('refused');
 });
 
@@ -325,7 +325,7 @@ test('half lines wait for their other half; nonsense between beats is skipped', 
   await expect.poll(() => response).toBeDefined();
   response?.write('ate":"leads","renewMs":500}\nnonsense\n{"v":1,"reign":6,"state":"leads","renewMs":500}\n');
   await heard.count(2);
-  expect(heard.beats.map(({ reign }) => reign)).toEqual([5, 6]);
+  expect(heard.beats.map(({ term }) => term)).toEqual([5, 6]);
 });
 
 test.each<{ name: string; answer: (response: ServerResponse) => void; end: string }>([

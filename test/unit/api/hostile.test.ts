@@ -4,16 +4,22 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createApiServer } from '../../../src/api/server.ts';
 import { Turnstile } from '../../../src/api/http/turnstile.ts';
 import { exchanged } from '../../support/random-requests.ts';
-import { configDesk, FakeDesk } from './a-desk.ts';
+import { configApi, FakeDesk } from './fake-runtime.ts';
 import { aPrimary, aSnapshot, aView, HELD, TWO } from './snapshots.ts';
 
 async function listening(keys = {}) {
-  const desk = new FakeDesk(aSnapshot({ view: aView({ ...TWO, ...keys }), sql: aPrimary(), lease: HELD }));
+  const runtimeApi = new FakeDesk(aSnapshot({ view: aView({ ...TWO, ...keys }), sql: aPrimary(), lease: HELD }));
   const listen = { host: '127.0.0.1', port: 0 };
-  const server = createApiServer(desk, { configDesk, listen, scope: 's', name: 'n', log: { log: () => undefined } });
+  const server = createApiServer(runtimeApi, {
+    configApi,
+    listen,
+    scope: 's',
+    name: 'n',
+    log: { log: () => undefined },
+  });
   await server.start();
   onTestFinished(() => server.close());
-  return { desk, port: server.address()?.port ?? 0 };
+  return { runtimeApi, port: server.address()?.port ?? 0 };
 }
 
 test.each(['Host: x', 'Host: x\r\nExpect: more', 'No: host'])(
@@ -30,11 +36,11 @@ test.each(['Host: x', 'Host: x\r\nExpect: more', 'No: host'])(
 );
 
 test('heartbeats that are asked for in a row leave no stream behind', async () => {
-  const { desk, port } = await listening();
-  desk.beat = { reign: 1, state: 'leads', renewMs: 1 };
+  const { runtimeApi, port } = await listening();
+  runtimeApi.beat = { term: 1, state: 'leads', renewMs: 1 };
   const socket = connect(port, '127.0.0.1').on('data', () => socket.destroy());
   socket.write('GET /kornak/heartbeat HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(3));
-  await expect.poll(() => [socket.destroyed, desk.beatListeners.size], { timeout: 10_000 }).toEqual([true, 0]);
+  await expect.poll(() => [socket.destroyed, runtimeApi.beatListeners.size], { timeout: 10_000 }).toEqual([true, 0]);
 });
 
 test('who asks for long answers by the hundred keeps no other address waiting', async () => {

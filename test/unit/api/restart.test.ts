@@ -4,34 +4,44 @@ import { endpointFor } from '../../../src/api/contract.ts';
 import { queryFrom } from '../../../src/api/http/query.ts';
 import { Meter } from '../../../src/api/metrics/meter.ts';
 import { situationOf } from '../../../src/api/status/situation.ts';
-import type { DeskOutcome } from '../../../src/ports/desk.ts';
-import { configDesk, FakeDesk } from './a-desk.ts';
+import type { RequestOutcome } from '../../../src/ports/runtime-api.ts';
+import { configApi, FakeDesk } from './fake-runtime.ts';
 import { aSnapshot, aView, NOW_MS } from './snapshots.ts';
 
 const FUTURE = '2030-01-01T00:00:00+00:00';
 
-async function call(method: string, path: string, body: Record<string, unknown>, desk = aDesk()): Promise<Answer> {
+async function call(
+  method: string,
+  path: string,
+  body: Record<string, unknown>,
+  runtimeApi = aDesk(),
+): Promise<Answer> {
   const endpoint = endpointFor(method, path);
-  const snapshot = desk.snapshot();
+  const snapshot = runtimeApi.snapshot();
   const situation = snapshot === undefined ? undefined : situationOf(snapshot, NOW_MS);
   if (endpoint === undefined) throw new Error('no such endpoint');
   return endpoint.handle(
     { path, query: queryFrom(''), body },
-    { desk, scope: 'batman', name: 'postgresql0', configDesk, meter: new Meter(), startedMs: NOW_MS, situation },
+    { runtimeApi, scope: 'batman', name: 'postgresql0', configApi, meter: new Meter(), startedMs: NOW_MS, situation },
   );
 }
 
-function aDesk(operating?: DeskOutcome<string>): FakeDesk {
-  const desk = new FakeDesk(aSnapshot({ view: aView({ config: '{}' }) }));
-  if (operating !== undefined) desk.operating = operating;
-  return desk;
+function aDesk(operating?: RequestOutcome<string>): FakeDesk {
+  const runtimeApi = new FakeDesk(aSnapshot({ view: aView({ config: '{}' }) }));
+  if (operating !== undefined) runtimeApi.operating = operating;
+  return runtimeApi;
 }
 
 test('a restart answers once it is over', async () => {
-  const desk = aDesk();
-  const answer = await call('POST', '/restart', { role: 'primary', postgres_version: '15.4', timeout: '1min' }, desk);
+  const runtimeApi = aDesk();
+  const answer = await call(
+    'POST',
+    '/restart',
+    { role: 'primary', postgres_version: '15.4', timeout: '1min' },
+    runtimeApi,
+  );
   expect(answer).toMatchObject({ status: 200, body: 'restarted successfully' });
-  expect(desk.asked).toEqual([
+  expect(runtimeApi.asked).toEqual([
     { kind: 'restart', wish: { role: 'primary', postgresVersion: '15.4', timeoutMs: 60_000 } },
   ]);
 });
@@ -46,13 +56,13 @@ test.each<[Record<string, unknown>, number, RegExp]>([
   [{ schedule: 'tomorrow' }, 422, /^Unable to parse scheduled timestamp/],
   [{ schedule: '2001-01-01T00:00Z' }, 422, /^Cannot schedule restart in the past$/],
 ])('%j is refused', async (body, status, text) => {
-  const desk = aDesk();
-  const answer = await call('POST', '/restart', body, desk);
+  const runtimeApi = aDesk();
+  const answer = await call('POST', '/restart', body, runtimeApi);
   expect([answer.status, text.test(answer.body ?? '')]).toEqual([status, true]);
-  expect(desk.asked).toEqual([]);
+  expect(runtimeApi.asked).toEqual([]);
 });
 
-test.each<[DeskOutcome<string>, Record<string, unknown>, number]>([
+test.each<[RequestOutcome<string>, Record<string, unknown>, number]>([
   [{ kind: 'done', value: 'Restart scheduled' }, { schedule: FUTURE }, 202],
   [{ kind: 'notDone', why: 'Another restart is already scheduled' }, { schedule: FUTURE }, 409],
   [{ kind: 'notDone', why: "Can't schedule restart in the paused state" }, { schedule: FUTURE }, 500],
@@ -74,7 +84,7 @@ test('a scheduled restart is taken back', async () => {
 });
 
 test('a reload is taken note of', async () => {
-  const desk = aDesk();
-  expect(await call('POST', '/reload', {}, desk)).toMatchObject({ status: 202, body: 'reload scheduled' });
-  expect(desk.asked).toEqual(['reload']);
+  const runtimeApi = aDesk();
+  expect(await call('POST', '/reload', {}, runtimeApi)).toMatchObject({ status: 202, body: 'reload scheduled' });
+  expect(runtimeApi.asked).toEqual(['reload']);
 });

@@ -6,8 +6,8 @@ import { NO_HEALTH } from '../../../src/core/model/health.ts';
 import { lsn } from '../../../src/core/model/lsn.ts';
 import { seen } from '../../../src/core/model/seen.ts';
 import type { Snapshot } from '../../../src/core/model/snapshot.ts';
-import type { ConfigDesk } from '../../../src/ports/config-desk.ts';
-import { FakeDesk } from './a-desk.ts';
+import type { ConfigApi } from '../../../src/ports/config-api.ts';
+import { FakeDesk } from './fake-runtime.ts';
 import { aPrimary, aSnapshot, aStandby, aView, HELD, NOW_MS, TWO } from './snapshots.ts';
 
 export const DIVERGENCE: DivergenceRecord = {
@@ -68,13 +68,13 @@ function leader(): Snapshot {
   const senders = [
     { ...sender, ...progress, syncState: 'sync', syncPriority: 1, slot: undefined, hasReadSettings: true },
   ];
-  const reign = 12;
+  const term = 12;
   return aSnapshot({
     view: busyView(true),
     sql: aPrimary({ senders }),
-    lease: HELD.kind === 'held' ? { ...HELD, carriedSinceMs: NOW_MS - 1_000 } : HELD,
-    observation: { guard: { kind: 'armed', reign, leaseId: '77', deadlineMs: NOW_MS + 4_000 } },
-    snapshot: { events, timing: { dueMs: NOW_MS - 10, beganMs: NOW_MS - 5 } },
+    lease: HELD.kind === 'held' ? { ...HELD, failsafeSinceMs: NOW_MS - 1_000 } : HELD,
+    observation: { guard: { kind: 'armed', term, leaseId: '77', deadlineMs: NOW_MS + 4_000 } },
+    snapshot: { events, clusterEvents: () => events, timing: { dueMs: NOW_MS - 10, beganMs: NOW_MS - 5 } },
   });
 }
 
@@ -95,7 +95,7 @@ function troubledStandby(mode: true | 'quorum'): Snapshot {
     },
     observation: {
       watchdog: { kind: 'unusable', why: 'no device' },
-      promise: { kind: 'given', leader: 'postgresql0', connUrl: undefined, sinceMs, untilMs: NOW_MS + 1_000 },
+      grant: { kind: 'given', leader: 'postgresql0', connUrl: undefined, sinceMs, untilMs: NOW_MS + 1_000 },
       job: {
         job: { kind: 'checkpoint' },
         startedMs: sinceMs,
@@ -104,7 +104,7 @@ function troubledStandby(mode: true | 'quorum'): Snapshot {
         cancelled: false,
       },
       leaderSigns: {
-        reign: 12,
+        term: 12,
         beat: { atMs: sinceMs, renewMs: 1_000 },
         said: 'leads',
         link: 'open',
@@ -143,7 +143,7 @@ export const SCENARIOS: Readonly<Record<string, () => Snapshot | undefined>> = {
   'an agent before its first cycle': () => undefined,
 };
 
-const configDesk: ConfigDesk = {
+const configApi: ConfigApi = {
   effective: () => [{ key: 'ttl', value: 30, source: 'default' }],
   tryOut: () => Promise.resolve([{ means: 'rules', outcome: 'passed', text: '' }]),
 };
@@ -158,10 +158,10 @@ export type Send = (method: string, path: string, body?: unknown) => Promise<Rep
 
 /** Runs `use` against a real HTTP listener of a member in the given state. */
 export async function withApi<T>(snapshot: Snapshot | undefined, use: (send: Send) => Promise<T>): Promise<T> {
-  const desk = new FakeDesk();
-  desk.records = [DIVERGENCE];
-  const server = createApiServer(desk, {
-    configDesk,
+  const runtimeApi = new FakeDesk();
+  runtimeApi.records = [DIVERGENCE];
+  const server = createApiServer(runtimeApi, {
+    configApi,
     listen: { host: '127.0.0.1', port: 0 },
     authentication: undefined,
     scope: 'batman',
@@ -169,7 +169,7 @@ export async function withApi<T>(snapshot: Snapshot | undefined, use: (send: Sen
     log: { log: () => undefined },
     logBacklog: () => ({ waiting: 3, lost: 1 }),
   });
-  if (snapshot !== undefined) desk.show(snapshot);
+  if (snapshot !== undefined) runtimeApi.show(snapshot);
   await server.start();
   try {
     return await use(async (method, path, body) => {

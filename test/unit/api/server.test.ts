@@ -4,7 +4,7 @@ import { afterEach, expect, test } from 'vitest';
 import { CONTRACT } from '../../../src/api/contract.ts';
 import { type ApiServer, createApiServer } from '../../../src/api/server.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
-import { configDesk, FakeDesk } from './a-desk.ts';
+import { configApi, FakeDesk } from './fake-runtime.ts';
 import { aPrimary, aSnapshot, aStandby, aView, HELD, TWO } from './snapshots.ts';
 
 const LEADER = aSnapshot({
@@ -25,15 +25,15 @@ afterEach(async () => {
 });
 
 interface Started {
-  readonly desk: FakeDesk;
+  readonly runtimeApi: FakeDesk;
   readonly port: number;
   readonly logged: string[];
 }
 
-async function started(desk = new FakeDesk(LEADER), withPassword = false): Promise<Started> {
+async function started(runtimeApi = new FakeDesk(LEADER), withPassword = false): Promise<Started> {
   const logged: string[] = [];
-  const server = createApiServer(desk, {
-    configDesk,
+  const server = createApiServer(runtimeApi, {
+    configApi,
     listen: { host: '127.0.0.1', port: 0 },
     authentication: withPassword ? { username: 'admin', password: new Redacted('s3cret:ü') } : undefined,
     scope: 'batman',
@@ -46,7 +46,7 @@ async function started(desk = new FakeDesk(LEADER), withPassword = false): Promi
   });
   servers.push(server);
   await server.start();
-  return { desk, port: server.address()?.port ?? 0, logged };
+  return { runtimeApi, port: server.address()?.port ?? 0, logged };
 }
 
 interface Reply {
@@ -175,11 +175,11 @@ test.each([
 });
 
 test('PATCH /config hands the change in, whatever its content type', async () => {
-  const { desk, port } = await started();
+  const { runtimeApi, port } = await started();
   const headers = { 'Content-Type': 'application/x-www-form-urlencoded' };
   const reply = await ask(port, '/config', { method: 'PATCH', body: '{"ttl":30,"x":null}', headers });
   expect(reply).toMatchObject({ status: 200, body: '{"ttl": 30}' });
-  expect(desk.asked).toEqual([{ kind: 'patch', value: { ttl: 30, x: null } }]);
+  expect(runtimeApi.asked).toEqual([{ kind: 'patch', value: { ttl: 30, x: null } }]);
 });
 
 test.each([
@@ -189,8 +189,8 @@ test.each([
   { outcome: { kind: 'notDone', why: 'x' } as const, patch: 503, put: 502 },
   { outcome: { kind: 'unknown', why: 'x' } as const, patch: 503, put: 502 },
 ])('a change of /config that ends as $outcome.kind', async ({ outcome, patch, put }) => {
-  const { desk, port } = await started();
-  desk.config = outcome;
+  const { runtimeApi, port } = await started();
+  runtimeApi.config = outcome;
   expect(await ask(port, '/config', { method: 'PATCH', body: '{"a":1}' })).toMatchObject({ status: patch });
   expect(await ask(port, '/config', { method: 'PUT', body: '{"a":1}' })).toMatchObject({ status: put });
 });
@@ -213,8 +213,8 @@ test.each([
   },
   { name: 'nothing', config: { ttl: 30 }, warning: undefined },
 ])('a configuration is accepted as the contract has it, and warned of for $name', async ({ config, warning }) => {
-  const { desk, port } = await started();
-  desk.config = { kind: 'done', value: config };
+  const { runtimeApi, port } = await started();
+  runtimeApi.config = { kind: 'done', value: config };
   const reply = await ask(port, '/config', { method: 'PUT', body: JSON.stringify(config) });
   expect(reply).toMatchObject({ status: 200, warning });
 });
@@ -222,48 +222,48 @@ test.each([
 test.each(['', '{}', '[]', '"a"', '1', 'null', '{', '{"a":1}x', '\u0000'])(
   'the body %j is refused and changes nothing',
   async (body) => {
-    const { desk, port } = await started();
+    const { runtimeApi, port } = await started();
     expect(await ask(port, '/config', { method: 'PATCH', body })).toMatchObject({
       status: 400,
       type: 'text/html;charset=utf-8',
     });
-    expect(desk.asked).toEqual([]);
+    expect(runtimeApi.asked).toEqual([]);
   },
 );
 
 test.each(CONTRACT.filter(({ body }) => body !== 'none'))(
   '$method $path takes nothing but a JSON object, and asks for nothing with another',
   async ({ method, path }) => {
-    const { desk, port } = await started();
+    const { runtimeApi, port } = await started();
     for (const body of ['[]', '1', '{', '"a"', 'null', '\u0000']) {
       const reply = await ask(port, path, { method, body });
       expect(reply).toMatchObject({ status: 400, type: 'text/html;charset=utf-8' });
     }
-    expect(desk.asked).toEqual([]);
+    expect(runtimeApi.asked).toEqual([]);
   },
 );
 
 test.each([{ force: 'yes' }, { force: 1 }, { from_leader: [] }, { 'from-leader': 'no' }])(
   'POST /reinitialize %j is refused with the field',
   async (body) => {
-    const { desk, port } = await started();
+    const { runtimeApi, port } = await started();
     const reply = await ask(port, '/reinitialize', { method: 'POST', body: JSON.stringify(body) });
     expect(reply.status).toBe(400);
     expect(reply.body).toMatch(/^(force|from_leader) must be true or false$/);
-    expect(desk.asked).toEqual([]);
+    expect(runtimeApi.asked).toEqual([]);
   },
 );
 
 test.each(['..', '%2e%2e%2fpromises', 'a'.repeat(5_000), '%00', '<b>'])('no divergence is called %s', async (id) => {
-  const { desk, port } = await started();
+  const { runtimeApi, port } = await started();
   const told = await ask(port, `/kornak/divergence/${id}`);
   expect(told).toMatchObject({ status: 404 });
   expect(await ask(port, `/kornak/divergence/${id}`, { method: 'DELETE' })).toMatchObject({ status: 404 });
-  expect(desk.asked).toEqual([id]);
+  expect(runtimeApi.asked).toEqual([id]);
 });
 
 test('a body without a length is refused, and so is one that is too long', async () => {
-  const { desk, port } = await started();
+  const { runtimeApi, port } = await started();
   expect(await raw(port, 'PATCH /config HTTP/1.1\r\nHost: x\r\n\r\n')).toContain(' 411 ');
   expect(await raw(port, 'PATCH /config HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n')).toContain(
     ' 411 ',
@@ -272,13 +272,13 @@ test('a body without a length is refused, and so is one that is too long', async
   expect(await ask(port, '/config', { method: 'PATCH', body: long })).toMatchObject({ status: 413 });
   const whole = `{"a":"${'x'.repeat(1024 * 1024 - 8)}"}`;
   expect(await ask(port, '/config', { method: 'PATCH', body: whole })).toMatchObject({ status: 200 });
-  expect(desk.asked).toHaveLength(1);
+  expect(runtimeApi.asked).toHaveLength(1);
 });
 
 test('deeply nested JSON does no harm', async () => {
-  const { desk, port } = await started();
+  const { runtimeApi, port } = await started();
   const deep = `{"a":${'['.repeat(100_000)}${']'.repeat(100_000)}}`;
-  desk.config = { kind: 'notDone', why: 'x' };
+  runtimeApi.config = { kind: 'notDone', why: 'x' };
   const reply = await ask(port, '/config', { method: 'PATCH', body: deep });
   expect(reply.status).toBeGreaterThanOrEqual(400);
   expect(await ask(port, '/primary')).toMatchObject({ status: 200 });
@@ -290,23 +290,23 @@ test.each([
   { name: 'another scheme', headers: { Authorization: 'Bearer x' }, body: 'not authenticated' },
   { name: 'an empty header', headers: { Authorization: '' }, body: 'not authenticated' },
 ])('what changes something asks for the password: $name', async ({ headers, body }) => {
-  const { desk, port } = await started(new FakeDesk(LEADER), true);
+  const { runtimeApi, port } = await started(new FakeDesk(LEADER), true);
   const changing = CONTRACT.filter(({ method }) => method !== 'GET');
   expect(changing.length).toBeGreaterThan(12);
   for (const { method, path } of changing) {
     const reply = await ask(port, path, { method, body: '{"a":1}', headers });
     expect(reply).toMatchObject({ status: 401, challenge: 'Basic realm="Patroni"', body });
   }
-  expect(desk.asked).toEqual([]);
+  expect(runtimeApi.asked).toEqual([]);
 });
 
 test('with the password it goes on, and reading needs none', async () => {
-  const { desk, port, logged } = await started(new FakeDesk(LEADER), true);
+  const { runtimeApi, port, logged } = await started(new FakeDesk(LEADER), true);
   const token = Buffer.from('admin:s3cret:ü').toString('base64');
   const headers = { Authorization: `Basic ${token}` };
   expect(await ask(port, '/config', { method: 'PATCH', body: '{"a":1}', headers })).toMatchObject({ status: 200 });
   expect(await ask(port, '/config')).toMatchObject({ status: 200 });
-  expect(desk.asked).toHaveLength(1);
+  expect(runtimeApi.asked).toHaveLength(1);
   expect(logged.join('\n')).not.toContain('s3cret');
   expect(logged.join('\n')).not.toContain(token);
 });
@@ -316,8 +316,8 @@ test.each([
   { outcome: { kind: 'notDone', why: 'the cluster exists' } as const, status: 409, body: 'the cluster exists' },
   { outcome: { kind: 'unknown', why: 'late' } as const, status: 503, body: 'late' },
 ])('bootstrap answers $status', async ({ outcome, status, body }) => {
-  const { desk, port } = await started();
-  desk.bootstrapping = outcome;
+  const { runtimeApi, port } = await started();
+  runtimeApi.bootstrapping = outcome;
   expect(await ask(port, '/kornak/bootstrap', { method: 'POST' })).toMatchObject({ status, body });
 });
 
@@ -364,8 +364,8 @@ test('recovery tells the facts of pg_control, and how far the WAL surely reaches
 });
 
 test('a handler that throws is answered by 500 and the listener lives on', async () => {
-  const { desk, port, logged } = await started();
-  desk.changeConfig = () => Promise.reject(new Error('broken'));
+  const { runtimeApi, port, logged } = await started();
+  runtimeApi.changeConfig = () => Promise.reject(new Error('broken'));
   expect(await ask(port, '/config', { method: 'PATCH', body: '{"a":1}' })).toMatchObject({ status: 500 });
   expect(logged.some((line) => line.startsWith('ERROR') && line.includes('broken'))).toBe(true);
   expect(await ask(port, '/primary')).toMatchObject({ status: 200 });
@@ -420,9 +420,15 @@ function isKept(socket: Socket): Promise<boolean> {
 }
 
 test('a port in use is told as such', async () => {
-  const { desk, port } = await started();
+  const { runtimeApi, port } = await started();
   const log = { log: () => undefined };
-  const second = createApiServer(desk, { configDesk, listen: { host: '127.0.0.1', port }, scope: 's', name: 'n', log });
+  const second = createApiServer(runtimeApi, {
+    configApi,
+    listen: { host: '127.0.0.1', port },
+    scope: 's',
+    name: 'n',
+    log,
+  });
   await expect(second.start()).rejects.toMatchObject({ code: 'EADDRINUSE' });
   await second.close();
 });
@@ -438,16 +444,16 @@ test.each([
 ])(
   '%s %s answers from what is no older than %i ms, or after 200 ms from what there is',
   async (method, path, maxAgeMs) => {
-    const { port, desk } = await started();
+    const { port, runtimeApi } = await started();
     await ask(port, path, { method });
-    expect(desk.freshened).toEqual([{ maxAgeMs, budgetMs: 200 }]);
+    expect(runtimeApi.freshened).toEqual([{ maxAgeMs, budgetMs: 200 }]);
   },
 );
 
 test('liveness waits for nothing', async () => {
-  const { port, desk } = await started();
+  const { port, runtimeApi } = await started();
   expect((await ask(port, '/liveness')).status).toBe(200);
-  expect(desk.freshened).toEqual([]);
+  expect(runtimeApi.freshened).toEqual([]);
 });
 
 test('a configuration with a value that cannot be used is shown as it is', async () => {

@@ -72,7 +72,7 @@ test.each<{ readonly name: string; readonly told: Told; readonly codes: readonly
   { name: 'a primary without pause', told: { sql: aPrimary() }, codes: [503, 503, 503] },
   {
     name: 'a primary whose lease was refused',
-    told: { sql: aPrimary(), lease: { kind: 'lost', reign: 1, why: 'x' }, snapshot: { config: PAUSED } },
+    told: { sql: aPrimary(), lease: { kind: 'lost', term: 1, why: 'x' }, snapshot: { config: PAUSED } },
     codes: [503, 503, 503],
   },
   {

@@ -58,7 +58,7 @@ export interface Told {
 
 export const HELD: LeaseState = {
   kind: 'held',
-  reign: 12,
+  term: 12,
   leaseId: '77',
   deadlineMs: NOW_MS + 4_000,
   ttlMs: 6_000,
@@ -94,7 +94,7 @@ export function aSnapshot(told: Told): Snapshot {
       ended: undefined,
       peers: new Map(),
       unsettled: new Set(),
-      promise: { kind: 'none' },
+      grant: { kind: 'none' },
       undone: undefined,
       requests: [],
       random: 0.5,

@@ -5,7 +5,7 @@ import { queryFrom } from '../../../src/api/http/query.ts';
 import { Meter } from '../../../src/api/metrics/meter.ts';
 import { situationOf } from '../../../src/api/status/situation.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
-import { configDesk, FakeDesk, PEER } from './a-desk.ts';
+import { configApi, FakeDesk, PEER } from './fake-runtime.ts';
 import { aPrimary, aSnapshot, aView, HELD, NOW_MS, TWO } from './snapshots.ts';
 
 const SYNC = {
@@ -19,20 +19,20 @@ function showing(values: Readonly<Record<string, string>>) {
   return aSnapshot({ view: aView(values), sql: aPrimary(), lease: HELD });
 }
 
-async function ask(desk: FakeDesk, path: string, body: object, method = 'POST'): Promise<Answer> {
+async function ask(runtimeApi: FakeDesk, path: string, body: object, method = 'POST'): Promise<Answer> {
   const endpoint = endpointFor(method, path);
   if (endpoint === undefined) throw new Error(`no endpoint ${path}`);
-  const situation = desk.last && situationOf(desk.last, NOW_MS);
-  const office = {
-    desk,
+  const situation = runtimeApi.last && situationOf(runtimeApi.last, NOW_MS);
+  const context = {
+    runtimeApi,
     scope: 'batman',
     name: 'postgresql0',
-    configDesk,
+    configApi,
     meter: new Meter(),
     startedMs: 0,
     situation,
   };
-  return endpoint.handle({ path, query: queryFrom(''), body: { ...body } }, office);
+  return endpoint.handle({ path, query: queryFrom(''), body: { ...body } }, context);
 }
 
 interface Refusal {
@@ -143,9 +143,9 @@ test.each<Refusal>([
     text: 'failover is not possible: cluster does not have members except leader',
   },
 ])('$path $body is refused: $status $text', async ({ path, body, values, status, text }) => {
-  const desk = new FakeDesk(showing(values ?? TWO));
-  expect(await ask(desk, path, body)).toMatchObject({ status, body: text });
-  expect(desk.asked).toEqual([]);
+  const runtimeApi = new FakeDesk(showing(values ?? TWO));
+  expect(await ask(runtimeApi, path, body)).toMatchObject({ status, body: text });
+  expect(runtimeApi.asked).toEqual([]);
 });
 
 test.each([{ leader: 1 }, { leader: 'postgresql0', candidate: ['x'] }, { leader: 'postgresql0', scheduled_at: {} }])(
@@ -160,36 +160,36 @@ test.each([
   { name: 'it may not lead', peer: seen({ ...PEER, tags: { nofailover: true } }, 0) },
   { name: 'its priority is 0', peer: seen({ ...PEER, tags: { failover_priority: 0 } }, 0) },
 ])('no good candidate: $name', async ({ peer }) => {
-  const desk = new FakeDesk(showing(TWO));
-  desk.peer = peer;
-  expect(await ask(desk, '/switchover', FROM)).toMatchObject({
+  const runtimeApi = new FakeDesk(showing(TWO));
+  runtimeApi.peer = peer;
+  expect(await ask(runtimeApi, '/switchover', FROM)).toMatchObject({
     status: 412,
     body: 'switchover is not possible: no good candidates have been found',
   });
-  expect(desk.asked).toEqual(['http://127.0.0.1:38009/patroni']);
+  expect(runtimeApi.asked).toEqual(['http://127.0.0.1:38009/patroni']);
 });
 
 test('only synchronous standbys are asked in synchronous mode', async () => {
-  const desk = new FakeDesk(showing({ ...SYNC, 'members/z': THIRD }));
-  desk.peer = unknown('refused');
-  await ask(desk, '/switchover', FROM);
-  expect(desk.asked).toEqual(['http://127.0.0.1:38009/patroni']);
+  const runtimeApi = new FakeDesk(showing({ ...SYNC, 'members/z': THIRD }));
+  runtimeApi.peer = unknown('refused');
+  await ask(runtimeApi, '/switchover', FROM);
+  expect(runtimeApi.asked).toEqual(['http://127.0.0.1:38009/patroni']);
 });
 
 test('a scheduled switchover is written and answered at once', async () => {
-  const desk = new FakeDesk(showing(TWO));
+  const runtimeApi = new FakeDesk(showing(TWO));
   const body = { ...FROM, candidate: 'postgresql1', scheduled_at: LATER };
-  expect(await ask(desk, '/switchover', body)).toMatchObject({ status: 202, body: 'Switchover scheduled' });
-  expect(desk.asked.at(-1)).toEqual({ leader: 'postgresql0', candidate: 'postgresql1', scheduledAt: LATER });
-  expect(desk.listenerCount).toBe(0);
+  expect(await ask(runtimeApi, '/switchover', body)).toMatchObject({ status: 202, body: 'Switchover scheduled' });
+  expect(runtimeApi.asked.at(-1)).toEqual({ leader: 'postgresql0', candidate: 'postgresql1', scheduledAt: LATER });
+  expect(runtimeApi.listenerCount).toBe(0);
 });
 
 test.each([{ kind: 'notDone', why: 'x' } as const, { kind: 'conflict' } as const])(
   'a request that is not written: $kind',
   async (outcome) => {
-    const desk = new FakeDesk(showing(TWO));
-    desk.failover = outcome;
-    expect(await ask(desk, '/switchover', FROM)).toMatchObject({
+    const runtimeApi = new FakeDesk(showing(TWO));
+    runtimeApi.failover = outcome;
+    expect(await ask(runtimeApi, '/switchover', FROM)).toMatchObject({
       status: 503,
       body: 'failed to write failover key into DCS',
     });
@@ -266,24 +266,24 @@ test.each<{
     text: 'Failover failed',
   },
 ])('the outcome is awaited: $name', async ({ path, body, before, shown, status, text }) => {
-  const desk = new FakeDesk(showing(before ?? TWO));
-  const answer = ask(desk, path, body);
+  const runtimeApi = new FakeDesk(showing(before ?? TWO));
+  const answer = ask(runtimeApi, path, body);
   await vi.waitFor(() => {
-    expect(desk.listenerCount).toBe(1);
+    expect(runtimeApi.listenerCount).toBe(1);
   });
-  for (const values of shown) desk.show(showing(values));
+  for (const values of shown) runtimeApi.show(showing(values));
   expect(await answer).toMatchObject({ status, body: text });
-  expect(desk.listenerCount).toBe(0);
+  expect(runtimeApi.listenerCount).toBe(0);
 });
 
 test('a request that nothing comes of is answered when the time is up', async () => {
   vi.useFakeTimers();
   try {
-    const desk = new FakeDesk(showing({ ...TWO, config: '{"loop_wait":15,"ttl":60}' }));
-    desk.failover = { kind: 'unknown', why: 'no answer' };
-    const answer = ask(desk, '/switchover', FROM);
+    const runtimeApi = new FakeDesk(showing({ ...TWO, config: '{"loop_wait":15,"ttl":60}' }));
+    runtimeApi.failover = { kind: 'unknown', why: 'no answer' };
+    const answer = ask(runtimeApi, '/switchover', FROM);
     await vi.advanceTimersByTimeAsync(29_999);
-    expect(desk.listenerCount).toBe(1);
+    expect(runtimeApi.listenerCount).toBe(1);
     await vi.advanceTimersByTimeAsync(1);
     expect(await answer).toMatchObject({
       status: 503,
@@ -304,13 +304,13 @@ test.each([
   },
   { failover: `{"leader":"a","scheduled_at":"${LATER}"}`, outcome: { kind: 'conflict' } as const, status: 409 },
 ])('taking back $failover answers $status', async ({ failover, outcome, status }) => {
-  const desk = new FakeDesk(showing(failover === undefined ? TWO : { ...TWO, failover }));
-  desk.failover = outcome;
-  expect(await ask(desk, '/switchover', {}, 'DELETE')).toMatchObject({ status });
+  const runtimeApi = new FakeDesk(showing(failover === undefined ? TWO : { ...TWO, failover }));
+  runtimeApi.failover = outcome;
+  expect(await ask(runtimeApi, '/switchover', {}, 'DELETE')).toMatchObject({ status });
 });
 
 test('without the store nothing is begun', async () => {
-  const desk = new FakeDesk(aSnapshot({ sql: aPrimary() }));
-  expect(await ask(desk, '/switchover', FROM)).toMatchObject({ status: 503, body: 'the store does not answer' });
-  expect(desk.asked).toEqual([]);
+  const runtimeApi = new FakeDesk(aSnapshot({ sql: aPrimary() }));
+  expect(await ask(runtimeApi, '/switchover', FROM)).toMatchObject({ status: 503, body: 'the store does not answer' });
+  expect(runtimeApi.asked).toEqual([]);
 });

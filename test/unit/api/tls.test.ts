@@ -8,7 +8,7 @@ import type { ApiSettings, ApiTls } from '../../../src/api/api-settings.ts';
 import { apiClient, type ApiClientOptions } from '../../../src/api/client.ts';
 import { type ApiServer, createApiServer } from '../../../src/api/server.ts';
 import { type Certificates, makeCertificates } from '../../support/certificates.ts';
-import { configDesk, FakeDesk } from './a-desk.ts';
+import { configApi, FakeDesk } from './fake-runtime.ts';
 import { aSnapshot, aView, TWO } from './snapshots.ts';
 
 let certificates: Certificates;
@@ -32,7 +32,7 @@ async function started(
   settings: Partial<ApiSettings> = {},
 ): Promise<{ readonly server: ApiServer; readonly port: number }> {
   const server = createApiServer(new FakeDesk(aSnapshot({ view: aView(TWO) })), {
-    configDesk,
+    configApi,
     listen,
     tls: tlsOf(certificates),
     ...settings,

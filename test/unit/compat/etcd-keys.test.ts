@@ -49,7 +49,7 @@ test('a scheduled switchover', () => {
 });
 
 test('maintenance mode', () => {
-  expect(viewAt('paused')).toMatchObject({ config: { value: { paused: true } }, unguarded: [{ name: 'a', reign: 8 }] });
+  expect(viewAt('paused')).toMatchObject({ config: { value: { paused: true } }, unguarded: [{ name: 'a', term: 8 }] });
 });
 
 test('the election of a switchover', () => {
@@ -57,10 +57,10 @@ test('the election of a switchover', () => {
   expect(viewAt('switchover')).toMatchObject({
     leader: undefined,
     failover: { value: { leader: 'a', candidate: 'b' } },
-    last: { value: { name: 'a', reign: 8, timeline: 1, lsn: 67210552n, final: true } },
-    pledges: [
-      { name: 'b', reign: 8, position },
-      { name: 'c', reign: 8, position },
+    last: { value: { name: 'a', term: 8, timeline: 1, lsn: 67210552n, final: true } },
+    votes: [
+      { name: 'b', term: 8, position },
+      { name: 'c', term: 8, position },
     ],
   });
 });
@@ -69,8 +69,8 @@ test('a healthy cluster after a failover', () => {
   expect(viewAt('afterFailover')).toMatchObject({
     initialize: { value: '7723677011372388857' },
     config: { value: { ttlMs: 30_000, failsafeMode: true, paused: false } },
-    leader: { name: 'a', reign: 154 },
-    reign: { value: { name: 'a', timeline: 3, from: { timeline: 2, lsn: 67211248n }, priority: 1 } },
+    leader: { name: 'a', term: 154 },
+    term: { value: { name: 'a', timeline: 3, from: { timeline: 2, lsn: 67211248n }, priority: 1 } },
     sync: { value: { leader: 'a', voters: ['c'] } },
     failover: { value: undefined },
     failsafe: { value: parsed(keyAt('afterFailover', KEYS.failsafe)) },

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { readAccepted } from '../../../src/agent/settings/accepted-file.ts';
-import { StatePromises } from '../../../src/agent/state-promises.ts';
+import { GrantStateFile } from '../../../src/agent/grant-state-file.ts';
 import { emptyTablespaces } from '../../../src/postgres/clone/clone-tablespaces.ts';
 import { writeGenerated } from '../../../src/postgres/conf/generated-file.ts';
 import { restoreOwnFiles } from '../../../src/postgres/conf/own-files.ts';
@@ -49,9 +49,9 @@ test('accepted settings', async () => {
 });
 
 test('failsafe grants', async () => {
-  expect(await new StatePromises(options.stateDir).read()).toMatchObject({
+  expect(await new GrantStateFile(options.stateDir).read()).toMatchObject({
     kind: 'read',
-    promises: [{ leader: 'b', asked: { reign: 117, number: 941273 }, receivedMs: 964926.02401, lengthMs: 3_000 }],
+    grants: [{ leader: 'b', asked: { term: 117, number: 941273 }, receivedMs: 964926.02401, lengthMs: 3_000 }],
   });
 });
 

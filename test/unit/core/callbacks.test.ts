@@ -1,7 +1,7 @@
 // When each callback of the contract is due, decided by the core alone: a row of what happens, and what is called for it.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
-import type { CallbackRole, CallbacksTold } from '../../../src/core/model/callback.ts';
+import type { CallbackRole, CallbacksCalled } from '../../../src/core/model/callback.ts';
 import type { FinishedJob, Job } from '../../../src/core/model/job.ts';
 import type { LocalPostgres } from '../../../src/core/model/local-postgres.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
@@ -33,7 +33,7 @@ const restart: Job = {
   startWithinMs: 1,
 };
 
-const told = (role: CallbackRole | undefined, more: Partial<CallbacksTold> = {}): CallbacksTold => ({
+const told = (role: CallbackRole | undefined, more: Partial<CallbacksCalled> = {}): CallbacksCalled => ({
   role,
   server: role === undefined ? undefined : FIRST,
   restarting: false,
@@ -58,7 +58,7 @@ const following = {
 interface Row {
   readonly what: string;
   readonly seen: Parameters<typeof observation>[0];
-  readonly before: CallbacksTold;
+  readonly before: CallbacksCalled;
   readonly mem?: Partial<Memory>;
   readonly called: readonly string[];
 }
@@ -154,7 +154,7 @@ describe('callbacks', () => {
     },
     {
       what: 'a primary that was fenced',
-      seen: { ...following, postgres: down(), lease: { kind: 'lost', reign: 10, why: 'refused' } },
+      seen: { ...following, postgres: down(), lease: { kind: 'lost', term: 10, why: 'refused' } },
       before: told('primary'),
       called: ['on_stop demoted'],
     },
@@ -162,7 +162,7 @@ describe('callbacks', () => {
       what: 'a crashed primary that is started again under its lease',
       seen: { ...leading, postgres: down() },
       before: told('primary'),
-      mem: { servingReign: 10, role: 'primary' },
+      mem: { servingTerm: 10, role: 'primary' },
       called: [],
     },
     {
@@ -221,7 +221,7 @@ describe('callbacks', () => {
 });
 
 describe('pre_promote', () => {
-  const claimed = view({ leader: leaderKey('a'), reign: { value: { name: 'a', timeline: 2 }, revision: 10 } });
+  const claimed = view({ leader: leaderKey('a'), term: { value: { name: 'a', timeline: 2 }, revision: 10 } });
   const seen = (more: Parameters<typeof observation>[0] = {}): Observation => {
     const base = observation({ lease: held(), cluster: claimed, postgres: standby(), ...more });
     return { ...base, self: { ...base.self, hasPrePromote: true } };

@@ -7,7 +7,7 @@ const absent = { value: undefined, revision: 0 };
 const claimed = { value: SYSTEM_ID, revision: 5 };
 
 function stepsFor(cluster: Partial<ClusterView>, lastError: string | undefined, loginRefused?: string) {
-  const base = view({ members: [member('a')], reign: absent, history: absent });
+  const base = view({ members: [member('a')], term: absent, history: absent });
   const unused = { ...base, sync: { ...base.sync, revision: 0 }, status: { ...base.status, optime: undefined } };
   const obs = observation({ postgres: { ...down(), lastError }, cluster: { ...unused, ...cluster } });
   return decide(obs, memory({ loginRefused })).plan.steps.map(({ kind }) => kind);
@@ -29,7 +29,7 @@ describe('existing data under a cluster name that was never used', () => {
 });
 
 test.each<[string, Partial<ClusterView>]>([
-  ['a cluster that had a leader', { reign: { value: undefined, revision: 3 } }],
+  ['a cluster that had a leader', { term: { value: undefined, revision: 3 } }],
   ['a cluster with another member, which could initialize an empty one', { members: [member('a'), member('b')] }],
 ])('a failed start keeps the name of %s', (_, cluster) => {
   expect(stepsFor({ initialize: claimed, ...cluster }, 'did not start')).not.toContain('cancelInitialize');

@@ -7,7 +7,7 @@ import { ruleTable } from '../../support/rule-cases.ts';
 const NOTHING = { value: undefined, revision: 0 };
 const BLANK = view({
   initialize: NOTHING,
-  reign: NOTHING,
+  term: NOTHING,
   config: { ...NOTHING, raw: undefined },
   sync: { ...view().sync, revision: 0 },
 });

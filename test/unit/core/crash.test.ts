@@ -61,7 +61,7 @@ function crash({ voters = ['b'], quorum = 0, peers = {}, config = REWINDABLE, b 
     }),
     ...more,
   });
-  const led = { role: 'primary', servingReign: 10, goneMs: NOW_MS - 20, synchronousCommit: 'on' } as const;
+  const led = { role: 'primary', servingTerm: 10, goneMs: NOW_MS - 20, synchronousCommit: 'on' } as const;
   return decide(obs, memory({ ...led, ...mem }));
 }
 
@@ -84,7 +84,7 @@ describe('a crashed primary with a synchronous standby', () => {
   test('gives the key up once it has answered', () => {
     const { rule, plan, events } = crash({ peers: { b: peer() } });
     expect(rule).toBe('D12');
-    expect(plan.steps).toMatchObject([{ kind: 'releaseKey', reign: 10, member: { state: 'stopped' } }]);
+    expect(plan.steps).toMatchObject([{ kind: 'releaseKey', term: 10, member: { state: 'stopped' } }]);
     expect(events.map(({ kind }) => kind)).toEqual(['postgres.crashed', 'leader.released']);
   });
 

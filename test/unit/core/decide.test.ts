@@ -15,7 +15,7 @@ import {
   memory,
   NOW_MS,
   observation,
-  pledgeOf,
+  voteOf,
   postgres,
   primary,
   RELEASED,
@@ -34,10 +34,10 @@ const empty = postgres({ postmaster: undefined, data: { kind: 'empty' } });
 const nothing = view({
   initialize: { value: undefined, revision: 0 },
   config: { value: undefined, raw: undefined, revision: 0 },
-  reign: { value: undefined, revision: 0 },
+  term: { value: undefined, revision: 0 },
   members: [],
 });
-const settledLeader = { checkpointReign: 10, historyReign: 10, servingReign: 10, statusAtMs: NOW_MS };
+const settledLeader = { checkpointTerm: 10, historyTerm: 10, servingTerm: 10, statusAtMs: NOW_MS };
 
 describe('fencing', () => {
   ruleTable([
@@ -49,7 +49,7 @@ describe('fencing', () => {
     },
     {
       name: 'a primary whose lease is lost is killed',
-      obs: observation({ postgres: primary(), lease: { kind: 'lost', reign: 10, why: 'refused' }, cluster: ledByA }),
+      obs: observation({ postgres: primary(), lease: { kind: 'lost', term: 10, why: 'refused' }, cluster: ledByA }),
       rule: 'F30',
       steps: ['fence'],
     },
@@ -93,7 +93,7 @@ describe('fencing', () => {
       obs: observation({
         postgres: primary(),
         cluster: ledByA,
-        guard: { kind: 'armed', reign: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 },
+        guard: { kind: 'armed', term: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 },
       }),
       rule: 'F10',
       steps: ['adoptKey'],
@@ -103,14 +103,14 @@ describe('fencing', () => {
       obs: observation({
         postgres: primary(),
         cluster: ledByA,
-        guard: { kind: 'armed', reign: 9, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 },
+        guard: { kind: 'armed', term: 9, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 },
       }),
       rule: 'F30',
       steps: ['fence'],
     },
     {
       name: 'a lost lease is put away when nothing writes',
-      obs: observation({ postgres: down(), lease: { kind: 'lost', reign: 10, why: 'refused' } }),
+      obs: observation({ postgres: down(), lease: { kind: 'lost', term: 10, why: 'refused' } }),
       rule: 'F40',
       steps: ['disarmGuard'],
     },
@@ -250,21 +250,21 @@ describe('nobody leads', () => {
       name: 'then it pledges',
       obs: observation({ postgres: standby(), vacancy: RELEASED }),
       rule: 'V30',
-      steps: ['putPledge'],
+      steps: ['putVote'],
     },
     {
       name: 'a pledge against an earlier reign is none',
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
-        cluster: view({ pledges: [pledgeOf('a', 1000, { reign: 9 })] }),
+        cluster: view({ votes: [voteOf('a', 1000, { term: 9 })] }),
       }),
       rule: 'V30',
-      steps: ['putPledge'],
+      steps: ['putVote'],
     },
     {
       name: 'without a watched expiry the deadline is waited out',
-      obs: observation({ postgres: standby(), vacancy: vanished, cluster: view({ pledges: [pledgeOf('a', 1000)] }) }),
+      obs: observation({ postgres: standby(), vacancy: vanished, cluster: view({ votes: [voteOf('a', 1000)] }) }),
       rule: 'V50',
       steps: [],
     },
@@ -275,8 +275,8 @@ describe('nobody leads', () => {
         vacancy: RELEASED,
         cluster: view({
           nonsense: [{ key: '/service/demo/sync', why: 'not JSON' }],
-          reign: { value: { name: 'b', timeline: 1 }, revision: 10 },
-          pledges: [pledgeOf('a', 1000), pledgeOf('c', 900)],
+          term: { value: { name: 'b', timeline: 1 }, revision: 10 },
+          votes: [voteOf('a', 1000), voteOf('c', 900)],
         }),
       }),
       rule: 'V45',
@@ -289,7 +289,7 @@ describe('nobody leads', () => {
         vacancy: RELEASED,
         cluster: view({
           nonsense: [{ key: '/service/demo/sync', why: 'not JSON' }],
-          pledges: [pledgeOf('a', 1000), pledgeOf('c', 900)],
+          votes: [voteOf('a', 1000), voteOf('c', 900)],
         }),
       }),
       rule: 'V80',
@@ -299,15 +299,15 @@ describe('nobody leads', () => {
       name: 'a reign that came and went unseen is waited out, however the last one seen went',
       obs: observation({
         postgres: standby(),
-        vacancy: { ...RELEASED, previous: { name: 'a', reign: 9, leaseTtlMs: 6_000 } },
-        cluster: view({ pledges: [pledgeOf('a', 1000), pledgeOf('c', 900)] }),
+        vacancy: { ...RELEASED, previous: { name: 'a', term: 9, leaseTtlMs: 6_000 } },
+        cluster: view({ votes: [voteOf('a', 1000), voteOf('c', 900)] }),
       }),
       rule: 'V50',
       steps: [],
     },
     {
       name: 'pledges of members that are up are waited for',
-      obs: observation({ postgres: standby(), vacancy: RELEASED, cluster: view({ pledges: [pledgeOf('a', 1000)] }) }),
+      obs: observation({ postgres: standby(), vacancy: RELEASED, cluster: view({ votes: [voteOf('a', 1000)] }) }),
       rule: 'V76',
       steps: [],
     },
@@ -316,7 +316,7 @@ describe('nobody leads', () => {
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
-        cluster: view({ pledges: [pledgeOf('a', 1000), pledgeOf('c', 900)] }),
+        cluster: view({ votes: [voteOf('a', 1000), voteOf('c', 900)] }),
       }),
       rule: 'V80',
       steps: ['takeKey'],
@@ -326,7 +326,7 @@ describe('nobody leads', () => {
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
-        cluster: view({ pledges: [pledgeOf('a', 1000), pledgeOf('c', 1100)] }),
+        cluster: view({ votes: [voteOf('a', 1000), voteOf('c', 1100)] }),
       }),
       rule: 'V78',
       steps: [],
@@ -336,7 +336,7 @@ describe('nobody leads', () => {
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
-        cluster: view({ pledges: [pledgeOf('a', 1000), pledgeOf('c', 900, { timeline: 2 })] }),
+        cluster: view({ votes: [voteOf('a', 1000), voteOf('c', 900, { timeline: 2 })] }),
       }),
       rule: 'V78',
       steps: [],
@@ -346,7 +346,7 @@ describe('nobody leads', () => {
       obs: observation({
         postgres: standby(),
         vacancy: vanished,
-        cluster: view({ sync: { value: syncOf('b', ['c']), revision: 30 }, pledges: [pledgeOf('a', 1000)] }),
+        cluster: view({ sync: { value: syncOf('b', ['c']), revision: 30 }, votes: [voteOf('a', 1000)] }),
       }),
       rule: 'V65',
       steps: [],
@@ -359,7 +359,7 @@ describe('nobody leads', () => {
         cluster: view({
           members: [member('a')],
           sync: { value: syncOf('b', ['a']), revision: 30 },
-          pledges: [pledgeOf('a', 1000)],
+          votes: [voteOf('a', 1000)],
         }),
       }),
       rule: 'V80',
@@ -372,7 +372,7 @@ describe('nobody leads', () => {
         vacancy: RELEASED,
         cluster: view({
           failover: { value: { candidate: 'a' }, revision: 60 },
-          pledges: [pledgeOf('a', 1000), pledgeOf('c', 1000)],
+          votes: [voteOf('a', 1000), voteOf('c', 1000)],
         }),
       }),
       rule: 'V80',
@@ -385,7 +385,7 @@ describe('nobody leads', () => {
         vacancy: RELEASED,
         cluster: view({
           failover: { value: { candidate: 'c' }, revision: 60 },
-          pledges: [pledgeOf('a', 1000), pledgeOf('c', 1000)],
+          votes: [voteOf('a', 1000), voteOf('c', 1000)],
         }),
       }),
       rule: 'V60',
@@ -397,25 +397,25 @@ describe('nobody leads', () => {
     const cluster = view({
       members: [member('a')],
       sync: { value: syncOf('b', ['a']), revision: 30 },
-      pledges: [pledgeOf('a', 1000, { revision: 77 })],
-      reign: { value: { name: 'b', timeline: 5 }, revision: 10 },
+      votes: [voteOf('a', 1000, { revision: 77 })],
+      term: { value: { name: 'b', timeline: 5 }, revision: 10 },
     });
     const [step] = decide(observation({ postgres: standby(), vacancy: RELEASED, cluster }), memory()).plan.steps;
     expect(step).toMatchObject({
       takeOver: {
         syncRevision: 30,
         configRevision: 4,
-        reignRevision: 10,
+        termRevision: 10,
         timeline: 6,
         sync: { leader: 'a', voters: ['b'], quorum: 0 },
-        pledges: [{ revision: 77 }],
+        votes: [{ revision: 77 }],
       },
     });
   });
 });
 
 describe('the holder of the key', () => {
-  const claimed = { reign: { value: { name: 'a', timeline: 2 }, revision: 10 } };
+  const claimed = { term: { value: { name: 'a', timeline: 2 }, revision: 10 } };
   ruleTable([
     {
       name: 'is promoted once its receiver is off',
@@ -451,14 +451,14 @@ describe('the holder of the key', () => {
     {
       name: 'starts a crashed PostgreSQL again',
       obs: observation({ postgres: down(), lease: held(), cluster: ledByA }),
-      mem: { servingReign: 10 },
+      mem: { servingTerm: 10 },
       rule: 'D20',
       steps: ['startJob'],
     },
     {
       name: 'releases when it cannot be started',
       obs: observation({ postgres: down(), lease: held(), cluster: ledByA }),
-      mem: { servingReign: 10, startTries: 3 },
+      mem: { servingTerm: 10, startTries: 3 },
       rule: 'D20',
       steps: ['releaseKey'],
     },
@@ -505,12 +505,12 @@ describe('the holder of the key', () => {
   test('does not renew while PostgreSQL hangs', () => {
     const hung = decide(
       observation({ postgres: postgres(), lease: held(), cluster: ledByA }),
-      memory({ role: 'primary', servingReign: 10, answeredMs: NOW_MS - 5_001 }),
+      memory({ role: 'primary', servingTerm: 10, answeredMs: NOW_MS - 5_001 }),
     );
     expect(hung.plan.verdict.kind).toBe('withhold');
     const busy = decide(
       observation({ postgres: postgres(), lease: held(), cluster: ledByA }),
-      memory({ role: 'primary', servingReign: 10, answeredMs: NOW_MS - 4_999 }),
+      memory({ role: 'primary', servingTerm: 10, answeredMs: NOW_MS - 4_999 }),
     );
     expect(busy.plan.verdict.kind).toBe('renew');
   });
@@ -521,14 +521,14 @@ describe('switchover', () => {
   const serving = primary({ senders: [sender('b'), sender('c')] });
   const stopped = {
     switchover: {
-      reign: 10,
+      term: 10,
       revision: 60,
       candidate: 'b',
       shutdownLsn: at(1100),
       stoppedMs: NOW_MS - 50,
       releasedMs: undefined,
     },
-    servingReign: 10,
+    servingTerm: 10,
   };
   const peers = (received: number): Observation['peers'] =>
     new Map([
@@ -626,15 +626,15 @@ describe('a member whose leader is another', () => {
     },
     {
       name: 'withdraws its pledge first',
-      obs: observation({ postgres: standby(), cluster: { ...ledByB, pledges: [pledgeOf('a', 1000)] } }),
+      obs: observation({ postgres: standby(), cluster: { ...ledByB, votes: [voteOf('a', 1000)] } }),
       rule: 'R10',
-      steps: ['withdrawPledge'],
+      steps: ['withdrawVote'],
     },
     {
       name: 'withdraws a pledge whose outcome is unknown',
-      obs: observation({ postgres: standby(), cluster: ledByB, unsettled: new Set(['pledge'] as const) }),
+      obs: observation({ postgres: standby(), cluster: ledByB, unsettled: new Set(['vote'] as const) }),
       rule: 'R10',
-      steps: ['withdrawPledge'],
+      steps: ['withdrawVote'],
     },
     {
       name: 'receives nothing more from the old one while the new one does not serve',
@@ -798,9 +798,9 @@ test('rule ids are unique', () => {
 });
 
 test('a view that is unknown never leads to a write to the store', () => {
-  const kinds: StepKind[] = ['takeKey', 'writeSync', 'putPledge', 'setInitialize', 'writeConfig', 'raceInitialize'];
+  const kinds: StepKind[] = ['takeKey', 'writeSync', 'putVote', 'setInitialize', 'writeConfig', 'raceInitialize'];
   for (const pg of [primary(), standby(), down(), empty]) {
-    for (const lease of [held(), { kind: 'none' }, { kind: 'lost', reign: 1, why: '' }] as const) {
+    for (const lease of [held(), { kind: 'none' }, { kind: 'lost', term: 1, why: '' }] as const) {
       const { plan } = decide(observation({ postgres: pg, lease, cluster: unknown('no answer') }), memory());
       expect(plan.steps.filter((step) => kinds.includes(step.kind))).toEqual([]);
     }

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
-import type { LeaseState, Observation, PromiseView } from '../../../src/core/model/observation.ts';
+import type { LeaseState, Observation, GrantView } from '../../../src/core/model/observation.ts';
 import { unknown } from '../../../src/core/model/seen.ts';
 import {
   at,
@@ -16,7 +16,7 @@ import {
   NOW_MS,
   observation,
   physicalSlot,
-  pledgeOf,
+  voteOf,
   postgres,
   primary,
   standby,
@@ -28,7 +28,7 @@ import { callOf, decided, FAILSAFE, SERVING } from '../../support/failsafe-decis
 const ON = configKey({ failsafe_mode: true });
 const LISTED = { value: FAILSAFE, revision: 12 };
 
-const promised: PromiseView = {
+const granted: GrantView = {
   kind: 'given',
   leader: 'b',
   connUrl: undefined,
@@ -39,7 +39,7 @@ const promised: PromiseView = {
 function carried(more: Partial<Extract<LeaseState, { kind: 'held' }>> = {}): LeaseState {
   const lease = held();
   if (lease.kind !== 'held') throw new Error('not held');
-  return { ...lease, carriedSinceMs: NOW_MS - 4_000, ...more };
+  return { ...lease, failsafeSinceMs: NOW_MS - 4_000, ...more };
 }
 
 function leads(more: Partial<ClusterView> = {}): ClusterView {
@@ -62,7 +62,7 @@ describe('who is asked', () => {
       { name: 'b', apiUrl: FAILSAFE.b },
       { name: 'c', apiUrl: FAILSAFE.c },
     ]);
-    expect(call?.promiseMs).toBe(3_000);
+    expect(call?.grantMs).toBe(3_000);
     expect(call?.slots['a']).toBe(at(1000));
   });
 
@@ -76,16 +76,16 @@ describe('who is asked', () => {
   test('not for longer than a Patroni member promises by itself', () => {
     const lease = carried({ ttlMs: 60_000 });
     const cluster = leads({ config: configKey({ failsafe_mode: true, kornak: { leader_ttl: 45 } }) });
-    expect(callOf(decided({ ...serving, lease, cluster }, SERVING))?.promiseMs).toBe(30_000);
+    expect(callOf(decided({ ...serving, lease, cluster }, SERVING))?.grantMs).toBe(30_000);
   });
 
   test('not for longer than who has lost its promise waits, which may have another leader_ttl in its file', () => {
     const withTtl = (leaderTtlMs: number) => ({ ...observation().self, overrides: { leaderTtlMs } });
     const asks = { ...serving, lease: carried({ ttlMs: 20_000 }), self: withTtl(20_000) };
-    expect(callOf(decided(asks, SERVING))?.promiseMs).toBe(3_000);
+    expect(callOf(decided(asks, SERVING))?.grantMs).toBe(3_000);
     const cluster = view({ config: ON, failsafe: LISTED });
-    const promise = { kind: 'unread', sinceMs: NOW_MS - 2_500 } as const;
-    const lost = { cluster, promise, self: withTtl(2_000), postgres: standby() };
+    const grant = { kind: 'unread', sinceMs: NOW_MS - 2_500 } as const;
+    const lost = { cluster, grant, self: withTtl(2_000), postgres: standby() };
     expect(decided(lost).rule).toBe('V02');
   });
 
@@ -97,7 +97,7 @@ describe('who is asked', () => {
       {},
     ],
     ['there is no map', { cluster: leads({ failsafe: { value: undefined, revision: 0 } }) }, {}],
-    ['PostgreSQL has not served in this reign', { postgres: standby() }, { servingReign: undefined }],
+    ['PostgreSQL has not served in this reign', { postgres: standby() }, { servingTerm: undefined }],
   ])('nobody where %s', (_, obs, mem) => {
     expect(callOf(decided({ ...serving, ...obs }, { ...SERVING, ...mem }))).toBeUndefined();
   });
@@ -120,7 +120,7 @@ describe('who is asked', () => {
   test('whom this very cycle puts into the map is asked from now on', () => {
     const cluster = leads({ failsafe: { value: { a: FAILSAFE.a }, revision: 12 } });
     const decision = decided({ ...serving, cluster }, SERVING);
-    expect(decision.plan.steps).toContainEqual({ kind: 'writeFailsafe', reign: 10, value: FAILSAFE, revision: 12 });
+    expect(decision.plan.steps).toContainEqual({ kind: 'writeFailsafe', term: 10, value: FAILSAFE, revision: 12 });
     expect(callOf(decision)?.members.map(({ name }) => name)).toEqual(['b', 'c']);
   });
 });
@@ -132,7 +132,7 @@ describe('/failsafe', () => {
 
   test('names every member with an API, and the leader', () => {
     const members = [member('b'), member('c', { apiUrl: undefined })];
-    const expected = { kind: 'writeFailsafe', reign: 10, value: { a: FAILSAFE.a, b: FAILSAFE.b }, revision: 0 };
+    const expected = { kind: 'writeFailsafe', term: 10, value: { a: FAILSAFE.a, b: FAILSAFE.b }, revision: 0 };
     const cluster = leads({ members, failsafe: { value: undefined, revision: 0 } });
     expect(decided({ ...serving, cluster }, SERVING).rule).toBe('P10');
     expect(steps(cluster)).toEqual([expected]);
@@ -153,7 +153,7 @@ describe('/failsafe', () => {
 
   test('goes when the mode is switched off, as it says who may lead', () => {
     const cluster = leads({ config: configKey({}) });
-    expect(steps(cluster)).toEqual([{ kind: 'writeFailsafe', reign: 10, value: undefined, revision: 12 }]);
+    expect(steps(cluster)).toEqual([{ kind: 'writeFailsafe', term: 10, value: undefined, revision: 12 }]);
   });
 });
 
@@ -165,14 +165,14 @@ describe('the key ran out while the members carried the lead', () => {
     const decision = decided(back, SERVING);
     expect(decision.rule).toBe('F25');
     expect(decision.plan.steps).toMatchObject([
-      { kind: 'takeKey', takeOver: { goesOn: true, timeline: 1, reignRevision: 10, sync: undefined } },
+      { kind: 'takeKey', takeOver: { goesOn: true, timeline: 1, termRevision: 10, sync: undefined } },
     ]);
     expect(callOf(decision)?.mayLeadAgain).toBe(true);
   });
 
   test('F25: the record of the reign goes on telling where its timeline began', () => {
     const from = { timeline: 1, lsn: at(500) };
-    const cluster = { ...gone, reign: { value: { name: 'a', timeline: 2, from }, revision: 10 } };
+    const cluster = { ...gone, term: { value: { name: 'a', timeline: 2, from }, revision: 10 } };
     expect(decided({ ...back, cluster }, SERVING).plan.steps).toMatchObject([{ takeOver: { timeline: 2, from } }]);
   });
 
@@ -206,10 +206,7 @@ describe('the key ran out while the members carried the lead', () => {
 
   test.each([
     ['nothing carries the lead', { lease: held() }],
-    [
-      'somebody has reigned since',
-      { cluster: { ...gone, reign: { value: { name: 'b', timeline: 2 }, revision: 40 } } },
-    ],
+    ['somebody has reigned since', { cluster: { ...gone, term: { value: { name: 'b', timeline: 2 }, revision: 40 } } }],
     ['/sync names somebody else', { cluster: { ...gone, sync: { value: syncOf('b', ['a']), revision: 20 } } }],
     ['/sync cannot be read', { cluster: { ...gone, nonsense: [{ key: '/service/demo/sync', why: 'no JSON' }] } }],
     ['/failsafe does not name us', { cluster: { ...gone, failsafe: { value: { b: FAILSAFE.b }, revision: 30 } } }],
@@ -227,9 +224,9 @@ describe('the key ran out while the members carried the lead', () => {
   });
 
   test('the primary that goes on owes its new reign no checkpoint of a promotion', () => {
-    const cluster = leads({ leader: leaderKey('a', 60), reign: { value: { name: 'a', timeline: 1 }, revision: 60 } });
+    const cluster = leads({ leader: leaderKey('a', 60), term: { value: { name: 'a', timeline: 1 }, revision: 60 } });
     const { memory: after } = decided({ lease: held(60), postgres: primary(), cluster }, SERVING);
-    expect(after).toMatchObject({ servingReign: 60, checkpointReign: 60 });
+    expect(after).toMatchObject({ servingTerm: 60, checkpointTerm: 60 });
   });
 });
 
@@ -238,7 +235,7 @@ describe('a member that has promised', () => {
   const upstream = { host: 'b', port: 5432 };
   const bound = {
     cluster: gone,
-    promise: promised,
+    grant: granted,
     postgres: standby({ receiverRuns: true, upstream }),
   };
 
@@ -246,59 +243,59 @@ describe('a member that has promised', () => {
     const decision = decided(bound);
     expect(decision.rule).toBe('V02');
     expect(decision.plan.steps).toEqual([]);
-    expect(decision.plan.wakeMs).toBeLessThanOrEqual(promised.kind === 'given' ? promised.untilMs : 0);
+    expect(decision.plan.wakeMs).toBeLessThanOrEqual(granted.kind === 'given' ? granted.untilMs : 0);
   });
 
   test('is free once it is over', () => {
-    expect(decided({ ...bound, promise: { kind: 'none' } }).rule).toBe('V10');
+    expect(decided({ ...bound, grant: { kind: 'none' } }).rule).toBe('V10');
   });
 
   test('V02: waits as long after its start where promises of an earlier agent could not be read back', () => {
-    expect(decided({ ...bound, promise: { kind: 'unread', sinceMs: NOW_MS - 2_900 } }).rule).toBe('V02');
-    expect(decided({ ...bound, promise: { kind: 'unread', sinceMs: NOW_MS - 3_100 } }).rule).toBe('V10');
+    expect(decided({ ...bound, grant: { kind: 'unread', sinceMs: NOW_MS - 2_900 } }).rule).toBe('V02');
+    expect(decided({ ...bound, grant: { kind: 'unread', sinceMs: NOW_MS - 3_100 } }).rule).toBe('V10');
   });
 
   test('waits for nothing where the mode never was on', () => {
     const cluster = view();
-    expect(decided({ ...bound, cluster, promise: { kind: 'unread', sinceMs: NOW_MS } }).rule).toBe('V10');
+    expect(decided({ ...bound, cluster, grant: { kind: 'unread', sinceMs: NOW_MS } }).rule).toBe('V10');
   });
 });
 
 describe('who may lead', () => {
   const mine = standby();
-  const pledges = [pledgeOf('a', 1000), pledgeOf('c', 900)];
+  const votes = [voteOf('a', 1000), voteOf('c', 900)];
   const vacancy = {
     sinceMs: NOW_MS - 9_000,
-    previous: { name: 'b', reign: 10, leaseTtlMs: 3_000 },
+    previous: { name: 'b', term: 10, leaseTtlMs: 3_000 },
     manner: 'expired',
   } as const;
   const race = { postgres: mine, vacancy };
-  const reign = { value: { name: 'b', timeline: 1 }, revision: 10 };
-  const since = { candidateSinceMs: NOW_MS - 9_000, pledge: { reign: 10, position: { timeline: 1, lsn: at(1000) } } };
+  const term = { value: { name: 'b', timeline: 1 }, revision: 10 };
+  const since = { candidateSinceMs: NOW_MS - 9_000, vote: { term: 10, position: { timeline: 1, lsn: at(1000) } } };
 
   test('a member in the map', () => {
-    expect(decided({ ...race, cluster: view({ config: ON, failsafe: LISTED, pledges }) }, since).rule).toBe('V80');
+    expect(decided({ ...race, cluster: view({ config: ON, failsafe: LISTED, votes }) }, since).rule).toBe('V80');
   });
 
   test('V47: nobody else', () => {
     const failsafe = { value: { b: FAILSAFE.b, c: FAILSAFE.c }, revision: 12 };
-    expect(decided({ ...race, cluster: view({ config: ON, failsafe, pledges, reign }) }, since).rule).toBe('V47');
+    expect(decided({ ...race, cluster: view({ config: ON, failsafe, votes, term }) }, since).rule).toBe('V47');
   });
 
   test('V47: nor right after the mode was switched off, as the leader may not know that yet', () => {
     const failsafe = { value: { b: FAILSAFE.b, c: FAILSAFE.c }, revision: 12 };
-    expect(decided({ ...race, cluster: view({ failsafe, pledges, reign }) }, since).rule).toBe('V47');
+    expect(decided({ ...race, cluster: view({ failsafe, votes, term }) }, since).rule).toBe('V47');
   });
 
   test('everybody, where a Patroni leader has left an old map behind', () => {
     const failsafe = { value: { b: FAILSAFE.b, c: FAILSAFE.c }, revision: 12 };
-    const patronis = { ...vacancy, previous: { ...vacancy.previous, reign: 40 } };
-    const decision = decided({ ...race, vacancy: patronis, cluster: view({ failsafe, pledges }) }, since);
+    const patronis = { ...vacancy, previous: { ...vacancy.previous, term: 40 } };
+    const decision = decided({ ...race, vacancy: patronis, cluster: view({ failsafe, votes }) }, since);
     expect(decision.rule).toBe('V80');
   });
 
   test('a member in the map that has not come back to the store yet is waited for', () => {
-    const cluster = view({ config: ON, failsafe: LISTED, pledges: [pledgeOf('a', 1000)], members: [member('a')] });
+    const cluster = view({ config: ON, failsafe: LISTED, votes: [voteOf('a', 1000)], members: [member('a')] });
     const decision = decided({ ...race, cluster }, { ...since, candidateSinceMs: NOW_MS - 200 });
     expect(decision.why).toContain('waiting for the pledge of c');
   });
@@ -308,15 +305,15 @@ describe('what a leader that asks is told', () => {
   const gone = view({ config: ON, leader: leaderKey('b'), failsafe: LISTED });
   const mine = standby({ receiverRuns: true, upstream: { host: 'b', port: 5432 } });
   const verdict = (obs: Parameters<typeof decided>[0], mem: Partial<Memory> = {}): unknown =>
-    decided({ cluster: gone, postgres: mine, ...obs }, mem).plan.promise;
+    decided({ cluster: gone, postgres: mine, ...obs }, mem).plan.grant;
 
   test('yes, for `ttl` where it does not say for how long', () => {
-    expect(verdict({})).toEqual({ kind: 'give', promiseMs: 30_000 });
+    expect(verdict({})).toEqual({ kind: 'give', grantMs: 30_000 });
   });
 
   test('yes, also by an agent that has not heard from the store since its start', () => {
     const cluster = unknown('the store does not answer');
-    expect(decide(observation({ cluster, postgres: mine }), memory()).plan.promise.kind).toBe('give');
+    expect(decide(observation({ cluster, postgres: mine }), memory()).plan.grant.kind).toBe('give');
   });
 
   test.each([
@@ -327,11 +324,11 @@ describe('what a leader that asks is told', () => {
     expect(verdict(obs)).toEqual({ kind: 'refuse', status, why });
   });
 
-  const pledge = { reign: 10, position: { timeline: 1, lsn: at(1) } };
+  const vote = { term: 10, position: { timeline: 1, lsn: at(1) } };
   test.each([
-    ['stands', { cluster: { ...gone, pledges: [pledgeOf('a', 1)] } }, {}],
-    ['may stand', { unsettled: new Set(['pledge'] as const) }, {}],
-    ['is remembered while the store is silent', { cluster: unknown('silent') }, { pledge }],
+    ['stands', { cluster: { ...gone, votes: [voteOf('a', 1)] } }, {}],
+    ['may stand', { unsettled: new Set(['vote'] as const) }, {}],
+    ['is remembered while the store is silent', { cluster: unknown('silent') }, { vote }],
   ])('no while a pledge %s', (_, obs, mem) => {
     expect(verdict(obs, mem)).toEqual({ kind: 'refuse', status: 503, why: 'a pledge stands, or may stand' });
   });
@@ -340,15 +337,15 @@ describe('what a leader that asks is told', () => {
     const empty = postgres({ data: { kind: 'empty' }, postmaster: undefined });
     const members = [member('b', { role: 'primary' })];
     const cluster = { ...gone, members };
-    const decision = decided({ cluster, postgres: empty, unsettled: new Set(['pledge'] as const) });
+    const decision = decided({ cluster, postgres: empty, unsettled: new Set(['vote'] as const) });
     expect(decision.rule).toBe('R10');
   });
 
   test('no from the moment on in which it pledges', () => {
     const cluster = view({ config: ON, failsafe: LISTED });
     const decision = decided({ cluster, postgres: standby() });
-    expect(decision.plan.steps.map(({ kind }) => kind)).toEqual(['putPledge']);
-    expect(decision.plan.promise.kind).toBe('refuse');
+    expect(decision.plan.steps.map(({ kind }) => kind)).toEqual(['putVote']);
+    expect(decision.plan.grant.kind).toBe('refuse');
   });
 });
 
@@ -402,7 +399,7 @@ describe('slots while the store is silent (known failure 37)', () => {
       {
         postgres: standby({ slots: there }),
         cluster: unknown('no answer'),
-        promise: { ...promised, slots: positions },
+        grant: { ...granted, slots: positions },
       },
       { role: 'replica', ...mem },
     );

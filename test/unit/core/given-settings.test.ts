@@ -28,9 +28,9 @@ const told = { optime: at(1000), slots: { a: at(1000), b: at(900), c: at(900) },
 const ledByA = { leader: leaderKey('a'), status: told };
 const ledByB = view({ leader: leaderKey('b'), members: [member('a'), member('b', { role: 'primary' }), member('c')] });
 const settled = memory({
-  servingReign: 10,
-  historyReign: 10,
-  checkpointReign: 10,
+  servingTerm: 10,
+  historyTerm: 10,
+  checkpointTerm: 10,
   statusAtMs: NOW_MS,
   role: 'primary',
 });

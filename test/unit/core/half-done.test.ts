@@ -16,7 +16,7 @@ import {
   memory,
   NOW_MS,
   observation,
-  pledgeOf,
+  voteOf,
   postgres,
   primary,
   RELEASED,
@@ -50,8 +50,8 @@ function running(job: Job, forMs: number): RunningJob {
 const stepsOf = ({ plan }: Decision): readonly StepKind[] => plan.steps.map((step) => step.kind);
 
 describe('a candidate that could not lead', () => {
-  const vacancy = view({ pledges: [pledgeOf('a', 1000), pledgeOf('c', 900)] });
-  const promote: Job = { kind: 'promote', reign: 9, aboveTimeline: 1, settings };
+  const vacancy = view({ votes: [voteOf('a', 1000), voteOf('c', 900)] });
+  const promote: Job = { kind: 'promote', term: 9, aboveTimeline: 1, settings };
 
   test('does not take the key while its guard does not answer: it would have to give it back, again and again', () => {
     const guard = { kind: 'unanswered', why: 'no guard' } as const;
@@ -68,7 +68,7 @@ describe('a candidate that could not lead', () => {
   });
 
   test('but tries once more at once under the lease it still holds', () => {
-    const cluster = view({ leader: leaderKey('a'), reign: { value: { name: 'a', timeline: 2 }, revision: 10 } });
+    const cluster = view({ leader: leaderKey('a'), term: { value: { name: 'a', timeline: 2 }, revision: 10 } });
     const decision = decide(
       observation({ postgres: standby(), lease: held(), cluster, ended: failed(promote) }),
       memory(),
@@ -128,7 +128,7 @@ describe('a bootstrap that failed after initdb', () => {
     initialize: { value: '', revision: 5 },
     bootstrapper: 'a',
     config: { value: undefined, raw: undefined, revision: 0 },
-    reign: { value: undefined, revision: 0 },
+    term: { value: undefined, revision: 0 },
     members: [],
   });
   const job: Job = { kind: 'bootstrap', settings };
@@ -152,7 +152,7 @@ describe('a bootstrap that failed after initdb', () => {
 
 describe('a release of a switchover whose outcome is not known', () => {
   const switchover = {
-    reign: 10,
+    term: 10,
     revision: 60,
     candidate: 'b',
     shutdownLsn: at(1100),
@@ -168,7 +168,7 @@ describe('a release of a switchover whose outcome is not known', () => {
       cluster: wanted,
       undone: 'releaseKey',
     });
-    expect(stepsOf(decide(obs, memory({ switchover, servingReign: 10 })))).toEqual(['releaseKey']);
+    expect(stepsOf(decide(obs, memory({ switchover, servingTerm: 10 })))).toEqual(['releaseKey']);
   });
 });
 
@@ -176,7 +176,7 @@ test('a reign is carried on although /config means nothing', () => {
   const obs = observation({
     postgres: primary(),
     cluster: view({ leader: leaderKey('a'), config: { value: undefined, raw: undefined, revision: 9 } }),
-    guard: { kind: 'armed', reign: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 },
+    guard: { kind: 'armed', term: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 },
   });
   expect(decide(obs, memory({ appliedConfig: undefined })).plan.steps).toMatchObject([
     { kind: 'adoptKey', ttlMs: 6_000 },
@@ -236,7 +236,7 @@ test('members whose names give one slot are no synchronous standbys', () => {
     config: configKey({ synchronous_mode: true }),
   });
   const obs = observation({ postgres: primary({ senders, sync: names }), lease: held(), cluster });
-  expect(decide(obs, memory({ servingReign: 10, checkpointReign: 10, historyReign: 10 })).plan.steps).toMatchObject([
+  expect(decide(obs, memory({ servingTerm: 10, checkpointTerm: 10, historyTerm: 10 })).plan.steps).toMatchObject([
     { kind: 'writeSync', value: { leader: 'a', voters: [] } },
     { kind: 'applySettings' },
     { kind: 'writeStatus' },

@@ -173,8 +173,8 @@ describe('what diverged', () => {
 
 test('a leader on timeline 1 empties the history of the cluster that it was upgraded from', () => {
   const cluster = ledByB({ leader: leaderKey('a') });
-  const { plan, events } = ruled({ cluster, postgres: primary(), lease: held() }, { servingReign: 10 });
-  expect(plan.steps).toContainEqual({ kind: 'writeHistory', reign: 10, entries: [], revision: 11 });
+  const { plan, events } = ruled({ cluster, postgres: primary(), lease: held() }, { servingTerm: 10 });
+  expect(plan.steps).toContainEqual({ kind: 'writeHistory', term: 10, entries: [], revision: 11 });
   const record = events.find(({ kind }) => kind === 'history.emptied');
   expect(record?.evidence['ends']).toMatch(/^1 at \w+\/\w+/);
 });
@@ -291,11 +291,11 @@ describe('the checkpoint after a promotion', () => {
       endedMs: NOW_MS,
     });
     const after = (startedMs: number) =>
-      ruled({ lease, cluster, postgres: primary(), ended: ended(startedMs) }, { role: 'primary', servingReign: 10 });
+      ruled({ lease, cluster, postgres: primary(), ended: ended(startedMs) }, { role: 'primary', servingTerm: 10 });
     const early = after(NOW_MS - 600);
-    expect(early.memory.checkpointReign).toBeUndefined();
+    expect(early.memory.checkpointTerm).toBeUndefined();
     expect(early.plan.publish?.checkpointAfterPromote).toBe(false);
-    expect(after(NOW_MS - 400).memory.checkpointReign).toBe(10);
+    expect(after(NOW_MS - 400).memory.checkpointTerm).toBe(10);
   });
 });
 
@@ -529,7 +529,7 @@ describe('a primary that went while it led', () => {
     lease: held(),
     postgres: gone,
   });
-  const led = { role: 'primary', servingReign: 10 } as const;
+  const led = { role: 'primary', servingTerm: 10 } as const;
   const alone = (config: Record<string, unknown> = {}) => ({
     ...leading(config),
     cluster: view({ leader: leaderKey('a'), members: [member('a')], config: configKey(config) }),

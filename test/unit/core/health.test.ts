@@ -19,7 +19,7 @@ import {
   memory,
   NOW_MS,
   observation,
-  pledgeOf,
+  voteOf,
   postgres,
   primary,
   sender,
@@ -56,9 +56,9 @@ const sick = (server: LocalPostgres, health: LocalHealth): LocalPostgres => ({ .
 
 const settled: Partial<Memory> = {
   role: 'primary',
-  checkpointReign: 10,
-  historyReign: 10,
-  servingReign: 10,
+  checkpointTerm: 10,
+  historyTerm: 10,
+  servingTerm: 10,
   statusAtMs: NOW_MS,
 };
 const replica = { replicationState: 'streaming', xlogLocation: at(1000) } as const;
@@ -126,7 +126,7 @@ describe('a primary whose disk does not answer', () => {
     const cluster = {
       ...diverged,
       status: { ...diverged.status, optime: at(8_000_000) },
-      last: { value: { name: 'a', reign: 10, timeline: 2, lsn: at(8_000_000), final: false }, revision: 5 },
+      last: { value: { name: 'a', term: 10, timeline: 2, lsn: at(8_000_000), final: false }, revision: 5 },
       history: { value: [{ timeline: 1, lsn: at(500), reason: 'r' }], revision: 6 },
     };
     expect(decided(leading(sick(serving, storage('stalled')), {}, cluster)).verdict).toBe('renew');
@@ -138,7 +138,7 @@ describe('a primary whose disk does not answer', () => {
   });
 
   test('gives the key up only once nothing of it is left', () => {
-    const yielding = { kind: 'stalled', why: 'the disk does not answer', reign: 10 } as const;
+    const yielding = { kind: 'stalled', why: 'the disk does not answer', term: 10 } as const;
     const mem = { ...settled, yielding, fencingSinceMs: NOW_MS - LONG_MS, leftoversSinceMs: NOW_MS - LONG_MS };
     const stuck = { ...storage('stalled'), leftovers: 2 };
     expect(decided(leading(sick(down(), stuck)), mem)).toMatchObject({ rule: 'H10', steps: ['fence'] });
@@ -168,15 +168,15 @@ describe('a process that no kill ends', () => {
   });
 
   test('counts as the guard counts it, once its kill has had its time', () => {
-    const guard = { kind: 'fired', reign: 10, left: 2 } as const;
+    const guard = { kind: 'fired', term: 10, left: 2 } as const;
     const obs = observation({ postgres: postgres(), guard, cluster: view({ leader: leaderKey('b', 20) }) });
     const killing = { role: 'primary', guardKillsSinceMs: NOW_MS - LONG_MS } as const;
     expect(decided(obs, killing).plan.publish).toMatchObject({ state: 'stop failed', kornak: { unfenced: 2 } });
   });
 
   test('is not told while the guard has only just begun to kill', () => {
-    const guard = { kind: 'fired', reign: 10, left: 9 } as const;
-    const lease = { kind: 'lost', reign: 10, why: 'refused' } as const;
+    const guard = { kind: 'fired', term: 10, left: 9 } as const;
+    const lease = { kind: 'lost', term: 10, why: 'refused' } as const;
     const cluster = view({ leader: leaderKey('b', 20) });
     const first = decided(observation({ postgres: postgres(), guard, lease, cluster }), { role: 'primary' });
     expect(first.events.map(({ kind }) => kind)).toEqual(['postgres.fenced']);
@@ -188,7 +188,7 @@ describe('a process that no kill ends', () => {
   });
 
   test('is told where the guard has killed for longer than a kill takes', () => {
-    const guard = { kind: 'fired', reign: 10, left: 9 } as const;
+    const guard = { kind: 'fired', term: 10, left: 9 } as const;
     const cluster = view({ leader: leaderKey('b', 20) });
     const first = decided(observation({ postgres: down(), guard, cluster }), { role: 'primary' });
     const later = observation({ nowMs: NOW_MS + 1_100, postgres: down(), guard: { ...guard, left: 1 }, cluster });
@@ -206,7 +206,7 @@ describe('a process that no kill ends', () => {
   });
 
   test('is killed again without being told of again', () => {
-    const obs = observation({ postgres: postgres(), lease: { kind: 'lost', reign: 10, why: 'refused' } });
+    const obs = observation({ postgres: postgres(), lease: { kind: 'lost', term: 10, why: 'refused' } });
     const first = decided(obs, { role: 'primary' });
     expect(first).toMatchObject({ rule: 'F30' });
     expect(first.events.map(({ kind }) => kind)).toContain('postgres.fenced');
@@ -309,12 +309,12 @@ describe('a primary that has no room, or may not write', () => {
 describe('a candidate', () => {
   const vacancy = {
     sinceMs: NOW_MS - 20,
-    previous: { name: 'c', reign: 10, leaseTtlMs: 6_000 },
+    previous: { name: 'c', term: 10, leaseTtlMs: 6_000 },
     manner: 'released',
   } as const;
   const gone = view({
     members: [member('a'), member('b', replica), member('c', { role: 'primary', state: 'stopped' })],
-    pledges: [pledgeOf('a', 1000), pledgeOf('b', 1000)],
+    votes: [voteOf('a', 1000), voteOf('b', 1000)],
   });
   const candidate = (health: LocalHealth, waitedMs = 0, cluster = gone) =>
     decided(observation({ postgres: sick(standby(), health), vacancy, cluster }), {
@@ -332,10 +332,10 @@ describe('a candidate', () => {
   });
 
   test('does not wait for a better one that says itself that it is unfit', () => {
-    const pledges = [pledgeOf('a', 1000), pledgeOf('b', 2000)];
+    const votes = [voteOf('a', 1000), voteOf('b', 2000)];
     const unfitB = member('b', { ...replica, kornak: { ...roomy, unfit: 'readOnly' } });
-    expect(candidate(NO_HEALTH, 0, { ...gone, pledges }).steps).toEqual([]);
-    expect(candidate(NO_HEALTH, 0, { ...gone, pledges, members: [member('a'), unfitB] }).steps).toEqual(['takeKey']);
+    expect(candidate(NO_HEALTH, 0, { ...gone, votes }).steps).toEqual([]);
+    expect(candidate(NO_HEALTH, 0, { ...gone, votes, members: [member('a'), unfitB] }).steps).toEqual(['takeKey']);
   });
 
   test('that says that it is unfit is nobody to hand over to', () => {
@@ -360,7 +360,7 @@ test('what a member says of its health survives the store, and nonsense there do
 test('a server that was a primary is killed without its lease, also when its directory cannot be read', () => {
   const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
   const promoting = {
-    job: { kind: 'promote', reign: 10, aboveTimeline: 1, settings },
+    job: { kind: 'promote', term: 10, aboveTimeline: 1, settings },
     startedMs: NOW_MS - 500,
     deadlineMs: NOW_MS + 500,
     progress: undefined,
@@ -373,7 +373,7 @@ test('a server that was a primary is killed without its lease, also when its dir
 });
 
 describe('an agent that has just started under an armed guard', () => {
-  const guard = { kind: 'armed', reign: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 } as const;
+  const guard = { kind: 'armed', term: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 } as const;
 
   test('carries on a server whose directory cannot be read yet', () => {
     const unreadable = postgres({ data: { kind: 'unreadable', why: 'no answer' } });

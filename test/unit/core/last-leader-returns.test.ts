@@ -10,17 +10,17 @@ import {
   memory,
   NOW_MS,
   observation,
-  pledgeOf,
+  voteOf,
   standby,
   syncOf,
   view,
 } from '../../support/core-builders.ts';
 
 const sync = { value: syncOf('a', ['b', 'c'], 1), revision: 20 };
-const toldByMe = { value: { name: 'a', reign: 10, timeline: 1, lsn: at(900), final: false }, revision: 30 };
+const reportedByMe = { value: { name: 'a', term: 10, timeline: 1, lsn: at(900), final: false }, revision: 30 };
 
 function alone(more: Partial<ClusterView>): Decision {
-  const base = { members: [member('a')], pledges: [pledgeOf('a', 1000)], sync, last: toldByMe };
+  const base = { members: [member('a')], votes: [voteOf('a', 1000)], sync, last: reportedByMe };
   const cluster = view({ ...base, status: { ...view().status, optime: at(900) }, ...more });
   const vacancy = { sinceMs: NOW_MS - 20_000, previous: undefined, manner: 'vanished' } as const;
   const mem = memory({ lastConfig: config(), candidateSinceMs: NOW_MS - 20_000, hasStreamed: false });
@@ -39,7 +39,7 @@ describe('the leader that /sync names comes back while its voters are away', () 
   });
 
   test('it leads also where it went before it told anything', () => {
-    expect(alone({ last: { value: { ...toldByMe.value, name: 'b', reign: 8 }, revision: 30 } }).rule).toBe('V80');
+    expect(alone({ last: { value: { ...reportedByMe.value, name: 'b', term: 8 }, revision: 30 } }).rule).toBe('V80');
   });
 
   test('a voter that is there tells by itself that it is none of Patroni', () => {

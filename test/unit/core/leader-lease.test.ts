@@ -13,7 +13,7 @@ import {
   NOW_MS,
   observation,
   peerStatus,
-  pledgeOf,
+  voteOf,
   primary,
   sender,
   standby,
@@ -23,7 +23,7 @@ import {
 
 const SYNC = { synchronous_mode: true };
 const FAILSAFE = { failsafe_mode: true };
-const SERVING = { role: 'primary', servingReign: 10, checkpointReign: 10 };
+const SERVING = { role: 'primary', servingTerm: 10, checkpointTerm: 10 };
 const kinds = ({ plan }) => plan.steps.map(({ kind }) => kind);
 
 test.each([
@@ -48,7 +48,7 @@ function leading(raw, ttlMs, { cluster, ...more } = {}) {
     cluster: view({
       leader: leaderKey('a'),
       config: configKey(raw),
-      reign: { value: record, revision: 10 },
+      term: { value: record, revision: 10 },
       ...cluster,
     }),
     postgres: primary(),
@@ -82,17 +82,17 @@ describe('a running leader', () => {
   });
 
   test('does not ask again when etcd grants more than an explicit leader_ttl', () => {
-    const reign = { value: { name: 'a', timeline: 1, requestedTtlMs: 3_000, grantedTtlMs: 8_000 }, revision: 10 };
-    expect(movedTo(leading({ ...FAILSAFE, kornak: { leader_ttl: 3 } }, 8_000, { cluster: { reign } }))).toBeUndefined();
+    const term = { value: { name: 'a', timeline: 1, requestedTtlMs: 3_000, grantedTtlMs: 8_000 }, revision: 10 };
+    expect(movedTo(leading({ ...FAILSAFE, kornak: { leader_ttl: 3 } }, 8_000, { cluster: { term } }))).toBeUndefined();
   });
 
   test('records the length of a lease that it took over from version 0.1.0', () => {
-    const reign = { value: { name: 'a', timeline: 1 }, revision: 10 };
-    expect(movedTo(leading({}, 6_000, { cluster: { reign } }))).toBe(17_000);
+    const term = { value: { name: 'a', timeline: 1 }, revision: 10 };
+    expect(movedTo(leading({}, 6_000, { cluster: { term } }))).toBe(17_000);
   });
 
   test('moves a key that it adopted from Patroni to a lease of its own', () => {
-    expect(movedTo(leading({}, 6_000, { cluster: { reign: { value: undefined, revision: 0 } } }))).toBe(17_000);
+    expect(movedTo(leading({}, 6_000, { cluster: { term: { value: undefined, revision: 0 } } }))).toBe(17_000);
   });
 
   test('keeps its failsafe grants short under a long lease', () => {
@@ -101,8 +101,8 @@ describe('a running leader', () => {
       leading({ ...SYNC, ...FAILSAFE }, 30_000, { cluster: { failsafe } }),
       memory(SERVING),
     ).plan;
-    expect(verdict).toMatchObject({ everyMs: 1_000, failsafe: { promiseMs: 3_000 } });
-    expect(verdict.failsafe.watchdogPromiseMs).toBeUndefined();
+    expect(verdict).toMatchObject({ everyMs: 1_000, failsafe: { grantMs: 3_000 } });
+    expect(verdict.failsafe.watchdogGrantMs).toBeUndefined();
   });
 });
 
@@ -132,8 +132,8 @@ test.each([
   ['the recorded grant', { grantedTtlMs: 15_000, requestedTtlMs: 3_000 }, 2_000],
   ["etcd's minimum, where version 0.1.0 recorded nothing", {}, 15_000],
 ])('after the leader key is deleted, a successor waits for %s', (_, lease, etcdMinimumLeaseMs) => {
-  const reign = { value: { name: 'b', timeline: 1, ...lease }, revision: 10 };
-  const cluster = view({ config: configKey(FAILSAFE), reign, pledges: [pledgeOf('a', 1000)] });
+  const term = { value: { name: 'b', timeline: 1, ...lease }, revision: 10 };
+  const cluster = view({ config: configKey(FAILSAFE), term, votes: [voteOf('a', 1000)] });
   const ruleAfter = (ms) => {
     const vacancy = { previous: undefined, manner: 'vanished', sinceMs: NOW_MS - ms };
     return decide(observation({ cluster, vacancy, postgres: standby(), etcdMinimumLeaseMs }), memory()).rule;
@@ -187,7 +187,7 @@ describe('a synchronous leader that cannot renew its lease', () => {
     ],
     ['too few standbys are silent to replace it', { sync: syncOf('a', ['b', 'c'], 1), each: () => answering() }],
     ['/sync names no standby', { sync: syncOf('a') }],
-    ['failsafe grants keep it running', { lease: { carriedSinceMs: NOW_MS } }],
+    ['failsafe grants keep it running', { lease: { failsafeSinceMs: NOW_MS } }],
     ['leader_ttl is set', { raw: { ...SYNC, kornak: { leader_ttl: 30 } } }],
   ])('keeps running while %s', (_, scene) => {
     expect(givesUpAt(scene)).toBeUndefined();

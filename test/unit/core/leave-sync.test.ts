@@ -110,7 +110,7 @@ describe.each([
   test('removes itself after two loop_waits under a Patroni leader, and touches no data until that is stored', () => {
     expect(stepsAfter(19_000)).toEqual([]);
     expect(stepsAfter(21_000)).toEqual([
-      { kind: 'writeSync', leader: 'b', reign: 10, revision: 7, value: syncOf('b', []) },
+      { kind: 'writeSync', leader: 'b', term: 10, revision: 7, value: syncOf('b', []) },
     ]);
   });
 

@@ -18,7 +18,7 @@ import {
   NOW_MS,
   observation,
   peerStatus,
-  pledgeOf,
+  voteOf,
   RELEASED,
   standby,
   syncOf,
@@ -28,7 +28,7 @@ import { observationOf, SITUATIONS } from '../../support/situations.ts';
 
 const LED_BY_B = { value: { name: 'b', timeline: 1 }, revision: 10 };
 const lastOfB = (lsn: number, final = false): ClusterView['last'] => ({
-  value: { name: 'b', reign: 10, timeline: 1, lsn: at(lsn), final },
+  value: { name: 'b', term: 10, timeline: 1, lsn: at(lsn), final },
   revision: 31,
 });
 
@@ -42,7 +42,7 @@ function decideAfter(
   const obs = observation({
     postgres: standby(),
     vacancy: { ...RELEASED, sinceMs: NOW_MS - waitedMs },
-    cluster: view({ members: [member('a')], pledges: [pledgeOf('a', 1000)], reign: LED_BY_B, ...cluster }),
+    cluster: view({ members: [member('a')], votes: [voteOf('a', 1000)], term: LED_BY_B, ...cluster }),
     ...more,
   });
   return decide(obs, memory({ candidateSinceMs: NOW_MS - waitedMs, ...mem }));
@@ -55,9 +55,9 @@ describe('a primary that crashed and cannot start', () => {
       self: { ...observation().self, name: 'b' },
       postgres: down(),
       lease: held(),
-      cluster: view({ leader: leaderKey('b'), reign: LED_BY_B, members: [member('a', { xlogLocation: at(1000) })] }),
+      cluster: view({ leader: leaderKey('b'), term: LED_BY_B, members: [member('a', { xlogLocation: at(1000) })] }),
     });
-    const { plan } = decide(obs, memory({ servingReign: 10, role: 'primary', startTries: 3 }));
+    const { plan } = decide(obs, memory({ servingTerm: 10, role: 'primary', startTries: 3 }));
     expect(plan.steps).toMatchObject([{ kind: 'releaseKey' }]);
     if (plan.publish === undefined) throw new Error('b publishes nothing');
     return decodeMember(encodeMember(plan.publish)).value;
@@ -93,7 +93,7 @@ describe('a primary that crashed and cannot start', () => {
   });
 
   test('is waited for when it has led again since it gave up', () => {
-    const later = { reign: { ...LED_BY_B, revision: 40 }, pledges: [pledgeOf('a', 1000, { reign: 40 })] };
+    const later = { term: { ...LED_BY_B, revision: 40 }, votes: [voteOf('a', 1000, { term: 40 })] };
     expect(decideAfter(60_000, { ...withB(resigned()), ...later }, { vacancy: undefined }, neverStreamed).rule).toBe(
       'V55',
     );
@@ -105,7 +105,7 @@ describe('a leader whose agent stopped in maintenance mode', () => {
   const cluster = {
     config: configKey({ synchronous_mode: true }),
     sync: { value: syncOf('b', ['a']), revision: 20 },
-    unguarded: [{ name: 'b', reign: 10, revision: 25, connUrl: 'postgres://b:5432/postgres' }],
+    unguarded: [{ name: 'b', term: 10, revision: 25, connUrl: 'postgres://b:5432/postgres' }],
   };
   const running = (syncNames: string, synchronousCommit = 'on'): RemoteServer => ({
     kind: 'running',
@@ -117,7 +117,7 @@ describe('a leader whose agent stopped in maintenance mode', () => {
   const quorum = {
     sync: { value: syncOf('b', ['a', 'c'], 1), revision: 20 },
     members: [member('a'), member('c')],
-    pledges: [pledgeOf('a', 1000), pledgeOf('c', 1000)],
+    votes: [voteOf('a', 1000), voteOf('c', 1000)],
   };
 
   test('has its PostgreSQL checked first', () => {
@@ -181,7 +181,7 @@ describe('a member that is slow to vote', () => {
   });
 
   test('has the same time to take the lock once it has voted', () => {
-    const voted = { ...preferred, pledges: [pledgeOf('a', 1000), pledgeOf('c', 1000)] };
+    const voted = { ...preferred, votes: [voteOf('a', 1000), voteOf('c', 1000)] };
     const waiting = { better: { name: 'c', sinceMs: NOW_MS - 2_500 } };
     expect(decideAfter(3_000, voted, silent, waiting).rule).toBe('V78');
     expect(decideAfter(4_000, voted, silent, waiting).rule).toBe('V80');

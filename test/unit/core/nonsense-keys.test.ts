@@ -4,7 +4,7 @@ import { decide } from '../../../src/core/decide/decide.ts';
 import { decodeFailsafe } from '../../../src/core/layout/failsafe-key.ts';
 import { decodeHistory } from '../../../src/core/layout/history-key.ts';
 import { decodeMember } from '../../../src/core/layout/member-key.ts';
-import { decodeLast, decodeReign } from '../../../src/core/layout/own-keys.ts';
+import { decodeLast, decodeTerm } from '../../../src/core/layout/own-keys.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
 import type { Vacancy } from '../../../src/core/model/observation.ts';
@@ -19,7 +19,7 @@ import {
   memory,
   NOW_MS,
   observation,
-  pledgeOf,
+  voteOf,
   primary,
   RELEASED,
   standby,
@@ -31,18 +31,18 @@ const released: Vacancy = { ...RELEASED, sinceMs: NOW_MS - 2_000 };
 const FAILSAFE = configKey({ failsafe_mode: true });
 
 function vacated(cluster: Partial<ClusterView>, mem: Partial<Memory> = {}): Decision {
-  const reign = { value: { name: 'b', timeline: 1 }, revision: 10 };
-  const known = { members: [member('a')], pledges: [pledgeOf('a', 1000)], reign };
+  const term = { value: { name: 'b', timeline: 1 }, revision: 10 };
+  const known = { members: [member('a')], votes: [voteOf('a', 1000)], term };
   const obs = observation({ postgres: standby(), vacancy: released, cluster: view({ ...known, ...cluster }) });
   return decide(obs, memory({ lastConfig: config(), candidateSinceMs: NOW_MS - 2_000, ...mem }));
 }
 
 test('a mark of an unguarded PostgreSQL keeps everybody from the key where nobody can tell who led last', () => {
-  const unguarded = [{ name: 'b', reign: 10, revision: 40 }];
-  const decision = vacated({ unguarded, reign: { value: undefined, revision: 10 } });
+  const unguarded = [{ name: 'b', term: 10, revision: 40 }];
+  const decision = vacated({ unguarded, term: { value: undefined, revision: 10 } });
   expect(decision.rule).toBe('V48');
   expect(decision.why).toContain('b');
-  expect(vacated({ reign: { value: undefined, revision: 10 } }).rule).toBe('V80');
+  expect(vacated({ term: { value: undefined, revision: 10 } }).rule).toBe('V80');
 });
 
 test('/failsafe that cannot be read leaves the lead to who led last: nobody else knows whom that one asks', () => {
@@ -51,14 +51,14 @@ test('/failsafe that cannot be read leaves the lead to who led last: nobody else
   const decision = vacated(cluster);
   expect(decision.rule).toBe('V47');
   expect(decision.why).toContain('/failsafe cannot be read');
-  expect(vacated({ ...cluster, reign: { value: { name: 'a', timeline: 1 }, revision: 10 } }).rule).toBe('V80');
+  expect(vacated({ ...cluster, term: { value: { name: 'a', timeline: 1 }, revision: 10 } }).rule).toBe('V80');
 });
 
 test('a map of other things than members keeps the last leader from nothing', () => {
   const failsafe = { value: { x: 'http://x:8008' }, revision: 30 };
   expect(vacated({ config: FAILSAFE, failsafe }).rule).toBe('V47');
-  const reign = { value: { name: 'a', timeline: 1 }, revision: 10 };
-  expect(vacated({ config: FAILSAFE, failsafe, reign }).rule).toBe('V80');
+  const term = { value: { name: 'a', timeline: 1 }, revision: 10 };
+  expect(vacated({ config: FAILSAFE, failsafe, term }).rule).toBe('V80');
   expect(decodeFailsafe('{"leader":"a","sync_standby":"b"}')).toMatchObject({ value: undefined });
   expect(decodeFailsafe('{"a":"https://a:8008/patroni","b":7}').value).toBeUndefined();
 });
@@ -82,15 +82,15 @@ test('timelines that no server could have come to count for nothing', () => {
   expect(decodeMember('{"state":"running","timeline":4294967295}').value.timeline).toBeUndefined();
   expect(decodeMember('{"state":"running","timeline":700}').value.timeline).toBe(700);
   expect(decodeHistory('[[4294967295,100,"no recovery target specified"]]').value).toBeUndefined();
-  expect(decodeReign('{"name":"a","timeline":4294967295}').value).toBeUndefined();
-  expect(decodeReign('{"name":"a","timeline":700}').value).toEqual({ name: 'a', timeline: 700 });
+  expect(decodeTerm('{"name":"a","timeline":4294967295}').value).toBeUndefined();
+  expect(decodeTerm('{"name":"a","timeline":700}').value).toEqual({ name: 'a', timeline: 700 });
   expect(decodeLast('{"name":"a","reign":7,"timeline":4294967295,"lsn":100}').value).toBeUndefined();
 });
 
 describe('a leader writes anew', () => {
-  const settled = { checkpointReign: 10, historyReign: 10, servingReign: 10, statusAtMs: NOW_MS };
+  const settled = { checkpointTerm: 10, historyTerm: 10, servingTerm: 10, statusAtMs: NOW_MS };
 
-  function chores(cluster: Partial<ClusterView>): readonly string[] {
+  function tasks(cluster: Partial<ClusterView>): readonly string[] {
     const more = { leader: leaderKey('a'), members: [member('a')], ...cluster };
     const obs = observation({ postgres: primary({ timeline: 4 }), lease: held(), cluster: view(more) });
     return decide(obs, memory({ lastConfig: config(), ...settled })).plan.steps.map(({ kind }) => kind);
@@ -98,14 +98,14 @@ describe('a leader writes anew', () => {
 
   test('/history that says nothing: who has diverged would wait for it for ever', () => {
     const good = { value: [{ timeline: 3, lsn: at(500), reason: 'x' }], revision: 30 };
-    expect(chores({ history: good })).not.toContain('refreshHistory');
-    expect(chores({ history: { value: undefined, revision: 40 } })).toContain('refreshHistory');
-    expect(chores({ history: { value: [], revision: 40 } })).toContain('refreshHistory');
+    expect(tasks({ history: good })).not.toContain('refreshHistory');
+    expect(tasks({ history: { value: undefined, revision: 40 } })).toContain('refreshHistory');
+    expect(tasks({ history: { value: [], revision: 40 } })).toContain('refreshHistory');
   });
 
   test('/sync that says nothing goes also where nobody is to be waited for: it would keep all others from leading', () => {
     const history = { value: [{ timeline: 3, lsn: at(500), reason: 'x' }], revision: 30 };
-    expect(chores({ history, sync: { value: syncOf(undefined), revision: 40 } })).toContain('deleteSync');
-    expect(chores({ history })).not.toContain('deleteSync');
+    expect(tasks({ history, sync: { value: syncOf(undefined), revision: 40 } })).toContain('deleteSync');
+    expect(tasks({ history })).not.toContain('deleteSync');
   });
 });

@@ -18,7 +18,7 @@ import {
   NOW_MS,
   observation,
   peerStatus,
-  pledgeOf,
+  voteOf,
   postgres,
   primary,
   sender,
@@ -30,16 +30,16 @@ import { type RuleCase, ruleTable } from '../../support/rule-cases.ts';
 
 const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
 const PAUSED = { config: configKey({ pause: true }) };
-const mark = (name: string, reign = 10): UnguardedMark => ({ name, reign, revision: 60 });
+const mark = (name: string, term = 10): UnguardedMark => ({ name, term, revision: 60 });
 const noted = <T extends object>(it: T): T & { pauseNoted: true } => ({ ...it, pauseNoted: true });
 const pausedView = (more: Partial<ClusterView> = {}): ClusterView => view({ ...PAUSED, ...more });
 const members = (b: Member): readonly Member[] => [member('a'), b, member('c')];
 const replaced = {
-  reign: { value: { name: 'b', timeline: 2, from: { timeline: 1, lsn: at(900) } }, revision: 10 },
+  term: { value: { name: 'b', timeline: 2, from: { timeline: 1, lsn: at(900) } }, revision: 10 },
   members: [member('a')],
   unguarded: [mark('a')],
 };
-const armed: GuardView = { kind: 'armed', reign: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 };
+const armed: GuardView = { kind: 'armed', term: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 };
 const unguarded = held(10, { unguarded: true });
 const rest = noted({ ...down(), health: { ...NO_HEALTH, leftovers: 2 } });
 const shutdown = [{ kind: 'shutdown', id: 1 }] as const;
@@ -50,7 +50,7 @@ const exited = (job: Job): FinishedJob => ({
   endedMs: NOW_MS,
 });
 const stopJob: Job = { kind: 'stop', mode: 'fast', checkpointFirst: true, why: 'switchover' };
-const promoteJob: Job = { kind: 'promote', reign: 10, aboveTimeline: 1, settings };
+const promoteJob: Job = { kind: 'promote', term: 10, aboveTimeline: 1, settings };
 const restartJob: Job = {
   kind: 'restart',
   role: 'primary',
@@ -110,7 +110,7 @@ describe('a primary in pause', () => {
         lease: unguarded,
         cluster: pausedView({ leader: leaderKey('a'), unguarded: [mark('a')] }),
       },
-      mem: { historyReign: 10, checkpointReign: 10, statusAtMs: NOW_MS },
+      mem: { historyTerm: 10, checkpointTerm: 10, statusAtMs: NOW_MS },
       rule: 'P10',
       steps: ['writeStatus', 'createSlot', 'createSlot'],
     },
@@ -158,7 +158,7 @@ describe('a primary in pause', () => {
       obs: {
         postgres: noted(primary()),
         cluster: pausedView({
-          reign: { value: { name: 'b', timeline: 1 }, revision: 10 },
+          term: { value: { name: 'b', timeline: 1 }, revision: 10 },
           members: members(member('b', { role: 'primary' })),
           unguarded: [mark('a'), mark('b')],
         }),
@@ -178,8 +178,8 @@ describe('a primary in pause', () => {
         postgres: noted(primary()),
         cluster: pausedView({
           ...replaced,
-          reign: { value: { name: 'b', timeline: 3 }, revision: 10 },
-          last: { value: { name: 'b', reign: 10, timeline: 2, lsn: at(900), final: false }, revision: 11 },
+          term: { value: { name: 'b', timeline: 3 }, revision: 10 },
+          last: { value: { name: 'b', term: 10, timeline: 2, lsn: at(900), final: false }, revision: 11 },
         }),
       },
       rule: 'Y45',
@@ -247,8 +247,8 @@ describe('a primary in pause', () => {
       },
       mem: {
         lastConfig: PAUSED.config.value,
-        historyReign: 10,
-        checkpointReign: 10,
+        historyTerm: 10,
+        checkpointTerm: 10,
         statusAtMs: NOW_MS,
         appliedConfig: 0,
       },
@@ -257,7 +257,7 @@ describe('a primary in pause', () => {
     },
     {
       name: 'whose guarded lease was lost before the mark stood is fenced as ever',
-      obs: { postgres: primary(), lease: { kind: 'lost', reign: 10, why: 'refused' }, cluster: pausedView() },
+      obs: { postgres: primary(), lease: { kind: 'lost', term: 10, why: 'refused' }, cluster: pausedView() },
       rule: 'F30',
       steps: ['fence'],
     },
@@ -272,7 +272,7 @@ describe('a primary in pause', () => {
       obs: {
         postgres: noted(primary()),
         guard: armed,
-        cluster: pausedView({ leader: leaderKey('b', 20), reign: { value: { name: 'b', timeline: 2 }, revision: 20 } }),
+        cluster: pausedView({ leader: leaderKey('b', 20), term: { value: { name: 'b', timeline: 2 }, revision: 20 } }),
       },
       rule: 'F30',
       steps: ['fence'],
@@ -345,7 +345,7 @@ describe('a primary in pause', () => {
     const server = noted(primary({ sync, senders: [sender('b', { syncState: 'sync', syncPriority: 1 })] }));
     const decision = decide(
       observation({ postgres: server, lease: unguarded, cluster }),
-      memory({ appliedConfig: undefined, checkpointReign: 10, historyReign: 10, statusAtMs: NOW_MS }),
+      memory({ appliedConfig: undefined, checkpointTerm: 10, historyTerm: 10, statusAtMs: NOW_MS }),
     );
     expect(stepOf(decision, 'applySettings').settings.syncNames).toBe('b');
     expect(stepsOf(decision)).not.toContain('writeSync');
@@ -419,7 +419,7 @@ describe('what does not write, in pause,', () => {
     {
       name: 'a leader that people made a standby gives the key back',
       obs: { postgres: noted(standby()), lease: unguarded, cluster: pausedView({ leader: leaderKey('a') }) },
-      mem: { servingReign: 10 },
+      mem: { servingTerm: 10 },
       rule: 'Y70',
       steps: ['releaseKey'],
     },
@@ -490,13 +490,13 @@ describe('what does not write, in pause,', () => {
         postgres: noted(standby()),
         cluster: pausedView({
           failover: { value: { candidate: 'a' }, revision: 9 },
-          pledges: [pledgeOf('a', 1000)],
+          votes: [voteOf('a', 1000)],
           unguarded: [mark('b')],
-          reign: { value: { name: 'b', timeline: 1 }, revision: 10 },
+          term: { value: { name: 'b', timeline: 1 }, revision: 10 },
         }),
-        vacancy: { sinceMs: NOW_MS - 20_000, previous: { name: 'b', reign: 10, leaseTtlMs: 6_000 }, manner: 'expired' },
+        vacancy: { sinceMs: NOW_MS - 20_000, previous: { name: 'b', term: 10, leaseTtlMs: 6_000 }, manner: 'expired' },
       },
-      mem: { candidateSinceMs: NOW_MS - 20_000, reignSeen: { revision: 10, sinceMs: NOW_MS - 60_000 } },
+      mem: { candidateSinceMs: NOW_MS - 20_000, termSeen: { revision: 10, sinceMs: NOW_MS - 60_000 } },
       rule: 'V80',
       steps: ['takeKey'],
     },
@@ -504,7 +504,7 @@ describe('what does not write, in pause,', () => {
       name: 'a standby that is not the one named only pledges',
       obs: {
         postgres: noted(standby()),
-        cluster: pausedView({ failover: { value: { candidate: 'c' }, revision: 9 }, pledges: [pledgeOf('a', 1000)] }),
+        cluster: pausedView({ failover: { value: { candidate: 'c' }, revision: 9 }, votes: [voteOf('a', 1000)] }),
       },
       mem: { candidateSinceMs: NOW_MS - 60_000 },
       rule: 'V46',
@@ -604,7 +604,7 @@ describe('a pause that has ended', () => {
         guard: { kind: 'unanswered', why: 'gone' },
         cluster: marked({ leader: leaderKey('a') }),
       },
-      mem: { historyReign: 10, checkpointReign: 10, statusAtMs: NOW_MS },
+      mem: { historyTerm: 10, checkpointTerm: 10, statusAtMs: NOW_MS },
       rule: 'P10',
       steps: ['writeStatus', 'createSlot', 'createSlot'],
     },
@@ -631,7 +631,7 @@ describe('a pause that has ended', () => {
       name: 'fences a primary that another has followed',
       obs: {
         postgres: noted(primary()),
-        cluster: marked({ leader: leaderKey('b', 20), reign: { value: { name: 'b', timeline: 2 }, revision: 20 } }),
+        cluster: marked({ leader: leaderKey('b', 20), term: { value: { name: 'b', timeline: 2 }, revision: 20 } }),
       },
       rule: 'F30',
       steps: ['fence'],
@@ -640,7 +640,7 @@ describe('a pause that has ended', () => {
       name: 'fences a primary that never led',
       obs: {
         postgres: noted(primary()),
-        cluster: marked({ reign: { value: { name: 'b', timeline: 2 }, revision: 20 } }),
+        cluster: marked({ term: { value: { name: 'b', timeline: 2 }, revision: 20 } }),
       },
       rule: 'F30',
       steps: ['fence'],
@@ -656,8 +656,8 @@ describe('a pause that has ended', () => {
       obs: {
         postgres: standby(),
         cluster: view({
-          pledges: [pledgeOf('a', 1000)],
-          reign: { value: { name: 'b', timeline: 1 }, revision: 10 },
+          votes: [voteOf('a', 1000)],
+          term: { value: { name: 'b', timeline: 1 }, revision: 10 },
           unguarded: [mark('b')],
         }),
       },
@@ -678,8 +678,8 @@ describe('a pause that has ended', () => {
 
   test('the mark of somebody who did not lead last keeps nobody from the key', () => {
     const cluster = view({
-      pledges: [pledgeOf('a', 1000)],
-      reign: { value: { name: 'b', timeline: 1 }, revision: 10 },
+      votes: [voteOf('a', 1000)],
+      term: { value: { name: 'b', timeline: 1 }, revision: 10 },
       unguarded: [mark('c')],
     });
     const decision = decide(
@@ -690,13 +690,13 @@ describe('a pause that has ended', () => {
   });
 
   test('a take-over compares the mark of who led last, also that there is none', () => {
-    const reign = { value: { name: 'b', timeline: 1 }, revision: 10 };
+    const term = { value: { name: 'b', timeline: 1 }, revision: 10 };
     const vacancy = {
       sinceMs: NOW_MS - 20_000,
-      previous: { name: 'b', reign: 10, leaseTtlMs: 6_000 },
+      previous: { name: 'b', term: 10, leaseTtlMs: 6_000 },
       manner: 'expired',
     } as const;
-    const cluster = view({ pledges: [pledgeOf('a', 1000)], reign, members: [member('a')] });
+    const cluster = view({ votes: [voteOf('a', 1000)], term, members: [member('a')] });
     const mem = memory({ candidateSinceMs: NOW_MS - 20_000 });
     const decision = decide(observation({ postgres: standby(), cluster, vacancy }), mem);
     expect(stepOf(decision, 'takeKey').takeOver.lastLeaderMark).toEqual({ name: 'b', revision: 0 });
@@ -740,7 +740,7 @@ describe('what goes wrong beside a pause', () => {
       name: 'nor one that cannot be taken away',
       obs: { postgres: noted(standby()), cluster: view(), undone: 'notePause' },
       rule: 'V30',
-      steps: ['putPledge'],
+      steps: ['putVote'],
     },
     {
       name: 'a member with the data of another cluster answers who asks for a copy',
@@ -772,7 +772,7 @@ describe('what goes wrong beside a pause', () => {
         postgres: noted(primary()),
         cluster: pausedView({
           ...patroniLed,
-          last: { value: { name: 'a', reign: 10, timeline: 1, lsn: at(1000), final: false }, revision: 80 },
+          last: { value: { name: 'a', term: 10, timeline: 1, lsn: at(1000), final: false }, revision: 80 },
         }),
       },
       rule: 'Y45',

@@ -5,7 +5,7 @@ import { held, memory, NOW_MS, observation, postgres } from '../../support/core-
 
 const SETTINGS = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
 const PROMOTION: FinishedJob = {
-  job: { kind: 'promote', reign: 10, aboveTimeline: 1, settings: SETTINGS },
+  job: { kind: 'promote', term: 10, aboveTimeline: 1, settings: SETTINGS },
   outcome: {
     kind: 'done',
     facts: { timeline: 2, promotion: { sentMs: NOW_MS - 90, openMs: NOW_MS - 30 } },
@@ -23,7 +23,7 @@ const evidenceOf = (ended: FinishedJob) =>
 test('tells how long ago the key was taken, the promotion sent and the server open', () => {
   expect(evidenceOf(PROMOTION)).toEqual({
     tookMs: 120,
-    reign: 10,
+    term: 10,
     keyAgoMs: 200,
     timeline: 2,
     sentAgoMs: 90,

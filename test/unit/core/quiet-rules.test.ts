@@ -10,7 +10,7 @@ import {
   member,
   NOW_MS,
   observation,
-  pledgeOf,
+  voteOf,
   postgres,
   primary,
   standby,
@@ -19,16 +19,16 @@ import {
 import { type RuleCase, ruleTable } from '../../support/rule-cases.ts';
 
 const silent = unknown('the store does not answer');
-const armed = { kind: 'armed', reign: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 } as const;
+const armed = { kind: 'armed', term: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 } as const;
 const ledByB = view({ leader: leaderKey('b'), members: [member('a'), member('b', { role: 'primary' }), member('c')] });
 const ledByA = view({ leader: leaderKey('a') });
-const pledged = [pledgeOf('a', 1000)];
+const voted = [voteOf('a', 1000)];
 
 const CASES: readonly RuleCase[] = [
   {
     name: 'who asked for the new cluster is told that it serves',
     obs: observation({ postgres: primary(), lease: held(), cluster: view({ leader: leaderKey('a') }) }),
-    mem: { bootstrapRequest: 7, servingReign: 10 },
+    mem: { bootstrapRequest: 7, servingTerm: 10 },
     rule: 'B20',
     steps: ['answer'],
   },
@@ -39,14 +39,14 @@ const CASES: readonly RuleCase[] = [
       lease: held(),
       cluster: view({ leader: leaderKey('a') }),
     }),
-    mem: { servingReign: 10, role: 'primary' },
+    mem: { servingTerm: 10, role: 'primary' },
     rule: 'B05',
     steps: ['releaseKey'],
   },
   {
     name: 'what may have been released is not started again, whoever could lead',
     obs: observation({ postgres: down(), lease: held(), cluster: ledByA, unsettled: new Set(['release']) }),
-    mem: { servingReign: 10 },
+    mem: { servingTerm: 10 },
     rule: 'L15',
     steps: ['releaseKey'],
   },
@@ -55,7 +55,7 @@ const CASES: readonly RuleCase[] = [
     obs: observation({
       postgres: standby(),
       lease: held(),
-      cluster: view({ leader: leaderKey('a'), reign: { value: { name: 'a', timeline: 2 }, revision: 10 } }),
+      cluster: view({ leader: leaderKey('a'), term: { value: { name: 'a', timeline: 2 }, revision: 10 } }),
       unsettled: new Set(['release']),
     }),
     rule: 'L15',
@@ -66,14 +66,14 @@ const CASES: readonly RuleCase[] = [
     obs: observation({
       postgres: standby(),
       cluster: view({
-        pledges: pledged,
+        votes: voted,
         failover: { value: { leader: 'b', candidate: 'a' }, revision: 30 },
         status: { ...view().status, optime: at(2_000_000) },
-        last: { value: { name: 'b', reign: 10, timeline: 1, lsn: at(2_000_000), final: true }, revision: 31 },
+        last: { value: { name: 'b', term: 10, timeline: 1, lsn: at(2_000_000), final: true }, revision: 31 },
       }),
-      vacancy: { sinceMs: NOW_MS - 100, previous: { name: 'b', reign: 10, leaseTtlMs: 6_000 }, manner: 'released' },
+      vacancy: { sinceMs: NOW_MS - 100, previous: { name: 'b', term: 10, leaseTtlMs: 6_000 }, manner: 'released' },
     }),
-    mem: { candidateSinceMs: NOW_MS - 5_000, pledge: { reign: 10, position: { timeline: 1, lsn: at(1000) } } },
+    mem: { candidateSinceMs: NOW_MS - 5_000, vote: { term: 10, position: { timeline: 1, lsn: at(1000) } } },
     rule: 'V70',
     steps: [],
   },
@@ -81,7 +81,7 @@ const CASES: readonly RuleCase[] = [
     name: 'a lost lease keeps its guard while sessions outlive their postmaster',
     obs: observation({
       postgres: { ...down({ state: 'in production' }), health: { ...NO_HEALTH, leftovers: 2 } },
-      lease: { kind: 'lost', reign: 10, why: 'the key is gone' },
+      lease: { kind: 'lost', term: 10, why: 'the key is gone' },
       cluster: view(),
     }),
     rule: 'H10',
@@ -91,7 +91,7 @@ const CASES: readonly RuleCase[] = [
     name: 'sessions that outlive their postmaster are killed also while a checkpoint there has not come to its end',
     obs: observation({
       postgres: { ...down({ state: 'in production' }), health: { ...NO_HEALTH, leftovers: 2 } },
-      lease: { kind: 'lost', reign: 10, why: 'the key is gone' },
+      lease: { kind: 'lost', term: 10, why: 'the key is gone' },
       cluster: view(),
       job: { job: { kind: 'checkpoint' }, startedMs: 0, deadlineMs: 2 * NOW_MS, progress: undefined, cancelled: false },
     }),
@@ -103,7 +103,7 @@ const CASES: readonly RuleCase[] = [
     obs: observation({ postgres: down({ state: 'shut down' }), cluster: view() }),
     mem: {
       switchover: {
-        reign: 10,
+        term: 10,
         revision: 5,
         candidate: 'b',
         shutdownLsn: at(900),
@@ -143,9 +143,9 @@ const CASES: readonly RuleCase[] = [
     name: 'nobody leads a cluster that another member is still initialising',
     obs: observation({
       postgres: standby(),
-      cluster: view({ initialize: { value: '', revision: 3 }, bootstrapper: 'c', pledges: pledged }),
+      cluster: view({ initialize: { value: '', revision: 3 }, bootstrapper: 'c', votes: voted }),
     }),
-    mem: { pledge: { reign: 10, position: { timeline: 1, lsn: at(1000) } } },
+    mem: { vote: { term: 10, position: { timeline: 1, lsn: at(1000) } } },
     rule: 'V40',
     steps: [],
   },
@@ -153,10 +153,10 @@ const CASES: readonly RuleCase[] = [
     name: 'who is further behind than allowed does not lead',
     obs: observation({
       postgres: standby(),
-      cluster: view({ pledges: pledged, status: { optime: at(1000 + 1_048_577), slots: {}, retainSlots: [] } }),
+      cluster: view({ votes: voted, status: { optime: at(1000 + 1_048_577), slots: {}, retainSlots: [] } }),
       vacancy: {
         sinceMs: NOW_MS - 5_000,
-        previous: { name: 'b', reign: 10, leaseTtlMs: 6_000 },
+        previous: { name: 'b', term: 10, leaseTtlMs: 6_000 },
         manner: 'expired',
       },
     }),

@@ -15,7 +15,7 @@ import {
   NOW_MS,
   observation,
   peerStatus,
-  pledgeOf,
+  voteOf,
   RELEASED,
   standby,
   syncOf,
@@ -45,11 +45,11 @@ interface Case {
 }
 
 function run({ cluster, more, mem }: Case) {
-  const pledges = [pledgeOf('a', 1000)];
+  const votes = [voteOf('a', 1000)];
   const obs = observation({
     postgres: standby(),
     vacancy: RELEASED,
-    cluster: view({ members: [member('a'), member('c')], pledges, ...cluster }),
+    cluster: view({ members: [member('a'), member('c')], votes, ...cluster }),
     ...more,
   });
   return decide(obs, memory({ hasStreamed: true, ...mem }));
@@ -63,25 +63,25 @@ function table(cases: readonly Case[]): void {
   });
 }
 
-const both = (own: number, other: number) => [pledgeOf('a', own), pledgeOf('c', other)];
+const both = (own: number, other: number) => [voteOf('a', own), voteOf('c', other)];
 const tagged = (tags: Tags) => [member('a'), member('c', { tags })];
 const THIRD = {
   members: ['a', 'c', 'd'].map((name) => member(name)),
-  pledges: [...both(1000, 1200), pledgeOf('d', 1100)],
+  votes: [...both(1000, 1200), voteOf('d', 1100)],
 };
 
 describe('the order of candidates', () => {
   table([
     {
       name: 'at equal positions the higher priority leads',
-      cluster: { pledges: both(1000, 1000), members: tagged({ failover_priority: 2 }) },
+      cluster: { votes: both(1000, 1000), members: tagged({ failover_priority: 2 }) },
       rule: 'V78',
       why: 'c has equally tolerable WAL position and priority 2, while this node has priority 1',
     },
     {
       name: 'also with more than one synchronous standby (known failure 10)',
       cluster: {
-        pledges: both(1000, 1000),
+        votes: both(1000, 1000),
         members: tagged({ failover_priority: 2 }),
         sync: { value: syncOf('b', ['a', 'c']), revision: 30 },
       },
@@ -90,26 +90,26 @@ describe('the order of candidates', () => {
     },
     {
       name: 'a position ahead counts more than any priority',
-      cluster: { pledges: both(1000, 1001), members: tagged({ failover_priority: 0.5 }) },
+      cluster: { votes: both(1000, 1001), members: tagged({ failover_priority: 0.5 }) },
       rule: 'V80',
     },
     {
       name: 'who is ahead is left the key',
-      cluster: { pledges: both(1000, 1001) },
+      cluster: { votes: both(1000, 1001) },
       more: { self: self({ failover_priority: 9 }) },
       rule: 'V78',
       why: 'Wal position of c is ahead of my wal position',
     },
     {
       name: 'a former leader of higher priority that does not take the key holds nobody up for long (known failure 18)',
-      cluster: { pledges: both(1000, 1000), members: tagged({ failover_priority: 9 }) },
+      cluster: { votes: both(1000, 1000), members: tagged({ failover_priority: 9 }) },
       mem: { better: { name: 'c', sinceMs: NOW_MS - 2_000 } },
       rule: 'V80',
     },
     {
       name: 'a former leader ahead of the synchronous standby holds it up no longer than that (known failure 81)',
-      cluster: { pledges: both(1000, 1100), sync: { value: syncOf('c', ['a']), revision: 30 } },
-      more: { vacancy: { ...RELEASED, previous: { name: 'c', reign: 10, leaseTtlMs: 6_000 } } },
+      cluster: { votes: both(1000, 1100), sync: { value: syncOf('c', ['a']), revision: 30 } },
+      more: { vacancy: { ...RELEASED, previous: { name: 'c', term: 10, leaseTtlMs: 6_000 } } },
       mem: { better: { name: 'c', sinceMs: NOW_MS - 2_000 } },
       rule: 'V80',
     },
@@ -129,7 +129,7 @@ describe('the order of candidates', () => {
     {
       name: 'nobody waits for a better one that /failsafe does not name',
       cluster: {
-        pledges: both(1000, 1100),
+        votes: both(1000, 1100),
         config: configKey({ failsafe_mode: true }),
         failsafe: { value: { a: 'http://a', b: 'http://b' }, revision: 12 },
       },
@@ -137,27 +137,27 @@ describe('the order of candidates', () => {
     },
     {
       name: 'who was to give the leadership away is waited for only where it has more',
-      cluster: { pledges: both(1000, 1100), failover: { value: { leader: 'c' }, revision: 60 } },
+      cluster: { votes: both(1000, 1100), failover: { value: { leader: 'c' }, revision: 60 } },
       rule: 'V78',
     },
     {
       name: 'and not for its priority',
       cluster: {
-        pledges: both(1000, 1000),
+        votes: both(1000, 1000),
         members: tagged({ failover_priority: 2 }),
         failover: { value: { leader: 'c' }, revision: 60 },
-        last: { value: { name: 'c', reign: 10, timeline: 1, lsn: at(950), final: true }, revision: 61 },
+        last: { value: { name: 'c', term: 10, timeline: 1, lsn: at(950), final: true }, revision: 61 },
       },
       rule: 'V80',
     },
     {
       name: 'a better one that may never lead is not waited for',
-      cluster: { pledges: both(1000, 1100), members: tagged({ failover_priority: 0 }) },
+      cluster: { votes: both(1000, 1100), members: tagged({ failover_priority: 0 }) },
       rule: 'V80',
     },
     {
       name: 'nor is one whose watchdog failed',
-      cluster: { pledges: both(1000, 1100) },
+      cluster: { votes: both(1000, 1100) },
       more: { peers: answers('c', peerStatus({ watchdogFailed: true })) },
       rule: 'V80',
     },
@@ -207,10 +207,10 @@ describe('who may not lead', () => {
       name,
       cluster: {
         members: [member('a')],
-        pledges: [{ ...pledgeOf('a', 1000), position: { timeline, lsn: at(1000) } }],
+        votes: [{ ...voteOf('a', 1000), position: { timeline, lsn: at(1000) } }],
         status: { optime: at(optime), slots: {}, retainSlots: [] },
-        last: { value: { name: 'b', reign: 4, timeline: 2, lsn: at(3_000_000), final: false }, revision: 5 },
-        reign: { value: { name: 'a', timeline: 3, from: { timeline: 1, lsn: at(900) } }, revision: 10 },
+        last: { value: { name: 'b', term: 4, timeline: 2, lsn: at(3_000_000), final: false }, revision: 5 },
+        term: { value: { name: 'a', timeline: 3, from: { timeline: 1, lsn: at(900) } }, revision: 10 },
       },
       more: { postgres: standby({ timeline }) },
       rule,
@@ -237,15 +237,15 @@ describe('who may not lead', () => {
     {
       name: 'who is behind the position that outlived /status',
       cluster: {
-        last: { value: { name: 'b', reign: 10, timeline: 1, lsn: at(2_000_000), final: false }, revision: 5 },
+        last: { value: { name: 'b', term: 10, timeline: 1, lsn: at(2_000_000), final: false }, revision: 5 },
       },
       rule: 'V70',
     },
     {
       name: 'a long tail on an older timeline is behind by what followed the fork',
       cluster: {
-        pledges: [pledgeOf('a', 5_000_000)],
-        last: { value: { name: 'b', reign: 10, timeline: 2, lsn: at(3_000_000), final: false }, revision: 5 },
+        votes: [voteOf('a', 5_000_000)],
+        last: { value: { name: 'b', term: 10, timeline: 2, lsn: at(3_000_000), final: false }, revision: 5 },
         history: { value: [{ timeline: 1, lsn: at(500), reason: 'r' }], revision: 6 },
       },
       more: { postgres: standby({ receivedLsn: at(5_000_000) }) },
@@ -254,8 +254,8 @@ describe('who may not lead', () => {
     {
       name: 'a long tail on a timeline that the line of who led last does not know is behind by what followed its last part',
       cluster: {
-        pledges: [pledgeOf('a', 5_000_000, { timeline: 2 })],
-        last: { value: { name: 'b', reign: 10, timeline: 3, lsn: at(3_000_000), final: false }, revision: 5 },
+        votes: [voteOf('a', 5_000_000, { timeline: 2 })],
+        last: { value: { name: 'b', term: 10, timeline: 3, lsn: at(3_000_000), final: false }, revision: 5 },
         history: { value: [{ timeline: 1, lsn: at(500), reason: 'r' }], revision: 6 },
       },
       more: { postgres: standby({ timeline: 2, receivedLsn: at(5_000_000) }) },
@@ -264,10 +264,10 @@ describe('who may not lead', () => {
     {
       name: 'a tail on a timeline that has forked before the last part of the line: what it shares ended with that fork',
       cluster: {
-        pledges: [pledgeOf('a', 3_000_000, { timeline: 4 })],
-        last: { value: { name: 'b', reign: 10, timeline: 5, lsn: at(3_000_500), final: false }, revision: 5 },
+        votes: [voteOf('a', 3_000_000, { timeline: 4 })],
+        last: { value: { name: 'b', term: 10, timeline: 5, lsn: at(3_000_500), final: false }, revision: 5 },
         history: { value: [{ timeline: 2, lsn: at(500), reason: 'r' }], revision: 6 },
-        reign: { value: { name: 'b', timeline: 5, from: { timeline: 3, lsn: at(3_000_100) } }, revision: 10 },
+        term: { value: { name: 'b', timeline: 5, from: { timeline: 3, lsn: at(3_000_100) } }, revision: 10 },
       },
       more: { postgres: standby({ timeline: 4, receivedLsn: at(3_000_000) }) },
       rule: 'V70',
@@ -275,9 +275,9 @@ describe('who may not lead', () => {
     {
       name: 'without /history, a timeline from before the last fork may have parted anywhere (soak seed 109061)',
       cluster: {
-        pledges: [pledgeOf('a', 3_000_000, { timeline: 2 })],
-        last: { value: { name: 'b', reign: 10, timeline: 5, lsn: at(3_000_500), final: false }, revision: 5 },
-        reign: { value: { name: 'b', timeline: 5, from: { timeline: 4, lsn: at(3_000_100) } }, revision: 10 },
+        votes: [voteOf('a', 3_000_000, { timeline: 2 })],
+        last: { value: { name: 'b', term: 10, timeline: 5, lsn: at(3_000_500), final: false }, revision: 5 },
+        term: { value: { name: 'b', timeline: 5, from: { timeline: 4, lsn: at(3_000_100) } }, revision: 10 },
       },
       more: { postgres: standby({ timeline: 2, receivedLsn: at(3_000_000) }) },
       rule: 'V70',
@@ -285,9 +285,9 @@ describe('who may not lead', () => {
     {
       name: 'a long tail on an older timeline before /history tells of the newer one',
       cluster: {
-        pledges: [pledgeOf('a', 5_000_000)],
-        last: { value: { name: 'b', reign: 10, timeline: 2, lsn: at(3_000_000), final: false }, revision: 5 },
-        reign: { value: { name: 'b', timeline: 2, from: { timeline: 1, lsn: at(500) } }, revision: 10 },
+        votes: [voteOf('a', 5_000_000)],
+        last: { value: { name: 'b', term: 10, timeline: 2, lsn: at(3_000_000), final: false }, revision: 5 },
+        term: { value: { name: 'b', timeline: 2, from: { timeline: 1, lsn: at(500) } }, revision: 10 },
       },
       more: { postgres: standby({ receivedLsn: at(5_000_000) }) },
       rule: 'V70',
@@ -312,7 +312,7 @@ describe('who may not lead', () => {
       cluster: {
         config: configKey({ check_timeline: true }),
         history: { value: [{ timeline: ledOn - 1, lsn: at(2_000), reason: 'r' }], revision: 6 },
-        reign: { value: { name: 'a', timeline: 3, from: { timeline: 1, lsn: at(1000) } }, revision: 10 },
+        term: { value: { name: 'a', timeline: 3, from: { timeline: 1, lsn: at(1000) } }, revision: 10 },
         sync: { value: syncOf('a', []), revision: 10 },
       },
       rule,
@@ -416,12 +416,12 @@ describe('a Patroni member, which cannot pledge', () => {
 });
 
 describe('after an outage of everything', () => {
-  const reign = { value: { name: 'c', timeline: 1 }, revision: 10 };
+  const term = { value: { name: 'c', timeline: 1 }, revision: 10 };
   const last = (final: boolean, position = 1000) => ({
-    value: { name: 'c', reign: 10, timeline: 1, lsn: at(position), final },
+    value: { name: 'c', term: 10, timeline: 1, lsn: at(position), final },
     revision: 11,
   });
-  const alone = { members: [member('a')], reign };
+  const alone = { members: [member('a')], term };
   const back = { vacancy: unwatched };
   table([
     {
@@ -456,7 +456,7 @@ describe('after an outage of everything', () => {
     },
     {
       name: 'a clean shutdown of an earlier reign is no such thing',
-      cluster: { ...alone, last: { ...last(true), value: { ...last(true).value, reign: 9 } } },
+      cluster: { ...alone, last: { ...last(true), value: { ...last(true).value, term: 9 } } },
       more: back,
       mem: longAgo,
       rule: 'V55',
@@ -490,8 +490,8 @@ describe('after an outage of everything', () => {
     {
       name: 'who watched an earlier one end must',
       cluster: { ...alone, last: last(false) },
-      more: { vacancy: { ...unwatched, previous: { name: 'b', reign: 9, leaseTtlMs: 6_000 } } },
-      mem: { ...longAgo, reignSeen: { revision: 10, sinceMs: NOW_MS - 7_000 } },
+      more: { vacancy: { ...unwatched, previous: { name: 'b', term: 9, leaseTtlMs: 6_000 } } },
+      mem: { ...longAgo, termSeen: { revision: 10, sinceMs: NOW_MS - 7_000 } },
       rule: 'V55',
     },
     {
@@ -502,21 +502,21 @@ describe('after an outage of everything', () => {
     },
     {
       name: 'once it has pledged, it is known what it holds',
-      cluster: { ...alone, last: last(false), pledges: both(1000, 900) },
+      cluster: { ...alone, last: last(false), votes: both(1000, 900) },
       more: back,
       mem: longAgo,
       rule: 'V80',
     },
     {
       name: 'and where that is more, it leads',
-      cluster: { ...alone, last: last(false), pledges: both(1000, 1100) },
+      cluster: { ...alone, last: last(false), votes: both(1000, 1100) },
       more: back,
       mem: { ...longAgo, candidateSinceMs: NOW_MS - 60_000 },
       rule: 'V78',
     },
     {
       name: 'a pledge that has outlived it does not show that it is back (soak seed 104894)',
-      cluster: { ...alone, last: last(false), pledges: both(1000, 1100) },
+      cluster: { ...alone, last: last(false), votes: both(1000, 1100) },
       more: { ...back, peers: new Map([['c', unknown('no answer')]]) },
       mem: { ...longAgo, better: { name: 'c', sinceMs: NOW_MS - 60_000 } },
       rule: 'V55',
@@ -525,7 +525,7 @@ describe('after an outage of everything', () => {
       name: 'it does not wait out its own deadline',
       cluster: {
         members: [member('a')],
-        reign: { ...reign, value: { name: 'a', timeline: 1 } },
+        term: { ...term, value: { name: 'a', timeline: 1 } },
         last: { ...last(false), value: { ...last(false).value, name: 'a' } },
       },
       more: { vacancy: { ...unwatched, sinceMs: NOW_MS - 20 } },
@@ -535,7 +535,7 @@ describe('after an outage of everything', () => {
       name: 'but that of a Patroni leader that came after it',
       cluster: {
         members: [member('a')],
-        reign: { ...reign, value: { name: 'a', timeline: 1 } },
+        term: { ...term, value: { name: 'a', timeline: 1 } },
         last: { ...last(false), value: { ...last(false).value, name: 'a' } },
         status: { optime: at(1001), slots: {}, retainSlots: [] },
       },
@@ -623,9 +623,9 @@ test('the loss is told with the take-over', () => {
 test('the loser says why, when it follows the winner', () => {
   const cluster = {
     leader: leaderKey('c', 20),
-    reign: { value: { name: 'c', timeline: 2, from: { timeline: 1, lsn: at(1000) }, priority: 2 }, revision: 20 },
+    term: { value: { name: 'c', timeline: 2, from: { timeline: 1, lsn: at(1000) }, priority: 2 }, revision: 20 },
   };
-  const mem = { pledge: { reign: 10, position: { timeline: 1, lsn: at(1000) } } };
+  const mem = { vote: { term: 10, position: { timeline: 1, lsn: at(1000) } } };
   const one = { name: '', rule: '', cluster, mem, more: { vacancy: undefined } };
   expect(run(one)).toMatchObject({ rule: 'R10' });
   expect(run(one).why).toContain('c has equally tolerable WAL position and priority 2, while this node has priority 1');
@@ -649,7 +649,7 @@ test('peers are asked as soon as the stream breaks, and not all the time', () =>
 describe('a switchover whose time came while its leader was away is no order to go on without it', () => {
   const cluster = {
     members: [member('a')],
-    reign: { value: { name: 'b', timeline: 1 }, revision: 10 },
+    term: { value: { name: 'b', timeline: 1 }, revision: 10 },
     failover: MISSED,
   };
   const afterOutage = { more: { vacancy: unwatched }, mem: { ...longAgo, hasStreamed: false } };
@@ -657,13 +657,13 @@ describe('a switchover whose time came while its leader was away is no order to 
     { name: 'it is waited for', cluster, ...afterOutage, rule: 'V55' },
     {
       name: 'nobody leads while it may write unguarded',
-      cluster: { ...cluster, unguarded: [{ name: 'b', reign: 10, revision: 11 }] },
+      cluster: { ...cluster, unguarded: [{ name: 'b', term: 10, revision: 11 }] },
       ...afterOutage,
       rule: 'V48',
     },
     ...[{ scheduledAt: MISSED.value.scheduledAt }, {}].map((time) => ({
       name: `nor does it keep that leader, back with more than the others, out of the race: ${JSON.stringify(time)}`,
-      cluster: { pledges: both(1000, 900), failover: { value: { leader: 'a', ...time }, revision: 9 } },
+      cluster: { votes: both(1000, 900), failover: { value: { leader: 'a', ...time }, revision: 9 } },
       ...afterOutage,
       rule: 'V80',
     })),
@@ -678,7 +678,7 @@ describe('a leader of Patroni has let go for a scheduled switchover before it sa
       cluster: {
         members: [member('a'), { ...member('b'), data: patroni }, member('c')],
         sync: { value: syncOf('b', ['a', 'c']), revision: 8 },
-        pledges: both(1000, 1000),
+        votes: both(1000, 1000),
         failover: { ...MISSED, value: { ...MISSED.value, candidate: 'c' } },
       },
       more: { vacancy: { ...RELEASED, manner: 'vanished' } },
@@ -689,12 +689,12 @@ describe('a leader of Patroni has let go for a scheduled switchover before it sa
 
 describe('the leader of a scheduled switchover', () => {
   const cluster = {
-    pledges: both(1000, 900),
+    votes: both(1000, 900),
     failover: { ...MISSED, value: { ...MISSED.value, leader: 'a', candidate: 'c' } },
   };
-  const last = { value: { name: 'a', reign: 10, timeline: 1, lsn: at(950), final: true }, revision: 11 };
+  const last = { value: { name: 'a', term: 10, timeline: 1, lsn: at(950), final: true }, revision: 11 };
   // Its own release is seen as one only until it tells of itself again.
-  const own: Vacancy = { ...RELEASED, previous: { name: 'a', reign: 10, leaseTtlMs: 6_000 }, manner: 'vanished' };
+  const own: Vacancy = { ...RELEASED, previous: { name: 'a', term: 10, leaseTtlMs: 6_000 }, manner: 'vanished' };
   table([
     { name: 'stands aside once it has let go', cluster: { ...cluster, last }, more: { vacancy: own }, rule: 'V60' },
     {

@@ -20,7 +20,7 @@ function facts(name: string, lsn: number, more: Partial<RecoveryFacts> = {}): Re
 
 const sync = (quorum = 0) => ({ value: syncOf('a', ['b', 'c'], quorum), revision: 30 });
 const last = (final: boolean) => ({
-  value: { name: 'a', reign: 10, timeline: 1, lsn: at(1000), final },
+  value: { name: 'a', term: 10, timeline: 1, lsn: at(1000), final },
   revision: 11,
 });
 
@@ -100,8 +100,8 @@ describe('the safe winner after an outage', () => {
     { mode: 'synchronous', more: { sync: sync() } },
     { mode: 'asynchronous', more: {} },
   ])('is no primary that was replaced in pause and still runs, $mode', ({ more }) => {
-    const reign = { value: { name: 'b', timeline: 2, from: { timeline: 1, lsn: at(900) } }, revision: 20 };
-    const plan = planRecovery([facts('a', 1000, { server: 'primary' })], view({ reign, ...more }));
+    const term = { value: { name: 'b', timeline: 2, from: { timeline: 1, lsn: at(900) } }, revision: 20 };
+    const plan = planRecovery([facts('a', 1000, { server: 'primary' })], view({ term, ...more }));
     expect(plan).toMatchObject({ winner: undefined, fallback: { name: 'a' } });
   });
 

@@ -10,14 +10,14 @@ import {
   memory,
   NOW_MS,
   observation,
-  pledgeOf,
+  voteOf,
   standby,
   syncOf,
   view,
 } from '../../support/core-builders.ts';
 
 const END = 900_000_000;
-const told = { value: { name: 'a', reign: 10, timeline: 1, lsn: at(END), final: false }, revision: 30 };
+const told = { value: { name: 'a', term: 10, timeline: 1, lsn: at(END), final: false }, revision: 30 };
 const sync = { value: syncOf('a', ['b']), revision: 20 };
 
 function back(lsn: number, more: Partial<ClusterView> = {}): Decision {
@@ -45,12 +45,12 @@ describe('a leader whose data end before what it told', () => {
     expect(back(END).rule).toBe('V30');
     const other = { value: { ...told.value, name: 'b' }, revision: 30 };
     expect(back(END - 100_000_000, { last: other }).rule).toBe('V30');
-    expect(back(END - 100_000_000, { reign: { value: { name: 'b', timeline: 2 }, revision: 15 } }).rule).toBe('V30');
+    expect(back(END - 100_000_000, { term: { value: { name: 'b', timeline: 2 }, revision: 15 } }).rule).toBe('V30');
   });
 
   test('is judged by maximum_lag_on_failover without synchronous replication', () => {
     const none = { value: syncOf(undefined), revision: 0 };
-    const pledges = [pledgeOf('a', END - 100_000_000)];
-    expect(back(END - 100_000_000, { sync: none, pledges }).rule).toBe('V70');
+    const votes = [voteOf('a', END - 100_000_000)];
+    expect(back(END - 100_000_000, { sync: none, votes }).rule).toBe('V70');
   });
 });

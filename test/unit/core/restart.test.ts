@@ -24,7 +24,7 @@ import {
 const WALL_MS = observation().wallMs;
 const NO_SETTINGS = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
 const STARTED = '2026-11-23 06:34:44.230980+00:00';
-const leaderView = view({ leader: leaderKey('a'), reign: { value: { name: 'a', timeline: 1 }, revision: 10 } });
+const leaderView = view({ leader: leaderKey('a'), term: { value: { name: 'a', timeline: 1 }, revision: 10 } });
 const leading = (more: Parameters<typeof observation>[0] = {}): Observation =>
   observation({ lease: held(), cluster: leaderView, postgres: primary(), ...more });
 const replica = (more: Parameters<typeof observation>[0] = {}): Observation =>
@@ -33,7 +33,7 @@ const replica = (more: Parameters<typeof observation>[0] = {}): Observation =>
     postgres: standby({ upstream: { host: 'b', port: 5432 } }),
     ...more,
   });
-const serving = memory({ servingReign: 10, role: 'primary' });
+const serving = memory({ servingTerm: 10, role: 'primary' });
 const asked = (request: Asked): Pick<Observation, 'requests'> => ({ requests: [{ ...request, id: 7 }] });
 const now = (wish: RestartWish = {}): Pick<Observation, 'requests'> => asked({ kind: 'restart', wish });
 const later = (atMs: number, wish: RestartWish = {}): ScheduledRestart => ({
@@ -156,7 +156,7 @@ describe('a restart that is asked for', () => {
 });
 
 describe('a leader whose restart failed', () => {
-  const failed = memory({ ...serving, restartFailedReign: 10, startTries: 1 });
+  const failed = memory({ ...serving, restartFailedTerm: 10, startTries: 1 });
 
   test('gives the key up to somebody who can lead', () => {
     const made = decide(leading({ postgres: down({ state: 'shut down' }) }), failed);
@@ -174,7 +174,7 @@ describe('a leader whose restart failed', () => {
     { after: 'the time of the restart (soak seed 105261)', mem: failed },
     { after: 'primary_start_timeout', mem: { ...serving, startingSinceMs: NOW_MS - 400_000 } },
   ])('in pause lets a server go on starting after $after', ({ mem }) => {
-    const unguarded = [{ name: 'a', reign: 10, revision: 60 }];
+    const unguarded = [{ name: 'a', term: 10, revision: 60 }];
     const obs = leading({
       cluster: { ...leaderView, config: configKey({ pause: true }), unguarded },
       lease: held(10, { unguarded: true }),
@@ -192,7 +192,7 @@ describe('a leader whose restart failed', () => {
   });
 
   test('that serves after all keeps the key', () => {
-    expect(decide(leading(), failed).memory.restartFailedReign).toBeUndefined();
+    expect(decide(leading(), failed).memory.restartFailedTerm).toBeUndefined();
   });
 });
 

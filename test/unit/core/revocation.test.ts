@@ -21,7 +21,7 @@ import {
   memory,
   NOW_MS,
   observation,
-  pledgeOf,
+  voteOf,
   primary,
   standby,
   syncOf,
@@ -46,7 +46,7 @@ function leaderOf(data: Partial<MemberData> = {}): Member {
 function led(more: Partial<ClusterView> = {}): ClusterView {
   return view({
     leader: leaderKey('b'),
-    reign: { value: { name: 'b', timeline: 1 }, revision: 10 },
+    term: { value: { name: 'b', timeline: 1 }, revision: 10 },
     members: [voter('a'), leaderOf(), voter('c')],
     sync: { value: syncOf('b', ['a', 'c'], 1), revision: 20 },
     ...more,
@@ -59,7 +59,7 @@ const alone: Partial<ClusterView> = { sync: { value: syncOf('b', ['a'], 0), revi
 /** Everything says that it is dead: silent for a second, PostgreSQL as well, its lease not renewed. */
 function silent(more: Partial<LeaderSigns> = {}): LeaderSigns {
   return {
-    reign: 10,
+    term: 10,
     beat: { atMs: NOW_MS - 1_000, renewMs: 1_000 },
     said: 'leads',
     link: 'open',
@@ -108,7 +108,7 @@ function run(scene: Scene): Decision {
 
 const suspicion: Suspicion = {
   leader: 'b',
-  reign: 10,
+  term: 10,
   sinceMs: NOW_MS - 200,
   heardMs: NOW_MS - 1_000,
   isAtOnce: false,
@@ -127,7 +127,7 @@ describe('a leader is suspected', () => {
     const decision = run({});
     expect(decision.rule).toBe('V10');
     expect(decision.plan.steps).toMatchObject([{ kind: 'startJob', job: { kind: 'cutOff' } }]);
-    expect(decision.memory.suspicion).toMatchObject({ leader: 'b', reign: 10, sinceMs: NOW_MS });
+    expect(decision.memory.suspicion).toMatchObject({ leader: 'b', term: 10, sinceMs: NOW_MS });
     expect(decision.events.map(({ kind }) => kind)).toEqual(['leader.suspected']);
     expect(decision.events[0]?.text).toContain('b is silent');
     expect(decision.events[0]?.evidence).toEqual({ leader: 'b', reign: 10, silentMs: 1_000 });
@@ -171,7 +171,7 @@ describe('a leader is suspected', () => {
   const unsuspected: readonly (Scene & { readonly name: string })[] = [
     { name: 'a beat came less than 750 ms ago', signs: silent({ beat: { atMs: NOW_MS - 700, renewMs: 1_000 } }) },
     { name: 'no beat of this reign was ever heard', signs: silent({ beat: undefined }) },
-    { name: 'the signs are of another reign', signs: silent({ reign: 9 }) },
+    { name: 'the signs are of another reign', signs: silent({ term: 9 }) },
     { name: 'nothing is listened to', signs: undefined },
     { name: 'PostgreSQL was not asked', signs: silent({ postgres: undefined }) },
     { name: 'PostgreSQL answers', signs: silent({ postgres: { kind: 'answers', askedMs: NOW_MS - 600 } }) },
@@ -243,14 +243,14 @@ describe('a leader is suspected', () => {
       name: 'F22: the cluster is paused',
       cluster: led({ config: { ...configKey({ pause: true }), value: config({ pause: true }) } }),
     },
-    { name: 'nothing fences it', cluster: led({ unguarded: [{ name: 'b', reign: 9, revision: 15 }] }) },
+    { name: 'nothing fences it', cluster: led({ unguarded: [{ name: 'b', term: 9, revision: 15 }] }) },
     {
       name: 'F11: a leader of Patroni',
       cluster: led({ members: [voter('a'), ofPatroni('b', 'primary'), voter('c')] }),
     },
     {
       name: 'F11: its reign has no record of ours',
-      cluster: led({ reign: { value: { name: 'a', timeline: 1 }, revision: 8 } }),
+      cluster: led({ term: { value: { name: 'a', timeline: 1 }, revision: 8 } }),
     },
     {
       name: 'an older leader that does not know how to be revoked',
@@ -290,7 +290,7 @@ describe('a leader is suspected', () => {
     {
       name: 'F12: this member has promised it not to lead',
       more: {
-        promise: { kind: 'given', leader: 'b', connUrl: undefined, sinceMs: NOW_MS - 100, untilMs: NOW_MS + 2_000 },
+        grant: { kind: 'given', leader: 'b', connUrl: undefined, sinceMs: NOW_MS - 100, untilMs: NOW_MS + 2_000 },
       },
     },
   ];
@@ -319,22 +319,22 @@ describe('while it is suspected', () => {
   test('V30: the pledge is made for the reign that stands', () => {
     const decision = run({ ...cutOff });
     expect(decision.rule).toBe('V30');
-    expect(decision.plan.steps).toEqual([{ kind: 'putPledge', reign: 10, position: { timeline: 1, lsn: at(1000) } }]);
+    expect(decision.plan.steps).toEqual([{ kind: 'putVote', term: 10, position: { timeline: 1, lsn: at(1000) } }]);
   });
 
   test('V76: the other voter, which is up, is waited for', () => {
-    expect(run({ ...cutOff, cluster: led({ pledges: [pledgeOf('a', 1000)] }) }).rule).toBe('V76');
+    expect(run({ ...cutOff, cluster: led({ votes: [voteOf('a', 1000)] }) }).rule).toBe('V76');
   });
 
   test('V80: q + 1 of the voters have pledged: the key is taken by its reign', () => {
-    const pledges = [pledgeOf('a', 1000), pledgeOf('c', 900)];
-    const decision = run({ ...cutOff, cluster: led({ pledges }) });
+    const votes = [voteOf('a', 1000), voteOf('c', 900)];
+    const decision = run({ ...cutOff, cluster: led({ votes }) });
     expect(decision.rule).toBe('V80');
     expect(takesKey(decision)).toMatchObject({
       revokes: 10,
-      reignRevision: 10,
+      termRevision: 10,
       syncRevision: 20,
-      pledges: [{ name: 'c' }, { name: 'a' }],
+      votes: [{ name: 'c' }, { name: 'a' }],
       sync: { leader: 'a', voters: ['b', 'c'], quorum: 1 },
       timeline: 2,
       lastLeaderMark: { name: 'b', revision: 0 },
@@ -354,7 +354,7 @@ describe('while it is suspected', () => {
         beat: { atMs: NOW_MS - 3_000, renewMs: 1_000 },
         postgres: { kind: 'silent', askedMs: NOW_MS - 600 },
       }),
-      cluster: led({ pledges: [pledgeOf('a', 1000)] }),
+      cluster: led({ votes: [voteOf('a', 1000)] }),
     });
     expect(decision.rule).toBe('V85');
   });
@@ -365,7 +365,7 @@ describe('while it is suspected', () => {
       ...cutOff,
       mem: { suspicion: waited, isCutOff: true },
       signs: silent({ beat: { atMs: NOW_MS - 3_000, renewMs: 1_000 } }),
-      cluster: led({ pledges: [pledgeOf('a', 1000), pledgeOf('b', 900)] }),
+      cluster: led({ votes: [voteOf('a', 1000), voteOf('b', 900)] }),
     });
     expect(decision.rule).toBe('V85');
   });
@@ -376,23 +376,23 @@ describe('while it is suspected', () => {
       ...cutOff,
       mem: { suspicion: waited, isCutOff: true },
       signs: silent({ beat: { atMs: NOW_MS - 3_000, renewMs: 1_000 } }),
-      cluster: led({ pledges: [pledgeOf('a', 1000), pledgeOf('c', 900, { reign: 8 })] }),
+      cluster: led({ votes: [voteOf('a', 1000), voteOf('c', 900, { term: 8 })] }),
     });
     expect(decision.rule).toBe('V85');
   });
 
   test('V78: a better candidate has its time, counted from when it was first seen', () => {
-    const pledges = [pledgeOf('a', 1000), pledgeOf('c', 1200)];
+    const votes = [voteOf('a', 1000), voteOf('c', 1200)];
     const first = run({
       ...cutOff,
-      cluster: led({ pledges, sync: { value: syncOf('b', ['a', 'c'], 0), revision: 20 } }),
+      cluster: led({ votes, sync: { value: syncOf('b', ['a', 'c'], 0), revision: 20 } }),
     });
     expect(first.rule).toBe('V78');
     const mem = { ...cutOff.mem, better: { name: 'c', sinceMs: NOW_MS - 2_100 } };
     const later = run({
       ...cutOff,
       mem,
-      cluster: led({ pledges, sync: { value: syncOf('b', ['a', 'c'], 0), revision: 20 } }),
+      cluster: led({ votes, sync: { value: syncOf('b', ['a', 'c'], 0), revision: 20 } }),
     });
     expect(later.rule).toBe('V80');
   });
@@ -406,20 +406,20 @@ describe('while it is suspected', () => {
       replayedLsn: undefined,
     };
     const peers = new Map([['b', seen({ ...status, timeline: 1, tags: {}, watchdogFailed: false }, NOW_MS)]]);
-    const pledges = [pledgeOf('a', 1000), pledgeOf('c', 900)];
-    expect(run({ ...cutOff, more: { peers }, cluster: led({ pledges }) }).rule).toBe('V85');
+    const votes = [voteOf('a', 1000), voteOf('c', 900)];
+    expect(run({ ...cutOff, more: { peers }, cluster: led({ votes }) }).rule).toBe('V85');
   });
 
   test('V35: who may not lead by its tags pledges all the same, and then leaves it to others', () => {
     const self = { ...observation().self, tags: { nofailover: true } };
     expect(run({ ...cutOff, more: { self } }).rule).toBe('V30');
-    const pledges = [pledgeOf('a', 1000), pledgeOf('c', 900)];
-    expect(run({ ...cutOff, more: { self }, cluster: led({ pledges }) }).rule).toBe('V35');
+    const votes = [voteOf('a', 1000), voteOf('c', 900)];
+    expect(run({ ...cutOff, more: { self }, cluster: led({ votes }) }).rule).toBe('V35');
   });
 
   test('V47: who is not in /failsafe may not lead', () => {
     const failsafe = { value: { b: 'http://b', c: 'http://c' }, revision: 9 };
-    const cluster = led({ failsafe, config: configKey({ failsafe_mode: true }), pledges: [pledgeOf('a', 1000)] });
+    const cluster = led({ failsafe, config: configKey({ failsafe_mode: true }), votes: [voteOf('a', 1000)] });
     expect(run({ ...cutOff, cluster }).rule).toBe('V47');
   });
 
@@ -430,8 +430,8 @@ describe('while it is suspected', () => {
 });
 
 describe('a suspicion ends, and the pledge is withdrawn by R10', () => {
-  const pledged = led({ pledges: [pledgeOf('a', 1000)] });
-  const mem = { suspicion, isCutOff: true, pledge: { reign: 10, position: { timeline: 1, lsn: at(1000) } } };
+  const voted = led({ votes: [voteOf('a', 1000)] });
+  const mem = { suspicion, isCutOff: true, vote: { term: 10, position: { timeline: 1, lsn: at(1000) } } };
   test.each<{ name: string; signs: LeaderSigns | undefined; cluster?: ClusterView }>([
     { name: 'a beat', signs: silent({ beat: { atMs: NOW_MS - 100, renewMs: 1_000 } }) },
     { name: 'PostgreSQL answers', signs: silent({ postgres: { kind: 'answers', askedMs: NOW_MS - 100 } }) },
@@ -444,24 +444,24 @@ describe('a suspicion ends, and the pledge is withdrawn by R10', () => {
     {
       name: 'the cluster is paused',
       signs: silent(),
-      cluster: { ...pledged, config: { ...configKey({ pause: true }), value: config({ pause: true }) } },
+      cluster: { ...voted, config: { ...configKey({ pause: true }), value: config({ pause: true }) } },
     },
     {
       name: 'a switchover is asked for',
       signs: silent(),
-      cluster: { ...pledged, failover: { value: { leader: 'b' }, revision: 31 } },
+      cluster: { ...voted, failover: { value: { leader: 'b' }, revision: 31 } },
     },
     {
       name: 'another leads',
       signs: silent(),
-      cluster: { ...pledged, leader: leaderKey('c', 12), reign: { value: { name: 'c', timeline: 2 }, revision: 12 } },
+      cluster: { ...voted, leader: leaderKey('c', 12), term: { value: { name: 'c', timeline: 2 }, revision: 12 } },
     },
-  ])('$name', ({ signs, cluster = pledged }) => {
+  ])('$name', ({ signs, cluster = voted }) => {
     const paused = cluster.config.value?.paused === true;
     const obs = observation({ postgres: { ...standby(), pauseNoted: paused }, cluster, leaderSigns: signs });
     const decision = decide(obs, memory({ role: 'replica', ...mem }));
     expect(decision.memory.suspicion).toBeUndefined();
-    expect(decision.plan.steps).toEqual([{ kind: 'withdrawPledge', reign: cluster.leader?.reign }]);
+    expect(decision.plan.steps).toEqual([{ kind: 'withdrawVote', term: cluster.leader?.term }]);
     expect(decision.rule).toBe('R10');
   });
 
@@ -487,12 +487,12 @@ describe('a suspicion ends, and the pledge is withdrawn by R10', () => {
   });
 
   test('not while it stands: the pledge stays', () => {
-    const obs = observation({ postgres: standby(), cluster: pledged, leaderSigns: silent() });
+    const obs = observation({ postgres: standby(), cluster: voted, leaderSigns: silent() });
     expect(decide(obs, memory({ role: 'replica', ...mem })).rule).toBe('V76');
   });
 
   test('once the key is gone by itself, the pledge serves for what follows', () => {
-    const cluster = { ...pledged, leader: undefined };
+    const cluster = { ...voted, leader: undefined };
     const decision = decide(observation({ postgres: standby(), cluster }), memory({ role: 'replica', ...mem }));
     expect(decision.memory.suspicion).toBeUndefined();
     expect(decision.rule).toBe('V76');
@@ -503,7 +503,7 @@ describe('what is listened to', () => {
   test('the leader of a synchronous cluster, by its reign and its lease', () => {
     expect(run({ signs: silent({ beat: { atMs: NOW_MS - 100, renewMs: 1_000 } }) }).plan.watch).toEqual({
       name: 'b',
-      reign: 10,
+      term: 10,
       leaseId: 'lease-leader',
       apiUrl: 'http://b:8008/patroni',
       postgres: { host: 'b', port: 5432 },
@@ -529,7 +529,7 @@ describe('the leader', () => {
   const leading = (more: Partial<Omit<Observation, 'cluster'>> = {}, seenCluster = cluster): Decision =>
     decide(
       observation({ postgres: primary(), lease: held(), cluster: seenCluster, ...more }),
-      memory({ role: 'primary', servingReign: 10 }),
+      memory({ role: 'primary', servingTerm: 10 }),
     );
 
   test('renews every second at least while it may be revoked', () => {
@@ -557,19 +557,19 @@ describe('the leader', () => {
   });
 
   test('its heartbeat says that it leads', () => {
-    expect(leading().plan.pulse).toBe('leads');
+    expect(leading().plan.heartbeat).toBe('leads');
   });
 
   test('F27: and that it is stopping before anything of that can be seen', () => {
     const decision = leading({ requests: [{ kind: 'shutdown', id: 1 }] });
     expect(decision.plan.steps).toMatchObject([{ kind: 'startJob', job: { kind: 'stop' } }]);
-    expect(decision.plan.pulse).toBe('stopping');
+    expect(decision.plan.heartbeat).toBe('stopping');
   });
 
   test('F27: as much with a restart', () => {
     const decision = leading({ requests: [{ kind: 'restart', id: 1, wish: {} }] });
     expect(decision.plan.steps).toMatchObject([{ kind: 'startJob', job: { kind: 'restart' } }]);
-    expect(decision.plan.pulse).toBe('stopping');
+    expect(decision.plan.heartbeat).toBe('stopping');
   });
 });
 
@@ -613,9 +613,9 @@ describe('under a long lease', () => {
 
   test('a leader resigns while it cannot kill a PostgreSQL on a stalled disk', () => {
     const cluster = view({ leader: leaderKey('a') });
-    const yielding = { kind: 'stalled', why: 'pg_wal does not answer', reign: 10 };
+    const yielding = { kind: 'stalled', why: 'pg_wal does not answer', term: 10 };
     const { plan } = decide(observation({ cluster, postgres: primary(), lease: held() }), memory({ yielding }));
-    expect([plan.pulse, plan.verdict.kind]).toEqual(['resigns', 'withhold']);
+    expect([plan.heartbeat, plan.verdict.kind]).toEqual(['resigns', 'withhold']);
   });
 
   test('a lease left alone after an etcd election counts as not renewed as soon as a short one', () => {

@@ -9,14 +9,14 @@ import { seen as seenNow, unknown } from '../../../src/core/model/seen.ts';
 import { config, down, held, memory, NOW_MS, observation, primary, standby } from '../../support/core-builders.ts';
 
 const SERVING = {
-  servingReign: 10,
-  checkpointReign: 10,
-  historyReign: 10,
+  servingTerm: 10,
+  checkpointTerm: 10,
+  historyTerm: 10,
   statusAtMs: NOW_MS,
   syncNamesSeen: '',
 } as const;
 const STOPPED: NonNullable<Memory['switchover']> = {
-  reign: 10,
+  term: 10,
   revision: 6,
   candidate: 'b',
   shutdownLsn: undefined,
@@ -65,7 +65,7 @@ describe('a primary that went while the store is silent', () => {
     ['who is to be waited for is not known', 'on', { syncNamesSeen: undefined }, held()],
     ['the cluster has come to follow another', 'standby', {}, held()],
     ['no lease is held', 'off', {}, { kind: 'none' }],
-    ['it has not served in this reign', 'off', { servingReign: undefined }, held()],
+    ['it has not served in this reign', 'off', { servingTerm: undefined }, held()],
     ['a start has just failed', 'off', { holdOffMs: NOW_MS + 500 }, held()],
     ['it was stopped a moment ago to be handed over', 'off', { switchover: { ...STOPPED, stoppedMs: NOW_MS } }, held()],
     ['the key may be given away', 'off', { switchover: { ...STOPPED, releasedMs: NOW_MS - 9_000 } }, held()],

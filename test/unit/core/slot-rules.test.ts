@@ -37,9 +37,9 @@ const logicalSlot = (more: Partial<Slot> = {}): Slot =>
   physicalSlot('l', { kind: 'logical', database: 'app', plugin: 'pgoutput', confirmedFlushLsn: at(900), ...more });
 const settledLeader = memory({
   role: 'primary',
-  servingReign: 10,
-  historyReign: 10,
-  checkpointReign: 10,
+  servingTerm: 10,
+  historyTerm: 10,
+  checkpointTerm: 10,
   statusAtMs: NOW_MS,
 });
 const settled = memory({ role: 'replica' });
@@ -127,14 +127,14 @@ describe('the leader', () => {
       leading({
         primary: { slots },
         cluster: { members: [member('a'), member('b')] },
-        mem: { slots: { ...settledLeader.slots, membersSeen: { reign: 10, atMs: { a: 0, b: 0, c: NOW_MS - agoMs } } } },
+        mem: { slots: { ...settledLeader.slots, membersSeen: { term: 10, atMs: { a: 0, b: 0, c: NOW_MS - agoMs } } } },
       });
     expect(gone(50_000).rule).toBe('P90');
     expect(steps(gone(70_000))).toEqual(['dropSlot']);
   });
 
   test('forgets it when its time is up, and then nobody is told of it', () => {
-    const membersSeen = { reign: 10, atMs: { a: NOW_MS - 1, b: NOW_MS - 1, c: NOW_MS - 1_800_001 } };
+    const membersSeen = { term: 10, atMs: { a: NOW_MS - 1, b: NOW_MS - 1, c: NOW_MS - 1_800_001 } };
     const decision = leading({
       primary: { slots: ['b', 'c'].map((name) => physicalSlot(name)) },
       cluster: { members: [member('a'), member('b')] },
@@ -266,8 +266,8 @@ describe('tags', () => {
   });
 
   test('replicatefrom: a pledge that stands still means streaming from nobody', () => {
-    const pledged = memory({ role: 'replica', pledge: { reign: 9, position: { timeline: 1, lsn: at(1) } } });
-    const decision = following({ ...cascade, postgres: down({ state: 'shut down in recovery' }, true) }, pledged);
+    const voted = memory({ role: 'replica', vote: { term: 9, position: { timeline: 1, lsn: at(1) } } });
+    const decision = following({ ...cascade, postgres: down({ state: 'shut down in recovery' }, true) }, voted);
     expect(decision.rule).toBe('R10');
   });
 
@@ -543,7 +543,7 @@ describe('a member of a cascade whose upstream has removed its WAL', () => {
   });
 
   test('tries again under another leader', () => {
-    const detour = { reign: 1, hasFailed: true };
+    const detour = { term: 1, hasFailed: true };
     expect(following({ ...cascade, postgres: lacking('c') }, { ...stuck, detour }).rule).toBe('M35');
   });
 });

@@ -32,7 +32,7 @@ function leading(
   mem: Partial<Memory> = {},
 ) {
   const obs = observation({ lease: held(), cluster: view({ leader: leaderKey('a'), ...cluster }), ...more });
-  return decide(obs, memory({ role: 'primary', servingReign: 10, checkpointReign: 10, ...mem }));
+  return decide(obs, memory({ role: 'primary', servingTerm: 10, checkpointTerm: 10, ...mem }));
 }
 
 test.each([
@@ -80,10 +80,10 @@ test.each([{ recovers: true }, { starting: true }])(
 test('a promotion with much to replay has as long as the replay gets on', () => {
   const positions = { receivedLsn: at(1e10), replayedLsn: at(1e9) };
   const behind = standby({ ...positions, upstream: undefined, receiver: undefined, receiverRuns: false });
-  const reign = { value: { name: 'a', timeline: 2 }, revision: 10 };
-  const begun = leading({ postgres: behind }, { reign }, { role: 'replica', servingReign: undefined, isCutOff: true });
+  const term = { value: { name: 'a', timeline: 2 }, revision: 10 };
+  const begun = leading({ postgres: behind }, { term }, { role: 'replica', servingTerm: undefined, isCutOff: true });
   expect(begun.plan.steps).toMatchObject([{ job: { kind: 'promote' }, deadlineMs: NOW_MS + 86_400_000 }]);
-  const job = runningJob({ kind: 'promote', reign: 10, aboveTimeline: 1, settings });
+  const job = runningJob({ kind: 'promote', term: 10, aboveTimeline: 1, settings });
   const lease = held(10, { takenMs: NOW_MS - 900_000 });
   for (const server of [behind, postgres()]) {
     const verdictAfter = (stillMs: number) =>

@@ -19,7 +19,7 @@ import {
   observation,
   peerStatus,
   physicalSlot,
-  pledgeOf,
+  voteOf,
   postgres,
   primary,
   sender,
@@ -41,7 +41,7 @@ const ofStandby = (more: Partial<ClusterView> = {}): ClusterView =>
     members: [member('a', { role: 'standby_leader' }), member('b'), member('c')],
     ...more,
   });
-const armed = { kind: 'armed', reign: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 4_000 } as const;
+const armed = { kind: 'armed', term: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 4_000 } as const;
 const streaming = { status: 'streaming', upstream: FAR, slot: 'near', timeline: 1 } as const;
 const following = (more = {}) => standby({ upstream: FAR, receiver: streaming, receiverRuns: true, ...more });
 const leads = (more: Partial<Omit<Observation, 'cluster'>> & { cluster?: ClusterView } = {}): Observation =>
@@ -60,7 +60,7 @@ const quiet: Partial<ClusterView> = {
 const wasPrimary = down({ state: 'shut down', checkpointLsn: at(950) }, true);
 const noSync = { value: syncOf(undefined), revision: 0 };
 const empty = postgres({ postmaster: undefined, data: { kind: 'empty' } });
-const newborn: Partial<ClusterView> = { leader: undefined, members: [], reign: { value: undefined, revision: 0 } };
+const newborn: Partial<ClusterView> = { leader: undefined, members: [], term: { value: undefined, revision: 0 } };
 const mine = { ...newborn, initialize: { value: '', revision: 9 }, bootstrapper: 'a' };
 
 function jobOf(obs: Observation, mem: Partial<Memory> = {}): Job | undefined {
@@ -91,7 +91,7 @@ const DEMOTION: readonly RuleCase[] = [
       postgres: primary(),
       cluster: ofStandby({ config: configKey({ ...RAW, pause: true }), ...quiet }),
     }),
-    mem: { ...settled, checkpointReign: 10, historyReign: 10, servingReign: 10 },
+    mem: { ...settled, checkpointTerm: 10, historyTerm: 10, servingTerm: 10 },
     rule: 'Y60',
     steps: ['notePause'],
   },
@@ -147,7 +147,7 @@ const DEMOTION: readonly RuleCase[] = [
   {
     name: 'what crashed while it was a primary is not started as one',
     obs: leads({ postgres: down({ state: 'shut down' }) }),
-    mem: { servingReign: 10, remoteUnasked: true },
+    mem: { servingTerm: 10, remoteUnasked: true },
     rule: 'D70',
     steps: ['startJob'],
   },
@@ -155,7 +155,7 @@ const DEMOTION: readonly RuleCase[] = [
 
 /** The section came and went while PostgreSQL was down for a switchover. */
 const stopped = {
-  reign: 10,
+  term: 10,
   revision: 7,
   candidate: 'b',
   shutdownLsn: at(950),
@@ -180,7 +180,7 @@ const CHANGED_MIND: readonly RuleCase[] = [
   {
     name: 'nor is what crashed started again',
     obs: leads({ postgres: down({ state: 'in production' }), cluster: ofStandby({ config: configKey() }) }),
-    mem: { standbyLedMs: NOW_MS - 1_000, servingReign: 10 },
+    mem: { standbyLedMs: NOW_MS - 1_000, servingTerm: 10 },
     rule: 'D70',
     steps: ['startJob'],
   },
@@ -309,11 +309,11 @@ const OTHERS: readonly RuleCase[] = [
       cluster: ofStandby({
         leader: undefined,
         members: [member('a'), member('b'), member('c')],
-        pledges: [pledgeOf('a', 1000), pledgeOf('b', 900), pledgeOf('c', 900)],
+        votes: [voteOf('a', 1000), voteOf('b', 900), voteOf('c', 900)],
       }),
-      vacancy: { sinceMs: NOW_MS - 100, previous: { name: 'b', reign: 10, leaseTtlMs: 6_000 }, manner: 'released' },
+      vacancy: { sinceMs: NOW_MS - 100, previous: { name: 'b', term: 10, leaseTtlMs: 6_000 }, manner: 'released' },
     }),
-    mem: { pledge: { reign: 10, position: { timeline: 1, lsn: at(1000) } }, candidateSinceMs: NOW_MS - 100 },
+    mem: { vote: { term: 10, position: { timeline: 1, lsn: at(1000) } }, candidateSinceMs: NOW_MS - 100 },
     rule: 'V80',
     steps: ['takeKey'],
   },
@@ -403,7 +403,7 @@ const PROMOTION: readonly RuleCase[] = [
     obs: leads({
       lease: held(),
       postgres: standby(),
-      cluster: ofStandby({ config: configKey(), reign: { value: { name: 'a', timeline: 2 }, revision: 10 } }),
+      cluster: ofStandby({ config: configKey(), term: { value: { name: 'a', timeline: 2 }, revision: 10 } }),
     }),
     rule: 'L40',
     steps: ['startJob'],
@@ -460,7 +460,7 @@ describe('a primary of what is a standby cluster now', () => {
 
   test('is not started again as one while the store is silent', () => {
     const obs = { ...leads({ postgres: down({ state: 'in production' }), lease: held() }), cluster: unknown('silent') };
-    const before = memory({ servingReign: 10, syncNamesSeen: '', lastConfig: ofStandby().config.value });
+    const before = memory({ servingTerm: 10, syncNamesSeen: '', lastConfig: ofStandby().config.value });
     expect(decide(obs, before).rule).toBe('U30');
     expect(decide(obs, { ...before, lastConfig: configKey().value }).rule).toBe('U15');
   });
@@ -597,8 +597,8 @@ describe('the leader of a standby cluster', () => {
   });
 
   test('is not ended for a restart that failed once it has come up after all', () => {
-    const after = decide(leads({ cluster: ofStandby(quiet) }), memory({ ...settled, restartFailedReign: 10 }));
-    expect([after.plan.steps.map(({ kind }) => kind).includes('fence'), after.memory.restartFailedReign]).toEqual([
+    const after = decide(leads({ cluster: ofStandby(quiet) }), memory({ ...settled, restartFailedTerm: 10 }));
+    expect([after.plan.steps.map(({ kind }) => kind).includes('fence'), after.memory.restartFailedTerm]).toEqual([
       false,
       undefined,
     ]);

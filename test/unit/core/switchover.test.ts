@@ -28,7 +28,7 @@ import {
 
 const serving = primary({ senders: [sender('b'), sender('c')] });
 const checkpointed = { checkpointedFor: { revision: 60, sinceMs: NOW_MS - 100 } };
-const settled = { checkpointReign: 10, historyReign: 10, servingReign: 10, statusAtMs: NOW_MS, ...checkpointed };
+const settled = { checkpointTerm: 10, historyTerm: 10, servingTerm: 10, statusAtMs: NOW_MS, ...checkpointed };
 const stopJob = {
   job: { kind: 'stop', mode: 'fast', checkpointFirst: true, why: 'switchover' },
   startedMs: NOW_MS - 500,
@@ -235,7 +235,7 @@ describe('before PostgreSQL is stopped', () => {
 
   test('where there is a before_stop, it is told once PostgreSQL serves nobody any more', () => {
     const self = { ...observation().self, hasBeforeStop: true };
-    const handOver = { reign: 10, revision: 60, candidate: 'b' };
+    const handOver = { term: 10, revision: 60, candidate: 'b' };
     const switchover = { ...handOver, shutdownLsn: undefined, stoppedMs: undefined, releasedMs: undefined };
     const stateOf = (more: Case['more']) =>
       run({ name: '', request, mem: { switchover }, more: { self, ...more }, rule: '' }).plan.publish?.state;
@@ -285,7 +285,7 @@ describe('before PostgreSQL is stopped', () => {
 describe('a switchover that was taken back', () => {
   const underWay = {
     switchover: {
-      reign: 10,
+      term: 10,
       revision: 60,
       candidate: 'b',
       shutdownLsn: undefined,
@@ -338,7 +338,7 @@ describe('a switchover that was taken back', () => {
 describe('handing over', () => {
   const stopped = {
     switchover: {
-      reign: 10,
+      term: 10,
       revision: 60,
       candidate: 'c',
       shutdownLsn: at(1100),
@@ -469,10 +469,10 @@ describe('handing over', () => {
       cluster: {
         leader: leaderKey('a', 11),
         sync: { value: syncOf('a', ['b', 'c'], 1), revision: 30 },
-        reign: { value: { name: 'a', timeline: 3 }, revision: 11 },
+        term: { value: { name: 'a', timeline: 3 }, revision: 11 },
       },
       more: { postgres: down(), lease: held(11), peers: has('c') },
-      mem: { ...stopped, servingReign: 11 },
+      mem: { ...stopped, servingTerm: 11 },
     });
     expect({ rule: decision.rule, steps: decision.plan.steps.map((step) => step.kind) }).toEqual({
       rule: 'D20',
@@ -515,7 +515,7 @@ describe('handing over', () => {
   });
 
   test('after the release the old leader waits for others only while there is somebody', () => {
-    const released = { switchover: { ...stopped.switchover, releasedMs: NOW_MS - 100 }, servingReign: undefined };
+    const released = { switchover: { ...stopped.switchover, releasedMs: NOW_MS - 100 }, servingTerm: undefined };
     const one = (cluster: Partial<ClusterView>) =>
       run({
         name: '',
@@ -612,7 +612,7 @@ describe('while a switchover is prepared', () => {
     const started = observation({
       postgres: standby(),
       cluster: view({ leader: leaderKey('b'), config: configKey({ failsafe_mode: true, kornak: { leader_ttl: 3 } }) }),
-      promise: { kind: 'unread', sinceMs: NOW_MS - 2_990 },
+      grant: { kind: 'unread', sinceMs: NOW_MS - 2_990 },
     });
     const { plan, memory: after } = decide(started, memory());
     expect([plan.publish?.kornak?.bound, plan.wakeMs]).toEqual([true, NOW_MS + 10]);

@@ -21,7 +21,7 @@ import {
   view,
 } from '../../support/core-builders.ts';
 
-const settled = { checkpointReign: 10, historyReign: 10, servingReign: 10, statusAtMs: NOW_MS };
+const settled = { checkpointTerm: 10, historyTerm: 10, servingTerm: 10, statusAtMs: NOW_MS };
 const names = (text: string) => ({ names: text, synchronousCommit: 'on', checkpointerIdleSinceReload: true });
 const config = (more: Record<string, unknown>) => configKey({ synchronous_mode: 'quorum', ...more });
 const both = { value: syncOf('a', ['b', 'c'], 0), revision: 30 };
@@ -89,7 +89,7 @@ test('a walsender that does not read the setting is told of once, and nothing is
   const { syncWatch } = first.memory;
   const aged = {
     ...first.memory,
-    syncWatch: { ...syncWatch, unread: { why, sinceMs: NOW_MS - 3_000, isTold: false } },
+    syncWatch: { ...syncWatch, unread: { why, sinceMs: NOW_MS - 3_000, isReported: false } },
   };
   const told = leading(status, cluster, { mem: aged });
   expect(told.events.map(({ kind, text }) => ({ kind, text }))).toEqual([{ kind: 'sync.blocked', text: why }]);

@@ -6,7 +6,7 @@ import {
   leaderKey,
   NOW_MS,
   observation,
-  pledgeOf,
+  voteOf,
   primary,
   RELEASED,
   runningJob,
@@ -18,14 +18,14 @@ import { decided, SERVING } from '../../support/failsafe-decisions.ts';
 const requests = [{ kind: 'upgrade', id: 1 }] as const;
 const leading = { cluster: view({ leader: leaderKey('a') }), postgres: primary(), lease: held() };
 const watched = { ...observation().self, watchdog: { mode: 'automatic', safetyMarginS: 5 } } as const;
-const longReign = (name: string) => ({ value: { name, timeline: 1, grantedTtlMs: 30_000 }, revision: 10 });
+const longTerm = (name: string) => ({ value: { name, timeline: 1, grantedTtlMs: 30_000 }, revision: 10 });
 
 describe('an agent that is asked to make way', () => {
   test('moves the key that it holds to a lease of ttl, and only then ends', () => {
     expect(decided({ ...leading, requests }, SERVING).plan.steps).toMatchObject([
       { kind: 'moveKey', takeOver: { revokes: 10, leaderTtlMs: 30_000, sync: undefined } },
     ]);
-    const cluster = view({ leader: leaderKey('a'), reign: longReign('a') });
+    const cluster = view({ leader: leaderKey('a'), term: longTerm('a') });
     expect(
       decided({ ...leading, lease: { ...held(), ttlMs: 30_000 }, cluster, requests }, SERVING).plan.steps,
     ).toMatchObject([{ kind: 'exit', code: 75 }]);
@@ -38,7 +38,7 @@ describe('an agent that is asked to make way', () => {
 
   test.each([
     ['the store is silent', { cluster: unknown('silent') }],
-    ['promises carry the lead', { lease: { ...held(), carriedSinceMs: NOW_MS } }],
+    ['promises carry the lead', { lease: { ...held(), failsafeSinceMs: NOW_MS } }],
     ['PostgreSQL is down', { postgres: down() }],
     ['work is under way', { job: runningJob({ kind: 'prePromote' }) }],
     ['the key could not be moved', { undone: 'moveKey' }],
@@ -52,7 +52,7 @@ describe('an agent that is asked to make way', () => {
 
 describe('the longer lease', () => {
   test('is given up by the next agent for the usual one', () => {
-    const cluster = view({ leader: leaderKey('a'), reign: longReign('a') });
+    const cluster = view({ leader: leaderKey('a'), term: longTerm('a') });
     expect(decided({ ...leading, cluster, etcdMinimumLeaseMs: 2_000 }, SERVING).plan.steps).toMatchObject([
       { kind: 'moveKey', takeOver: { revokes: 10, leaderTtlMs: 17_000 } },
     ]);
@@ -62,7 +62,7 @@ describe('the longer lease', () => {
     [29_000, true],
     [31_000, false],
   ])('is waited out where its key vanishes: after %i ms, %s', (agoMs, waits) => {
-    const cluster = view({ reign: longReign('b'), pledges: [pledgeOf('a', 1000, { reign: 10 })] });
+    const cluster = view({ term: longTerm('b'), votes: [voteOf('a', 1000, { term: 10 })] });
     const vacancy = { ...RELEASED, previous: undefined, manner: 'vanished', sinceMs: NOW_MS - agoMs } as const;
     expect(decided({ cluster, vacancy, postgres: standby() }, { role: 'replica', isCutOff: true }).rule === 'V50').toBe(
       waits,

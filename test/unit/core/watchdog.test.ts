@@ -19,7 +19,7 @@ import {
   view,
 } from '../../support/core-builders.ts';
 
-const leaderView = view({ leader: leaderKey('a'), reign: { value: { name: 'a', timeline: 2 }, revision: 10 } });
+const leaderView = view({ leader: leaderKey('a'), term: { value: { name: 'a', timeline: 2 }, revision: 10 } });
 const armed: WatchdogState = { kind: 'armed', timeoutS: 4 };
 const unusable: WatchdogState = { kind: 'unusable', why: '/dev/watchdog cannot be written: ENOENT' };
 
@@ -28,7 +28,7 @@ function seen(mode: WatchdogMode, more: Parameters<typeof observation>[0]): Obse
   return { ...base, self: { ...base.self, watchdog: { mode, safetyMarginS: 5 } } };
 }
 
-const serving = memory({ servingReign: 10, role: 'primary' });
+const serving = memory({ servingTerm: 10, role: 'primary' });
 const kinds = (made: ReturnType<typeof decide>): readonly string[] => made.plan.steps.map(({ kind }) => kind);
 
 describe('the timeout', () => {
@@ -118,9 +118,9 @@ describe('the watchdog is disarmed', () => {
 
   test('nor is the guard, while a promotion or a start that was called off may yet go through (soak seed 108960)', () => {
     const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: true };
-    const promote = { kind: 'promote', reign: 10, aboveTimeline: 1, settings } as const;
+    const promote = { kind: 'promote', term: 10, aboveTimeline: 1, settings } as const;
     const job = { job: promote, startedMs: 0, deadlineMs: Infinity, progress: undefined, cancelled: true };
-    const lease = { kind: 'lost', reign: 10, why: 'revoked' } as const;
+    const lease = { kind: 'lost', term: 10, why: 'revoked' } as const;
     const calledOff = { cluster: view({}), lease, postgres: standby(), job };
     expect(kinds(decide(seen('automatic', { ...calledOff, watchdog: armed }), memory()))).toEqual([]);
     expect(kinds(decide(seen('off', calledOff), memory()))).toEqual([]);

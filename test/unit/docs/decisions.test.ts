@@ -5,7 +5,10 @@ import { expect, test } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '../../..');
 
-test.each(['decisions', 'config', 'interfaces'])('what npm run docs:%s writes is as the code has it', async (name) => {
-  const script = [join(ROOT, 'node_modules/tsx/dist/cli.mjs'), join(ROOT, `scripts/docs-${name}.mjs`), '--check'];
-  await expect(promisify(execFile)(process.execPath, script)).resolves.toMatchObject({ stderr: '' });
-});
+test.each(['decisions', 'config', 'errors', 'interfaces'])(
+  'what npm run docs:%s writes is as the code has it',
+  async (name) => {
+    const script = [join(ROOT, 'node_modules/tsx/dist/cli.mjs'), join(ROOT, `scripts/docs-${name}.mjs`), '--check'];
+    await expect(promisify(execFile)(process.execPath, script)).resolves.toMatchObject({ stderr: '' });
+  },
+);

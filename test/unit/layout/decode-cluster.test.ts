@@ -29,10 +29,10 @@ test('an empty store is a cluster without anything', () => {
     failover: { value: undefined, revision: 0 },
     history: { value: undefined, revision: 0 },
     status: { optime: undefined, slots: {}, retainSlots: [] },
-    reign: { value: undefined, revision: 0 },
+    term: { value: undefined, revision: 0 },
     last: { value: undefined, revision: 0 },
     failsafe: { value: undefined, revision: 0 },
-    pledges: [],
+    votes: [],
     unguarded: [],
     nonsense: [],
   });
@@ -60,15 +60,15 @@ test('everything is read with its revision', () => {
   expect(read.config.revision).toBe(11);
   expect(read.config.value?.ttlMs).toBe(30_000);
   expect(read.config.value?.raw).toEqual({ ttl: 30, postgresql: { parameters: null }, other: 1 });
-  expect(read.leader).toEqual({ name: 'a', reign: 12, leaseId: '77' });
+  expect(read.leader).toEqual({ name: 'a', term: 12, leaseId: '77' });
   expect(read.members.map(({ name }) => name)).toEqual(['a', 'b']);
   expect(read.sync).toEqual({ value: { leader: 'a', voters: ['b'], quorum: 0 }, revision: 16 });
   expect(read.failover).toEqual({ value: undefined, revision: 17 });
   expect(read.history).toEqual({ value: [], revision: 18 });
-  expect(read.reign).toEqual({ value: { name: 'a', timeline: 4 }, revision: 19 });
-  expect(read.pledges).toEqual([{ name: 'b', reign: 12, position: { timeline: 3, lsn: 5n }, revision: 20 }]);
+  expect(read.term).toEqual({ value: { name: 'a', timeline: 4 }, revision: 19 });
+  expect(read.votes).toEqual([{ name: 'b', term: 12, position: { timeline: 3, lsn: 5n }, revision: 20 }]);
   expect(read.bootstrapper).toBe('a');
-  expect(read.last).toEqual({ value: { name: 'a', reign: 12, timeline: 3, lsn: 500n, final: true }, revision: 22 });
+  expect(read.last).toEqual({ value: { name: 'a', term: 12, timeline: 3, lsn: 500n, final: true }, revision: 22 });
   expect(read.nonsense).toEqual([]);
 });
 
@@ -89,7 +89,7 @@ test('nonsense counts as absent, keeps its revision, and is told', () => {
   expect(read.config).toEqual({ value: undefined, revision: 11 });
   expect(read.members).toMatchObject([{ name: 'a', data: { state: 'unknown' } }]);
   expect(read.sync).toEqual({ value: { leader: undefined, voters: [], quorum: 0 }, revision: 13 });
-  expect(read.pledges).toEqual([]);
+  expect(read.votes).toEqual([]);
   expect(read.nonsense.map(({ key }) => key.slice(KEYS.prefix.length))).toEqual([
     'config',
     'members/a',

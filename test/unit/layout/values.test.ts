@@ -5,12 +5,12 @@ import { decodeFailsafe, encodeFailsafe } from '../../../src/core/layout/failsaf
 import { decodeHistory, encodeHistory } from '../../../src/core/layout/history-key.ts';
 import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.ts';
 import {
-  decodePledge,
+  decodeVote,
   decodeLast,
-  decodeReign,
+  decodeTerm,
   encodeLast,
-  encodePledge,
-  encodeReign,
+  encodeVote,
+  encodeTerm,
 } from '../../../src/core/layout/own-keys.ts';
 import { decodeStatus, encodeStatus } from '../../../src/core/layout/status-key.ts';
 import { decodeSync, encodeSync } from '../../../src/core/layout/sync-key.ts';
@@ -217,13 +217,13 @@ test('status leaves out slots while there is none', () => {
 });
 
 test('own keys come back as they were written', () => {
-  const pledge = { reign: 7, position: { timeline: 2, lsn: lsn(99) } };
-  expect(decodePledge(encodePledge(pledge.reign, pledge.position))).toEqual({ value: pledge });
-  expect(decodeReign(encodeReign({ name: 'a', timeline: 3 }))).toEqual({ value: { name: 'a', timeline: 3 } });
-  const reign = { name: 'a', timeline: 3, from: { timeline: 2, lsn: lsn(70) }, priority: -1 };
-  expect(decodeReign(encodeReign(reign))).toEqual({ value: reign });
-  const last = { name: 'a', reign: 9, timeline: 3, lsn: lsn(70), final: false };
+  const vote = { term: 7, position: { timeline: 2, lsn: lsn(99) } };
+  expect(decodeVote(encodeVote(vote.term, vote.position))).toEqual({ value: vote });
+  expect(decodeTerm(encodeTerm({ name: 'a', timeline: 3 }))).toEqual({ value: { name: 'a', timeline: 3 } });
+  const term = { name: 'a', timeline: 3, from: { timeline: 2, lsn: lsn(70) }, priority: -1 };
+  expect(decodeTerm(encodeTerm(term))).toEqual({ value: term });
+  const last = { name: 'a', term: 9, timeline: 3, lsn: lsn(70), final: false };
   expect(decodeLast(encodeLast(last))).toEqual({ value: last });
   expect(decodeFailsafe(encodeFailsafe({ a: 'http://h/patroni' }))).toEqual({ value: { a: 'http://h/patroni' } });
-  for (const decode of [decodePledge, decodeReign, decodeFailsafe]) expect(decode('7').value).toBeUndefined();
+  for (const decode of [decodeVote, decodeTerm, decodeFailsafe]) expect(decode('7').value).toBeUndefined();
 });

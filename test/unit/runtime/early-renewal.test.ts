@@ -13,8 +13,8 @@ beforeEach(async () => {
   store = new FakeStore(clock);
   guard = new FakeGuard();
   renewal = new EarlyRenewal({ store, guard, clock, keys, name: 'ada' });
-  const { reign, leaseId } = await takeKey(store, 6_000);
-  order = { postmaster: undefined, reign, leaseId, deadlineMs: clock.nowMs + 2_000 };
+  const { term, leaseId } = await takeKey(store, 6_000);
+  order = { postmaster: undefined, term, leaseId, deadlineMs: clock.nowMs + 2_000 };
   await guard.arm(order);
 });
 
@@ -44,7 +44,7 @@ test('tries again when etcd does not answer', async () => {
 });
 
 test('counts on no more than the recorded length', async () => {
-  store.write(keys.reign, '{"name":"ada","timeline":1,"upgrade_ttl_ms":3000}');
+  store.write(keys.term, '{"name":"ada","timeline":1,"upgrade_ttl_ms":3000}');
   await renewal.start();
   expect(guard.current.order.deadlineMs).toBe(deadlineMs(clock.nowMs, 3_000));
 });

@@ -1,7 +1,7 @@
 // The lease keeper while the store does not answer: what moves the deadline, what ends it, and in which order it is handed back.
 import { beforeEach, expect, test } from 'vitest';
 import type { FailsafeCall, LeaseVerdict } from '../../../src/core/model/plan.ts';
-import type { PromiseAnswer } from '../../../src/ports/peers.ts';
+import type { GrantAnswer } from '../../../src/ports/peers.ts';
 import type { TxnOutcome } from '../../../src/ports/store.ts';
 import type { LeaseKeeper } from '../../../src/runtime/lease-keeper.ts';
 import { deadlineMs } from '../../../src/runtime/lease-times.ts';
@@ -14,7 +14,7 @@ const CALL: FailsafeCall = {
     { name: 'bob', apiUrl: 'http://bob' },
     { name: 'cyd', apiUrl: 'http://cyd' },
   ],
-  promiseMs: TTL_MS,
+  grantMs: TTL_MS,
   connUrl: 'postgres://ada',
   apiUrl: 'http://ada',
   slots: {},
@@ -55,9 +55,9 @@ function heldUntilMs(): number | undefined {
   return state.kind === 'held' ? state.deadlineMs : undefined;
 }
 
-const isCarried = (): boolean => {
+const isInFailsafe = (): boolean => {
   const state = keeper.state();
-  return state.kind === 'held' && state.carriedSinceMs !== undefined;
+  return state.kind === 'held' && state.failsafeSinceMs !== undefined;
 };
 
 function armedUntilMs(): number | undefined {
@@ -74,7 +74,7 @@ test('F24: the lead outlasts a store that is away for a minute, while every memb
   isStoreUp = false;
   await live(60_000);
   expect(losses).toEqual([]);
-  expect(isCarried()).toBe(true);
+  expect(isInFailsafe()).toBe(true);
   expect(armedUntilMs()).toBe(heldUntilMs());
   expect(new Set(peers.asked.map(({ apiUrl }) => apiUrl))).toEqual(new Set(['http://bob', 'http://cyd']));
   expect(changes).toEqual(['the members carry the lead without the store']);
@@ -84,7 +84,7 @@ test('each is asked as whom it is, for how long, in which reign, and in rising n
   isStoreUp = false;
   await live(3_000);
   const toBob = peers.asked.filter(({ apiUrl }) => apiUrl === 'http://bob').map(({ request }) => request);
-  expect(toBob[0]).toMatchObject({ name: 'ada', own: { scope: 'test', to: 'bob', promiseMs: TTL_MS, reign: 2 } });
+  expect(toBob[0]).toMatchObject({ name: 'ada', own: { scope: 'test', to: 'bob', grantMs: TTL_MS, term: 2 } });
   const numbers = toBob.map(({ own }) => own?.number ?? 0);
   expect(numbers).toEqual(numbers.toSorted((a, b) => a - b));
   expect(new Set(numbers).size).toBe(numbers.length);
@@ -93,7 +93,7 @@ test('each is asked as whom it is, for how long, in which reign, and in rising n
 test('the deadline counts from the sending of the questions, however late the last answer comes', async () => {
   isStoreUp = false;
   peers.answer = () =>
-    new Promise<PromiseAnswer>((resolve) => {
+    new Promise<GrantAnswer>((resolve) => {
       clock.after(700, () => {
         resolve({ kind: 'accepted' });
       });
@@ -101,13 +101,13 @@ test('the deadline counts from the sending of the questions, however late the la
   await live(1_800);
   const [first] = peers.asked;
   expect(first).toBeDefined();
-  expect(isCarried()).toBe(true);
+  expect(isInFailsafe()).toBe(true);
   const sentAtMs = 1_000_000 + TTL_MS / 3;
   expect(heldUntilMs()).toBe(deadlineMs(sentAtMs, TTL_MS));
   expect(armedUntilMs()).toBe(heldUntilMs());
 });
 
-test.each<[string, (apiUrl: string) => Promise<PromiseAnswer>]>([
+test.each<[string, (apiUrl: string) => Promise<GrantAnswer>]>([
   ['refuses', (url) => Promise.resolve(url === 'http://cyd' ? { kind: 'refused', why: '500' } : { kind: 'accepted' })],
   ['is silent', (url) => (url === 'http://cyd' ? new Promise(() => undefined) : Promise.resolve({ kind: 'accepted' }))],
 ])('one member that %s is enough: the deadline passes', async (_, answer) => {
@@ -127,7 +127,7 @@ test('without leave of the core nobody is asked', async () => {
 test('a verdict that withholds the lease ends it under promises as well', async () => {
   isStoreUp = false;
   await live(5_000);
-  expect(isCarried()).toBe(true);
+  expect(isInFailsafe()).toBe(true);
   await live(3_000, { kind: 'withhold', why: 'hung' });
   expect(losses).toEqual(['the deadline of the leader lease passed']);
 });
@@ -136,12 +136,12 @@ test('who is alone in the map asks nobody and leads on', async () => {
   isStoreUp = false;
   await live(20_000, { kind: 'renew', failsafe: { ...CALL, members: [] } });
   expect(losses).toEqual([]);
-  expect(isCarried()).toBe(true);
+  expect(isInFailsafe()).toBe(true);
 });
 
 test('a member that /failsafe has come to name since was not asked: nothing is extended', async () => {
   isStoreUp = false;
-  const answers: ((answer: PromiseAnswer) => void)[] = [];
+  const answers: ((answer: GrantAnswer) => void)[] = [];
   peers.answer = () => new Promise((resolve) => answers.push(resolve));
   await live(1_200);
   const before = heldUntilMs();
@@ -155,7 +155,7 @@ test('a member that /failsafe has come to name since was not asked: nothing is e
 test('back at the store, the guard is told the deadline of the lease before anybody is told to forget', async () => {
   isStoreUp = false;
   await live(1_400);
-  expect(isCarried()).toBe(true);
+  expect(isInFailsafe()).toBe(true);
   const seen: { armedMs: number | undefined; heldMs: number | undefined }[] = [];
   peers.forgetFailsafe = (_, request) => {
     seen.push({ armedMs: armedUntilMs(), heldMs: heldUntilMs() });
@@ -165,10 +165,10 @@ test('back at the store, the guard is told the deadline of the lease before anyb
   isStoreUp = true;
   const backMs = clock.nowMs;
   await live(300);
-  expect(isCarried()).toBe(false);
+  expect(isInFailsafe()).toBe(false);
   expect(peers.forgotten.map(({ to }) => to)).toEqual(['bob', 'cyd']);
   const latest = Math.max(...peers.asked.map(({ request }) => request.own?.number ?? 0));
-  expect(peers.forgotten[0]).toMatchObject({ name: 'ada', scope: 'test', reign: 2, upTo: latest });
+  expect(peers.forgotten[0]).toMatchObject({ name: 'ada', scope: 'test', term: 2, upTo: latest });
   for (const { armedMs, heldMs } of seen) {
     expect(armedMs).toBe(heldMs);
     expect(armedMs).toBeGreaterThanOrEqual(deadlineMs(backMs, TTL_MS));
@@ -185,7 +185,7 @@ test('a guard that may still get an order that rests on promises keeps them from
   isStoreUp = true;
   await live(300);
   expect(losses).toEqual([]);
-  expect(isCarried()).toBe(false);
+  expect(isInFailsafe()).toBe(false);
   expect(peers.forgotten).toEqual([]);
 });
 
@@ -251,9 +251,9 @@ test('a new reign takes over from the promises and lets them be forgotten', asyn
   const start = await takeKey(store, TTL_MS);
   expect(await keeper.begin(start)).toBeUndefined();
   await live(200);
-  expect(keeper.state()).toMatchObject({ kind: 'held', reign: start.reign });
-  expect(isCarried()).toBe(false);
-  expect(peers.forgotten.map(({ to, reign }) => [to, reign])).toEqual([
+  expect(keeper.state()).toMatchObject({ kind: 'held', term: start.term });
+  expect(isInFailsafe()).toBe(false);
+  expect(peers.forgotten.map(({ to, term }) => [to, term])).toEqual([
     ['bob', 2],
     ['cyd', 2],
   ]);

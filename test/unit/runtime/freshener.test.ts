@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { Snapshot } from '../../../src/core/model/snapshot.ts';
 import { Freshener } from '../../../src/runtime/freshener.ts';
-import { TroubleTeller } from '../../../src/runtime/trouble-teller.ts';
+import { ErrorReporter } from '../../../src/runtime/error-reporter.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
 import { config, observation, view } from '../../support/core-builders.ts';
 import { FakeClock } from '../../support/runtime-ports.ts';
@@ -116,16 +116,16 @@ test('what a request has changed is in the next answer, however young the last o
 
 test('a key that cannot be understood is told of once, and again when it changes', () => {
   const told: string[] = [];
-  const teller = new TroubleTeller((text) => told.push(text));
+  const reporter = new ErrorReporter((text) => told.push(text));
   const broken = seen(view({ nonsense: [{ key: '/service/x/config', why: 'ttl: soon' }] }), 0);
-  for (const cluster of [broken, broken, unknown('silent'), broken, seen(view(), 0), broken]) teller.look(cluster);
+  for (const cluster of [broken, broken, unknown('silent'), broken, seen(view(), 0), broken]) reporter.look(cluster);
   expect(told).toEqual(Array(2).fill('/service/x/config cannot be used: ttl: soon'));
 });
 
 test('what there is to say about a configuration is told once, and again when it has changed', () => {
   const told: string[] = [];
   let reviews = 0;
-  const teller = new TroubleTeller(
+  const reporter = new ErrorReporter(
     (text) => told.push(text),
     (document) => {
       reviews += 1;
@@ -140,7 +140,7 @@ test('what there is to say about a configuration is told once, and again when it
     configured({ x: 1, y: 1 }, 6),
     configured({}, 7),
   ])
-    teller.look(cluster);
+    reporter.look(cluster);
   expect(told).toEqual(['/config: x', '/config: y']);
   expect(reviews).toBe(3);
 });

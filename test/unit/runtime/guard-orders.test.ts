@@ -3,7 +3,7 @@ import type { Guard, GuardAnswer, GuardOrder } from '../../../src/ports/guard.ts
 import { GuardOrders } from '../../../src/runtime/guard-orders.ts';
 import { realClock } from '../../support/real-clock.ts';
 
-const ORDER = { reign: 7, leaseId: 'lease', deadlineMs: 0 };
+const ORDER = { term: 7, leaseId: 'lease', deadlineMs: 0 };
 
 function ordersTo(arm: Guard['arm'], nowMs = 1_000): GuardOrders {
   const guard: Guard = {

@@ -10,7 +10,7 @@ import { idlePostgres } from '../../support/idle-ports.ts';
 import { FakeClock, settle } from '../../support/runtime-ports.ts';
 
 const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: true };
-const promote: Job = { kind: 'promote', reign: 7, aboveTimeline: 1, settings };
+const promote: Job = { kind: 'promote', term: 7, aboveTimeline: 1, settings };
 const checkpoint: Job = { kind: 'checkpoint' };
 const done: JobOutcome = { kind: 'done', facts: {} };
 
@@ -48,7 +48,7 @@ beforeEach(() => {
   jobs = new JobRunner({
     postgres,
     clock,
-    confirm: (reign) => Promise.resolve(confirmed && reign === 7),
+    confirm: (term) => Promise.resolve(confirmed && term === 7),
     onChange: (reason) => changes.push(reason),
     onOverrun: (why) => overruns.push(why),
     isStalled: () => isStalled,

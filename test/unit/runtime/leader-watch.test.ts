@@ -6,12 +6,12 @@ import { FakeClock, FakePeers } from '../../support/runtime-ports.ts';
 
 const LEADER: LeaderToWatch = {
   name: 'b',
-  reign: 7,
+  term: 7,
   leaseId: 'lease-7',
   apiUrl: 'http://b:8008/patroni',
   postgres: { host: 'b', port: 5432 },
 };
-const BEAT: Beat = { reign: 7, state: 'leads', renewMs: 1_000 };
+const BEAT: Beat = { term: 7, state: 'leads', renewMs: 1_000 };
 
 let clock: FakeClock;
 let peers: FakePeers;
@@ -53,7 +53,7 @@ async function beating(ms: number, beat: Beat = BEAT): Promise<void> {
 test('while beats come nothing else is asked and nobody is woken', async () => {
   await beating(5_000);
   expect({ asked: peers.postgresAsked, leaseAsked, woken }).toEqual({ asked: [], leaseAsked: [], woken: [] });
-  expect(watch.signs()).toMatchObject({ reign: 7, link: 'open', said: 'leads', beat: { renewMs: 1_000 } });
+  expect(watch.signs()).toMatchObject({ term: 7, link: 'open', said: 'leads', beat: { renewMs: 1_000 } });
 });
 
 test('a beat overdue by 50 ms has PostgreSQL and the lease asked for', async () => {
@@ -164,7 +164,7 @@ test('a leader that has never sent a heartbeat is probed after the third try', a
 });
 
 test('beats of another reign, and those that do not say that it leads, are none', async () => {
-  sink().onBeat({ ...BEAT, reign: 6 });
+  sink().onBeat({ ...BEAT, term: 6 });
   expect(watch.signs()).toMatchObject({ beat: undefined, said: undefined });
   sink().onBeat({ ...BEAT, state: 'stopping' });
   expect(watch.signs()).toMatchObject({ beat: undefined, said: 'stopping' });
@@ -175,10 +175,10 @@ test('beats of another reign, and those that do not say that it leads, are none'
 test('another reign is another watch, and the old one hears nothing more', async () => {
   const old = sink();
   old.onBeat(BEAT);
-  watch.watch({ ...LEADER, reign: 9, leaseId: 'lease-9' });
+  watch.watch({ ...LEADER, term: 9, leaseId: 'lease-9' });
   expect(peers.streams[0]?.isClosed).toBe(true);
   old.onBeat(BEAT);
-  expect(watch.signs()).toMatchObject({ reign: 9, beat: undefined });
+  expect(watch.signs()).toMatchObject({ term: 9, beat: undefined });
   await clock.advance(400);
   expect(leaseAsked).toEqual([]);
 });

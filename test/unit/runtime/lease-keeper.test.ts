@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
-import type { LeaseKeeper, NewReign } from '../../../src/runtime/lease-keeper.ts';
+import type { LeaseKeeper, NewTerm } from '../../../src/runtime/lease-keeper.ts';
 import { deadlineMs } from '../../../src/runtime/lease-times.ts';
 import { keptLease, LEADER_KEY, takeKey } from '../../support/kept-lease.ts';
 import type { FakeClock, FakeGuard, FakeStore } from '../../support/runtime-ports.ts';
@@ -17,7 +17,7 @@ beforeEach(() => {
   ({ clock, store, guard, keeper, losses, changes } = keptLease());
 });
 
-async function lead(): Promise<NewReign> {
+async function lead(): Promise<NewTerm> {
   const start = await takeKey(store, TTL_MS);
   expect(await keeper.begin(start)).toBeUndefined();
   return start;
@@ -47,25 +47,25 @@ test('a new reign is held once the guard enforces its deadline', async () => {
 });
 
 test('while the key is moved to a shorter lease the guard enforces that one, under an order that nobody can adopt', async () => {
-  const { reign, leaseId } = await lead();
+  const { term, leaseId } = await lead();
   const next = { leaseId: 'next', sentAtMs: clock.nowMs, ttlMs: 3_000 };
   expect(await keeper.suspend(next)).toBeUndefined();
   say('renew');
   await clock.advance(2_100);
   expect(guard.current).toMatchObject({
-    order: { reign, leaseId: 'next', deadlineMs: deadlineMs(next.sentAtMs, 3_000) },
+    order: { term, leaseId: 'next', deadlineMs: deadlineMs(next.sentAtMs, 3_000) },
   });
   keeper.resume();
   await clock.advance(500);
-  expect(guard.current).toMatchObject({ order: { reign, leaseId } });
+  expect(guard.current).toMatchObject({ order: { term, leaseId } });
   expect(losses).toEqual([]);
 });
 
 test('a guard that is silent prevents a new reign', async () => {
   guard.answers = false;
-  expect(
-    await keeper.begin({ reign: 2, leaseId: 'x', ttlMs: TTL_MS, sentAtMs: clock.nowMs, unguarded: false }),
-  ).toMatch(/guard/);
+  expect(await keeper.begin({ term: 2, leaseId: 'x', ttlMs: TTL_MS, sentAtMs: clock.nowMs, unguarded: false })).toMatch(
+    /guard/,
+  );
   expect(keeper.state().kind).toBe('none');
 });
 
@@ -225,7 +225,7 @@ test('many words in a row do not push a retry away', async () => {
 test('what is let go of is neither renewed nor lost', async () => {
   await lead();
   say('renew');
-  keeper.letGo();
+  keeper.release();
   await clock.advance(20_000);
   expect(store.keepAlives).toBe(0);
   expect(losses).toEqual([]);
@@ -283,14 +283,14 @@ test.each<{ name: string; spoil: () => void; confirmed: boolean }>([
   { name: 'the guard is not armed', spoil: () => (guard.current = { kind: 'disarmed' }), confirmed: false },
   { name: 'the deadline passed', spoil: () => (clock.nowMs += TTL_MS), confirmed: false },
 ])('leadership is confirmed or not: $name', async ({ spoil, confirmed }) => {
-  const { reign } = await lead();
+  const { term } = await lead();
   spoil();
-  expect(await keeper.confirm(reign)).toBe(confirmed);
+  expect(await keeper.confirm(term)).toBe(confirmed);
 });
 
 test('leadership of another reign is not confirmed', async () => {
-  const { reign } = await lead();
-  expect(await keeper.confirm(reign + 1)).toBe(false);
+  const { term } = await lead();
+  expect(await keeper.confirm(term + 1)).toBe(false);
 });
 
 test('an exception in a renewal does not keep the deadline from passing (known failure 75)', async () => {
@@ -305,15 +305,15 @@ test('an exception in a renewal does not keep the deadline from passing (known f
 });
 
 test('a lease whose guard stood down is renewed on, and its end takes nothing but the lease', async () => {
-  const { reign } = await lead();
+  const { term } = await lead();
   expect(await keeper.standDown()).toBeUndefined();
   expect(guard.current.kind).toBe('disarmed');
   say('renew');
   await clock.advance(2_100);
   expect(store.keepAlives).toBeGreaterThan(0);
   expect(guard.current.kind).toBe('disarmed');
-  expect(keeper.state()).toMatchObject({ kind: 'held', reign, unguarded: true });
-  expect(await keeper.confirm(reign)).toBe(true);
+  expect(keeper.state()).toMatchObject({ kind: 'held', term, unguarded: true });
+  expect(await keeper.confirm(term)).toBe(true);
   await clock.advance(2 * TTL_MS);
   expect(keeper.state().kind).toBe('none');
   expect(losses).toEqual([]);
@@ -331,20 +331,20 @@ test('a guard that does not say that it stood down leaves the lease guarded', as
 });
 
 test('the guard is armed again only with a lease that was held anew', async () => {
-  const { reign } = await lead();
+  const { term } = await lead();
   await keeper.standDown();
   await clock.advance(1_500);
   const sentAtMs = clock.nowMs;
-  expect(await keeper.guardAgain(reign)).toBeUndefined();
+  expect(await keeper.guardAgain(term)).toBeUndefined();
   expect(armedUntilMs()).toBe(deadlineMs(sentAtMs, TTL_MS));
-  expect(keeper.state()).toMatchObject({ kind: 'held', reign, unguarded: false });
+  expect(keeper.state()).toMatchObject({ kind: 'held', term, unguarded: false });
 });
 
 test('an unguarded lease whose key is another’s is not armed again, and nothing is fenced for it', async () => {
-  const { reign } = await lead();
+  const { term } = await lead();
   await keeper.standDown();
   store.write(LEADER_KEY, 'bob', 'other');
-  expect(await keeper.guardAgain(reign)).toMatch(/as ours/);
+  expect(await keeper.guardAgain(term)).toMatch(/as ours/);
   expect(guard.current.kind).toBe('disarmed');
   say('renew');
   await clock.advance(2_100);

@@ -7,7 +7,7 @@ import type { Undone } from '../../../src/runtime/execute/index.ts';
 import { observation } from '../../support/core-builders.ts';
 import { FakeClock, FakeLog } from '../../support/runtime-ports.ts';
 
-const NO_PROMISE = { kind: 'refuse', status: 503, why: 'not here' } as const;
+const NO_GRANT = { kind: 'refuse', status: 503, why: 'not here' } as const;
 
 let clock: FakeClock;
 let log: FakeLog;
@@ -24,10 +24,10 @@ function decision(): Decision {
     plan: {
       steps,
       verdict: { kind: 'renew' },
-      promise: NO_PROMISE,
+      grant: NO_GRANT,
       publish: undefined,
       probe: [],
-      pulse: 'leads',
+      heartbeat: 'leads',
       watch: undefined,
       wakeMs: clock.nowMs + 10_000,
     },

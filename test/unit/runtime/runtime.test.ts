@@ -14,7 +14,7 @@ import {
   FakeGuard,
   FakeLog,
   FakePeers,
-  FakePromiseFile,
+  FakeGrantFile,
   FakeStore,
   settle,
 } from '../../support/runtime-ports.ts';
@@ -46,10 +46,10 @@ function decide(observation: Observation, memory: Memory): Decision {
     plan: {
       steps: steps(observation),
       verdict,
-      promise: { kind: 'refuse', status: 503, why: 'not here' },
+      grant: { kind: 'refuse', status: 503, why: 'not here' },
       publish: memberData({ state: 'stopped' }),
       probe: probed(observation),
-      pulse: 'leads',
+      heartbeat: 'leads',
       watch: undefined,
       wakeMs: observation.nowMs + 10_000,
     },
@@ -102,7 +102,7 @@ beforeEach(() => {
       }),
       guard: new FakeGuard(),
       peers,
-      promiseFile: new FakePromiseFile(),
+      grantFile: new FakeGrantFile(),
       clock,
       random: { next: () => 0.5 },
       log,
@@ -118,7 +118,7 @@ const last = (): Observation | undefined => seenNow.at(-1);
 
 test('the first cycles come to a snapshot, and the member key says what the core said', async () => {
   await clock.advance(500);
-  expect(runtime.desk.snapshot()).toMatchObject({ rule: 'Z90', why: 'nothing to do' });
+  expect(runtime.runtimeApi.snapshot()).toMatchObject({ rule: 'Z90', why: 'nothing to do' });
   expect(store.keys.get(keys.member('ada'))?.value).toContain('"stopped"');
   expect(log.lines).toEqual(['INFO: nothing to do']);
 });
@@ -190,7 +190,7 @@ test('a leader has its say more often than its word gets old', async () => {
           {
             kind: 'takeKey',
             takeOver: {
-              reignRevision: 0,
+              termRevision: 0,
               syncRevision: 0,
               configRevision: cluster.value.config.revision,
               failoverRevision: 0,
@@ -198,7 +198,7 @@ test('a leader has its say more often than its word gets old', async () => {
               lastRevision: 0,
               from: undefined,
               priority: 1,
-              pledges: [],
+              votes: [],
               lastLeaderMark: undefined,
               unguarded: false,
               sync: undefined,
@@ -234,11 +234,11 @@ test('peers are asked beside the cycle, and their answers say something for a fe
 
 test('a configuration is patched, and nothing is written where nothing changes', async () => {
   await clock.advance(500);
-  const patched = await runtime.desk.changeConfig({ kind: 'patch', value: { ttl: 40, loop_wait: null } });
+  const patched = await runtime.runtimeApi.changeConfig({ kind: 'patch', value: { ttl: 40, loop_wait: null } });
   expect(patched).toEqual({ kind: 'done', value: { ttl: 40 } });
   expect(store.keys.get(keys.config)?.value).toBe('{"ttl":40}');
   const { revision } = store;
-  await runtime.desk.changeConfig({ kind: 'patch', value: { ttl: 40 } });
+  await runtime.runtimeApi.changeConfig({ kind: 'patch', value: { ttl: 40 } });
   expect(store.revision).toBe(revision);
 });
 
@@ -250,7 +250,7 @@ test('a configuration that members could not use is refused with the place and t
     standby_cluster: { hots: 'x' },
     kornak: { leader_ttl: 46 },
   };
-  const outcome = await runtime.desk.changeConfig({ kind: 'patch', value: change });
+  const outcome = await runtime.runtimeApi.changeConfig({ kind: 'patch', value: change });
   expect(outcome).toEqual({
     kind: 'refused',
     why:
@@ -265,14 +265,18 @@ test('a patch of what somebody else has changed meanwhile is a conflict', async 
   await clock.advance(500);
   store.sinks.clear();
   store.write(keys.config, '{"ttl":50}');
-  expect(await runtime.desk.changeConfig({ kind: 'patch', value: { ttl: 40 } })).toEqual({ kind: 'conflict' });
+  expect(await runtime.runtimeApi.changeConfig({ kind: 'patch', value: { ttl: 40 } })).toEqual({ kind: 'conflict' });
 });
 
 test('a configuration that is not there cannot be patched, but replaced', async () => {
   store.erase(keys.config);
   await clock.advance(500);
-  expect(await runtime.desk.changeConfig({ kind: 'patch', value: { ttl: 40 } })).toMatchObject({ kind: 'absent' });
-  expect(await runtime.desk.changeConfig({ kind: 'replace', value: { ttl: 40 } })).toMatchObject({ kind: 'done' });
+  expect(await runtime.runtimeApi.changeConfig({ kind: 'patch', value: { ttl: 40 } })).toMatchObject({
+    kind: 'absent',
+  });
+  expect(await runtime.runtimeApi.changeConfig({ kind: 'replace', value: { ttl: 40 } })).toMatchObject({
+    kind: 'done',
+  });
 });
 
 test('a configuration with a value that cannot be used is warned of once, patched like any other, and what was in force stays so', async () => {
@@ -281,18 +285,18 @@ test('a configuration with a value that cannot be used is warned of once, patche
   await clock.advance(30_000);
   const warnings = log.lines.filter((line) => line.startsWith('WARNING'));
   expect(warnings).toEqual([`WARNING: ${keys.config} cannot be used: ttl: soon: must be a whole number of seconds`]);
-  expect(runtime.desk.snapshot()?.config.raw).toEqual({ loop_wait: 10 });
-  const patched = await runtime.desk.changeConfig({ kind: 'patch', value: { ttl: 40 } });
+  expect(runtime.runtimeApi.snapshot()?.config.raw).toEqual({ loop_wait: 10 });
+  const patched = await runtime.runtimeApi.changeConfig({ kind: 'patch', value: { ttl: 40 } });
   expect(patched).toEqual({ kind: 'done', value: { ttl: 40, kept: 1 } });
   await clock.advance(500);
-  expect(runtime.desk.snapshot()?.config.ttlMs).toBe(40_000);
+  expect(runtime.runtimeApi.snapshot()?.config.ttlMs).toBe(40_000);
 });
 
 test('a standby cluster that names nobody to follow, in the store, keeps the last good configuration', async () => {
   await clock.advance(500);
   store.write(keys.config, '{"ttl":40,"standby_cluster":{"hots":"x"}}');
   await clock.advance(500);
-  expect(runtime.desk.snapshot()?.config.raw).toEqual({ loop_wait: 10 });
+  expect(runtime.runtimeApi.snapshot()?.config.raw).toEqual({ loop_wait: 10 });
 });
 
 test('a snapshot keeps the last configuration and the last reading while the store is silent', async () => {
@@ -302,7 +306,7 @@ test('a snapshot keeps the last configuration and the last reading while the sto
   store.rangeTroubles.push(...Array<'no answer'>(100).fill('no answer'));
   store.endWatches();
   await clock.advance(5_000);
-  const snapshot = runtime.desk.snapshot();
+  const snapshot = runtime.runtimeApi.snapshot();
   expect(snapshot?.observation.cluster.kind).toBe('unknown');
   expect(snapshot?.config.paused).toBe(true);
   expect(snapshot?.lastCluster?.view.leader?.name).toBe('bob');
@@ -312,7 +316,7 @@ test('a snapshot keeps the last configuration and the last reading while the sto
 test('who asks for a fresh answer gets one of this moment, and the loop turns for it once', async () => {
   await clock.advance(5_000);
   const cycles = seenNow.length;
-  const answers = Array.from({ length: 50 }, () => runtime.desk.fresh(1_000, 200));
+  const answers = Array.from({ length: 50 }, () => runtime.runtimeApi.fresh(1_000, 200));
   await clock.advance(100);
   for (const answer of answers) expect((await answer)?.observation.nowMs).toBeGreaterThanOrEqual(clock.nowMs - 100);
   expect(seenNow).toHaveLength(cycles + 1);
@@ -320,31 +324,31 @@ test('who asks for a fresh answer gets one of this moment, and the loop turns fo
 
 test('a request for a failover is written once, as the snapshot had it', async () => {
   await clock.advance(500);
-  expect(await runtime.desk.writeFailover({ candidate: 'bob' })).toEqual({ kind: 'done', value: null });
+  expect(await runtime.runtimeApi.writeFailover({ candidate: 'bob' })).toEqual({ kind: 'done', value: null });
   expect(store.keys.get(keys.failover)?.value).toBe('{"member":"bob"}');
 });
 
 test('a bootstrap is done once the core has taken it on', async () => {
   await clock.advance(500);
   memoryChange = ({ requests }) => ({ bootstrapRequest: requests[0]?.id });
-  const asked = runtime.desk.bootstrap();
+  const asked = runtime.runtimeApi.bootstrap();
   await clock.advance(200);
   expect(await asked).toMatchObject({ kind: 'done' });
-  expect(await runtime.desk.bootstrap()).toMatchObject({ kind: 'notDone' });
+  expect(await runtime.runtimeApi.bootstrap()).toMatchObject({ kind: 'notDone' });
 });
 
 test('a bootstrap is refused with the reason', async () => {
   await clock.advance(500);
   steps = ({ requests }) =>
     requests.map(({ id }) => ({ kind: 'answer', requestId: id, ok: false, text: 'the cluster exists' }) as const);
-  const asked = runtime.desk.bootstrap();
+  const asked = runtime.runtimeApi.bootstrap();
   await clock.advance(200);
   expect(await asked).toEqual({ kind: 'notDone', why: 'the cluster exists' });
 });
 
 test('requests that the core does not answer are given up in time, and do not pile up', async () => {
   await clock.advance(500);
-  const asked = Array.from({ length: 40 }, () => runtime.desk.reinitialize({ force: false, fromLeader: false }));
+  const asked = Array.from({ length: 40 }, () => runtime.runtimeApi.reinitialize({ force: false, fromLeader: false }));
   expect(await asked.at(-1)).toEqual({ kind: 'notDone', why: '32 requests already in progress' });
   await clock.advance(500);
   expect(last()?.requests).toHaveLength(32);

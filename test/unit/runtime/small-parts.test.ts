@@ -31,7 +31,7 @@ const keys = keysBelow('/service/test/');
 const watched = {
   whole: new Set([keys.leader, keys.sync]),
   memberPrefix: keys.members,
-  ownPrefixes: [keys.pledges],
+  ownPrefixes: [keys.votes],
   ownMember: keys.member('ada'),
 };
 
@@ -46,7 +46,7 @@ test.each<{ name: string; key: string; before?: string; after?: string; wakes: b
   { name: 'the leader key is replaced', key: keys.leader, before: 'bob', after: 'bob', wakes: true },
   { name: '/sync changes', key: keys.sync, before: '{}', after: '{"a":1}', wakes: true },
   { name: 'a position is told', key: keys.status, before: '1', after: '2', wakes: false },
-  { name: 'a pledge comes', key: keys.pledge('bob'), after: '{}', wakes: true },
+  { name: 'a pledge comes', key: keys.vote('bob'), after: '{}', wakes: true },
   { name: 'a member comes', key: keys.member('bob'), after: '{}', wakes: true },
   { name: 'a member goes', key: keys.member('bob'), before: '{}', wakes: true },
   {

@@ -3,7 +3,7 @@ import { keysBelow } from '../../../src/core/layout/keys.ts';
 import { lsn } from '../../../src/core/model/lsn.ts';
 import type { TakeOver } from '../../../src/core/model/plan.ts';
 import { execute, type Undone } from '../../../src/runtime/execute/index.ts';
-import type { Hands } from '../../../src/runtime/execute/hands.ts';
+import type { StepContext } from '../../../src/runtime/execute/step-context.ts';
 import { wire } from '../../../src/runtime/wiring.ts';
 import {
   ADA,
@@ -11,7 +11,7 @@ import {
   FakeGuard,
   FakeLog,
   FakePeers,
-  FakePromiseFile,
+  FakeGrantFile,
   FakeStore,
   settle,
 } from '../../support/runtime-ports.ts';
@@ -27,7 +27,7 @@ const postgres = idlePostgres({
 let clock: FakeClock;
 let store: FakeStore;
 let guard: FakeGuard;
-let hands: Hands;
+let context: StepContext;
 
 beforeEach(async () => {
   clock = new FakeClock();
@@ -40,7 +40,7 @@ beforeEach(async () => {
       postgres,
       guard,
       peers: new FakePeers(),
-      promiseFile: new FakePromiseFile(),
+      grantFile: new FakeGrantFile(),
       clock,
       random: { next: () => 0 },
       log: new FakeLog(),
@@ -50,7 +50,7 @@ beforeEach(async () => {
     { self: ADA, keys },
     { wake: () => undefined, broken: () => undefined, isStalled: () => false, postmaster: () => undefined },
   );
-  hands = { ...parts, exit: () => undefined };
+  context = { ...parts, exit: () => undefined };
   parts.mirror.start();
   parts.publisher.publish('{"state":"running"}');
   await clock.advance(0);
@@ -60,7 +60,7 @@ const takeOver = (more: Partial<TakeOver> = {}): TakeOver => takeOverNow(store, 
 
 /** The step's end, with as much time as it takes. */
 async function take(over: TakeOver = takeOver()): Promise<Undone | undefined> {
-  const ending = execute([{ kind: 'takeKey', takeOver: over }], hands);
+  const ending = execute([{ kind: 'takeKey', takeOver: over }], context);
   for (let round = 0; round < 20; round += 1) await clock.advance(100);
   return ending;
 }
@@ -70,25 +70,25 @@ const leader = (): string | undefined => store.keys.get(keys.leader)?.value;
 test('the key, the reign record and the claim are one write, under the guard', async () => {
   expect(await take()).toBeUndefined();
   expect(leader()).toBe('ada');
-  expect(store.keys.get(keys.reign)).toMatchObject({
+  expect(store.keys.get(keys.term)).toMatchObject({
     value: '{"name":"ada","timeline":7,"priority":1,"upgrade_ttl_ms":6000,"requested_ttl_ms":6000}',
     modRevision: store.keys.get(keys.leader)?.modRevision,
   });
-  expect(hands.keeper.state()).toMatchObject({ kind: 'held', reign: store.keys.get(keys.leader)?.modRevision });
+  expect(context.keeper.state()).toMatchObject({ kind: 'held', term: store.keys.get(keys.leader)?.modRevision });
   expect(guard.current).toMatchObject({ kind: 'armed' });
-  expect(hands.mirror.get(keys.leader)?.value).toBe('ada');
+  expect(context.mirror.get(keys.leader)?.value).toBe('ada');
 });
 
 test('/sync is written with it, and our own pledge goes', async () => {
-  store.write(keys.pledge('ada'), '{}');
+  store.write(keys.vote('ada'), '{}');
   await take(takeOver({ sync: { leader: 'ada', voters: ['bob'], quorum: 0 } }));
   expect(store.keys.get(keys.sync)?.value).toBe('{"leader":"ada","quorum":0,"sync_standby":"bob"}');
-  expect(store.keys.has(keys.pledge('ada'))).toBe(false);
+  expect(store.keys.has(keys.vote('ada'))).toBe(false);
 });
 
 test.each<{ name: string; key: string; value: string }>([
   { name: 'somebody leads', key: keys.leader, value: 'bob' },
-  { name: 'another has led in between (known failure 52)', key: keys.reign, value: '{}' },
+  { name: 'another has led in between (known failure 52)', key: keys.term, value: '{}' },
   { name: 'the last leader told a later position', key: keys.last, value: '{}' },
   { name: '/sync has changed', key: keys.sync, value: '{}' },
   { name: 'the configuration has changed', key: keys.config, value: '{"pause":true}' },
@@ -98,7 +98,7 @@ test.each<{ name: string; key: string; value: string }>([
   const over = takeOver();
   store.write(key, value);
   expect(await take(over)).toMatchObject({ why: 'the store has moved on' });
-  expect(hands.keeper.state().kind).toBe('none');
+  expect(context.keeper.state().kind).toBe('none');
   expect(guard.current.kind).toBe('disarmed');
   // Only the member's own lease is left.
   expect(store.leases.size).toBe(1);
@@ -110,7 +110,7 @@ test('F17: a reign that is revoked: its key is replaced where it is the very one
   const revokes = store.keys.get(keys.leader)?.modRevision;
   expect(await take(takeOver({ revokes }))).toBeUndefined();
   expect(leader()).toBe('ada');
-  expect(hands.keeper.state()).toMatchObject({ kind: 'held', reign: store.keys.get(keys.leader)?.modRevision });
+  expect(context.keeper.state()).toMatchObject({ kind: 'held', term: store.keys.get(keys.leader)?.modRevision });
   expect(store.keys.get(keys.leader)?.modRevision).toBeGreaterThan(revokes ?? 0);
 });
 
@@ -126,26 +126,26 @@ test.each<{ name: string; change: () => void }>([
   const over = takeOver({ revokes: store.keys.get(keys.leader)?.modRevision });
   change();
   expect(await take(over)).toMatchObject({ why: 'the store has moved on' });
-  expect(hands.keeper.state().kind).toBe('none');
+  expect(context.keeper.state().kind).toBe('none');
 });
 
 test('refused, because a pledge that was counted is gone', async () => {
-  const pledge = { name: 'bob', reign: 3, position: { timeline: 1, lsn: lsn(1) }, revision: 99 };
-  expect(await take(takeOver({ pledges: [pledge] }))).toBeDefined();
+  const vote = { name: 'bob', term: 3, position: { timeline: 1, lsn: lsn(1) }, revision: 99 };
+  expect(await take(takeOver({ votes: [vote] }))).toBeDefined();
   expect(leader()).toBeUndefined();
 });
 
 test('an unknown outcome that was done is read, and held', async () => {
   store.writeTroubles.push('lost answer, done');
   expect(await take()).toBeUndefined();
-  expect(hands.keeper.state()).toMatchObject({ kind: 'held', reign: store.keys.get(keys.leader)?.modRevision });
+  expect(context.keeper.state()).toMatchObject({ kind: 'held', term: store.keys.get(keys.leader)?.modRevision });
 });
 
 test('an unknown outcome that was done is held even if the first reading goes unanswered', async () => {
   store.writeTroubles.push('lost answer, done');
   store.readTroubles.push('no answer', 'no answer');
   expect(await take()).toBeUndefined();
-  expect(hands.keeper.state().kind).toBe('held');
+  expect(context.keeper.state().kind).toBe('held');
 });
 
 test('an unknown outcome that was not done can never be done later: its lease is revoked', async () => {
@@ -153,7 +153,7 @@ test('an unknown outcome that was not done can never be done later: its lease is
   expect((await take())?.why).toMatch(/unknown/);
   expect(leader()).toBeUndefined();
   expect(store.leases.size).toBe(1);
-  expect(hands.keeper.state().kind).toBe('none');
+  expect(context.keeper.state().kind).toBe('none');
 });
 
 test.each(['lost answer, done', 'lost answer, not done'] as const)(
@@ -162,13 +162,13 @@ test.each(['lost answer, done', 'lost answer, not done'] as const)(
     await take();
     const revokes = store.keys.get(keys.leader)?.modRevision ?? 0;
     store.writeTroubles.push(trouble);
-    const move = takeOver({ revokes, reignRevision: revokes, goesOn: true, leaderTtlMs: 30_000 });
-    const ending = execute([{ kind: 'moveKey', takeOver: move }], hands);
+    const move = takeOver({ revokes, termRevision: revokes, goesOn: true, leaderTtlMs: 30_000 });
+    const ending = execute([{ kind: 'moveKey', takeOver: move }], context);
     await clock.advance(100);
     expect(await ending).toBeUndefined();
-    const { modRevision: reign, leaseId } = store.keys.get(keys.leader) ?? {};
-    expect(hands.keeper.state()).toMatchObject({ kind: 'held', reign, ttlMs: 30_000 });
-    expect(guard.current).toMatchObject({ order: { reign, leaseId } });
+    const { modRevision: term, leaseId } = store.keys.get(keys.leader) ?? {};
+    expect(context.keeper.state()).toMatchObject({ kind: 'held', term, ttlMs: 30_000 });
+    expect(guard.current).toMatchObject({ order: { term, leaseId } });
   },
 );
 
@@ -177,7 +177,7 @@ test('a mark is not cleared once the cluster was paused again', async () => {
   store.write(keys.unguarded('ada'), '{"reign":1}');
   const { revision } = store;
   store.write(keys.config, '{"pause":true}');
-  await execute([{ kind: 'clearUnguarded', revision, configRevision }], hands);
+  await execute([{ kind: 'clearUnguarded', revision, configRevision }], context);
   expect(store.keys.has(keys.unguarded('ada'))).toBe(true);
 });
 
@@ -186,7 +186,7 @@ test('a guard that does not answer has the key given back at once', async () => 
   expect((await take())?.why).toMatch(/guard/);
   expect(leader()).toBeUndefined();
   expect(store.leases.size).toBe(1);
-  expect(hands.keeper.state().kind).toBe('none');
+  expect(context.keeper.state().kind).toBe('none');
 });
 
 test.each([
@@ -201,16 +201,16 @@ test.each([
 
 test('a release shows the stop and the deletion in one write, and nobody holds anything', async () => {
   await take();
-  const reign = store.keys.get(keys.leader)?.modRevision ?? 0;
+  const term = store.keys.get(keys.leader)?.modRevision ?? 0;
   const member = memberData({ state: 'stopped', role: 'demoted' });
-  const undone = await execute([{ kind: 'releaseKey', reign, optime: lsn(500), timeline: 3, member }], hands);
+  const undone = await execute([{ kind: 'releaseKey', term, optime: lsn(500), timeline: 3, member }], context);
   await settle();
   expect(undone).toBeUndefined();
   expect(leader()).toBeUndefined();
   expect(store.keys.get(keys.member('ada'))?.value).toContain('"stopped"');
   expect(store.keys.get(keys.status)?.value).toBe('{"optime":500}');
-  expect(store.keys.get(keys.last)?.value).toBe(`{"name":"ada","reign":${reign},"timeline":3,"lsn":500,"final":true}`);
-  expect(hands.keeper.state().kind).toBe('none');
+  expect(store.keys.get(keys.last)?.value).toBe(`{"name":"ada","reign":${term},"timeline":3,"lsn":500,"final":true}`);
+  expect(context.keeper.state().kind).toBe('none');
   expect(guard.current.kind).toBe('disarmed');
   expect(store.leases.size).toBe(1);
 });
@@ -218,105 +218,105 @@ test('a release shows the stop and the deletion in one write, and nobody holds a
 test('a release lets members lead that came too late for /failsafe', async () => {
   await take();
   store.write(keys.failsafe, '{"ada":"http://ada:8008/patroni"}');
-  const reign = store.keys.get(keys.leader)?.modRevision ?? 0;
+  const term = store.keys.get(keys.leader)?.modRevision ?? 0;
   const member = memberData({ state: 'stopped' });
-  await execute([{ kind: 'releaseKey', reign, optime: undefined, timeline: undefined, member }], hands);
+  await execute([{ kind: 'releaseKey', term, optime: undefined, timeline: undefined, member }], context);
   expect(store.keys.get(keys.failsafe)).toBeUndefined();
 });
 
 test("a release of a key that is another's by now changes nothing in the store", async () => {
   await take();
-  const reign = store.keys.get(keys.leader)?.modRevision ?? 0;
+  const term = store.keys.get(keys.leader)?.modRevision ?? 0;
   store.write(keys.leader, 'bob');
   await execute(
-    [{ kind: 'releaseKey', reign, optime: undefined, timeline: undefined, member: memberData({ state: 'stopped' }) }],
-    hands,
+    [{ kind: 'releaseKey', term, optime: undefined, timeline: undefined, member: memberData({ state: 'stopped' }) }],
+    context,
   );
   expect(leader()).toBe('bob');
-  expect(hands.keeper.state().kind).toBe('none');
+  expect(context.keeper.state().kind).toBe('none');
 });
 
 test('a release whose answer is lost stays unsettled until one is answered', async () => {
   await take();
-  const reign = store.keys.get(keys.leader)?.modRevision ?? 0;
+  const term = store.keys.get(keys.leader)?.modRevision ?? 0;
   const member = memberData({ state: 'stopped' });
-  const release = { kind: 'releaseKey', reign, optime: undefined, timeline: undefined, member } as const;
+  const release = { kind: 'releaseKey', term, optime: undefined, timeline: undefined, member } as const;
   store.writeTroubles.push('lost answer, not done');
-  expect(await execute([release], hands)).toBeDefined();
-  expect(hands.unsettled.all().has('release')).toBe(true);
-  expect(await execute([release], hands)).toBeUndefined();
-  expect(hands.unsettled.all().has('release')).toBe(false);
+  expect(await execute([release], context)).toBeDefined();
+  expect(context.unsettled.all().has('release')).toBe(true);
+  expect(await execute([release], context)).toBeUndefined();
+  expect(context.unsettled.all().has('release')).toBe(false);
 });
 
 test('a write of /sync whose answer is lost stays unsettled until one is answered', async () => {
   await take();
-  const reign = store.keys.get(keys.leader)?.modRevision ?? 0;
-  const write = { kind: 'writeSync', reign, value: { leader: 'ada', voters: [], quorum: 0 }, revision: 0 } as const;
+  const term = store.keys.get(keys.leader)?.modRevision ?? 0;
+  const write = { kind: 'writeSync', term, value: { leader: 'ada', voters: [], quorum: 0 }, revision: 0 } as const;
   store.writeTroubles.push('lost answer, not done');
-  expect(await execute([write], hands)).toBeDefined();
-  expect(hands.unsettled.all().has('sync')).toBe(true);
-  expect(await execute([write], hands)).toBeUndefined();
-  expect(hands.unsettled.all().has('sync')).toBe(false);
+  expect(await execute([write], context)).toBeDefined();
+  expect(context.unsettled.all().has('sync')).toBe(true);
+  expect(await execute([write], context)).toBeUndefined();
+  expect(context.unsettled.all().has('sync')).toBe(false);
 });
 
 test('/sync is not written under another reign', async () => {
   await take();
-  const reign = store.keys.get(keys.leader)?.modRevision ?? 0;
+  const term = store.keys.get(keys.leader)?.modRevision ?? 0;
   const value = { leader: 'ada', voters: [], quorum: 0 };
-  expect(await execute([{ kind: 'writeSync', reign: reign - 1, value, revision: 0 }], hands)).toBeDefined();
+  expect(await execute([{ kind: 'writeSync', term: term - 1, value, revision: 0 }], context)).toBeDefined();
   expect(store.keys.has(keys.sync)).toBe(false);
 });
 
 test('a /sync that has moved since it was read is not overwritten, and nothing is lowered after it (known failure 42)', async () => {
   await take();
-  const reign = store.keys.get(keys.leader)?.modRevision ?? 0;
+  const term = store.keys.get(keys.leader)?.modRevision ?? 0;
   const value = { leader: 'ada', voters: ['bob'], quorum: 0 };
-  const first = { kind: 'writeSync', reign, value, revision: 0 } as const;
-  expect(await execute([first], hands)).toBeUndefined();
+  const first = { kind: 'writeSync', term, value, revision: 0 } as const;
+  expect(await execute([first], context)).toBeUndefined();
   const stale = { ...first, value: { leader: 'ada', voters: [], quorum: 0 } };
   const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: true };
-  const undone = await execute([stale, { kind: 'applySettings', settings }], hands);
+  const undone = await execute([stale, { kind: 'applySettings', settings }], context);
   expect(undone?.step.kind).toBe('writeSync');
   expect(store.keys.get(keys.sync)?.value).toContain('bob');
 });
 
-function reignOf(name: string): number {
+function termOf(name: string): number {
   store.write(keys.leader, name);
   return store.keys.get(keys.leader)?.modRevision ?? 0;
 }
 
 test('a pledge is not withdrawn for a leader that has been replaced on the strength of it (soak seed 104778)', async () => {
-  const reign = reignOf('bob');
-  await execute([{ kind: 'putPledge', reign, position: { timeline: 1, lsn: lsn(9) } }], hands);
-  reignOf('cyd');
-  expect(await execute([{ kind: 'withdrawPledge', reign }], hands)).toBeDefined();
-  expect(store.keys.has(keys.pledge('ada'))).toBe(true);
+  const term = termOf('bob');
+  await execute([{ kind: 'putVote', term, position: { timeline: 1, lsn: lsn(9) } }], context);
+  termOf('cyd');
+  expect(await execute([{ kind: 'withdrawVote', term }], context)).toBeDefined();
+  expect(store.keys.has(keys.vote('ada'))).toBe(true);
 });
 
 test('a pledge put whose answer was lost cannot land after its withdrawal', async () => {
-  const pledge = { kind: 'putPledge', reign: 3, position: { timeline: 1, lsn: lsn(9) } } as const;
+  const vote = { kind: 'putVote', term: 3, position: { timeline: 1, lsn: lsn(9) } } as const;
   store.writeTroubles.push('lost answer, not done');
-  expect(await execute([pledge], hands)).toBeDefined();
+  expect(await execute([vote], context)).toBeDefined();
   const late = store.txns.length;
-  expect(await execute([pledge], hands)).toBeUndefined();
+  expect(await execute([vote], context)).toBeUndefined();
   const put = store.txns[late];
-  expect(await execute([{ kind: 'withdrawPledge', reign: reignOf('bob') }], hands)).toBeUndefined();
-  expect(hands.unsettled.all().has('pledge')).toBe(false);
+  expect(await execute([{ kind: 'withdrawVote', term: termOf('bob') }], context)).toBeUndefined();
+  expect(context.unsettled.all().has('vote')).toBe(false);
   if (put !== undefined) store.apply(put, clock.nowMs);
-  expect(store.keys.has(keys.pledge('ada'))).toBe(false);
+  expect(store.keys.has(keys.vote('ada'))).toBe(false);
 });
 
 test('a withdrawal without an answer is no withdrawal', async () => {
-  await execute([{ kind: 'putPledge', reign: 3, position: { timeline: 1, lsn: lsn(9) } }], hands);
+  await execute([{ kind: 'putVote', term: 3, position: { timeline: 1, lsn: lsn(9) } }], context);
   store.writeTroubles.push('lost answer, done');
-  expect(await execute([{ kind: 'withdrawPledge', reign: reignOf('bob') }], hands)).toBeDefined();
-  expect(hands.unsettled.all().has('pledge')).toBe(true);
+  expect(await execute([{ kind: 'withdrawVote', term: termOf('bob') }], context)).toBeDefined();
+  expect(context.unsettled.all().has('vote')).toBe(true);
 });
 
 test('the history is told anew in each reign, with who began the last timeline', async () => {
   await take();
-  const reign = store.keys.get(keys.leader)?.modRevision ?? 0;
-  expect(await execute([{ kind: 'refreshHistory', reign }], hands)).toBeUndefined();
+  const term = store.keys.get(keys.leader)?.modRevision ?? 0;
+  expect(await execute([{ kind: 'refreshHistory', term }], context)).toBeUndefined();
   const row = [1, 100, 'no recovery target specified', clock.wallAt(), 'ada'];
   expect(store.keys.get(keys.history)?.value).toBe(JSON.stringify([row]));
 });
@@ -327,7 +327,7 @@ test('the first step that is not done ends the list', async () => {
       { kind: 'setInitialize', systemId: '1', revision: 77 },
       { kind: 'writeConfig', value: { ttl: 20 }, revision: store.keys.get(keys.config)?.modRevision ?? 0 },
     ],
-    hands,
+    context,
   );
   expect(undone?.step.kind).toBe('setInitialize');
   expect(store.keys.get(keys.config)?.value).toBe('{}');
@@ -337,24 +337,24 @@ test('the mark of an unguarded PostgreSQL lands only under the reign and the con
   const mark = {
     kind: 'markUnguarded',
     systemId: '7',
-    reignRevision: 0,
+    termRevision: 0,
     configRevision: store.keys.get(keys.config)?.modRevision ?? 0,
   } as const;
-  expect(await execute([mark], hands)).toBeUndefined();
+  expect(await execute([mark], context)).toBeUndefined();
   expect(store.keys.get(keys.unguarded('ada'))?.value).toBe(
     '{"reign":0,"system_id":"7","conn_url":"postgres://ada:5432/postgres"}',
   );
   store.write(keys.config, '{"pause":false}');
-  expect(await execute([mark], hands)).toMatchObject({ why: 'the store has moved on' });
-  store.write(keys.reign, '{}');
+  expect(await execute([mark], context)).toMatchObject({ why: 'the store has moved on' });
+  store.write(keys.term, '{}');
   const again = { ...mark, configRevision: store.keys.get(keys.config)?.modRevision ?? 0 };
-  expect(await execute([again], hands)).toMatchObject({ why: 'the store has moved on' });
+  expect(await execute([again], context)).toMatchObject({ why: 'the store has moved on' });
 });
 
 test('the guard stands down only after the mark', async () => {
   await take();
-  const refused = { kind: 'markUnguarded', systemId: '7', reignRevision: 1, configRevision: 0 } as const;
-  expect(await execute([refused, { kind: 'standDown' }], hands)).toMatchObject({ step: { kind: 'markUnguarded' } });
+  const refused = { kind: 'markUnguarded', systemId: '7', termRevision: 1, configRevision: 0 } as const;
+  expect(await execute([refused, { kind: 'standDown' }], context)).toMatchObject({ step: { kind: 'markUnguarded' } });
   expect(guard.current.kind).toBe('armed');
 });
 
@@ -367,5 +367,5 @@ test('a take-over is refused when the last leader has marked itself meanwhile', 
 test('a take-over in pause leaves the guard alone', async () => {
   expect(await take(takeOver({ unguarded: true }))).toBeUndefined();
   expect(guard.current.kind).toBe('disarmed');
-  expect(hands.keeper.state()).toMatchObject({ kind: 'held', unguarded: true });
+  expect(context.keeper.state()).toMatchObject({ kind: 'held', unguarded: true });
 });

@@ -10,13 +10,12 @@ function settleSync(ctx: Context): Ruling | undefined {
   const { held, mem, obs, view } = ctx;
   if (held === undefined || view === undefined || mem.syncNamesSet !== undefined || !obs.unsettled.has('sync'))
     return undefined;
-  if (ctx.leader?.reign !== held.reign || (obs.job !== undefined && !jobHas(obs.job.job, 'background')))
-    return undefined;
+  if (ctx.leader?.term !== held.term || (obs.job !== undefined && !jobHas(obs.job.job, 'background'))) return undefined;
   const { value, revision } = view.sync;
   if (value.leader !== ctx.me) return undefined;
   return {
     why: 'a write of /sync by an earlier agent may still land: written as it stands before anything else is done',
-    steps: [{ kind: 'writeSync', reign: held.reign, value, revision }],
+    steps: [{ kind: 'writeSync', term: held.term, value, revision }],
     wakeInMs: LIMITS.paceMs,
   };
 }

@@ -192,19 +192,20 @@ function clone(ctx: Context): Ruling | undefined {
   if (ctx.nowMs < mem.holdOffMs)
     return { why: 'the last clone failed; waiting before the next', wakeInMs: mem.holdOffMs - ctx.nowMs };
   return (
-    awaitSlot(ctx, leader.name, view) ?? begunClone(ctx, isSlotTold(ctx, view) ? from : { ...from, slot: undefined })
+    awaitSlot(ctx, leader.name, view) ??
+    begunClone(ctx, isSlotReported(ctx, view) ? from : { ...from, slot: undefined })
   );
 }
 
 /** The leader tells that it keeps our slot. It keeps none for a member without streaming, nor where another is to keep it. */
-function isSlotTold(ctx: Context, view: ClusterView): boolean {
+function isSlotReported(ctx: Context, view: ClusterView): boolean {
   return ctx.config.useSlots && Object.hasOwn(view.status.slots, slotNameOf(ctx.me));
 }
 
 /** WAL written during the copy stays on the leader only for a slot. */
 function awaitSlot(ctx: Context, leader: string, view: ClusterView): Ruling | undefined {
   const wantedMs = ctx.mem.cloneWantedMs ?? ctx.nowMs;
-  const isThere = isSlotTold(ctx, view) || !ctx.config.useSlots || isTagged(ctx, ctx.me, 'nostream');
+  const isThere = isSlotReported(ctx, view) || !ctx.config.useSlots || isTagged(ctx, ctx.me, 'nostream');
   if (isThere || ctx.nowMs - wantedMs >= LIMITS.slotWaitMs) return undefined;
   return {
     why: `waiting for ${leader} to make our slot`,
@@ -286,7 +287,7 @@ function giveUpKey(ctx: Context): Ruling | undefined {
   const why = `the data directory is ${data.kind}: nothing here can lead`;
   return {
     why,
-    steps: [releaseStep(ctx, ctx.held.reign, undefined)],
+    steps: [releaseStep(ctx, ctx.held.term, undefined)],
     events: [
       { kind: 'leader.released', text: `${ctx.me} releases the leader key: ${why}`, evidence: { data: data.kind } },
     ],

@@ -11,7 +11,7 @@ export function isSystemId(value: string | undefined): value is string {
 /** No member has ever led under this name, and none is there besides this one. */
 function isUnusedName({ view, me, leader, held }: Context): boolean {
   if (view === undefined || leader !== undefined || held !== undefined) return false;
-  const hasPast = [view.reign, view.history, view.sync].some(({ revision }) => revision !== 0);
+  const hasPast = [view.term, view.history, view.sync].some(({ revision }) => revision !== 0);
   return !hasPast && view.status.optime === undefined && view.members.every(({ name }) => name === me);
 }
 
@@ -74,13 +74,13 @@ function isNewCopy({ config, obs }: Context): boolean {
 }
 
 /** Data are here and the store does not know (any more) whose: the leader tells it, or anyone while nobody leads. */
-function tellIdentity(ctx: Context): Ruling | undefined {
+function reportIdentity(ctx: Context): Ruling | undefined {
   const mine = localSystemId(ctx);
   if (ctx.view === undefined || mine === undefined || isSystemId(ctx.view.initialize.value)) return undefined;
   const bootstrapUnderWay = ctx.view.initialize.value === '';
   const isFree = !bootstrapUnderWay || (hasOutgrownBootstrap(ctx) && !isNewCopy(ctx));
-  const mayTell = ctx.held !== undefined || (ctx.leader === undefined && isFree);
-  if (!mayTell) return undefined;
+  const mayReport = ctx.held !== undefined || (ctx.leader === undefined && isFree);
+  if (!mayReport) return undefined;
   return {
     why: 'the system identifier of the local data is written to /initialize',
     steps: [{ kind: 'setInitialize', systemId: mine, revision: ctx.view.initialize.revision }],
@@ -90,7 +90,7 @@ function tellIdentity(ctx: Context): Ruling | undefined {
 
 function claimName(ctx: Context): Ruling | undefined {
   const { lastError, postmaster, sql } = ctx.obs.postgres;
-  if (lastError === undefined || sql.kind === 'seen' || !isUnusedName(ctx)) return tellIdentity(ctx);
+  if (lastError === undefined || sql.kind === 'seen' || !isUnusedName(ctx)) return reportIdentity(ctx);
   // A start that only ran out of time may still succeed.
   const steps = postmaster === undefined ? withdrawal(ctx) : [];
   if (steps.length === 0) return undefined;
@@ -105,7 +105,7 @@ function initialConfig(ctx: Context, view: ClusterView): Readonly<Record<string,
 }
 
 /** A document that cannot be used is left for people to repair; what was in force stays so meanwhile. */
-function tellConfig(ctx: Context): Ruling | undefined {
+function reportConfig(ctx: Context): Ruling | undefined {
   const { view, mem } = ctx;
   if (view === undefined || view.config.raw !== undefined) return undefined;
   if (ctx.obs.postgres.data.kind !== 'cluster') return undefined;
@@ -123,5 +123,5 @@ function tellConfig(ctx: Context): Ruling | undefined {
 export const IDENTITY_RULES: readonly Rule[] = [
   { id: 'G10', title: 'refuse data of another cluster', match: stranger },
   { id: 'G20', title: 'tell the store the system identifier', match: claimName },
-  { id: 'G30', title: 'tell the store the configuration', match: tellConfig },
+  { id: 'G30', title: 'tell the store the configuration', match: reportConfig },
 ];

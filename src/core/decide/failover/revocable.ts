@@ -28,9 +28,9 @@ function areVotersAble(view: ClusterView): boolean {
 }
 
 /** Those who would decide are bound by /sync, and the leader is fenced by a guard of its own. */
-function isGuarded(view: ClusterView, { name, reign }: LeaderKey, data: MemberData): boolean {
+function isGuarded(view: ClusterView, { name, term }: LeaderKey, data: MemberData): boolean {
   const isMarked = view.unguarded.some((mark) => mark.name === name);
-  return view.reign.revision === reign && can(data, 'guard') && can(data, 'revoke') && !isMarked;
+  return view.term.revision === term && can(data, 'guard') && can(data, 'revoke') && !isMarked;
 }
 
 function bindsCommits(view: ClusterView, leader: string, me: string): boolean {
@@ -64,8 +64,8 @@ export function leaderToWatch(ctx: Context): LeaderToWatch | 'as before' | undef
   const it = revocableLeader(ctx);
   const postgres = upstreamOf(it?.data.connUrl);
   if (it?.leader.leaseId === undefined || it.data.apiUrl === undefined || postgres === undefined) return undefined;
-  const { name, reign, leaseId } = it.leader;
-  return { name, reign, leaseId, apiUrl: it.data.apiUrl, postgres };
+  const { name, term, leaseId } = it.leader;
+  return { name, term, leaseId, apiUrl: it.data.apiUrl, postgres };
 }
 
 /** As a leader: voters may revoke this reign, so they must be able to tell that it lives. */

@@ -11,7 +11,7 @@ import type { Context, HeldLease, Rule, Ruling } from '../context.ts';
 import { controlOf, memberOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { releaseStep } from '../lease/release.ts';
-import { isReignOfStandby } from '../standby-cluster/remote.ts';
+import { isStandbyClusterTerm } from '../standby-cluster/remote.ts';
 
 interface Crash {
   readonly held: HeldLease;
@@ -45,7 +45,7 @@ function crashed(ctx: Context): { readonly held: HeldLease; readonly control: Co
   const { held, mem } = ctx;
   const control = controlOf(ctx);
   if (control === undefined || held === undefined || ctx.paused || ctx.obs.job !== undefined) return undefined;
-  const isOurs = mem.servingReign === held.reign && mem.switchover === undefined && !isReignOfStandby(ctx);
+  const isOurs = mem.servingTerm === held.term && mem.switchover === undefined && !isStandbyClusterTerm(ctx);
   return isOurs ? { held, control } : undefined;
 }
 
@@ -64,14 +64,14 @@ function crashOf(ctx: Context): Crash | undefined {
 }
 
 /** What it has told since the crash; undefined: nothing yet, or nothing at all. */
-function toldSince(ctx: Context, name: string, sinceMs: number): PeerStatus | undefined {
+function reportedSince(ctx: Context, name: string, sinceMs: number): PeerStatus | undefined {
   const answer = ctx.obs.peers.get(name);
   return answer?.kind === 'seen' && answer.atMs >= sinceMs ? answer.value : undefined;
 }
 
 /** It lives, and has little to replay before it serves. */
 function isReady(ctx: Context, name: string, { goneMs, control }: Crash): boolean {
-  const status = toldSince(ctx, name, goneMs);
+  const status = reportedSince(ctx, name, goneMs);
   const { receivedLsn, replayedLsn } = status ?? {};
   if (status === undefined || receivedLsn === undefined || replayedLsn === undefined) return false;
   if (status.state !== 'running' || status.role === 'primary') return false;
@@ -81,7 +81,7 @@ function isReady(ctx: Context, name: string, { goneMs, control }: Crash): boolea
 /** Known to be able to take the key within milliseconds. */
 function mayTake(ctx: Context, name: string, crash: Crash): boolean {
   const data = memberOf(ctx, name)?.data;
-  const status = toldSince(ctx, name, crash.goneMs);
+  const status = reportedSince(ctx, name, crash.goneMs);
   if (data?.kornak === undefined || data.kornak.unfit !== undefined || status?.watchdogFailed === true) return false;
   return !isNeverLeader(status?.tags ?? data.tags);
 }
@@ -94,18 +94,18 @@ function handOver(ctx: Context): Ruling | undefined {
   const names = ready.join(', ');
   return {
     why: `PostgreSQL is gone, and ${names} ${ready.length > 1 ? 'hold' : 'holds'} every acknowledged commit: the key is released`,
-    steps: [releaseStep(ctx, crash.held.reign, undefined)],
+    steps: [releaseStep(ctx, crash.held.term, undefined)],
     memory: { standAsideUntilMs: Math.max(ctx.mem.standAsideUntilMs, ctx.nowMs + LIMITS.crashAsideMs) },
     events: [
       {
         kind: 'postgres.crashed',
         text: 'PostgreSQL is gone although nobody stopped it',
-        evidence: { reign: crash.held.reign },
+        evidence: { reign: crash.held.term },
       },
       {
         kind: 'leader.released',
         text: `${ctx.me} hands over after the crash: ${names} ${ready.length > 1 ? 'hold' : 'holds'} every acknowledged commit`,
-        evidence: { reign: crash.held.reign, goneForMs: ctx.nowMs - crash.goneMs },
+        evidence: { reign: crash.held.term, goneForMs: ctx.nowMs - crash.goneMs },
       },
     ],
     wakeInMs: LIMITS.paceMs,
@@ -116,7 +116,7 @@ function isAsking(ctx: Context, { goneMs, voters }: Crash): boolean {
   if (ctx.nowMs - goneMs >= LIMITS.crashAnswerMs) return false;
   return voters.some((name) => {
     const answer = ctx.obs.peers.get(name);
-    return answer === undefined || (known(answer) !== undefined && toldSince(ctx, name, goneMs) === undefined);
+    return answer === undefined || (known(answer) !== undefined && reportedSince(ctx, name, goneMs) === undefined);
   });
 }
 

@@ -1,8 +1,8 @@
 import { type Contender, contenders } from '../../election/contenders.ts';
-import { elect, type ElectionResult, standingPledges, unionOf } from '../../election/election.ts';
+import { elect, type ElectionResult, currentVotes, unionOf } from '../../election/election.ts';
 import { bytesBehind, clusterTimeline, holdsEverything, isOnOldTimeline } from '../../election/remembered.ts';
 import { containsName } from '../../election/union.ts';
-import type { ClusterView, Pledge } from '../../model/cluster.ts';
+import type { ClusterView, Vote } from '../../model/cluster.ts';
 import { comparePositions, positionToText } from '../../model/lsn.ts';
 import type { PeerStatus } from '../../model/observation.ts';
 import type { Seen } from '../../model/seen.ts';
@@ -49,7 +49,7 @@ function neverLead(ctx: Context): Ruling | undefined {
 function sawTheEnd(ctx: Context, { view, suspicion }: Vacant): boolean {
   if (suspicion !== undefined) return true;
   const previous = ctx.obs.vacancy?.previous;
-  return ctx.mem.hasStreamed && previous !== undefined && previous.reign >= view.reign.revision;
+  return ctx.mem.hasStreamed && previous !== undefined && previous.term >= view.term.revision;
 }
 
 function isNamed(ctx: Context, view: ClusterView): boolean {
@@ -58,14 +58,14 @@ function isNamed(ctx: Context, view: ClusterView): boolean {
 
 /** It has pledged no more than is here, or is there to lead with it. A pledge alone may have outlived its owner. */
 function isAccountedFor({ obs }: Context, { view, standby }: Vacant, name: string): boolean {
-  const pledge = standingPledges(view).find((each) => each.name === name);
-  if (pledge === undefined) return false;
-  return comparePositions(pledge.position, positionOf(standby)) <= 0 || obs.peers.get(name)?.kind !== 'unknown';
+  const vote = currentVotes(view).find((each) => each.name === name);
+  if (vote === undefined) return false;
+  return comparePositions(vote.position, positionOf(standby)) <= 0 || obs.peers.get(name)?.kind !== 'unknown';
 }
 
 /** Its agent outlived its PostgreSQL and released the lock for a replica to take: an ordinary failover, not a total outage. */
 function hasResigned(ctx: Context, { view }: Vacant, name: string): boolean {
-  return memberOf(ctx, name)?.data.kornak?.resigned === view.reign.revision;
+  return memberOf(ctx, name)?.data.kornak?.resigned === view.term.revision;
 }
 
 function isWorthAwaiting(ctx: Context, it: Vacant, last: string): boolean {
@@ -81,12 +81,12 @@ function isWorthAwaiting(ctx: Context, it: Vacant, last: string): boolean {
 function awaitLastLeader(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || unionOf(it.view).length > 0 || sawTheEnd(ctx, it) || isNamed(ctx, it.view)) return undefined;
-  const last = it.view.reign.value?.name;
+  const last = it.view.term.value?.name;
   const leftMs = ctx.config.primaryStartTimeoutMs - it.waitedMs;
   if (last === undefined || last === ctx.me || leftMs <= 0) return undefined;
   if (!isWorthAwaiting(ctx, it, last)) return undefined;
-  const pledges = standingPledges(it.view).filter((pledge) => pledge.name !== last);
-  const behind = [positionOf(it.standby), ...pledges.map((pledge) => pledge.position)]
+  const votes = currentVotes(it.view).filter((vote) => vote.name !== last);
+  const behind = [positionOf(it.standby), ...votes.map((vote) => vote.position)]
     .map((position) => bytesBehind(it.view, position))
     .reduce((least, each) => (each < least ? each : least));
   const what =
@@ -113,7 +113,7 @@ function outsider(ctx: Context): Ruling | undefined {
       why: `${why}; they have ${Math.ceil(leftMs / 1000)} s to come before it is done as ordered`,
       wakeInMs: LIMITS.primaryQuietMs,
     };
-  const mine = standingPledges(it.view).filter((pledge) => pledge.name === ctx.me);
+  const mine = currentVotes(it.view).filter((vote) => vote.name === ctx.me);
   return take(ctx, it, {
     counted: mine,
     why: `ordered by an operator, though commits that only ${union.join(', ')} hold are lost`,
@@ -172,7 +172,7 @@ function resultOf(ctx: Context, it: Vacant): ElectionResult {
       name !== former &&
       answers.get(name)?.kind !== 'unknown',
   );
-  const canPledge = (name: string): boolean =>
+  const canVote = (name: string): boolean =>
     up.some((each) => each.name === name && each.data.kornak?.can.includes('pledge') === true);
   const names = up.map((member) => member.name);
   const field = fieldOf(ctx, it);
@@ -185,13 +185,13 @@ function resultOf(ctx: Context, it: Vacant): ElectionResult {
       priority: failoverPriority(ctx.obs.self.tags),
       field,
       rivals,
-      expected: [...names.filter(canPledge), ...notBackYet(ctx, it)],
-      unasked: names.filter((name) => !canPledge(name) && answers.get(name) === undefined),
+      expected: [...names.filter(canVote), ...notBackYet(ctx, it)],
+      unasked: names.filter((name) => !canVote(name) && answers.get(name) === undefined),
       named: view.failover.value?.candidate,
       leaving: view.failover.value?.leader,
     },
     {
-      pledgesOver: waitedMs >= LIMITS.pledgeWaitMs,
+      votesOver: waitedMs >= LIMITS.voteWaitMs,
       turnsOver: (best) => {
         const { better } = ctx.mem;
         if (better?.name !== best || rivals.includes(best)) return 0;
@@ -207,10 +207,10 @@ function betterWaitMs(ctx: Context, it: Vacant): number {
   return sawTheEnd(ctx, it) ? LIMITS.betterWaitMs : LIMITS.betterWaitMs + startWaitMs;
 }
 
-function awaitPledges(ctx: Context): Ruling | undefined {
+function awaitVotes(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   const result = it === undefined ? undefined : resultOf(ctx, it);
-  if (result?.kind !== 'wait' || result.for !== 'pledges') return undefined;
+  if (result?.kind !== 'wait' || result.for !== 'votes') return undefined;
   return { why: `not taking the key: ${result.why}`, wakeInMs: LIMITS.paceMs };
 }
 
@@ -239,9 +239,9 @@ function cannot(ctx: Context): Ruling | undefined {
 function take(
   ctx: Context,
   it: Vacant,
-  { counted, why }: { readonly counted: readonly Pledge[]; readonly why: string },
+  { counted, why }: { readonly counted: readonly Vote[]; readonly why: string },
 ): Ruling {
-  const takeOver = { ...takeOverOf(ctx, it.view, counted), revokes: it.suspicion?.reign };
+  const takeOver = { ...takeOverOf(ctx, it.view, counted), revokes: it.suspicion?.term };
   const from = it.suspicion === undefined ? '' : ` of ${it.suspicion.leader}, whose reign is revoked`;
   const behind = bytesBehind(it.view, positionOf(it.standby));
   const loss = behind > 0n ? `; ${sizeText(behind)} behind the last known position of the leader` : '';
@@ -280,7 +280,7 @@ export const RACE_RULES: readonly Rule[] = [
   { id: 'V65', title: 'leave the key to the synchronous members', match: outsider },
   { id: 'V70', title: 'too far behind to lead', match: lagging },
   { id: 'V72', title: 'on too old a timeline to lead', match: onOldTimeline },
-  { id: 'V76', title: 'wait for pledges and answers', match: awaitPledges },
+  { id: 'V76', title: 'wait for pledges and answers', match: awaitVotes },
   { id: 'V78', title: 'leave the key to a better candidate', match: awaitBetter },
   { id: 'V80', title: 'take the key', match: run },
   { id: 'V85', title: 'not enough to lead', match: cannot },

@@ -3,7 +3,7 @@ import type { StandbyStatus } from '../../model/local-postgres.ts';
 import { comparePositions, positionToText } from '../../model/lsn.ts';
 import { sizeText } from '../../model/size-text.ts';
 import { isNeverLeader } from '../../model/tags.ts';
-import { standingPledges, unionOf } from '../../election/election.ts';
+import { currentVotes, unionOf } from '../../election/election.ts';
 import { bytesBehind, ledLast, wasPutBack } from '../../election/remembered.ts';
 import { containsName } from '../../election/union.ts';
 import type { Suspicion } from '../../model/memory/election.ts';
@@ -11,7 +11,7 @@ import type { Context, EventDraft, Rule, Ruling } from '../context.ts';
 import { memberOf, settingsWith, startJob, tagsOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { mayOthersLead } from './may-others-lead.ts';
-import { KEEP_PROMISE, NOT_LISTED } from '../failsafe/rules-failsafe.ts';
+import { KEEP_GRANT, NOT_LISTED } from '../failsafe/rules-failsafe.ts';
 import { isSystemId } from '../bootstrap/rules-identity.ts';
 import { watchdogLacks } from '../lease/rules-watchdog.ts';
 import { unguardedLeader } from './unguarded-leader.ts';
@@ -45,12 +45,16 @@ function goneEvent({ obs }: Context): EventDraft {
   return {
     kind: 'leader.gone',
     text: `the leader key${whose} is gone${MANNER[manner ?? 'vanished']}`,
-    evidence: { reign: previous?.reign ?? null, manner: manner ?? null },
+    evidence: { reign: previous?.term ?? null, manner: manner ?? null },
   };
 }
 
-function suspectedEvent({ leader, reign, why, sinceMs, heardMs }: Suspicion): EventDraft {
-  return { kind: 'leader.suspected', text: why, evidence: { leader, reign, silentMs: Math.round(sinceMs - heardMs) } };
+function suspectedEvent({ leader, term, why, sinceMs, heardMs }: Suspicion): EventDraft {
+  return {
+    kind: 'leader.suspected',
+    text: why,
+    evidence: { leader, reign: term, silentMs: Math.round(sinceMs - heardMs) },
+  };
 }
 
 function learnPosition(ctx: Context): Ruling | undefined {
@@ -78,18 +82,18 @@ function putBack(ctx: Context): Ruling | undefined {
   };
 }
 
-function pledge(ctx: Context): Ruling | undefined {
+function vote(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined) return undefined;
   const position = positionOf(it.standby);
-  const standing = standingPledges(it.view).find((item) => item.name === ctx.me);
-  if (standing !== undefined && comparePositions(standing.position, position) === 0 && !ctx.obs.unsettled.has('pledge'))
+  const standing = currentVotes(it.view).find((item) => item.name === ctx.me);
+  if (standing !== undefined && comparePositions(standing.position, position) === 0 && !ctx.obs.unsettled.has('vote'))
     return undefined;
-  const reign = it.view.reign.revision;
+  const term = it.view.term.revision;
   return {
     why: `pledged at ${positionToText(position)}`,
-    steps: [{ kind: 'putPledge', reign, position }],
-    memory: { pledge: { reign, position } },
+    steps: [{ kind: 'putVote', term, position }],
+    memory: { vote: { term, position } },
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -98,7 +102,7 @@ function pledge(ctx: Context): Ruling | undefined {
 function unreadableSync(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || !it.view.nonsense.some(({ key }) => key.endsWith('/sync'))) return undefined;
-  const last = it.view.reign.value?.name;
+  const last = it.view.term.value?.name;
   if (last === ctx.me) return undefined;
   return {
     why: `/sync cannot be read: only ${last ?? 'the last leader'}, who led last, surely holds every commit; start it, or write /sync by hand`,
@@ -114,8 +118,8 @@ function deadlineAheadMs(ctx: Context, it: Vacant): number {
   if (vacancy === undefined) return it.sinceMs + ttlMs - ctx.nowMs;
   const { manner, previous, sinceMs } = vacancy;
   // Of a later reign than the one that was watched nothing is known, but that it was.
-  if (previous !== undefined && previous.reign < it.view.reign.revision) {
-    const seenMs = Math.max(ctx.mem.reignSeen?.sinceMs ?? ctx.nowMs, sinceMs);
+  if (previous !== undefined && previous.term < it.view.term.revision) {
+    const seenMs = Math.max(ctx.mem.termSeen?.sinceMs ?? ctx.nowMs, sinceMs);
     return seenMs + ttlMs - ctx.nowMs;
   }
   if (manner !== 'vanished' || previous?.name === ctx.me) return 0;
@@ -123,7 +127,7 @@ function deadlineAheadMs(ctx: Context, it: Vacant): number {
 }
 
 /** Whoever is not in /sync leads only by order of an operator, and no pledge keeps a leader that thaws from acknowledging then. */
-function pledgesDecide(ctx: Context, view: ClusterView): boolean {
+function votesDecide(ctx: Context, view: ClusterView): boolean {
   const union = unionOf(view);
   return union.length > 0 && (containsName(union, ctx.me) || view.failover.value?.candidate !== ctx.me);
 }
@@ -131,7 +135,7 @@ function pledgesDecide(ctx: Context, view: ClusterView): boolean {
 /** Asynchronous: the old leader may be inside its deadline as long as its lease could have been running. */
 function waitOutDeadline(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
-  if (it === undefined || pledgesDecide(ctx, it.view)) return undefined;
+  if (it === undefined || votesDecide(ctx, it.view)) return undefined;
   const leftMs = deadlineAheadMs(ctx, it);
   if (leftMs <= 0) return undefined;
   return {
@@ -200,11 +204,11 @@ function standAside(ctx: Context): Ruling | undefined {
 }
 
 export const VACANT_RULES: readonly Rule[] = [
-  KEEP_PROMISE,
+  KEEP_GRANT,
   { id: 'V10', title: 'stop the receiver once nobody leads', match: cutOff },
   { id: 'V20', title: 'wait until the own position is known', match: learnPosition },
   { id: 'V25', title: 'vouch for nothing with data that were put back', match: putBack },
-  { id: 'V30', title: 'pledge', match: pledge },
+  { id: 'V30', title: 'pledge', match: vote },
   { id: 'V40', title: 'no leader for a cluster without identity', match: unknownCluster },
   { id: 'V45', title: 'leave the lead to the last leader while /sync cannot be read', match: unreadableSync },
   NOT_LISTED,

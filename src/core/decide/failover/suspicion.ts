@@ -35,7 +35,7 @@ function walMs({ nowMs, standby }: Context): number {
 
 /** What the store has just told of the lease, if that was after the last sign of life. */
 function leaseSince({ nowMs }: Context, { lease }: LeaderSigns, heardMs: number): LeaseAge | undefined {
-  const isFresh = lease !== undefined && lease.askedMs > heardMs && nowMs - lease.askedMs <= LIMITS.leaseToldMs;
+  const isFresh = lease !== undefined && lease.askedMs > heardMs && nowMs - lease.askedMs <= LIMITS.leaseReportedMs;
   return isFresh ? lease : undefined;
 }
 
@@ -105,7 +105,7 @@ function isAbandoned(ctx: Context, signs: LeaderSigns): boolean {
 /** Reasons that hold even during a planned stop, with a failover request pending, or before the first heartbeat. */
 function overridingReason(ctx: Context, { leader }: Revocable): string | undefined {
   const signs = ctx.obs.leaderSigns;
-  if (signs?.reign !== leader.reign || boundMs(ctx) > 0) return undefined;
+  if (signs?.term !== leader.term || boundMs(ctx) > 0) return undefined;
   // Its PostgreSQL may still answer, for example on a stalled disk.
   if (signs.said === 'resigns') return `${leader.name} is unfit to lead and asks to be replaced`;
   return isAbandoned(ctx, signs) ? `${leader.name} does not answer and has stopped renewing its lease` : undefined;
@@ -113,18 +113,18 @@ function overridingReason(ctx: Context, { leader }: Revocable): string | undefin
 
 function overridingSuspicion(ctx: Context, it: Revocable): Suspicion | undefined {
   const { mem, nowMs } = ctx;
-  const { name, reign } = it.leader;
+  const { name, term } = it.leader;
   const why = overridingReason(ctx, it);
   if (why === undefined) return undefined;
-  if (mem.suspicion?.reign === reign) return mem.suspicion;
-  return { leader: name, reign, sinceMs: nowMs, heardMs: nowMs, isAtOnce: false, why };
+  if (mem.suspicion?.term === term) return mem.suspicion;
+  return { leader: name, term, sinceMs: nowMs, heardMs: nowMs, isAtOnce: false, why };
 }
 
 /** Why the leader is taken for dead; undefined: something tells that it may live. */
 function grounds(ctx: Context, it: Revocable, standby: StandbyStatus): Memory['suspicion'] {
   const { leader } = it;
   const signs = ctx.obs.leaderSigns;
-  if (signs?.reign !== leader.reign || signs.beat === undefined) return undefined;
+  if (signs?.term !== leader.term || signs.beat === undefined) return undefined;
   const heardMs = Math.max(signs.beat.atMs, walMs(ctx));
   const silentMs = ctx.nowMs - heardMs;
   const isCut = isCutOff(signs, standby);
@@ -132,7 +132,7 @@ function grounds(ctx: Context, it: Revocable, standby: StandbyStatus): Memory['s
   const by = decidedBy(leaseSince(ctx, signs, heardMs), signs.beat.renewMs, isCut && countsAtOnce(it, silentMs));
   if (by === undefined) return undefined;
   const why = `${leader.name} ${isCut ? REFUSES : SILENT}, ${REST[by]}; last heard of ${Math.round(silentMs)} ms ago`;
-  return { leader: leader.name, reign: leader.reign, sinceMs: ctx.nowMs, heardMs, isAtOnce: by !== 'age', why };
+  return { leader: leader.name, term: leader.term, sinceMs: ctx.nowMs, heardMs, isAtOnce: by !== 'age', why };
 }
 
 /** What tells that it is not this member alone that is cut off; undefined: nothing does. */
@@ -153,7 +153,7 @@ function isRenewedSince(lease: LeaseAge, { sinceMs, isAtOnce }: Suspicion, renew
 /** A sign of life since. */
 function isCleared(ctx: Context, suspicion: Suspicion): boolean {
   const signs = ctx.obs.leaderSigns;
-  if (signs?.reign !== suspicion.reign || signs.beat === undefined) return true;
+  if (signs?.term !== suspicion.term || signs.beat === undefined) return true;
   const { beat, postgres, lease } = signs;
   if (beat.atMs > suspicion.sinceMs || walMs(ctx) > suspicion.sinceMs) return true;
   // When the suspicion began it did not, so this answer is newer.
@@ -169,12 +169,12 @@ export function noteSuspicion(ctx: Context): Memory['suspicion'] {
   const overriding = overridingSuspicion(ctx, it);
   if (overriding !== undefined || isAtWork(ctx, it)) return overriding;
   const { suspicion } = mem;
-  if (suspicion?.reign === it.leader.reign) return isCleared(ctx, suspicion) ? undefined : suspicion;
+  if (suspicion?.term === it.leader.term) return isCleared(ctx, suspicion) ? undefined : suspicion;
   if (standby === undefined || !standby.replayedAll || !mem.hasStreamed) return undefined;
   return grounds(ctx, it, standby);
 }
 
 /** The suspicion against the holder of the key, whose power may be taken away. */
 export function suspected({ leader, mem }: Context): Suspicion | undefined {
-  return leader !== undefined && mem.suspicion?.reign === leader.reign ? mem.suspicion : undefined;
+  return leader !== undefined && mem.suspicion?.term === leader.term ? mem.suspicion : undefined;
 }

@@ -27,7 +27,7 @@ function obstacle(ctx: Context): Obstacle | undefined {
 /** The server's address, or the reason why nothing that it could report would make a takeover safe. */
 function addressOf({ me }: Context, { view, mark }: Obstacle): Upstream | string {
   const { leader, voters } = view.sync.value;
-  if (leader !== mark.name || view.reign.value?.name !== mark.name || voters.length === 0)
+  if (leader !== mark.name || view.term.value?.name !== mark.name || voters.length === 0)
     return 'it has no synchronous standby';
   if (!containsName(voters, me)) return 'only one of its synchronous standbys can check it';
   const streaming = view.members.find(

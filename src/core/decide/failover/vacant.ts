@@ -24,14 +24,14 @@ export function vacant(ctx: Context): Vacant | undefined {
   if (view === undefined || standby === undefined || ctx.held !== undefined) return undefined;
   if (ctx.leader !== undefined && suspicion === undefined) return undefined;
   const sinceMs = suspicion?.sinceMs ?? ctx.mem.candidateSinceMs ?? ctx.nowMs;
-  const asked = withoutUnbegunRequest(ctx, withoutPledgeOf(suspicion?.leader, view));
+  const asked = withoutUnbegunRequest(ctx, withoutVoteOf(suspicion?.leader, view));
   return { view: withoutLossyRequest(ctx, asked, standby), standby, suspicion, sinceMs, waitedMs: ctx.nowMs - sinceMs };
 }
 
 /** Whose reign is to end has no say in it. */
-function withoutPledgeOf(leader: string | undefined, view: ClusterView): ClusterView {
+function withoutVoteOf(leader: string | undefined, view: ClusterView): ClusterView {
   if (leader === undefined) return view;
-  return { ...view, pledges: view.pledges.filter(({ name }) => name !== leader) };
+  return { ...view, votes: view.votes.filter(({ name }) => name !== leader) };
 }
 
 /** Who led last, as far as this member saw it. */
@@ -58,7 +58,7 @@ function withoutLossyRequest(ctx: Context, view: ClusterView, standby: StandbySt
 function withoutUnbegunRequest(ctx: Context, view: ClusterView): ClusterView {
   const { value, revision } = view.failover;
   if (value === undefined || (value.scheduledAt === undefined && value.candidate !== undefined)) return view;
-  const isBegun = (scheduledMs(value) ?? 0) <= ctx.obs.wallMs && hasLetGo(ctx, view);
+  const isBegun = (scheduledMs(value) ?? 0) <= ctx.obs.wallMs && hasReleased(ctx, view);
   return isBegun ? view : { ...view, failover: { value: undefined, revision } };
 }
 
@@ -66,7 +66,7 @@ function withoutUnbegunRequest(ctx: Context, view: ClusterView): ClusterView {
  * This member saw the key go, and not in a crash: after a clean shutdown, or in a standby cluster, where a switchover stops nothing.
  * A leader of Patroni tells of no shutdown; but its two keys share a lease, so one does not run out without the other.
  */
-function hasLetGo({ obs, config }: Context, view: ClusterView): boolean {
+function hasReleased({ obs, config }: Context, view: ClusterView): boolean {
   const previous = obs.vacancy?.previous;
   if (previous === undefined) return false;
   if (rememberedOf(view)?.final === true || config.standbyCluster !== undefined) return true;

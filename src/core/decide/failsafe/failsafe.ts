@@ -3,12 +3,12 @@ import type { ClusterView, FailsafeMembers } from '../../model/cluster.ts';
 import { changed } from '../../model/changed.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { FailsafeCall, Plan, PromiseVerdict } from '../../model/plan.ts';
+import type { FailsafeCall, Plan, GrantVerdict } from '../../model/plan.ts';
 import type { Lsn } from '../../model/lsn.ts';
 import { known } from '../../model/seen.ts';
 import { statusOfLeader } from '../../slots/status-of-leader.ts';
 import type { Context, HeldLease } from '../context.ts';
-import { slotSceneOf } from '../slots/slot-scene.ts';
+import { slotContextOf } from '../slots/slot-context.ts';
 import { shortLeaseMs } from '../../settings/leader-lease.ts';
 import { wantedLeaseMs } from '../lease/lease-length.ts';
 
@@ -51,7 +51,7 @@ export function failsafeListed(ctx: Context): ReadonlySet<string> | undefined {
 /** The last reign seen was one with a record, as only ours have. */
 export function wasKornaks(ctx: Context): boolean {
   const previous = ctx.obs.vacancy?.previous;
-  return previous === undefined || previous.reign <= (ctx.view?.reign.revision ?? 0);
+  return previous === undefined || previous.term <= (ctx.view?.term.revision ?? 0);
 }
 
 /** As all members know it, whatever their own files say: no promise is longer, and none that was lost is waited out for less. */
@@ -61,28 +61,28 @@ function sharedTtlMs({ view, mem, config }: Context): number {
 
 /** How long this member is still bound by a promise, or may be by one that it could not read back; 0: it is not. */
 export function boundMs(ctx: Context): number {
-  const { promise } = ctx.obs;
-  if (promise.kind === 'none') return 0;
-  if (promise.kind === 'given') return Math.max(0, promise.untilMs - ctx.nowMs);
-  const mayHavePromised = ctx.config.failsafeMode || ctx.view?.failsafe.value !== undefined;
+  const { grant } = ctx.obs;
+  if (grant.kind === 'none') return 0;
+  if (grant.kind === 'given') return Math.max(0, grant.untilMs - ctx.nowMs);
+  const mayHaveGranted = ctx.config.failsafeMode || ctx.view?.failsafe.value !== undefined;
   const longestMs = Math.max(shortLeaseMs(ctx.config), sharedTtlMs(ctx));
-  return mayHavePromised ? Math.max(0, promise.sinceMs + longestMs - ctx.nowMs) : 0;
+  return mayHaveGranted ? Math.max(0, grant.sinceMs + longestMs - ctx.nowMs) : 0;
 }
 
 /** How long an agent that has just started may not lead yet; undefined: its start does not keep it from that. */
 export function boundByStartMs(ctx: Context): number | undefined {
-  const leftMs = ctx.obs.promise.kind === 'unread' ? boundMs(ctx) : 0;
+  const leftMs = ctx.obs.grant.kind === 'unread' ? boundMs(ctx) : 0;
   return leftMs > 0 ? leftMs : undefined;
 }
 
 function slotsOf(ctx: Context): Readonly<Record<string, Lsn>> {
   if (ctx.primary === undefined) return {};
-  return statusOfLeader(slotSceneOf(ctx), ctx.primary, undefined).slots;
+  return statusOfLeader(slotContextOf(ctx), ctx.primary, undefined).slots;
 }
 
 /** PostgreSQL serves in this reign, or did and is being started again. */
 function servesIn(ctx: Context, held: HeldLease): boolean {
-  return ctx.primary !== undefined || ctx.mem.servingReign === held.reign;
+  return ctx.primary !== undefined || ctx.mem.servingTerm === held.term;
 }
 
 /** Long grants delay a failover, so they are asked for only once the lease itself is nearly over. */
@@ -101,13 +101,13 @@ export function failsafeCall(ctx: Context): FailsafeCall | undefined {
   return {
     members: others.map(([name, apiUrl]) => ({ name, apiUrl })),
     // Who cannot read back what it promised waits for `leader_ttl`; a Patroni member promises its own `ttl`, whatever it is asked.
-    promiseMs: Math.min(held.ttlMs, shortLeaseMs(config), sharedTtlMs(ctx), config.ttlMs),
-    ...(feedsWatchdog(ctx, held) && { watchdogPromiseMs: Math.min(held.ttlMs, config.ttlMs) }),
+    grantMs: Math.min(held.ttlMs, shortLeaseMs(config), sharedTtlMs(ctx), config.ttlMs),
+    ...(feedsWatchdog(ctx, held) && { watchdogGrantMs: Math.min(held.ttlMs, config.ttlMs) }),
     connUrl: ctx.obs.self.connUrl,
     apiUrl: ctx.obs.self.apiUrl,
     slots: slotsOf(ctx),
     mayLeadAgain:
-      ctx.view === undefined || ctx.view.revision < held.reign || whyNotAgain(ctx, held, ctx.view) === undefined,
+      ctx.view === undefined || ctx.view.revision < held.term || whyNotAgain(ctx, held, ctx.view) === undefined,
     mayOutliveLease: mayOutliveLease(ctx, held),
   };
 }
@@ -119,11 +119,11 @@ export function failsafeCall(ctx: Context): FailsafeCall | undefined {
 function mayOutliveLease(ctx: Context, held: HeldLease): boolean {
   const { view, me, mem } = ctx;
   if (view?.sync.value.leader !== me || held.ttlMs > wantedLeaseMs(ctx)) return false;
-  return view.sync.value.voters.every((name) => mem.pledgingVoters.includes(name));
+  return view.sync.value.voters.every((name) => mem.votingStandbys.includes(name));
 }
 
 /** Of a voter whose member key has gone with its lease counts what that said last. */
-export function pledgingVoters({ pledgingVoters: before }: Memory, { sync, members }: ClusterView): readonly string[] {
+export function votingStandbys({ votingStandbys: before }: Memory, { sync, members }: ClusterView): readonly string[] {
   const now = sync.value.voters.filter((name) => {
     const member = members.find((each) => each.name === name);
     return member === undefined ? before.includes(name) : member.data.kornak?.can.includes('pledge') === true;
@@ -133,7 +133,7 @@ export function pledgingVoters({ pledgingVoters: before }: Memory, { sync, membe
 
 /** Why the key of our own reign must not be created again, once it is gone; undefined: it may. */
 export function whyNotAgain(ctx: Context, held: HeldLease, view: ClusterView): string | undefined {
-  if (view.reign.revision !== held.reign) return `${view.reign.value?.name ?? 'somebody'} has reigned since`;
+  if (view.term.revision !== held.term) return `${view.term.value?.name ?? 'somebody'} has reigned since`;
   if (view.leader !== undefined && view.leader.name !== ctx.me) return `${view.leader.name} holds the key`;
   const { leader } = view.sync.value;
   if (view.nonsense.some(({ key }) => key.endsWith('/sync'))) return '/sync cannot be read';
@@ -143,17 +143,17 @@ export function whyNotAgain(ctx: Context, held: HeldLease, view: ClusterView): s
 }
 
 /** How a leader is answered that asks for a promise, as far as this cycle can tell. */
-export function promiseVerdict(ctx: Context, steps: Plan['steps']): PromiseVerdict {
+export function grantVerdict(ctx: Context, steps: Plan['steps']): GrantVerdict {
   if (ctx.obs.lease.kind !== 'none' || ctx.mayWrite) return { kind: 'refuse', status: 500, why: 'Running as a leader' };
   // An agent that has not heard from the store yet does not know that the mode is off.
   const shared = ctx.view?.config.value ?? ctx.mem.lastConfig;
   if (shared?.failsafeMode === false) return { kind: 'refuse', status: 502, why: 'failsafe_mode is off' };
-  const contends = steps.some((step) => step.kind === 'putPledge' || step.kind === 'takeKey');
-  if (contends || mayHavePledged(ctx)) return { kind: 'refuse', status: 503, why: 'a pledge stands, or may stand' };
-  return { kind: 'give', promiseMs: ctx.config.ttlMs };
+  const contends = steps.some((step) => step.kind === 'putVote' || step.kind === 'takeKey');
+  if (contends || mayHaveVoted(ctx)) return { kind: 'refuse', status: 503, why: 'a pledge stands, or may stand' };
+  return { kind: 'give', grantMs: ctx.config.ttlMs };
 }
 
-function mayHavePledged(ctx: Context): boolean {
-  const standing = known(ctx.obs.cluster)?.pledges.some((pledge) => pledge.name === ctx.me) ?? false;
-  return standing || ctx.mem.pledge !== undefined || ctx.obs.unsettled.has('pledge');
+function mayHaveVoted(ctx: Context): boolean {
+  const standing = known(ctx.obs.cluster)?.votes.some((vote) => vote.name === ctx.me) ?? false;
+  return standing || ctx.mem.vote !== undefined || ctx.obs.unsettled.has('vote');
 }

@@ -11,7 +11,7 @@ export interface Leading {
 }
 
 /** A part of a primary's upkeep: what to do now, as far as there is something. */
-export interface Chore {
+export interface Task {
   readonly why: string;
   readonly level?: DecisionLevel | undefined;
   readonly steps: readonly Step[];

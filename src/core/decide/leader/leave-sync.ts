@@ -3,7 +3,7 @@ import type { Memory } from '../../model/memory.ts';
 import type { Step } from '../../model/plan.ts';
 import { isNeverSync } from '../../model/sync-tags.ts';
 import { isSameName } from '../../sync/sync-names.ts';
-import { tagsInForce } from '../../topology/detour.ts';
+import { tagsInEffect } from '../../topology/detour.ts';
 import type { Context, Ruling } from '../context.ts';
 import { leaderServes, memberOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
@@ -77,7 +77,7 @@ function removeSelfFromSync(ctx: Context): readonly Step[] {
   const voters = value.voters.filter((name) => !isSameName(name, ctx.me));
   // If too few remain for a quorum, only the leader is known to have every acknowledged commit.
   const rest = value.quorum < voters.length ? { voters, quorum: value.quorum } : { voters: [], quorum: 0 };
-  return [{ kind: 'writeSync', leader: leader.name, reign: leader.reign, revision, value: { ...value, ...rest } }];
+  return [{ kind: 'writeSync', leader: leader.name, term: leader.term, revision, value: { ...value, ...rest } }];
 }
 
 /** Whether a member's key shows `leaveSyncForRepair`, or Patroni's clone, as opposed to a planned stop or a nosync tag. */
@@ -93,7 +93,7 @@ export function isLeavingSync({ mem, nowMs }: Context): boolean {
 
 /** Member data of one that asks to be left out: as if it were tagged so. */
 export function withLeaving(ctx: Context): Pick<MemberData, 'tags'> {
-  const tags = tagsInForce(ctx.obs.self.tags, ctx.mem.detour);
+  const tags = tagsInEffect(ctx.obs.self.tags, ctx.mem.detour);
   if (isLeavingSync(ctx)) return { tags: { ...tags, nosync: true, sync_priority: 0 } };
   return Object.keys(tags).length > 0 ? { tags } : {};
 }

@@ -59,7 +59,7 @@ export function noteIsolation(mem: Memory, obs: Observation): Pick<Memory, 'vote
 
 /** With an explicit `kornak.leader_ttl`, the lease alone decides. In maintenance mode nothing is fenced. */
 function isWatched({ held, mem, config, paused }: Context): boolean {
-  if (held === undefined || held.unguarded || held.carriedSinceMs !== undefined) return false;
+  if (held === undefined || held.unguarded || held.failsafeSinceMs !== undefined) return false;
   return mem.isolation !== undefined && config.leaderTtlMs === undefined && !paused;
 }
 

@@ -15,13 +15,13 @@ export function wantedLeaseMs(ctx: Context): number {
 
 /** The lease that a restarted agent may count on: no longer than what a successor would wait for. */
 export function adoptedLeaseMs({ view, leader, config }: Context): number {
-  const record = view?.reign.revision === leader?.reign ? view?.reign.value : undefined;
+  const record = view?.term.revision === leader?.term ? view?.term.value : undefined;
   return record?.grantedTtlMs ?? shortLeaseMs(config);
 }
 
 /** The longest that the last leader's lease can have been. Version 0.1.0 records no length, and etcd may have granted it more than it asked for. */
-export function lastLeaseMs({ config, obs }: Context, { reign }: ClusterView): number {
-  return Math.max(shortLeaseMs(config), reign.value?.grantedTtlMs ?? obs.etcdMinimumLeaseMs ?? 0);
+export function lastLeaseMs({ config, obs }: Context, { term }: ClusterView): number {
+  return Math.max(shortLeaseMs(config), term.value?.grantedTtlMs ?? obs.etcdMinimumLeaseMs ?? 0);
 }
 
 /**
@@ -30,10 +30,10 @@ export function lastLeaseMs({ config, obs }: Context, { reign }: ClusterView): n
  */
 export function isLeaseOutdated(ctx: Context): boolean {
   const { held, view, paused, obs } = ctx;
-  if (held === undefined || held.unguarded || paused || view?.leader?.reign !== held.reign) return false;
+  if (held === undefined || held.unguarded || paused || view?.leader?.term !== held.term) return false;
   if (obs.etcdMinimumLeaseMs === undefined) return false;
   // A key that was adopted from Patroni has no term record.
-  if (view.reign.revision !== held.reign) return true;
+  if (view.term.revision !== held.term) return true;
   // After a failed move the lease counts as the shorter of the two.
-  return view.reign.value?.requestedTtlMs !== wantedLeaseMs(ctx) || held.ttlMs !== view.reign.value.grantedTtlMs;
+  return view.term.value?.requestedTtlMs !== wantedLeaseMs(ctx) || held.ttlMs !== view.term.value.grantedTtlMs;
 }

@@ -14,23 +14,23 @@ function adoptable(ctx: Context): ArmedGuard | undefined {
   const { guard } = ctx.obs;
   if (guard.kind !== 'armed' || ctx.obs.lease.kind !== 'none') return undefined;
   if (ctx.leader === undefined || ctx.leader.name !== ctx.me) return undefined;
-  const same = guard.reign === ctx.leader.reign && guard.leaseId === ctx.leader.leaseId;
+  const same = guard.term === ctx.leader.term && guard.leaseId === ctx.leader.leaseId;
   return same && ctx.nowMs < guard.deadlineMs ? guard : undefined;
 }
 
 function adopt(ctx: Context): Ruling | undefined {
   const guard = adoptable(ctx);
   if (guard === undefined || !ctx.mayWrite) return undefined;
-  const { reign, leaseId, deadlineMs } = guard;
+  const { term, leaseId, deadlineMs } = guard;
   return {
     why: 'the guard on this machine names the reign that /leader shows: carried on',
-    steps: [{ kind: 'adoptKey', reign, leaseId, deadlineMs, ttlMs: adoptedLeaseMs(ctx), unguarded: false }],
+    steps: [{ kind: 'adoptKey', term, leaseId, deadlineMs, ttlMs: adoptedLeaseMs(ctx), unguarded: false }],
     memory: { failsafe: UNKNOWN_MAP },
     events: [
       {
         kind: 'leader.acquired',
         text: `${ctx.me} carries on its reign after a restart of the agent`,
-        evidence: { reign },
+        evidence: { reign: term },
       },
     ],
     wakeInMs: LIMITS.paceMs,
@@ -56,8 +56,8 @@ function reasonToFence(ctx: Context): string | undefined {
       ? `the leader lease is lost: ${lease.why}`
       : 'PostgreSQL may accept writes and no leader lease is held';
   }
-  if (ctx.view === undefined || ctx.view.revision < ctx.held.reign) return undefined;
-  if (ctx.leader?.reign === ctx.held.reign) return undefined;
+  if (ctx.view === undefined || ctx.view.revision < ctx.held.term) return undefined;
+  if (ctx.leader?.term === ctx.held.term) return undefined;
   return ctx.leader === undefined ? 'the leader key is gone' : `the leader key belongs to ${ctx.leader.name}`;
 }
 
@@ -76,7 +76,7 @@ function fence(ctx: Context): Ruling | undefined {
             {
               kind: 'postgres.fenced',
               text: `PostgreSQL killed: ${why}`,
-              evidence: { reign: ctx.obs.lease.kind === 'none' ? null : ctx.obs.lease.reign },
+              evidence: { reign: ctx.obs.lease.kind === 'none' ? null : ctx.obs.lease.term },
             },
           ],
     wakeInMs: LIMITS.paceMs,
@@ -88,14 +88,14 @@ function forgetLost(ctx: Context): Ruling | undefined {
   // Sessions that outlive their postmaster go on writing: they are killed first.
   const { lease } = ctx.obs;
   if (lease.kind !== 'lost' || ctx.mayWrite || !surelyWritesNothing(ctx)) return undefined;
-  const { reign } = lease;
+  const { term } = lease;
   const text = `${ctx.me} has lost the leader lease: ${lease.why}`;
   return {
     why: 'PostgreSQL accepts no writes: the lost lease is put away',
     steps: [{ kind: 'disarmGuard' }],
-    memory: { lossTold: reign },
+    memory: { lossReported: term },
     // A guard that does not answer is asked again and again.
-    events: ctx.mem.lossTold === reign ? [] : [{ kind: 'leader.lost', text, evidence: { reign } }],
+    events: ctx.mem.lossReported === term ? [] : [{ kind: 'leader.lost', text, evidence: { reign: term } }],
     wakeInMs: LIMITS.paceMs,
   };
 }

@@ -1,4 +1,4 @@
-import { namesOfNewReign } from '../../sync/first-names.ts';
+import { namesOfNewTerm } from '../../sync/first-names.ts';
 import { unionOf } from '../../election/election.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
 import type { Context, HeldLease, Rule, Ruling } from '../context.ts';
@@ -18,12 +18,12 @@ function giveBack(ctx: Context): Ruling | undefined {
     return { why: `/leader names us; the guard does not answer: ${obs.guard.why}`, wakeInMs: LIMITS.primaryQuietMs };
   return {
     why: '/leader names us without a lease of ours, and nothing here accepts writes',
-    steps: [releaseStep(ctx, leader.reign, undefined)],
+    steps: [releaseStep(ctx, leader.term, undefined)],
     events: [
       {
         kind: 'leader.released',
         text: `${ctx.me} gives back a key of an earlier life`,
-        evidence: { reign: leader.reign },
+        evidence: { reign: leader.term },
       },
     ],
     wakeInMs: LIMITS.paceMs,
@@ -35,7 +35,7 @@ function releaseAgain(ctx: Context): Ruling | undefined {
   if (ctx.held === undefined || ctx.mayWrite || !ctx.obs.unsettled.has('release')) return undefined;
   return {
     why: 'the leader key may have been released: tried again until it is known to be',
-    steps: [releaseStep(ctx, ctx.held.reign, undefined)],
+    steps: [releaseStep(ctx, ctx.held.term, undefined)],
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -68,12 +68,12 @@ function giveUp(ctx: Context): Ruling | undefined {
   if (it === undefined) return undefined;
   if (isClaimUsed(ctx)) {
     const why = 'the timeline claimed with the key is used already: another reign is needed';
-    return { why, steps: [releaseStep(ctx, it.held.reign, undefined)], wakeInMs: LIMITS.paceMs };
+    return { why, steps: [releaseStep(ctx, it.held.term, undefined)], wakeInMs: LIMITS.paceMs };
   }
   if (ctx.mem.promoteTries < LIMITS.promoteTries) return undefined;
   return {
     why: `promotion failed ${ctx.mem.promoteTries} times`,
-    steps: [releaseStep(ctx, it.held.reign, undefined)],
+    steps: [releaseStep(ctx, it.held.term, undefined)],
     memory: { standAsideUntilMs: ctx.nowMs + LIMITS.holdOffMaxMs },
     events: [
       {
@@ -90,17 +90,17 @@ function giveUp(ctx: Context): Ruling | undefined {
 function firstNames(ctx: Context): string | undefined {
   if (ctx.view === undefined) return undefined;
   const others = unionOf(ctx.view).filter((name) => name.toLowerCase() !== ctx.me.toLowerCase());
-  return namesOfNewReign(others, ctx.view.sync.value.quorum, syncManner(ctx));
+  return namesOfNewTerm(others, ctx.view.sync.value.quorum, syncManner(ctx));
 }
 
 /** A refusal ends the reign: others may lead where this member is not let. */
 function giveUpRefused(ctx: Context): Ruling | undefined {
   const { mem } = ctx;
   const held = toPromote(ctx)?.held;
-  if (held === undefined || mem.prePromoteRefused !== held.reign) return undefined;
+  if (held === undefined || mem.prePromoteRefused !== held.term) return undefined;
   return {
     why: 'pre_promote refuses the promotion: the leader key is released',
-    steps: [releaseStep(ctx, held.reign, undefined)],
+    steps: [releaseStep(ctx, held.term, undefined)],
     memory: { standAsideUntilMs: ctx.nowMs + ctx.config.ttlMs },
     events: [
       {
@@ -117,7 +117,7 @@ function askPrePromote(ctx: Context): Ruling | undefined {
   const { mem, obs } = ctx;
   const held = toPromote(ctx)?.held;
   if (held === undefined || claimedTimeline(ctx) === undefined) return undefined;
-  if (obs.self.hasPrePromote !== true || mem.prePromotedReign === held.reign) return undefined;
+  if (obs.self.hasPrePromote !== true || mem.prePromotedTerm === held.term) return undefined;
   return {
     why: 'the leader key is held: pre_promote is asked',
     steps: [startJob(ctx, { kind: 'prePromote' }, LIMITS.prePromoteMs)],
@@ -138,7 +138,7 @@ function promote(ctx: Context): Ruling | undefined {
   const syncNames = firstNames(ctx);
   const job = {
     kind: 'promote',
-    reign: held.reign,
+    term: held.term,
     aboveTimeline: timeline - 1,
     settings: settingsWith(ctx, syncNames),
   } as const;

@@ -22,15 +22,15 @@ function whyBusy({ obs, mem }: Context): string | undefined {
 }
 
 /** The view of a reign in which nothing else goes on; undefined: the key stays on its lease. */
-function calmReign({ held, view, leader, primary, paused, obs }: Context): ClusterView | undefined {
-  if (held === undefined || held.unguarded || held.carriedSinceMs !== undefined) return undefined;
+function calmTerm({ held, view, leader, primary, paused, obs }: Context): ClusterView | undefined {
+  if (held === undefined || held.unguarded || held.failsafeSinceMs !== undefined) return undefined;
   if (primary === undefined || paused || obs.undone === 'moveKey') return undefined;
   // The move compares /sync, but not /failsafe.
-  return !obs.unsettled.has('failsafe') && leader?.reign === held.reign ? view : undefined;
+  return !obs.unsettled.has('failsafe') && leader?.term === held.term ? view : undefined;
 }
 
 function moveKey(ctx: Context, view: ClusterView, leaderTtlMs: number): Step {
-  return { kind: 'moveKey', takeOver: { ...takeOverAgain(ctx, view), revokes: view.leader?.reign, leaderTtlMs } };
+  return { kind: 'moveKey', takeOver: { ...takeOverAgain(ctx, view), revokes: view.leader?.term, leaderTtlMs } };
 }
 
 function refuse(requestId: number, reason: string): Ruling {
@@ -54,7 +54,7 @@ function makeWay(ctx: Context): Ruling | undefined {
   const reason = whyStay(ctx);
   if (reason !== undefined) return refuse(request.id, reason);
   if (held === undefined || held.unguarded) return LEAVE;
-  const view = calmReign(ctx);
+  const view = calmTerm(ctx);
   if (view === undefined) return refuse(request.id, NOT_CALM);
   const ttlMs = Math.max(config.ttlMs, wantedLeaseMs(ctx));
   if (held.ttlMs >= ttlMs) return LEAVE;
@@ -65,7 +65,7 @@ function makeWay(ctx: Context): Ruling | undefined {
 }
 
 function resizeLease(ctx: Context): Ruling | undefined {
-  const view = isLeaseOutdated(ctx) ? calmReign(ctx) : undefined;
+  const view = isLeaseOutdated(ctx) ? calmTerm(ctx) : undefined;
   if (view === undefined || whyBusy(ctx) !== undefined) return undefined;
   const ttlMs = wantedLeaseMs(ctx);
   return { why: `moving the leader lock to a lease of ${ttlMs / 1000} s`, steps: [moveKey(ctx, view, ttlMs)] };

@@ -86,9 +86,9 @@ function giveUp(ctx: Context): Ruling | undefined {
   }
   return {
     why,
-    steps: [releaseStep(ctx, held.reign, undefined)],
+    steps: [releaseStep(ctx, held.term, undefined)],
     events: [
-      { kind: 'leader.released', text: `${ctx.me} gives up leadership: ${why}`, evidence: { reign: held.reign } },
+      { kind: 'leader.released', text: `${ctx.me} gives up leadership: ${why}`, evidence: { reign: held.term } },
     ],
     wakeInMs: LIMITS.paceMs,
   };

@@ -36,8 +36,8 @@ function whileDown(ctx: Context): LeaseVerdict {
 }
 
 /** Of no use to anybody while another member could serve: a stalled disk keeps even a kill from ending it. */
-export function unfitWithhold(ctx: Context, reign: number): LeaseVerdict | undefined {
-  if (ctx.mem.yielding?.reign === reign) return withhold(ctx.mem.yielding.why);
+export function unfitWithhold(ctx: Context, term: number): LeaseVerdict | undefined {
+  if (ctx.mem.yielding?.term === term) return withhold(ctx.mem.yielding.why);
   const unfit = ctx.config.paused ? undefined : unfitOf(ctx);
   if (unfit === undefined || (unfit.kind !== 'hung' && unfit.kind !== 'stalled')) return undefined;
   const [other] = betterOff(ctx, unfit);
@@ -46,8 +46,8 @@ export function unfitWithhold(ctx: Context, reign: number): LeaseVerdict | undef
 
 /** Only promises carry the lead then: they are for a primary that serves, and would keep everybody from leading without end. */
 function isKeyGone({ held, view, leader }: Context): boolean {
-  if (held === undefined || view === undefined || view.revision < held.reign) return false;
-  return leader?.reign !== held.reign;
+  if (held === undefined || view === undefined || view.revision < held.term) return false;
+  return leader?.term !== held.term;
 }
 
 function whileStandby(ctx: Context, takenMs: number): LeaseVerdict {
@@ -63,7 +63,7 @@ function judge(ctx: Context): LeaseVerdict {
   if (ctx.obs.lease.kind !== 'held') return withhold('no lease is held');
   // It says whose the cluster is and fences nobody.
   if (ctx.paused) return RENEW;
-  const unfit = unfitWithhold(ctx, ctx.obs.lease.reign);
+  const unfit = unfitWithhold(ctx, ctx.obs.lease.term);
   if (unfit !== undefined) return unfit;
   if (ctx.primary !== undefined) return RENEW;
   if (isKeyGone(ctx)) return withhold('the leader key is gone, and PostgreSQL does not serve');

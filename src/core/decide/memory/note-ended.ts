@@ -68,8 +68,8 @@ function noteRestart(mem: Memory, ended: FinishedJob, obs: Observation): Noted {
     outcome: { ok: false, text: stillStarts ? 'postgres is still starting' : 'restart failed' },
   };
   const startTries = obs.postgres.postmaster === undefined ? mem.startTries + 1 : mem.startTries;
-  const restartFailedReign = obs.lease.kind === 'held' ? obs.lease.reign : undefined;
-  return { memory: { ...mem, restart, startTries, restartFailedReign }, events: [failed(ended)] };
+  const restartFailedTerm = obs.lease.kind === 'held' ? obs.lease.term : undefined;
+  return { memory: { ...mem, restart, startTries, restartFailedTerm }, events: [failed(ended)] };
 }
 
 function noteClone(mem: Memory, ended: FinishedJob): Noted {
@@ -150,9 +150,9 @@ function notePromote(mem: Memory, ended: FinishedJob, obs: Observation): Noted {
 
 /** A reign that pre_promote refuses is given up; others first, for as long as the contract has it. */
 function notePrePromote(mem: Memory, ended: FinishedJob, obs: Observation): Noted {
-  const reign = obs.lease.kind === 'held' ? obs.lease.reign : undefined;
-  if (failure(ended) === undefined) return { memory: { ...mem, prePromotedReign: reign }, events: [] };
-  return { memory: { ...mem, prePromoteRefused: reign }, events: [failed(ended)] };
+  const term = obs.lease.kind === 'held' ? obs.lease.term : undefined;
+  if (failure(ended) === undefined) return { memory: { ...mem, prePromotedTerm: term }, events: [] };
+  return { memory: { ...mem, prePromoteRefused: term }, events: [failed(ended)] };
 }
 
 function noteStop(mem: Memory, ended: FinishedJob): Noted {
@@ -167,7 +167,7 @@ function noteStop(mem: Memory, ended: FinishedJob): Noted {
   const events = mem.role === 'primary' ? [event('postgres.demoted', 'PostgreSQL stopped', ended)] : [];
   // Made a standby, it writes again only after a promotion.
   const isStandbyNow = ended.job.kind === 'stop' && ended.job.asStandby === true;
-  const standby = isStandbyNow ? { servingReign: undefined, role: 'replica' as RoleSeen } : {};
+  const standby = isStandbyNow ? { servingTerm: undefined, role: 'replica' as RoleSeen } : {};
   return { memory: { ...mem, switchover, ...standby }, events };
 }
 

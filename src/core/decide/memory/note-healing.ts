@@ -36,10 +36,10 @@ export function noteHealing(before: Memory, obs: Observation): Memory {
 }
 
 /** Measured by where the upstream is now: it may keep no slot for a member that does not name it. */
-function isOver({ reign, hasFailed }: Detour, { postgres, cluster, self }: Observation): boolean {
+function isOver({ term, hasFailed }: Detour, { postgres, cluster, self }: Observation): boolean {
   const view = known(cluster);
   if (view === undefined) return false;
-  if (view.leader?.reign !== reign) return true;
+  if (view.leader?.term !== term) return true;
   const sql = known(postgres.sql);
   if (sql?.kind !== 'standby' || sql.receiver?.status !== 'streaming') return false;
   const upstream = view.members.find(({ name }) => name === self.tags['replicatefrom']);

@@ -13,7 +13,7 @@ const UNFENCED = 'processes of PostgreSQL outlive SIGKILL: this member is not fe
 function troubles(obs: Observation, mem: Memory): readonly string[] {
   const { health } = obs.postgres;
   const lasts = (sinceMs: number | undefined): boolean =>
-    sinceMs !== undefined && obs.nowMs - sinceMs > LIMITS.troubleToldMs;
+    sinceMs !== undefined && obs.nowMs - sinceMs > LIMITS.troubleReportedMs;
   const volumes = (known(health.storage) ?? []).filter(({ state, sinceMs }) => state !== 'ok' && lasts(sinceMs));
   const { server } = health;
   const left = unfencedCount({ obs, mem, nowMs: obs.nowMs });
@@ -44,7 +44,7 @@ function remember(before: Memory, obs: Observation): Memory {
   // Who answers has not been killed.
   const isOver = sql.kind === 'seen' || (postmaster === undefined && !isLeft);
   const { yielding } = before;
-  const isAnotherReign = yielding !== undefined && obs.lease.kind === 'held' && obs.lease.reign !== yielding.reign;
+  const isAnotherTerm = yielding !== undefined && obs.lease.kind === 'held' && obs.lease.term !== yielding.term;
   return revised(before, {
     answeredMs: Math.max(before.answeredMs, health.server.answeredMs ?? 0),
     recoveringMs: obs.postgres.recovers === true ? obs.nowMs : before.recoveringMs,
@@ -52,7 +52,7 @@ function remember(before: Memory, obs: Observation): Memory {
     fencingSinceMs: isOver ? undefined : before.fencingSinceMs,
     guardKillsSinceMs: since(guardKills(obs) > 0, before.guardKillsSinceMs, obs.nowMs),
     leftoversSinceMs: since(isLeft, before.leftoversSinceMs, obs.nowMs),
-    yielding: isAnotherReign ? undefined : yielding,
+    yielding: isAnotherTerm ? undefined : yielding,
   });
 }
 
@@ -63,13 +63,13 @@ export function noteHealth(
 ): { readonly memory: Memory; readonly events: readonly EventDraft[] } {
   const mem = remember(before, obs);
   const told = troubles(obs, mem).join('; ');
-  if (told === mem.healthTold) return { memory: mem, events: [] };
+  if (told === mem.healthReported) return { memory: mem, events: [] };
   const left = unfencedCount({ obs, mem, nowMs: obs.nowMs });
-  const isNew = left > 0 && !mem.healthTold.includes(UNFENCED);
+  const isNew = left > 0 && !mem.healthReported.includes(UNFENCED);
   const text = `${obs.self.name}: ${told === '' ? 'storage and server are well again' : told}`;
-  const evidence = { before: mem.healthTold, unfenced: left };
+  const evidence = { before: mem.healthReported, unfenced: left };
   return {
-    memory: { ...mem, healthTold: told },
+    memory: { ...mem, healthReported: told },
     events: [{ kind: isNew ? 'postgres.unfenced' : 'health.changed', text, evidence }],
   };
 }

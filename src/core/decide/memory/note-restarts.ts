@@ -37,7 +37,7 @@ export function noteRestarts(mem: Memory, obs: Observation): Memory {
   const sql = known(obs.postgres.sql);
   return revised(mem, {
     restart: restartNow(mem, obs),
-    restartFailedReign: sql === undefined ? mem.restartFailedReign : undefined,
+    restartFailedTerm: sql === undefined ? mem.restartFailedTerm : undefined,
     pendingRestart: pendingNow(mem, sql, obs.self),
     settingsTest: settingsTestNow(mem, obs),
   });

@@ -7,13 +7,13 @@ import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 import type { ClusterView } from '../../model/cluster.ts';
 import { memberSlotsSeen, type MemberSlotsSeen } from '../../slots/member-slots-seen.ts';
-import { failsafeSeen, pledgingVoters } from '../failsafe/failsafe.ts';
+import { failsafeSeen, votingStandbys } from '../failsafe/failsafe.ts';
 import { LIMITS } from '../limits.ts';
 import { noteRestarts } from './note-restarts.ts';
 import { noteCrash } from './note-crash.ts';
 import { noteSyncNames } from './note-sync-names.ts';
 import { noteHealth } from './note-health.ts';
-import { isSlotStep } from '../slots/slot-chores.ts';
+import { isSlotStep } from '../slots/slot-tasks.ts';
 import { follows, noteHealing } from './note-healing.ts';
 import { type Noted, noteEnded } from './note-ended.ts';
 import { noteIsolation } from '../lease/isolation.ts';
@@ -87,7 +87,7 @@ function noteReceived({ received }: Memory, { postgres, nowMs }: Observation): M
 
 /** What was stopped for a hand-over of one reign says nothing in the next. Only a release outlives the lease. */
 function noteSwitchover({ switchover }: Memory, { lease }: Observation): Memory['switchover'] {
-  const isOfNow = lease.kind === 'held' ? switchover?.reign === lease.reign : switchover?.releasedMs !== undefined;
+  const isOfNow = lease.kind === 'held' ? switchover?.term === lease.term : switchover?.releasedMs !== undefined;
   return isOfNow ? switchover : undefined;
 }
 
@@ -100,29 +100,29 @@ function standbyLedNow({ lastConfig, standbyLedMs }: Memory, { postgres, nowMs }
 /** A reign that is not held any more takes its claims with it. */
 function noteLease(mem: Memory, obs: Observation): Memory {
   if (obs.lease.kind === 'held') {
-    const { reign } = obs.lease;
+    const { term } = obs.lease;
     const sql = known(obs.postgres.sql);
-    const serving = sql?.kind === 'primary' ? reign : mem.servingReign;
+    const serving = sql?.kind === 'primary' ? term : mem.servingTerm;
     // The same primary goes on under a key that was created again: there is no promotion to follow up.
-    const goesOn = sql?.kind === 'primary' && mem.servingReign !== undefined && mem.servingReign !== reign;
-    const checkpointed = goesOn && mem.checkpointReign === mem.servingReign;
+    const goesOn = sql?.kind === 'primary' && mem.servingTerm !== undefined && mem.servingTerm !== term;
+    const checkpointed = goesOn && mem.checkpointTerm === mem.servingTerm;
     return revised(mem, {
-      checkpointReign: checkpointed ? reign : mem.checkpointReign,
-      servingReign: serving === reign ? reign : undefined,
+      checkpointTerm: checkpointed ? term : mem.checkpointTerm,
+      servingTerm: serving === term ? term : undefined,
       switchover: noteSwitchover(mem, obs),
-      pledge: undefined,
+      vote: undefined,
       candidateSinceMs: undefined,
       standbyLedMs: standbyLedNow(mem, obs),
     });
   }
   return revised(mem, {
     standbyLedMs: undefined,
-    servingReign: undefined,
+    servingTerm: undefined,
     switchover: noteSwitchover(mem, obs),
     syncMark: undefined,
     promoteTries: 0,
-    historyReign: undefined,
-    checkpointReign: undefined,
+    historyTerm: undefined,
+    checkpointTerm: undefined,
   });
 }
 
@@ -132,7 +132,7 @@ function membersSeen(mem: Memory, obs: Observation, view: ClusterView): MemberSl
   const ttlMs = (view.config.value ?? mem.lastConfig)?.memberSlotsTtlMs;
   if (ttlMs === undefined) return mem.slots.membersSeen;
   return memberSlotsSeen(mem.slots.membersSeen, {
-    reign: obs.lease.reign,
+    term: obs.lease.term,
     nowMs: obs.nowMs,
     ttlMs,
     topology: { members: view.members, leader: view.leader?.name },
@@ -142,9 +142,9 @@ function membersSeen(mem: Memory, obs: Observation, view: ClusterView): MemberSl
 }
 
 /** Copies that did not last under other leaders say little about this one. */
-function copyHoldOff({ slots, reignSeen }: Memory, { nowMs }: Observation, { reign }: ClusterView): number {
-  const isNewReign = reignSeen?.revision !== reign.revision;
-  return isNewReign ? Math.min(slots.copyHoldOffMs, nowMs + LIMITS.copyPauseOfReignMs) : slots.copyHoldOffMs;
+function copyHoldOff({ slots, termSeen }: Memory, { nowMs }: Observation, { term }: ClusterView): number {
+  const isNewTerm = termSeen?.revision !== term.revision;
+  return isNewTerm ? Math.min(slots.copyHoldOffMs, nowMs + LIMITS.copyPauseOfTermMs) : slots.copyHoldOffMs;
 }
 
 /** In a standby cluster logical slots are dropped on purpose: copying them afterwards is no failure that is repeated. */
@@ -156,8 +156,8 @@ function slotsNow(mem: Memory, obs: Observation, view: ClusterView): Memory['slo
   return changed(mem.slots, { membersSeen: membersSeen(mem, obs, view), hasCopies, ...pace });
 }
 
-function noteReign({ reignSeen }: Memory, revision: number, nowMs: number): Memory['reignSeen'] {
-  return reignSeen?.revision === revision ? reignSeen : { revision, sinceMs: nowMs };
+function noteTerm({ termSeen }: Memory, revision: number, nowMs: number): Memory['termSeen'] {
+  return termSeen?.revision === revision ? termSeen : { revision, sinceMs: nowMs };
 }
 
 function noteView(mem: Memory, obs: Observation): Memory {
@@ -168,11 +168,11 @@ function noteView(mem: Memory, obs: Observation): Memory {
     silentSinceMs: undefined,
     slots: slotsNow(mem, obs, view),
     lastConfig: view.config.value ?? mem.lastConfig,
-    pledgingVoters: pledgingVoters(mem, view),
+    votingStandbys: votingStandbys(mem, view),
     failsafe: failsafeSeen(mem, view, obs),
     candidateSinceMs: view.leader !== undefined ? undefined : (mem.candidateSinceMs ?? obs.nowMs),
     better: view.leader === undefined || mem.suspicion !== undefined ? mem.better : undefined,
-    reignSeen: noteReign(mem, view.reign.revision, obs.nowMs),
+    termSeen: noteTerm(mem, view.term.revision, obs.nowMs),
     switchover: other && mem.switchover?.releasedMs !== undefined ? undefined : mem.switchover,
   });
 }

@@ -10,11 +10,11 @@ type Unread = SyncWatch['unread'];
 export function noteUnread(move: SyncMove | undefined, { syncWatch: { unread } }: Memory, nowMs: number): Unread {
   if (move?.isUnread !== true) return undefined;
   const sinceMs = unread?.why === move.why ? unread.sinceMs : nowMs;
-  return { why: move.why, sinceMs, isTold: nowMs - sinceMs >= LIMITS.unreadMs };
+  return { why: move.why, sinceMs, isReported: nowMs - sinceMs >= LIMITS.unreadMs };
 }
 
 /** Said once, so that whoever looks why no standby is admitted finds the process that is to blame. */
 export function unreadEvents(now: Unread, { syncWatch: { unread } }: Memory): readonly EventDraft[] {
-  const isSaid = now?.isTold !== true || (unread?.isTold === true && unread.why === now.why);
+  const isSaid = now?.isReported !== true || (unread?.isReported === true && unread.why === now.why);
   return isSaid ? [] : [{ kind: 'sync.blocked', text: now.why }];
 }

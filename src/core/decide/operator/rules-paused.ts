@@ -11,7 +11,7 @@ import { LIMITS } from '../limits.ts';
 import { releaseStep } from '../lease/release.ts';
 import { isSystemId, localSystemId } from '../bootstrap/rules-identity.ts';
 import { takeOverOf } from '../failover/take-over.ts';
-import { tellOutcome } from '../server/rules-restart.ts';
+import { reportOutcome } from '../server/rules-restart.ts';
 import { surelyWritesNothing } from '../lease/writes-nothing.ts';
 import { jobHas } from '../../model/job-kinds.ts';
 import { adoptedLeaseMs } from '../lease/lease-length.ts';
@@ -41,13 +41,13 @@ function refusing({ obs, mem }: Context, why: string): Ruling {
 /** What must stand before the guard is disarmed, in this order. */
 function markSteps(ctx: Context, view: ClusterView): readonly Step[] {
   const note: readonly Step[] = lacksNote(ctx) ? [{ kind: 'notePause', paused: true }] : [];
-  if (ctx.mark !== undefined && ctx.mark.reign === view.reign.revision) return note;
+  if (ctx.mark !== undefined && ctx.mark.term === view.term.revision) return note;
   return [
     ...note,
     {
       kind: 'markUnguarded',
       systemId: localSystemId(ctx) ?? '',
-      reignRevision: view.reign.revision,
+      termRevision: view.term.revision,
       configRevision: view.config.revision,
     },
   ];
@@ -61,7 +61,7 @@ function standDown(ctx: Context): Ruling | undefined {
   // One that led a standby cluster had no need of a mark before people promoted it.
   const isKnown = ctx.mark !== undefined || !ctx.mayWrite || ctx.mem.standbyLedMs === undefined;
   if (held.unguarded && obs.guard.kind !== 'armed' && isKnown) return undefined;
-  if (ctx.leader?.reign !== held.reign || obs.postgres.postmaster === undefined) return undefined;
+  if (ctx.leader?.term !== held.term || obs.postgres.postmaster === undefined) return undefined;
   return {
     ...soon('the guard stands down, once a mark in the store says so', [
       ...markSteps(ctx, view),
@@ -97,13 +97,13 @@ function warnForeign(ctx: Context): Ruling | undefined {
     return undefined;
   const why = `the data directory belongs to another cluster: its system identifier is ${localSystemId(ctx)}, /initialize says ${ctx.view.initialize.value}; this member is refused when the pause ends`;
   if (ctx.held === undefined) return refusing(ctx, `${why}, unless its data directory is moved aside`);
-  return soon(why, [releaseStep(ctx, ctx.held.reign, undefined)]);
+  return soon(why, [releaseStep(ctx, ctx.held.term, undefined)]);
 }
 
 /** The guard of an earlier agent stands until the mark does; of a reign that is over it keeps its deadline. */
 function standDownAlone(ctx: Context): Ruling | undefined {
   const view = unled(ctx);
-  if (view === undefined || ctx.obs.guard.kind !== 'armed' || view.reign.value?.name !== ctx.me) return undefined;
+  if (view === undefined || ctx.obs.guard.kind !== 'armed' || view.term.value?.name !== ctx.me) return undefined;
   if (ctx.leader !== undefined) return undefined;
   return soon('the guard of an earlier agent stands down, once a mark in the store says so', [
     ...markSteps(ctx, view),
@@ -124,11 +124,11 @@ function adopt(ctx: Context): Ruling | undefined {
   const { leader } = ctx;
   if (unled(ctx) === undefined || leader?.name !== ctx.me || leader.leaseId === undefined) return undefined;
   if (ctx.primary === undefined || ctx.obs.guard.kind === 'armed') return undefined;
-  const { reign, leaseId } = leader;
+  const { term, leaseId } = leader;
   const ttlMs = adoptedLeaseMs(ctx);
   return {
     ...soon('the leader key bears our name, and PostgreSQL is a primary: carried on', [
-      { kind: 'adoptKey', reign, leaseId, ttlMs, deadlineMs: ctx.nowMs + ttlMs, unguarded: true },
+      { kind: 'adoptKey', term, leaseId, ttlMs, deadlineMs: ctx.nowMs + ttlMs, unguarded: true },
     ]),
     memory: { failsafe: UNKNOWN_MAP },
   };
@@ -139,7 +139,7 @@ function whoComesFirst(ctx: Context, view: ClusterView): string | undefined {
   const named = namedInPause(view);
   if (named !== undefined && named !== ctx.me && memberOf(ctx, named) !== undefined)
     return `${named} is to lead, as asked for`;
-  const last = view.reign.value?.name;
+  const last = view.term.value?.name;
   if (last === undefined || last === ctx.me || !isMarked(view, last)) return undefined;
   const data = memberOf(ctx, last)?.data;
   return data?.role === 'primary' && data.state === 'running' ? `${last} led last and runs as a primary` : undefined;
@@ -208,7 +208,7 @@ function stayPrimary(ctx: Context): Ruling | undefined {
 /** The lease is held, and the key that it stands for has not been seen to be gone. */
 function leadsYet({ held, view, leader }: Context): boolean {
   if (held === undefined) return false;
-  return view === undefined || view.revision < held.reign || leader?.reign === held.reign;
+  return view === undefined || view.revision < held.term || leader?.term === held.term;
 }
 
 function parallelNotice(ctx: Context, leader: string): Pick<Ruling, 'events' | 'memory'> {
@@ -232,8 +232,8 @@ function letWorkEnd(ctx: Context): Ruling | undefined {
 }
 
 /** A primary that has lost its lock in pause stays what it is, and may stay so for long. */
-function tellRestart(ctx: Context): Ruling | undefined {
-  return ctx.paused && unled(ctx) !== undefined ? tellOutcome(ctx) : undefined;
+function reportRestart(ctx: Context): Ruling | undefined {
+  return ctx.paused && unled(ctx) !== undefined ? reportOutcome(ctx) : undefined;
 }
 
 /** Before the rules that fence: whatever may write in a paused cluster is dealt with here. */
@@ -242,7 +242,7 @@ export const PAUSED_PRIMARY_RULES: readonly Rule[] = [
   { id: 'Y15', title: 'leave everything alone on the way out', match: askedToLeave },
   { id: 'Y20', title: 'refuse nobody in pause, but lead nothing foreign', match: warnForeign },
   { id: 'Y25', title: 'let a promotion or a start end', match: letWorkEnd },
-  { id: 'Y28', title: 'tell what came of a restart although the lock is lost', match: tellRestart },
+  { id: 'Y28', title: 'tell what came of a restart although the lock is lost', match: reportRestart },
   { id: 'Y30', title: 'stand down the guard of an earlier agent', match: standDownAlone },
   { id: 'Y35', title: 'mark a primary that nothing guards', match: markSelf },
   { id: 'Y40', title: 'carry on the reign of an earlier agent', match: adopt },
@@ -268,11 +268,11 @@ function isLeftAlone({ paused, mem, obs }: Context): boolean {
 
 function release(ctx: Context): Ruling | undefined {
   if (!isLeftAlone(ctx) || ctx.view === undefined) return undefined;
-  const reign = ctx.held?.reign ?? (ctx.leader?.name === ctx.me ? ctx.leader.reign : undefined);
-  if (reign === undefined) return undefined;
+  const term = ctx.held?.term ?? (ctx.leader?.name === ctx.me ? ctx.leader.term : undefined);
+  if (term === undefined) return undefined;
   if (!surelyWritesNothing(ctx)) return nothing('PostgreSQL is gone, and processes of it still work');
   return {
-    ...soon('PostgreSQL does not run: the leader key is released', [releaseStep(ctx, reign, undefined)]),
+    ...soon('PostgreSQL does not run: the leader key is released', [releaseStep(ctx, term, undefined)]),
     events: [
       { kind: 'leader.released', text: `${ctx.me} releases the leader key: its PostgreSQL was stopped in pause` },
     ],
@@ -282,11 +282,11 @@ function release(ctx: Context): Ruling | undefined {
 /** Promoted in this reign, and a standby now: people did that. */
 function releaseStandby(ctx: Context): Ruling | undefined {
   const { held } = ctx;
-  if (!ctx.paused || held === undefined || ctx.standby === undefined || ctx.mem.servingReign !== held.reign)
+  if (!ctx.paused || held === undefined || ctx.standby === undefined || ctx.mem.servingTerm !== held.term)
     return undefined;
   return {
     ...soon('PostgreSQL was made a standby by hand: the leader key is released', [
-      releaseStep(ctx, held.reign, undefined),
+      releaseStep(ctx, held.term, undefined),
     ]),
     events: [
       { kind: 'leader.released', text: `${ctx.me} releases the leader key: its PostgreSQL was made a standby by hand` },

@@ -3,7 +3,7 @@ import { hasPatroniLedBeyond } from '../../election/remembered.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { UNKNOWN_MAP } from '../failsafe/failsafe.ts';
 import { LIMITS } from '../limits.ts';
-import { isReignOfStandby } from '../standby-cluster/remote.ts';
+import { isStandbyClusterTerm } from '../standby-cluster/remote.ts';
 import { syncOfPrimary } from './rules-paused.ts';
 import { isSystemId, localSystemId } from '../bootstrap/rules-identity.ts';
 import { takeOverOf } from '../failover/take-over.ts';
@@ -24,12 +24,12 @@ function clearIdle(ctx: Context): Ruling | undefined {
 function armAgain(ctx: Context): Ruling | undefined {
   if (ctx.paused || ctx.held?.unguarded !== true) return undefined;
   // What leads a standby cluster, or led it, needs no guard: it is promoted in another reign.
-  const isOfStandby = isReignOfStandby(ctx);
+  const isOfStandby = isStandbyClusterTerm(ctx);
   if (isOfStandby && surelyWritesNothing(ctx)) return undefined;
   const over = isOfStandby ? 'PostgreSQL was promoted by hand' : 'the pause is over';
   return {
     why: `${over}: the lease is held anew and the guard armed`,
-    steps: [{ kind: 'armGuard', reign: ctx.held.reign }],
+    steps: [{ kind: 'armGuard', term: ctx.held.term }],
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -37,7 +37,7 @@ function armAgain(ctx: Context): Ruling | undefined {
 function clearGuarded(ctx: Context): Ruling | undefined {
   const { guard } = ctx.obs;
   if (ctx.paused || ctx.mark === undefined || ctx.held === undefined || ctx.held.unguarded) return undefined;
-  if (guard.kind !== 'armed' || guard.reign !== ctx.held.reign) return undefined;
+  if (guard.kind !== 'armed' || guard.term !== ctx.held.term) return undefined;
   return {
     why: 'the guard is armed: the mark of an unguarded PostgreSQL goes',
     steps: [{ kind: 'clearUnguarded', revision: ctx.mark.revision, configRevision: ctx.view?.config.revision ?? 0 }],
@@ -51,17 +51,17 @@ function returning(ctx: Context): boolean {
   const { view, obs } = ctx;
   if (ctx.paused || view === undefined || ctx.primary === undefined || ctx.mark === undefined) return false;
   if (hasPatroniLedBeyond(view, ctx.primary.timeline)) return false;
-  return obs.lease.kind === 'none' && obs.guard.kind !== 'armed' && view.reign.value?.name === ctx.me;
+  return obs.lease.kind === 'none' && obs.guard.kind !== 'armed' && view.term.value?.name === ctx.me;
 }
 
 function adoptAgain(ctx: Context): Ruling | undefined {
   const { leader } = ctx;
   if (!returning(ctx) || leader?.name !== ctx.me || leader.leaseId === undefined) return undefined;
-  const { reign, leaseId } = leader;
+  const { term, leaseId } = leader;
   const ttlMs = adoptedLeaseMs(ctx);
   return {
     why: 'the pause is over, and the leader key bears our name: carried on, to be guarded again',
-    steps: [{ kind: 'adoptKey', reign, leaseId, ttlMs, deadlineMs: ctx.nowMs + ttlMs, unguarded: true }],
+    steps: [{ kind: 'adoptKey', term, leaseId, ttlMs, deadlineMs: ctx.nowMs + ttlMs, unguarded: true }],
     memory: { failsafe: UNKNOWN_MAP },
     wakeInMs: LIMITS.paceMs,
   };

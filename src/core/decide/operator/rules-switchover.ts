@@ -9,7 +9,7 @@ import { dueOf } from './due.ts';
 import { LIMITS } from '../limits.ts';
 import { plannedStop } from '../server/planned-stop.ts';
 import { releaseStep } from '../lease/release.ts';
-import { isReignOfStandby } from '../standby-cluster/remote.ts';
+import { isStandbyClusterTerm } from '../standby-cluster/remote.ts';
 import { isPreparing, readyToStop } from '../server/rules-before-stop.ts';
 import { chooseSuccessor } from './successor.ts';
 import { unionOf } from '../../election/election.ts';
@@ -95,7 +95,7 @@ function begin(ctx: Context): Ruling | undefined {
     ],
     memory: {
       switchover: {
-        reign: it.held.reign,
+        term: it.held.term,
         revision: it.revision,
         candidate: it.name,
         shutdownLsn: undefined,
@@ -165,7 +165,7 @@ function nameHeirs(ctx: Context): Ruling | undefined {
   const voters = heirs(ctx, candidate).filter((name) => receivedBeyond(ctx, name, shutdownLsn) !== undefined);
   return {
     why: `${voters.join(', ')} has everything: named in /sync before the key is released`,
-    steps: [{ kind: 'writeSync', reign: it.held.reign, value: { leader: ctx.me, voters, quorum: 0 }, revision }],
+    steps: [{ kind: 'writeSync', term: it.held.term, value: { leader: ctx.me, voters, quorum: 0 }, revision }],
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -180,7 +180,7 @@ function handOver(ctx: Context): Ruling | undefined {
   if (received === undefined || shutdownLsn === undefined) return undefined;
   return {
     why: `${candidate} has received the shutdown checkpoint at ${lsnToText(shutdownLsn)}: the key is released`,
-    steps: [releaseStep(ctx, it.held.reign, shutdownLsn)],
+    steps: [releaseStep(ctx, it.held.term, shutdownLsn)],
     memory: { switchover: { ...it.switchover, releasedMs: ctx.nowMs } },
     events: [
       {
@@ -197,7 +197,7 @@ function handOver(ctx: Context): Ruling | undefined {
 function releaseAgain(ctx: Context, { held, switchover }: Stopped): Ruling {
   return {
     why: `the key is released to ${switchover.candidate}: tried again until it is known to be`,
-    steps: [releaseStep(ctx, held.reign, switchover.shutdownLsn)],
+    steps: [releaseStep(ctx, held.term, switchover.shutdownLsn)],
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -224,10 +224,10 @@ function settleSync(ctx: Context): Ruling | undefined {
   const sync = ctx.view?.sync;
   if (it === undefined || sync?.value.leader === undefined || !ctx.obs.unsettled.has('sync')) return undefined;
   // With the key of this reign gone, none of its writes lands any more.
-  if (ctx.leader?.reign !== it.held.reign) return undefined;
+  if (ctx.leader?.term !== it.held.term) return undefined;
   return {
     why: 'a write of /sync that names the heirs may still land: written as it stands before leadership stays',
-    steps: [{ kind: 'writeSync', reign: it.held.reign, value: sync.value, revision: sync.revision }],
+    steps: [{ kind: 'writeSync', term: it.held.term, value: sync.value, revision: sync.revision }],
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -239,7 +239,7 @@ function takeBack(ctx: Context): Ruling | undefined {
     held === undefined ||
     mem.switchover?.stoppedMs === undefined ||
     view === undefined ||
-    isReignOfStandby(ctx) ||
+    isStandbyClusterTerm(ctx) ||
     ctx.obs.postgres.postmaster !== undefined
   )
     return undefined;

@@ -18,9 +18,9 @@ export function leaderLine(ctx: Context): LeaderLine | undefined {
 }
 
 /** Patroni, which makes no record of a reign, writes its key anew with each lease, and /history only with a new timeline. */
-function isHistoryOf({ history, reign }: ClusterView, leader: LeaderKey, timeline: number): boolean {
-  if (history.revision > leader.reign) return true;
-  return reign.revision < leader.reign && history.value?.at(-1)?.timeline === timeline - 1;
+function isHistoryOf({ history, term }: ClusterView, leader: LeaderKey, timeline: number): boolean {
+  if (history.revision > leader.term) return true;
+  return term.revision < leader.term && history.value?.at(-1)?.timeline === timeline - 1;
 }
 
 /** What leads is itself a standby: where its timelines come from only its server can tell. */

@@ -9,9 +9,9 @@ import { healing, isVoter, recordedHere } from './healing.ts';
 import { leaderLine } from './leader-line.ts';
 import { leaveSyncForRepair } from '../leader/leave-sync.ts';
 import { LIMITS } from '../limits.ts';
-import { mendSource } from './mend-source.ts';
+import { repairSource } from './repair-source.ts';
 import { isReplayStuck } from '../memory/note-healing.ts';
-import { targetToFollow } from '../slots/slot-scene.ts';
+import { targetToFollow } from '../slots/slot-context.ts';
 import { jobHas } from '../../model/job-kinds.ts';
 
 type Asked = Extract<Context['obs']['requests'][number], { kind: 'reinitialize' }>;
@@ -63,12 +63,12 @@ function reinitialize(ctx: Context): Ruling | undefined {
 }
 
 /** A server that must be down before its data can be given up. It accepts no writes. */
-function stopToMend(ctx: Context): Ruling | undefined {
+function stopForRepair(ctx: Context): Ruling | undefined {
   const { postgres } = ctx.obs;
   const { reclone } = ctx.mem;
   if (reclone === undefined || postgres.postmaster === undefined || ctx.mayWrite) return undefined;
   if (ctx.paused && reclone.cause !== 'reinitialize') return undefined;
-  if (mendSource(ctx) === undefined) return undefined;
+  if (repairSource(ctx) === undefined) return undefined;
   const mode = reclone.cause === 'reinitialize' ? 'immediate' : 'fast';
   const why = `stopped to be cloned anew: ${reclone.why}`;
   return { why, steps: [startJob(ctx, { kind: 'stop', mode, checkpointFirst: false, why }, LIMITS.stopMs)] };
@@ -100,7 +100,7 @@ function divergedByControl(ctx: Context): string | undefined {
 
 /** Why a standby that is being started will not come up, however long it is waited for. */
 export function cannotComeUp(ctx: Context, forMs: number): string | undefined {
-  if (forMs < LIMITS.walGoneMs || mendSource(ctx)?.serves !== true) return undefined;
+  if (forMs < LIMITS.walGoneMs || repairSource(ctx)?.serves !== true) return undefined;
   const { trouble } = ctx.obs.postgres;
   if (trouble?.kind === 'walRemoved' || trouble?.kind === 'diverged') return trouble.text;
   return divergedByControl(ctx);
@@ -110,7 +110,7 @@ export function cannotComeUp(ctx: Context, forMs: number): string | undefined {
 function stopStarting(ctx: Context): Ruling | undefined {
   const { postmaster, starting, trouble } = ctx.obs.postgres;
   const since = ctx.mem.startingSinceMs ?? ctx.nowMs;
-  if (ctx.paused || postmaster === undefined || !starting || ctx.mayWrite || mendSource(ctx) === undefined)
+  if (ctx.paused || postmaster === undefined || !starting || ctx.mayWrite || repairSource(ctx) === undefined)
     return undefined;
   const why = cannotComeUp(ctx, ctx.nowMs - since);
   if (why === undefined) return undefined;
@@ -131,7 +131,7 @@ interface Stuck {
 /** A standby that is told to stream from a leader that serves, and does not. */
 function notStreaming(ctx: Context): Stuck | undefined {
   const { standby, mem } = ctx;
-  const source = mendSource(ctx);
+  const source = repairSource(ctx);
   if (source?.serves !== true || standby?.upstream === undefined) return undefined;
   if (standby.receiver?.status === 'streaming') return undefined;
   return { standby, forMs: ctx.nowMs - (mem.notStreamingSinceMs ?? ctx.nowMs) };
@@ -167,7 +167,7 @@ function makeDetour(ctx: Context): Ruling | undefined {
   const upstream = whomToFollow(ctx.topology, ctx.me) ?? leader.name;
   if (upstream === leader.name || lastingTrouble(ctx)?.kind !== 'walRemoved') return undefined;
   const why = `${upstream} has removed WAL that this member needs; it is taken from ${leader.name}`;
-  return turn(ctx, { reign: leader.reign, hasFailed: false }, why);
+  return turn(ctx, { term: leader.term, hasFailed: false }, why);
 }
 
 /** Neither the leader nor an archive gives what it lacks. */
@@ -201,9 +201,9 @@ function tell(ctx: Context): Ruling | undefined {
 function reasonNotToFollow(ctx: Context): string | undefined {
   const it = notStreaming(ctx);
   const { trouble } = ctx.obs.postgres;
-  if (it !== undefined && it.forMs >= LIMITS.tellMs) {
+  if (it !== undefined && it.forMs >= LIMITS.reportMs) {
     if (trouble !== undefined) return troubleText(trouble);
-    return `not streaming from ${targetToFollow(ctx)?.member ?? mendSource(ctx)?.name}, and the server does not say why; its log is where logging_collector or log_destination put it`;
+    return `not streaming from ${targetToFollow(ctx)?.member ?? repairSource(ctx)?.name}, and the server does not say why; its log is where logging_collector or log_destination put it`;
   }
   const { standby } = ctx;
   if (standby === undefined || !isReplayStuck(standby, ctx.mem.progress, ctx.nowMs)) return undefined;
@@ -219,7 +219,7 @@ export const REINITIALIZE_RULES: readonly Rule[] = [
 
 export const HEAL_RULES: readonly Rule[] = [
   { id: 'M10', title: 'put aside what is no cluster, where an operator says so', match: setAsideForeign },
-  { id: 'M20', title: 'stop what is to be cloned anew', match: stopToMend },
+  { id: 'M20', title: 'stop what is to be cloned anew', match: stopForRepair },
   { id: 'M30', title: 'stop a standby that cannot come up', match: stopStarting },
   { id: 'M35', title: 'take from the leader what the upstream of a cascade lacks', match: makeDetour },
   { id: 'M40', title: 'clone anew what lacks WAL that nobody has', match: leaveForClone },

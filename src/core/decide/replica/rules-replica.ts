@@ -13,8 +13,8 @@ import { isLeaderStandby, leaderLine } from './leader-line.ts';
 import { LIMITS } from '../limits.ts';
 import { whyNotMe } from '../failover/why-not-me.ts';
 import { mayStream } from '../server/rules-down.ts';
-import { slotChore } from '../slots/slot-chores.ts';
-import { targetToFollow } from '../slots/slot-scene.ts';
+import { slotTask } from '../slots/slot-tasks.ts';
+import { targetToFollow } from '../slots/slot-context.ts';
 import { suspected } from '../failover/suspicion.ts';
 import { sameUpstream } from './upstream.ts';
 
@@ -38,14 +38,14 @@ function withdraw(ctx: Context): Ruling | undefined {
   if (ctx.leader === undefined || ctx.leader.name === ctx.me || ctx.held !== undefined || mayStream(ctx))
     return undefined;
   if (suspected(ctx) !== undefined) return undefined;
-  const standing = ctx.view?.pledges.some((pledge) => pledge.name === ctx.me) ?? false;
-  if (!standing && !ctx.obs.unsettled.has('pledge'))
-    return { why: 'the pledge is withdrawn', memory: { pledge: undefined }, wakeInMs: 0 };
+  const standing = ctx.view?.votes.some((vote) => vote.name === ctx.me) ?? false;
+  if (!standing && !ctx.obs.unsettled.has('vote'))
+    return { why: 'the pledge is withdrawn', memory: { vote: undefined }, wakeInMs: 0 };
   return {
     why: [whyNotMe(ctx), `${ctx.leader.name} leads: the pledge is withdrawn`]
       .filter((part) => part !== undefined)
       .join('; '),
-    steps: [{ kind: 'withdrawPledge', reign: ctx.leader.reign }],
+    steps: [{ kind: 'withdrawVote', term: ctx.leader.term }],
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -137,9 +137,9 @@ function follow(ctx: Context): Ruling | undefined {
 
 /** Slots of the others are kept and moved on, so that whoever is promoted has them. Until the leader serves, nothing is dropped. */
 function keepSlots(ctx: Context): Ruling | undefined {
-  const chore = following(ctx) === undefined ? undefined : slotChore(ctx, !leaderServes(ctx));
-  if (chore === undefined) return undefined;
-  const { why, steps, memory, events } = chore;
+  const task = following(ctx) === undefined ? undefined : slotTask(ctx, !leaderServes(ctx));
+  if (task === undefined) return undefined;
+  const { why, steps, memory, events } = task;
   return { why, steps, memory, events, wakeInMs: LIMITS.primaryQuietMs };
 }
 

@@ -14,23 +14,23 @@ import {
 import { isFailoverPossible } from '../failover/failover-possible.ts';
 import { LIMITS } from '../limits.ts';
 import { mayOthersLead } from '../failover/may-others-lead.ts';
-import { mendSource } from '../replica/mend-source.ts';
+import { repairSource } from '../replica/repair-source.ts';
 import { releaseStep } from '../lease/release.ts';
-import { isReignOfStandby, leadsStandby, remoteText, remoteToFollow } from '../standby-cluster/remote.ts';
+import { isStandbyClusterTerm, leadsStandby, remoteText, remoteToFollow } from '../standby-cluster/remote.ts';
 import { isStartOverdue } from './rules-start.ts';
-import { targetToFollow } from '../slots/slot-scene.ts';
+import { targetToFollow } from '../slots/slot-context.ts';
 
 /**
  * Names that commits must wait for from the first moment on: every voter in /sync, and whom a write of /sync that is still on
  * its way may name. Those were in the setting before.
  */
-export function syncNamesOfReign(ctx: Context): string | undefined {
+export function syncNamesOfTerm(ctx: Context): string | undefined {
   if (ctx.view === undefined || ctx.view.sync.value.leader !== ctx.me) return undefined;
   return namesToRestartWith(ctx.view.sync.value, ctx.mem.syncNamesSet, syncManner(ctx));
 }
 
 function startPrimary(ctx: Context, why: string): Ruling {
-  const syncNames = syncNamesOfReign(ctx);
+  const syncNames = syncNamesOfTerm(ctx);
   return {
     why,
     steps: [
@@ -51,8 +51,8 @@ function startNewCluster(ctx: Context): Ruling | undefined {
   if (control === undefined || ctx.held === undefined || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
   const { data } = ctx.obs.postgres;
   // One that was a primary before and was made a standby writes again only after a promotion.
-  if (isReignOfStandby(ctx) || (data.kind === 'cluster' && data.standbySignal)) return undefined;
-  const isFirstClaim = claimedTimeline(ctx) === control.checkpointTimeline && ctx.mem.servingReign === undefined;
+  if (isStandbyClusterTerm(ctx) || (data.kind === 'cluster' && data.standbySignal)) return undefined;
+  const isFirstClaim = claimedTimeline(ctx) === control.checkpointTimeline && ctx.mem.servingTerm === undefined;
   if (!isFirstClaim || control.state !== 'shut down') return undefined;
   return startPrimary(ctx, 'the new cluster is started as primary');
 }
@@ -62,9 +62,9 @@ function restartCrashed(ctx: Context): Ruling | undefined {
   if (
     controlOf(ctx) === undefined ||
     held === undefined ||
-    mem.servingReign !== held.reign ||
+    mem.servingTerm !== held.term ||
     mem.switchover !== undefined ||
-    isReignOfStandby(ctx)
+    isStandbyClusterTerm(ctx)
   )
     return undefined;
   // Where nobody else can lead, nothing is won by giving up.
@@ -72,9 +72,9 @@ function restartCrashed(ctx: Context): Ruling | undefined {
   if (isHopeless || isStartOverdue(ctx)) {
     return {
       why: `PostgreSQL is not back: ${ctx.obs.postgres.lastError ?? `primary_start_timeout is ${ctx.config.primaryStartTimeoutMs / 1000} s`}`,
-      steps: [releaseStep(ctx, held.reign, undefined)],
+      steps: [releaseStep(ctx, held.term, undefined)],
       // Given up for others to have it.
-      memory: { standAsideUntilMs: ctx.nowMs + LIMITS.unfitAsideMs, resignedReign: held.reign },
+      memory: { standAsideUntilMs: ctx.nowMs + LIMITS.unfitAsideMs, resignedTerm: held.term },
       events: [
         {
           kind: 'leader.released',
@@ -94,7 +94,7 @@ function restartCrashed(ctx: Context): Ruling | undefined {
       {
         kind: 'postgres.crashed',
         text: 'PostgreSQL is gone although nobody stopped it',
-        evidence: { reign: held.reign },
+        evidence: { reign: held.term },
       },
     ],
   };
@@ -119,7 +119,7 @@ function holdOff(ctx: Context): Ruling | undefined {
 
 function recoverCrash(ctx: Context): Ruling | undefined {
   const control = controlOf(ctx);
-  if (control === undefined || mendSource(ctx) === undefined || ctx.mem.crashRecovered) return undefined;
+  if (control === undefined || repairSource(ctx) === undefined || ctx.mem.crashRecovered) return undefined;
   const { data } = ctx.obs.postgres;
   // A copy that was never started ends where its backup says.
   if (!isCrashed(control) || (data.kind === 'cluster' && data.backupLabel === true)) return undefined;
@@ -175,8 +175,8 @@ function startStandby(ctx: Context): Ruling | undefined {
 
 /** No pledge of ours stands, as far as the store has confirmed. */
 export function mayStream(ctx: Context): boolean {
-  const standing = ctx.view?.pledges.some((pledge) => pledge.name === ctx.me) ?? true;
-  return !standing && ctx.mem.pledge === undefined && !ctx.obs.unsettled.has('pledge');
+  const standing = ctx.view?.votes.some((vote) => vote.name === ctx.me) ?? true;
+  return !standing && ctx.mem.vote === undefined && !ctx.obs.unsettled.has('vote');
 }
 
 export const DOWN_RULES: readonly Rule[] = [

@@ -18,7 +18,7 @@ interface Unwell {
 /** This member leads, PostgreSQL is unfit to, and somebody else is better off. Otherwise leadership stays where it is. */
 function unwell(ctx: Context): Unwell | undefined {
   const { held, mem } = ctx;
-  if (ctx.paused || held === undefined || mem.servingReign !== held.reign || mem.switchover !== undefined)
+  if (ctx.paused || held === undefined || mem.servingTerm !== held.term || mem.switchover !== undefined)
     return undefined;
   const unfit = unfitOf(ctx);
   const other = unfit === undefined ? undefined : betterOff(ctx, unfit)[0]?.name;
@@ -54,7 +54,7 @@ function unfitEvent(ctx: Context, { unfit, other, held }: Unwell): EventDraft {
   return {
     kind: 'member.unfit',
     text: `${ctx.me} gives up leadership: ${unfit.why}; ${other} is better off`,
-    evidence: { unfit: unfit.kind, reign: held.reign, walFreeMiB: walFreeMiB(ctx) ?? null },
+    evidence: { unfit: unfit.kind, reign: held.term, walFreeMiB: walFreeMiB(ctx) ?? null },
   };
 }
 
@@ -64,11 +64,11 @@ function killUnfit(ctx: Context): Ruling | undefined {
   if (it === undefined || it.unfit.kind === 'full' || ctx.obs.postgres.postmaster === undefined) return undefined;
   const { unfit, other, held } = it;
   if (isReachable(unfit) && ctx.primary !== undefined && !hasAll(ctx, ctx.primary)) return undefined;
-  const isNew = ctx.mem.yielding?.reign !== held.reign;
+  const isNew = ctx.mem.yielding?.term !== held.term;
   return {
     why: `${unfit.why}, and ${other} is better off: PostgreSQL is killed to let it lead`,
     steps: [{ kind: 'fence', why: unfit.why }],
-    memory: { yielding: { ...unfit, reign: held.reign }, fencingSinceMs: ctx.mem.fencingSinceMs ?? ctx.nowMs },
+    memory: { yielding: { ...unfit, term: held.term }, fencingSinceMs: ctx.mem.fencingSinceMs ?? ctx.nowMs },
     events: isNew ? [unfitEvent(ctx, it)] : [],
     wakeInMs: LIMITS.paceMs,
   };
@@ -91,19 +91,19 @@ function yieldKey(ctx: Context): Ruling | undefined {
   const { held, mem, obs } = ctx;
   if (ctx.paused || held === undefined || obs.postgres.postmaster !== undefined || obs.job !== undefined)
     return undefined;
-  const isYielding = mem.yielding?.reign === held.reign;
+  const isYielding = mem.yielding?.term === held.term;
   const bars = isYielding ? mem.yielding : storageBarsStart(ctx);
   const it = isYielding ? undefined : unwellWhileDown(ctx, held, bars);
   if (bars === undefined || (!isYielding && it === undefined)) return undefined;
   return {
     why: `${bars.why}: the key is given up`,
-    steps: [releaseStep(ctx, held.reign, undefined)],
-    memory: { standAsideUntilMs: ctx.nowMs + LIMITS.unfitAsideMs, resignedReign: held.reign },
+    steps: [releaseStep(ctx, held.term, undefined)],
+    memory: { standAsideUntilMs: ctx.nowMs + LIMITS.unfitAsideMs, resignedTerm: held.term },
     events: [
       {
         kind: 'leader.released',
         text: `${ctx.me} releases the leader key: ${bars.why}`,
-        evidence: { unfit: bars.kind, reign: held.reign },
+        evidence: { unfit: bars.kind, reign: held.term },
       },
     ],
     wakeInMs: LIMITS.paceMs,
@@ -127,7 +127,7 @@ function handOver(ctx: Context): Ruling | undefined {
   if (candidate === undefined) return undefined;
   const why = `${it.unfit.why}; ${candidate} has more room`;
   const switchover: Memory['switchover'] = {
-    reign: it.held.reign,
+    term: it.held.term,
     revision: 0,
     candidate,
     shutdownLsn: undefined,

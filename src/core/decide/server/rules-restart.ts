@@ -10,7 +10,7 @@ import { LIMITS } from '../limits.ts';
 import { stopPatience } from './planned-stop.ts';
 import { releaseStep } from '../lease/release.ts';
 import { leadsStandby, remoteText } from '../standby-cluster/remote.ts';
-import { leaderToStartWith, syncNamesOfReign } from './rules-down.ts';
+import { leaderToStartWith, syncNamesOfTerm } from './rules-down.ts';
 import { betterOff } from './unfit.ts';
 import { jobHas } from '../../model/job-kinds.ts';
 
@@ -58,7 +58,7 @@ function settingsDelayMs({ mem: { settingsTest: test }, nowMs }: Context, lateMs
 }
 
 /** Whoever asked for a restart is told what came of it, whatever has become of the lock meanwhile. */
-export function tellOutcome(ctx: Context): Ruling | undefined {
+export function reportOutcome(ctx: Context): Ruling | undefined {
   const told = ctx.mem.restart;
   if (told?.outcome === undefined) return undefined;
   const { ok, text } = told.outcome;
@@ -119,7 +119,7 @@ function begin(ctx: Context, wish: RestartWish, requestId: number | undefined): 
   }
   const leaving = isPrimary ? undefined : leaveSyncFirst(ctx, 'restart');
   if (leaving !== undefined) return leaving;
-  const syncNames = isPrimary ? syncNamesOfReign(ctx) : undefined;
+  const syncNames = isPrimary ? syncNamesOfTerm(ctx) : undefined;
   const follow = isPrimary ? undefined : leaderToStartWith(ctx);
   const withinMs = startWithinMs(ctx, wish);
   const patience = stopPatience(ctx);
@@ -139,7 +139,7 @@ function begin(ctx: Context, wish: RestartWish, requestId: number | undefined): 
         : { startedFollowing: follow?.member, remoteGiven: remoteText(follow) }),
       restart: { requestId, outcome: undefined },
       scheduledRestart: undefined,
-      restartFailedReign: undefined,
+      restartFailedTerm: undefined,
     },
     events,
     wakeInMs: LIMITS.paceMs,
@@ -184,7 +184,7 @@ function restartWhenDue(ctx: Context): Ruling | undefined {
 /** A restart of the leader that did not come to its end in time: whoever can serve now goes before who may serve some time. */
 function giveUp(ctx: Context): Ruling | undefined {
   const { held, mem, obs } = ctx;
-  if (held === undefined || ctx.primary !== undefined || mem.restartFailedReign !== held.reign) return undefined;
+  if (held === undefined || ctx.primary !== undefined || mem.restartFailedTerm !== held.term) return undefined;
   if (obs.job !== undefined || ctx.paused) return undefined;
   const other = betterOff(ctx, { kind: 'hung', why: 'its restart failed' })[0]?.name;
   if (other === undefined) return undefined;
@@ -200,9 +200,9 @@ function giveUp(ctx: Context): Ruling | undefined {
   const text = `${ctx.me} gives up leadership: PostgreSQL did not come back from a restart, and ${other} could lead`;
   return {
     why: text,
-    steps: [releaseStep(ctx, held.reign, undefined)],
+    steps: [releaseStep(ctx, held.term, undefined)],
     memory: { standAsideUntilMs: ctx.nowMs + LIMITS.othersFirstMs },
-    events: [{ kind: 'leader.released', text, evidence: { reign: held.reign } }],
+    events: [{ kind: 'leader.released', text, evidence: { reign: held.term } }],
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -218,7 +218,7 @@ export function untilRestartMs(ctx: Context): number | undefined {
 
 /** Asked before work under way is waited for: who asks is answered meanwhile. */
 export const RESTART_REQUEST_RULES: readonly Rule[] = [
-  { id: 'T10', title: 'tell what came of a restart', match: tellOutcome },
+  { id: 'T10', title: 'tell what came of a restart', match: reportOutcome },
   { id: 'T20', title: 'schedule a restart', match: schedule },
   { id: 'T30', title: 'take a scheduled restart back', match: unschedule },
   { id: 'T40', title: 'refuse a restart that cannot be done', match: refuse },

@@ -47,12 +47,12 @@ function leave(ctx: Context): Ruling | undefined {
   const optime = control?.state === 'shut down' ? control.checkpointLsn : undefined;
   return {
     why: 'shut down: leadership is released',
-    steps: [releaseStep(ctx, ctx.held.reign, optime), ...put, exit],
+    steps: [releaseStep(ctx, ctx.held.term, optime), ...put, exit],
     events: [
       {
         kind: 'leader.released',
         text: `${ctx.me} shuts down and releases the leader key`,
-        evidence: { reign: ctx.held.reign },
+        evidence: { reign: ctx.held.term },
       },
     ],
   };

@@ -1,18 +1,18 @@
 import type { Context, Rule, Ruling } from '../context.ts';
 import { controlOf, isTagged, settingsWith, startJob } from '../context.ts';
 import { LIMITS } from '../limits.ts';
-import { isReignOfStandby } from '../standby-cluster/remote.ts';
+import { isStandbyClusterTerm } from '../standby-cluster/remote.ts';
 import { watchdogLacks } from '../lease/rules-watchdog.ts';
-import { announcedSlotChore } from '../slots/slot-chores.ts';
+import { announcedSlotTask } from '../slots/slot-tasks.ts';
 import { storageBarsStart } from './unfit.ts';
 
 function lead(ctx: Context): Ruling | undefined {
   if (ctx.view !== undefined || ctx.held === undefined || ctx.primary === undefined) return undefined;
   const why =
-    ctx.held.carriedSinceMs === undefined
+    ctx.held.failsafeSinceMs === undefined
       ? 'the store does not answer; the lease still runs'
       : 'the store does not answer: leads on, as every member in /failsafe agrees';
-  const { steps = [], memory = {} } = announcedSlotChore(ctx) ?? {};
+  const { steps = [], memory = {} } = announcedSlotTask(ctx) ?? {};
   return { why, steps, memory, wakeInMs: LIMITS.primaryQuietMs };
 }
 
@@ -48,8 +48,8 @@ function mayBeHandedOver({ mem: { switchover }, nowMs }: Context): boolean {
 /** Nobody else can have the key while the lease runs or the members' promises do; with it, an outage may last for hours. */
 function restart(ctx: Context): Ruling | undefined {
   const { held, mem, nowMs } = ctx;
-  if (ctx.view !== undefined || held === undefined || mem.servingReign !== held.reign) return undefined;
-  if (isReignOfStandby(ctx) || ctx.obs.unsettled.has('release')) return undefined;
+  if (ctx.view !== undefined || held === undefined || mem.servingTerm !== held.term) return undefined;
+  if (isStandbyClusterTerm(ctx) || ctx.obs.unsettled.has('release')) return undefined;
   if (watchdogLacks(ctx) !== undefined || storageBarsStart(ctx) !== undefined) return undefined;
   if (controlOf(ctx) === undefined || nowMs < mem.holdOffMs || mayBeHandedOver(ctx)) return undefined;
   const syncNames = namesInSilence(ctx);
@@ -60,7 +60,7 @@ function restart(ctx: Context): Ruling | undefined {
     why,
     steps: [startJob(ctx, job, Math.max(ctx.config.primaryStartTimeoutMs, LIMITS.takeUpMs))],
     memory: { switchover: undefined },
-    events: [{ kind: 'postgres.crashed', text: why, evidence: { reign: held.reign } }],
+    events: [{ kind: 'postgres.crashed', text: why, evidence: { reign: held.term } }],
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -83,9 +83,9 @@ function standBy(ctx: Context): Ruling | undefined {
 }
 
 function moveSlots(ctx: Context): Ruling | undefined {
-  const chore = ctx.view === undefined ? announcedSlotChore(ctx) : undefined;
-  if (chore === undefined) return undefined;
-  return { why: chore.why, steps: chore.steps, memory: chore.memory, wakeInMs: LIMITS.primaryQuietMs };
+  const task = ctx.view === undefined ? announcedSlotTask(ctx) : undefined;
+  if (task === undefined) return undefined;
+  return { why: task.why, steps: task.steps, memory: task.memory, wakeInMs: LIMITS.primaryQuietMs };
 }
 
 function wait(ctx: Context): Ruling | undefined {

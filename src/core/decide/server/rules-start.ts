@@ -5,7 +5,7 @@ import { LIMITS } from '../limits.ts';
 /** Since when the primary of this reign has not been there; undefined: it is, or it is somebody else's to be. */
 export function downSinceMs(ctx: Context): number | undefined {
   const { held, mem } = ctx;
-  if (held === undefined || mem.servingReign !== held.reign || mem.switchover !== undefined) return undefined;
+  if (held === undefined || mem.servingTerm !== held.term || mem.switchover !== undefined) return undefined;
   return ctx.primary === undefined ? mem.startingSinceMs : undefined;
 }
 
@@ -37,7 +37,7 @@ function endRecovery(ctx: Context): Ruling | undefined {
     // One that does not die is killed again and again, and told of once.
     events:
       ctx.mem.fencingSinceMs === undefined
-        ? [{ kind: 'postgres.fenced', text: `PostgreSQL killed: ${why}`, evidence: { reign: ctx.held?.reign ?? null } }]
+        ? [{ kind: 'postgres.fenced', text: `PostgreSQL killed: ${why}`, evidence: { reign: ctx.held?.term ?? null } }]
         : [],
     wakeInMs: 0,
   };

@@ -13,7 +13,7 @@ import {
 } from '../context.ts';
 import { scheduledMs } from '../operator/due.ts';
 import { LIMITS } from '../limits.ts';
-import { slotInputOf, targetToFollow } from './slot-scene.ts';
+import { slotInputOf, targetToFollow } from './slot-context.ts';
 
 /**
  * A standby cannot create logical slots before PostgreSQL 16, and none that stands where the leader's does, so it gets them as

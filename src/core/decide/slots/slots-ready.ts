@@ -39,7 +39,7 @@ export function withReadiness(ctx: Context): SlotMemory {
   // Of a chain the leader hears through whoever streams from it.
   const feeding = upstreamsOf(ctx.topology, me).at(-2) ?? me;
   const readiness = slotReadiness(mem.slots.readiness, {
-    reign: leader.reign,
+    term: leader.term,
     startedAt: standby.startedAt,
     told: memberOf(ctx, leader.name)?.data.kornak?.catalogXmins ?? {},
     feedbackSlot: slotNameOf(feeding),

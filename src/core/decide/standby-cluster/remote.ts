@@ -11,7 +11,7 @@ export function leadsStandby({ held, config, mayWrite }: Context): boolean {
  * The lease that is held has been that of a standby cluster's leader: nothing guards it, and its claim of a timeline is no claim.
  * Whatever is started under it is a standby; who is to write has another reign.
  */
-export function isReignOfStandby({ config, mem }: Context): boolean {
+export function isStandbyClusterTerm({ config, mem }: Context): boolean {
   return config.standbyCluster !== undefined || mem.standbyLedMs !== undefined;
 }
 

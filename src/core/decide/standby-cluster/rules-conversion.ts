@@ -14,8 +14,8 @@ function isUnmanaged({ obs, paused }: Context): boolean {
 }
 
 /** Nobody has made, led or claimed a cluster of this name. */
-function isBlank({ initialize, reign, leader, sync }: ClusterView): boolean {
-  return leader === undefined && initialize.revision === 0 && reign.revision === 0 && sync.revision === 0;
+function isBlank({ initialize, term, leader, sync }: ClusterView): boolean {
+  return leader === undefined && initialize.revision === 0 && term.revision === 0 && sync.revision === 0;
 }
 
 function wait(ctx: Context): Ruling | undefined {

@@ -3,13 +3,13 @@ import type { Memory } from '../../model/memory.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
 import type { Context, HeldLease, Rule, Ruling } from '../context.ts';
 import { hasNewSettings, settingsGiven, settingsWith, startJob } from '../context.ts';
-import { failsafeChore } from '../failsafe/failsafe-chore.ts';
-import type { Chore } from '../leader/leading.ts';
+import { failsafeTask } from '../failsafe/failsafe-task.ts';
+import type { Task } from '../leader/leading.ts';
 import { LIMITS } from '../limits.ts';
 import { plannedStop } from '../server/planned-stop.ts';
 import { leadsStandby, remoteText, remoteToFollow } from './remote.ts';
 import { releaseStep } from '../lease/release.ts';
-import { slotChore, statusChore } from '../slots/slot-chores.ts';
+import { slotTask, statusTask } from '../slots/slot-tasks.ts';
 import { chooseSuccessor } from '../operator/successor.ts';
 import { dueOf } from '../operator/due.ts';
 import { sameUpstream } from '../replica/upstream.ts';
@@ -60,7 +60,7 @@ function standDown(ctx: Context): Ruling | undefined {
   return {
     why: 'the leader of a standby cluster writes nothing: the guard stands down',
     steps: [{ kind: 'standDown' }],
-    memory: { servingReign: undefined, switchover: undefined },
+    memory: { servingTerm: undefined, switchover: undefined },
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -74,15 +74,15 @@ function handOver(ctx: Context): Ruling | undefined {
   const successor = chooseSuccessor(ctx, request);
   if (successor.kind !== 'found') return undefined;
   const { name: candidate } = successor;
-  const { reign } = it.held;
+  const { term } = it.held;
   const times = { shutdownLsn: undefined, stoppedMs: undefined, releasedMs: ctx.nowMs };
   return {
     why: `switchover to ${candidate}: the key of the standby cluster is released`,
-    steps: [releaseStep(ctx, reign, undefined)],
-    memory: { switchover: { reign, revision: ctx.view.failover.revision, candidate, ...times } },
+    steps: [releaseStep(ctx, term, undefined)],
+    memory: { switchover: { term, revision: ctx.view.failover.revision, candidate, ...times } },
     events: [
       { kind: 'switchover.started', text: `switchover from ${ctx.me} to ${candidate}`, evidence: { candidate } },
-      { kind: 'leader.released', text: `${ctx.me} hands over to ${candidate}`, evidence: { reign } },
+      { kind: 'leader.released', text: `${ctx.me} hands over to ${candidate}`, evidence: { reign: term } },
     ],
     wakeInMs: LIMITS.paceMs,
   };
@@ -133,37 +133,37 @@ function isFollowing(ctx: Context, { receiver, replayedAll }: StandbyStatus): bo
 }
 
 /** Nobody acknowledges anything here. Until the other cluster is followed, /sync says who could go on in place of this one. */
-function forgetSync(ctx: Context, { held, standby }: Led): Chore | undefined {
+function forgetSync(ctx: Context, { held, standby }: Led): Task | undefined {
   const sync = ctx.view?.sync;
   if (sync?.value.leader === undefined || !isFollowing(ctx, standby)) return undefined;
   return {
     why: 'nobody waits for standbys in a standby cluster: /sync is deleted',
-    steps: [{ kind: 'deleteSync', reign: held.reign, revision: sync.revision }],
+    steps: [{ kind: 'deleteSync', term: held.term, revision: sync.revision }],
     events: [
       { kind: 'sync.changed', text: 'a standby cluster has no synchronous standbys', evidence: { voters: null } },
     ],
   };
 }
 
-const CHORES: readonly ((ctx: Context, it: Led) => Chore | undefined)[] = [
+const TASKS: readonly ((ctx: Context, it: Led) => Task | undefined)[] = [
   forgetSync,
-  (ctx) => statusChore(ctx),
-  (ctx, { held }) => failsafeChore({ ctx, held }),
+  (ctx) => statusTask(ctx),
+  (ctx, { held }) => failsafeTask({ ctx, held }),
   // Last: a slot that cannot be dropped keeps nothing else from being done.
-  (ctx) => slotChore(ctx, false),
+  (ctx) => slotTask(ctx, false),
 ];
 
 function upkeep(ctx: Context): Ruling | undefined {
   const it = led(ctx);
-  if (it === undefined || ctx.view === undefined || ctx.view.revision < it.held.reign) return undefined;
-  const chores = CHORES.map((chore) => chore(ctx, it)).filter((chore) => chore !== undefined);
-  if (chores.length === 0) return undefined;
+  if (it === undefined || ctx.view === undefined || ctx.view.revision < it.held.term) return undefined;
+  const tasks = TASKS.map((task) => task(ctx, it)).filter((task) => task !== undefined);
+  if (tasks.length === 0) return undefined;
   return {
-    why: chores.map((chore) => chore.why).join('; '),
-    steps: chores.flatMap((chore) => chore.steps),
-    memory: chores.reduce<Partial<Memory>>((all, chore) => ({ ...all, ...chore.memory }), {}),
-    events: chores.flatMap((chore) => chore.events ?? []),
-    wakeInMs: chores.some((chore) => chore.soon === true) ? LIMITS.paceMs : LIMITS.primaryQuietMs,
+    why: tasks.map((task) => task.why).join('; '),
+    steps: tasks.flatMap((task) => task.steps),
+    memory: tasks.reduce<Partial<Memory>>((all, task) => ({ ...all, ...task.memory }), {}),
+    events: tasks.flatMap((task) => task.events ?? []),
+    wakeInMs: tasks.some((task) => task.soon === true) ? LIMITS.paceMs : LIMITS.primaryQuietMs,
   };
 }
 
@@ -191,18 +191,18 @@ function lead(ctx: Context): Ruling | undefined {
  * Nobody follows another cluster any more: who is promoted has a reign of its own for that, with a guard, a timeline that nobody
  * has used, and /sync as it stands.
  */
-function endReign(ctx: Context): Ruling | undefined {
+function endTerm(ctx: Context): Ruling | undefined {
   const { held, mem } = ctx;
   const isOver = ctx.config.standbyCluster === undefined && mem.standbyLedMs !== undefined;
   if (!isOver || held === undefined || ctx.standby === undefined) return undefined;
   return {
     why: 'standby_cluster is taken out of the configuration: the key is released, for a primary to be elected',
-    steps: [releaseStep(ctx, held.reign, undefined)],
+    steps: [releaseStep(ctx, held.term, undefined)],
     events: [
       {
         kind: 'leader.released',
         text: `${ctx.me} ends the reign of a standby cluster: a primary is elected`,
-        evidence: { reign: held.reign },
+        evidence: { reign: held.term },
       },
     ],
     wakeInMs: LIMITS.paceMs,
@@ -224,7 +224,7 @@ export const DEMOTE_RULES: readonly Rule[] = [
   { id: 'C10', title: 'demote the primary of a standby cluster', match: demote },
   { id: 'C15', title: 'stand the guard down where the leader of a standby cluster writes nothing', match: standDown },
   { id: 'C20', title: 'promote nobody before the pause ends', match: awaitResume },
-  { id: 'C25', title: 'end the reign of what was a standby cluster, for a primary to be elected', match: endReign },
+  { id: 'C25', title: 'end the reign of what was a standby cluster, for a primary to be elected', match: endTerm },
 ];
 
 /** Asked before it is looked why the other cluster is not followed. */

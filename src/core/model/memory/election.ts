@@ -3,7 +3,7 @@ import type { WalPosition } from '../lsn.ts';
 /** The leader shows no sign of life, so its synchronous standbys may replace it before its lease expires. */
 export interface Suspicion {
   readonly leader: string;
-  readonly reign: number;
+  readonly term: number;
   readonly sinceMs: number;
   /** When the last sign of life came. */
   readonly heardMs: number;
@@ -15,7 +15,7 @@ export interface Suspicion {
 /** This member as a voter and candidate. */
 export interface ElectionMemory {
   /** This member's vote, which may exist in etcd even if the cached view does not show it. */
-  readonly pledge: { readonly reign: number; readonly position: WalPosition } | undefined;
+  readonly vote: { readonly term: number; readonly position: WalPosition } | undefined;
   /** Since when the leader key has been absent. */
   readonly candidateSinceMs: number | undefined;
   /** Cleared by the first sign of life, and when the term ends. */
@@ -29,7 +29,7 @@ export interface ElectionMemory {
 }
 
 export const INITIAL_ELECTION_MEMORY: ElectionMemory = {
-  pledge: undefined,
+  vote: undefined,
   candidateSinceMs: undefined,
   suspicion: undefined,
   better: undefined,

@@ -17,17 +17,17 @@ export interface Isolation {
 /** This member's own terms as leader. */
 export interface LeaderMemory {
   /** The term in which this agent promoted PostgreSQL or started it as primary. */
-  readonly servingReign: number | undefined;
+  readonly servingTerm: number | undefined;
   /** Failed promotions under the current lease. */
   readonly promoteTries: number;
   /** The term in which `pre_promote` allowed the promotion. */
-  readonly prePromotedReign: number | undefined;
+  readonly prePromotedTerm: number | undefined;
   /** The term in which `pre_promote` refused it. */
   readonly prePromoteRefused: number | undefined;
   /** The term for which /history is up to date. */
-  readonly historyReign: number | undefined;
+  readonly historyTerm: number | undefined;
   /** The term whose checkpoint after the promotion has completed. */
-  readonly checkpointReign: number | undefined;
+  readonly checkpointTerm: number | undefined;
   /** When /status was last written. */
   readonly statusAtMs: number;
   /** The timeout last requested from the watchdog. The device may have chosen a shorter one. */
@@ -37,24 +37,24 @@ export interface LeaderMemory {
   readonly voters: Voters;
   readonly isolation: Isolation | undefined;
   /** The term that is being ended because PostgreSQL is unfit to lead. */
-  readonly yielding: (Unfit & { readonly reign: number }) | undefined;
+  readonly yielding: (Unfit & { readonly term: number }) | undefined;
   /** After a failed switchover for lack of disk space: the earliest time for the next try. */
   readonly handOverAgainMs: number;
   /** The term that this member gave up because its PostgreSQL could not serve. */
-  readonly resignedReign: number | undefined;
+  readonly resignedTerm: number | undefined;
   /** The term whose release has been reported. */
-  readonly releaseTold: number | undefined;
+  readonly releaseReported: number | undefined;
   /** The term whose loss has been reported. */
-  readonly lossTold: number | undefined;
+  readonly lossReported: number | undefined;
 }
 
 export const INITIAL_LEADER_MEMORY: LeaderMemory = {
-  servingReign: undefined,
+  servingTerm: undefined,
   promoteTries: 0,
-  prePromotedReign: undefined,
+  prePromotedTerm: undefined,
   prePromoteRefused: undefined,
-  historyReign: undefined,
-  checkpointReign: undefined,
+  historyTerm: undefined,
+  checkpointTerm: undefined,
   statusAtMs: 0,
   watchdogSetS: undefined,
   watchdogFailed: false,
@@ -62,7 +62,7 @@ export const INITIAL_LEADER_MEMORY: LeaderMemory = {
   isolation: undefined,
   yielding: undefined,
   handOverAgainMs: 0,
-  resignedReign: undefined,
-  releaseTold: undefined,
-  lossTold: undefined,
+  resignedTerm: undefined,
+  releaseReported: undefined,
+  lossReported: undefined,
 };

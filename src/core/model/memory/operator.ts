@@ -3,7 +3,7 @@ import type { ScheduledRestart } from '../restart.ts';
 
 export interface Switchover {
   /** The term that is being handed over. The record is ignored in any other term. */
-  readonly reign: number;
+  readonly term: number;
   /** Revision of the /failover key that requested it. */
   readonly revision: number;
   readonly candidate: string;
@@ -37,7 +37,7 @@ export interface OperatorMemory {
     | undefined;
   readonly scheduledRestart: ScheduledRestart | undefined;
   /** The term in which a restart of the primary did not finish in time. */
-  readonly restartFailedReign: number | undefined;
+  readonly restartFailedTerm: number | undefined;
   readonly pause: PauseMemory;
 }
 
@@ -47,6 +47,6 @@ export const INITIAL_OPERATOR_MEMORY: OperatorMemory = {
   checkpointedFor: undefined,
   restart: undefined,
   scheduledRestart: undefined,
-  restartFailedReign: undefined,
+  restartFailedTerm: undefined,
   pause: { downByUs: false, parallelOf: undefined },
 };

@@ -30,7 +30,7 @@ export interface ServerMemory {
   /** When the end of the WAL last moved. It moves on a slow disk, but not on a stalled one. */
   readonly walMoved: { readonly flushLsn: Lsn; readonly atMs: number } | undefined;
   /** The server or storage problem that was last reported; '' if there is none. */
-  readonly healthTold: string;
+  readonly healthReported: string;
   /** Since when PostgreSQL has survived being killed. */
   readonly fencingSinceMs: number | undefined;
   /** Since when the guard has been killing and still sees live processes. */
@@ -50,7 +50,7 @@ export function initialServerMemory(nowMs: number): ServerMemory {
     answeredMs: nowMs,
     recoveringMs: undefined,
     walMoved: undefined,
-    healthTold: '',
+    healthReported: '',
     fencingSinceMs: undefined,
     guardKillsSinceMs: undefined,
     leftoversSinceMs: undefined,

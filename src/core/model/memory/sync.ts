@@ -24,7 +24,7 @@ export interface SyncWatch {
   /** Strict mode has no standby to wait for, and this has been reported. */
   readonly strictHeld: boolean;
   /** A server process has not applied the new `synchronous_standby_names`: which, since when, and whether that was reported. */
-  readonly unread?: { readonly why: string; readonly sinceMs: number; readonly isTold: boolean } | undefined;
+  readonly unread?: { readonly why: string; readonly sinceMs: number; readonly isReported: boolean } | undefined;
   /** This member asks to be removed from /sync: since when, and when it last asked. */
   readonly leaving: { readonly sinceMs: number; readonly atMs: number } | undefined;
 }
@@ -40,7 +40,7 @@ export interface SyncMemory {
   readonly synchronousCommit: string | undefined;
   readonly syncWatch: SyncWatch;
   /** The standbys in /sync that are known to vote, which Patroni members do not. */
-  readonly pledgingVoters: readonly string[];
+  readonly votingStandbys: readonly string[];
 }
 
 export const INITIAL_SYNC_MEMORY: SyncMemory = {
@@ -49,5 +49,5 @@ export const INITIAL_SYNC_MEMORY: SyncMemory = {
   syncNamesSeen: undefined,
   synchronousCommit: undefined,
   syncWatch: { stalls: new Map(), strictHeld: false, leaving: undefined },
-  pledgingVoters: [],
+  votingStandbys: [],
 };

@@ -4,8 +4,8 @@ import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Session } from '../../session.ts';
-import type { ToldEvent } from '../../../core/explain/failover-chain.ts';
-import { toldEvents } from '../../../api/status/told-event.ts';
+import type { StoredEvent } from '../../../core/explain/failover-chain.ts';
+import { storedEventsOf } from '../../../api/status/stored-event.ts';
 
 export interface BootstrapOptions {
   readonly cluster: string;
@@ -104,12 +104,12 @@ function progressText(told: JsonRecord): string {
   return percent === undefined ? what : `${what} (${percent} %)`;
 }
 
-function eventsOf(told: JsonRecord): readonly ToldEvent[] {
+function eventsOf(told: JsonRecord): readonly StoredEvent[] {
   const { events } = told;
-  return isList(events) ? toldEvents([events]) : [];
+  return isList(events) ? storedEventsOf([events]) : [];
 }
 
-function keyOf({ kind, wallAt }: ToldEvent): string {
+function keyOf({ kind, wallAt }: StoredEvent): string {
   return `${kind} ${wallAt}`;
 }
 

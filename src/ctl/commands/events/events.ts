@@ -1,5 +1,5 @@
-import { toldEvents } from '../../../api/status/told-event.ts';
-import type { ToldEvent } from '../../../core/explain/failover-chain.ts';
+import { storedEventsOf } from '../../../api/status/stored-event.ts';
+import type { StoredEvent } from '../../../core/explain/failover-chain.ts';
 import { spacedJson } from '../../../core/layout/compact-json.ts';
 import { eventFields, factsOf } from '../../output/event-text.ts';
 import { localSeconds } from '../../output/local-time.ts';
@@ -33,7 +33,7 @@ export async function events(options: EventsOptions, session: Session): Promise<
 /** By what was seen and not by time: a member that was cut off tells its events late. */
 async function follow(
   cluster: string,
-  first: readonly ToldEvent[],
+  first: readonly StoredEvent[],
   options: EventsOptions,
   session: Session,
 ): Promise<void> {
@@ -51,12 +51,12 @@ async function follow(
   }
 }
 
-function wanted(reading: ClusterReading, { member, kind = '' }: EventsOptions): readonly ToldEvent[] {
-  const all = toldEvents([reading.events(), reading.audit()]);
+function wanted(reading: ClusterReading, { member, kind = '' }: EventsOptions): readonly StoredEvent[] {
+  const all = storedEventsOf([reading.events(), reading.audit()]);
   return all.filter((event) => event.kind.startsWith(kind) && event.member === (member ?? event.member));
 }
 
-function lineOf(event: ToldEvent, { json }: EventsOptions): string {
+function lineOf(event: StoredEvent, { json }: EventsOptions): string {
   const { wallMs, member, kind, rule, text, evidence } = event;
   const isRequest = kind.startsWith('request.');
   if (json === true) return spacedJson({ ...eventFields(event), rule: isRequest ? null : rule });

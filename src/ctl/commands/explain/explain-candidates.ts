@@ -1,7 +1,7 @@
 // Who would lead, in which order, and why (not): by the function that the members elect with.
 import { peerStatusFrom } from '../../../api/peers/peer-status.ts';
 import { spacedJson } from '../../../core/layout/compact-json.ts';
-import { type Contender, contenders, standingPledges } from '../../../core/explain/candidates.ts';
+import { type Contender, contenders, currentVotes } from '../../../core/explain/candidates.ts';
 import type { ClusterView, Member, Tags } from '../../../core/model/cluster.ts';
 import { positionToText } from '../../../core/model/lsn.ts';
 import type { PeerStatus } from '../../../core/model/observation.ts';
@@ -54,12 +54,12 @@ function picture(cluster: string, view: ClusterView, all: readonly Contender[]):
   const head = view.leader === undefined ? 'nobody leads' : `${view.leader.name} leads`;
   const request = view.failover.value?.candidate;
   const asked = request === undefined ? [] : [`An operator has asked for ${request}.`];
-  return [prettyTable(columns, rows, ` Cluster: ${cluster} (${head}) `), ...asked, ...pledgeLines(view)].join('\n');
+  return [prettyTable(columns, rows, ` Cluster: ${cluster} (${head}) `), ...asked, ...voteLines(view)].join('\n');
 }
 
-function reason({ bars, isVoter, canPledge }: Contender): string {
+function reason({ bars, isVoter, canVote }: Contender): string {
   if (bars.length > 0) return bars.join('; ');
-  const parts = ['may lead', ...(isVoter ? ['synchronous'] : []), ...(canPledge ? [] : ['cannot pledge: not Kornak'])];
+  const parts = ['may lead', ...(isVoter ? ['synchronous'] : []), ...(canVote ? [] : ['cannot pledge: not Kornak'])];
   return parts.join(', ');
 }
 
@@ -73,10 +73,10 @@ function tagText(tags: Tags): string {
     .join(', ');
 }
 
-function pledgeLines(view: ClusterView): readonly string[] {
-  const pledges = standingPledges(view);
-  if (view.leader !== undefined || pledges.length === 0) return [];
-  return [`Pledges: ${pledges.map(({ name, position }) => `${name} ${positionToText(position)}`).join('; ')}`];
+function voteLines(view: ClusterView): readonly string[] {
+  const votes = currentVotes(view);
+  if (view.leader !== undefined || votes.length === 0) return [];
+  return [`Pledges: ${votes.map(({ name, position }) => `${name} ${positionToText(position)}`).join('; ')}`];
 }
 
 function document(cluster: string, view: ClusterView, all: readonly Contender[]): Readonly<Record<string, unknown>> {

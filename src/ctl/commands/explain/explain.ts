@@ -6,7 +6,7 @@ import {
   failoverChain,
   lastRoleChange,
   type RoleChange,
-  type ToldEvent,
+  type StoredEvent,
 } from '../../../core/explain/failover-chain.ts';
 import { whyNoPrimary } from '../../../core/explain/no-primary.ts';
 import { fieldOf, isList, recordFromJson, textField } from '../../../core/layout/fields.ts';
@@ -17,7 +17,7 @@ import { eventFields, factsOf } from '../../output/event-text.ts';
 import { noPrimaryLines } from '../../output/no-primary-lines.ts';
 import { namedCluster } from '../../cluster/named-cluster.ts';
 import type { Session } from '../../session.ts';
-import { toldEvents } from '../../../api/status/told-event.ts';
+import { storedEventsOf } from '../../../api/status/stored-event.ts';
 import { leaderLeaseMs } from '../../../core/settings/leader-lease.ts';
 
 export interface ExplainOptions {
@@ -34,7 +34,7 @@ export async function explain(options: ExplainOptions, session: Session): Promis
   const cluster = namedCluster(options.cluster, session);
   const { view, events: stored } = await session.dcs.read(cluster);
   const own = await Promise.all(view.members.map((member) => askMember(member, session)));
-  const change = lastRoleChange(toldEvents([stored(), ...own.map(({ events }) => events)]), view.reign.value?.name);
+  const change = lastRoleChange(storedEventsOf([stored(), ...own.map(({ events }) => events)]), view.term.value?.name);
   const chain = change && failoverChain(change);
   const failsafe = own.flatMap((each) => each.failsafe ?? []);
   const story = change?.story ?? [];
@@ -102,11 +102,11 @@ function outageLines(cluster: string, view: ClusterView, own: readonly OwnWord[]
 
 function failsafeLine(name: string, failsafe: unknown): string | undefined {
   if (!isRecord(failsafe)) return undefined;
-  const { leads, since_ms: sinceMs, leader, promised_ms: promisedMs } = failsafe;
+  const { leads, since_ms: sinceMs, leader, promised_ms: grantedMs } = failsafe;
   const seconds = (ms: unknown): string => (typeof ms === 'number' ? `${(ms / 1000).toFixed(1)} s` : 'some time');
   return leads === true
     ? `Failsafe mode: ${name} has led without the store for ${seconds(sinceMs)}, as every member in /failsafe agrees`
-    : `Failsafe mode: ${name} has promised ${String(leader)} not to lead for ${seconds(promisedMs)} more`;
+    : `Failsafe mode: ${name} has promised ${String(leader)} not to lead for ${seconds(grantedMs)} more`;
 }
 
 function headline(cluster: string, { leader }: ClusterView, change: RoleChange | undefined): readonly string[] {
@@ -124,12 +124,12 @@ function headline(cluster: string, { leader }: ClusterView, change: RoleChange |
 
 /** Events are best effort; who leads on which timeline is on record all the same. */
 function chainOrHistory(view: ClusterView, chain: FailoverChain | undefined): readonly string[] {
-  const { value: reign } = view.reign;
+  const { value: term } = view.term;
   const newest = view.history.value?.at(-1);
-  const isOfThisReign = reign === undefined || chain === undefined || reign.name === chain.leader;
-  const gap = isOfThisReign
+  const isOfThisTerm = term === undefined || chain === undefined || term.name === chain.leader;
+  const gap = isOfThisTerm
     ? []
-    : [`${reign.name} has led since, on timeline ${reign.timeline}: its events are not recorded`];
+    : [`${term.name} has led since, on timeline ${term.timeline}: its events are not recorded`];
   const row =
     newest?.at === undefined
       ? []
@@ -144,7 +144,7 @@ function newestHistory({ history }: ClusterView): readonly unknown[] | null {
   return newest === undefined ? null : historyRow(newest);
 }
 
-function told(story: readonly ToldEvent[]): readonly string[] {
+function told(story: readonly StoredEvent[]): readonly string[] {
   const startMs = story[0]?.wallMs ?? 0;
   const nameWidth = Math.max(0, ...story.map(({ member }) => member.length));
   return story.flatMap(({ wallMs, member, rule, text, evidence }) => {

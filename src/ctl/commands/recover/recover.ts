@@ -119,9 +119,9 @@ function remembered(view: ClusterView | undefined): readonly string[] {
   const last = view?.last.value;
   if (view === undefined) return [];
   const led =
-    view.reign.value === undefined
+    view.term.value === undefined
       ? []
-      : [`${view.leader?.name ?? view.reign.value.name} ${view.leader === undefined ? 'led last' : 'leads'}.`];
+      : [`${view.leader?.name ?? view.term.value.name} ${view.leader === undefined ? 'led last' : 'leads'}.`];
   const told =
     last === undefined
       ? []

@@ -21,7 +21,7 @@ export interface RollingOptions {
   readonly timeout: string | undefined;
 }
 
-interface Outset {
+interface InitialState {
   readonly began: string;
   readonly started: JsonRecord;
   /** Whose turn it was last. */
@@ -71,13 +71,13 @@ async function roll(present: Awaited, { cluster, isPending, isAnew }: RollingOpt
   if (earlier !== undefined) terminal.out(`Going on with the rolling restart that began at ${earlier.began}`);
   const awaited = { ...present, names: [...present.names, ...Object.keys(earlier?.started ?? {})] };
   let whole = await whenWhole(awaited, session);
-  const outset = earlier ?? outsetOf(whole, terminal.now());
+  const initial = earlier ?? initialStateOf(whole, terminal.now());
   const isDue = ({ name, pending, startedAt }: Standing): boolean =>
-    pending !== undefined || (!isPending && outset.started[name] === startedAt);
+    pending !== undefined || (!isPending && initial.started[name] === startedAt);
   const turns: string[] = [];
   let revision = modRevision;
   for (
-    let step = nextStep(whole.standings, isDue, outset.turn);
+    let step = nextStep(whole.standings, isDue, initial.turn);
     step !== undefined;
     step = nextStep(whole.standings, isDue)
   ) {
@@ -88,7 +88,7 @@ async function roll(present: Awaited, { cluster, isPending, isAnew }: RollingOpt
     // Of two that roll at the same time, one ends here.
     revision = await dcs.writeRolling(
       cluster,
-      { ...outset, turn: name, stepped: terminal.now().toISOString() },
+      { ...initial, turn: name, stepped: terminal.now().toISOString() },
       revision,
     );
     const part = 1 - whole.standings.filter(isDue).length / whole.standings.length;
@@ -99,11 +99,11 @@ async function roll(present: Awaited, { cluster, isPending, isAnew }: RollingOpt
   await dcs.writeRolling(cluster, undefined, revision);
 }
 
-function outsetOf({ standings }: Whole, now: Date): Outset {
+function initialStateOf({ standings }: Whole, now: Date): InitialState {
   return { began: now.toISOString(), started: Object.fromEntries(standings.map((it) => [it.name, it.startedAt])) };
 }
 
-function resumed(text: string, now: Date): Outset | undefined {
+function resumed(text: string, now: Date): InitialState | undefined {
   const record = recordFromJson(text) ?? {};
   const { began, started } = record;
   const isRecent = now.getTime() - Date.parse(textField(record, 'stepped') ?? '') < RESUMED_MS;

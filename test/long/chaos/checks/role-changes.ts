@@ -42,11 +42,11 @@ export function explainRoles(timelines: readonly number[], events: readonly Logg
   const twice = claimed.filter((timeline, at) => claimed.indexOf(timeline) !== at);
   const fallen = timelines.filter((timeline, at) => at > 0 && timeline <= (timelines[at - 1] ?? 0));
   return {
-    changes: timelines.map((timeline) => ({ timeline, told: toldOf(timeline, events) })),
+    changes: timelines.map((timeline) => ({ timeline, told: reportedOf(timeline, events) })),
     unexplained: [
       ...unexplained.map((timeline) => `nobody says why timeline ${timeline} began`),
       ...groundless.map(({ member }) => `${member} promoted without having gone for the key`),
-      ...twice.map((timeline) => `timeline ${timeline} was begun twice: ${toldOf(timeline, events)}`),
+      ...twice.map((timeline) => `timeline ${timeline} was begun twice: ${reportedOf(timeline, events)}`),
       ...fallen.map((timeline) => `timeline ${timeline} is not behind the one before it`),
     ],
   };
@@ -75,7 +75,7 @@ function takesOf(timeline: number, events: readonly LoggedEvent[]): readonly Log
   return events.filter(({ kind, details }) => kind === 'leader.acquired' && numberOf(details) === timeline);
 }
 
-function toldOf(timeline: number, events: readonly LoggedEvent[]): string {
+function reportedOf(timeline: number, events: readonly LoggedEvent[]): string {
   const takes = takesOf(timeline, events);
   return takes
     .map(({ member, rule, text, details }) => `${member} by ${rule}: ${text}${mannerOf(details)}`)

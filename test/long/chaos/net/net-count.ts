@@ -160,7 +160,7 @@ async function readLogs({ cluster, primary }: Survivor, { logs: from, timeline: 
     cluster.members.map(async (host) => ({ name: host.name, log: (await host.log()).slice(from.get(host) ?? 0) })),
   );
   const now = await timelineOf(primary);
-  const told = await toldTimelines(cluster);
+  const told = await reportedTimelines(cluster);
   // A row tells where a timeline ended; the one that is being written has none yet.
   const begun = [...told.filter((timeline) => timeline > before), ...(now > before ? [now] : [])];
   const events = logs.flatMap(({ name, log }) => eventsOf(name, log));
@@ -170,7 +170,7 @@ async function readLogs({ cluster, primary }: Survivor, { logs: from, timeline: 
   };
 }
 
-async function toldTimelines(cluster: Cluster): Promise<readonly number[]> {
+async function reportedTimelines(cluster: Cluster): Promise<readonly number[]> {
   const rows: unknown = JSON.parse((await cluster.storeValue('history')) ?? '[]');
   return Array.isArray(rows) ? rows.map((row: unknown) => (Array.isArray(row) ? Number(row[0]) : Number.NaN)) : [];
 }

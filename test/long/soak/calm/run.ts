@@ -39,7 +39,7 @@ export interface CalmResult {
   readonly keyGone: number;
   /** Times at which members carried a leader whom etcd did not answer. */
   readonly failsafe: number;
-  readonly reigns: number;
+  readonly terms: number;
   readonly acknowledged: number;
   readonly lost: number;
   readonly longestGapMs: number;
@@ -110,7 +110,7 @@ async function disturbed(cluster: TestCluster, order: CalmOrder): Promise<CalmRe
   const { seed, minutes, signal, mode, say } = order;
   const writer = new CountingWriter(cluster);
   await writer.start();
-  const [starts, reign, term] = [
+  const [starts, term, raftTermBefore] = [
     await startsOf(cluster),
     await readKey(cluster.etcd, cluster.keyPath('leader')),
     await raftTerm(cluster.etcd),
@@ -127,9 +127,9 @@ async function disturbed(cluster: TestCluster, order: CalmOrder): Promise<CalmRe
   const logs = await Promise.all(cluster.members.map(async (member) => [member.name, await member.log()] as const));
   const after = await startsOf(cluster);
   const signs = await signsOf(cluster, sinceMs);
-  const isTold = (name: string): boolean => signs.some(({ member, hasMoved }) => hasMoved && member === name);
+  const isReported = (name: string): boolean => signs.some(({ member, hasMoved }) => hasMoved && member === name);
   const restarts = [...starts]
-    .filter(([name, at]) => after.get(name) !== at && !isTold(name))
+    .filter(([name, at]) => after.get(name) !== at && !isReported(name))
     .map(([member]): Sign => ({ atMs: Date.now(), member, text: 'its PostgreSQL was started again', hasMoved: true }));
   const incidents = incidentsOf([...signs, ...restarts]);
   const failovers = incidents.filter(({ isFailover }) => isFailover);
@@ -139,26 +139,26 @@ async function disturbed(cluster: TestCluster, order: CalmOrder): Promise<CalmRe
   return {
     minutes: Math.round((tookMs / MINUTE_MS) * 10) / 10,
     done: disturber.done,
-    elections: (await raftTerm(cluster.etcd)) - term,
+    elections: (await raftTerm(cluster.etcd)) - raftTermBefore,
     falseFailovers: failovers.length,
     keyGone: incidents.length - failovers.length,
     failsafe: logs.reduce((sum, [name, log]) => sum + failsafeCount(name, log, sinceMs), 0),
-    reigns: last?.revision === reign?.revision ? 0 : 1,
+    terms: last?.revision === term?.revision ? 0 : 1,
     acknowledged: writer.acknowledged.length,
     lost: (await writer.lost()).length,
     longestGapMs: Math.round(writer.outageMs(beganMs)),
     load,
-    told: failovers.map(toldOf),
+    told: failovers.map(reportedOf),
     ...(isBad ? { kept: relative('.', await keepLogs(`calm-${mode}-seed-${seed}`, cluster.members, {})) } : {}),
   };
 }
 
-function toldOf({ atMs, signs }: Incident): string {
+function reportedOf({ atMs, signs }: Incident): string {
   return `${logTime(new Date(atMs))} ${signs.map(({ member, text }) => `${member} ${text}`).join(' / ')}`;
 }
 
 async function tell(cluster: TestCluster, incident: Incident, say: (line: string) => void): Promise<void> {
-  say(`${incident.isFailover ? 'FALSE FAILOVER' : 'key gone and taken again'}: ${toldOf(incident)}`);
+  say(`${incident.isFailover ? 'FALSE FAILOVER' : 'key gone and taken again'}: ${reportedOf(incident)}`);
   if (!incident.isFailover) return;
   for (const line of await chainOf(cluster.members, logTime(new Date(incident.atMs - BEFORE_MS)))) say(line);
 }

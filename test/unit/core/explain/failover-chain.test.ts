@@ -3,12 +3,12 @@ import {
   failoverChain,
   lastRoleChange,
   type Link,
-  type ToldEvent,
+  type StoredEvent,
 } from '../../../../src/core/explain/failover-chain.ts';
 
-type Told = Partial<ToldEvent> & Pick<ToldEvent, 'kind' | 'member' | 'wallMs'>;
+type Told = Partial<StoredEvent> & Pick<StoredEvent, 'kind' | 'member' | 'wallMs'>;
 
-function told(events: readonly Told[]): readonly ToldEvent[] {
+function told(events: readonly Told[]): readonly StoredEvent[] {
   return events.map((event) => ({ wallAt: '', rule: 'X', text: event.kind, evidence: {}, ...event }));
 }
 

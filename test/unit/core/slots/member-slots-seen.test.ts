@@ -3,7 +3,7 @@ import { memberSlotsSeen, type SightOfMembers } from '../../../../src/core/slots
 import { member } from '../../../support/core-builders.ts';
 
 const sight = (nowMs: number, names: readonly string[], more: Partial<SightOfMembers> = {}): SightOfMembers => ({
-  reign: 10,
+  term: 10,
   nowMs,
   ttlMs: 1_000,
   topology: { leader: 'a', members: names.map((name) => member(name)) },
@@ -23,9 +23,9 @@ test('a member that is gone is kept for its time, and then forgotten', () => {
 });
 
 test('a new leader begins with everybody’s full time, the failed leader’s too (known failure 29)', () => {
-  const before = memberSlotsSeen(undefined, sight(100, ['b'], { reign: 9 }));
+  const before = memberSlotsSeen(undefined, sight(100, ['b'], { term: 9 }));
   const after = memberSlotsSeen(before, sight(5_000, ['b'], { retained: ['a', 'b', 'x'] }));
-  expect(after).toEqual({ reign: 10, atMs: { a: 5_000, b: 5_000, x: 5_000 } });
+  expect(after).toEqual({ term: 10, atMs: { a: 5_000, b: 5_000, x: 5_000 } });
 });
 
 test('nobody’s time runs while the store is silent', () => {

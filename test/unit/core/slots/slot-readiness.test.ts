@@ -41,7 +41,7 @@ const SETTINGS = {
 };
 const START = 'one start';
 const input = (told: ReadinessInput['told'], xmin: number | undefined, more: Partial<ReadinessInput> = {}) => ({
-  reign: 10,
+  term: 10,
   startedAt: START,
   told,
   feedbackSlot: 'a',
@@ -79,7 +79,7 @@ describe('a copied slot is ready', () => {
     const ready = slotReadiness(undefined, input({ a: 700, cdc: 690 }, 710));
     const told = { a: 700, cdc: 720 };
     expect(slotReadiness(ready, input(told, 710))?.ready).toEqual(['cdc']);
-    expect(slotReadiness(ready, input(told, 710, { reign: 11 }))?.unready).toEqual(['cdc']);
+    expect(slotReadiness(ready, input(told, 710, { term: 11 }))?.unready).toEqual(['cdc']);
     expect(slotReadiness(ready, input(told, 710, { startedAt: 'another' }))?.unready).toEqual(['cdc']);
     expect(slotReadiness(ready, input({ cdc: 720 }, 710))?.unready).toEqual(['cdc']);
   });
@@ -120,7 +120,7 @@ function saidAtPromotion(told: Readonly<Record<string, number>>, more: Partial<M
   const vacant = view({ ...cluster, leader: undefined });
   const second = decide(observation({ postgres: standby({ slots }), cluster: vacant }), first.memory);
   const ended: FinishedJob = {
-    job: { kind: 'promote', reign: 30, aboveTimeline: 1, settings: SETTINGS },
+    job: { kind: 'promote', term: 30, aboveTimeline: 1, settings: SETTINGS },
     startedMs: NOW_MS - 200,
     endedMs: NOW_MS - 100,
     outcome: { kind: 'done', facts: {} },

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Member, MemberData } from '../../../../src/core/model/cluster.ts';
 import { needsFeedback } from '../../../../src/core/slots/needs-feedback.ts';
 import { statusOfLeader } from '../../../../src/core/slots/status-of-leader.ts';
-import { type SlotScene, wantedSlots } from '../../../../src/core/slots/wanted-slots.ts';
+import { type SlotContext, wantedSlots } from '../../../../src/core/slots/wanted-slots.ts';
 import { at, config, member } from '../../../support/core-builders.ts';
 
 interface Given {
@@ -13,13 +13,13 @@ interface Given {
   readonly retain?: readonly string[];
   readonly version?: number;
   readonly isStandbyCluster?: boolean;
-  readonly told?: SlotScene['status']['slots'];
+  readonly told?: SlotContext['status']['slots'];
 }
 
 const NAMES = { a: {}, b: {}, c: {} };
 const tagged = (tags: MemberData['tags'] & object): Partial<MemberData> => ({ tags });
 
-function scene(given: Given): SlotScene {
+function scene(given: Given): SlotContext {
   const all: Record<string, Partial<MemberData>> = { ...NAMES, ...given.members };
   const members: Member[] = Object.entries(all).map(([name, data]) => member(name, data));
   return {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { namesOfNewReign, namesToRestartWith } from '../../../../src/core/sync/first-names.ts';
+import { namesOfNewTerm, namesToRestartWith } from '../../../../src/core/sync/first-names.ts';
 import { syncOf } from '../../../support/core-builders.ts';
 
 const PRIORITY = { mode: 'on', strict: false } as const;
@@ -7,20 +7,20 @@ const QUORUM = { mode: 'quorum', strict: false } as const;
 
 describe('a new reign waits from its first commit on', () => {
   test('for as many of the others as no quorum can do without', () => {
-    expect(namesOfNewReign(['a', 'c'], 0, PRIORITY)).toBe('2 (a,c)');
-    expect(namesOfNewReign(['a', 'c'], 0, QUORUM)).toBe('ANY 2 (a,c)');
-    expect(namesOfNewReign(['a', 'c', 'd'], 1, QUORUM)).toBe('ANY 2 (a,c,d)');
-    expect(namesOfNewReign(['postgres-0'], 0, QUORUM)).toBe('ANY 1 ("postgres-0")');
+    expect(namesOfNewTerm(['a', 'c'], 0, PRIORITY)).toBe('2 (a,c)');
+    expect(namesOfNewTerm(['a', 'c'], 0, QUORUM)).toBe('ANY 2 (a,c)');
+    expect(namesOfNewTerm(['a', 'c', 'd'], 1, QUORUM)).toBe('ANY 2 (a,c,d)');
+    expect(namesOfNewTerm(['postgres-0'], 0, QUORUM)).toBe('ANY 1 ("postgres-0")');
   });
   test('by quorum too where priority has been configured meanwhile', () => {
-    expect(namesOfNewReign(['a', 'c'], 1, PRIORITY)).toBe('ANY 1 (a,c)');
+    expect(namesOfNewTerm(['a', 'c'], 1, PRIORITY)).toBe('ANY 1 (a,c)');
   });
   test('for nobody where there is nobody, or for the placeholder', () => {
-    expect(namesOfNewReign([], 0, PRIORITY)).toBeUndefined();
-    expect(namesOfNewReign([], 0, { mode: 'quorum', strict: true })).toBe(
+    expect(namesOfNewTerm([], 0, PRIORITY)).toBeUndefined();
+    expect(namesOfNewTerm([], 0, { mode: 'quorum', strict: true })).toBe(
       'ANY 1 (__patroni_strict_sync_replica_placeholder__)',
     );
-    expect(namesOfNewReign([], 0, { mode: 'off', strict: true })).toBeUndefined();
+    expect(namesOfNewTerm([], 0, { mode: 'off', strict: true })).toBeUndefined();
   });
 });
 

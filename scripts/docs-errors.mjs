@@ -1,0 +1,26 @@
+// `npm run docs:errors`: writes docs/reference/errors.md from the error catalog. `--check` only compares.
+import { ERROR_AREAS } from '../src/errors/catalog.ts';
+import { table, writeOrCheck } from './generated.mjs';
+
+const cell = (text) =>
+  text
+    .replaceAll(/\{(\w+)\}/g, (_, name) => name.replaceAll(/[A-Z]/g, '_$&').toUpperCase())
+    .replaceAll(/[|<*]/g, '\\$&')
+    .replaceAll('\n', ' ');
+
+function section({ title, errors }) {
+  const templates = Object.values(errors).map(({ template }) => template);
+  const rows = templates
+    .toSorted((a, b) => a.code.localeCompare(b.code))
+    .map(({ code, message, hint }) => [`\`${code}\``, cell(message), cell(hint)]);
+  return `## ${title}\n\n${table(['Code', 'Message', 'Hint'], rows)}\n`;
+}
+
+const INTRO = `# Error codes
+
+Every error has a stable code. It appears in the output of \`kornakctl\` and \`kornak\`, as \`code\` in the log, and as a field in
+Kornak's own JSON. Scripts should test the code, because the wording can change. Words in capitals stand for values.
+\`npm run docs:errors\` generates this page.
+`;
+
+writeOrCheck('docs:errors', { 'docs/reference/errors.md': [INTRO, ...ERROR_AREAS.map(section)].join('\n') });

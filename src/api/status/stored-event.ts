@@ -1,0 +1,30 @@
+import type { StoredEvent } from '../../core/explain/failover-chain.ts';
+import { textField } from '../../core/layout/fields.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+
+/** In the order of time, each once. What is no event is left out: anybody can write anything. */
+export function storedEventsOf(lists: readonly (readonly unknown[])[]): readonly StoredEvent[] {
+  const unique = new Map<string, StoredEvent>();
+  for (const value of lists.flat()) {
+    const event = eventFrom(value);
+    if (event !== undefined) unique.set(`${event.member} ${event.kind} ${event.wallAt} ${event.text}`, event);
+  }
+  return [...unique.values()].toSorted((a, b) => a.wallMs - b.wallMs);
+}
+
+function eventFrom(value: unknown): StoredEvent | undefined {
+  if (!isRecord(value)) return undefined;
+  const [kind, member, wallAt] = [textField(value, 'kind'), textField(value, 'member'), textField(value, 'wallAt')];
+  const wallMs = Date.parse(wallAt ?? '');
+  if (kind === undefined || member === undefined || wallAt === undefined || Number.isNaN(wallMs)) return undefined;
+  const evidence = value['evidence'];
+  return {
+    kind,
+    member,
+    wallAt,
+    wallMs,
+    rule: textField(value, 'rule') ?? '?',
+    text: textField(value, 'text') ?? kind,
+    evidence: isRecord(evidence) ? evidence : {},
+  };
+}

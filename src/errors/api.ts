@@ -1,0 +1,3 @@
+// KN4xxx: REST API.
+
+export const API_ERRORS = {} as const;

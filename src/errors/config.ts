@@ -1,0 +1,3 @@
+// KN3xxx: configuration.
+
+export const CONFIG_ERRORS = {} as const;

@@ -1,0 +1,3 @@
+// KN2xxx: kornakctl.
+
+export const CTL_ERRORS = {} as const;

@@ -1,0 +1,3 @@
+// KN9xxx: the demo.
+
+export const DEMO_ERRORS = {} as const;

@@ -1,0 +1,3 @@
+// KN6xxx: etcd.
+
+export const ETCD_ERRORS = {} as const;

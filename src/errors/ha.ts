@@ -1,0 +1,3 @@
+// KN7xxx: leadership, failover and replication.
+
+export const HA_ERRORS = {} as const;

@@ -1,0 +1,3 @@
+// KN5xxx: PostgreSQL and its data directory.
+
+export const POSTGRES_ERRORS = {} as const;

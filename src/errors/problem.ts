@@ -1,0 +1,63 @@
+/** `KN` and four digits. The first digit is the area. A released code keeps its meaning and is never reused. */
+export type ErrorCode = `KN${number}`;
+
+/** One occurrence of an error from the catalog. Code branches on `code`, never on the text. */
+export interface Problem {
+  readonly code: ErrorCode;
+  /** What happened. */
+  readonly message: string;
+  /** What to do about it. */
+  readonly hint: string;
+  /** The message is fixed by compatibility with Patroni, and must be shown unchanged. */
+  readonly isPatroniText?: true;
+}
+
+/** A catalog entry. `{name}` in the message or the hint is a placeholder. */
+export interface ErrorTemplate<Message extends string = string, Hint extends string = string> {
+  readonly code: ErrorCode;
+  readonly message: Message;
+  readonly hint: Hint;
+  readonly isPatroniText?: true;
+}
+
+type Placeholders<Text extends string> = Text extends `${string}{${infer Name}}${infer Rest}`
+  ? Name | Placeholders<Rest>
+  : never;
+
+type Arguments<Name extends string> = [Name] extends [never]
+  ? []
+  : [values: Readonly<Record<Name, string | number | bigint>>];
+
+/** Call it with the values of its placeholders to get a `Problem`. */
+export interface ErrorDefinition<Name extends string = never> {
+  (...values: Arguments<Name>): Problem;
+  readonly code: ErrorCode;
+  readonly template: ErrorTemplate;
+}
+
+/** Values are inserted once and not scanned again, so braces in a user's text stay as they are. */
+function fill(text: string, values: Readonly<Record<string, string | number | bigint>> = {}): string {
+  return text.replaceAll(/\{(\w+)\}/g, (placeholder, name: string) => String(values[name] ?? placeholder));
+}
+
+export function defineError<const Message extends string, const Hint extends string>(
+  template: ErrorTemplate<Message, Hint>,
+): ErrorDefinition<Placeholders<Message> | Placeholders<Hint>> {
+  const create = (values?: Readonly<Record<string, string | number | bigint>>): Problem => ({
+    ...template,
+    message: fill(template.message, values),
+    hint: fill(template.hint, values),
+  });
+  return Object.assign(create, { code: template.code, template });
+}
+
+/** For a terminal. */
+export function formatProblem({ code, message, hint, isPatroniText }: Problem): string {
+  const first = isPatroniText === true ? `Error: ${message}\n  code: ${code}` : `error ${code}: ${message}`;
+  return `${first}\n  hint: ${hint}`;
+}
+
+/** The fields of a log line or a JSON response whose text is the problem's message. */
+export function problemFields({ code, hint }: Problem): { readonly code: ErrorCode; readonly hint: string } {
+  return { code, hint };
+}

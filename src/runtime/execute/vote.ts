@@ -1,0 +1,44 @@
+// A pledge put whose answer was lost must never land after its withdrawal: every put compares the member key's revision, and
+// every withdrawal writes the member key.
+import { encodeVote } from '../../core/layout/own-keys.ts';
+import type { TxnOutcome } from '../../ports/store.ts';
+import { type StepContext, notDone, type Perform, type StepOutcome } from './step-context.ts';
+import { fromTxn } from './store-outcome.ts';
+
+export const putVote: Perform<'putVote'> = async ({ term, position }, context) => {
+  const { keys, mirror, grants, publisher, self, transactor } = context;
+  await publisher.idle();
+  const leaseId = await publisher.memberLease();
+  if (leaseId === undefined) return notDone('there is no lease for the pledge to stand on');
+  const kept = await grants.clear();
+  if (kept !== undefined) return notDone(`the record of promises cannot be removed: ${kept}`);
+  // A leader may have been promised that we would not, since this was decided.
+  if (grants.isBound()) return notDone('a promise not to pledge runs');
+  const member = keys.member(self.name);
+  const revision = mirror.get(member)?.modRevision ?? 0;
+  const outcome = await transactor.commit(
+    [{ target: 'mod', key: member, revision }],
+    [{ kind: 'put', key: keys.vote(self.name), value: encodeVote(term, position), leaseId }],
+  );
+  return settledBy(outcome, context);
+};
+
+/** Of a withdrawal and a take-over that counts the pledge only one can be done: each compares the key that the other writes. */
+export const withdrawVote: Perform<'withdrawVote'> = async ({ term }, context) => {
+  const { keys, publisher, self, transactor } = context;
+  await publisher.idle();
+  const leaseId = await publisher.memberLease();
+  const member = leaseId === undefined ? undefined : publisher.write(undefined, leaseId);
+  if (member === undefined) return notDone('there is no lease to write the member key on');
+  const outcome = await transactor.commit(
+    [{ target: 'mod', key: keys.leader, revision: term }],
+    [{ kind: 'delete', key: keys.vote(self.name) }, member],
+  );
+  return settledBy(outcome, context);
+};
+
+function settledBy(outcome: TxnOutcome, { unsettled }: StepContext): StepOutcome {
+  if (outcome.kind === 'done') unsettled.settle('vote');
+  if (outcome.kind === 'unknown') unsettled.note('vote');
+  return fromTxn(outcome);
+}

@@ -1,0 +1,186 @@
+// Promises to leaders that carry on without the store. A promise binds from the moment on in which it is asked for, and is told
+// only once it would survive a loss of power.
+import type { GrantView } from '../core/model/observation.ts';
+import type { GrantVerdict } from '../core/model/plan.ts';
+import type { CancelTimer, Clock } from '../ports/clock.ts';
+import type { ForgetRequest, GrantRequest } from '../ports/peers.ts';
+import type { GrantFile, GrantGiven, GrantsRead, ActiveGrant } from '../ports/grants.ts';
+import { pause } from './pause.ts';
+
+/** The directory is the agent's own: nobody waits longer for its disk. What was begun ends when the disk answers. */
+const DISK_MS = 2_000;
+/** Nobody needs a longer one; a shorter life of a lease than this is configured anyway. */
+const GRANT_MS_MAX = 3_600_000;
+/** There is one leader, and perhaps one before it. */
+const LEADERS_MAX = 16;
+
+export interface FailsafeGrantsOptions {
+  readonly file: GrantFile;
+  readonly clock: Clock;
+  readonly name: string;
+  readonly scope: string;
+  readonly onTrouble: (text: string) => void;
+  /** A promise began or ended. */
+  readonly onChange: (reason: string) => void;
+}
+
+type FileWork = 'write' | 'remove';
+
+function endOf({ receivedMs, lengthMs }: ActiveGrant): number {
+  return receivedMs + lengthMs;
+}
+
+function refused(status: 400 | 500 | 502 | 503, why: string): GrantGiven {
+  return { kind: 'refused', status, why };
+}
+
+export class FailsafeGrants {
+  private readonly options: FailsafeGrantsOptions;
+  private readonly grants = new Map<string, ActiveGrant>();
+  private verdict: GrantVerdict = { kind: 'refuse', status: 503, why: 'the agent has just started' };
+  private unreadSinceMs: number | undefined;
+  /** With the last question; nothing to be kept. */
+  private told: { readonly leader: string; readonly slots: GrantRequest['slots'] } | undefined;
+  /** The file holds a record: since it was written, no pledge was made. */
+  private isKept = false;
+  private writing: Promise<string | undefined> = Promise.resolve(undefined);
+  /** The last work on the file, as long as it waits for its turn. */
+  private next: { readonly what: FileWork; readonly done: Promise<string | undefined> } | undefined;
+
+  constructor(options: FailsafeGrantsOptions) {
+    this.options = options;
+  }
+
+  /** To be awaited before the first decision. Whether an earlier agent certainly left no pledge behind. */
+  async load(): Promise<boolean> {
+    const { clock, file } = this.options;
+    const late: Promise<GrantsRead> = pause(clock, DISK_MS).then(() => ({ kind: 'unreadable', why: 'no answer' }));
+    const found = await Promise.race([file.read(), late]);
+    const nowMs = clock.bootMs();
+    this.isKept = found.kind === 'read';
+    if (found.kind !== 'read') {
+      this.unreadSinceMs = nowMs;
+      if (found.kind === 'unreadable') this.options.onTrouble(`promises could not be read back: ${found.why}`);
+      return false;
+    }
+    // After a boot the clock began anew: no promise lasts longer than its length from now.
+    for (const grant of found.grants)
+      this.grants.set(grant.leader, { ...grant, receivedMs: Math.min(grant.receivedMs, nowMs) });
+    return true;
+  }
+
+  /** The core's word for whoever asks until the next decision. */
+  judge(verdict: GrantVerdict): void {
+    this.verdict = verdict;
+  }
+
+  view(): GrantView {
+    const nowMs = this.options.clock.bootMs();
+    const last = [...this.grants.values()].toSorted((a, b) => endOf(b) - endOf(a))[0];
+    if (last !== undefined && endOf(last) > nowMs) {
+      const { leader, connUrl, receivedMs } = last;
+      const slots = this.told?.leader === leader ? this.told.slots : {};
+      return { kind: 'given', leader, connUrl, sinceMs: receivedMs, untilMs: endOf(last), slots };
+    }
+    return this.unreadSinceMs === undefined ? { kind: 'none' } : { kind: 'unread', sinceMs: this.unreadSinceMs };
+  }
+
+  /** Neither the key nor a pledge may be gone for. */
+  isBound(): boolean {
+    return this.view().kind === 'given';
+  }
+
+  async give(request: GrantRequest): Promise<GrantGiven> {
+    const receivedMs = this.options.clock.bootMs();
+    const { verdict } = this;
+    if (verdict.kind === 'refuse') return refused(verdict.status, verdict.why);
+    const lengthMs = request.own?.grantMs ?? verdict.grantMs;
+    const refusal = this.misdirected(request) ?? this.outOfBounds(request.name, lengthMs);
+    if (refusal !== undefined) return refusal;
+    this.enter(request, receivedMs, lengthMs);
+    this.told = { leader: request.name, slots: request.slots };
+    const failure = await this.keep();
+    return failure === undefined ? { kind: 'accepted' } : refused(500, `the promise could not be kept: ${failure}`);
+  }
+
+  private misdirected({ name: asker, own }: GrantRequest): GrantGiven | undefined {
+    const { name, scope } = this.options;
+    if (asker === name) return refused(400, 'this member does not ask itself');
+    if (own === undefined || (own.to === name && own.scope === scope)) return undefined;
+    return refused(400, `this is ${name} of ${scope}, not ${own.to} of ${own.scope}`);
+  }
+
+  private outOfBounds(asker: string, lengthMs: number): GrantGiven | undefined {
+    if (!(lengthMs > 0 && lengthMs <= GRANT_MS_MAX)) return refused(400, 'promise_ms is out of range');
+    if (this.grants.has(asker)) return undefined;
+    if (this.grants.size >= LEADERS_MAX) this.dropOver();
+    return this.grants.size < LEADERS_MAX ? undefined : refused(503, 'too many leaders have asked');
+  }
+
+  /** A shorter one must not cut short what was promised before. */
+  private enter({ name, connUrl, own }: GrantRequest, receivedMs: number, lengthMs: number): void {
+    const before = this.grants.get(name);
+    const asked = own && { term: own.term, number: own.number };
+    const boundMs = before === undefined ? receivedMs : endOf(before);
+    if (boundMs <= receivedMs + lengthMs) this.grants.set(name, { leader: name, connUrl, asked, receivedMs, lengthMs });
+    if (boundMs <= receivedMs) this.options.onChange(`promised ${name} not to lead`);
+  }
+
+  /** Only what was asked for in that reign and not later: the request may have been long on its way. */
+  forget({ name, scope, to, term, upTo }: ForgetRequest): void {
+    const grant = this.grants.get(name);
+    if (scope !== this.options.scope || to !== this.options.name || grant?.asked === undefined) return;
+    if (grant.asked.term !== term || grant.asked.number > upTo) return;
+    this.grants.delete(name);
+    // A record must not be made while a pledge may be on its way; an old one only makes this member wait.
+    if (this.verdict.kind === 'give') void this.keep();
+    this.options.onChange(`${name} leads through the store again`);
+  }
+
+  /** A pledge is about to be made: a record would say that there is none. Resolves with the reason where it cannot be removed. */
+  clear(): Promise<string | undefined> {
+    return this.inTurn('remove', async () => {
+      if (!this.isKept) return undefined;
+      const failure = await this.options.file.remove();
+      this.isKept = failure !== undefined;
+      return failure;
+    });
+  }
+
+  private dropOver(): void {
+    const nowMs = this.options.clock.bootMs();
+    for (const [name, grant] of this.grants) if (endOf(grant) <= nowMs) this.grants.delete(name);
+  }
+
+  private async keep(): Promise<string | undefined> {
+    const failure = await this.inTurn('write', () => {
+      this.isKept = true;
+      return this.options.file.write([...this.grants.values()]);
+    });
+    if (failure !== undefined) this.options.onTrouble(`a promise could not be written: ${failure}`);
+    return failure;
+  }
+
+  /** One at a time, so that the last one stands. What has not begun yet serves whoever wants the same meanwhile. */
+  private inTurn(what: FileWork, work: () => Promise<string | undefined>): Promise<string | undefined> {
+    if (this.next?.what !== what) {
+      const done = this.writing.then(() => {
+        if (this.next?.done === done) this.next = undefined;
+        return work();
+      });
+      this.next = { what, done };
+      this.writing = done;
+    }
+    return this.inTime(this.next.done);
+  }
+
+  private async inTime(done: Promise<string | undefined>): Promise<string | undefined> {
+    let cancel: CancelTimer = () => undefined;
+    const late = new Promise<string>((resolve) => {
+      cancel = this.options.clock.after(DISK_MS, () => {
+        resolve('the disk does not answer');
+      });
+    });
+    return Promise.race([done, late]).finally(cancel);
+  }
+}

@@ -1,0 +1,118 @@
+import type { ClusterView, Vote } from '../../core/model/cluster.ts';
+import type { StandbyStatus } from '../../core/model/local-postgres.ts';
+import { comparePositions } from '../../core/model/lsn.ts';
+import type { Observation } from '../../core/model/observation.ts';
+import { isNeverLeader } from '../../core/model/tags.ts';
+import type { FaultKind } from '../fault/kinds.ts';
+import type { Options } from '../options.ts';
+import { troubled } from './bias.ts';
+import type { Mutant } from './mutant.ts';
+import { withTxn } from './renewal-txn.ts';
+
+/** Commits wait for one of two, and leaders lose their power often. */
+function contested(options: Options, faults: Partial<Record<FaultKind, number>>): Options {
+  return {
+    ...troubled(options, faults),
+    isSynchronous: true,
+    isQuorum: true,
+    isStrict: false,
+    memberCount: 3,
+    synchronousNodeCount: 1,
+    leaderBias: 0.6,
+    thinkMs: 60,
+    primaryRaceBackoffMs: 0,
+  };
+}
+
+type BendView = (view: ClusterView, standby: StandbyStatus, observation: Observation) => ClusterView;
+
+/** What a standby sees of the cluster. */
+function ofStandbys(bend: BendView): NonNullable<Mutant['decide']> {
+  return (decide) => (observation, memory) => {
+    const { cluster, postgres } = observation;
+    if (cluster.kind !== 'seen' || postgres.sql.kind !== 'seen' || postgres.sql.value.kind !== 'standby')
+      return decide(observation, memory);
+    const value = bend(cluster.value, postgres.sql.value, observation);
+    return decide({ ...observation, cluster: { ...cluster, value } }, memory);
+  };
+}
+
+/** As if it had been promised; the take-over then compares that there is no pledge. */
+function voteOf(view: ClusterView, name: string, standby: StandbyStatus): Vote {
+  const position = { timeline: standby.timeline, lsn: standby.receivedLsn };
+  return { name, term: view.term.revision, position, revision: 0 };
+}
+
+export const positionsAsVotes: Mutant = {
+  name: 'votes-for-pledges',
+  without: 'the pledges of the others: who runs and told no more than this member has its vote',
+  options: (options) => contested(options, { 'machine-freeze': 5, 'lease-revoked': 3, 'store-cut': 3, 'link-cut': 2 }),
+  decide: ofStandbys((view, standby, { self }) => {
+    if (view.leader !== undefined) return view;
+    const told = view.members.filter(
+      ({ name, data }) =>
+        name !== self.name &&
+        data.state === 'running' &&
+        (data.xlogLocation ?? 0n) <= standby.receivedLsn &&
+        !view.votes.some((vote) => vote.name === name && vote.term === view.term.revision),
+    );
+    const others = view.votes.filter((vote) => !told.some(({ name }) => name === vote.name));
+    return { ...view, votes: [...others, ...told.map(({ name }) => voteOf(view, name, standby))] };
+  }),
+};
+
+export const streamedUnderVote: Mutant = {
+  name: 'streamed-under-a-pledge',
+  without: 'the withdrawal of a pledge before its owner streams again',
+  // A leader is silent for a moment while a voter cannot pledge: the pledge of the other stands, and the reign goes on.
+  options: (options) => ({
+    ...contested(options, { 'machine-freeze': 12, 'store-cut': 12 }),
+    leaderBias: 0.4,
+    leaderTtlMs: 10_000,
+    faultEveryMs: 4000,
+    faultLengthMs: 3000,
+  }),
+  decide: (decide) => (observation, memory) => {
+    const { cluster, self } = observation;
+    const decision = decide(observation, memory);
+    if (cluster.kind !== 'seen' || !decision.plan.steps.some(({ kind }) => kind === 'withdrawVote')) return decision;
+    const votes = cluster.value.votes.filter(({ name }) => name !== self.name);
+    const seen = { ...cluster, value: { ...cluster.value, votes } };
+    return decide({ ...observation, cluster: seen }, { ...memory, vote: undefined });
+  },
+};
+
+export const withdrawnBlindly: Mutant = {
+  name: 'withdrawn-without-comparing',
+  without: 'the comparison of the leader key in the withdrawal of a pledge',
+  isSlow: true,
+  options: (options) => ({
+    ...contested(options, { 'machine-freeze': 8, isolation: 8 }),
+    leaderBias: 0.9,
+    leaderTtlMs: 6000,
+    faultLengthMs: 2500,
+    lateWatchRate: 0.5,
+  }),
+  store: (store) =>
+    withTxn(store, (txn, budgetMs) => {
+      const [first] = txn.success;
+      const isWithdrawal = first?.kind === 'delete' && first.key.includes('/pledge/');
+      return store.txn(isWithdrawal ? { ...txn, compares: [] } : txn, { budgetMs });
+    }),
+};
+
+export const bestOfThoseWhoMay: Mutant = {
+  name: 'best-of-those-who-may-lead',
+  without: 'the positions of members that may not lead',
+  options: (options) =>
+    contested(options, { 'tags-changed': 6, 'machine-crash': 3, 'lease-revoked': 2, 'link-cut': 3 }),
+  decide: ofStandbys((view, standby) => {
+    const own = { timeline: standby.timeline, lsn: standby.receivedLsn };
+    const mayNot = (name: string): boolean =>
+      view.members.some((each) => each.name === name && isNeverLeader(each.data.tags));
+    const votes = view.votes.map((vote) =>
+      mayNot(vote.name) && comparePositions(vote.position, own) > 0 ? { ...vote, position: own } : vote,
+    );
+    return { ...view, votes };
+  }),
+};
