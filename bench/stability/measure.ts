@@ -51,6 +51,7 @@ async function runOnce(cluster: BenchCluster, disturbance: Disturbance, watchMs:
   await writer.acknowledges(RECOVERY_MS);
   await writer.stop();
   const isStopped = before === undefined || (await primaryIdentity(primary)) !== before;
+  if (isStopped) process.stderr.write(`${await cluster.lastWords()}\n`);
   return { isStopped, gapMs: writer.outageMs(startMs), lost: (await writer.lost()).length };
 }
 
@@ -96,7 +97,6 @@ async function measureSetup(order: StabilityOrder, setup: Setup): Promise<number
       for (let left = order.runs; left > 0; left -= 1) {
         const isLast = left === 1 && disturbance === chosen.at(-1);
         runs.push(await runOnce(cluster, disturbance, isLast ? LAST_WATCH_MS : WATCH_MS));
-        if (runs.at(-1)?.isStopped === true) order.say(await cluster.lastWords());
       }
       stopped += report(order, disturbance, runs);
     }

@@ -132,10 +132,10 @@ function count({ view, me, mine, votes, polled }: Race): ElectionResult {
   }
   if (sync.value.leader === me.name && !mayPatroniHaveLed(view, me))
     return { kind: 'take', counted, why: 'named by /sync as the leader: nobody has reigned since' };
-  const count = counted.length + polled.filter(isNotAhead).length;
+  const agreeing = counted.length + polled.filter(isNotAhead).length;
   const needed = sync.value.quorum + 1;
-  if (count < needed)
-    return { kind: 'no', why: `${count} pledges not ahead of ${positionToText(me.position)}, ${needed} needed` };
-  const told = `${count} of the synchronous members pledged, ${needed} needed; at ${positionToText(me.position)}`;
+  if (agreeing < needed)
+    return { kind: 'no', why: `${agreeing} pledges not ahead of ${positionToText(me.position)}, ${needed} needed` };
+  const told = `${agreeing} of the synchronous members pledged, ${needed} needed; at ${positionToText(me.position)}`;
   return { kind: 'take', counted, why: told };
 }
