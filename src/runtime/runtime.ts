@@ -20,6 +20,7 @@ import { type Decide, Loop } from './loop.ts';
 import { observe } from './observe.ts';
 import { type ReviewConfig, ErrorReporter } from './error-reporter.ts';
 import { type Parts, type RuntimePorts, wire } from './wiring.ts';
+import { problemFields } from '../errors/problem.ts';
 
 const EXIT_BROKEN = 70;
 
@@ -178,7 +179,10 @@ class Agent implements Runtime {
     const { rule, level } = decision;
     const isRepeated = rule === this.lastDecision?.rule && level === this.lastDecision.level;
     this.lastDecision = { rule, level };
-    log.log(isRepeated ? 'DEBUG' : (level ?? 'INFO'), decision.why, { rule });
+    log.log(isRepeated ? 'DEBUG' : (level ?? 'INFO'), decision.why, {
+      rule,
+      ...(decision.problem && problemFields(decision.problem)),
+    });
     for (const event of decision.events)
       log.log('INFO', event.text, { event: event.kind, rule: event.rule, ...event.evidence });
   }
@@ -215,6 +219,7 @@ class Agent implements Runtime {
       observation,
       rule: decision.rule,
       why: decision.why,
+      problem: decision.problem,
       atMs,
       timing,
       cycle: this.cycle,

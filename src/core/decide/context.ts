@@ -16,6 +16,7 @@ import { tagsInEffect } from '../topology/detour.ts';
 import type { Topology } from '../topology/whom-to-follow.ts';
 import { slotNameOf } from '../layout/slot-name.ts';
 import { upstreamOf } from './replica/upstream.ts';
+import { type Problem, problemFields } from '../../errors/problem.ts';
 
 export type HeldLease = Extract<LeaseState, { kind: 'held' }>;
 
@@ -53,13 +54,19 @@ export interface EventDraft {
   readonly kind: EventKind;
   readonly text: string;
   readonly evidence?: Evidence;
+  /** The log level, if it differs from the usual one for this kind of event. */
+  readonly level?: ClusterEvent['level'];
+  /** The catalog entry that `text` describes. */
+  readonly problem?: Problem | undefined;
 }
 
 /** What a rule that matched came to. */
 export interface Ruling {
   readonly why: string;
-  /** Set when an operator should know or act: `why` is then logged at this level instead of INFO. */
+  /** The log level of `why`; INFO if absent. DEBUG is for routine work, and for what an event already says. */
   readonly level?: DecisionLevel | undefined;
+  /** The catalog entry that `why` describes. Its code and hint go to the log and to `kornakctl explain`. */
+  readonly problem?: Problem | undefined;
   readonly steps?: readonly Step[];
   readonly memory?: Partial<Memory>;
   readonly events?: readonly EventDraft[];
@@ -231,5 +238,7 @@ export function toEvent(ctx: Context, rule: RuleId, draft: EventDraft): ClusterE
     rule,
     text: draft.text,
     evidence: draft.evidence ?? {},
+    ...(draft.level && { level: draft.level }),
+    ...(draft.problem && problemFields(draft.problem)),
   };
 }

@@ -97,6 +97,7 @@ export function decide(obs: Observation, before: Memory): Decision {
     rule: rule.id,
     why: ruling.why,
     level: ruling.level,
+    problem: ruling.problem,
     situation: situationOf(ctx),
     events,
   };

@@ -1,4 +1,5 @@
 import type { RuleId } from './rule.ts';
+import type { ErrorCode } from '../../errors/problem.ts';
 
 export type EventKind =
   | 'cluster.bootstrapped'
@@ -50,5 +51,10 @@ export interface ClusterEvent {
   readonly rule: RuleId;
   /** One sentence for people. */
   readonly text: string;
+  /** The log level, if it differs from the usual one for this kind of event. */
+  readonly level?: 'INFO' | 'WARNING' | 'ERROR' | undefined;
+  /** From the error catalog, for an event that reports a failure. */
+  readonly code?: ErrorCode;
+  readonly hint?: string;
   readonly evidence: Readonly<Record<string, string | number | boolean | null>>;
 }

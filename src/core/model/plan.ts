@@ -9,6 +9,7 @@ import type { Lsn, WalPosition } from './lsn.ts';
 import type { Memory } from './memory.ts';
 import type { RuleId } from './rule.ts';
 import type { Situation } from './situation.ts';
+import type { Problem } from '../../errors/problem.ts';
 
 /**
  * Takes the leader key, which must not exist or be that of the reign that is revoked, in one transaction that compares
@@ -217,7 +218,7 @@ export interface Plan {
   readonly wakeMs: number;
 }
 
-export type DecisionLevel = 'WARNING' | 'ERROR';
+export type DecisionLevel = 'DEBUG' | 'WARNING' | 'ERROR';
 
 export interface Decision {
   readonly plan: Plan;
@@ -226,6 +227,7 @@ export interface Decision {
   readonly why: string;
   /** The log level of `why`; INFO if absent. */
   readonly level?: DecisionLevel | undefined;
+  readonly problem?: Problem | undefined;
   readonly situation: Situation;
   readonly events: readonly ClusterEvent[];
 }

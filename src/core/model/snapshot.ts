@@ -4,6 +4,7 @@ import type { ClusterEvent } from './event.ts';
 import type { Healing } from './healing.ts';
 import type { Observation } from './observation.ts';
 import type { RuleId } from './rule.ts';
+import type { Problem } from '../../errors/problem.ts';
 
 /** Boot clock: when a cycle was to begin, and when it did. */
 export interface CycleTiming {
@@ -16,6 +17,7 @@ export interface Snapshot {
   readonly observation: Observation;
   readonly rule: RuleId;
   readonly why: string;
+  readonly problem?: Problem | undefined;
   /** Boot clock at the end of the cycle. */
   readonly atMs: number;
   readonly timing?: CycleTiming;
