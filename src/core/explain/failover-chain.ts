@@ -37,6 +37,8 @@ export interface FailoverChain {
   readonly previous: string | undefined;
   /** The timeline that began. */
   readonly timeline: number | undefined;
+  /** The change was a planned switchover: the link named `fault` is then its start, and not a failure. */
+  readonly isSwitchover: boolean;
   readonly links: readonly Link[];
   /** From the first to the last link. */
   readonly totalMs: number;
@@ -54,6 +56,15 @@ const FAULTS: ReadonlySet<string> = new Set([
   'postgres.fenced',
   'postgres.unfenced',
   'postgres.demoted',
+  'member.unfit',
+]);
+
+const ENDS_SWITCHOVER: ReadonlySet<string> = new Set([
+  'switchover.refused',
+  'switchover.cancelled',
+  'leader.lost',
+  'postgres.crashed',
+  'postgres.fenced',
   'member.unfit',
 ]);
 
@@ -84,6 +95,7 @@ export function failoverChain({ taken, story }: RoleChange): FailoverChain {
     leader,
     previous: previousOf(story, taken),
     timeline: numberIn(promoted, 'timeline'),
+    isSwitchover: isSwitchover(story, leader),
     links,
     totalMs: first === undefined || last === undefined ? 0 : last.wallMs - first.wallMs,
     longest: longestOf(links),
@@ -92,6 +104,14 @@ export function failoverChain({ taken, story }: RoleChange): FailoverChain {
 
 function since({ wallMs }: Moment, before: Moment | undefined): number | undefined {
   return before === undefined ? undefined : wallMs - before.wallMs;
+}
+
+/** The old leader started a switchover and then released the leader lock, without a failure in between. */
+function isSwitchover(story: readonly StoredEvent[], leader: string): boolean {
+  const kinds = story.filter(({ member }) => member !== leader).map(({ kind }) => kind);
+  const start = kinds.lastIndexOf('switchover.started');
+  const after = kinds.slice(start + 1);
+  return start >= 0 && after.includes('leader.released') && !after.some((kind) => ENDS_SWITCHOVER.has(kind));
 }
 
 function faultOf(story: readonly StoredEvent[], leader: string): Moment | undefined {

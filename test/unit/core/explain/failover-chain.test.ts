@@ -59,7 +59,7 @@ describe('the chain of a failover', () => {
       ['promote sent', 'b', 'L40', 100_330, 160],
       ['writable', 'b', 'L40', 100_388, 58],
     ]);
-    expect(chain).toMatchObject({ leader: 'b', previous: 'a', timeline: 2, totalMs: 383 });
+    expect(chain).toMatchObject({ leader: 'b', previous: 'a', timeline: 2, totalMs: 383, isSwitchover: false });
     expect(chain.longest).toEqual({ from: 'key gone', to: 'key taken', ms: 165 });
   });
 
@@ -89,7 +89,14 @@ describe('the chain of a failover', () => {
       ['promote sent', 'a', 'X', 200_240, 20],
       ['writable', 'a', 'X', 200_300, 60],
     ]);
-    expect(chain?.previous).toBe('b');
+    expect(chain).toMatchObject({ previous: 'b', isSwitchover: true });
+  });
+
+  test('is not a switchover if the switchover was refused and the leader then crashed', () => {
+    const kinds = ['switchover.started', 'switchover.refused', 'postgres.crashed', 'leader.released'];
+    const before = kinds.map((kind, at) => ({ kind, member: 'a', wallMs: at }));
+    const change = lastRoleChange(told([...before, { kind: 'leader.acquired', member: 'b', wallMs: 9 }]), 'b');
+    expect(change && failoverChain(change)).toMatchObject({ previous: 'a', isSwitchover: false });
   });
 
   test('of a leader that voters took for dead has when they did', () => {
