@@ -12,7 +12,7 @@ function outageSinceMs({ leader, held, mem }: Context): number | undefined {
 export function withOutageNotice(ctx: Context, ruling: Ruling): Ruling {
   const { view, nowMs } = ctx;
   if (view === undefined || ctx.primary !== undefined || !isSystemId(view.initialize.value)) return ruling;
-  const isWaiting = ruling.level === undefined && (ruling.steps ?? []).length === 0;
+  const isWaiting = (ruling.level ?? 'DEBUG') === 'DEBUG' && (ruling.steps ?? []).length === 0;
   if (!isWaiting || nowMs - (outageSinceMs(ctx) ?? nowMs) < LIMITS.outageNoticeMs) return ruling;
   const outage = whyNoPrimary(view);
   if (outage === undefined) return ruling;
