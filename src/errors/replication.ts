@@ -1,0 +1,238 @@
+// KN8xxx: bootstrap, replication and repair.
+import { defineError } from './problem.ts';
+
+export const REPLICATION_ERRORS = {
+  // Bootstrap
+  clusterHasLeader: defineError({
+    code: 'KN8001',
+    message: 'the cluster already exists, and {leader} is its leader',
+    hint: 'start the agent with an empty data directory to join as a replica',
+  }),
+  clusterExists: defineError({
+    code: 'KN8002',
+    message: 'the cluster already exists with system identifier {systemId}',
+    hint: 'if its data is permanently lost, run "kornakctl remove {scope}" first',
+  }),
+  bootstrapInProgress: defineError({
+    code: 'KN8003',
+    message: '{member} is already initializing the cluster',
+    hint: 'wait for it to finish; this member then joins as a replica',
+  }),
+  dataDirectoryNotEmpty: defineError({
+    code: 'KN8004',
+    message: 'the data directory is not empty and contains no PostgreSQL cluster: {detail}',
+    hint: 'check postgresql.data_dir, or move the files elsewhere',
+  }),
+  dataDirectoryHasCluster: defineError({
+    code: 'KN8005',
+    message: 'the data directory already contains a PostgreSQL cluster',
+    hint: 'the agent starts existing data without a bootstrap; to start over, use an empty data directory',
+  }),
+  dataDirectoryUnreadable: defineError({
+    code: 'KN8006',
+    message: 'cannot read the data directory: {detail}',
+    hint: 'check the disk, and that the directory belongs to the user that runs the agent',
+  }),
+  bootstrapFailed: defineError({
+    code: 'KN8007',
+    message: 'bootstrap failed',
+    hint: "the agent's log has the cause; any partial data is kept next to the data directory",
+  }),
+  bootstrapNeedsWatchdog: defineError({
+    code: 'KN8008',
+    message: 'cannot initialize the cluster: the watchdog is required and cannot be used: {detail}',
+    hint: 'fix the watchdog device, or set watchdog.mode to automatic',
+  }),
+  cannotMoveAside: defineError({
+    code: 'KN8009',
+    message: 'cannot move aside the data of an unfinished {work}: {detail}',
+    hint: 'fix the cause, or move the contents of the data directory elsewhere yourself',
+  }),
+  systemIdMismatch: defineError({
+    code: 'KN8010',
+    message:
+      'system ID mismatch: the data directory belongs to another cluster ({local}); cluster {scope} has {expected}',
+    hint: 'give this member an empty data directory, or set scope to the cluster that the data belongs to',
+  }),
+  leaderHasNoData: defineError({
+    code: 'KN8011',
+    message: 'the leader has no usable data: its data directory is {state}',
+    hint: 'check that the data volume is mounted and that postgresql.data_dir is correct',
+  }),
+  restoreWouldLoseCommits: defineError({
+    code: 'KN8012',
+    message:
+      'not restoring from a backup, which may lack commits: the data directory is empty, but /sync lists this member',
+    hint: 'start another member that has data; this member is cloned once the cluster has a leader',
+  }),
+
+  // Standby clusters and existing servers
+  noRemoteSource: defineError({
+    code: 'KN8101',
+    message: 'standby_cluster has no host to copy from',
+    hint: 'set standby_cluster.host, or list a no_leader method in standby_cluster.create_replica_methods',
+  }),
+  remoteCloneFailed: defineError({
+    code: 'KN8102',
+    message: 'could not clone the remote cluster; another member may try',
+    hint: "the agent's log has the cause; check standby_cluster.host, the replication credentials and the remote pg_hba.conf",
+  }),
+  takeoverWrongScope: defineError({
+    code: 'KN8103',
+    message: 'not taking over the running PostgreSQL: {scope} is another cluster in etcd',
+    hint: 'correct scope; PostgreSQL was left running',
+  }),
+  takeoverOfPrimary: defineError({
+    code: 'KN8104',
+    message: 'not taking over the running PostgreSQL: it is a primary, and standby_cluster is configured',
+    hint: 'remove standby_cluster from the configuration; PostgreSQL was left running',
+  }),
+  takeoverNeedsWatchdog: defineError({
+    code: 'KN8105',
+    message: 'not taking over the running PostgreSQL: the watchdog is required and cannot be used: {detail}',
+    hint: 'fix the watchdog device, or set watchdog.mode to automatic; PostgreSQL was left running',
+  }),
+  takeoverOfStandby: defineError({
+    code: 'KN8106',
+    message: 'not taking over the running PostgreSQL: it is a standby, and the cluster does not exist in etcd',
+    hint: 'start the agent of its primary first; PostgreSQL was left running',
+  }),
+
+  // Crashes, failed starts and storage
+  primaryCrashed: defineError({
+    code: 'KN8201',
+    message: 'PostgreSQL stopped unexpectedly; restarting it as primary',
+    hint: 'look for the cause in the PostgreSQL log and in the kernel log (out-of-memory killer)',
+  }),
+  primaryDownWithoutEtcd: defineError({
+    code: 'KN8202',
+    message:
+      'PostgreSQL is down and etcd is unreachable; restarting it as primary, because no other member can become leader',
+    hint: 'look for the cause in the PostgreSQL log, and restore the connection to etcd',
+  }),
+  startFailed: defineError({
+    code: 'KN8203',
+    message: 'PostgreSQL failed to start: {detail}',
+    hint: 'look for the cause in the PostgreSQL log; the agent keeps retrying',
+  }),
+  primaryDidNotRestart: defineError({
+    code: 'KN8204',
+    message: 'releasing the leader lock because PostgreSQL did not start again: {detail}',
+    hint: 'look for the cause in the PostgreSQL log; this member rejoins as a replica once PostgreSQL starts',
+  }),
+  startTimedOut: defineError({
+    code: 'KN8205',
+    message:
+      'killing PostgreSQL: it has been starting for {seconds} s, longer than primary_start_timeout, and another member can take over',
+    hint: 'raise primary_start_timeout if crash recovery needs more time',
+  }),
+  restartFailed: defineError({
+    code: 'KN8206',
+    message: 'PostgreSQL did not come back from a restart in time; failing over, because {member} can take over',
+    hint: 'look for the cause in the PostgreSQL log; if it only starts slowly, restart with a longer --timeout',
+  }),
+  primaryUnfit: defineError({
+    code: 'KN8207',
+    message: 'the primary cannot continue: {detail}; {member} can take over',
+    hint: 'check the storage and the load of this host; the member rejoins as a replica when it recovers',
+  }),
+  storageBlocksStart: defineError({
+    code: 'KN8208',
+    message: 'cannot start PostgreSQL: {detail}',
+    hint: 'repair or remount the volume; the agent starts PostgreSQL when it accepts writes',
+  }),
+  leftoverProcesses: defineError({
+    code: 'KN8209',
+    message: 'the postmaster has exited, but PostgreSQL processes still use the data directory ({count}); killing them',
+    hint: 'processes that survive SIGKILL usually wait for storage; check the disk, or reboot the host',
+  }),
+
+  // Replication
+  walRemoved: defineError({
+    code: 'KN8301',
+    message: 'the upstream has removed WAL that this replica needs: {detail}',
+    hint: 'the replica is reinitialized unless restore_command can fetch that WAL from an archive',
+  }),
+  diverged: defineError({
+    code: 'KN8302',
+    message: 'the timeline has diverged from the upstream: {detail}',
+    hint: 'the agent runs pg_rewind or reinitializes the replica',
+  }),
+  aheadOfUpstream: defineError({
+    code: 'KN8303',
+    message: 'this replica is ahead of its upstream: {detail}',
+    hint: 'it may hold the only copy of the last commits; inspect them before you run "kornakctl reinit"',
+  }),
+  replicationLoginRefused: defineError({
+    code: 'KN8304',
+    message: 'the upstream refused the replication login: {detail}',
+    hint: 'check postgresql.authentication.replication on this member and pg_hba.conf on the leader',
+  }),
+  slotMissing: defineError({
+    code: 'KN8305',
+    message: 'the replication slot is missing on the upstream: {detail}',
+    hint: 'the leader creates the slot automatically unless it has reached max_replication_slots',
+  }),
+  noSpace: defineError({
+    code: 'KN8306',
+    message: 'the disk is full: {detail}',
+    hint: 'free up disk space; "kornakctl divergence list" shows the saved data that can be discarded',
+  }),
+  slotBusy: defineError({
+    code: 'KN8307',
+    message: 'the replication slot is in use: {detail}',
+    hint: "stop the other server that streams under this member's name",
+  }),
+  upstreamUnreachable: defineError({
+    code: 'KN8308',
+    message: 'cannot connect to the upstream: {detail}',
+    hint: 'check the network, and postgresql.listen and postgresql.connect_address on the leader',
+  }),
+  foreignData: defineError({
+    code: 'KN8309',
+    message: 'the data belongs to another cluster: {detail}',
+    hint: 'check scope and postgresql.data_dir, then run "kornakctl reinit"',
+  }),
+  cannotRecover: defineError({
+    code: 'KN8310',
+    message: 'PostgreSQL cannot recover from its data directory: {detail}',
+    hint: 'the agent reinitializes the replica and keeps the old data directory',
+  }),
+  invalidSetting: defineError({
+    code: 'KN8311',
+    message: 'PostgreSQL rejects its configuration: {detail}',
+    hint: 'correct the setting that the message names',
+  }),
+  notStreaming: defineError({
+    code: 'KN8312',
+    message: 'not streaming from {upstream}, and PostgreSQL reports no reason',
+    hint: 'read the PostgreSQL log; logging_collector and log_destination determine where it is',
+  }),
+  replayPaused: defineError({
+    code: 'KN8313',
+    message: 'WAL replay is paused',
+    hint: 'run SELECT pg_wal_replay_resume() on this member, or raise the parameter that the PostgreSQL log names',
+  }),
+  replayStuck: defineError({
+    code: 'KN8314',
+    message: 'WAL replay is not advancing',
+    hint: 'a query may be blocking it; check pg_stat_activity and max_standby_streaming_delay',
+  }),
+
+  // Repair and slots
+  divergenceHeld: defineError({
+    code: 'KN8401',
+    message: '{reason}; the diverged data is too large to save, and kornak.divergence is hold',
+    hint: 'inspect the data, then run "kornakctl divergence discard" for member {member}, record {id}',
+  }),
+  dataDirectoryKept: defineError({
+    code: 'KN8402',
+    message: '{reason}; leaving the data directory in place because {setting} is false',
+    hint: 'run "kornakctl reinit" for {member} to clone it again',
+  }),
+  slotsUnready: defineError({
+    code: 'KN8403',
+    message: 'promoted with logical slots that may lack WAL or catalog rows: {slots}',
+    hint: 'if PostgreSQL refuses to decode from one of them, re-create the slot and resynchronize its consumer',
+  }),
+} as const;
