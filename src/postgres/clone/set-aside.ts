@@ -42,8 +42,29 @@ export async function setAside(context: JobContext, job: SetAside): Promise<JobF
   assertStopped(context);
   await endFilling(context);
   if (job.work !== 'bootstrap' && hasKeepDataMethod(options)) await markKept(options, job);
-  else await clearDataDirectory(context, job);
+  else {
+    if (job.remove === true) await removeIfSaved(context, job);
+    await clearDataDirectory(context, job);
+  }
   return {};
+}
+
+/** Deletes the data without keeping a copy, as `remove_data_directory_on_*` asks, but only if their diverged WAL is safe. */
+async function removeIfSaved(context: JobContext, job: SetAside): Promise<void> {
+  const { options } = context;
+  const dataDir = realPath(options.dataDir);
+  const record = await recordFor(options, job);
+  // An older record describes other data.
+  const isLatest = record?.id === (await readRecords(options)).at(-1)?.id;
+  if (!isLatest || !isExpendable(record)) {
+    options.note?.(`not deleting ${dataDir}: its diverged WAL has not been saved in full`);
+    return;
+  }
+  context.progress(`deleting the contents of ${dataDir}`);
+  const { data, links } = await planFor(options, dataDir, job.work);
+  const how = 'delete';
+  await finish(options, { data: { ...data, how }, links: links.map((link) => ({ ...link, how })) });
+  options.note?.(`deleted the contents of ${dataDir}, as remove_data_directory_on_* allows`);
 }
 
 /** Sets aside files that were left in place for a keep_data method, because another method needs an empty directory. */

@@ -12,7 +12,7 @@ import { recordDivergence } from '../rewind/record-divergence.ts';
 import { recoverCrash } from './recover-crash.ts';
 import { restart } from './restart.ts';
 import { rewind } from '../rewind/rewind.ts';
-import { setAsideOrRemove } from '../clone/remove-diverged.ts';
+import { setAside } from '../clone/set-aside.ts';
 import { startPrimary, startStandby } from './start.ts';
 import { stop } from './stop.ts';
 
@@ -34,7 +34,7 @@ const RUNNERS: { readonly [K in JobKind]: Runner<K> } = {
   rewind,
   checkpoint,
   copySlots,
-  setAside: setAsideOrRemove,
+  setAside,
 };
 
 export function runJob<K extends JobKind>(context: JobContext, job: Extract<Job, { kind: K }>): Promise<JobFacts> {

@@ -11,6 +11,7 @@ test(`${SETTING}: false keeps a diverged data directory, and true removes it aft
   const postgresql = { use_pg_rewind: false, [SETTING]: false };
   const dcs = { loop_wait: 2, synchronous_mode: false, failsafe_mode: false, postgresql };
   const cluster = await ownCluster({ members: ['a', 'b'], dcs });
+  for (const member of cluster.members) await member.edit({ postgresql: { use_pg_rewind: null } });
   const { leader: old, replica: next } = await startPair(cluster);
   const marker = join(old.dataDir, 'marker');
   writeFileSync(marker, '');

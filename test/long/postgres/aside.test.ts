@@ -102,6 +102,31 @@ describe('data that are put aside', () => {
     expect(readdirSync(target)[0]).toMatch(/^PG_15_/);
   });
 
+  test('are moved aside instead of removed if no divergence record shows that their WAL was saved', async () => {
+    await clear();
+    await b.done(copy());
+    await b.done({ kind: 'setAside', work: 'diverged', remove: true });
+    expect(asideOf(b).filter((name) => name.startsWith('data.diverged-'))).toHaveLength(1);
+  });
+
+  test('are removed with their tablespaces if the leader has all of their WAL', async () => {
+    await clear();
+    await b.done(copy());
+    await b.done({ kind: 'startStandby', follow: a.asTarget(undefined), settings: SETTINGS });
+    await b.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
+    const { recorded } = await b.done({
+      kind: 'recordDivergence',
+      from: a.asTarget(undefined),
+      cause: 'reinitialize',
+      reason: 'test',
+      hold: false,
+      mayBeAcknowledged: false,
+    });
+    await b.done({ kind: 'setAside', work: 'diverged', record: recorded?.id, remove: true });
+    expect(asideOf(b).filter((name) => name.startsWith('data.diverged-'))).toEqual([]);
+    expect([readdirSync(b.options.dataDir), readdirSync(space)]).toEqual([[], []]);
+  });
+
   test('stay where they are, tablespaces too, where they cannot all go', async () => {
     await b.done(copy());
     const spaces = join(space, '..');

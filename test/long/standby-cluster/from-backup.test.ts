@@ -24,7 +24,7 @@ test('a no_leader method creates it, and it later streams under the configured a
   const near = await ownCluster({ members: ['n'], scope: 'near', dcs: { loop_wait: 2, standby_cluster: section } });
   const standby = near.member('n');
   const command = join(archive, 'restore');
-  const from = `host=127.0.0.1 port=${source.port} user=postgres password=${PASSWORDS.superuser}`;
+  const from = `host=127.0.0.1 port=${source.port} user=replicator password=${PASSWORDS.replication}`;
   await writeFile(command, `#!/bin/sh\nexec pg_basebackup -c fast -d '${from}' -D ${standby.dataDir}\n`, {
     mode: 0o755,
   });
