@@ -369,3 +369,13 @@ test('a take-over in pause leaves the guard alone', async () => {
   expect(guard.current.kind).toBe('disarmed');
   expect(context.keeper.state()).toMatchObject({ kind: 'held', unguarded: true });
 });
+
+test('a standby writes /sync only in the term of the leader that it saw', async () => {
+  const value = { leader: 'bob', voters: [], quorum: 0 };
+  const earlier = reignOf('bob');
+  const write = { kind: 'writeSync', leader: 'bob', reign: reignOf('bob'), value, revision: 0 } as const;
+  expect(await execute([{ ...write, reign: earlier }], hands)).toBeDefined();
+  expect(store.keys.has(keys.sync)).toBe(false);
+  expect(await execute([write], hands)).toBeUndefined();
+  expect(store.keys.get(keys.sync)?.value).toContain('bob');
+});
