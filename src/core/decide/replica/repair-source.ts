@@ -60,7 +60,7 @@ export function suspicionOf(ctx: Context, source: RepairSource, local: LocalEnd)
  * Such a leader releases the lock only to a running replica, so waiting for it would be a deadlock. The replica starts without
  * an upstream, as it does when there is no leader.
  */
-function hasFailedToStart(ctx: Context, { name }: MendSource): boolean {
+function hasFailedToStart(ctx: Context, { name }: RepairSource): boolean {
   return ['start failed', 'restart failed'].includes(memberOf(ctx, name)?.data.state ?? '');
 }
 
