@@ -24,8 +24,14 @@ export interface ApiClientOptions {
 }
 
 export type ApiReply =
-  /** `lsn`: the header of that name. */
-  | { readonly kind: 'answered'; readonly status: number; readonly body: string; readonly lsn?: string }
+  /** `lsn` and `code` are the `lsn` and `X-Kornak-Error-Code` headers. */
+  | {
+      readonly kind: 'answered';
+      readonly status: number;
+      readonly body: string;
+      readonly lsn?: string;
+      readonly code?: string;
+    }
   /** No connection, or it broke: the request may have arrived, unless `isUnsent`. */
   | { readonly kind: 'unreachable'; readonly why: string; readonly isUnsent?: boolean }
   | { readonly kind: 'late'; readonly why: string };
@@ -129,9 +135,15 @@ async function replyFrom(answer: IncomingMessage): Promise<ApiReply> {
   } catch (error) {
     return { kind: 'unreachable', why: error instanceof Error ? error.message : 'the answer broke off' };
   }
-  const { lsn } = answer.headers;
+  const { lsn, 'x-kornak-error-code': code } = answer.headers;
   const body = Buffer.concat(chunks).toString('utf8');
-  return { kind: 'answered', status: answer.statusCode ?? 0, body, ...(typeof lsn === 'string' ? { lsn } : {}) };
+  return {
+    kind: 'answered',
+    status: answer.statusCode ?? 0,
+    body,
+    ...(typeof lsn === 'string' ? { lsn } : {}),
+    ...(typeof code === 'string' ? { code } : {}),
+  };
 }
 
 /** Several addresses refused at once come as an error without a text. */

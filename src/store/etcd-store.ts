@@ -131,10 +131,13 @@ export class EtcdStore implements Store {
     for (const gateway of this.#gateways) gateway.line.close();
   }
 
-  async range(prefix: string, { budgetMs }: Budget): Promise<RangeAnswer | Unanswered> {
+  async range(
+    prefix: string,
+    { budgetMs, isKeysOnly }: Budget & { readonly isKeysOnly?: true },
+  ): Promise<RangeAnswer | Unanswered> {
     const call = {
       path: '/kv/range',
-      body: { ...prefixRange(prefix) },
+      body: { ...prefixRange(prefix), ...(isKeysOnly && { keys_only: true }) },
       budgetMs,
       mayRepeat: true,
       isLinearizable: true,

@@ -30,7 +30,15 @@ export function recoveryDocument(
     why: who.why,
     store: observation.cluster.kind === 'seen' ? undefined : observation.cluster.why,
     age_ms: Math.round(situation.ageMs),
+    failsafe_leader: failsafeLeaderOf(situation),
+    // Lets kornakctl find the other members while etcd is unreachable.
+    known_members: Object.fromEntries((situation.lastView?.members ?? []).map((it) => [it.name, it.data.apiUrl])),
   };
+}
+
+function failsafeLeaderOf({ isFailsafe, observation: { lease, grant, self } }: Situation): string | undefined {
+  if (!isFailsafe) return undefined;
+  return lease.kind !== 'held' && grant.kind === 'given' ? grant.leader : self.name;
 }
 
 function serverOf({ sql, observation }: Situation): string {

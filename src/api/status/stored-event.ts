@@ -26,5 +26,7 @@ function eventFrom(value: unknown): StoredEvent | undefined {
     rule: textField(value, 'rule') ?? '?',
     text: textField(value, 'text') ?? kind,
     evidence: isRecord(evidence) ? evidence : {},
+    code: textField(value, 'code'),
+    hint: textField(value, 'hint'),
   };
 }

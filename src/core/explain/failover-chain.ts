@@ -12,6 +12,8 @@ export interface StoredEvent {
   readonly rule: string;
   readonly text: string;
   readonly evidence: JsonRecord;
+  readonly code?: string | undefined;
+  readonly hint?: string | undefined;
 }
 
 /**
