@@ -205,7 +205,7 @@ describe('another cluster, with passwords of its own', () => {
     // A connection string without a password, before the roles of this cluster are there, and the configured address.
     const [, second = ''] = readFileSync(told, 'utf8').split('\n');
     expect(second).toMatch(
-      /^dbname=postgres user=postgres host=127\.0\.0\.1 port=\d+ \| -c synchronous_commit=local -c statement_timeout=0 \| [a-z ]*postgres[a-z ]* \| \d+$/,
+      /^dbname=postgres user=postgres host=localhost port=\d+ \| -c synchronous_commit=local -c statement_timeout=0 \| [a-z ]*postgres[a-z ]* \| \d+$/,
     );
     expect(second).not.toContain('rewinder');
     expect(await primary.sql("select rolname from pg_roles where rolname in ('rewinder', 'app') order by 1")).toEqual([
