@@ -20,7 +20,7 @@ import { type Decide, Loop } from './loop.ts';
 import { observe } from './observe.ts';
 import { type ReviewConfig, ErrorReporter } from './error-reporter.ts';
 import { type Parts, type RuntimePorts, wire } from './wiring.ts';
-import { problemFields } from '../errors/problem.ts';
+import { decisionLines, type LastLogged } from './decision-log.ts';
 
 const EXIT_BROKEN = 70;
 
@@ -65,7 +65,7 @@ class Agent implements Runtime {
   private undone: Undone | undefined;
   private said: { readonly data: MemberData; readonly text: string } | undefined;
   private cycle = 0;
-  private lastDecision: Pick<Decision, 'rule' | 'level'> | undefined;
+  private lastLogged: LastLogged | undefined;
   private lastCluster: Snapshot['lastCluster'];
   private readonly reporter: ErrorReporter;
   private exited = false;
@@ -176,15 +176,9 @@ class Agent implements Runtime {
     if (observation.ended !== undefined) jobs.noted(observation.ended);
     history.add(decision.events);
     for (const call of decision.plan.callbacks ?? []) callbacks.call(call);
-    const { rule, level } = decision;
-    const isRepeated = rule === this.lastDecision?.rule && level === this.lastDecision.level;
-    this.lastDecision = { rule, level };
-    log.log(isRepeated ? 'DEBUG' : (level ?? 'INFO'), decision.why, {
-      rule,
-      ...(decision.problem && problemFields(decision.problem)),
-    });
-    for (const event of decision.events)
-      log.log('INFO', event.text, { event: event.kind, rule: event.rule, ...event.evidence });
+    const { lines, last } = decisionLines(decision, this.lastLogged, observation.nowMs);
+    this.lastLogged = last;
+    for (const { level, text, fields } of lines) log.log(level, text, fields);
   }
 
   private async obey({ plan }: Decision): Promise<Undone | undefined> {
