@@ -1,7 +1,7 @@
 // What each line of the contract takes and answers. A new line does not compile without its shape.
 import { z } from 'zod';
 import type { Route } from '../contract.ts';
-import { boolean, clusterSchema, configSchema, map, statusSchema, string } from './schemas.ts';
+import { boolean, clusterSchema, configSchema, explainSchema, map, statusSchema, string } from './schemas.ts';
 
 export interface Shape {
   readonly query?: Readonly<Record<string, string>>;
@@ -104,5 +104,5 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
     answers: { 200: 'Discarded.', 400: 'None is named.', 404: 'No such record.' },
   },
   'GET /kornak/recovery': { answers: { 200: map('What `kornakctl recover` plans from.') } },
-  'GET /kornak/explain': { answers: { 200: map('`rule`, `why`, `timers`, `job`, `events` and more.') } },
+  'GET /kornak/explain': { answers: { 200: explainSchema } },
 } satisfies Record<NameOf<Route>, Shape>;

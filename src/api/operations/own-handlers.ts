@@ -1,4 +1,5 @@
 // Endpoints that Patroni does not have.
+import { problemFields } from '../../errors/problem.ts';
 import { type Answer, json, text } from '../http/answer.ts';
 import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import { known } from '../../core/model/seen.ts';
@@ -23,6 +24,7 @@ export function getExplain(_: ApiRequest, { runtimeApi, situation, scope, name }
     age_ms: Math.round(situation.ageMs),
     rule: snapshot.rule,
     why: snapshot.why,
+    ...(snapshot.problem && problemFields(snapshot.problem)),
     role: situation.role,
     state: situation.state,
     healing: healingFields(situation, nowMs),
