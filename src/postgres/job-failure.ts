@@ -1,8 +1,14 @@
 import type { JobOutcome } from '../core/model/job.ts';
+import { KornakError } from '../errors/kornak-error.ts';
+import type { Problem } from '../errors/problem.ts';
 
 /** Ends a piece of work with a reason for people: which place, what is wrong, what to do. Never leaves this folder. */
-export class JobFailure extends Error {
+export class JobFailure extends KornakError {
   override readonly name = 'JobFailure';
+
+  constructor(problem: Problem | string) {
+    super(typeof problem === 'string' ? { code: 'KN0000', message: problem, hint: '' } : problem);
+  }
 }
 
 /** The server that the work needed did not answer, and nothing was done. */
