@@ -159,11 +159,15 @@ describe('another cluster, with passwords of its own', () => {
       '-c',
       `export PATH=/usr/lib/postgresql/15/bin:$PATH; ${copyOf(backup)}`,
     ]);
-    await source.sql('INSERT INTO theirs VALUES (2)', 'SELECT pg_switch_wal()');
-    await until('the row is archived', async () => {
-      const [row] = await source.sql('SELECT archived_count::int AS n FROM pg_stat_archiver');
-      return Number(row?.['n']) > 1;
-    });
+    const [last] = await source.sql('INSERT INTO theirs VALUES (2)', 'SELECT pg_walfile_name(pg_switch_wal()) AS name');
+    await until(
+      'the row is archived',
+      async () => {
+        const [row] = await source.sql('SELECT last_archived_wal AS name FROM pg_stat_archiver');
+        return row?.['name'] === last?.['name'];
+      },
+      2 * LATE_MS,
+    );
     const made = await cluster({
       scope: 'restored',
       members: ['a', 'b'],
