@@ -1,10 +1,10 @@
 import type { CallbackCall } from '../core/model/callback.ts';
 
-/** The user's programs that are told of changes (`postgresql.callbacks`). */
+/** The user's programs that are notified of changes (`postgresql.callbacks`). */
 export interface Callbacks {
   /**
-   * Returns at once and never throws. What runs is bounded in time and ended before the next one starts, so nothing a program
-   * does keeps the caller from anything.
+   * Returns immediately and never throws. Each program has a time limit and is ended before the next one starts, so it cannot block
+   * the caller.
    */
   call(call: CallbackCall): void;
 }

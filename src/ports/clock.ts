@@ -1,10 +1,10 @@
-/** Undoes a timer; harmless once it has fired. */
+/** Cancels a timer. It does nothing if the timer has fired. */
 export type CancelTimer = () => void;
 
 export interface Clock {
-  /** Milliseconds of boot time: monotonic, and counts while the machine sleeps. Every deadline is in it. */
+  /** Milliseconds since boot. This clock is monotonic and includes suspend time. All deadlines use it. */
   bootMs(): number;
-  /** Wall time as ISO 8601 with offset. For people and schedules only. */
+  /** Wall-clock time as ISO 8601 with offset. Only for display and schedules. */
   wallAt(): string;
   /** Calls `fire` once after at least `delayMs`. */
   after(delayMs: number, fire: () => void): CancelTimer;

@@ -1,7 +1,7 @@
 import type { TrialLine } from '../core/settings/settings-trial.ts';
 import type { JsonObject } from './runtime-api.ts';
 
-/** One value of the configuration in force. */
+/** One value of the configuration in effect. */
 export interface EffectiveValue {
   /** Keys joined by dots. */
   readonly key: string;
@@ -11,10 +11,10 @@ export interface EffectiveValue {
   readonly source: string;
 }
 
-/** Where the REST API asks about the configuration of this member. Nothing here changes it. */
+/** The REST API's read-only access to this member's configuration. */
 export interface ConfigApi {
-  /** By key. */
+  /** Sorted by key. */
   effective(): readonly EffectiveValue[];
-  /** What this member would make of that dynamic configuration, within minutes; undefined: it is trying another one. */
+  /** Tests a dynamic configuration on this member, which can take minutes. Resolves with undefined if another test is running. */
   tryOut(config: JsonObject): Promise<readonly TrialLine[] | undefined>;
 }

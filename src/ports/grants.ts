@@ -1,15 +1,15 @@
-/** What this member has promised to one leader: until then neither to lead nor to pledge. */
+/** A failsafe grant to one leader. Until it expires, this member neither acquires the leader lock nor votes. */
 export interface ActiveGrant {
   readonly leader: string;
   readonly connUrl: string | undefined;
-  /** Orders the requests of one leader; undefined: a Patroni leader's, which cannot be taken back. */
+  /** Orders the requests of one leader. Undefined for a Patroni leader, whose grant cannot be cancelled. */
   readonly asked: GrantOrder | undefined;
   /** Boot clock. */
   readonly receivedMs: number;
   readonly lengthMs: number;
 }
 
-/** Of a leader's request: a later one of the same reign is greater. */
+/** Identifies a leader's request. Later requests in the same term have higher numbers. */
 export interface GrantOrder {
   readonly term: number;
   readonly number: number;
@@ -20,17 +20,17 @@ export type GrantsRead =
   | { readonly kind: 'absent' }
   | { readonly kind: 'unreadable'; readonly why: string };
 
-/** What a leader that asked is told; `status` is the answer to HTTP. */
+/** The answer to a leader's request. `status` is the HTTP status. */
 export type GrantGiven =
   | { readonly kind: 'accepted' }
   | { readonly kind: 'refused'; readonly status: 400 | 500 | 502 | 503; readonly why: string };
 
-/** Promises as they outlive the agent and the machine. */
+/** Stores grants so that they survive a restart of the agent or the machine. */
 export interface GrantFile {
   /** Never throws. */
   read(): Promise<GrantsRead>;
-  /** Resolves with nothing once they would survive a loss of power, else with the reason. Replaces what was there. Never throws. */
+  /** Durably replaces the stored grants. Resolves with the reason for a failure, and never throws. */
   write(grants: readonly ActiveGrant[]): Promise<string | undefined>;
-  /** Afterwards it is absent, also after a loss of power; else the reason. Never throws. */
+  /** Durably removes the file. Resolves with the reason for a failure, and never throws. */
   remove(): Promise<string | undefined>;
 }

@@ -1,8 +1,8 @@
 import type { PostmasterId } from '../core/model/local-postgres.ts';
 
-/** What the guard is to enforce: past `deadlineMs` (boot clock) nothing works in the data directory. */
+/** An order to the guard: after `deadlineMs` (boot clock), no process may use the data directory. */
 export interface GuardOrder {
-  /** undefined: whatever postmaster runs in the data directory. */
+  /** If undefined, the order applies to any postmaster in the data directory. */
   readonly postmaster: PostmasterId | undefined;
   readonly term: number;
   readonly leaseId: string;
@@ -12,15 +12,15 @@ export interface GuardOrder {
 export type GuardState =
   | { readonly kind: 'armed'; readonly order: GuardOrder }
   | { readonly kind: 'disarmed' }
-  /** The deadline passed and it acted; `left` processes still live (state D cannot be killed). */
+  /** The deadline passed and the guard killed PostgreSQL. `left` processes are still alive, because state D cannot be killed. */
   | { readonly kind: 'fired'; readonly term: number; readonly left: number };
 
 export type GuardAnswer =
   { readonly kind: 'ok'; readonly state: GuardState } | { readonly kind: 'unanswered'; readonly why: string };
 
-/** The small program that fences PostgreSQL when nobody pushes its deadline forward. No answer: no renewal, no promotion. */
+/** The small process that fences PostgreSQL unless its deadline is extended. Renewals and promotions require an answer from it. */
 export interface Guard {
-  /** Replaces the order in force. Only ok with state `armed` and the same deadline counts. */
+  /** Replaces the current order. It has succeeded only if the answer is `armed` with the same deadline. */
   arm(order: GuardOrder, budgetMs: number): Promise<GuardAnswer>;
   /** Only when PostgreSQL is down or runs as a standby. */
   disarm(budgetMs: number): Promise<GuardAnswer>;

@@ -1,6 +1,6 @@
 export type LogLevel = 'DEBUG' | 'INFO' | 'WARNING' | 'ERROR' | 'CRITICAL';
 
-/** Takes a line and never makes the caller wait. A field `error` is what was thrown: its stack or its text is told. */
+/** Logs without blocking the caller. The field `error` holds a thrown value, whose stack or message is logged. */
 export interface Log {
   log(level: LogLevel, text: string, fields?: Readonly<Record<string, unknown>>): void;
 }

@@ -4,27 +4,27 @@ import type { Beat, PostgresSign } from '../core/model/leader-signs.ts';
 import type { Upstream } from '../core/model/local-postgres.ts';
 import type { PeerStatus } from '../core/model/observation.ts';
 
-/** Asks a member to promise not to lead and not to pledge. The fields outside of `own` are Patroni's. */
+/** Requests a failsafe grant from a member. All fields except `own` are Patroni's. */
 export interface GrantRequest {
   readonly name: string;
   readonly connUrl: string | undefined;
   readonly apiUrl: string | undefined;
   readonly slots: Readonly<Record<string, Lsn>>;
-  /** undefined: asked by a Patroni leader. */
+  /** undefined in a request from a Patroni leader. */
   readonly own: OwnGrantRequest | undefined;
 }
 
 export interface OwnGrantRequest {
   readonly scope: string;
-  /** Who is asked: an address may have become somebody else's. */
+  /** The intended recipient, because an address may now belong to another member. */
   readonly to: string;
   readonly grantMs: number;
   readonly term: number;
-  /** Greater in each later request of one reign. */
+  /** Increases with each request in a term. */
   readonly number: number;
 }
 
-/** Takes back what was asked for in a reign, up to a number. */
+/** Cancels the grants requested in a term, up to a request number. */
 export interface ForgetRequest {
   readonly name: string;
   readonly scope: string;
@@ -33,34 +33,37 @@ export interface ForgetRequest {
   readonly upTo: number;
 }
 
-/** `reachedLsn`: how far the WAL of the member that promises reaches. */
+/** `reachedLsn` is the WAL position of the member that gives the grant. */
 export type GrantAnswer =
   | { readonly kind: 'accepted'; readonly reachedLsn?: Lsn | undefined }
   | { readonly kind: 'refused'; readonly why: string };
 
-/** What a stream of heartbeats brings. Nothing comes after `onEnd`, nor after the stream was closed. */
+/** Receives a heartbeat stream. Nothing is called after `onEnd`, or after the stream is closed. */
 export interface BeatSink {
   onBeat(beat: Beat): void;
   /**
-   * It is over, or could not be had. refused: the other machine's own word (connection refused, reset or ended). silent: anything
-   * else, such as no answer in time, no way to it, or an answer that is no heartbeat.
+   * The stream ended or could not be opened. refused: the other host refused, reset or closed the connection. silent: anything
+   * else, such as a timeout, no route, or a response that is not a heartbeat.
    */
   onEnd(how: 'refused' | 'silent', why: string): void;
 }
 
-/** What can be asked of the other members. */
+/** Requests to the other members. */
 export interface Peers {
-  /** Status document of the member behind `apiUrl`, or why there is none within `budgetMs`. */
+  /** The status of the member at `apiUrl`, or the reason why it was not available within `budgetMs`. */
   probe(apiUrl: string, budgetMs: number): Promise<Seen<PeerStatus>>;
-  /** POST /failsafe of the member behind `apiUrl`. Refused: also without an answer in time. */
+  /** Sends POST /failsafe to the member at `apiUrl`. A timeout counts as refused. */
   askFailsafe(apiUrl: string, request: GrantRequest, budgetMs: number): Promise<GrantAnswer>;
-  /** DELETE /failsafe, which a Patroni member does not know. Whether it arrived does not matter: a promise runs out by itself. */
+  /** Sends DELETE /failsafe, which Patroni does not support. Delivery is optional, because a grant expires by itself. */
   forgetFailsafe(apiUrl: string, request: ForgetRequest, budgetMs: number): Promise<void>;
   /**
-   * Listens to the heartbeat of the member behind `apiUrl`, which has `budgetMs` to begin it. What is no beat is skipped; a stream
-   * that cannot be one ends. Never throws.
+   * Listens to the heartbeat of the member at `apiUrl`, which must start within `budgetMs`. Invalid lines are skipped, and a stream
+   * that is not a heartbeat is ended. Never throws.
    */
   heartbeat(apiUrl: string, sink: BeatSink, budgetMs: number): { close(): void };
-  /** Whether anything answers as PostgreSQL there. It is not logged in to; one that speaks TLS notes a handshake that did not come. Never throws. */
+  /**
+   * Checks whether PostgreSQL answers at that address, without logging in. A server with TLS logs an incomplete handshake. Never
+   * throws.
+   */
   probePostgres(where: Upstream, budgetMs: number): Promise<PostgresSign>;
 }

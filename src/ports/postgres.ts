@@ -6,53 +6,56 @@ import type { HistoryEntry } from '../core/model/cluster.ts';
 import type { LogicalSlotWork } from '../core/model/logical-slot.ts';
 import type { Lsn } from '../core/model/lsn.ts';
 
-/** Ties a job to whoever started it. */
+/** Connects a job to its runner. */
 export interface JobControl {
-  /** Asked again right before the promote signal is sent; false or no answer in time: do not promote. */
+  /** Checked again just before the promote signal. If it returns false or times out, the server must not be promoted. */
   mayPromote(): Promise<boolean>;
   progress(progress: JobProgress): void;
   isCancelled(): boolean;
-  /** Called at most once; at once if cancelled already. */
+  /** The listener is called at most once, and immediately if the job is already cancelled. */
   onCancel(listener: () => void): void;
 }
 
-/** The local PostgreSQL: what it is doing, and the means to change that. Never decides. */
+/** Observes and controls the local PostgreSQL. It makes no decisions. */
 export interface Postgres {
-  /** Whole and fresh within `budgetMs`; what did not answer in time is `unknown` in the result. Never throws. */
+  /** Returns a complete, fresh observation within `budgetMs`. Parts that timed out are `unknown`. Never throws. */
   observe(budgetMs: number): Promise<LocalPostgres>;
-  /** Called when something is worth another look: postmaster gone, connection lost, receiver lost, a standby caught up. */
+  /** The listener is called when the postmaster exits, the connection or the WAL receiver is lost, or a standby catches up. */
   onChange(listener: (what: string) => void): void;
   /** Runs one job to its end. A cancelled job ends soon, as failed. The deadline is a boot-clock time. Never throws. */
   run(job: Job, control: JobControl, deadlineMs: number): Promise<JobOutcome>;
-  /** Writes the configuration files and reloads a running server. done: the server was told, not yet that it is in force. */
+  /**
+   * Writes the configuration files and reloads a running server. Success means that it was signaled, not that the settings are in
+   * effect.
+   */
   applySettings(settings: ServerSettings, budgetMs: number): Promise<JobOutcome>;
   createSlot(name: string, budgetMs: number): Promise<JobOutcome>;
   dropSlot(name: string, budgetMs: number): Promise<JobOutcome>;
-  /** Physical slots: WAL before these positions is not kept any more. Never further than what the server has. */
+  /** Advances physical slots to these positions, but never beyond the server's own WAL. */
   advanceSlots(to: Readonly<Record<string, Lsn>>, budgetMs: number): Promise<JobOutcome>;
   /**
-   * Begins to create and to advance logical slots, which may wait for clients' transactions; nothing while it is at it. What
-   * comes of it is observed: the slots, and those that are broken.
+   * Starts creating and advancing logical slots, which may wait for clients' transactions. Does nothing while earlier work is
+   * running. The results appear in later observations, as slots and broken slots.
    */
   tendLogicalSlots(work: readonly LogicalSlotWork[]): void;
-  /** A standby whose replay was paused goes on replaying. */
+  /** Resumes paused WAL replay on a standby. */
   resumeReplay(budgetMs: number): Promise<JobOutcome>;
-  /** Leaves or takes away the note that `LocalPostgres.pauseNoted` tells of; on disk when done. */
+  /** Durably writes or removes the file that `LocalPostgres.pauseNoted` reports. */
   notePause(paused: boolean, budgetMs: number): Promise<JobOutcome>;
   /**
-   * Kills the whole server now: postmaster first, then every process that works in the data directory, by SIGKILL.
-   * done: none is left. Leaves standby.signal so that a start by hand comes up read-only.
+   * Sends SIGKILL to the postmaster, then to every process that uses the data directory. Succeeds when none is left. Writes
+   * standby.signal, so that a manual start is read-only.
    */
   kill(budgetMs: number): Promise<JobOutcome>;
-  /** Position and timeline at the end of WAL; for the mark after a new setting, taken on a running primary. */
+  /** The flush position of a running primary, for the `SyncMark` that follows a new setting. */
   flushLsn(budgetMs: number): Promise<Lsn | undefined>;
   /** Connects to another member's PostgreSQL as the replication user. Never throws. */
   inspect(address: Upstream, budgetMs: number): Promise<RemoteServer>;
-  /** What was recorded before it was given up, oldest first. Rejects where it cannot be read. */
+  /** The divergence records, oldest first. Rejects if they cannot be read. */
   divergences(): Promise<readonly DivergenceRecord[]>;
-  /** Why the data directory could not be replaced; asked before a healthy server is stopped for that. */
+  /** Why the data directory could not be replaced. Checked before a healthy server is stopped for a reinitialization. */
   reinitializeObstacle?(): Promise<string | undefined>;
-  /** Deletes what is kept of one; its line stays. undefined: there is none. Rejects where it cannot be deleted. */
+  /** Deletes the saved data of a divergence, but keeps its record. Undefined if there is no such record; rejects if deletion fails. */
   discardDivergence(id: string): Promise<DivergenceRecord | undefined>;
   /** Rows of the newest history file, oldest first; empty on timeline 1. */
   timelineHistory(budgetMs: number): Promise<readonly HistoryEntry[]>;

@@ -8,30 +8,30 @@ import type { Snapshot } from '../core/model/snapshot.ts';
 import type { ForgetRequest, GrantRequest } from './peers.ts';
 import type { GrantGiven } from './grants.ts';
 
-/** done, certainly not done because another was faster, certainly not done for another reason, or unknown. */
+/** conflict: not applied, because of a concurrent change. notDone: not applied for another reason. unknown: it may have been applied. */
 export type RequestOutcome<T> =
   | { readonly kind: 'done'; readonly value: T }
   | { readonly kind: 'conflict' }
   | { readonly kind: 'absent'; readonly why: string }
   | { readonly kind: 'notDone'; readonly why: string }
-  /** What is asked for cannot be: `why` names the place. */
+  /** The request is invalid, and `why` names the invalid part. */
   | { readonly kind: 'refused'; readonly why: string }
   | { readonly kind: 'unknown'; readonly why: string };
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
-/** Where the REST API hands in what people ask for. Everything that changes something goes through here into the loop. */
+/** The REST API's interface to the HA loop. Every request that changes something passes through it. */
 export interface RuntimeApi {
   /** undefined until the first cycle has ended. */
   snapshot(): Snapshot | undefined;
   /**
-   * A snapshot of what was looked at within the last `maxAgeMs`. Where there is none, the loop is woken, once for everybody who
-   * asks within that time, and waited for no longer than `budgetMs`; then the last snapshot, whatever its age.
+   * Returns a snapshot observed within the last `maxAgeMs`. If there is none, wakes the loop (once for all callers in that period)
+   * and waits up to `budgetMs`, then returns the last snapshot whatever its age.
    */
   fresh(maxAgeMs: number, budgetMs: number): Promise<Snapshot | undefined>;
-  /** Called after each cycle. Returns how to stop that. */
+  /** The listener is called after each cycle. Returns a function that unsubscribes. */
   onSnapshot(listener: (snapshot: Snapshot) => void): () => void;
-  /** Boot clock, to tell ages. */
+  /** The boot clock, for computing ages. */
   nowMs(): number;
   /** Merges (null deletes, objects merge, anything else replaces) or replaces /config, comparing its revision. */
   changeConfig(change: {
@@ -42,27 +42,27 @@ export interface RuntimeApi {
   writeFailover(request: FailoverRequest | undefined): Promise<RequestOutcome<null>>;
   /** Starts `bootstrap CLUSTER` on this member; done once accepted, refused with the reason otherwise. Progress is in the snapshots. */
   bootstrap(): Promise<RequestOutcome<string>>;
-  /** Clones this member anew; done once it has begun, notDone with the reason where it may not. Progress is in the snapshots. */
+  /** Clones this member again. Returns done once that has begun, or notDone with the reason. Progress is in the snapshots. */
   reinitialize(how: { readonly force: boolean; readonly fromLeader: boolean }): Promise<RequestOutcome<string>>;
-  /** What this member has given up, oldest first. */
+  /** This member's divergence records, oldest first. */
   divergences(): Promise<readonly DivergenceRecord[]>;
-  /** Deletes what is kept of it; what was held may then be given up. absent: there is no such record. */
+  /** Deletes the saved data of a divergence, and allows held data to be discarded. absent: there is no such record. */
   discardDivergence(id: string): Promise<RequestOutcome<DivergenceRecord>>;
   /**
-   * Hands a request to the loop: done or not done as the core answers it, unknown where it has not within `budgetMs` (10 s by
-   * default). A request that nobody waits for any more is dropped unless it is under way already.
+   * Passes a request to the loop and returns the core's answer, or unknown after `budgetMs` (10 s by default). A request that timed
+   * out is dropped, unless it is already in progress.
    */
   operate(asked: Asked, budgetMs?: number): Promise<RequestOutcome<string>>;
-  /** Has the member's own file read again. */
+  /** Reloads the local configuration file. */
   reload(): void;
   probe(apiUrl: string): Promise<Seen<PeerStatus>>;
-  /** A leader without the store asks this member not to lead. Accepted once the promise is durable. */
+  /** Handles a leader's request for a failsafe grant. It is accepted once the grant is durable. */
   grant(request: GrantRequest): Promise<GrantGiven>;
   /**
-   * Has `listener` told of each beat of this leader, the first at once; undefined: it does not lead any more, and nothing comes
-   * after that. Returns how to stop it, or nothing where this member does not lead.
+   * Calls `listener` with each beat, the first one immediately, and finally with undefined when this member stops being the leader.
+   * Returns a function that unsubscribes, or undefined if this member is not the leader.
    */
   heartbeat(listener: (beat: Beat | undefined) => void): (() => void) | undefined;
-  /** It leads through the store again. */
+  /** Cancels a failsafe grant, because the leader reaches etcd again. */
   forget(request: ForgetRequest): void;
 }

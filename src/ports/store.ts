@@ -1,4 +1,4 @@
-/** etcd's revision of the whole store or the revision at which a key was last written. */
+/** etcd's current revision, or the revision at which a key was last written. */
 export type Revision = number;
 export type LeaseId = string;
 
@@ -11,7 +11,7 @@ export interface KeyValue {
   readonly leaseId: LeaseId | undefined;
 }
 
-/** What a transaction demands of one key. A revision of 0 means that the key does not exist. */
+/** A transaction's condition on one key. A revision of 0 means that the key does not exist. */
 export type Compare =
   | { readonly target: 'create' | 'mod'; readonly key: string; readonly revision: Revision }
   | { readonly target: 'value'; readonly key: string; readonly value: string }
@@ -26,16 +26,14 @@ export type Op =
 export interface Txn {
   readonly compares: readonly Compare[];
   readonly success: readonly Op[];
-  /** Done when a comparison fails: reads only. */
+  /** Runs if a comparison fails. Only reads are allowed. */
   readonly failure?: readonly Op[];
 }
 
 /**
- * What the caller knows after a transaction.
- * done: every comparison held and it is committed. refused: a comparison failed, nothing was changed.
- * notDone: it certainly did not and will not happen. unknown: it may have happened, or may still happen.
- * `reads` holds what the read operations of the branch taken found, in their order.
- * `sentAtMs`: boot time at which the request that was answered was sent.
+ * The outcome of a transaction. done: every comparison held and it is committed. refused: a comparison failed and nothing changed.
+ * notDone: it was not applied and never will be. unknown: it may have been applied, or may still be. `reads` holds the results of
+ * the reads in the branch that ran, in order. `sentAtMs` is the boot-clock time at which the answered request was sent.
  */
 export type TxnOutcome =
   | {
@@ -46,7 +44,7 @@ export type TxnOutcome =
     }
   | { readonly kind: 'notDone' | 'unknown'; readonly why: string };
 
-/** No answer within the time allowed, or an error; nothing was changed by a read. */
+/** A timeout or an error. A failed read has changed nothing. */
 export interface Unanswered {
   readonly kind: 'unanswered';
   readonly why: string;
@@ -54,13 +52,13 @@ export interface Unanswered {
 
 export interface RangeAnswer {
   readonly kind: 'ok';
-  /** Revision of the store the answer is of: watch after this one to miss nothing. */
+  /** The etcd revision of this answer. A watch that starts after it misses no change. */
   readonly revision: Revision;
   readonly keyValues: readonly KeyValue[];
 }
 
 export type LeaseAnswer =
-  /** `ttlMs` is what the store granted, which may be more than was asked; counted from `sentAtMs`, never from the answer. */
+  /** `ttlMs` is what etcd granted, which may be more than requested. It counts from `sentAtMs`, never from the response. */
   | { readonly kind: 'alive'; readonly leaseId: LeaseId; readonly ttlMs: number; readonly sentAtMs: number }
   | { readonly kind: 'gone' }
   | Unanswered;
@@ -75,11 +73,11 @@ export type WatchEvent =
   | { readonly kind: 'delete'; readonly key: string; readonly modRevision: Revision };
 
 export interface WatchSink {
-  /** Changes in the order of their revisions, none missing since the revision asked for, none twice. */
+  /** Delivers every change since the requested revision exactly once, in revision order. */
   onEvents(events: readonly WatchEvent[], revision: Revision): void;
   /**
-   * The watch is over and some changes may have been missed: range again, then watch anew. Called once, never after close().
-   * compacted: the revision asked for is gone. silent: the endpoint stopped answering. broken: anything else.
+   * The watch has ended and may have missed changes, so the caller must read the range and watch again. Called once, and never
+   * after close(). compacted: the requested revision is gone. silent: the endpoint stopped answering. broken: anything else.
    */
   onEnd(reason: 'compacted' | 'silent' | 'broken', why: string): void;
 }
@@ -88,18 +86,18 @@ export interface Watch {
   close(): void;
 }
 
-/** Every call is answered within `budgetMs`, over as many endpoints and tries as fit. */
+/** Every call returns within `budgetMs`, using as many endpoints and tries as fit. */
 export interface Budget {
   readonly budgetMs: number;
 }
 
-/** A linearizable key-value store with revisions, leases and watches, as etcd v3 is. */
+/** A linearizable key-value store with revisions, leases and watches, like etcd v3. */
 export interface Store {
   /** All keys that start with `prefix`, linearizable. */
   range(prefix: string, budget: Budget): Promise<RangeAnswer | Unanswered>;
   txn(txn: Txn, budget: Budget): Promise<TxnOutcome>;
   grantLease(ttlMs: number, budget: Budget): Promise<LeaseAnswer>;
-  /** Says nothing about the keys on the lease, and a cut-off store leader may still answer it. */
+  /** Proves nothing about the keys on the lease, and a partitioned etcd leader may still answer it. */
   keepAlive(leaseId: LeaseId, budget: Budget): Promise<LeaseAnswer>;
   /** Deletes the lease and all keys on it. `done` also when it was gone already. */
   revokeLease(leaseId: LeaseId, budget: Budget): Promise<{ readonly kind: 'done' } | Unanswered>;

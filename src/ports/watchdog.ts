@@ -1,15 +1,15 @@
 import type { WatchdogState } from '../core/model/watchdog.ts';
 
-/** `/dev/watchdog` or what stands in for it. Nothing in here takes longer than a system call, and nothing throws. */
+/** `/dev/watchdog` or a substitute. No method takes longer than a system call, and none throws. */
 export interface Watchdog {
   state(): WatchdogState;
   /**
-   * Opens it, or goes on with it, with this timeout; what is armed afterwards has not more than that. It counts from this call.
-   * Where it cannot be had with that timeout it is left disarmed.
+   * Opens the device if necessary and sets a timeout of at most `timeoutS`, counted from this call. If that is impossible, the
+   * device is left disarmed.
    */
   arm(timeoutS: number): Promise<WatchdogState>;
-  /** undefined: done; else why not. */
+  /** Returns the reason for a failure, or undefined on success. */
   keepAlive(): string | undefined;
-  /** Closes it so that it does not reset the machine. `armed` afterwards: the device cannot be disarmed. */
+  /** Closes the device so that it does not reset the machine. Returns `armed` if it cannot be disarmed. */
   disarm(): WatchdogState;
 }

@@ -1,27 +1,27 @@
-/** How long one request may take, in milliseconds. What is not answered in time is tried again by the next cycle. */
+/** Request timeouts in milliseconds. The next cycle retries a request that timed out. */
 export const BUDGETS = {
   range: 2_000,
-  /** Below two thirds of the shortest usual leader lease, together with an observation: a slow store must not look like a hung loop. */
+  /** With an observation, this stays below two thirds of the shortest usual leader lease, so slow etcd does not look like a hung loop. */
   write: 1_500,
   lease: 2_000,
   observe: 1_000,
   guard: 300,
-  /** For what leading rests on: a guard that is kept from running for a moment obeys all the same. */
+  /** For the orders that leadership depends on. It allows for a guard that is not scheduled for a moment. */
   guardOrder: 1_000,
   probe: 1_000,
   /** A login to another member's PostgreSQL and two statements. */
   inspect: 2_000,
-  /** For a leader that is overdue: to begin a heartbeat, to answer as PostgreSQL, and for the store to tell the age of its lease. */
+  /** For a leader whose heartbeat is overdue: opening the heartbeat stream, probing PostgreSQL, and reading the lease's age from etcd. */
   heartbeat: 500,
   probePostgres: 500,
   leaseAge: 300,
   settings: 1_500,
   slot: 1_500,
-  /** No step is begun later than this after its decision: there is a newer one to be had. */
+  /** No step starts later than this after its decision. The loop decides again instead. */
   steps: 1_000,
   kill: 10_000,
-  /** How much of that a cycle waits for. */
+  /** How long a cycle waits for the kill. */
   fence: 1_000,
-  /** The whole of the last check before a promotion. */
+  /** The complete final check before a promotion. */
   confirm: 2_000,
 } as const;

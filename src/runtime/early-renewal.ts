@@ -50,7 +50,7 @@ export class EarlyRenewal {
     while (!this.isStopped && clock.bootMs() < untilMs && (await this.renew()));
   }
 
-  /** Whether another try makes sense. */
+  /** Returns whether another try is useful. */
   private async renew(): Promise<boolean> {
     const { store, guard, keys, name } = this.parts;
     const answer = await guard.state(BUDGETS.guardOrder);

@@ -1,10 +1,10 @@
 import type { ClusterView } from '../core/model/cluster.ts';
 import type { Seen } from '../core/model/seen.ts';
 
-/** What there is to say about a dynamic configuration that is in use, in lines. */
+/** Returns warnings about a dynamic configuration that is in use. */
 export type ReviewConfig = (document: Readonly<Record<string, unknown>>) => readonly string[];
 
-/** Says once of each key what is wrong with it, and again only when it has changed. */
+/** Logs each problem with a key once, and again only when it changes. */
 export class ErrorReporter {
   private readonly tell: (text: string) => void;
   private readonly review: ReviewConfig;
@@ -24,7 +24,7 @@ export class ErrorReporter {
     this.told = texts;
   }
 
-  /** Read anew only when it has changed: there is one decision after the other. */
+  /** Cached by revision, because this runs for every decision. */
   private inConfig({ config: { raw, revision } }: ClusterView): readonly string[] {
     if (revision === this.reviewed.revision) return this.reviewed.texts;
     const texts = raw === undefined ? [] : this.review(raw).map((text) => `/config: ${text}`);

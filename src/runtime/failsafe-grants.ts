@@ -1,5 +1,5 @@
-// Promises to leaders that carry on without the store. A promise binds from the moment on in which it is asked for, and is told
-// only once it would survive a loss of power.
+// Failsafe grants that this member gives to a leader that cannot reach etcd. A grant is binding from the moment it is requested,
+// and is confirmed to the leader only once it is durable on disk.
 import type { GrantView } from '../core/model/observation.ts';
 import type { GrantVerdict } from '../core/model/plan.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
@@ -7,11 +7,11 @@ import type { ForgetRequest, GrantRequest } from '../ports/peers.ts';
 import type { GrantFile, GrantGiven, GrantsRead, ActiveGrant } from '../ports/grants.ts';
 import { pause } from './pause.ts';
 
-/** The directory is the agent's own: nobody waits longer for its disk. What was begun ends when the disk answers. */
+/** How long a caller waits for the state directory. The file operation itself continues until the disk responds. */
 const DISK_MS = 2_000;
-/** Nobody needs a longer one; a shorter life of a lease than this is configured anyway. */
+/** No leader needs a longer grant: leases are configured shorter than this. */
 const GRANT_MS_MAX = 3_600_000;
-/** There is one leader, and perhaps one before it. */
+/** Normally there is only the current leader, and perhaps the previous one. */
 const LEADERS_MAX = 16;
 
 export interface FailsafeGrantsOptions {
@@ -20,7 +20,7 @@ export interface FailsafeGrantsOptions {
   readonly name: string;
   readonly scope: string;
   readonly onTrouble: (text: string) => void;
-  /** A promise began or ended. */
+  /** A grant began or ended. */
   readonly onChange: (reason: string) => void;
 }
 
@@ -39,19 +39,19 @@ export class FailsafeGrants {
   private readonly grants = new Map<string, ActiveGrant>();
   private verdict: GrantVerdict = { kind: 'refuse', status: 503, why: 'the agent has just started' };
   private unreadSinceMs: number | undefined;
-  /** With the last question; nothing to be kept. */
+  /** The slot positions from the last request. They are not persisted. */
   private told: { readonly leader: string; readonly slots: GrantRequest['slots'] } | undefined;
-  /** The file holds a record: since it was written, no pledge was made. */
+  /** The grant file exists, which proves that this member has not voted since it was written. */
   private isKept = false;
   private writing: Promise<string | undefined> = Promise.resolve(undefined);
-  /** The last work on the file, as long as it waits for its turn. */
+  /** The last file operation in the queue, until it starts. */
   private next: { readonly what: FileWork; readonly done: Promise<string | undefined> } | undefined;
 
   constructor(options: FailsafeGrantsOptions) {
     this.options = options;
   }
 
-  /** To be awaited before the first decision. Whether an earlier agent certainly left no pledge behind. */
+  /** Must complete before the first decision. Returns true if the previous agent certainly left no vote behind. */
   async load(): Promise<boolean> {
     const { clock, file } = this.options;
     const late: Promise<GrantsRead> = pause(clock, DISK_MS).then(() => ({ kind: 'unreadable', why: 'no answer' }));
@@ -63,13 +63,13 @@ export class FailsafeGrants {
       if (found.kind === 'unreadable') this.options.onTrouble(`promises could not be read back: ${found.why}`);
       return false;
     }
-    // After a boot the clock began anew: no promise lasts longer than its length from now.
+    // The boot clock restarts at a reboot. No grant lasts longer than its length, counted from now.
     for (const grant of found.grants)
       this.grants.set(grant.leader, { ...grant, receivedMs: Math.min(grant.receivedMs, nowMs) });
     return true;
   }
 
-  /** The core's word for whoever asks until the next decision. */
+  /** Sets the core's verdict, which applies to all requests until the next decision. */
   judge(verdict: GrantVerdict): void {
     this.verdict = verdict;
   }
@@ -85,7 +85,7 @@ export class FailsafeGrants {
     return this.unreadSinceMs === undefined ? { kind: 'none' } : { kind: 'unread', sinceMs: this.unreadSinceMs };
   }
 
-  /** Neither the key nor a pledge may be gone for. */
+  /** While this is true, the member must neither acquire the leader lock nor vote. */
   isBound(): boolean {
     return this.view().kind === 'given';
   }
@@ -117,7 +117,7 @@ export class FailsafeGrants {
     return this.grants.size < LEADERS_MAX ? undefined : refused(503, 'too many leaders have asked');
   }
 
-  /** A shorter one must not cut short what was promised before. */
+  /** A shorter grant must not replace an earlier one that ends later. */
   private enter({ name, connUrl, own }: GrantRequest, receivedMs: number, lengthMs: number): void {
     const before = this.grants.get(name);
     const asked = own && { term: own.term, number: own.number };
@@ -126,18 +126,18 @@ export class FailsafeGrants {
     if (boundMs <= receivedMs) this.options.onChange(`promised ${name} not to lead`);
   }
 
-  /** Only what was asked for in that reign and not later: the request may have been long on its way. */
+  /** Cancels only a grant of the same term with a number up to `upTo`, because the request may have been delayed. */
   forget({ name, scope, to, term, upTo }: ForgetRequest): void {
     const grant = this.grants.get(name);
     if (scope !== this.options.scope || to !== this.options.name || grant?.asked === undefined) return;
     if (grant.asked.term !== term || grant.asked.number > upTo) return;
     this.grants.delete(name);
-    // A record must not be made while a pledge may be on its way; an old one only makes this member wait.
+    // The file must not be written while a vote may be in flight. An outdated file only makes this member wait longer.
     if (this.verdict.kind === 'give') void this.keep();
     this.options.onChange(`${name} leads through the store again`);
   }
 
-  /** A pledge is about to be made: a record would say that there is none. Resolves with the reason where it cannot be removed. */
+  /** Removes the grant file before a vote, because the file would claim that there is none. Resolves with the reason if that fails. */
   clear(): Promise<string | undefined> {
     return this.inTurn('remove', async () => {
       if (!this.isKept) return undefined;
@@ -161,7 +161,7 @@ export class FailsafeGrants {
     return failure;
   }
 
-  /** One at a time, so that the last one stands. What has not begun yet serves whoever wants the same meanwhile. */
+  /** Runs file operations one at a time, so that the last one wins. Callers share a queued operation of the same kind. */
   private inTurn(what: FileWork, work: () => Promise<string | undefined>): Promise<string | undefined> {
     if (this.next?.what !== what) {
       const done = this.writing.then(() => {

@@ -1,5 +1,5 @@
-// While the store leaves renewals unanswered: asks every member in /failsafe, again and again, to let the leader go on. Only an
-// answer of all of them counts, and it counts from the sending of the questions.
+// While etcd does not answer lease renewals, repeatedly asks every member in /failsafe for a grant. A round counts only if all of
+// them agree, and its grants count from the time the requests were sent.
 import type { Lsn } from '../core/model/lsn.ts';
 import type { FailsafeCall, FailsafePeer } from '../core/model/plan.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
@@ -10,15 +10,15 @@ export interface RoundsOptions {
   readonly clock: Clock;
   readonly name: string;
   readonly scope: string;
-  /** undefined: nobody is to be asked now. */
+  /** Returns undefined if no requests may be sent now. */
   readonly call: () => FailsafeCall | undefined;
   readonly term: () => number | undefined;
-  /** All have promised what was asked at `sentAtMs`. */
+  /** All members granted the requests sent at `sentAtMs`. */
   readonly onGranted: (sentAtMs: number, call: FailsafeCall, isStill: () => boolean) => Promise<void>;
   readonly onTrouble: (text: string) => void;
 }
 
-/** Whoever was asked in one stretch without the store, to be told to forget it. */
+/** The members that were asked during one etcd outage. Their grants are cancelled afterwards. */
 export interface Asked {
   readonly term: number;
   readonly upTo: number;
@@ -30,20 +30,20 @@ const FORGET_MS = 1_000;
 export class FailsafeRounds {
   private readonly options: RoundsOptions;
   private running = false;
-  /** Counts the stretches: an answer that belongs to an earlier one moves nothing. */
+  /** Counts outages, so that answers from an earlier one are ignored. */
   private stretch = 0;
   private number = 0;
   private asking = false;
   private failures = 0;
-  /** Who has been asked in this stretch. */
+  /** The members asked during this outage. */
   private readonly asked = new Map<string, FailsafePeer>();
-  /** How far the WAL of each member reached when it last answered. */
+  /** The WAL position of each member in its last answer. */
   private readonly reachedBy = new Map<string, Lsn>();
   private cancelNext: CancelTimer | undefined;
 
   constructor(options: RoundsOptions) {
     this.options = options;
-    // A later agent of this member must not begin with numbers that an earlier one has used in the same reign.
+    // A restarted agent must not reuse the request numbers that its predecessor used in the same term.
     this.number = Math.round(options.clock.bootMs());
   }
 
@@ -55,14 +55,14 @@ export class FailsafeRounds {
     return new Map(this.reachedBy);
   }
 
-  /** Harmless while a stretch is under way. */
+  /** Does nothing if the rounds are already running. */
   begin(): void {
     if (this.running) return;
     this.running = true;
     void this.round();
   }
 
-  /** No promise that was asked for moves anything from here on. */
+  /** After this, no outstanding grant extends the deadline. */
   end(): Asked | undefined {
     const term = this.options.term();
     this.stretch += 1;
@@ -76,7 +76,7 @@ export class FailsafeRounds {
     return members.length === 0 || term === undefined ? undefined : { term, upTo: this.number, members };
   }
 
-  /** Only once the guard enforces a deadline that rests on the store again. */
+  /** Cancels the grants. Call it only after the guard enforces a deadline that is based on etcd again. */
   forget({ term, upTo, members }: Asked): void {
     const { name, scope, peers } = this.options;
     for (const member of members)
@@ -95,7 +95,7 @@ export class FailsafeRounds {
     const refusals = await this.ask(call, term);
     if (stretch !== this.stretch) return;
     const names = new Set(call.members.map((member) => member.name));
-    // Whom /failsafe has come to name meanwhile was not asked.
+    // A member that was added to /failsafe meanwhile has not been asked.
     const isStill = (): boolean =>
       stretch === this.stretch && (this.options.call()?.members.every((member) => names.has(member.name)) ?? false);
     if (refusals.length === 0) await onGranted(sentAtMs, call, isStill);

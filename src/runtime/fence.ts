@@ -15,7 +15,7 @@ function mayWrite(postgres: LocalPostgres): boolean {
   return postgres.data.kind !== 'cluster' || !postgres.data.standbySignal;
 }
 
-/** Kills PostgreSQL, at once and whatever else is going on. Knows whether there may be anything to kill. */
+/** Kills PostgreSQL immediately, whatever else is running. Tracks whether the server may be accepting writes. */
 export class Fence {
   private readonly postgres: Postgres;
   private readonly jobs: JobRunner;
@@ -23,14 +23,14 @@ export class Fence {
   private writable = true;
   private killing: Promise<JobOutcome> | undefined;
 
-  /** `onKilled`: not one process of it is left. */
+  /** `onKilled` is called once no PostgreSQL process is left. */
   constructor(postgres: Postgres, jobs: JobRunner, onKilled: () => void = () => undefined) {
     this.postgres = postgres;
     this.jobs = jobs;
     this.onKilled = onKilled;
   }
 
-  /** `jobBefore` ran when the look was begun: what such a job does may be later than what was seen. */
+  /** `jobBefore` was running when the observation began, so it may have opened the server for writes after it was observed. */
   noteSeen(postgres: LocalPostgres, jobBefore: RunningJob | undefined): void {
     const opening = opensForWrites(jobBefore) || opensForWrites(this.jobs.running());
     this.writable = opening || mayWrite(postgres);
@@ -40,7 +40,7 @@ export class Fence {
     this.writable ||= opensForWrites(this.jobs.running());
   }
 
-  /** Without waiting for a decision; a server that certainly accepts no writes is left alone. */
+  /** Fences without waiting for a decision. A server that certainly accepts no writes keeps running. */
   onLeaseLost(): void {
     if (this.writable) void this.now();
   }

@@ -6,14 +6,14 @@ export interface FreshenerParts {
   readonly wake: (reason: string) => void;
 }
 
-/** Gets people a newer snapshot without letting them set the pace of the loop. */
+/** Gets a newer snapshot for API clients without letting them set the pace of the loop. */
 export class Freshener {
   private readonly parts: FreshenerParts;
   private last: Snapshot | undefined;
-  /** When the loop was last woken for people, and since when what it sees holds what they did. */
+  /** When the loop was last woken for a client, and when a request last changed something. */
   private wokenMs = Number.NEGATIVE_INFINITY;
   private changedMs = Number.NEGATIVE_INFINITY;
-  /** Resolves once there is a snapshot from after `wokenMs`, or nobody shall wait for it any longer. */
+  /** Resolves when there is a snapshot newer than `wokenMs`, or when the wait times out. */
   private newer: Promise<void> = Promise.resolve();
   private settle: () => void = () => undefined;
 
@@ -29,13 +29,13 @@ export class Freshener {
     const nowMs = this.parts.clock.bootMs();
     const seenMs = this.last?.observation.nowMs ?? Number.NEGATIVE_INFINITY;
     if (seenMs >= Math.max(nowMs - maxAgeMs, this.changedMs)) return this.last;
-    // A loop too busy to answer in time is left alone until the next turn; who asks meanwhile does not wait for it either.
+    // Wake the loop at most once per `maxAgeMs`. If it was too busy to answer in time, later callers do not wait either.
     if (nowMs - this.wokenMs >= maxAgeMs) this.wake('asked how things are', budgetMs);
     await this.newer;
     return this.last;
   }
 
-  /** A request has just changed something: only snapshots from now on show it. */
+  /** A request has just changed something, so older snapshots are outdated. */
   noteChange(reason: string, budgetMs: number): void {
     this.changedMs = this.parts.clock.bootMs();
     this.wake(reason, budgetMs);

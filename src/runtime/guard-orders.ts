@@ -1,4 +1,4 @@
-// What the guard has been told. One order at a time, so that the last one given is the one in force.
+// Sends orders to the guard one at a time, so that the last one sent is the one in effect.
 import type { PostmasterId } from '../core/model/local-postgres.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Guard } from '../ports/guard.ts';
@@ -18,25 +18,25 @@ interface Enforced {
   readonly deadlineMs: number;
 }
 
-/** Answers are reasons why the guard does not do what it was told; undefined: it does. */
+/** Each method resolves with undefined on success, or with the reason why the guard did not apply the order. */
 export class GuardOrders {
   private readonly options: GuardOrdersOptions;
   private last: Promise<unknown> = Promise.resolve();
-  /** An order of which nobody knows whether it arrived may still arrive. */
+  /** An unanswered order may still reach the guard until this time. */
   private unsureUntilMs = 0;
 
   constructor(options: GuardOrdersOptions) {
     this.options = options;
   }
 
-  /** Does the work once all that was to be done before has ended, however that ended. */
+  /** Runs `work` after all earlier work has finished or failed. */
   inTurn(work: () => Promise<string | undefined>): Promise<string | undefined> {
     const done = this.last.then(work);
     this.last = done.catch(() => undefined);
     return done;
   }
 
-  /** To be called in turn. */
+  /** Call it inside `inTurn`. */
   async arm({ term, leaseId, deadlineMs }: Enforced): Promise<string | undefined> {
     const order = { postmaster: this.options.postmaster(), term, leaseId, deadlineMs };
     const answer = await this.options.guard.arm(order, BUDGETS.guardOrder);
@@ -48,14 +48,14 @@ export class GuardOrders {
     return answer.state.order.deadlineMs === deadlineMs ? undefined : 'the guard enforces another deadline';
   }
 
-  /** To be called in turn. */
+  /** Call it inside `inTurn`, like `arm`. */
   async disarm(): Promise<string | undefined> {
     const answer = await this.options.guard.disarm(BUDGETS.guard);
     if (answer.kind === 'unanswered') return `the guard does not answer: ${answer.why}`;
     return answer.state.kind === 'armed' ? 'the guard stays armed' : undefined;
   }
 
-  /** No order given before can move the deadline any more. */
+  /** Whether no earlier order can still change the deadline. */
   areSettled(): boolean {
     return this.options.clock.bootMs() >= this.unsureUntilMs;
   }

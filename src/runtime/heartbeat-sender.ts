@@ -1,12 +1,11 @@
-// The leader's heartbeat: says several times a second that it leads, and at once when that changes. Costs nothing while nobody
-// listens.
+// The leader's heartbeat: reports its state several times a second, and immediately when it changes. It is idle without listeners.
 import type { Beat } from '../core/model/leader-signs.ts';
 import type { Plan } from '../core/model/plan.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 
 const BEAT_MS = 250;
 
-/** The lease that is held: `isRenewed`: with leave to go on. */
+/** The lease that this member holds. `isRenewed`: the core allows further renewals. */
 export interface Leading {
   readonly term: number;
   readonly renewMs: number;
@@ -23,17 +22,17 @@ export class HeartbeatSender {
   private told: Beat['state'] | undefined;
   private cancelTimer: CancelTimer | undefined;
 
-  /** `leading` tells of no lease with undefined. */
+  /** `leading` returns undefined if no lease is held. */
   constructor(clock: Clock, leading: () => Leading | undefined) {
     this.clock = clock;
     this.leading = leading;
   }
 
-  /** undefined: there is no reign to tell of. The first beat comes before this returns, and undefined as the last. */
+  /** Returns undefined if this member is not the leader. The first beat is delivered before this returns; undefined ends the stream. */
   listen(listener: Listener): (() => void) | undefined {
     const beat = this.beat();
     if (beat === undefined) return undefined;
-    // Who listened before learns of a change now as well, so that everybody was last told the same.
+    // Send a pending change to the existing listeners first, so that all listeners have received the same state.
     if (this.listeners.size > 0 && beat.state !== this.told) this.tell();
     this.listeners.add(listener);
     this.told = beat.state;
@@ -45,7 +44,7 @@ export class HeartbeatSender {
     };
   }
 
-  /** The core's word of this cycle; what it changes is told at once. */
+  /** Sets the state from the current decision. A change is sent immediately. */
   say(state: Plan['heartbeat']): void {
     this.said = state;
     if (this.listeners.size > 0 && this.beat()?.state !== this.told) this.tell();
@@ -66,7 +65,7 @@ export class HeartbeatSender {
     const leading = this.leading();
     if (leading === undefined) return undefined;
     const { term, renewMs, isRenewed } = leading;
-    // A stop on purpose is one, also while the loop is too busy with it for a fresh verdict.
+    // A planned stop is still reported as one while the loop is too busy with it to produce a fresh verdict.
     return { term, renewMs, state: isRenewed || this.said !== 'leads' ? this.said : 'withheld' };
   }
 

@@ -1,22 +1,23 @@
-// Long work on PostgreSQL: one job at a time, with a deadline, cancellable, its progress and end there to be observed.
+// Runs long operations on PostgreSQL, one at a time. Each job has a deadline, can be cancelled, and reports its progress and
+// result.
 import type { FinishedJob, Job, JobOutcome, JobProgress, RunningJob } from '../core/model/job.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { JobControl, Postgres } from '../ports/postgres.ts';
 
-/** A job that has not ended this long after it was told to will never do: whatever follows would work beside it. */
+/** A job still running this long after its cancellation is stuck. The agent exits, because any later job would run concurrently. */
 const OVERRUN_MAX_MS = 60_000;
-/** Counted from when that is noticed: the machine may have stood still all the while, and the job with it. */
+/** A grace period from when the overrun is noticed, in case the machine was suspended together with the job. */
 const LAST_CHANCE_MS = 5_000;
 
 export interface JobRunnerOptions {
   readonly postgres: Postgres;
   readonly clock: Clock;
-  /** Whether the key is ours in that reign, proven by the store and the guard. */
+  /** Whether etcd and the guard confirm that this member holds the leader lock in that term. */
   readonly confirm: (term: number) => Promise<boolean>;
-  /** A job ended, or came a step further. */
+  /** Called when a job ends. */
   readonly onChange: (reason: string) => void;
   readonly onOverrun: (why: string) => void;
-  /** The disk does not answer: what hangs in it ends when it does, and no sooner. */
+  /** Whether the disk is unresponsive. A job that waits for it cannot end until it responds. */
   readonly isStalled: () => boolean;
 }
 
@@ -38,7 +39,7 @@ export class JobRunner {
     return this.work?.running;
   }
 
-  /** The last job that ended, until it is noted. */
+  /** The last finished job, until `noted` is called for it. */
   ended(): FinishedJob | undefined {
     return this.finished;
   }
@@ -47,7 +48,7 @@ export class JobRunner {
     if (this.finished === finished) this.finished = undefined;
   }
 
-  /** False where another one is still running or its end not yet noted. */
+  /** Returns false if another job is running, or if its result has not been noted yet. */
   start(job: Job, deadlineMs: number): boolean {
     if (this.work !== undefined || this.finished !== undefined) return false;
     const startedMs = this.options.clock.bootMs();

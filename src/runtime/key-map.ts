@@ -4,34 +4,34 @@ export interface KeyChange {
   readonly key: string;
   readonly before: KeyValue | undefined;
   readonly after: KeyValue | undefined;
-  /** At which the change was made; undefined: a range found the key gone. */
+  /** The revision of the change; undefined if a range read found the key missing. */
   readonly revision: Revision | undefined;
 }
 
 interface Entry {
   readonly revision: Revision;
-  /** undefined: deleted at `revision`; kept so that an older put that arrives later does not bring the key back. */
+  /** undefined: deleted at `revision`. The entry is kept so that an older put that arrives late does not restore the key. */
   readonly keyValue: KeyValue | undefined;
 }
 
-/** The newest known state of each key, whichever way it was learnt and in whatever order. */
+/** The newest known state of each key, whatever the source and the order of the updates. */
 export class KeyMap {
   private readonly entries = new Map<string, Entry>();
-  /** Everything up to this revision is known already: what tells of it now comes late. */
+  /** All changes up to this revision are known, so older updates are ignored. */
   private completeTo: Revision = 0;
 
   get(key: string): KeyValue | undefined {
     return this.entries.get(key)?.keyValue;
   }
 
-  /** In the order of their names, so that nothing depends on how they were learnt. */
+  /** Sorted by key, so that nothing depends on the order of the updates. */
   all(): readonly KeyValue[] {
     const present: KeyValue[] = [];
     for (const { keyValue } of this.entries.values()) if (keyValue !== undefined) present.push(keyValue);
     return present.toSorted((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0));
   }
 
-  /** What the key is as of `revision`; undefined if something newer is known, or the same. */
+  /** Records the key's state at `revision`. Returns undefined if the same or a newer state is already known. */
   learn(key: string, keyValue: KeyValue | undefined, revision: Revision): KeyChange | undefined {
     const old = this.entries.get(key);
     const at = keyValue?.modRevision ?? revision;
@@ -41,7 +41,7 @@ export class KeyMap {
     return { key, before: old?.keyValue, after: keyValue, revision: at };
   }
 
-  /** Everything below the prefix as of `revision`; what was learnt of later revisions stays. */
+  /** Records all keys under the prefix at `revision`. Updates from later revisions are kept. */
   learnAll(keyValues: readonly KeyValue[], revision: Revision): readonly KeyChange[] {
     const present = new Set(keyValues.map(({ key }) => key));
     const changes: (KeyChange | undefined)[] = [];
@@ -53,7 +53,7 @@ export class KeyMap {
       .map((change) => ({ ...change, revision: change.after?.modRevision }));
   }
 
-  /** What was complete does not have these keys as they are now: they come from another history than what was learnt. */
+  /** Whether these keys conflict with revisions that are already completely known, which means that etcd has a different history. */
   contradicts(keyValues: readonly KeyValue[]): boolean {
     return keyValues.some(({ key, modRevision }) => {
       if (modRevision > this.completeTo) return false;
@@ -63,7 +63,7 @@ export class KeyMap {
     });
   }
 
-  /** The store was replaced by an older state of it, whose revisions mean nothing beside those known: all of it is new. */
+  /** Replaces everything after etcd was restored or replaced, when its revisions cannot be compared with the known ones. */
   replaceAll(keyValues: readonly KeyValue[], revision: Revision): readonly KeyChange[] {
     const old = new Map([...this.entries].map(([key, { keyValue }]) => [key, keyValue]));
     this.entries.clear();
@@ -78,7 +78,7 @@ export class KeyMap {
     }));
   }
 
-  /** All changes up to `revision` have been learnt. */
+  /** Records that all changes up to `revision` are known. */
   completeUpTo(revision: Revision): void {
     this.completeTo = Math.max(this.completeTo, revision);
     for (const [key, entry] of this.entries)

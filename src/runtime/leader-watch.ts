@@ -1,5 +1,5 @@
-// Listens to the leader's heartbeat, and while it is overdue finds out by other ways whether the leader lives: asks its PostgreSQL
-// for an answer and the store for the age of its lease. It only tells; what follows from it the core decides.
+// Listens to the leader's heartbeat. While it is overdue, probes the leader's PostgreSQL and reads the age of its lease from etcd.
+// This only collects observations; the core decides what they mean.
 import type { Beat, LeaderSigns, LeaderToWatch, LinkState } from '../core/model/leader-signs.ts';
 import { type LeaseAgeSeen, leaseAgeAfter, standingRearm } from '../core/model/lease-age.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
@@ -9,20 +9,20 @@ import { BUDGETS } from './budgets.ts';
 
 /** Beats come every 250 ms. */
 const OVERDUE_MS = 300;
-/** A stream without a beat for so long is taken for one that nobody writes to any more. */
+/** A stream without a beat for this long is considered dead and is reopened. */
 const STREAM_SILENT_MS = 1_000;
 const RELINK_MS = 250;
-/** After that many tries in vain they come less often. */
+/** After this many failed reconnections, the interval becomes longer. */
 const RELINKS_QUICK = 40;
 /** After this many tries without a first heartbeat, the leader may have died right after its promotion. */
 const FIRST_BEAT_TRIES = 3;
 const RELINK_SLOW_MS = 2_000;
-/** Between two questions of a kind, while something may come of it soon. */
+/** The interval between probes while a decision may be imminent. */
 const ASK_MS = 100;
-/** After so long with nothing decided the questions come less often. */
+/** After this long without a decision, probes become less frequent. */
 const URGENT_MS = 10_000;
 const PATIENT_ASK_MS = 1_000;
-/** A leader that keeps its lease and was not heard for so long is one that this member cannot hear. */
+/** If the leader keeps its lease but sends no heartbeat for this long, this member probably cannot reach it. */
 const CLOSED_MS = 60_000;
 const CLOSED_ASK_MS = 10_000;
 
@@ -30,11 +30,11 @@ export interface LeaderWatchParts {
   readonly peers: Pick<Peers, 'heartbeat' | 'probePostgres'>;
   readonly store: Pick<Store, 'leaseRemaining'>;
   readonly clock: Clock;
-  /** Something is known that may change a verdict. */
+  /** Called when there is news that may change a decision. */
   readonly wake: (reason: string) => void;
 }
 
-/** Of one leader's reign, from the first look to the last. */
+/** Watches one leader for one term. */
 class TermWatch {
   readonly leader: LeaderToWatch;
   private readonly parts: LeaderWatchParts;
@@ -46,7 +46,7 @@ class TermWatch {
   private lease: LeaseAgeSeen | undefined;
   private over = false;
   private failures = 0;
-  /** Since when beats are overdue; undefined: they are not. */
+  /** Since when the heartbeat has been overdue; undefined if it is not. */
   private overdueMs: number | undefined;
   private closeLink: (() => void) | undefined;
   private readonly timers = new Map<'link' | 'overdue' | 'silent' | 'postgres' | 'lease', CancelTimer>();
@@ -103,7 +103,7 @@ class TermWatch {
     this.later('silent', STREAM_SILENT_MS, () => this.relink());
   }
 
-  /** Whoever was at the other end may be another by now, or be gone. */
+  /** The process at the other end may have been replaced, or may be gone. */
   private relink(): void {
     this.closeLink?.();
     this.unlinked('silent');
@@ -183,7 +183,7 @@ class TermWatch {
       const { grantedMs, remainingMs } = answer;
       const before = this.lease;
       this.lease = leaseAgeAfter(before, { askedMs, answeredMs, grantedMs, remainingMs });
-      // A lease that was not renewed in the last second: each further answer may be the one that tells enough.
+      // If the lease was not renewed in the last second, any further answer may be enough for a decision.
       if (isUnrenewed(this.lease) || isUnrenewed(before)) wake('the store was asked for the lease of a silent leader');
     }
     this.later('lease', this.pauseMs(sinceMs), () => void this.askLease(sinceMs));
@@ -202,14 +202,14 @@ export class LeaderWatch {
     this.parts = parts;
   }
 
-  /** Whom to watch from now on; undefined: nobody. */
+  /** Sets the leader to watch; undefined stops watching. */
   watch(leader: LeaderToWatch | undefined): void {
     if (leader !== undefined && this.termWatch !== undefined && isSame(leader, this.termWatch.leader)) return;
     this.termWatch?.end();
     this.termWatch = leader && new TermWatch(leader, this.parts);
   }
 
-  /** undefined: nobody is watched. */
+  /** Returns undefined if no leader is being watched. */
   signs(): LeaderSigns | undefined {
     return this.termWatch?.signs();
   }

@@ -1,5 +1,5 @@
-// Holds the leader lease: renews it on a timer of its own, for as long as the core's last verdict says so and is young.
-// A deadline counts only once the guard has answered that it enforces it. Losing the lease is told at once.
+// Holds the leader lease and renews it on its own timer, for as long as the core's last verdict allows that and is recent. A new
+// deadline counts only after the guard has confirmed that it enforces it. Loss of the lease is reported immediately.
 import type { LeaseState } from '../core/model/observation.ts';
 import type { FailsafeCall, LeaseVerdict } from '../core/model/plan.ts';
 import type { CancelTimer } from '../ports/clock.ts';
@@ -18,26 +18,25 @@ export interface LeaseKeeperOptions extends GuardOrdersOptions {
   readonly name: string;
   readonly scope: string;
   readonly peers: Peers;
-  /** PostgreSQL must not accept a write from this moment on. */
+  /** From this moment on, PostgreSQL must not accept writes. */
   readonly onLost: (why: string) => void;
-  /** The key is gone, or the deadline has come to rest on something else: worth a decision. */
+  /** Requests a decision: the key is gone, or failsafe mode began or ended. */
   readonly onChange: (reason: string) => void;
-  /** Something about renewing that is worth a line. */
   readonly onTrouble: (text: string) => void;
-  /** Is told of every renewal, and may want the deadline earlier. */
+  /** Is notified of every renewal, and may require an earlier deadline. */
   readonly watchdog?: {
     readonly renewed: (sentAtMs: number, ttlMs: number) => void;
     readonly capMs: (sentAtMs: number, ttlMs: number) => number;
   };
 }
 
-/** A lease just granted for a key just taken. */
+/** The lease of a leader key that was just acquired. */
 export interface NewTerm {
   readonly term: number;
   readonly leaseId: LeaseId;
   readonly ttlMs: number;
   readonly sentAtMs: number;
-  /** Our mark stands, so that nothing needs to enforce the deadline. */
+  /** This member's maintenance marker exists, so the deadline need not be enforced. */
   readonly unguarded: boolean;
 }
 
@@ -48,13 +47,13 @@ export class LeaseKeeper {
   private readonly options: LeaseKeeperOptions;
   private held: Held | undefined;
   private lost: Extract<LeaseState, { kind: 'lost' }> | undefined;
-  /** Counts what was taken and let go of, so that an answer that belongs to an earlier lease is recognised. */
+  /** Increases whenever a lease is acquired or released, so that responses for an earlier lease are ignored. */
   private epoch = 0;
   private verdict: { readonly said: LeaseVerdict; readonly atMs: number } | undefined;
   private readonly rounds: FailsafeRounds;
   private readonly orders: GuardOrders;
   private cancelPatience: CancelTimer | undefined;
-  /** When the next renewal is to begin, and when the last one did. */
+  /** When the next renewal is due, and when the last one began. */
   private dueMs = 0;
   private begunMs = 0;
   private failures = 0;
@@ -86,7 +85,7 @@ export class LeaseKeeper {
     return { ...this.held, reached: this.rounds.reached() };
   }
 
-  /** Arms the guard for a new reign and holds it from then on; the reason if the guard does not say that it is armed. */
+  /** Arms the guard for a new term and starts renewing. Returns the reason if the guard does not confirm that it is armed. */
   async begin(start: NewTerm): Promise<string | undefined> {
     const { clock } = this.options;
     const held: Held = {
@@ -108,7 +107,7 @@ export class LeaseKeeper {
     return undefined;
   }
 
-  /** Goes on with a lease that this machine's guard enforces already; it is renewed at once. */
+  /** Takes over a lease that the local guard already enforces, and renews it immediately. */
   adopt(lease: {
     readonly term: number;
     readonly leaseId: LeaseId;
@@ -121,8 +120,9 @@ export class LeaseKeeper {
   }
 
   /**
-   * Before the key is moved to `next`: nothing is renewed until `resume`, and the guard enforces what holds under either lease. Its
-   * order fits neither key, so that no agent adopts a reign which a transaction on its way may end. The reason if that is not so.
+   * Prepares to move the key to the lease `next`. Renewals stop until `resume`, and the guard enforces a deadline that is safe
+   * under both leases. The guard's order matches neither key, so no restarted agent adopts a term that the transaction in flight
+   * may end. Returns the reason for a failure.
    */
   async suspend(next: Pick<NewTerm, 'leaseId' | 'sentAtMs' | 'ttlMs'>): Promise<string | undefined> {
     if (this.held === undefined || this.rounds.isRunning()) return 'the lead does not rest on the store';
@@ -139,7 +139,7 @@ export class LeaseKeeper {
     this.schedule();
   }
 
-  /** Our mark stands: the guard is disarmed, and from then on a lease is only renewed. The reason if the guard does not say so. */
+  /** Disarms the guard once the maintenance marker exists. The lease is still renewed. Returns the reason for a failure. */
   standDown(): Promise<string | undefined> {
     return this.orders.inTurn(async () => {
       const refusal = await this.orders.disarm();
@@ -149,7 +149,7 @@ export class LeaseKeeper {
     });
   }
 
-  /** Holds the lease anew and has the guard enforce it from now on; the reason if that could not be done. */
+  /** Renews the lease and arms the guard again after maintenance mode. Returns the reason for a failure. */
   async guardAgain(term: number): Promise<string | undefined> {
     const { held, epoch } = this;
     if (held?.term !== term) return 'no lease of that reign is held';
@@ -170,42 +170,42 @@ export class LeaseKeeper {
     return undefined;
   }
 
-  /** The core's word on whether to go on. A loop that hangs does not renew it, and its age withholds the lease. */
+  /** Sets the core's verdict on renewing. If the loop hangs, the verdict becomes too old and renewals stop. */
   judge(verdict: LeaseVerdict, atMs: number): void {
     const before = this.verdict?.said.kind;
     this.verdict = { said: verdict, atMs };
     if (verdict.kind === 'withhold' && before === 'renew' && this.held !== undefined)
       this.options.onTrouble(`the leader lease is not renewed: ${verdict.why}`);
     if (verdict.kind !== 'renew' || this.held === undefined) return;
-    // A pace that has become quicker counts from the renewal under way, and makes up for no earlier ones.
+    // A shorter interval counts from the latest renewal. Missed renewals are not made up.
     this.dueMs = Math.min(this.dueMs, this.begunMs + this.intervalMs(this.held));
     this.schedule();
   }
 
-  /** The key may have changed: find out now rather than at the next renewal. */
+  /** Renews immediately, because the key may have changed. */
   checkNow(): void {
     if (this.held === undefined) return;
     this.dueMs = 0;
     this.schedule();
   }
 
-  /** A loss that has been dealt with is history. */
+  /** Clears a loss that has been handled. */
   forgetLost(): void {
     this.lost = undefined;
   }
 
-  /** The key is given up or about to be: nothing is renewed or enforced by this keeper any more. */
+  /** Stops renewing and watching the deadline, because the leader lock is being released. */
   release(): void {
     this.clear();
     this.lost = undefined;
   }
 
-  /** Promises may carry the lead now: they do not bind whom /failsafe does not name yet. */
+  /** Whether failsafe grants may be extending the deadline. They do not bind members that /failsafe does not list yet. */
   isAskingMembers(): boolean {
     return this.rounds.isRunning();
   }
 
-  /** Linearizable proof that the key is ours in this reign, with a deadline ahead that the guard enforces. */
+  /** Proves with a linearizable read that the key is ours in this term, and that the guard enforces a future deadline. */
   async confirm(term: number): Promise<boolean> {
     const { held, epoch } = this;
     if (held === undefined || held.term !== term) return false;
@@ -244,7 +244,7 @@ export class LeaseKeeper {
     if (this.held === undefined) return;
     const { term, unguarded } = this.held;
     this.clear();
-    // Nothing enforced it, so nothing follows from it but that there is none.
+    // In maintenance mode the deadline is not enforced, so losing the lease does not fence.
     if (unguarded) {
       this.options.onChange(why);
       return;
@@ -261,7 +261,7 @@ export class LeaseKeeper {
   private watchDeadline(held: Held): void {
     this.cancelDeadline?.();
     const leftMs = held.deadlineMs - this.options.clock.bootMs();
-    // A timer may come a little early by the clock that deadlines are in; the next one must not come at the same time again.
+    // A timer can fire slightly early by the boot clock. Wait at least 1 ms, so that it does not fire again at the same time.
     this.cancelDeadline = this.options.clock.after(Math.max(1, leftMs), () => {
       this.checkDeadline();
       if (this.held !== undefined) this.watchDeadline(this.held);
@@ -277,7 +277,7 @@ export class LeaseKeeper {
     });
   }
 
-  /** What the heartbeat may say. */
+  /** The lease as the heartbeat reports it. */
   leading(): Leading | undefined {
     this.checkDeadline();
     const { held } = this;
@@ -308,7 +308,7 @@ export class LeaseKeeper {
   private async renew(): Promise<void> {
     this.checkDeadline();
     const { held, epoch } = this;
-    // Without leave nothing is scheduled either: the next verdict does that, and until then the deadline draws near.
+    // If renewing is not allowed, nothing is scheduled. The next verdict does that, and meanwhile the deadline approaches.
     if (held === undefined || this.renewing || !this.mayRenew(held)) return;
     this.renewing = true;
     const { pauseMs } = renewalPace(held.ttlMs, this.isFrequent());
@@ -317,7 +317,7 @@ export class LeaseKeeper {
     this.dueMs = this.begunMs + this.intervalMs(held);
     this.cancelPatience?.();
     this.cancelPatience = this.options.clock.after(requestMs, () => this.askMembers());
-    // Whatever goes wrong here must not keep the deadline from passing.
+    // An exception here must not prevent the deadline from being enforced.
     const came = await this.tryRenewal(held, epoch).catch((error: unknown) =>
       this.failed(`renewing: ${String(error)}`),
     );
@@ -330,7 +330,10 @@ export class LeaseKeeper {
     this.schedule();
   }
 
-  /** Lease first, then the key, then the guard: only all three move the deadline, counted from the sending of the first. */
+  /**
+   * Renews the lease, reads the key, then arms the guard. The deadline moves only if all three succeed, and counts from the first
+   * request.
+   */
   private async tryRenewal(held: Held, epoch: number): Promise<Renewal> {
     const requestMs = this.requestMs(held);
     const lease = await this.options.store.keepAlive(held.leaseId, { budgetMs: requestMs });
@@ -357,7 +360,7 @@ export class LeaseKeeper {
       failingSinceMs: undefined,
     };
     const asked = this.rounds.end();
-    // Promises that are about to be forgotten carry nothing any more: the deadline may move back to the lease's.
+    // The failsafe grants are about to be cancelled, so the deadline may move back to that of the lease.
     const isInFailsafe = this.held?.failsafeSinceMs !== undefined;
     if (!isInFailsafe && next.deadlineMs <= held.deadlineMs) return 'again';
     const refusal = await this.arm(next);
@@ -373,7 +376,7 @@ export class LeaseKeeper {
     return 'renewed';
   }
 
-  /** What the core lets the members be asked now. */
+  /** The failsafe request that the core currently allows. */
   private failsafe(): FailsafeCall | undefined {
     if (this.held === undefined || this.held.unguarded || !this.mayRenew(this.held)) return undefined;
     return this.verdict?.said.kind === 'renew' ? this.verdict.said.failsafe : undefined;
@@ -383,7 +386,7 @@ export class LeaseKeeper {
     if (this.failsafe() !== undefined) this.rounds.begin();
   }
 
-  /** All have promised: the deadline counts from the sending of the questions. */
+  /** Extends the deadline after all members gave a grant. It counts from when the requests were sent. */
   private async carry(sentAtMs: number, call: FailsafeCall, isStill: () => boolean): Promise<void> {
     const { epoch } = this;
     const { grantMs, watchdogGrantMs = grantMs } = call;
@@ -433,7 +436,7 @@ export class LeaseKeeper {
     return this.failed(text);
   }
 
-  /** etcd ends leases that were renewed in time (docs/adr/0023): until the deadline the core may create the key again. */
+  /** etcd can expire a lease that was renewed in time (docs/adr/0023). Until the deadline, the core may re-create the key. */
   private leaseGone(): Renewal {
     const why = 'the store ended the leader lease';
     const call = this.failsafe();
@@ -443,7 +446,7 @@ export class LeaseKeeper {
     return this.silent(why);
   }
 
-  /** Nobody's key: where every member has promised not to take it, the core may create it again. */
+  /** No other member holds the key. If every member has given a failsafe grant, the core may re-create it. */
   private gone(why: string): Renewal {
     const isBridged = this.held?.failsafeSinceMs !== undefined && this.failsafe()?.mayLeadAgain === true;
     if (!isBridged) return this.ended(why);
@@ -451,7 +454,7 @@ export class LeaseKeeper {
     return this.failed(`${why}; the members carry the lead`);
   }
 
-  /** Under our own name it may be the one that is being created again at this moment. */
+  /** A key with this member's name may be the one that is being re-created right now. */
   private notOurs(holder: string | undefined): Renewal {
     const why = 'the leader key is not ours any more';
     return holder === undefined || holder === this.options.name ? this.gone(why) : this.ended(why);

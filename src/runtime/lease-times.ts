@@ -1,29 +1,29 @@
 import { type RenewalTry, renewalTry } from '../core/model/renewal-try.ts';
 
-/** Time it takes from the decision to kill until no process of PostgreSQL works. */
+/** The time from the decision to kill until no PostgreSQL process runs. */
 const KILL_MS = 200;
 
 /** Two time daemons may each slew their clock by a twelfth. */
 const CLOCK_ERROR = 1 / 6;
 
 /**
- * Boot-clock time past which PostgreSQL must not accept a write under this lease: counted from the sending of the request that
- * granted or renewed it, and early by what clocks may err and a kill takes.
+ * The boot-clock time after which PostgreSQL must not accept writes under this lease. It counts from when the grant or renewal
+ * request was sent, less the possible clock error and the time a kill takes.
  */
 export function deadlineMs(sentAtMs: number, ttlMs: number): number {
   return sentAtMs + ttlMs - ttlMs * CLOCK_ERROR - KILL_MS;
 }
 
 /**
- * A loop that says nothing for so long hangs. On a starved machine a cycle takes seconds and is none the worse for it; PostgreSQL may
- * be silent for as long by default.
+ * A loop that makes no decision for this long is considered hung. On an overloaded machine a healthy cycle can take seconds, and by
+ * default PostgreSQL may be unresponsive for the same time.
  */
 const LOOP_SILENT_MS = 5_000;
 
 export interface RenewalPace extends RenewalTry {
-  /** From the sending of one renewal to the next. */
+  /** The time between sending one renewal and sending the next. */
   readonly intervalMs: number;
-  /** A verdict older than this says that the loop hangs. */
+  /** A verdict older than this means that the loop hangs. */
   readonly verdictAgeMaxMs: number;
 }
 
@@ -33,7 +33,7 @@ export function renewalPace(ttlMs: number, isFrequent = false): RenewalPace {
   return { intervalMs: ttlMs / 3, requestMs, pauseMs, verdictAgeMaxMs };
 }
 
-/** After this long, the cause of failing renewals is no stock etcd election any more, and etcd may just be slow. */
+/** An etcd election with default settings is over by now. If renewals still fail, etcd may just be slow. */
 const ELECTION_MS = 3_500;
 
 /** The timeout for one request of a renewal. It grows when quick tries keep failing, but leaves room for more before the deadline. */

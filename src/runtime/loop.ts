@@ -1,5 +1,5 @@
-// One cycle: look at everything, let the core decide, do what it says, tell what came of it. Events only end the wait between
-// two cycles early; every cycle decides from a whole fresh observation.
+// The HA loop. Each cycle observes, lets the core decide, executes the plan and publishes the result. Events only end the wait
+// between cycles early; every cycle decides from a complete, fresh observation.
 import type { Memory } from '../core/model/memory.ts';
 import type { Observation } from '../core/model/observation.ts';
 import type { Decision, StepKind } from '../core/model/plan.ts';
@@ -9,14 +9,14 @@ import type { Log } from '../ports/log.ts';
 import { backOffMs } from './back-off.ts';
 import type { Undone } from './execute/index.ts';
 
-/** 20 cycles a second in the long run, however many events there are. */
+/** Limits the sustained rate to 20 cycles a second, however many events there are. */
 const CYCLE_GAP_MS = 50;
-/** So many may follow each other without a gap after a quiet time: the links of a failover come within milliseconds of each other. */
+/** The burst allowed after a quiet period, because the stages of a failover follow each other within milliseconds. */
 const CYCLES_AT_ONCE = 10;
 const RETRY_FIRST_MS = 100;
 const RETRY_MAX_MS = 1_000;
 
-/** Steps that change nothing the next decision would be made from; the end of a job wakes by itself. */
+/** Steps that need no immediate new decision. The end of a job wakes the loop by itself. */
 const QUIET_STEPS: ReadonlySet<StepKind> = new Set([
   'writeStatus',
   'advanceSlots',
@@ -33,11 +33,11 @@ export interface LoopParts {
   readonly log: Log;
   readonly decide: Decide;
   readonly observe: () => Promise<Observation>;
-  /** Before the steps: the decision is known, nothing of it is done yet. */
+  /** Called after the decision and before its first step. */
   readonly onDecision: (observation: Observation, decision: Decision) => void;
   readonly execute: (decision: Decision) => Promise<Undone | undefined>;
   readonly onCycle: (observation: Observation, decision: Decision, timing: CycleTiming) => void;
-  /** Longest quiet time as things are. */
+  /** The longest wait between two cycles in the current state. */
   readonly quietMs: () => number;
   readonly onBroken: (why: string) => void;
 }
@@ -47,10 +47,10 @@ export class Loop {
   private memory: Memory;
   private running = false;
   private inCycle = false;
-  /** Something happened while a cycle was under way. */
+  /** `wake` was called during the current cycle. */
   private woken = false;
   private failures = 0;
-  /** When the cycles begun until now would have been over at the pace of the long run. */
+  /** Rate limit: the time at which the cycles so far would have finished at the sustained rate. */
   private paidUntilMs = Number.NEGATIVE_INFINITY;
   private cancelTimer: CancelTimer | undefined;
   private timerMs = Number.POSITIVE_INFINITY;
@@ -123,7 +123,7 @@ export class Loop {
     return Math.min(plan.wakeMs, nowMs + this.parts.quietMs());
   }
 
-  /** A broken invariant: nobody knows what holds any more, so nothing is renewed and the guard has the last word. */
+  /** After an unexpected exception the state cannot be trusted. Stop renewing, and leave fencing to the guard. */
   private break(error: unknown, decision: Decision | undefined): void {
     const why = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.stop();

@@ -1,5 +1,5 @@
-// Keeps a copy of the cluster's keys: one range, then a watch, again and again for as long as the agent runs. Own writes are
-// seen in it at once, and nothing older ever replaces something newer.
+// Keeps a local copy of the cluster's keys with a range read followed by a watch, repeated for as long as the agent runs. The
+// agent's own writes are visible immediately, and an older value never replaces a newer one.
 import { isInJournal } from '../core/layout/journal.ts';
 import type { ClusterView } from '../core/model/cluster.ts';
 import { seen, type Seen, unknown } from '../core/model/seen.ts';
@@ -11,20 +11,19 @@ import { type KeyChange, KeyMap } from './key-map.ts';
 
 const BACK_OFF_FIRST_MS = 100;
 const BACK_OFF_MAX_MS = 1_000;
-/** A watch that lived this long was a good one: its end is answered by a range at once. */
+/** If a watch that lasted this long ends, the keys are read again without a delay. */
 const GOOD_WATCH_MS = 1_000;
 
 export interface MirrorOptions {
   readonly store: Store;
   readonly clock: Clock;
   readonly prefix: string;
-  /** Roots of journals. Their keys are many and decide nothing, so they are neither decoded nor reported as changes. */
+  /** The roots of journals. Their many keys affect no decision, so they are neither decoded nor reported as changes. */
   readonly journals?: readonly string[];
   readonly decode: (keyValues: readonly KeyValue[], revision: Revision) => ClusterView;
   readonly onChanges: (changes: readonly KeyChange[]) => void;
   /** The view became unknown, or known again. */
   readonly onContact: (reason: string) => void;
-  /** Something about the store that is worth a line. */
   readonly onTrouble: (text: string) => void;
 }
 
@@ -35,7 +34,7 @@ export class Mirror {
   private listedJournal: readonly KeyValue[] | undefined;
   private revision: Revision = 0;
   private currentMs = 0;
-  /** Why the keys are not known now; undefined: they are. */
+  /** Why the keys are currently unknown; undefined if they are known. */
   private missing: string | undefined = 'the store has not answered yet';
   private decoded: ClusterView | undefined;
   private watch: Watch | undefined;
@@ -59,7 +58,6 @@ export class Mirror {
     this.cancelRetry?.();
   }
 
-  /** Whether there is a view. */
   isKnown(): boolean {
     return this.missing === undefined;
   }
@@ -76,12 +74,12 @@ export class Mirror {
     return this.listedJournal;
   }
 
-  /** The key as last learnt, even while the view is unknown. */
+  /** The key's last known value, even while the view is unknown. */
   get(key: string): KeyValue | undefined {
     return this.keys.get(key);
   }
 
-  /** What an answered transaction told of one key. */
+  /** Records a key's state from the response to a transaction. */
   learn(key: string, keyValue: KeyValue | undefined, revision: Revision): void {
     this.currentMs = this.options.clock.bootMs();
     const change = this.learnKey(key, keyValue, revision);
@@ -111,7 +109,7 @@ export class Mirror {
       this.lose(`the store does not answer: ${answer.why}`);
       return;
     }
-    // It was asked of a majority: nothing that was known before can be newer in the same store.
+    // The read is linearizable, so known keys can be newer than the answer only if etcd was restored or replaced.
     const state = answer.keyValues.filter(({ key }) => !this.isJournalKey(key));
     const journal = answer.keyValues.filter(({ key }) => this.isJournalKey(key));
     const isAnother =

@@ -20,7 +20,7 @@ import type { VacancyWatch } from './vacancy.ts';
 import { epochMsFromIso } from './wall-time.ts';
 import type { MinimumLease } from './minimum-lease.ts';
 
-/** Where an observation is gathered from. */
+/** The sources of an observation. */
 export interface Sources {
   readonly self: Self;
   readonly clock: Clock;
@@ -49,14 +49,14 @@ function guardView(answer: GuardAnswer): GuardView {
   return { kind: 'armed', term, leaseId, deadlineMs };
 }
 
-/** A standby whose stream is gone; no word from it counts as well. */
+/** Whether this is a standby without a WAL receiver. A server that does not answer counts too. */
 function hasLostReceiver({ sql }: LocalPostgres): boolean {
   return sql.kind === 'unknown' || (sql.value.kind === 'standby' && sql.value.receiver === undefined);
 }
 
 /**
- * Asks every source at once, each within its own time, then reads the clock once. What was seen beside a job may be from before
- * its end: a job that ends meanwhile counts as running until the next look, for which its end has asked already.
+ * Queries all sources in parallel, each with its own timeout, then reads the clock once. A job that ends meanwhile is still
+ * reported as running, because the observation may predate its end. Its end has already triggered the next cycle.
  */
 export async function observe(from: Sources, undone: Observation['undone']): Promise<Observation> {
   const jobBefore = from.jobs.running();

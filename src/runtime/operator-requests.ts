@@ -1,4 +1,4 @@
-// Where people's requests come in. What changes the cluster is one transaction that compares what the answer was made from.
+// Handles operators' requests. Each change to the cluster is one transaction that compares the revision it was based on.
 import { compactJson } from '../core/layout/compact-json.ts';
 import { encodeFailover } from '../core/layout/failover-key.ts';
 import type { Keys } from '../core/layout/keys.ts';
@@ -25,13 +25,13 @@ import type { HeartbeatSender } from './heartbeat-sender.ts';
 import type { Requests } from './requests.ts';
 import type { Transactor } from './transactor.ts';
 
-/** People wait longer than the loop does. */
+/** Timeout for etcd writes made for an operator's request. */
 const OPERATOR_WRITE_MS = 5_000;
-/** Within this time a cycle usually shows what was written. */
+/** A cycle usually observes a write within this time. */
 const SHOW_MS = 200;
-/** Of requests that the core has not answered; more than people have, and fewer than a script in a loop sends. */
+/** The limit on requests that the core has not answered. Operators stay below it; a script in a loop does not. */
 const OPEN_MAX = 32;
-/** A loop that is alive takes note of a request well within this time. */
+/** A running loop accepts a request well within this time. */
 const ACCEPT_MS = 10_000;
 
 export interface OperatorRequestsParts {
@@ -62,7 +62,7 @@ export class OperatorRequests implements RuntimeApi {
   private readonly parts: OperatorRequestsParts;
   private readonly freshener: Freshener;
   private readonly listeners = new Set<(snapshot: Snapshot) => void>();
-  /** Called once the core has taken on the bootstrap request of that id. */
+  /** By request id: called once the core has accepted that bootstrap request. */
   private readonly onAccepted = new Map<number, () => void>();
 
   constructor(parts: OperatorRequestsParts) {
@@ -89,7 +89,7 @@ export class OperatorRequests implements RuntimeApi {
     return this.parts.clock.bootMs();
   }
 
-  /** For the loop: what a cycle came to. */
+  /** Called by the loop with the result of each cycle. */
   show(snapshot: Snapshot, acceptedRequest: number | undefined): void {
     this.freshener.take(snapshot);
     for (const listener of this.listeners) listener(snapshot);
@@ -108,7 +108,7 @@ export class OperatorRequests implements RuntimeApi {
     const { value, unknown } = withSecretsOf(raw ?? {}, change.value);
     const patched = changedConfig(change.kind, raw, value);
     if (!patched.changed) return { kind: 'done', value: patched.value };
-    // Members would go on with the last good configuration, and whoever changed it would wonder why.
+    // Reject invalid values now. Members would otherwise keep the last valid configuration without the operator noticing.
     const refusals = [...unknown, ...newRefusals(raw, patched.value)];
     if (refusals.length > 0) return { kind: 'refused', why: refusals.join('; ') };
     const key = this.parts.keys.config;

@@ -1,6 +1,6 @@
 import type { LeaseId, Store, TxnOutcome } from '../ports/store.ts';
 
-/** The leader key as it must be for a lease to stand for it. */
+/** The expected state of the leader key while this member holds it. */
 export interface OwnKey {
   readonly key: string;
   readonly name: string;
@@ -8,7 +8,7 @@ export interface OwnKey {
   readonly term: number;
 }
 
-/** Reads, because a store member that is cut off answers a transaction that only compares from its own memory. */
+/** Includes a read, because a partitioned etcd member answers a compare-only transaction from its local state. */
 export function readOwnKey(
   store: Store,
   { key, name, leaseId, term }: OwnKey,

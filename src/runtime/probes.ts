@@ -5,7 +5,7 @@ import type { Clock } from '../ports/clock.ts';
 import type { Peers } from '../ports/peers.ts';
 import { BUDGETS } from './budgets.ts';
 
-/** An answer says what was; after this time it says nothing any more. */
+/** Older answers are ignored. */
 const KEPT_MS = 5_000;
 
 interface Asked {
@@ -13,7 +13,7 @@ interface Asked {
   readonly answer: Seen<PeerStatus>;
 }
 
-/** Asks other members what they are, all at once and beside everything else: who does not answer keeps nobody waiting. */
+/** Requests other members' status in parallel and in the background, so that an unresponsive member delays nothing. */
 export class Probes {
   private readonly parts: { readonly peers: Peers; readonly clock: Clock; readonly wake: (reason: string) => void };
   private readonly underWay = new Set<string>();
@@ -23,14 +23,14 @@ export class Probes {
     this.parts = parts;
   }
 
-  /** The newest answer of each member, while it says something. */
+  /** The newest answer of each member, unless it is too old. */
   all(): ReadonlyMap<string, Seen<PeerStatus>> {
     const sinceMs = this.parts.clock.bootMs() - KEPT_MS;
     const fresh = [...this.answers].filter(([, { askedMs }]) => askedMs >= sinceMs);
     return new Map(fresh.map(([name, { answer }]) => [name, answer]));
   }
 
-  /** Whom an earlier question is still on its way to is not asked again. */
+  /** Skips members that already have a request in flight. */
   ask(members: readonly PeerAddress[]): void {
     for (const member of members) if (!this.underWay.has(member.name)) void this.askOne(member);
   }

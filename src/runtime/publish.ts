@@ -1,5 +1,5 @@
-// Keeps this member's key in the store: on a lease of its own, written only when what it says or its lease changed, and at
-// most a few times a second. Pledges stand on the same lease.
+// Maintains this member's key in etcd on its own lease, which votes share. The key is written only when its value or its lease
+// changes, and at most a few times a second.
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { LeaseId, Store } from '../ports/store.ts';
 import { BUDGETS } from './budgets.ts';
@@ -8,10 +8,10 @@ import { pause } from './pause.ts';
 import type { Transactor, Write } from './transactor.ts';
 
 const PUT_GAP_MS = 250;
-/** So many may follow each other without a gap after a quiet time: the others act on what a change of roles has it say. */
+/** The burst allowed after a quiet period, because other members act on the updates that a role change produces. */
 const PUTS_AT_ONCE = 3;
 const RETRY_MS = 1_000;
-/** A refused write learns the newer revision and is repeated; another writer under our name is not fought for ever. */
+/** A refused write is repeated with the newer revision. The limit avoids an endless conflict with another member of the same name. */
 const REFUSALS_MAX = 3;
 
 export interface PublisherOptions {
@@ -26,20 +26,20 @@ export interface PublisherOptions {
 
 interface MemberLease {
   readonly leaseId: LeaseId;
-  /** As asked for; the store may have granted more. */
+  /** As requested; etcd may have granted more. */
   readonly ttlMs: number;
 }
 
 export class Publisher {
   private readonly options: PublisherOptions;
   private wanted: string | undefined;
-  /** When the loop last said that this is still what it wants. */
+  /** When the loop last called `publish`. */
   private heardMs = 0;
   private lease: MemberLease | undefined;
   private granting: Promise<MemberLease | undefined> | undefined;
   private working: Promise<void> | undefined;
   private putting: Promise<unknown> | undefined;
-  /** When the writes begun until now would have been over at the pace of the long run. */
+  /** Rate limit: the time at which the writes so far would have finished at the sustained rate. */
   private paidUntilMs = Number.NEGATIVE_INFINITY;
   private stopped = false;
   private cancelRenewal: CancelTimer | undefined;
@@ -53,7 +53,7 @@ export class Publisher {
     this.cancelRenewal?.();
   }
 
-  /** undefined: nothing new to say. Called every cycle: a loop that hangs lets the member key expire. */
+  /** undefined keeps the current value. Must be called every cycle, so that the member key expires if the loop hangs. */
   publish(value: string | undefined): void {
     this.heardMs = this.options.clock.bootMs();
     this.wanted = value ?? this.wanted;
@@ -61,23 +61,23 @@ export class Publisher {
     if (this.isDue()) this.working ??= this.work();
   }
 
-  /** As `publish`, and waits a little for it to be written: nothing is said after it. */
+  /** Publishes the last value before the agent exits, and waits briefly for the write. */
   async lastWord(value: string | undefined): Promise<void> {
     this.publish(value);
     if (this.working !== undefined) await Promise.race([this.working, pause(this.options.clock, BUDGETS.write)]);
   }
 
-  /** Ends once no write of the member key is under way; one that waits for its time does not count. */
+  /** Resolves when no write of the member key is in flight. A write delayed by the rate limit does not count. */
   async idle(): Promise<void> {
     await this.putting;
   }
 
-  /** The lease that this member's own keys stand on; undefined: the store granted none. */
+  /** The lease for this member's own keys; undefined if etcd granted none. */
   async memberLease(): Promise<LeaseId | undefined> {
     return (await this.currentLease())?.leaseId;
   }
 
-  /** A write of the member key for a transaction of somebody else's; from now on this is what it shall say. */
+  /** Returns a write of the member key for the caller's transaction. The value also becomes the one to publish. */
   write(value: string | undefined, leaseId: LeaseId): Write | undefined {
     this.wanted = value ?? this.wanted;
     return this.wanted === undefined
@@ -115,7 +115,7 @@ export class Publisher {
     const revision = mirror.get(memberKey)?.modRevision ?? 0;
     const outcome = await transactor.commit([{ target: 'mod', key: memberKey, revision }], [write]);
     if (outcome.kind === 'done' || outcome.kind === 'refused') return outcome.kind;
-    // The lease may be what the store did not accept.
+    // etcd may have rejected the write because the lease is gone.
     if (outcome.kind === 'notDone') await this.renew();
     return 'failed';
   }

@@ -5,7 +5,7 @@ export interface RequestAnswer {
   readonly text: string;
 }
 
-/** What people have asked for and the core has not answered yet. */
+/** The requests that the core has not answered yet. */
 export class Requests {
   private readonly open = new Map<
     number,
@@ -28,7 +28,7 @@ export class Requests {
     return this.all().some((request) => request.kind === kind);
   }
 
-  /** Whoever asked has gone: nothing is done for it any more. */
+  /** Removes a request whose client is no longer waiting. */
   drop(id: number): void {
     this.open.delete(id);
   }

@@ -1,5 +1,4 @@
-// The agent's life: cycles until the plan says exit. Everything in here reaches the world through the ports alone, so that the
-// simulation runs the same code.
+// Runs the HA loop until a plan exits. All I/O uses the ports, so the simulation runs the same code.
 import { journalEntries } from '../core/layout/journal.ts';
 import { encodeMember } from '../core/layout/member-key.ts';
 import { EXIT_UPGRADE } from '../core/model/exit-upgrade.ts';
@@ -24,18 +23,18 @@ import { decisionLines, type LastLogged } from './decision-log.ts';
 
 const EXIT_BROKEN = 70;
 
-/** Steps whose transaction holds the member key. */
+/** Steps whose transaction compares or writes the member key. */
 const WRITES_MEMBER: ReadonlySet<StepKind> = new Set(['putVote', 'withdrawVote', 'releaseKey']);
 
 export interface RuntimeOptions {
   readonly self: Self;
   readonly keys: Keys;
   readonly decide: Decide;
-  /** What the log is to say about the dynamic configuration beyond what cannot be used of it. */
+  /** Produces further warnings about a valid dynamic configuration. */
   readonly reviewConfig?: ReviewConfig | undefined;
-  /** The member's own file is to be read again. */
+  /** Reloads the local configuration file. */
   readonly onReload?: (() => void) | undefined;
-  /** Called once: the plan said exit, or an invariant broke (70). The runtime does nothing any more. */
+  /** Called once, when a plan exits or after an internal error (code 70). The runtime has stopped by then. */
   readonly onExit: (code: number, why: string) => void;
 }
 
@@ -44,9 +43,9 @@ export interface Runtime {
   readonly runtimeApi: RuntimeApi;
   /** Ends the wait between two cycles. */
   wake(reason: string): void;
-  /** Resolves once the plan said exit. */
+  /** Resolves when the runtime has exited. */
   requestShutdown(): Promise<void>;
-  /** To end and leave PostgreSQL to the next agent; a refusal is logged. */
+  /** Exits and leaves PostgreSQL running for the next agent. A refusal is logged. */
   requestUpgrade(): void;
 }
 
@@ -107,10 +106,10 @@ class Agent implements Runtime {
     void this.begin();
   }
 
-  /** Nothing is decided before it is known what this member has promised. */
+  /** The failsafe grants must be loaded before the first decision. */
   private async begin(): Promise<void> {
     const { grants, unsettled } = this.parts;
-    // Where a record stands, no pledge was made since it was written.
+    // An existing grant file proves that this member has not voted since it was written.
     if (await grants.load()) unsettled.settle('vote');
     if (!this.exited) this.loop.start();
   }
@@ -164,13 +163,13 @@ class Agent implements Runtime {
     return observation;
   }
 
-  /** What must be known before the first step is done. */
+  /** Applies and logs the parts of a decision that must take effect before its first step. */
   private takeNote(observation: Observation, decision: Decision): void {
     const { callbacks, history, jobs, keeper, leaderWatch, log, grants, heartbeat } = this.parts;
     this.reporter.look(observation.cluster);
     keeper.judge(decision.plan.verdict, observation.nowMs);
     grants.judge(decision.plan.grant);
-    // Before the first step: a stop on purpose is announced before anything of it can be seen.
+    // Announce a planned stop before replicas can notice it.
     heartbeat.say(decision.plan.heartbeat);
     if (decision.plan.watch !== 'as before') leaderWatch.watch(decision.plan.watch);
     if (observation.ended !== undefined) jobs.noted(observation.ended);
@@ -187,7 +186,7 @@ class Agent implements Runtime {
     inspector.ask(plan.inspect);
     const said = plan.publish && this.spelled(plan.publish);
     if (plan.steps.some((step) => step.kind === 'exit')) await publisher.lastWord(said);
-    // What was seen needs not wait for what is done about it, unless that has its own word to say in the member key.
+    // Publish before the steps run, unless one of them uses the member key itself.
     const isFirst = !plan.steps.some((step) => WRITES_MEMBER.has(step.kind));
     if (isFirst) publisher.publish(said);
     this.undone = await execute(plan.steps, this.context);
@@ -195,7 +194,7 @@ class Agent implements Runtime {
     return this.undone;
   }
 
-  /** It stays the same object for as long as there is nothing new to say. */
+  /** Caches the encoding. The core returns the same object while the data is unchanged. */
   private spelled(data: MemberData): string {
     if (this.said?.data !== data) this.said = { data, text: encodeMember(data) };
     return this.said.text;
@@ -231,7 +230,7 @@ class Agent implements Runtime {
     this.runtimeApi.show(snapshot, decision.memory.bootstrapRequest);
   }
 
-  /** The core must have its say well before a verdict gets too old to renew by. */
+  /** The core must decide again well before its verdict becomes too old for renewals. */
   private quietMs(): number {
     const { loopWaitMs } = this.parts.config();
     const lease = this.parts.keeper.state();
@@ -244,7 +243,7 @@ class Agent implements Runtime {
     const { history, keeper, leaderWatch, log, mirror, publisher, heartbeat, vacancy } = this.parts;
     this.loop.stop();
     for (const part of [mirror, vacancy, publisher, history, leaderWatch, heartbeat]) part.stop();
-    // The guard stays as it is: where it is armed, it acts unless another agent adopts the lease in time.
+    // Leave the guard unchanged. If it is armed, it fences unless another agent adopts the lease in time.
     keeper.release();
     log.log(code === 0 || code === EXIT_UPGRADE ? 'INFO' : 'ERROR', `exit ${code}: ${why}`);
     this.options.onExit(code, why);

@@ -2,7 +2,7 @@ import type { Clock } from '../ports/clock.ts';
 import type { Store } from '../ports/store.ts';
 
 export interface StoreContact {
-  /** The same store; every answer it gives is noted. */
+  /** A wrapper that records the time of every answer. */
   readonly store: Store;
   /** Boot-clock time of the last good answer or event. */
   lastAnswerMs(): number | undefined;
@@ -10,7 +10,7 @@ export interface StoreContact {
 
 const NO_ANSWER: ReadonlySet<string> = new Set(['unanswered', 'notDone', 'unknown']);
 
-/** Notes when the store last answered, whoever asked. */
+/** Records when etcd last answered any request. */
 export function noteContact(store: Store, clock: Clock): StoreContact {
   let lastMs: number | undefined;
   const noted = async <T extends { readonly kind: string }>(asked: Promise<T>): Promise<T> => {

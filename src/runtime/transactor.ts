@@ -4,7 +4,7 @@ import type { Mirror } from './mirror.ts';
 
 export type Write = Extract<Op, { kind: 'put' | 'delete' }>;
 
-/** Writes that compare what they rest on. What the store answers is in the mirror before the caller goes on. */
+/** Conditional writes. The mirror is updated from etcd's response before the caller continues. */
 export class Transactor {
   private readonly store: Store;
   private readonly mirror: Mirror;
@@ -14,7 +14,7 @@ export class Transactor {
     this.mirror = mirror;
   }
 
-  /** A refusal brings the keys compared as they are, so that the next decision is made from those. */
+  /** A refused transaction reads the compared keys, so that the next decision uses their current values. */
   async commit(
     compares: readonly Compare[],
     writes: readonly Write[],
@@ -29,7 +29,7 @@ export class Transactor {
     return outcome;
   }
 
-  /** Keys as they are now, linearizable; undefined: no answer. */
+  /** A linearizable read. Returns undefined if etcd does not answer. */
   async read(keys: readonly string[], budgetMs: number): Promise<readonly (KeyValue | undefined)[] | undefined> {
     const success = keys.map((key) => ({ kind: 'read', key }) as const);
     const outcome = await this.store.txn({ compares: [], success }, { budgetMs });

@@ -1,8 +1,8 @@
 export type UnsettledWrite = 'sync' | 'vote' | 'failsafe' | 'release';
 
-/** Writes whose outcome the store did not tell. A later answered write of the same key settles them; a read never does. */
+/** Writes whose outcome is unknown. A later successful write of the same key settles them; a read never does. */
 export class Unsettled {
-  /** An earlier life of this agent may have had a pledge on its way. */
+  /** The previous agent may have left a vote in flight. */
   private readonly writes = new Set<UnsettledWrite>(['vote']);
 
   note(write: UnsettledWrite): void {

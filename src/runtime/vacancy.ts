@@ -1,17 +1,17 @@
-// Tells how the leader key went: given up by its holder, run out before our eyes, or just gone.
+// Determines why the leader key disappeared: its holder released it, its lease was seen to expire, or the cause is unknown.
 import type { Vacancy } from '../core/model/observation.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { KeyValue, LeaseId, Revision, Store } from '../ports/store.ts';
 import type { KeyChange } from './key-map.ts';
 
 const POLL_BUDGET_MS = 500;
-/** Pace of the polls once something looks wrong. */
+/** The polling interval once the leader may have failed. */
 const SUSPICIOUS_POLL_MS = 500;
-/** The store tells remaining time in whole seconds, rounded down. */
+/** etcd reports the remaining time in whole seconds, rounded down. */
 const ROUNDING_MS = 1_000;
-/** Only a poll as young as this says how a lease ended. */
+/** An older poll is no evidence of how a lease ended. */
 const POLL_AGE_MAX_MS = 1_500;
-/** How long after its time a lease that is not reported gone is asked for again. */
+/** How long polling continues after a lease should have expired. */
 const OVERDUE_MAX_MS = 5_000;
 
 export interface VacancyOptions {
@@ -21,11 +21,11 @@ export interface VacancyOptions {
   readonly leaderKey: string;
   readonly memberKey: (name: string) => string;
   readonly get: (key: string) => KeyValue | undefined;
-  /** Life of leases as configured: the leader's own and a member's, which a Patroni leader's key is on. */
+  /** The configured lengths of the leader lease and of the member lease. A Patroni leader's key uses the member lease. */
   readonly ttls: () => { readonly leaderTtlMs: number; readonly ttlMs: number };
   /** In synchronous mode votes decide. The lease matters only for a forced failover, so it is watched only once the stream is lost. */
   readonly isSynchronous: () => boolean;
-  /** The manner of a standing vacancy became another. */
+  /** Called when the known cause of the current vacancy changes. */
   readonly onChange: (reason: string) => void;
 }
 
@@ -35,7 +35,7 @@ interface Leader {
   readonly leaseId: LeaseId | undefined;
 }
 
-/** What the polls of one lease came to. */
+/** The result of the last poll of a lease. */
 interface LeaseWatch {
   readonly sentAtMs: number;
   readonly remainingMs: number;
@@ -46,9 +46,9 @@ interface Gone {
   readonly sinceMs: number;
   readonly previous: Leader | undefined;
   readonly previousTtlMs: number;
-  /** undefined: learnt from a range. */
+  /** undefined if a range read found the key missing. */
   readonly revision: Revision | undefined;
-  /** Its member key was seen written with the deletion, whatever it says since. */
+  /** The leader's member key was written in the same revision as the deletion. Later changes to it do not matter. */
   readonly isReleased: boolean;
 }
 
@@ -64,7 +64,7 @@ function standingOf(member: KeyValue | undefined): MemberStanding | undefined {
     if (typeof data !== 'object' || data === null) return undefined;
     return { state: 'state' in data ? data.state : undefined, isKornak: 'kornak' in data };
   } catch {
-    // Nonsense in a member key tells nothing about its owner.
+    // An invalid member key gives no information about the member.
     return undefined;
   }
 }
@@ -91,7 +91,7 @@ export class VacancyWatch {
     this.cancelPoll?.();
   }
 
-  /** undefined while somebody holds the key. To be asked only when the keys are known. */
+  /** Returns undefined while the leader key exists. Call it only while the mirror's view is known. */
   vacancy(): Vacancy | undefined {
     if (this.options.get(this.options.leaderKey) !== undefined) return undefined;
     this.gone ??= {
@@ -109,14 +109,14 @@ export class VacancyWatch {
     };
   }
 
-  /** A standby that lost its stream looks at the lease more often. */
+  /** A standby that has lost its stream polls the lease more often. */
   noteReceiver(lost: boolean): void {
     const changed = lost !== this.receiverLost;
     this.receiverLost = lost;
     if (changed && lost) this.schedule();
   }
 
-  /** To be called after the changes are in the mirror. */
+  /** Call it after the mirror has applied the changes. */
   noteChanges(changes: readonly KeyChange[]): void {
     for (const change of changes) {
       if (change.key !== this.options.leaderKey) continue;
@@ -141,7 +141,7 @@ export class VacancyWatch {
   private noteGone(change: KeyChange, changes: readonly KeyChange[]): void {
     const nowMs = this.options.clock.bootMs();
     const memberKey = this.leader && this.options.memberKey(this.leader.name);
-    // Where both are gone nothing says how, and a range tells no revision of what is gone.
+    // If both keys were deleted the cause is unknown, and a range read reports no revision for a deleted key.
     const isWith = ({ key, after }: KeyChange): boolean =>
       key === memberKey && after !== undefined && after.modRevision === change.revision;
     this.gone = {
@@ -167,7 +167,7 @@ export class VacancyWatch {
     return this.ranOut ? 'expired' : 'vanished';
   }
 
-  /** Its member key was written with the deletion, as only a release does, or says since that PostgreSQL is stopped. */
+  /** The lock was released if the member key was written together with the deletion, or has since reported a stopped PostgreSQL. */
   private isReleased({ previous, revision, isReleased }: Gone): boolean {
     if (previous === undefined) return false;
     if (isReleased) return true;
@@ -221,7 +221,7 @@ export class VacancyWatch {
     this.schedule(this.gone === undefined && answer.kind === 'alive' ? 0 : SUSPICIOUS_POLL_MS);
   }
 
-  /** A key deleted by hand leaves its lease alive; only a lease that is gone, and was due, has run out. */
+  /** Deleting the key manually leaves its lease alive. The lease counts as expired only if it is gone and was due to expire. */
   private noteLeaseEnd(): void {
     this.leaseEnded = true;
     this.ranOut = this.seemedOver || this.shouldBeOver(this.options.clock.bootMs());

@@ -10,7 +10,7 @@ function daysFromCivil(year: number, month: number, day: number): number {
   return era * 146_097 + dayOfEra - 719_468;
 }
 
-/** Milliseconds since the epoch of the clock port's wall time. Arithmetic of its own: `Date` would bring in the real clock. */
+/** Converts the clock port's wall time to milliseconds since the epoch. `Date` is avoided because it gives access to the real clock. */
 export function epochMsFromIso(at: string): number {
   const match = ISO.exec(at);
   if (match === null) throw new Error(`not a wall time: ${at}`);

@@ -1,5 +1,5 @@
-// Keeps the watchdog alive, and never beyond the leader lease: a keepalive is sent only if the reset it puts off still comes
-// before anybody else can lead. So the device needs no renewal to be on time; it needs this program to run.
+// Feeds the watchdog, but never beyond the leader lease: a keepalive is sent only if the postponed reset would still happen before
+// another member can become leader. Feeding therefore depends on this process running, not on each renewal being punctual.
 import type { WatchdogState } from '../core/model/watchdog.ts';
 import { RESET_AFTER_DEADLINE_MS, resetByMs } from '../core/settings/watchdog-timeout.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
@@ -23,13 +23,13 @@ export class WatchdogFeeder {
     this.parts = parts;
   }
 
-  /** A lease was granted or renewed by a request sent then. */
+  /** Records that a request sent at `sentAtMs` granted or renewed the lease. */
   renewed(sentAtMs: number, ttlMs: number): void {
     this.lease = { sentAtMs, ttlMs };
     this.feed();
   }
 
-  /** Past it PostgreSQL must not accept writes, so that it can be killed and the device put away before the reset. */
+  /** The latest deadline for writes that leaves time to kill PostgreSQL and disarm the device before the reset. */
   capMs(sentAtMs: number, ttlMs: number): number {
     const state = this.parts.watchdog.state();
     if (state.kind !== 'armed') return Number.POSITIVE_INFINITY;
@@ -40,7 +40,7 @@ export class WatchdogFeeder {
     return (canFeed ? limitMs : Math.min(limitMs, this.fedMs + timeoutMs)) - RESET_AFTER_DEADLINE_MS;
   }
 
-  /** Whether it could be armed now without outlasting the lease. */
+  /** Whether the watchdog can be armed now without its timeout outlasting the lease. */
   mayArm(timeoutS: number): boolean {
     return this.feedableForMs(timeoutS) >= 0;
   }
@@ -57,7 +57,7 @@ export class WatchdogFeeder {
     return this.parts.watchdog.disarm();
   }
 
-  /** For how much longer a keepalive would still lead to a reset in time. */
+  /** How much longer a keepalive would still lead to a timely reset. */
   private feedableForMs(timeoutS: number): number {
     const timeoutMs = timeoutS * 1000;
     return resetByMs(this.lease.sentAtMs, this.lease.ttlMs, timeoutMs) - timeoutMs - this.parts.clock.bootMs();
@@ -72,7 +72,7 @@ export class WatchdogFeeder {
     if (leftMs < 0) return;
     this.fedMs = clock.bootMs();
     this.tell(watchdog.keepAlive());
-    // Once more at the last moment that is allowed, in case no renewal comes.
+    // Feed once more at the last allowed moment, in case no renewal follows.
     if (leftMs > 1) this.cancelLast = clock.after(leftMs - 1, () => this.feed());
   }
 

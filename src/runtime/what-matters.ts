@@ -1,16 +1,16 @@
 import type { KeyValue } from '../ports/store.ts';
 import type { KeyChange } from './key-map.ts';
 
-/** Member data that move all the time and change no verdict. */
+/** Fields of a member key that change constantly and affect no decision. */
 const POSITIONS = /"(?:xlog_location|receive_lsn|replay_lsn|wal_free_mib)": ?\d+/g;
 
 export interface WatchedKeys {
-  /** Keys any change of which may change a decision. */
+  /** Any change to these keys may affect a decision. */
   readonly whole: ReadonlySet<string>;
   readonly memberPrefix: string;
-  /** Pledges and marks: every change of one counts. */
+  /** Votes and maintenance markers: every change counts. */
   readonly ownPrefixes: readonly string[];
-  /** Written by this very agent. */
+  /** This agent's own member key. */
   readonly ownMember: string;
 }
 
@@ -26,7 +26,7 @@ function matters(change: KeyChange, keys: WatchedKeys): boolean {
   return standing(before) !== standing(after);
 }
 
-/** The first of the changes that is worth another decision, as a reason to wake the loop. */
+/** Describes the first change that requires a new decision, as the reason for waking the loop. */
 export function reasonToWake(changes: readonly KeyChange[], keys: WatchedKeys): string | undefined {
   const change = changes.find((one) => matters(one, keys));
   if (change === undefined) return undefined;

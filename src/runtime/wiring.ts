@@ -1,4 +1,4 @@
-// Which part knows which. Made once; nothing in here decides or waits.
+// Creates and connects the components of the runtime. Nothing here decides or waits.
 import { decodeCluster, syncStateOf } from '../core/layout/decode-cluster.ts';
 import type { Keys } from '../core/layout/keys.ts';
 import type { PostmasterId } from '../core/model/local-postgres.ts';
@@ -50,13 +50,13 @@ export interface RuntimePorts {
   readonly watchdog: Watchdog;
 }
 
-/** What the parts tell whoever runs them. */
+/** Callbacks from the components to the runtime. */
 export interface Hooks {
   readonly wake: (reason: string) => void;
   readonly broken: (why: string) => void;
   /** As last seen. */
   readonly postmaster: () => PostmasterId | undefined;
-  /** The disk did not answer when last looked at. */
+  /** The disk was unresponsive in the last observation. */
   readonly isStalled: () => boolean;
 }
 
@@ -81,7 +81,7 @@ export interface Parts extends RuntimePorts {
   readonly unsettled: Unsettled;
   readonly grants: FailsafeGrants;
   readonly history: EventHistory;
-  /** The dynamic configuration in force, or what it begins with. */
+  /** The dynamic configuration in effect, or the initial one. */
   readonly config: () => DynamicConfig;
 }
 
@@ -144,7 +144,7 @@ export function wire(ports: RuntimePorts, options: { readonly self: Self; readon
   return parts;
 }
 
-/** The last good one stays in force while the key is absent or nonsense. */
+/** The last valid configuration stays in effect while the key is absent or invalid. */
 function configInEffect(mirror: Mirror, self: Self): () => DynamicConfig {
   let last = decodeDynamicConfig(self.initialConfig).config;
   return () => {
@@ -226,7 +226,7 @@ function makeVacancy(
   });
 }
 
-/** Everything that follows from changed keys: who led, whether the lease still stands, whether to decide anew. */
+/** Handles changed keys: tracks the leader key, checks the lease, and wakes the loop if necessary. */
 function takeChanges(changes: readonly KeyChange[], parts: Parts, wake: (reason: string) => void): void {
   const { keys, self } = parts;
   parts.vacancy.noteChanges(changes);

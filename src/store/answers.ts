@@ -1,5 +1,5 @@
-// Decodes what the gateway answers. Fields with their default value are left out by it; anything else that is missing
-// or of the wrong shape makes the whole answer undefined, as if none had come.
+// Decodes the responses of etcd's JSON gateway, which omits fields that have their default value. Any other missing or malformed
+// field makes the whole response undefined, as if none had arrived.
 import type { KeyValue, Op, Revision, Txn } from '../ports/store.ts';
 import { int64From, listFrom } from './json-record.ts';
 import type { JsonRecord } from '../core/model/json-record.ts';
@@ -60,7 +60,7 @@ export function txnAnswerFrom(body: JsonRecord, txn: Txn): TxnAnswer | undefined
 }
 
 function readsFrom(responses: readonly unknown[] | undefined, ops: readonly Op[]): TxnAnswer['reads'] | undefined {
-  // There may be one more than asked for: see the hidden read of txn-request.ts.
+  // There may be one more response than requested: see the hidden read in txn-request.ts.
   if (responses === undefined || responses.length < ops.length) return undefined;
   const reads: (KeyValue | undefined)[] = [];
   for (const [index, op] of ops.entries()) {
@@ -76,7 +76,7 @@ function readsFrom(responses: readonly unknown[] | undefined, ops: readonly Op[]
 
 export interface LeaseTimes {
   readonly leaseId: string;
-  /** Undefined: the answer names no time. */
+  /** Undefined if the response has no TTL. */
   readonly ttlMs: number | undefined;
   readonly grantedMs: number | undefined;
 }

@@ -1,4 +1,4 @@
-// The latest requests to a cluster. They have a journal of their own, so that no number of them displaces the events of a failover.
+// The audit trail of recent requests. It has its own journal, so that requests never displace the events of a failover.
 import { type Batch, expiredKeys, RETAINED_BYTES, takeBatch } from '../core/layout/journal.ts';
 import type { AuditEntry } from '../core/model/audit-entry.ts';
 import type { Store } from '../ports/store.ts';

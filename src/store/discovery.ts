@@ -1,4 +1,4 @@
-// Members of etcd beyond those that a configuration lists: by SRV records, and by etcd's own word.
+// Finds etcd members beyond the configured ones, from SRV records and from etcd's member list.
 import { getServers, Resolver } from 'node:dns/promises';
 import type { EtcdOptions } from './etcd-options.ts';
 import { HttpLine } from './http-line.ts';
@@ -7,16 +7,16 @@ import { isRecord, type JsonRecord } from '../core/model/json-record.ts';
 export interface SrvQuestion extends Pick<EtcdOptions, 'tls' | 'clock'> {
   readonly domain: string;
   readonly suffix?: string | undefined;
-  /** Name servers in place of the system's. */
+  /** Name servers to use instead of the system's. */
   readonly servers?: readonly string[];
 }
 
-/** In the order of the contract; the first that has records counts. */
+/** In Patroni's order. The first service that has records is used. */
 const SERVICES = ['etcd-client-ssl', 'etcd-client', 'etcd-ssl', 'etcd', 'etcd-server-ssl', 'etcd-server'];
 const ANSWER_MS = 2_000;
 const ENDPOINTS_MAX = 16;
 
-/** Empty: there are none, or the name service does not answer. */
+/** Returns an empty list if there are no records or DNS does not answer. */
 export async function srvEndpoints(question: SrvQuestion): Promise<readonly string[]> {
   const { domain, suffix, servers = getServers() } = question;
   const resolver = new Resolver({ timeout: ANSWER_MS, tries: 1 });
@@ -36,7 +36,7 @@ export async function srvEndpoints(question: SrvQuestion): Promise<readonly stri
   return told.find((endpoints) => endpoints.length > 0) ?? [];
 }
 
-/** Where members speak to each other they also tell where clients are served. */
+/** etcd's peer port also lists the members' client URLs. */
 async function askPeerPort(url: string, { tls, clock }: SrvQuestion): Promise<readonly string[]> {
   const line = new HttpLine(url, tls, clock);
   try {

@@ -1,28 +1,28 @@
-// Finds out that the endpoint of an open watch hangs. A watch on a member that is stopped or unreachable is silent for
-// ever, and silence is also what a quiet store sounds like.
+// Detects that the endpoint of an open watch hangs. A watch on a stopped or unreachable etcd member stays silent forever, which
+// looks the same as a cluster without changes.
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import { concernsOneMember } from './gateway-error.ts';
 import type { Gateway } from './gateway.ts';
 import { prefixRange } from './key-range.ts';
 
 const ANSWER_MS_MAX = 700;
-/** Outlasts an election of etcd's. */
+/** Longer than an etcd election. */
 const CONSENSUS_MS_MAX = 3_000;
 const AGAIN_MS = 300;
 
 export interface ProbeTimes {
   readonly clock: Clock;
-  /** Any other sign of the same within this time makes the question needless. */
+  /** The probe is skipped if other traffic proved the same within this time. */
   readonly everyMs: number;
 }
 
 export interface Question {
   readonly answeredAtMs: () => number;
-  /** What is wrong; undefined: nothing. */
+  /** Resolves with the problem, or with undefined if the endpoint is healthy. */
   readonly ask: (nowMs: number) => Promise<string | undefined>;
 }
 
-/** Whether its process and the network to it are there. */
+/** Checks that the etcd process is running and reachable. */
 export function isItAlive(gateway: Gateway): Question {
   return {
     answeredAtMs: () => gateway.line.heardAtMs,
@@ -33,7 +33,7 @@ export function isItAlive(gateway: Gateway): Question {
   };
 }
 
-/** Whether it learns of changes: one whose disk has stalled answers all else, and goes on believing in its leader. */
+/** Checks that the member still receives changes. One with a stalled disk answers other requests and still reports a leader. */
 export function isItCurrent(gateway: Gateway, key: string, clock: Clock): Question {
   const body = { key: prefixRange(key).key, count_only: true };
   const ask = async (endMs: number): Promise<string | undefined> => {
@@ -43,7 +43,7 @@ export function isItCurrent(gateway: Gateway, key: string, clock: Clock): Questi
       return undefined;
     }
     if (clock.bootMs() + AGAIN_MS >= endMs) return `it does not keep up with the others: ${reply.why}`;
-    // In an election it says at once that it has no leader.
+    // During an election it answers immediately that it has no leader, so retry.
     await new Promise<void>((resolve) => clock.after(AGAIN_MS, resolve));
     return ask(endMs);
   };

@@ -3,7 +3,7 @@ import type { Clock } from '../ports/clock.ts';
 import { srvEndpoints } from './discovery.ts';
 import type { EtcdOptions } from './etcd-options.ts';
 
-/** What a configuration says of the way to etcd. */
+/** The configured connection settings for etcd. */
 export interface EtcdAccess {
   readonly endpoints: readonly string[];
   readonly srv: string | undefined;
@@ -16,7 +16,7 @@ export interface EtcdAccess {
   readonly versionPrefix: string | undefined;
 }
 
-/** With what SRV records name before what is listed; there may be no endpoint at all. */
+/** Endpoints from SRV records come before the configured ones. The list may be empty. */
 export async function etcdOptionsOf(access: EtcdAccess, clock: Clock, defaultCa: () => string[]): Promise<EtcdOptions> {
   const { srv: domain, srvSuffix: suffix, username, password, versionPrefix } = access;
   const tls = { ca: access.caFile, defaultCa, cert: access.certFile, key: access.keyFile };

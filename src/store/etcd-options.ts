@@ -6,7 +6,7 @@ export interface TlsFiles {
   /** The authorities to trust without `ca`, in PEM form. Called only for an endpoint that uses TLS. */
   readonly defaultCa?: () => string[];
   readonly cert: string | undefined;
-  /** Undefined: the key is in the file of the certificate. */
+  /** Undefined if the key is in the certificate file. */
   readonly key: string | undefined;
 }
 
@@ -16,9 +16,9 @@ export interface EtcdOptions {
   readonly username?: string | undefined;
   readonly password?: string | undefined;
   readonly tls?: TlsFiles | undefined;
-  /** Of the gateway's paths, such as `/v3`; undefined: by the version of each endpoint. */
+  /** The gateway's path prefix, such as `/v3`. If undefined, it is derived from each endpoint's version. */
   readonly versionPrefix?: string | undefined;
   readonly clock: Clock;
-  /** While a watch is open, its endpoint is asked for a sign of life when it has been silent for so long. */
+  /** While a watch is open, its endpoint is probed after being silent for this long. */
   readonly probeEveryMs?: number | undefined;
 }

@@ -1,4 +1,4 @@
-// The store port on etcd v3, over the JSON gateway. It never logs, and no text of it holds a secret.
+// Implements the `Store` port with etcd v3's JSON gateway. It never logs, and its error texts contain no secrets.
 import type {
   Budget,
   LeaseAnswer,
@@ -29,16 +29,16 @@ import { Rotation, type Try } from './rotation.ts';
 import { TermGuard } from './term-guard.ts';
 import { comparesBrokenBy, isReadOnly, txnRequest } from './txn-request.ts';
 
-/** Rare enough for an idle member to make few requests. Whether the endpoint is current is asked half as often. */
+/** Long enough for an idle member to make few requests. The check that the endpoint is up to date runs half as often. */
 const PROBE_EVERY_MS = 5_000;
 
 interface Call {
   readonly path: string;
   readonly body: JsonRecord;
   readonly budgetMs: number;
-  /** False for a write: it is sent once at most, and believed whatever the term, since a majority agreed to it. */
+  /** False for a write. It is sent at most once, and its response is trusted in any raft term, because a majority agreed to it. */
   readonly mayRepeat: boolean;
-  /** Answered by consensus, not from one member's memory. */
+  /** Answered by consensus, not from one member's local state. */
   readonly isLinearizable: boolean;
 }
 
@@ -55,7 +55,7 @@ export class EtcdStore implements Store {
   readonly #terms = new TermGuard();
   readonly #watches = new Set<Watch>();
 
-  /** Connects to nothing yet. `options.endpoints` holds at least one. */
+  /** Does not connect yet. `options.endpoints` must not be empty. */
   constructor(options: EtcdOptions) {
     this.#options = options;
     this.logInAs(options);
@@ -65,12 +65,12 @@ export class EtcdStore implements Store {
     this.#rotation = new Rotation([first, ...others], options.clock);
   }
 
-  /** From the next login on. */
+  /** Takes effect at the next login. */
   logInAs({ username, password }: Pick<EtcdOptions, 'username' | 'password'>): void {
     this.#login.credentials = username === undefined ? undefined : { username, password: password ?? '' };
   }
 
-  /** Asks these from now on; connections to those that stay are kept. An empty list changes nothing. */
+  /** Replaces the endpoints, keeping the connections to those that remain. An empty list is ignored. */
   useEndpoints(endpoints: readonly string[]): void {
     if (endpoints.length === 0) return;
     const before = this.#gateways;
@@ -80,7 +80,7 @@ export class EtcdStore implements Store {
     for (const gateway of before) if (!this.#gateways.includes(gateway)) gateway.line.close();
   }
 
-  /** etcd's list of its members, as it is; undefined: nobody answers. */
+  /** etcd's member list, not decoded. Undefined if no endpoint answers. */
   async members(budget: Budget): Promise<unknown> {
     const reply = await this.#administer('/cluster/member/list', budget);
     return reply?.kind === 'ok' ? reply.body['members'] : undefined;
@@ -124,7 +124,7 @@ export class EtcdStore implements Store {
     return new Gateway(new HttpLine(endpoint, tls, clock), this.#login, versionPrefix);
   }
 
-  /** Ends all connections and watches. Calls under way are answered as unanswered or unknown. */
+  /** Closes all connections and watches. Calls in progress end as unanswered or unknown. */
   close(): void {
     this.#rotation.close();
     for (const watch of this.#watches) watch.close();
@@ -171,7 +171,7 @@ export class EtcdStore implements Store {
     return check.kind === 'done';
   }
 
-  /** An unanswered one may leave a lease behind that nobody uses, until it runs out. */
+  /** An unanswered request may leave an unused lease behind, which then expires. */
   async grantLease(ttlMs: number, { budgetMs }: Budget): Promise<LeaseAnswer> {
     const body = { TTL: String(Math.ceil(ttlMs / 1000)) };
     const call = { path: '/lease/grant', body, budgetMs, mayRepeat: true, isLinearizable: true };
@@ -191,7 +191,7 @@ export class EtcdStore implements Store {
       return lease?.leaseId === leaseId ? { ttlMs: lease.ttlMs ?? 0 } : undefined;
     });
     if (asked.kind !== 'answer') return unanswered(asked.why);
-    // etcd says that a lease is gone by leaving out the time it has left.
+    // etcd omits the TTL if the lease is gone.
     const { ttlMs } = asked.value;
     return ttlMs > 0 ? { kind: 'alive', leaseId, ttlMs, sentAtMs: asked.sentAtMs } : { kind: 'gone' };
   }
@@ -211,7 +211,7 @@ export class EtcdStore implements Store {
     });
     if (asked.kind !== 'answer') return unanswered(asked.why);
     const { ttlMs, grantedMs } = asked.value;
-    // Here a time that is left out is less than a second; gone is -1.
+    // In this response, a missing TTL means less than a second, and -1 means that the lease is gone.
     if ((ttlMs ?? 0) < 0 || grantedMs === undefined) return { kind: 'gone' };
     return { kind: 'alive', remainingMs: ttlMs ?? 0, grantedMs, sentAtMs: asked.sentAtMs };
   }
@@ -243,7 +243,7 @@ export class EtcdStore implements Store {
     const reply = await gateway.call(call.path, call.body, deadlineMs);
     if (reply.kind === 'rejected') return afterRejection(gateway, reply.why);
     if (reply.kind === 'failed') return { kind: 'next', sent: reply.sent, why: reply.why };
-    // A keepalive is a stream of one answer to etcd.
+    // Keepalive is a streaming call, so its single response is wrapped in `result`.
     const body = isRecord(reply.body['result']) ? reply.body['result'] : reply.body;
     const header = headerFrom(body['header']);
     const value = header && decode(body);

@@ -1,5 +1,5 @@
-// A watch over all endpoints: a connection that merely breaks is resumed elsewhere after the last change delivered.
-// What may have lost changes, or may hang again, ends the watch, and its owner reads everything anew.
+// A watch across all endpoints. After a broken connection it resumes on another endpoint from the last delivered change. If changes
+// may have been lost or the endpoint hangs, the watch ends and its owner reads all keys again.
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { Revision, Watch, WatchEvent, WatchSink } from '../ports/store.ts';
 import { EndpointProbe, isItAlive, isItCurrent } from './endpoint-probe.ts';
@@ -8,12 +8,12 @@ import type { Rotation } from './rotation.ts';
 import { revisionOf, type WatchMessage } from './watch-message.ts';
 import { WatchStream } from './watch-stream.ts';
 
-/** In a row, before the watch is given up. */
+/** Consecutive broken streams before the watch ends. */
 const BREAKS_PER_ENDPOINT = 2;
 const BREAKS_MIN = 4;
 const PAUSE_MS_FIRST = 20;
 const PAUSE_MS_MAX = 500;
-/** A stream that lived so long, or delivered something, was a good one: the breaks before it no longer count. */
+/** A stream that lasted this long, or delivered a change, resets the count of broken streams. */
 const PROVEN_MS = 10_000;
 
 export interface WatchTools {
@@ -27,7 +27,7 @@ export class EtcdWatch implements Watch {
   readonly #prefix: string;
   readonly #sink: WatchSink;
   readonly #tools: WatchTools;
-  /** Moves with changes delivered and with nothing else: a header may be ahead of changes still to come. */
+  /** Advances only with delivered changes, because a header's revision may be ahead of changes that are still to come. */
   #deliveredRevision: Revision;
   #breaks = 0;
   #openedAtMs = 0;
@@ -82,7 +82,7 @@ export class EtcdWatch implements Watch {
   }
 
   #onCreated(gateway: Gateway, storeRevision: Revision): void {
-    // Lagging for a moment, or a store put back from a backup: there the wait for the old revision would be silent.
+    // The member lags, or etcd was restored from a backup. In that case the watch would wait silently for the old revision.
     if (storeRevision < this.#deliveredRevision) {
       return this.#onBreak(gateway, `${gateway.name}: at revision ${storeRevision}, before ${this.#deliveredRevision}`);
     }
@@ -91,7 +91,7 @@ export class EtcdWatch implements Watch {
       rotation.moveFrom(gateway);
       this.#end('silent', why);
     };
-    // The first question is due as after an answer.
+    // Schedule the first probe as if the endpoint had just answered.
     gateway.currentAtMs = clock.bootMs();
     this.#probes = [
       new EndpointProbe(gateway, isItAlive(gateway), { clock, everyMs: probeEveryMs }, onSilent),

@@ -1,10 +1,10 @@
-// Errors of the gateway come in three shapes: {error: text, code} of a call, {error: {grpc_code, message}} in a
-// stream, and {code, message} from etcd 3.6 on.
+// The gateway has three error formats: {error: text, code} for a call, {error: {grpc_code, message}} in a stream, and {code,
+// message} since etcd 3.6.
 import type { JsonRecord } from '../core/model/json-record.ts';
 import { isRecord } from '../core/model/json-record.ts';
 
 export interface GatewayError {
-  /** Of gRPC; undefined: none was given. */
+  /** The gRPC status code, if there is one. */
   readonly code: number | undefined;
   readonly message: string;
 }
@@ -21,10 +21,9 @@ export function gatewayErrorFrom(body: JsonRecord): GatewayError | undefined {
 }
 
 /**
- * Invalid argument, not found, already exists, permission denied, resource exhausted, failed precondition,
- * out of range, unimplemented, unauthenticated: etcd gives these only when it did nothing and will do nothing
- * (with one exception, see `isQuotaExceeded`).
- * After all others (unavailable, deadline exceeded, unknown …) a write may have happened or may still happen.
+ * Invalid argument, not found, already exists, permission denied, resource exhausted, failed precondition, out of range,
+ * unimplemented, unauthenticated: with these codes the request had no effect and never will (with one exception, see
+ * `isQuotaExceeded`). After any other (unavailable, deadline exceeded, unknown …), a write may have been applied or may still be.
  */
 const codesOfNothingDone: ReadonlySet<number> = new Set([3, 5, 6, 7, 8, 9, 11, 12, 16]);
 
@@ -32,19 +31,19 @@ export function saysNothingDone(error: GatewayError): boolean {
   return error.code !== undefined && codesOfNothingDone.has(error.code);
 }
 
-/** A new token may help: it expired, or authentication was changed or switched on. */
+/** A new token may help: the old one expired, or authentication was changed or enabled. */
 export function wantsNewToken(message: string): boolean {
   return /invalid auth token|user name is empty|revision of auth store is old/.test(message);
 }
 
-/** Another may serve it: this one is still joining, or behind with applying. */
+/** Another etcd member may succeed: this one is a learner, or is behind in applying changes. */
 export function concernsOneMember(message: string): boolean {
   return /not supported for learner|too many requests/.test(message);
 }
 
 /**
- * etcd checks its quota before and again while it applies a write. A write that fails only the second check is applied all the
- * same, and gets the same error as one that was refused.
+ * etcd checks its quota before and again while it applies a write. A write that fails only the second check is still applied, and
+ * gets the same error as one that was refused.
  */
 export function isQuotaExceeded(message: string): boolean {
   return message.includes('database space exceeded');

@@ -1,4 +1,4 @@
-// What one exchange with the gateway means.
+// Interprets one HTTP exchange with the gateway.
 import { gatewayErrorFrom, saysNothingDone } from './gateway-error.ts';
 import type { Exchange } from './http-line.ts';
 import { recordFromText } from './json-record.ts';
@@ -6,9 +6,9 @@ import type { JsonRecord } from '../core/model/json-record.ts';
 
 export type Reply =
   | { readonly kind: 'ok'; readonly body: JsonRecord; readonly sentAtMs: number }
-  /** etcd understood and did nothing; another member would say the same. */
+  /** etcd rejected the request without effect. Another member would do the same. */
   | { readonly kind: 'rejected'; readonly why: string }
-  /** `sent`: it may have reached etcd, so a write may have happened or may still happen. */
+  /** `sent`: the request may have reached etcd, so a write may have been applied or may still be. */
   | { readonly kind: 'failed'; readonly sent: boolean; readonly why: string };
 
 export function replyFrom(exchange: Exchange): Reply {

@@ -11,7 +11,7 @@ type Failure = Exclude<Reply, { kind: 'ok' }>;
 
 export class Gateway {
   readonly line: HttpLine;
-  /** When it last showed that it learns of changes, by an answer that needs consensus or by a change that it told. */
+  /** When the endpoint last proved that it is up to date, with a linearizable response or a watch event. */
   currentAtMs = 0;
   readonly #login: Login;
   #prefix: string | undefined;
@@ -26,25 +26,25 @@ export class Gateway {
     return this.line.name;
   }
 
-  /** `path` without the prefix. A failure before the call itself is sent counts as not sent. */
+  /** `path` excludes the prefix. A failure during version detection or login counts as not sent. */
   async call(path: string, body: JsonRecord, deadlineMs: number): Promise<Reply> {
     const reply = await this.#callWithLogin(path, body, deadlineMs);
     return reply.kind === 'ok' ? reply : { ...reply, why: this.#login.withoutSecrets(reply.why) };
   }
 
-  /** Opens a stream, or says what is in the way. */
+  /** Opens a stream, or returns the failure. */
   async stream(path: string, body: JsonRecord, deadlineMs: number, ears: Ears): Promise<Request | Failure> {
     const obstacle = await this.#prepare(deadlineMs);
     if (obstacle !== undefined) return { ...obstacle, why: this.#login.withoutSecrets(obstacle.why) };
     return this.line.stream(this.#outgoing(path, body), ears);
   }
 
-  /** The cheapest question there is: answered without raft, it proves that process and network are alive. */
+  /** The cheapest request. It does not involve raft, and proves that the process is running and reachable. */
   isAlive(deadlineMs: number): Promise<Exchange> {
     return this.line.exchange(versionRequest, deadlineMs);
   }
 
-  /** Tells it what a stream got to hear; true when a new try with a new token may succeed. */
+  /** Handles an error message from etcd. Returns true if a retry with a new token may succeed. */
   forgetRefusedToken(message: string): boolean {
     if (!wantsNewToken(message) || this.#login.credentials === undefined) return false;
     this.#login.forget(this.#login.token);
@@ -93,7 +93,7 @@ export class Gateway {
       return undefined;
     }
     const token = reply.body['token'];
-    // It becomes a header, which may not hold everything.
+    // The token is sent in a header, so it must be printable ASCII.
     if (typeof token !== 'string' || !/^[\x21-\x7e]+$/.test(token))
       return { kind: 'failed', sent: false, why: 'login: no token in the answer' };
     this.#login.remember(token);
@@ -111,7 +111,7 @@ export class Gateway {
         'content-type': 'application/json',
         'content-length': String(Buffer.byteLength(text)),
         'user-agent': 'Kornak',
-        // A member that knows no leader then says so at once, and ends a watch instead of leaving it silent.
+        // A member without a raft leader then fails immediately, and ends a watch instead of leaving it silent.
         'grpc-metadata-hasleader': 'true',
         ...(token !== undefined && path !== '/auth/authenticate' && { authorization: token }),
       },

@@ -1,4 +1,4 @@
-// The connections to one endpoint: calls with a deadline over kept-alive connections, streams, and when it was last heard.
+// The HTTP connections to one endpoint: keep-alive calls with a deadline, streams, and the time of the last response.
 import http, { type Agent, type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import type { Clock } from '../ports/clock.ts';
@@ -10,11 +10,11 @@ export type Exchange =
   | { readonly kind: 'answered'; readonly status: number; readonly body: string; readonly sentAtMs: number }
   | { readonly kind: 'notSent' | 'noAnswer'; readonly why: string };
 
-/** More than etcd sends for any key layout of ours; a bound for what is not etcd. */
+/** Far more than etcd sends for Kornak's keys. It protects against a server that is not etcd. */
 export const ANSWER_BYTES_MAX = 32 * 1024 * 1024;
 const IDLE_CONNECTIONS_MAX = 4;
 
-/** Made of what the TLS files held at `stamp`. */
+/** An HTTP agent created from the TLS files as they were at `stamp`. */
 interface StampedAgent {
   readonly agent: Agent;
   readonly stamp: string;
@@ -39,7 +39,7 @@ export class HttpLine {
     return this.#url.origin;
   }
 
-  /** Boot time of the last bytes from it. */
+  /** The boot-clock time at which data last arrived. */
   get heardAtMs(): number {
     return this.#heardAtMs;
   }
@@ -48,7 +48,7 @@ export class HttpLine {
     this.#heardAtMs = this.#clock.bootMs();
   }
 
-  /** `onTrouble` is called after each exchange that got no answer. Returns what ends that. */
+  /** Calls `onTrouble` after each unanswered exchange. Returns a function that unsubscribes. */
   whenInTrouble(onTrouble: () => void): () => void {
     this.#troubleListeners.add(onTrouble);
     return () => this.#troubleListeners.delete(onTrouble);
@@ -84,7 +84,7 @@ export class HttpLine {
     });
   }
 
-  /** For an answer that does not end. Deadlines are the caller's. */
+  /** For a streaming response. The caller handles timeouts. */
   stream(outgoing: Outgoing, ears: Ears): Request {
     const agent = this.#currentAgent();
     if (typeof agent === 'string') {
@@ -98,7 +98,7 @@ export class HttpLine {
     for (const agent of this.#agents) agent.destroy();
   }
 
-  /** A text is the reason why there is none. */
+  /** Returns the reason as a string if no agent can be created. */
   #currentAgent(): Agent | string {
     if (this.#agent !== undefined) return this.#agent.agent;
     const made = this.#newAgent({ keepAlive: true, maxFreeSockets: IDLE_CONNECTIONS_MAX });
@@ -115,10 +115,10 @@ export class HttpLine {
     return { agent: new https.Agent({ ...settings, secureContext: tls.context }), stamp: tls.stamp };
   }
 
-  /** Something was not answered, or not yet. */
+  /** Called when a request has failed or is overdue. */
   doubt(): void {
     const current = this.#agent;
-    // What broke one connection has broken the idle ones too; the next try shall not wait to find that out.
+    // The idle connections are probably broken too. Close them, so that the next try does not wait on one.
     for (const sockets of Object.values(current?.agent.freeSockets ?? {}))
       for (const socket of sockets ?? []) socket.destroy();
     if (current !== undefined && current.stamp !== tlsStamp(this.#tls)) this.#agent = undefined;

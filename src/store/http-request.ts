@@ -1,5 +1,5 @@
-// One HTTP request, of which it is known whether it may have reached the other side: nothing of it is written before
-// the connection stands (with TLS: before the handshake is done), so a failure before that is certainly without effect.
+// One HTTP request that tracks whether it may have reached the server. Nothing is written until the connection (and the TLS
+// handshake) is established, so an earlier failure certainly has no effect.
 import http, { type Agent, type ClientRequest, type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import type { Socket } from 'node:net';
@@ -12,14 +12,14 @@ export interface Outgoing {
   readonly body: string;
 }
 
-/** One of them is called, once; neither after abort(). */
+/** Exactly one of these is called, once. Neither is called after abort(). */
 export interface Ears {
   onAnswer(answer: IncomingMessage, sentAtMs: number): void;
   onFailure(why: string): void;
 }
 
 export interface Request {
-  /** Undefined: not a byte of it has left. */
+  /** Undefined if nothing has been sent. */
   readonly sentAtMs: number | undefined;
   abort(): void;
 }
@@ -34,7 +34,7 @@ export function sendRequest(route: Route, outgoing: Outgoing, ears: Ears): Reque
   return new HttpRequest(route, outgoing, ears);
 }
 
-/** For the kernel to notice a machine that went away, on connections over which nothing is said. */
+/** Lets the kernel detect a dead host on an idle connection. */
 const TCP_KEEPALIVE_MS = 5_000;
 
 class HttpRequest implements Request {
@@ -46,7 +46,7 @@ class HttpRequest implements Request {
     const { protocol, hostname, port } = route.url;
     const secure = protocol === 'https:';
     const { method, path, headers } = outgoing;
-    // A URL has an IPv6 address in brackets, a socket wants it without.
+    // A URL puts an IPv6 address in brackets, but a socket needs it without them.
     const host = hostname.replace(/^\[(.*)\]$/, '$1');
     const request = (secure ? https : http).request({ host, port, method, path, headers, agent: route.agent });
     this.#request = request;
@@ -78,7 +78,7 @@ class HttpRequest implements Request {
     this.#request.destroy();
   }
 
-  /** False: it was over already. */
+  /** Returns false if the request had already finished. */
   #finish(): boolean {
     if (this.#isOver) return false;
     this.#isOver = true;
@@ -86,7 +86,7 @@ class HttpRequest implements Request {
   }
 }
 
-/** What Node calls these says less to people. */
+/** Readable texts for Node's error codes. */
 const reasons: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
   ECONNRESET: 'connection closed by the other side',

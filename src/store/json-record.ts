@@ -1,4 +1,4 @@
-// First step of every decoder: nothing an endpoint says is believed before it has been looked at.
+// Basic checks that every decoder applies to an endpoint's response before using it.
 
 import { isRecord, type JsonRecord } from '../core/model/json-record.ts';
 
@@ -12,7 +12,7 @@ export function recordFromText(text: string): JsonRecord | undefined {
   }
 }
 
-/** The gateway writes 64-bit numbers as strings. Undefined: no number, or one too big to be counted on. */
+/** The gateway writes 64-bit numbers as strings. Returns undefined for anything but a safe integer. */
 export function int64From(value: unknown): number | undefined {
   if (typeof value === 'string' && !/^-?\d{1,19}$/.test(value)) return undefined;
   if (typeof value !== 'string' && typeof value !== 'number') return undefined;
@@ -20,7 +20,7 @@ export function int64From(value: unknown): number | undefined {
   return Number.isSafeInteger(number) ? number : undefined;
 }
 
-/** A list, where a field that is left out means an empty one. Undefined: something else. */
+/** A missing field is an empty list. Returns undefined for any other value that is not a list. */
 export function listFrom(value: unknown): readonly unknown[] | undefined {
   if (value === undefined || value === null) return [];
   return Array.isArray(value) ? value : undefined;

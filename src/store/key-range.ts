@@ -1,4 +1,4 @@
-// How keys and prefixes are written for the gateway: bytes in base64.
+// Encodes keys and prefixes for the gateway, which expects base64.
 
 export interface KeyRange {
   readonly key: string;
@@ -12,13 +12,13 @@ export function base64(text: string): string {
   return Buffer.from(text, 'utf8').toString('base64');
 }
 
-/** All keys that start with `prefix`, and no others. The empty prefix is the whole store. */
+/** The range of all keys that start with `prefix`. The empty prefix selects every key. */
 export function prefixRange(prefix: string): KeyRange {
   if (prefix === '') return { key: ZERO, range_end: ZERO };
   return { key: base64(prefix), range_end: endOf(Buffer.from(prefix, 'utf8')) };
 }
 
-/** The first key after all that start with these bytes. */
+/** The first key after all keys that start with these bytes. */
 function endOf(prefix: Buffer): string {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length -= 1;

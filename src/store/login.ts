@@ -1,4 +1,4 @@
-// The token that all endpoints of one cluster accept, and what must never appear in a text.
+// Holds the authentication token that all endpoints of a cluster accept, and removes secrets from texts.
 
 export interface Credentials {
   readonly username: string;
@@ -6,10 +6,10 @@ export interface Credentials {
 }
 
 export class Login {
-  /** Replaced by a reload; a token stays in use for as long as it is taken. */
+  /** Replaced on reload. The current token is used for as long as etcd accepts it. */
   credentials: Credentials | undefined;
   #token: string | undefined;
-  /** The store said that it wants no login. */
+  /** etcd reported that authentication is disabled. */
   #isOff = false;
 
   constructor(credentials: Credentials | undefined) {
@@ -20,7 +20,7 @@ export class Login {
     return this.#token;
   }
 
-  /** What to log in with, where that is due. */
+  /** The credentials, if a login is needed now. */
   due(): Credentials | undefined {
     return this.#token === undefined && !this.#isOff ? this.credentials : undefined;
   }
@@ -39,7 +39,7 @@ export class Login {
     if (this.#token === token) this.#token = undefined;
   }
 
-  /** A text from outside, short, on one line and without the secrets it may echo. */
+  /** Shortens an external text to one line, and masks any secret that it echoes. */
   withoutSecrets(text: string): string {
     let safe = text;
     for (const secret of [this.#token, this.credentials?.password]) {

@@ -1,5 +1,5 @@
-// Spends the budget of one call over the endpoints: the preferred one first, each with its share of the time, so that
-// one which hangs leaves time for the others. An endpoint that failed is preferred no longer.
+// Divides the timeout of one call among the endpoints, starting with the preferred one, so that a hung endpoint leaves time for the
+// others. An endpoint that fails is no longer preferred.
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { Gateway } from './gateway.ts';
 
@@ -14,7 +14,7 @@ export type Ending<T> =
 
 export interface Spending {
   readonly budgetMs: number;
-  /** False: once a try may have reached etcd there is no other, since both could take effect. */
+  /** If false, there is no retry once a try may have reached etcd, because both could take effect. */
   readonly mayRepeat: boolean;
 }
 
@@ -25,17 +25,17 @@ interface Course<T> extends Spending {
   readonly endMs: number;
   sent: boolean;
   readonly failures: Map<string, string>;
-  /** What comes yet of tries whose share is over; settled by a final answer alone. */
+  /** Tries that outlasted their share of the time. Each promise resolves only with a final answer. */
   readonly late: Promise<Try<T>>[];
 }
 
-/** Below this a try over a network has hardly a chance, so fewer endpoints get one. */
+/** A shorter try would rarely succeed over a network, so fewer endpoints are tried instead. */
 const SHARE_MS_MIN = 200;
 const PAUSE_MS_FIRST = 50;
 const PAUSE_MS_MAX = 1_000;
-/** With less than this left, another round would find nobody in time. */
+/** With less time left, another round could not get an answer. */
 const LEFT_MS_MIN = 20;
-/** With the pauses between them more than any budget holds. */
+/** With the pauses between rounds, this exceeds any timeout. */
 const ROUNDS_MAX = 600;
 
 export class Rotation {
@@ -57,7 +57,7 @@ export class Rotation {
     return this.#gateways.length;
   }
 
-  /** Goes on with these, and prefers the same one if it is among them. */
+  /** Replaces the endpoints. The preferred one stays preferred if it is among them. */
   replace(gateways: readonly Gateway[]): void {
     this.#preferredIndex = Math.max(0, gateways.indexOf(this.preferred));
     this.#gateways = gateways;
@@ -80,7 +80,7 @@ export class Rotation {
     };
     for (let round = 0; round < ROUNDS_MAX; round += 1) {
       const order = this.#inOrder();
-      // The only endpoint gets a second try, since a new connection may do what the old one could not.
+      // A single endpoint gets a second try, because a new connection may work where the old one failed.
       let triesLeft = order.length === 1 && round === 0 && spending.mayRepeat ? 2 : order.length;
       for (const gateway of order) {
         const ending = await this.#spendShare(course, gateway, triesLeft, attempt);
@@ -95,7 +95,7 @@ export class Rotation {
     return this.#spent(course);
   }
 
-  /** Undefined: there may be another try. */
+  /** Returns undefined if another try may follow. */
   async #spendShare<T>(
     course: Course<T>,
     gateway: Gateway,
@@ -116,8 +116,8 @@ export class Rotation {
   }
 
   /**
-   * What is not answered within its share is not given up, but goes on beside the tries that follow: on a starved machine nobody
-   * answers sooner, and the first answer is that of the first try.
+   * A try that outlasts its share keeps running alongside the later tries. On an overloaded machine every endpoint is slow, and the
+   * first try is the first to be answered.
    */
   async #tryBeside<T>(course: Course<T>, gateway: Gateway, shareMs: number, trying: Promise<Try<T>>): Promise<Try<T>> {
     const tried = await this.#orLate(course, shareMs, trying);
@@ -127,7 +127,7 @@ export class Rotation {
     return { kind: 'next', sent: true, why: `no answer within ${Math.round(shareMs)} ms` };
   }
 
-  /** Undefined: nothing came within the time. */
+  /** Returns undefined on timeout. */
   async #orLate<T>(course: Course<T>, waitMs: number, ...trying: Promise<Try<T>>[]): Promise<Try<T> | undefined> {
     let cancel: CancelTimer = () => undefined;
     const over = new Promise<undefined>((resolve) => {

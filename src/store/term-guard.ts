@@ -1,10 +1,10 @@
-// Keeps us from believing a member on the wrong side of a partition: raft terms only grow, so an answer of a lower
-// term than one already seen comes from a member that has not heard of the newer leader.
+// Detects answers from a partitioned etcd member. Raft terms only grow, so an answer with a lower term than one already seen comes
+// from a member that does not know the newer leader.
 import type { Header } from './answers.ts';
 
 /**
- * A deposed leader gives up within an election timeout, seconds. A store restored from a backup starts its terms
- * anew under the same cluster id, and must be believed some time: when nobody has shown the higher term for so long.
+ * A deposed etcd leader steps down within an election timeout, a few seconds. A cluster restored from a backup restarts its terms
+ * under the same cluster ID, so a lower term is accepted once the higher one has not been seen for this long.
  */
 const FORGET_MS = 60_000;
 
@@ -18,7 +18,7 @@ export class TermGuard {
     return header.raftTerm < this.#term;
   }
 
-  /** Only from answers that needed a majority: a cut-off member counts its own term up for as long as it is alone. */
+  /** Call it only for linearizable answers, because a partitioned member keeps increasing its own term. */
   learn(header: Header, nowMs: number): void {
     if (this.isStale(header, nowMs)) return;
     this.#clusterId = header.clusterId;

@@ -1,4 +1,4 @@
-// What the TLS files hold now.
+// Reads the current contents of the TLS files.
 import { readFileSync, statSync } from 'node:fs';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import type { TlsFiles } from './etcd-options.ts';

@@ -1,4 +1,4 @@
-// A transaction as the gateway wants it.
+// Encodes a transaction for the gateway.
 import type { Compare, Op, Txn } from '../ports/store.ts';
 import type { JsonRecord } from '../core/model/json-record.ts';
 import { base64, prefixRange } from './key-range.ts';
@@ -12,7 +12,7 @@ export function txnRequest(txn: Txn): JsonRecord {
   };
 }
 
-/** May be sent again without harm, whatever became of the first try. */
+/** A read-only transaction is safe to repeat, whatever the outcome of the first try. */
 export function isReadOnly(txn: Txn): boolean {
   return [...txn.success, ...(txn.failure ?? [])].every((op) => op.kind === 'read');
 }
@@ -25,8 +25,8 @@ export function comparesBrokenBy({ compares, success }: Txn): readonly Compare[]
 }
 
 /**
- * A member cut off from all others answers a transaction that only compares from its own memory.
- * With one linearizable read in it, etcd asks its leader first.
+ * A partitioned etcd member answers a compare-only transaction from its local state. A linearizable read makes it ask the raft
+ * leader first.
  */
 function needsHiddenRead(txn: Txn): boolean {
   return txn.success.length === 0 && (txn.failure ?? []).length === 0;

@@ -12,7 +12,7 @@ export type WatchMessage =
   /** Nothing to deliver. */
   | { readonly kind: 'idle' }
   | { readonly kind: 'compacted'; readonly why: string }
-  /** The stream is over or cannot be trusted any more. */
+  /** The stream has ended or can no longer be trusted. */
   | { readonly kind: 'broken'; readonly why: string };
 
 export function watchMessageFrom(line: string): WatchMessage {

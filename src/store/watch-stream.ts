@@ -9,7 +9,7 @@ import { reasonOf, type Request } from './http-request.ts';
 import { prefixRange } from './key-range.ts';
 import { watchMessageFrom, type WatchMessage } from './watch-message.ts';
 
-/** Until the endpoint has confirmed that it watches: later than that it hangs or is not what it should be. */
+/** An endpoint that has not confirmed the watch within this time hangs or is not etcd. */
 const CREATED_MS_MAX = 2_000;
 
 export interface WatchRequest {
@@ -17,7 +17,7 @@ export interface WatchRequest {
   readonly startRevision: Revision;
 }
 
-/** Gets every message of the stream; `compacted` or `broken` is the last, once. None comes after close(). */
+/** Receives every message of the stream. The last is a single `compacted` or `broken`. None arrives after close(). */
 export type OnMessage = (message: WatchMessage) => void;
 
 export class WatchStream {
@@ -66,7 +66,7 @@ export class WatchStream {
     answer.on('error', (error) => this.#break(reasonOf(error)));
   }
 
-  /** Returns what is left behind the last complete line. */
+  /** Returns the text after the last complete line. */
   #takeLines(text: string): string {
     const lines = text.split('\n');
     const rest = lines.pop() ?? '';
@@ -85,7 +85,7 @@ export class WatchStream {
   #break(why: string): void {
     if (this.#isOver) return;
     this.close();
-    // So that the next try logs in anew.
+    // If the token was rejected, the next try logs in again.
     this.#gateway.forgetRefusedToken(why);
     this.#onMessage({ kind: 'broken', why: `${this.#gateway.name}: ${this.#gateway.withoutSecrets(why)}` });
   }

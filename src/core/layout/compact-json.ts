@@ -1,22 +1,22 @@
-/** Deeper than any value of ours, shallow enough for the stack. */
+/** Deeper than any value that Kornak writes, and shallow enough for the stack. */
 const DEPTH_MAX = 200;
-/** Text in which nothing is to be escaped. */
+/** Text that needs no escaping. */
 const PLAIN = /^[\w .:/-]*$/;
 
 /**
- * JSON as it stands in the store: no blanks, ASCII only, a bigint as a plain number. Members whose value is undefined are left
- * out. Throws on what JSON cannot say, which is a mistake of the caller.
+ * JSON as stored in etcd: no spaces, ASCII only, and a bigint as a plain number. Undefined properties are omitted. Throws on a
+ * value that JSON cannot represent, which is a bug in the caller.
  */
 export function compactJson(value: unknown): string {
   return jsonText(value, { comma: ',', colon: ':' }, 0);
 }
 
-/** JSON as the REST contract has it: a blank after each comma and colon. */
+/** JSON as Patroni's REST API formats it, with a space after each comma and colon. */
 export function spacedJson(value: unknown): string {
   return jsonText(value, { comma: ', ', colon: ': ' }, 0);
 }
 
-/** Whether two texts of a key say the same: as JSON where both are JSON, whatever the order of members; else as text. */
+/** Compares two values of a key: as JSON, ignoring property order, if both are JSON, and otherwise as text. */
 export function contentEquals(a: string | undefined, b: string | undefined): boolean {
   if (a === b) return true;
   if (a === undefined || b === undefined) return false;
@@ -24,7 +24,7 @@ export function contentEquals(a: string | undefined, b: string | undefined): boo
   return left !== undefined && right !== undefined && sameValue(left.value, right.value, 0);
 }
 
-/** undefined: it is no JSON. Never throws. */
+/** Returns undefined for invalid JSON. Never throws. */
 export function parseJson(text: string): { readonly value: unknown } | undefined {
   try {
     const value: unknown = JSON.parse(text);

@@ -1,5 +1,5 @@
-// From the keys below a cluster's prefix to the view that decisions are made from. It never throws: anybody can write anything
-// into the store, and a key that means nothing must not stop a member.
+// Decodes the keys under a cluster's prefix into the view that decisions use. It never throws: any client can write anything to
+// etcd, and an invalid key must not stop a member.
 import type {
   ClusterView,
   ConfigKey,
@@ -24,7 +24,7 @@ import { decodeLast, decodeVote, decodeTerm, decodeUnguarded } from './own-keys.
 import { decodeStatus, NO_STATUS } from './status-key.ts';
 import { decodeSync, NO_SYNC } from './sync-key.ts';
 
-/** A key as the store has it. */
+/** A key as stored in etcd. */
 export interface StoredKey {
   readonly key: string;
   readonly value: string;
@@ -57,19 +57,19 @@ export function decodeCluster(keyValues: readonly StoredKey[], revision: number,
   };
 }
 
-/** `/sync` alone; the same as in the view of all keys. */
+/** Decodes only `/sync`, with the same result as `decodeCluster`. */
 export function syncStateOf(stored: StoredKey | undefined): SyncState {
   return stored === undefined ? NO_SYNC : meaningOf(stored, decodeSync).value;
 }
 
-/** Who holds the leader key, known or not: one without a member key has no data. undefined while nobody leads. */
+/** The holder of the leader key, with empty data if it has no member key. Undefined if the cluster has no leader. */
 export function leaderMember({ leader, members }: Pick<ClusterView, 'leader' | 'members'>): Member | undefined {
   if (leader === undefined) return undefined;
   const found = members.find(({ name }) => name === leader.name);
   return found ?? { name: leader.name, data: NO_MEMBER_DATA, leaseId: leader.leaseId, modRevision: 0 };
 }
 
-/** The keys of one reading, and what in them could not be understood. */
+/** The keys being decoded, and the invalid ones found so far. */
 interface Reading {
   readonly stored: ReadonlyMap<string, StoredKey>;
   readonly nonsense: { readonly key: string; readonly why: string }[];
@@ -85,14 +85,14 @@ interface Meaning<T> {
   readonly decode: (text: string) => Decoded<T>;
 }
 
-/** The revision is the key's even where its value means nothing, so that a guarded write can replace it. */
+/** Returns the key's revision even if its value is invalid, so that a conditional write can replace it. */
 function valueAt<T>(reading: Reading, key: string, meaning: Meaning<T>): Keyed<T> {
   const found = reading.stored.get(key);
   if (found === undefined) return { value: meaning.absent, revision: 0 };
   return { value: understood(reading, found, meaning.decode), revision: found.modRevision };
 }
 
-/** What a key's value means, for as long as somebody has the key as it was read: most keys are as they were at the last reading. */
+/** Caches decoded values, because most keys are unchanged since the last decoding. */
 const meanings = new WeakMap<StoredKey, Decoded<unknown>>();
 
 function meaningOf<T>(stored: StoredKey, decode: (text: string) => Decoded<T>): Decoded<T> {
@@ -111,7 +111,7 @@ function understood<T>({ nonsense }: Reading, stored: StoredKey, decode: (text: 
   return value;
 }
 
-/** Keys directly below `folder`, in the order of their names, so that nothing depends on the order of reading. */
+/** The keys directly below `folder`, sorted by name so that nothing depends on the order in which they were read. */
 function below({ stored }: Reading, folder: string): readonly { readonly name: string; readonly stored: StoredKey }[] {
   const found = [];
   for (const one of stored.values()) {
@@ -121,7 +121,7 @@ function below({ stored }: Reading, folder: string): readonly { readonly name: s
   return found.toSorted((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
 }
 
-/** Without a value it names nobody; it still is a leader key, so nobody may take it. */
+/** An empty leader key names no member, but it still keeps all members from acquiring the lock. */
 function leaderFrom(stored: StoredKey | undefined): LeaderKey | undefined {
   return stored && { name: stored.value, term: stored.modRevision, leaseId: stored.leaseId };
 }

@@ -1,4 +1,4 @@
-/** What a key's text means. `why`: it means nothing, and `value` is what an absent key would give. */
+/** A decoded value. If `why` is set, the text was invalid and `value` is the same as for an absent key. */
 export interface Decoded<T> {
   readonly value: T;
   readonly why?: string;

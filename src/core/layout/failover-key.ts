@@ -7,7 +7,7 @@ import { isRecord } from '../model/json-record.ts';
 /** Old tools write `leader:candidate`, either of which may be empty. */
 const LEGACY = /^\s*([^\s:"{}[\]]*)\s*:\s*([^\s:"{}[\]]*)\s*$/;
 
-/** `{}` is how a request is withdrawn, and means none. */
+/** `{}` is a withdrawn request, and decodes as undefined. */
 export function decodeFailover(text: string): Decoded<FailoverRequest | undefined> {
   const parsed = parseJson(text);
   if (parsed === undefined) return decodeLegacy(text);

@@ -8,7 +8,7 @@ export function decodeFailsafe(text: string): Decoded<FailsafeMembers | undefine
   if (record === undefined) return { value: undefined, why: 'not a JSON object' };
   const members: [string, string][] = [];
   for (const [name, url] of Object.entries(record)) {
-    // A map that leaves somebody out would let the others lead, and one of anything else would let nobody.
+    // Reject the entire map: omitting one member would let the others lead without it, and keeping an invalid URL would let none.
     if (typeof url !== 'string' || !/^https?:\/\//.test(url))
       return { value: undefined, why: `${name} has no address` };
     members.push([name, url]);

@@ -1,4 +1,4 @@
-// Reading of single fields of values in the store: whatever is not as it must be counts as not there.
+// Reads individual fields of values in etcd. An invalid field is treated as absent.
 import { isRecord, type JsonRecord } from '../model/json-record.ts';
 import { type Lsn, lsn } from '../model/lsn.ts';
 import { parseJson } from './compact-json.ts';
@@ -10,13 +10,13 @@ export function isList(value: unknown): value is readonly unknown[] {
   return Array.isArray(value);
 }
 
-/** undefined: the text is no JSON object. */
+/** Returns undefined if the text is not a JSON object. */
 export function recordFromJson(text: string): JsonRecord | undefined {
   const parsed = parseJson(text);
   return parsed !== undefined && isRecord(parsed.value) ? parsed.value : undefined;
 }
 
-/** An own member: a value may not reach what every object inherits. */
+/** Reads only own properties, never inherited ones. */
 export function fieldOf(record: JsonRecord, name: string): unknown {
   return Object.hasOwn(record, name) ? record[name] : undefined;
 }
@@ -34,21 +34,21 @@ export function lsnField(record: JsonRecord, name: string): Lsn | undefined {
   return lsnFrom(fieldOf(record, name));
 }
 
-/** A whole number that is not negative and exact. */
+/** A non-negative safe integer. */
 export function countFrom(value: unknown): number | undefined {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0 ? value : undefined;
 }
 
-/** Beyond what any server comes to: the next ones must still be timelines of PostgreSQL, which have 32 bits. */
+/** Higher than any real timeline, and low enough that later timelines still fit in PostgreSQL's 32 bits. */
 const TIMELINE_MAX = 0x3fff_ffff;
 
-/** A timeline that somebody tells; one that would use up all numbers is worse than none. */
+/** Ignores a timeline so high that it would exhaust the available numbers. */
 export function timelineFrom(value: unknown): number | undefined {
   const count = countFrom(value);
   return count !== undefined && count <= TIMELINE_MAX ? count : undefined;
 }
 
-/** A position in bytes. A number that JSON could not carry exactly is worse than none. */
+/** A position in bytes. A JSON number that is too large to be exact is ignored. */
 export function lsnFrom(value: unknown): Lsn | undefined {
   const count = countFrom(value);
   if (count !== undefined) return lsn(count);

@@ -17,7 +17,7 @@ export function encodeHistory(entries: readonly HistoryEntry[]): string {
   return compactJson(entries.map(historyRow));
 }
 
-/** As in the store and in `GET /history`. */
+/** The row format in etcd and in `GET /history`. */
 export function historyRow({ timeline, lsn, reason, at, newLeader }: HistoryEntry): readonly unknown[] {
   if (at === undefined) return [timeline, lsn, reason];
   return newLeader === undefined ? [timeline, lsn, reason, at] : [timeline, lsn, reason, at, newLeader];

@@ -1,4 +1,4 @@
-/** Where everything of one cluster is in the store. The names are a contract with Patroni and with whoever reads the store. */
+/** The etcd keys of one cluster. The names are shared with Patroni and with other tools that read them. */
 export interface Keys {
   /** Ends in a slash; every key starts with it. */
   readonly prefix: string;
@@ -14,7 +14,7 @@ export interface Keys {
   readonly failsafe: string;
   /** All member keys start with it. */
   readonly members: string;
-  /** Own keys: Patroni ignores them. */
+  /** Kornak's own keys, which Patroni ignores. */
   readonly votes: string;
   readonly term: string;
   readonly last: string;
@@ -29,7 +29,7 @@ export interface Keys {
   unguarded(name: string): string;
 }
 
-/** Namespace with or without slashes, of one or more segments; runs of slashes count as one. */
+/** The namespace may have several segments, with or without surrounding slashes. Repeated slashes count as one. */
 export function keysFor(namespace: string, scope: string): Keys {
   return keysBelow(`/${namespace}/${scope}/`.replace(/\/{2,}/g, '/'));
 }
@@ -65,7 +65,7 @@ export function keysBelow(prefix: string): Keys {
   };
 }
 
-/** The name behind `folder`, as in `members/NAME`; undefined where the key is not directly below it. */
+/** The name after `folder`, as in `members/NAME`; undefined if the key is not directly below it. */
 export function nameBelow(folder: string, key: string): string | undefined {
   if (key[folder.length - 1] !== folder.at(-1) || !key.startsWith(folder)) return undefined;
   const name = key.slice(folder.length);

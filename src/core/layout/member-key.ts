@@ -6,7 +6,7 @@ import { countField, countFrom, fieldOf, lsnField, recordFromJson, textField, ti
 import type { JsonRecord } from '../model/json-record.ts';
 import { isRecord } from '../model/json-record.ts';
 
-/** What is known of a member whose key is absent or means nothing. */
+/** The data of a member whose key is absent or invalid. */
 export const NO_MEMBER_DATA: MemberData = {
   connUrl: undefined,
   apiUrl: undefined,
@@ -54,7 +54,7 @@ function identityFrom(record: JsonRecord): Identity {
     connUrl: textField(record, 'conn_url') ?? urlFromParts(fieldOf(record, 'conn_kwargs')),
     apiUrl: textField(record, 'api_url'),
     state: textField(record, 'state') ?? NO_MEMBER_DATA.state,
-    // Patroni before 4.0 says master.
+    // Patroni before 4.0 writes `master`.
     role: role === 'master' ? 'primary' : role,
     version: textField(record, 'version'),
     ...(proxyUrl === undefined ? {} : { proxyUrl }),
@@ -96,7 +96,7 @@ function noticesFrom(record: JsonRecord): Notices {
   };
 }
 
-/** Whatever JSON can say is a tag's value. */
+/** Any JSON value is a valid tag value. */
 function isJsonMap(value: unknown): value is Tags {
   return isRecord(value);
 }
@@ -127,7 +127,7 @@ function kornakFields(told: KornakCapabilities | undefined): Readonly<Record<str
   };
 }
 
-/** As the store and the REST API have it. */
+/** The format in etcd and in the REST API. */
 export function settingsFields({ revision, refused, refusedLocal, corrected }: SettingsStatus): JsonRecord {
   return { revision, refused, refused_local: refusedLocal, corrected };
 }
@@ -210,7 +210,7 @@ function urlFromParts(parts: unknown): string | undefined {
   return `postgres://${bracketed}:${typeof port === 'number' || typeof port === 'string' ? port : 5432}/${database}`;
 }
 
-/** Before its values were JSON, Patroni wrote the connection's URL, with the API's as application_name. */
+/** Before it used JSON, Patroni stored the connection URL, with the API URL as application_name. */
 function decodeLegacyUrl(text: string): Decoded<MemberData> {
   const [connUrl = '', query = ''] = text.split('?', 2);
   const pair = query.split('&').find((part) => part.startsWith('application_name='));

@@ -22,7 +22,7 @@ export function decodeTerm(text: string): Decoded<TermRecord | undefined> {
   };
 }
 
-/** Versions that do not know the position read the rest of it. */
+/** Older versions ignore the position and read the other fields. */
 export function encodeTerm({ name, timeline, from, priority, grantedTtlMs, requestedTtlMs }: TermRecord): string {
   return compactJson({
     name,
@@ -75,7 +75,7 @@ export function encodeVote(term: number, { timeline, lsn }: WalPosition): string
   return compactJson({ reign: term, timeline, lsn });
 }
 
-/** A mark that means nothing is one all the same: whoever wrote it meant to keep the key from others. */
+/** An invalid maintenance marker still counts, because its writer meant to keep others from acquiring the leader lock. */
 export function decodeUnguarded(text: string): Decoded<Pick<UnguardedMark, 'term' | 'connUrl'>> {
   const record = recordFromJson(text);
   const term = record && countField(record, 'reign');

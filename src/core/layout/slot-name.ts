@@ -1,14 +1,14 @@
 import { memoized } from '../model/memoized.ts';
 
 const MAX_LENGTH = 63;
-/** Most names are slot names as they stand. */
+/** Most member names are already valid slot names. */
 const SLOT_NAME = /^[a-z0-9_]{1,63}$/;
 
 function escapeChar(char: string): string {
   return `u${String(char.codePointAt(0) ?? 0).padStart(4, '0')}`;
 }
 
-/** The replication slot of a member (contract: interfaces.md 1.7). */
+/** The name of a member's replication slot, derived as Patroni does. */
 export const slotNameOf: (memberName: string) => string = memoized(slotNameFrom);
 
 function slotNameFrom(memberName: string): string {

@@ -8,7 +8,7 @@ import { isRecord } from '../model/json-record.ts';
 
 export const NO_STATUS: ClusterStatus = { optime: undefined, slots: {}, retainSlots: [] };
 
-/** A bare number is how Patroni wrote it first, and still writes `optime/leader`. */
+/** Early versions of Patroni wrote a bare number, which is also the format of `optime/leader`. */
 export function decodeStatus(text: string): Decoded<ClusterStatus> {
   const parsed = parseJson(text);
   const optime = lsnFrom(parsed?.value);
@@ -21,7 +21,7 @@ export function decodeStatus(text: string): Decoded<ClusterStatus> {
   };
 }
 
-/** `slots` and `retain_slots` are left out while there is none. */
+/** Omits `slots` and `retain_slots` if they are empty. */
 export function encodeStatus(optime: Lsn, { slots, retainSlots }: Omit<ClusterStatus, 'optime'>): string {
   return compactJson({
     optime,

@@ -9,7 +9,7 @@ export function decodeSync(text: string): Decoded<SyncState> {
   const record = recordFromJson(text);
   if (record === undefined) return { value: NO_SYNC, why: 'not a JSON object' };
   const leader = textField(record, 'leader');
-  // Without a leader it names nobody: that is how the mode looks while it is on and nothing is known yet.
+  // Without a leader it lists no standbys. This is the initial state after synchronous mode is enabled.
   if (leader === undefined) return { value: NO_SYNC };
   const names = fieldOf(record, 'sync_standby') ?? '';
   if (typeof names !== 'string') return { value: NO_SYNC, why: 'sync_standby is not a text' };

@@ -1,10 +1,10 @@
-/** Who asked for what, and what came of it. It reads like an event, so that both are shown in one list. No secrets. */
+/** Who requested what, and the result. It has the shape of an event, so that both can be listed together. It holds no secrets. */
 export interface AuditEntry {
   readonly kind: 'request.asked' | 'request.answered';
-  /** Who took the request: a member, or `kornakctl` where that wrote to the store itself. */
+  /** The member that received the request, or `kornakctl` if it wrote to etcd directly. */
   readonly member: string;
   readonly wallAt: string;
   readonly text: string;
-  /** `from`: address. `user`, `certificate`: as proven. `claims`: who the client says it is. */
+  /** `from` is the client's address. `user` and `certificate` are authenticated. `claims` is the client's unverified identity. */
   readonly evidence: Readonly<Record<string, string>>;
 }

@@ -1,9 +1,9 @@
 import type { PostmasterId } from './local-postgres.ts';
 
-/** Keys of `postgresql.callbacks` (contract). */
+/** The keys of `postgresql.callbacks`, as in Patroni. */
 export type CallbackAction = 'on_start' | 'on_restart' | 'on_stop' | 'on_reload' | 'on_role_change';
 
-/** What a callback is told this member is; never `promoted`, which is told as `primary` once it accepts writes. */
+/** The role passed to a callback. It is never `promoted`: a promoted member is reported as `primary` once it accepts writes. */
 export type CallbackRole = 'primary' | 'replica' | 'standby_leader' | 'demoted';
 
 export interface CallbackCall {
@@ -11,13 +11,13 @@ export interface CallbackCall {
   readonly role: CallbackRole;
 }
 
-/** What the callbacks have been told so far, so that each change is told once. */
+/** What has been reported to the callbacks, so that each change is reported once. */
 export interface CallbacksCalled {
-  /** undefined: nothing yet in this agent's life. */
+  /** undefined if this agent has not reported a role yet. */
   readonly role: CallbackRole | undefined;
-  /** The server whose start was told, while it runs; undefined: none runs, or the callbacks do not know of it. */
+  /** The running server whose start was reported; undefined if none runs or its start is not reported yet. */
   readonly server: PostmasterId | undefined;
-  /** The server went for a restart: its start is told as `on_restart`. */
+  /** The server was stopped for a restart, so its start is reported as `on_restart`. */
   readonly restarting: boolean;
 }
 

@@ -5,12 +5,12 @@ export function differs<T extends object>(before: T, changes: Partial<T>): boole
   return false;
 }
 
-/** `before` with these changes; itself where they change nothing, since most facts are what they were a moment ago. */
+/** Applies the changes. Returns the same object if nothing differs, which is the usual case from one cycle to the next. */
 export function changed<T extends object>(before: T, changes: Partial<T>): T {
   return differs(before, changes) ? { ...before, ...changes } : before;
 }
 
-/** The same for the memory, which is large: a place that copies one shape alone does so six times as fast. */
+/** `changed` for the large `Memory` record. A spread that only ever copies one shape is six times as fast. */
 export function revised(before: Memory, changes: Partial<Memory>): Memory {
   return differs(before, changes) ? { ...before, ...changes } : before;
 }

@@ -3,7 +3,7 @@ import type { UnfitKind } from './health.ts';
 import type { Lsn } from './lsn.ts';
 import type { WalPosition } from './lsn.ts';
 
-/** Values of `state` in member data and REST answers (contract). */
+/** The values of `state` in member keys and REST responses, as in Patroni. */
 export type MemberState =
   | 'initializing new cluster'
   | 'initdb failed'
@@ -24,49 +24,49 @@ export type MemberState =
 export type TagValue = string | number | boolean | null | readonly TagValue[] | { readonly [key: string]: TagValue };
 export type Tags = Readonly<Record<string, TagValue>>;
 
-/** What Kornak's members say beside Patroni's fields; what a member does not name, it cannot do. */
+/** Kornak's additions to Patroni's member data. A member lacks any capability that `can` does not list. */
 export interface KornakCapabilities {
   readonly protocol: number;
   readonly can: readonly string[];
-  /** Why this member would be no good primary; absent: nothing is known against it. */
+  /** Why this member is unfit to be primary; absent if no problem is known. */
   readonly unfit?: UnfitKind;
   /** Free space for WAL, in MiB, rounded down. */
   readonly walFreeMiB?: number;
-  /** So many processes of its PostgreSQL outlived SIGKILL: it is not fenced. */
+  /** The number of PostgreSQL processes that survived SIGKILL. The member is not fenced. */
   readonly unfenced?: number;
-  /** Its agent has just started, and waits out what an earlier one may have promised: it may not lead yet. */
+  /** The agent has just started and cannot become leader until any failsafe grant of its predecessor has expired. */
   readonly bound?: true;
   /** The term that this member gave up because its PostgreSQL could not serve. Replicas need not wait for it to return. */
   readonly resigned?: number;
-  /** Of a leader that keeps logical slots: `catalog_xmin` of its slots, by slot. */
+  /** On a leader with logical slots: `catalog_xmin` by slot name. */
   readonly catalogXmins?: Readonly<Record<string, number>>;
   /** Positions of a primary's permanent slots that have `failover = true`. Not in /status, or Patroni would copy them. */
   readonly failoverSlots?: Readonly<Record<string, Lsn>>;
-  /** Of a primary: `synchronous_commit` as the server has it for everybody; absent: not known. */
+  /** On a primary: the server-wide value of `synchronous_commit`; absent if unknown. */
   readonly synchronousCommit?: string;
-  /** What is being done about a member that does not follow, and why. */
+  /** The repair in progress on a member that is not replicating, and its reason. */
   readonly healing?: { readonly rung: string; readonly tries: number; readonly why: string };
   readonly settings?: SettingsStatus;
 }
 
-/** What a member has made of the settings for its PostgreSQL. */
+/** The result of testing a member's PostgreSQL settings. */
 export interface SettingsStatus {
-  /** Of /config: up to it all is tried. */
+  /** The newest revision of /config that has been tested. */
   readonly revision: number;
-  /** Why it goes on with earlier ones than /config has. */
+  /** Why the member keeps earlier settings instead of those in /config. */
   readonly refused?: string | undefined;
-  /** The same for its own file. */
+  /** Why it keeps earlier settings instead of those in its local file. */
   readonly refusedLocal?: string | undefined;
-  /** Of single parameters that are not used as they are written. */
+  /** Describes individual parameters that are not used as written. */
   readonly corrected?: string | undefined;
 }
 
-/** The value of `members/NAME`. Fields that a reader cannot rely on are undefined. */
+/** The value of `members/NAME`. Missing or invalid fields are undefined. */
 export interface MemberData {
   readonly connUrl: string | undefined;
   readonly apiUrl: string | undefined;
   readonly state: string;
-  /** primary, replica, standby_leader, promoted, demoted or uninitialized (contract); `master` is read as `primary`. */
+  /** primary, replica, standby_leader, promoted, demoted or uninitialized, as in Patroni. `master` is read as `primary`. */
   readonly role: string;
   readonly version: string | undefined;
   readonly xlogLocation?: Lsn;
@@ -76,7 +76,7 @@ export interface MemberData {
   readonly timeline?: number;
   readonly checkpointAfterPromote?: false;
   readonly tags?: Tags;
-  /** Where clients are to connect instead of `connUrl`, such as a pooler. */
+  /** The address that clients should use instead of `connUrl`, such as a pooler's. */
   readonly proxyUrl?: string;
   readonly pendingRestart?: true;
   /** As written: `{parameter: {old_value, new_value}}`. */
@@ -94,26 +94,26 @@ export interface Member {
   readonly modRevision: number;
 }
 
-/** Holder of the leader key. The reign is the modification revision: nobody writes the key while it lasts. */
+/** The holder of the leader key. The term is the key's modification revision, because the key is not written during a term. */
 export interface LeaderKey {
   readonly name: string;
   readonly term: number;
   readonly leaseId: string | undefined;
 }
 
-/** A key's decoded value with the revision that a guarded write compares; revision 0: the key is absent. */
+/** A key's decoded value, with the revision for a conditional write. Revision 0 means that the key is absent. */
 export interface Keyed<T> {
   readonly value: T;
   readonly revision: number;
 }
 
-/** `/config`: what it comes to, and the document itself, which people see and change also where it cannot be used. */
+/** `/config`: the decoded settings, and the raw document, which operators can read and change even if it is invalid. */
 export interface ConfigKey extends Keyed<DynamicConfig | undefined> {
-  /** The JSON object as it stands; undefined: absent, or no JSON object. */
+  /** undefined if the key is absent or is not a JSON object. */
   readonly raw: Readonly<Record<string, unknown>> | undefined;
 }
 
-/** Who may be promoted without losing acknowledged commits. `leader` undefined: synchronous mode is not active. */
+/** The members that can be promoted without losing acknowledged commits. Synchronous mode is inactive if `leader` is undefined. */
 export interface SyncState {
   readonly leader: string | undefined;
   readonly voters: readonly string[];
@@ -121,7 +121,7 @@ export interface SyncState {
 }
 
 export interface FailoverRequest {
-  /** Present: a switchover away from this leader. */
+  /** If present, the request is a switchover away from this leader. */
   readonly leader?: string;
   readonly candidate?: string;
   readonly scheduledAt?: string;
@@ -136,12 +136,12 @@ export interface HistoryEntry {
   readonly newLeader?: string;
 }
 
-/** Own key `kornak/reign`: written in every take-over, so its revision equals that reign. Outlives the leader key. */
+/** The key `kornak/reign`. It is written with every new leader key, so its revision equals the term. It outlives the leader key. */
 export interface TermRecord {
   readonly name: string;
-  /** The highest timeline number that any reign has claimed. */
+  /** The highest timeline number that any term has claimed. */
   readonly timeline: number;
-  /** How far the WAL of who took the key reached, and its priority then: why others did not. Absent in records of older versions. */
+  /** The new leader's WAL position and priority at the election, which explain why it won. Absent in records of older versions. */
   readonly from?: WalPosition;
   readonly priority?: number;
   /** The lease as etcd granted it. A successor waits this long. Stored as `upgrade_ttl_ms`, where version 0.1.0 reads it too. */
@@ -151,57 +151,57 @@ export interface TermRecord {
 }
 
 /**
- * Own key `kornak/last`: how far the leader's WAL reached when it last told, written with /status. It outlives every outage, and
- * tells those who come back first what a member that is still down holds.
+ * The key `kornak/last`: the leader's last published WAL position, written with /status. It survives any outage, and shows the
+ * first members to return how much WAL a member that is still down has.
  */
 export interface LastPosition {
   readonly name: string;
   readonly term: number;
   readonly timeline: number;
   readonly lsn: Lsn;
-  /** Written after a clean shutdown: nothing was written behind it in that reign. */
+  /** Written after a clean shutdown, so the term has no later WAL. */
   readonly final: boolean;
 }
 
-/** A member's promise, while it stands, to stream from nobody; with how far its WAL reaches. */
+/** A vote: the member publishes its WAL position and receives no WAL for as long as the vote exists. */
 export interface Vote {
   readonly name: string;
-  /** The last reign its owner knew of when it cut its receiver; a pledge counts against no other. */
+  /** The last term that the member knew when it stopped its WAL receiver. The vote counts only against that term. */
   readonly term: number;
   readonly position: WalPosition;
-  /** Modification revision of the pledge's key. */
+  /** The modification revision of the vote's key. */
   readonly revision: number;
 }
 
-/** Who may lead, and whom a leader that the store does not answer asks: member name to its API's address. */
+/** API URLs by member name: the members that may become leader, and that the leader asks for grants while etcd is unreachable. */
 export type FailsafeMembers = Readonly<Record<string, string>>;
 
 export interface ClusterStatus {
   /** The leader's WAL position as it last published it. */
   readonly optime: Lsn | undefined;
-  /** Positions of the leader's slots by name, its own name's among them: who finds its own here may stream through it. */
+  /** The positions of the leader's slots by name, including one for the leader itself. A member may stream once its slot is listed. */
   readonly slots: Readonly<Record<string, Lsn>>;
-  /** Names of the slots of members that are there, or were not long ago; nobody drops them. */
+  /** The slots of current and recent members, which must not be dropped. */
   readonly retainSlots: readonly string[];
 }
 
-/** Own key `kornak/unguarded/NAME`: the PostgreSQL of that member may accept writes and nothing fences it. Outlives every lease. */
+/** The maintenance marker, `kornak/unguarded/NAME`: that member's PostgreSQL may accept writes and is not fenced. It has no lease. */
 export interface UnguardedMark {
   readonly name: string;
-  /** The newest reign when it was written. */
+  /** The newest term when the marker was written. */
   readonly term: number;
   /** The address of that PostgreSQL, which outlives the member key here. Absent in markers of earlier releases. */
   readonly connUrl?: string;
-  /** Modification revision of the mark's key. */
+  /** The modification revision of the marker's key. */
   readonly revision: number;
 }
 
-/** One consistent reading of everything below the cluster's prefix. */
+/** A consistent view of all keys under the cluster's prefix. */
 export interface ClusterView {
   readonly revision: number;
-  /** undefined: absent; empty: a bootstrap is under way; else the system identifier (or nonsense). */
+  /** undefined if absent, and empty during a bootstrap. Otherwise the system identifier, which is not validated. */
   readonly initialize: Keyed<string | undefined>;
-  /** Own key `kornak/bootstrap`, written with an empty /initialize: the member that is at it. */
+  /** The member that is running the bootstrap, from `kornak/bootstrap`. That key is written with the empty /initialize. */
   readonly bootstrapper: string | undefined;
   readonly config: ConfigKey;
   readonly leader: LeaderKey | undefined;
@@ -215,6 +215,6 @@ export interface ClusterView {
   readonly failsafe: Keyed<FailsafeMembers | undefined>;
   readonly votes: readonly Vote[];
   readonly unguarded: readonly UnguardedMark[];
-  /** Keys whose value could not be understood, with the reason; they count as absent. */
+  /** Keys with an invalid value, and the reason. They are treated as absent. */
   readonly nonsense: readonly { readonly key: string; readonly why: string }[];
 }

@@ -1,4 +1,4 @@
-/** Why a member gives up WAL or a whole data directory. */
+/** Why a member discards WAL or its entire data directory. */
 export type DivergenceCause = 'rewind' | 'reclone' | 'reinitialize';
 
 export interface TouchedRelation {
@@ -7,7 +7,7 @@ export interface TouchedRelation {
   readonly records: number;
 }
 
-/** What a member gave up, written before it was given up. Positions as PostgreSQL writes them. */
+/** Describes the data that a member discards, and is written first. Positions are in PostgreSQL's text format. */
 export interface DivergenceRecord {
   readonly id: string;
   readonly member: string;
@@ -15,29 +15,29 @@ export interface DivergenceRecord {
   /** Wall time. */
   readonly at: string;
   readonly cause: DivergenceCause;
-  /** One sentence for people. */
+  /** One sentence for the operator. */
   readonly reason: string;
   readonly verdict: 'none' | 'diverged';
   readonly leader: { readonly member: string; readonly timeline: number };
   readonly timeline: number;
-  /** Where the two histories part; null: nowhere in common, or nothing parts. */
+  /** Where the two histories diverge; null if they have nothing in common or do not diverge. */
   readonly fork: { readonly timeline: number; readonly lsn: string } | null;
   readonly end: string;
   /** WAL between fork and end. */
   readonly bytes: number;
   /**
-   * Some of it may have been acknowledged to clients: whoever leads did not have to have it. False does not know of a failover that
-   * was forced or made by hand, nor of sessions that wait for no standby.
+   * Some of this WAL may have been acknowledged to clients, because the new leader was not required to have it. A value of false
+   * does not account for forced or manual failovers, or for sessions that do not wait for a standby.
    */
   readonly mayBeAcknowledged: boolean;
   readonly transactions: { readonly committed: number; readonly aborted: number } | null;
   readonly relations: readonly TouchedRelation[];
-  /** What is not told by the numbers above, or why there are none. */
+  /** Further details, or the reason why the counts are missing. */
   readonly notes: readonly string[];
   /** Copy of the WAL; null: not kept. */
   readonly kept: { readonly directory: string; readonly files: readonly string[]; readonly bytes: number } | null;
-  /** A data directory that was moved aside whole. */
+  /** The path of a data directory that was moved aside. */
   readonly setAside: string | null;
-  /** held: given up only once people discard it. discarded: nothing of it is kept any more. */
+  /** held: the data is kept in place until an operator discards the record. discarded: the saved data has been deleted. */
   readonly state: 'recorded' | 'held' | 'discarded';
 }

@@ -41,15 +41,15 @@ export type EventKind =
   | 'cluster.resumed'
   | 'pause.noticed';
 
-/** Something that happened, with the rule that decided it and what it was decided from. */
+/** Something that happened, with the rule that decided it and the evidence. */
 export interface ClusterEvent {
   readonly kind: EventKind;
   readonly member: string;
   readonly wallAt: string;
-  /** Boot clock of the member that tells. Comparable within one member only. */
+  /** The boot clock of the reporting member. Comparable only within one member. */
   readonly atMs: number;
   readonly rule: RuleId;
-  /** One sentence for people. */
+  /** One sentence for the operator. */
   readonly text: string;
   /** The log level, if it differs from the usual one for this kind of event. */
   readonly level?: 'INFO' | 'WARNING' | 'ERROR' | undefined;

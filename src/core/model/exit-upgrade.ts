@@ -1,2 +1,2 @@
-/** The agent has made way for another one. EX_TEMPFAIL of sysexits.h: a service manager starts it again. */
+/** The agent exited so that a new one can take over. This is EX_TEMPFAIL from sysexits.h, after which a service manager restarts it. */
 export const EXIT_UPGRADE = 75;

@@ -1,23 +1,23 @@
-/** The rungs by which a member comes back, from the cheapest to the dearest. */
+/** The methods of repairing a replica, from the cheapest to the most expensive. */
 export type Rung = 'stream' | 'archive' | 'rewind' | 'clone';
 
-/** What is being done about a member that does not follow. */
+/** The repair in progress on a member that is not replicating. */
 export interface Healing {
   readonly rung: Rung;
-  /** Tries of this rung, the one under way included. */
+  /** Tries of this method, including the current one. */
   readonly tries: number;
-  /** One sentence for people, with the remedy where only people have it. */
+  /** One sentence for the operator, including the fix if it needs manual action. */
   readonly why: string;
   readonly sinceMs: number;
 }
 
-/** What the server itself says about why it does not follow or does not come up. */
+/** Why the server does not replicate or start, according to its own log. */
 export type ServerTroubleKind =
   /** The upstream has removed WAL that this server still needs. */
   | 'walRemoved'
-  /** This server's WAL parts from the upstream's. */
+  /** This server's WAL has diverged from the upstream's. */
   | 'diverged'
-  /** This server holds more than the upstream on the same timeline. */
+  /** This server has more WAL than the upstream on the same timeline. */
   | 'ahead'
   | 'credentials'
   | 'slotMissing'
@@ -25,40 +25,40 @@ export type ServerTroubleKind =
   | 'noSpace'
   | 'unreachable'
   | 'foreign'
-  /** The data directory cannot be recovered from as it is. */
+  /** Recovery is impossible from the data directory in its current state. */
   | 'broken'
-  /** A setting keeps it from starting. */
+  /** A setting prevents the start. */
   | 'settings';
 
 export interface ServerTrouble {
   readonly kind: ServerTroubleKind;
-  /** The server's own line, without its prefix. */
+  /** The server's log line, without its prefix. */
   readonly text: string;
 }
 
-/** Why the data in the directory are not to be followed with any more, and are to be cloned anew. */
+/** Why the data directory can no longer be used for replication and must be cloned again. */
 export interface Reclone {
-  /** refused: the leader's server says that the WAL does not fit. */
+  /** refused: the leader's server reports that this member's WAL does not match its own. */
   readonly cause: 'walRemoved' | 'broken' | 'refused' | 'reinitialize';
   readonly why: string;
-  /** From the leader, whoever else offers itself. */
+  /** Clone from the leader, even if another member offers itself as a source. */
   readonly fromLeader: boolean;
 }
 
-/** A member of a cascade takes from the leader what its upstream has no more. */
+/** A cascading replica temporarily streams from the leader, because its upstream has removed WAL that it needs. */
 export interface Detour {
-  /** Another leader is worth another try. */
+  /** The detour is tried again in a new term. */
   readonly term: number;
-  /** The leader gave nothing: the member is back with its upstream, and is cloned if that still lacks the WAL. */
+  /** The leader supplied no WAL. The member has returned to its upstream, and is cloned if that still lacks the WAL. */
   readonly hasFailed: boolean;
 }
 
-/** What came of recording the data that are to be given up. */
+/** The result of recording the data that is about to be discarded. */
 export interface Recorded {
   readonly id: string;
-  /** By the leader's own history file, read from its server. */
+  /** Based on the history file read from the leader's server. */
   readonly verdict: 'none' | 'diverged';
-  /** It could not be kept, and is not given up before people say so. */
+  /** The WAL could not be saved, so the data is not discarded until an operator allows it. */
   readonly isHeld: boolean;
   readonly leader: string;
   readonly atMs: number;

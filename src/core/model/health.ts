@@ -4,40 +4,40 @@ import { type Seen, unknown } from './seen.ts';
 export type VolumeUse = 'data' | 'wal' | 'log' | 'state';
 
 /**
- * ok: a write reached the disk. stalled: a write has not come back. readOnly: the file system takes no writes. full: no space, or
- * less than one WAL segment. failing: any other error, such as a device that is gone.
+ * ok: a write reached the disk. stalled: a write has not returned. readOnly: the file system is read-only. full: no space, or less
+ * than one WAL segment. failing: any other error, such as a missing device.
  */
 export type VolumeState = 'ok' | 'stalled' | 'readOnly' | 'full' | 'failing';
 
-/** One directory's file system, as a small write to it told. */
+/** The health of one directory's file system, tested with a small write. */
 export interface VolumeHealth {
   readonly use: VolumeUse;
   readonly path: string;
   readonly state: VolumeState;
-  /** Boot-clock time since which it is so; for `stalled` the time at which the write was begun. */
+  /** The boot-clock time at which this state began. For `stalled`, the time at which the write began. */
   readonly sinceMs: number;
-  /** For PostgreSQL's account, as last told; undefined: not told yet. */
+  /** The space available to PostgreSQL's user; undefined if not measured yet. */
   readonly freeBytes: number | undefined;
-  /** The system's words for what is wrong. */
+  /** The operating system's error message. */
   readonly why: string | undefined;
 }
 
-/** How the server treats somebody who comes anew. Times are of the boot clock. */
+/** How the server responds to new connections. All times are boot-clock times. */
 export interface ServerHealth {
   /** When a new connection last got an answer to a statement. */
   readonly answeredMs: number | undefined;
-  /** Since when new connections get no answer at all; undefined: the last try was answered, be it by a refusal. */
+  /** Since when new connections have had no response. Undefined if the last one got a response, even a refusal. */
   readonly silentSinceMs: number | undefined;
-  /** Why new connections are turned away, such as for too many clients. Somebody who says no is not hung. */
+  /** Why new connections are refused, such as too many clients. A server that refuses them is not hung. */
   readonly refusal: string | undefined;
-  /** Since when commits are waited for that do not reach the WAL's disk; undefined: they do, or nobody commits. */
+  /** Since when commits have been waiting for a WAL flush that makes no progress; undefined if none are stuck. */
   readonly stuckSinceMs: number | undefined;
 }
 
 export interface LocalHealth {
   readonly server: ServerHealth;
   readonly storage: Seen<readonly VolumeHealth[]>;
-  /** Processes that work in the data directory without a postmaster: after a kill, those in state D. */
+  /** The number of processes that use the data directory without a postmaster. After a kill, these are the ones in state D. */
   readonly leftovers: number;
 }
 
@@ -48,8 +48,8 @@ export const NO_SERVER_HEALTH: ServerHealth = {
   stuckSinceMs: undefined,
 };
 
-/** Nobody has looked yet. */
+/** The state before the first health check. */
 export const NO_HEALTH: LocalHealth = { server: NO_SERVER_HEALTH, storage: unknown('not looked yet'), leftovers: 0 };
 
-/** What keeps a PostgreSQL from serving as a primary, as it is published to the other members. */
+/** Why a PostgreSQL server cannot serve as primary, as published to the other members. */
 export type UnfitKind = 'hung' | 'stalled' | 'readOnly' | 'full' | 'failing';

@@ -6,17 +6,17 @@ import type { Problem } from '../../errors/problem.ts';
 
 export type StopMode = 'fast' | 'immediate';
 
-/** Where to stream from: the member's address and the slot (own name in slot form) to use there. */
+/** Where to stream from: the member's address, and this member's slot on it. */
 export interface FollowTarget {
   readonly member: string;
   readonly upstream: Upstream;
   /** undefined: without a slot. */
   readonly slot: string | undefined;
-  /** Another cluster's server: it knows this member under this name, and nobody's word but its own is to be had about it. */
+  /** Set for a server of another cluster, which etcd knows nothing about. This member connects to it with this name. */
   readonly remote?: { readonly applicationName: string };
 }
 
-/** What the server is to run with, beyond the local configuration. All of it is written before a start. */
+/** The settings that apply in addition to the local configuration. All of them are written before a start. */
 export interface ServerSettings {
   /** Dynamic configuration's `postgresql.parameters`. */
   readonly parameters: Readonly<Record<string, unknown>>;
@@ -24,35 +24,35 @@ export interface ServerSettings {
   readonly pgIdent: readonly string[] | undefined;
   /** `synchronous_standby_names`; undefined: none, or the user's own where we do not manage it. */
   readonly syncNames: string | undefined;
-  /** Synchronous replication is ours to manage: without `syncNames` nobody is waited for, whatever the user's setting says. */
+  /** Kornak manages synchronous replication. Without `syncNames`, commits wait for no standby, regardless of the user's setting. */
   readonly managesSync: boolean;
-  /** The standby tells which rows it still needs, whatever the user's setting says. */
+  /** Turns `hot_standby_feedback` on, regardless of the user's setting. */
   readonly hotStandbyFeedback?: boolean;
-  /** Settings of recovery, as long as it is a standby; they go before those of the local file. */
+  /** Recovery settings for a standby. They take precedence over those in the local file. */
   readonly recovery?: Readonly<Record<string, string>>;
 }
 
-/** How long a server that was told to stop is waited for before it is killed. */
+/** How long to wait for a server to stop before killing it. */
 export interface StopPatience {
-  /** Without any work on its last checkpoint; also all the time there is for what comes before the signal. */
+  /** The limit without progress on the shutdown checkpoint. It also limits everything that precedes the signal. */
   readonly idleMs: number;
-  /** From the signal on, however it works. */
+  /** The limit after the signal, even with progress. */
   readonly totalMs: number;
 }
 
-/** Long work on the local PostgreSQL. One at a time; each ends by its deadline, done or not. */
+/** A long operation on the local PostgreSQL. Jobs run one at a time, and each ends by its deadline, finished or not. */
 export type Job =
-  /** initdb, roles, stopped again: leaves a cleanly shut down primary that never accepted a TCP connection. */
+  /** Runs initdb, creates roles and stops. Leaves a cleanly shut down primary that has never accepted a TCP connection. */
   | { readonly kind: 'bootstrap'; readonly settings: ServerSettings }
-  /** A copy of a member into an empty data directory; `settings` are written, nothing is started. */
+  /** Copies a member into an empty data directory and writes `settings`. It does not start the server. */
   | {
       readonly kind: 'clone';
-      /** undefined: from a backup, by the configured ways that need no member. */
+      /** If undefined, restores a backup with the configured methods that need no source member. */
       readonly from: FollowTarget | undefined;
       readonly settings: ServerSettings;
-      /** By pg_basebackup, whatever other ways are configured. */
+      /** Uses pg_basebackup, even if other methods are configured. */
       readonly byBasebackup?: boolean;
-      /** Names of the ways to make it, instead of those that the local file lists. */
+      /** The methods to use instead of those in the local file. */
       readonly methods?: readonly string[];
     }
   /** `isPlanned`: it was stopped on purpose, so `primary_start_timeout` does not count. */
@@ -62,17 +62,17 @@ export type Job =
       readonly kind: 'startStandby';
       readonly follow: FollowTarget | undefined;
       readonly settings: ServerSettings;
-      /** Streams from whom its files name, where they name anybody: who was cut off since has nobody there. */
+      /** Keeps the upstream in the configuration files, if there is one. A standby whose WAL receiver was stopped for a vote has none. */
       readonly keepUpstream?: true;
     }
-  /** Another upstream, or none, for a running standby; by reload. */
+  /** Changes or removes the upstream of a running standby with a reload. */
   | { readonly kind: 'follow'; readonly follow: FollowTarget | undefined; readonly settings: ServerSettings }
-  /** Empties the upstream, reloads, then ends the receiver and sees its process gone. */
+  /** Clears the upstream, reloads, stops the WAL receiver and waits for its process to exit. */
   | { readonly kind: 'cutOff'; readonly settings: ServerSettings }
   /**
-   * The receiver is off. Makes the server choose a timeline above `aboveTimeline`, re-checks leadership through
-   * JobControl.mayPromote right before the signal, waits until it is out of recovery. Where it fails with the signal out, it
-   * ends only when the server is killed.
+   * Requires a stopped WAL receiver. Makes the server choose a timeline above `aboveTimeline`, checks leadership again with
+   * JobControl.mayPromote just before the signal, and waits for recovery to end. If it fails after the signal, the job ends only
+   * when the server is killed.
    */
   | {
       readonly kind: 'promote';
@@ -80,50 +80,50 @@ export type Job =
       readonly aboveTimeline: number;
       readonly settings: ServerSettings;
     }
-  /** The user's `pre_promote`; failed: it refuses, or did not end in time. */
+  /** Runs the user's `pre_promote`. Fails if the script refuses or times out. */
   | { readonly kind: 'prePromote' }
   /** `checkpointFirst`: run CHECKPOINT while clients are still served, so that the shutdown is short. */
   | {
       readonly kind: 'stop';
       readonly mode: StopMode;
       readonly checkpointFirst: boolean;
-      /** Absent: until the deadline. */
+      /** If absent, waits until the deadline. */
       readonly patience?: StopPatience;
       /**
-       * Done once the shutdown checkpoint is written and only the archiver is left, which goes on: a slow archive holds nobody
-       * up. The server counts as gone from then on; who works on its directory next lets it end.
+       * Finishes when the shutdown checkpoint is written and only the archiver is left, so that a slow archive delays nothing. The
+       * server then counts as stopped, and the next job on its data directory lets the archiver finish.
        */
       readonly leavesArchiver?: boolean;
       readonly why: string;
-      /** The primary is not to come back as one: it gets a standby.signal, and the archive the end of its WAL. */
+      /** The primary must not restart as primary: writes standby.signal and archives the end of its WAL. */
       readonly asStandby?: true;
     }
-  /** Stops and starts in the role it has: as primary under the lease, or as standby of `follow`. */
+  /** Restarts in the same role: as primary under the lease, or as a standby of `follow`. */
   | {
       readonly kind: 'restart';
       readonly role: 'primary' | 'standby';
       readonly follow: FollowTarget | undefined;
       readonly settings: ServerSettings;
       readonly patience: StopPatience;
-      /** What is not up by then counts as not restarted; it is left to come up. */
+      /** If the server is not up within this time, the restart counts as failed, but the server keeps starting. */
       readonly startWithinMs: number;
     }
-  /** Single-user crash recovery, so that pg_control tells where a crashed primary ended. */
+  /** Runs crash recovery in single-user mode, so that pg_control shows where a crashed primary's WAL ends. */
   | { readonly kind: 'recoverCrash' }
   /**
-   * Writes down what is about to be given up, and keeps its WAL where there is room. Asks the leader's server itself where the
-   * histories part. Repeated, it finds its own record again.
+   * Records the data that is about to be discarded, and saves its WAL if there is space. Asks the leader's server where the
+   * histories diverge. A repeated job reuses its record.
    */
   | {
       readonly kind: 'recordDivergence';
       readonly from: FollowTarget;
       readonly cause: DivergenceCause;
       readonly reason: string;
-      /** What does not fit is not given up before people discard the record. */
+      /** If the WAL cannot be saved, keep the data until an operator discards the record. */
       readonly hold: boolean;
       readonly mayBeAcknowledged: boolean;
     }
-  /** pg_rewind against the primary; `record`: where is written what it throws away. */
+  /** Runs pg_rewind against the primary. `record` is the divergence record for the data that it discards. */
   | {
       readonly kind: 'rewind';
       readonly from: FollowTarget;
@@ -133,7 +133,7 @@ export type Job =
       readonly fromStandby?: true;
     }
   | { readonly kind: 'checkpoint' }
-  /** Stops a standby for a moment, puts logical slots of the leader into its directory, and starts it following `follow`. */
+  /** Briefly stops a standby, copies the leader's logical slots into its data directory, and starts it as a standby of `follow`. */
   | {
       readonly kind: 'copySlots';
       readonly from: FollowTarget;
@@ -145,7 +145,7 @@ export type Job =
   | {
       readonly kind: 'setAside';
       readonly work: UnfinishedWork | 'diverged';
-      /** The record that tells what is in it. */
+      /** The divergence record that describes the directory. */
       readonly record?: string | undefined;
       /** Delete the directory instead, provided that its diverged WAL has been saved. */
       readonly remove?: true;
@@ -154,7 +154,7 @@ export type Job =
 export type JobKind = Job['kind'];
 
 export interface JobProgress {
-  /** What it is doing, for people. */
+  /** What the job is doing, for the operator. */
   readonly text: string;
   /** 0..100 where known. */
   readonly percent?: number;
@@ -175,18 +175,18 @@ export type JobOutcome =
       readonly why: string;
       /** The catalog entry whose message is `why`. */
       readonly problem?: Problem;
-      /** The server that it needed did not answer, and nothing was done. */
+      /** The server that the job needed did not answer, and nothing was changed. */
       readonly wasUnreached?: true;
     };
 
-/** What a job learnt that its successor needs. */
+/** Results of a job that later decisions need. */
 export interface JobFacts {
-  /** stop: position of the shutdown checkpoint, if it was a clean one of a primary. */
+  /** stop: the position of the shutdown checkpoint, after a clean shutdown of a primary. */
   readonly shutdownLsn?: Lsn;
   readonly timeline?: number;
-  /** promote: when the server was told, and when it was seen out of recovery. */
+  /** promote: when the signal was sent, and when the server was seen out of recovery. */
   readonly promotion?: { readonly sentMs: number; readonly openMs: number };
-  /** recordDivergence: what came of it. */
+  /** recordDivergence: the result. */
   readonly recorded?: { readonly id: string; readonly verdict: 'none' | 'diverged'; readonly isHeld: boolean };
 }
 

@@ -1,61 +1,61 @@
-// How a voter knows that its leader lives (safety.md 4): what the leader says of itself, and what can be found out about it.
+// The evidence from which a synchronous standby judges whether its leader is alive. See docs/explain/safety.md.
 import type { Upstream } from './local-postgres.ts';
 
 export type BeatState =
-  /** It holds the reign, and renews. */
+  /** The leader holds the lock and renews its lease. */
   | 'leads'
-  /** It is about to stop or to restart PostgreSQL on purpose: what breaks off now is no failure. */
+  /** It is about to stop or restart PostgreSQL on purpose, so broken connections are not a failure. */
   | 'stopping'
   /** It is unfit to lead and may be unable to stop PostgreSQL: it asks the synchronous standbys to replace it. */
   | 'resigns'
-  /** It does not renew now. */
+  /** It is not renewing its lease. */
   | 'withheld';
 
 /** One line of a leader's heartbeat. */
 export interface Beat {
   readonly term: number;
   readonly state: BeatState;
-  /** It begins a renewal of its lease at least this often. */
+  /** The leader starts a lease renewal at least this often. */
   readonly renewMs: number;
 }
 
-/** refused: the other machine itself said that nobody listens, or cut the connection. silent: nobody answers, for whatever reason. */
+/** refused: the leader's host refused or closed the connection. silent: there is no response, for any reason. */
 export type LinkState = 'open' | 'refused' | 'silent';
 export type PostgresSign = 'answers' | 'refused' | 'silent';
 
-/** How old a lease's last renewal is, as far as the store's answers tell. */
+/** The age of a lease's last renewal, as far as etcd's answers show it. */
 export interface LeaseAge {
-  /** Boot time at which the newest question was sent. */
+  /** The boot-clock time at which the latest request was sent. */
   readonly askedMs: number;
   /** The last renewal is older than this. */
   readonly minAgeMs: number;
   readonly rearm?: Rearm | undefined;
 }
 
-/** A spell in which every answer showed the whole grant, as none does after a renewal: an election in the store gave it that. */
+/** A period in which every answer showed the full TTL. That never happens after a renewal, so an etcd election has reset the lease. */
 export interface Rearm {
   readonly grantedMs: number;
   readonly sinceMs: number;
-  /** When less was first told again: the lease then looks as if just renewed, whether it was or not. */
+  /** When the TTL first dropped again. The lease then looks freshly renewed, whether it was or not. */
   readonly endedMs?: number;
 }
 
-/** What was last heard of the leader. All times are of this member's boot clock. */
+/** The latest signs of life from the leader. All times use this member's boot clock. */
 export interface LeaderSigns {
   readonly term: number;
-  /** The last beat that says `leads`; undefined: there has been none of this reign. */
+  /** The last beat with the state `leads`; undefined if there has been none in this term. */
   readonly beat: { readonly atMs: number; readonly renewMs: number } | undefined;
-  /** What the last beat of this reign said, whatever it was. */
+  /** The state in the last beat of this term. */
   readonly said: BeatState | undefined;
   readonly link: LinkState;
-  /** What came of the newest question that was begun after a beat was overdue. */
+  /** The result of the latest probe that started after the heartbeat became overdue. */
   readonly postgres: { readonly kind: PostgresSign; readonly askedMs: number } | undefined;
   /** When its PostgreSQL last answered such a probe. */
   readonly postgresAnsweredMs?: number | undefined;
   readonly lease: LeaseAge | undefined;
 }
 
-/** Whom to listen to, and where to ask about it. */
+/** The leader to watch, and its addresses. */
 export interface LeaderToWatch {
   readonly name: string;
   readonly term: number;

@@ -1,8 +1,8 @@
 import type { LeaseAge, Rearm } from './leader-signs.ts';
 
-/** The store tells the remaining time in whole seconds, rounded down. */
+/** etcd reports the remaining time in whole seconds, rounded down. */
 export const LEASE_ROUNDING_MS = 1_000;
-/** Between two answers further apart a lease may have been renewed and have aged again unseen. */
+/** If two answers are further apart, the lease may have been renewed and have aged again between them. */
 const GAP_MS_MAX = 500;
 
 export interface LeaseAnswerSeen {
@@ -17,8 +17,8 @@ export interface LeaseAgeSeen extends LeaseAge {
 }
 
 /**
- * What one more answer tells about the age of the last renewal. A single one is a second coarse; several in a row tell more,
- * because an age only grows, until a renewal sets it back to less than a second, which the next answer shows.
+ * Updates the age of the last renewal with one more answer. A single answer has a resolution of one second. Consecutive answers are
+ * more precise, because the age only grows until a renewal resets it to under a second, which the next answer shows.
  */
 export function leaseAgeAfter(before: LeaseAgeSeen | undefined, answer: LeaseAnswerSeen): LeaseAgeSeen {
   const { askedMs, answeredMs, grantedMs, remainingMs } = answer;
@@ -32,7 +32,7 @@ export function leaseAgeAfter(before: LeaseAgeSeen | undefined, answer: LeaseAns
   return { askedMs, answeredMs, minAgeMs: Math.max(told, grown), rearm: rearmAfter(before, answer) };
 }
 
-/** A new leader of etcd gives each lease its grant and an election timeout on top; after a renewal less than the grant is told. */
+/** A new etcd leader resets each lease to its TTL plus an election timeout. After a renewal, etcd reports less than the full TTL. */
 function rearmAfter(before: LeaseAgeSeen | undefined, answer: LeaseAnswerSeen): Rearm | undefined {
   const { askedMs, answeredMs, grantedMs, remainingMs } = answer;
   const last = before?.rearm;
@@ -41,7 +41,7 @@ function rearmAfter(before: LeaseAgeSeen | undefined, answer: LeaseAnswerSeen): 
   return (isUnbroken ? standingRearm(before) : undefined) ?? { grantedMs, sinceMs: answeredMs };
 }
 
-/** What an election gave the lease, if the last answer still showed it. */
+/** The reset caused by an etcd election, if the last answer still showed it. */
 export function standingRearm(lease: LeaseAge | undefined): Rearm | undefined {
   return lease?.rearm?.endedMs === undefined ? lease?.rearm : undefined;
 }

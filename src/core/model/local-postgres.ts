@@ -19,7 +19,7 @@ export interface ControlData {
   readonly systemId: string;
   readonly checkpointLsn: Lsn;
   readonly checkpointTimeline: number;
-  /** Behind the record of a shutdown checkpoint, by its WAL; undefined: no such record, or it cannot be read. */
+  /** The end of the shutdown checkpoint record, read from the WAL; undefined if there is none or it cannot be read. */
   readonly checkpointEndLsn?: Lsn | undefined;
   readonly minRecoveryEndLsn: Lsn;
   readonly minRecoveryEndTimeline: number;
@@ -27,27 +27,27 @@ export interface ControlData {
   readonly rewindable: boolean;
 }
 
-/** An operation that leaves the directory unusable if it is interrupted; noted beside the directory first. */
+/** An operation that leaves the data directory unusable if interrupted. It is recorded next to the directory before it starts. */
 export type UnfinishedWork = 'bootstrap' | 'clone' | 'rewind';
 
 export type DataDirectory =
   | { readonly kind: 'empty' }
-  /** Not empty, yet no cluster of PostgreSQL's. */
+  /** Not empty, but not a PostgreSQL cluster. */
   | { readonly kind: 'foreign'; readonly what: string }
-  /** Never started, pledged or voted with. */
+  /** Such a directory is never started or used for a vote. */
   | { readonly kind: 'unfinished'; readonly work: UnfinishedWork }
   | { readonly kind: 'unreadable'; readonly why: string }
   | {
       readonly kind: 'cluster';
       readonly control: ControlData;
       readonly standbySignal: boolean;
-      /** A copy that was never started: crash recovery from its pg_control would make nonsense of it. */
+      /** A copy that was never started. Crash recovery from its pg_control would corrupt it. */
       readonly backupLabel?: boolean;
     };
 
 export interface PostmasterId {
   readonly pid: number;
-  /** Field 22 of /proc/PID/stat: a pid that came back has another. */
+  /** Field 22 of /proc/PID/stat. It distinguishes processes that reuse a pid. */
   readonly startTicks: number;
 }
 
@@ -62,11 +62,11 @@ export interface Sender {
   readonly writeLsn: Lsn | undefined;
   readonly flushLsn: Lsn | undefined;
   readonly replayLsn: Lsn | undefined;
-  /** The physical slot this very connection streams through, if any. */
+  /** The physical slot that this connection streams through, if any. */
   readonly slot: string | undefined;
   /**
-   * It was seen to have read the last configuration load: whatever is acknowledged to it from now on counts by that. Never told
-   * where it releases nobody: on a standby, or while the setting names nobody.
+   * The walsender has processed the last configuration reload, so its acknowledgments count under the new settings. It is never set
+   * where walsenders release no commits: on a standby, or while `synchronous_standby_names` is empty.
    */
   readonly hasReadSettings: boolean;
 }
@@ -77,30 +77,30 @@ export interface Slot {
   readonly active: boolean;
   /** undefined: it keeps no WAL. */
   readonly restartLsn: Lsn | undefined;
-  /** Of logical slots. */
+  /** Only for logical slots. */
   readonly plugin?: string | undefined;
   readonly database?: string | undefined;
   readonly confirmedFlushLsn?: Lsn | undefined;
   /** It keeps vacuum from removing rows, for its standby or for decoding. */
   readonly hasXmin?: boolean;
-  /** The oldest transaction whose effects on the catalog are kept for it; undefined: none are. */
+  /** The oldest transaction whose catalog changes the slot retains; undefined if it retains none. */
   readonly catalogXmin?: number;
-  /** The WAL that it needs is gone, or it was invalidated otherwise: nobody can use it any more. */
+  /** The slot is unusable: its WAL was removed, or it was invalidated for another reason. */
   readonly isLost?: boolean;
-  /** PostgreSQL 17 keeps it on standbys by itself. */
+  /** PostgreSQL 17 and later synchronize this slot to standbys. */
   readonly isFailover?: boolean;
   /** On a standby: it came from the primary and may be used after a failover. */
   readonly isSynced?: boolean;
 }
 
-/** What commits wait for, as the running server has it. */
+/** The synchronous replication settings in effect on the running server. */
 export interface SyncInEffect {
-  /** `synchronous_standby_names` as SHOW tells it. */
+  /** `synchronous_standby_names` as SHOW reports it. */
   readonly names: string;
   readonly synchronousCommit: string;
   /**
-   * The checkpointer was seen idle, by its wait event, after the last configuration load: only then does the setting decide
-   * whether commits wait at all (safety-findings F3).
+   * The checkpointer's wait event showed it idle after the last reload. Only then does the new setting determine whether commits
+   * wait at all.
    */
   readonly checkpointerIdleSinceReload: boolean;
 }
@@ -114,7 +114,7 @@ export interface PrimaryStatus {
   readonly sync: SyncInEffect;
   readonly serverVersion: number;
   readonly startedAt: string;
-  /** Parameters that only a restart changes, as far as one may be due; undefined: not known. */
+  /** Parameters that need a restart to change, if a restart may be pending; undefined if unknown. */
   readonly startup?: readonly StartupParameter[] | undefined;
 }
 
@@ -127,14 +127,14 @@ export interface StandbyStatus {
   readonly kind: 'standby';
   /** Timeline of the last WAL record held, not of the upstream or of pg_control. */
   readonly timeline: number;
-  /** max(received and flushed, replayed): how far the WAL held on disk reaches. */
+  /** max(received and flushed, replayed): the end of the WAL on disk. */
   readonly receivedLsn: Lsn;
   readonly replayedLsn: Lsn;
   readonly replayedAt: string | null;
   readonly replayPaused: boolean;
-  /** Replay reached the end of the WAL on disk since this start, so that receivedLsn is the whole truth. */
+  /** Replay has reached the end of the WAL on disk since this start, so receivedLsn is exact. */
   readonly replayedAll: boolean;
-  /** A walreceiver *process* exists, be it connecting, streaming or waiting. */
+  /** A walreceiver process exists, whether it is connecting, streaming or waiting. */
   readonly receiverRuns: boolean;
   readonly receiver:
     | {
@@ -142,13 +142,13 @@ export interface StandbyStatus {
         readonly upstream: Upstream | undefined;
         readonly slot: string | undefined;
         readonly timeline: number;
-        /** Age of the last message of any kind, when looked at; undefined: not known. */
+        /** The age of the last message of any kind at the time of the observation; undefined if unknown. */
         readonly lastMessageAgeMs?: number | undefined;
-        /** How far the sender's WAL reached when it last said so. */
+        /** The end of the sender's WAL, as it last reported it. */
         readonly latestEndLsn?: Lsn | undefined;
       }
     | undefined;
-  /** Upstream in force by the configuration; undefined: primary_conninfo is empty. */
+  /** The upstream in the active configuration; undefined if primary_conninfo is empty. */
   readonly upstream: Upstream | undefined;
   /** There is a restore_command, so WAL comes from an archive too. */
   readonly hasArchive?: boolean;
@@ -158,34 +158,34 @@ export interface StandbyStatus {
   readonly senders: readonly Sender[];
   readonly serverVersion: number;
   readonly startedAt: string;
-  /** Parameters that only a restart changes, as far as one may be due; undefined: not known. */
+  /** Parameters that need a restart to change, if a restart may be pending; undefined if unknown. */
   readonly startup?: readonly StartupParameter[] | undefined;
 }
 
 export type SqlStatus = PrimaryStatus | StandbyStatus;
 
-/** Everything known about the PostgreSQL beside this agent. */
+/** Everything known about the local PostgreSQL. */
 export interface LocalPostgres {
   readonly data: DataDirectory;
-  /** undefined: no live postmaster works in the data directory (a zombie is dead). */
+  /** undefined if no live postmaster uses the data directory. A zombie counts as dead. */
   readonly postmaster: PostmasterId | undefined;
   /** The postmaster runs but does not accept connections yet. */
   readonly starting: boolean;
-  /** It did, and now recovers from the crash of one of its processes. */
+  /** It accepted connections before, and is now recovering from the crash of one of its processes. */
   readonly recovers?: boolean;
-  /** What this very postmaster answered: unknown where none runs, whatever an earlier one said last. */
+  /** The answer of the current postmaster. It is unknown if none runs, whatever an earlier one reported. */
   readonly sql: Seen<SqlStatus>;
-  /** Where start-up was last asked for and failed: the last lines the server wrote. */
+  /** The server's last log lines, if the last start failed. */
   readonly lastError: string | undefined;
-  /** A note beside the data directory, left by an agent that knew of a pause: it stands as long as nobody knows better. */
+  /** An agent recorded maintenance mode in a file next to the data directory. This applies until etcd shows otherwise. */
   readonly pauseNoted: boolean;
-  /** The server runs and refuses our superuser: why, and what to do about it. */
+  /** Why the running server refuses the agent's superuser login, and how to fix it. */
   readonly loginRefused: string | undefined;
   readonly health: LocalHealth;
-  /** Logical slots that could not be used when they were last tended, with the reason: only a new copy helps. */
+  /** Logical slots that were unusable at the last attempt to advance them, with the reason. They must be copied again. */
   readonly brokenSlots?: Readonly<Record<string, string>>;
   /** A standby's logical slots whose oldest WAL segment is not in pg_wal, or has not been looked for yet. */
   readonly slotsWithoutWal?: readonly string[];
-  /** What its log last said about why it does not follow, or does not come up. */
+  /** The last reason in the server's log for why it does not replicate or start. */
   readonly trouble?: ServerTrouble | undefined;
 }

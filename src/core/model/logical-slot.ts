@@ -6,12 +6,12 @@ export interface LogicalSlot {
   readonly plugin: string;
 }
 
-/** What is to become of a logical slot; `to` undefined: it is created. */
+/** Advances a logical slot to `to`, or creates it if `to` is undefined. */
 export interface LogicalSlotWork extends LogicalSlot {
   readonly to: Lsn | undefined;
 }
 
-/** A slot to be copied. One that is there already is of no use: only one that this member has the WAL for is better. */
+/** A slot to copy. `isThere`: an unusable copy exists, and is worth replacing only with one whose WAL this member has. */
 export interface LogicalSlotCopy extends LogicalSlot {
   readonly isThere: boolean;
 }

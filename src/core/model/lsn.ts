@@ -25,13 +25,13 @@ export function maxLsn(a: Lsn, b: Lsn): Lsn {
   return a > b ? a : b;
 }
 
-/** How far a member's WAL reaches: timeline of the last record it holds, then the position behind it. */
+/** The end of a member's WAL: the timeline of its last record, and the position after that record. */
 export interface WalPosition {
   readonly timeline: number;
   readonly lsn: Lsn;
 }
 
-/** Timeline first: a longer tail on an older timeline is behind (safety-findings F2b). */
+/** Compares timelines first: a higher LSN on an older timeline is still behind. */
 export function comparePositions(a: WalPosition, b: WalPosition): number {
   if (a.timeline !== b.timeline) return a.timeline - b.timeline;
   return a.lsn === b.lsn ? 0 : a.lsn < b.lsn ? -1 : 1;

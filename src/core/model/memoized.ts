@@ -1,6 +1,6 @@
 const KNOWN_MAX = 1_000;
 
-/** `of`, worked out once for each text: every decision asks for the same few many times. `of` must be pure. */
+/** Caches the pure function `of`, which every decision calls many times with the same few texts. */
 export function memoized<T>(of: (text: string) => T): (text: string) => T {
   const known = new Map<string, T>();
   return (text) => {

@@ -10,43 +10,43 @@ import type { RestartWish } from './restart.ts';
 import type { Seen } from './seen.ts';
 import type { WatchdogMode, WatchdogState } from './watchdog.ts';
 
-/** Who this agent is. */
+/** This member's identity and local configuration. */
 export interface Self {
   readonly name: string;
   readonly scope: string;
   readonly connUrl: string;
   readonly apiUrl: string;
-  /** Of a connection pooler before PostgreSQL. */
+  /** The URL of a connection pooler in front of PostgreSQL. */
   readonly proxyUrl?: string | undefined;
   readonly version: string;
   readonly tags: Tags;
-  /** The local file has a `bootstrap` section, so this member may initialise a cluster unasked. */
+  /** The local file has a `bootstrap` section, so this member may initialize a cluster by itself. */
   readonly mayBootstrap: boolean;
-  /** Counts the readings of the local file: what it sets for the server is told to it again after each. */
+  /** Counts reloads of the local file. Its PostgreSQL settings are applied again after each. */
   readonly localRevision: number;
-  /** undefined: what /config has for the server is given to it untried. */
+  /** If undefined, the PostgreSQL settings in /config are applied without being tested. */
   readonly settings?: SettingsStatus | undefined;
   /** The local file is being reloaded, and its PostgreSQL settings have not been tested yet. */
   readonly isTestingLocal?: boolean;
-  /** Of a postmaster that ran when this agent began, with a configuration that no agent had written. */
+  /** The pid of a postmaster that was running when this agent started, with a configuration that no agent had written. */
   readonly unmanagedPid?: number | undefined;
-  /** Where PostgreSQL is to listen once it is started again. */
+  /** Where PostgreSQL will listen after its next start. */
   readonly listen?: { readonly listenAddresses: string; readonly port: number };
-  /** `pg_ctl_timeout`: how long the restart of a replica is waited for. */
+  /** `pg_ctl_timeout`: how long to wait for a replica to restart. */
   readonly startTimeoutMs?: number | undefined;
-  /** The local file names a `pre_promote`, which is asked before each promotion. */
+  /** The local file sets `pre_promote`, which runs before each promotion. */
   readonly hasPrePromote?: boolean;
-  /** The local file names a `before_stop`, during which PostgreSQL still serves. */
+  /** The local file sets `before_stop`. PostgreSQL keeps serving while it runs. */
   readonly hasBeforeStop?: boolean;
-  /** The local file names another `bootstrap.method` than initdb. */
+  /** The local file sets a `bootstrap.method` other than initdb. */
   readonly hasCustomBootstrap?: boolean;
-  /** The local file names a way to fill the data directory from a backup, without a leader. */
+  /** The local file has a method that restores the data directory from a backup, without a leader. */
   readonly restoresAlone?: boolean;
-  /** How the local file wants the watchdog device used; undefined: not at all. */
+  /** The watchdog settings in the local file; undefined if no watchdog is used. */
   readonly watchdog?: { readonly mode: WatchdogMode; readonly safetyMarginS: number };
-  /** What the local file sets over the shared configuration. */
+  /** The settings in the local file that override the dynamic configuration. */
   readonly overrides: LocalOverrides;
-  /** Raw dynamic configuration to begin with (bootstrap.dcs), written to /config by the first leader. */
+  /** The initial dynamic configuration (bootstrap.dcs), which the first leader writes to /config. */
   readonly initialConfig: Readonly<Record<string, unknown>>;
 }
 
@@ -60,28 +60,28 @@ export type LeaseState =
       readonly deadlineMs: number;
       readonly ttlMs: number;
       readonly takenMs: number;
-      /** Since when the deadline rests on the promises of all members in /failsafe, and not on the store. */
+      /** Since when the deadline has been based on failsafe grants instead of etcd. */
       readonly failsafeSinceMs?: number | undefined;
       /** When the first of the renewals that etcd has left unanswered was sent. */
       readonly failingSinceMs?: number | undefined;
-      /** The store has ended it while its deadline was ahead (docs/adr/0023). */
+      /** etcd expired the lease before its deadline (docs/adr/0023). */
       readonly isEnded?: true;
-      /** How far those members' WAL reached when they promised. */
+      /** The WAL positions that the members reported with their grants. */
       readonly reached?: ReadonlyMap<string, Lsn>;
-      /** Nothing enforces the deadline: a mark in the store keeps everybody else from the key (docs/adr/0012). */
+      /** The deadline is not enforced, because a maintenance marker keeps other members from acquiring the lock (docs/adr/0012). */
       readonly unguarded: boolean;
     }
-  /** The store refused a renewal or the deadline passed: PostgreSQL must not accept a write any more. */
+  /** etcd refused a renewal or the deadline passed. PostgreSQL must no longer accept writes. */
   | { readonly kind: 'lost'; readonly term: number; readonly why: string };
 
 export type GuardView =
   | { readonly kind: 'armed'; readonly term: number; readonly leaseId: string; readonly deadlineMs: number }
   | { readonly kind: 'disarmed' }
-  /** The deadline passed and it killed; `left` processes still live, and it goes on trying. */
+  /** The deadline passed and the guard killed PostgreSQL. `left` processes are still alive, and it keeps trying. */
   | { readonly kind: 'fired'; readonly term: number; readonly left: number }
   | { readonly kind: 'unanswered'; readonly why: string };
 
-/** What this member has promised to leaders that carry on without the store: not to lead and not to pledge until then. */
+/** This member's failsafe grants. Until a grant expires, the member neither acquires the leader lock nor votes. */
 export type GrantView =
   | { readonly kind: 'none' }
   | {
@@ -91,13 +91,13 @@ export type GrantView =
       readonly sinceMs: number;
       /** Boot-clock time. */
       readonly untilMs: number;
-      /** Positions of the leader's slots, as it told them with its last question. */
+      /** The positions of the leader's slots, from its last request. */
       readonly slots?: Readonly<Record<string, Lsn>>;
     }
-  /** Promises of an earlier agent could not be read back: there may be some that were given before this time. */
+  /** The previous agent's grants could not be read, so there may be unknown ones from before this time. */
   | { readonly kind: 'unread'; readonly sinceMs: number };
 
-/** What another member's status document told. */
+/** Another member's status, from its REST API. */
 export interface PeerStatus {
   readonly role: string;
   readonly state: string;
@@ -107,32 +107,32 @@ export interface PeerStatus {
   readonly replayedLsn: Lsn | undefined;
   readonly timeline: number | undefined;
   readonly tags: Tags;
-  /** Its hardware watchdog does not work, though it must: it cannot be promoted. */
+  /** Its watchdog is required but unusable, so it cannot be promoted. */
   readonly watchdogFailed: boolean;
 }
 
-/** How the leader key went, as far as this member can tell. */
+/** How the leader key disappeared, as far as this member knows. */
 export interface Vacancy {
   readonly sinceMs: number;
-  /** The reign that ended and whose it was; undefined where this member never saw a leader. */
+  /** The term that ended, and its leader; undefined if this member has never seen a leader. */
   readonly previous: { readonly name: string; readonly term: number; readonly leaseTtlMs: number } | undefined;
   /**
-   * released: PostgreSQL was down first, and its member data say so. expired: its lease was watched running out.
-   * vanished: neither was seen; the old leader may still be inside its deadline.
+   * released: PostgreSQL stopped first, and the member key confirms it. expired: the lease was seen to expire. vanished: neither
+   * was seen, so the old leader's deadline may not have passed.
    */
   readonly manner: 'released' | 'expired' | 'vanished';
 }
 
-/** Asked for by people or by the service manager; stands until the core says that it is answered. */
+/** A request from an operator or the service manager. It stays open until the core answers it. */
 export type OperatorRequest =
   | { readonly kind: 'bootstrap'; readonly id: number }
   | { readonly kind: 'shutdown'; readonly id: number }
-  /** The agent is to end, and to leave PostgreSQL to the next one. */
+  /** The agent should exit and leave PostgreSQL running for the next one. */
   | { readonly kind: 'upgrade'; readonly id: number }
   | {
       readonly kind: 'reinitialize';
       readonly id: number;
-      /** Cancel what is under way. */
+      /** Cancels the running job. */
       readonly force: boolean;
       readonly fromLeader: boolean;
     }
@@ -149,10 +149,10 @@ export type OperatorRequest =
 
 type WithoutId<T> = T extends unknown ? Omit<T, 'id'> : never;
 
-/** A request as it is handed in. */
+/** A request before it gets an id. */
 export type Asked = WithoutId<OperatorRequest>;
 
-/** Everything that a decision is made from. */
+/** All inputs of a decision. */
 export interface Observation {
   /** Boot clock, read once. */
   readonly nowMs: number;
@@ -161,7 +161,7 @@ export interface Observation {
   readonly self: Self;
   readonly cluster: Seen<ClusterView>;
   readonly vacancy: Vacancy | undefined;
-  /** Of the leader that this member was told to watch; undefined: of none. */
+  /** Signs of life from the leader named in `Plan.watch`; undefined if none is watched. */
   readonly leaderSigns?: LeaderSigns | undefined;
   /** The latest result for `Plan.inspect`. */
   readonly inspection?: Inspection | undefined;
@@ -172,9 +172,9 @@ export interface Observation {
   readonly guard: GuardView;
   readonly watchdog: WatchdogState;
   readonly job: RunningJob | undefined;
-  /** The last job that ended, until the core has taken note of it. */
+  /** The last finished job, until the core has seen it. */
   readonly ended: FinishedJob | undefined;
-  /** The newest answer of each member that was probed in the last seconds; `seen` at the time of the question. */
+  /** The newest answer of each member probed in the last few seconds. Its time is that of the request. */
   readonly peers: ReadonlyMap<string, Seen<PeerStatus>>;
   /** Writes whose outcome is unknown: settled by writing again, never by reading. */
   readonly unsettled: ReadonlySet<'sync' | 'vote' | 'failsafe' | 'release'>;
@@ -182,6 +182,6 @@ export interface Observation {
   /** The step at which the last plan ended early, if it did. */
   readonly undone: StepKind | undefined;
   readonly requests: readonly OperatorRequest[];
-  /** In [0, 1), fresh each cycle. */
+  /** A random number in [0, 1), new in each cycle. */
   readonly random: number;
 }

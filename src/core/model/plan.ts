@@ -12,51 +12,51 @@ import type { Situation } from './situation.ts';
 import type { Problem } from '../../errors/problem.ts';
 
 /**
- * Takes the leader key, which must not exist or be that of the reign that is revoked, in one transaction that compares
- * everything the decision rests on: the reign record, /sync, /config, /failover, /initialize and every pledge counted.
+ * Acquires the leader key, which must be absent or belong to the term that is being revoked. One transaction compares everything
+ * the decision is based on: the term record, /sync, /config, /failover, /initialize and every counted vote.
  */
 export interface TakeOver {
-  /** The reign that the key still shows, and that ends with this; undefined: there is no key. */
+  /** The term of the existing leader key, which this takeover ends; undefined if there is no key. */
   readonly revokes?: number | undefined;
   readonly termRevision: number;
   readonly syncRevision: number;
   readonly configRevision: number;
   readonly failoverRevision: number;
   readonly initializeRevision: number;
-  /** Of `kornak/last`: how far behind this member is was judged by it. */
+  /** The revision of `kornak/last`, which was used to judge this member's lag. */
   readonly lastRevision: number;
   readonly votes: readonly Vote[];
-  /** Written to /sync with it; undefined: /sync stays as it is. */
+  /** Written to /sync in the same transaction; undefined leaves /sync unchanged. */
   readonly sync: SyncState | undefined;
-  /** The timeline number claimed for this reign: above every number used or claimed before. */
+  /** The timeline number claimed for this term. It is higher than any used or claimed before. */
   readonly timeline: number;
   /** The lease to request. The term record stores it together with what etcd granted. */
   readonly leaderTtlMs: number;
-  /** Written to the reign record, so that others can tell why it was not them. */
+  /** Stored in the term record, so that other members can explain why they were not elected. */
   readonly from: WalPosition | undefined;
   readonly priority: number;
-  /** It follows a reign of our own, whose key ran out behind promises or is moved: PostgreSQL serves on. */
+  /** Continues this member's own term, whose key expired in failsafe mode or is being moved. PostgreSQL keeps serving. */
   readonly goesOn?: true;
-  /** The mark of who led last, as it was seen; revision 0: none. */
+  /** The previous leader's maintenance marker as observed; revision 0 if there is none. */
   readonly lastLeaderMark: { readonly name: string; readonly revision: number } | undefined;
-  /** In pause, our mark stands already: the guard is not armed. */
+  /** This member's maintenance marker already exists, so the guard is not armed. */
   readonly unguarded: boolean;
 }
 
-/** How the leader asks the members in /failsafe to let it go on without the store. */
+/** The leader's request for failsafe grants, which let it continue while etcd is unreachable. */
 export interface FailsafeCall {
   /** All of them must agree. */
   readonly members: readonly FailsafePeer[];
   /** The length of a grant, from its receipt. The lease deadline is counted from this. */
   readonly grantMs: number;
-  /** A longer grant to ask for, so that an armed watchdog can be fed; absent: `promiseMs`. */
+  /** A longer grant to request, so that an armed watchdog can be fed. Defaults to `grantMs`. */
   readonly watchdogGrantMs?: number;
   readonly connUrl: string;
   readonly apiUrl: string;
   readonly slots: Readonly<Record<string, Lsn>>;
-  /** The key may be created again when the store turns out to have let it run out. */
+  /** The leader key may be re-created if etcd has expired it. */
   readonly mayLeadAgain: boolean;
-  /** Also where no promises carry the lead, and the store ends the lease before its time. */
+  /** It may also be re-created outside failsafe mode, if etcd expires the lease early. */
   readonly mayOutliveLease: boolean;
 }
 
@@ -65,14 +65,14 @@ export interface FailsafePeer {
   readonly apiUrl: string;
 }
 
-/** What to answer a leader that asks for a promise. `status` and `why` are the answer to HTTP. */
+/** How to answer a request for a failsafe grant. `status` and `why` form the HTTP response. */
 export type GrantVerdict =
-  | { readonly kind: 'give'; /** Where the request names no length. */ readonly grantMs: number }
+  | { readonly kind: 'give'; /** Used if the request has no length. */ readonly grantMs: number }
   | { readonly kind: 'refuse'; readonly status: 500 | 502 | 503; readonly why: string };
 
-/** One thing to do, complete: whoever executes it has nothing left to choose. */
+/** One fully specified action. Executing it requires no further decisions. */
 export type Step =
-  /** Creates an empty /initialize, and with it `kornak/bootstrap` with our name; only where neither /initialize nor a leader exists. */
+  /** Creates an empty /initialize, and `kornak/bootstrap` with this member's name, if neither /initialize nor a leader exists. */
   | { readonly kind: 'raceInitialize' }
   /** Writes the system identifier and deletes `kornak/bootstrap`. */
   | { readonly kind: 'setInitialize'; readonly systemId: string; readonly revision: number }
@@ -80,9 +80,9 @@ export type Step =
   | { readonly kind: 'cancelInitialize'; readonly revision: number }
   | { readonly kind: 'writeConfig'; readonly value: Readonly<Record<string, unknown>>; readonly revision: number }
   | { readonly kind: 'takeKey'; readonly takeOver: TakeOver }
-  /** Our own key goes to a lease of another length, which is a new reign. */
+  /** Moves this member's leader key to a lease of a different length, which starts a new term. */
   | { readonly kind: 'moveKey'; readonly takeOver: TakeOver }
-  /** Keeps the lease that this machine's guard names for a key that bears our name. */
+  /** Takes over the lease that the local guard enforces, for a leader key with this member's name. */
   | {
       readonly kind: 'adoptKey';
       readonly term: number;
@@ -90,39 +90,39 @@ export type Step =
       readonly deadlineMs: number;
       /** The lease is never counted as longer than this, whatever a renewal reports. */
       readonly ttlMs: number;
-      /** As in a take-over. */
+      /** As in `TakeOver`. */
       readonly unguarded: boolean;
     }
   /**
-   * PostgreSQL is down or a standby: publishes `member` (which says so) and deletes the key in one transaction that compares
-   * the reign, then revokes the lease. The lease keeper holds nothing afterwards.
+   * Requires PostgreSQL to be down or a standby. Publishes that state as `member` and deletes the leader key, in one transaction
+   * that compares the term. Then revokes the lease, and the lease keeper holds nothing.
    */
   | {
       readonly kind: 'releaseKey';
       readonly term: number;
       readonly optime: Lsn | undefined;
-      /** Of a clean shutdown, whose position `optime` is. */
+      /** Set after a clean shutdown, whose position is `optime`. */
       readonly timeline: number | undefined;
       readonly member: MemberData;
     }
-  /** Writes our own mark, if nobody has led since and /config is as it was read. */
+  /** Writes this member's maintenance marker, if the term record and /config are unchanged. */
   | {
       readonly kind: 'markUnguarded';
       readonly systemId: string;
       readonly termRevision: number;
       readonly configRevision: number;
     }
-  /** Our mark stands: the guard is disarmed, and the lease, if one is held, is renewed without it. */
+  /** Requires the maintenance marker. Disarms the guard; a lease that is held is still renewed. */
   | { readonly kind: 'standDown' }
-  /** Renews the lease of the reign and arms the guard with the new deadline. */
+  /** Renews the term's lease and arms the guard with the new deadline. */
   | { readonly kind: 'armGuard'; readonly term: number }
-  /** The guard is armed, or nothing here accepts writes: our mark goes. */
+  /** Deletes the maintenance marker. Requires an armed guard, or a PostgreSQL that accepts no writes. */
   | { readonly kind: 'clearUnguarded'; readonly revision: number; readonly configRevision: number }
-  /** Leaves a note beside the data directory for an agent that starts while the store is silent, or takes it away. */
+  /** Writes or removes the record of maintenance mode next to the data directory, for an agent that starts without etcd. */
   | { readonly kind: 'notePause'; readonly paused: boolean }
   | { readonly kind: 'resumeReplay' }
   | { readonly kind: 'putVote'; readonly term: number; readonly position: WalPosition }
-  /** Done only when the deletion is confirmed. Compares the leader key: `reign` is the one that is to be followed. */
+  /** Succeeds only when the deletion is confirmed. Compares the leader key with `term`, the term of the leader to follow. */
   | { readonly kind: 'withdrawVote'; readonly term: number }
   /** Compares the leader key and the revision of /sync that was read. */
   | {
@@ -134,7 +134,7 @@ export type Step =
       readonly revision: number;
     }
   | { readonly kind: 'deleteSync'; readonly term: number; readonly revision: number }
-  /** Compares the leader key (our reign) and the revision read; undefined deletes. */
+  /** Compares the leader key with `term`, and the revision that was read. An undefined value deletes the key. */
   | {
       readonly kind: 'writeFailsafe';
       readonly term: number;
@@ -156,29 +156,29 @@ export type Step =
       readonly entries: readonly HistoryEntry[];
       readonly revision: number;
     }
-  /** Reads the newest history file and writes /history from it, keeping what older entries know. */
+  /** Updates /history from the newest history file, keeping the times and names in existing entries. */
   | { readonly kind: 'refreshHistory'; readonly term: number }
-  /** `callback`: to be called once the server has been told. */
+  /** `callback` runs after the server has been signaled to reload. */
   | { readonly kind: 'applySettings'; readonly settings: ServerSettings; readonly callback?: CallbackCall }
   /** A physical slot that keeps WAL from now on. */
   | { readonly kind: 'createSlot'; readonly name: string }
   | { readonly kind: 'dropSlot'; readonly name: string }
-  /** Physical slots: WAL before `to` is not kept any more. */
+  /** Advances physical slots, which releases the WAL before `to`. */
   | { readonly kind: 'advanceSlots'; readonly to: Readonly<Record<string, Lsn>> }
-  /** Creating and advancing logical slots may wait for clients' transactions: begun, not waited for. */
+  /** Creates and advances logical slots in the background, because that may wait for clients' transactions. */
   | { readonly kind: 'tendLogicalSlots'; readonly work: readonly LogicalSlotWork[] }
   | { readonly kind: 'startJob'; readonly job: Job; readonly deadlineMs: number }
   | { readonly kind: 'cancelJob'; readonly why: string }
   /** Treats the lease as lost before its deadline, which fences PostgreSQL. */
   | { readonly kind: 'abandonLease'; readonly why: string }
-  /** SIGKILL of the whole server, now, whatever job runs (it is cancelled). */
+  /** Cancels any running job and sends SIGKILL to every PostgreSQL process. */
   | { readonly kind: 'fence'; readonly why: string }
-  /** PostgreSQL is down or a standby: the guard stands down, and a lost lease is forgotten (`none` in the next observation). */
+  /** Requires PostgreSQL to be down or a standby. Disarms the guard and clears a lost lease (`none` in the next observation). */
   | { readonly kind: 'disarmGuard' }
-  /** Not before the lease lasts longer than the timeout. */
+  /** Succeeds only if the lease outlasts the timeout. */
   | { readonly kind: 'armWatchdog'; readonly timeoutS: number }
   | { readonly kind: 'disarmWatchdog' }
-  /** Answers a request of an operator; it is gone from the next observation. */
+  /** Answers an operator's request, which removes it from the next observation. */
   | { readonly kind: 'answer'; readonly requestId: number; readonly ok: boolean; readonly text: string }
   | { readonly kind: 'exit'; readonly code: number; readonly why: string };
 
@@ -189,28 +189,28 @@ export interface PeerAddress {
 
 export type StepKind = Step['kind'];
 
-/** Whether the lease keeper may go on renewing, and why (not). */
+/** Whether the lease keeper may keep renewing. */
 export type LeaseVerdict =
-  /** `failsafe`: what else may carry the lead while the store does not answer. `everyMs`: begin a renewal at least that often. */
+  /** `failsafe`: the grants to request while etcd is unreachable. `everyMs`: start a renewal at least this often. */
   | { readonly kind: 'renew'; readonly failsafe?: FailsafeCall; readonly everyMs?: number }
   | { readonly kind: 'withhold'; readonly why: string };
 
-/** What one cycle came to. Steps are done in order; the first that is not done ends the list. */
+/** The result of one decision. Steps run in order, and the first one that fails ends the list. */
 export interface Plan {
   readonly steps: readonly Step[];
   readonly verdict: LeaseVerdict;
   readonly grant: GrantVerdict;
-  /** What the heartbeat says while the lease keeper goes on renewing. */
+  /** The state that the heartbeat reports while the lease is being renewed. */
   readonly heartbeat: Exclude<BeatState, 'withheld'>;
   /** This leader is cut off, and its synchronous standbys may have replaced it. */
   readonly mayBeReplaced?: true;
-  /** The leader whose signs of life matter; undefined: nobody's do. */
+  /** The leader to watch for signs of life; undefined for none. */
   readonly watch: LeaderToWatch | 'as before' | undefined;
-  /** Member data to publish if they differ from what is published. */
+  /** The member data to publish, if it differs from the published data. */
   readonly publish: MemberData | undefined;
-  /** The user's callbacks that are due, in this order, whatever becomes of the steps. */
+  /** The user's callbacks to run, in this order, whether or not the steps succeed. */
   readonly callbacks?: readonly CallbackCall[];
-  /** Members whose status is to be asked for beside everything else; the answers stand in later observations. */
+  /** The members whose status to request in the background. The answers appear in later observations. */
   readonly probe: readonly PeerAddress[];
   /** Another member's PostgreSQL to inspect in the background; the result appears in later observations. */
   readonly inspect?: Upstream | undefined;

@@ -1,9 +1,6 @@
 const SHOWN = '***';
 
-/**
- * A secret that does not show itself: not in text, not in JSON, not in a log or a dump of the object that holds it.
- * `reveal` is the only way to it, and easy to search for.
- */
+/** Hides a secret from string conversion, JSON, logs and object dumps. `reveal` is the only way to read it, and is easy to search for. */
 export class Redacted<T> {
   readonly #secret: T;
 

@@ -8,7 +8,10 @@ export interface RenewalTry {
 
 /** Up to this length the timing scales with the lease, so that two tries fit before the deadline. */
 const SCALED_MS_MAX = 6_000;
-/** A live leader with a longer lease still renews within 600 ms after an etcd election. That is how standbys tell it from a dead one. */
+/**
+ * A live leader with a longer lease still renews within 600 ms after an etcd election. That is how standbys distinguish it from a
+ * dead one.
+ */
 const QUICK: RenewalTry = { requestMs: 500, pauseMs: 100 };
 
 /** `isFrequent`: the lease is renewed every second, as it always is while standbys watch it. */

@@ -1,6 +1,6 @@
 import type { SqlStatus } from './local-postgres.ts';
 
-/** `replication_state` of the contract; undefined: a primary, or a standby that gets WAL from nowhere. */
+/** Patroni's `replication_state`; undefined for a primary, and for a standby without a source of WAL. */
 export function replicationStateOf(sql: SqlStatus | undefined): string | undefined {
   if (sql?.kind !== 'standby') return undefined;
   if (sql.receiver?.status === 'streaming') return 'streaming';

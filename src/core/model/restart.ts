@@ -1,38 +1,38 @@
 import type { TagValue } from './cluster.ts';
 
-/** What a restart is asked for with; every condition that is given must hold. */
+/** The options of a restart request. Every condition that is set must hold. */
 export interface RestartWish {
   readonly role?: 'primary' | 'standby_leader' | 'replica';
-  /** As written, such as 15.4 or 9.6.24: only while the running version is below it. */
+  /** Restart only if the running version is lower than this, such as 15.4 or 9.6.24. */
   readonly postgresVersion?: string;
-  /** Only while parameters wait for a restart. */
+  /** Restart only if a parameter change is pending. */
   readonly restartPending?: true;
-  /** What is not up within this time of its start counts as failed. undefined: `primary_start_timeout`. */
+  /** The restart fails if the server is not up within this time of its start. Defaults to `primary_start_timeout`. */
   readonly timeoutMs?: number;
 }
 
 export interface ScheduledRestart {
   readonly wish: RestartWish;
-  /** ISO 8601 with offset, as asked for, and as milliseconds since 1970. */
+  /** ISO 8601 with offset, as requested, and as milliseconds since 1970. */
   readonly at: string;
   readonly atMs: number;
-  /** When the server that it is for was started; one that was started since needs it no more. undefined: not known then. */
+  /** The server's start time when the restart was scheduled, if known. A server started later no longer needs the restart. */
   readonly serverStartedAt: string | undefined;
 }
 
-/** Parameters that the running server has otherwise than it is to have, as members publish them. */
+/** The parameters whose running value differs from the configured one, in the published format. */
 export type PendingRestart = Readonly<Record<string, { readonly old_value: string; readonly new_value: string }>>;
 
-/** One parameter of the running server that only a restart changes. */
+/** A parameter of the running server that needs a restart to change. */
 export interface StartupParameter {
   readonly name: string;
-  /** As SHOW tells it, in human units. */
+  /** As SHOW reports it, with units. */
   readonly value: string;
-  /** The server has read another value from its files; undefined: it has not, or the value is not known ('?'). */
+  /** The new value that the server has read from its files, or '?' if that value is unknown. Undefined if there is none. */
   readonly pending: string | undefined;
 }
 
-/** `scheduled_restart` of the member data; without the server's start it is what the REST API shows. */
+/** `scheduled_restart` in the member key. The REST API shows it without the server's start time. */
 export function scheduledRestartFields({
   wish,
   at,

@@ -1,4 +1,4 @@
-/** A fact with the boot-clock time at which it was true, or the reason why it could not be got. */
+/** A fact with the boot-clock time at which it was true, or the reason why it is unknown. */
 export type Seen<T> =
   | { readonly kind: 'seen'; readonly value: T; readonly atMs: number }
   | { readonly kind: 'unknown'; readonly why: string };
@@ -11,7 +11,7 @@ export function unknown(why: string): Seen<never> {
   return { kind: 'unknown', why };
 }
 
-/** The fact, or undefined where it could not be got. */
+/** The fact, or undefined if it is unknown. */
 export function known<T>(fact: Seen<T>): T | undefined {
   return fact.kind === 'seen' ? fact.value : undefined;
 }

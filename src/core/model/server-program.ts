@@ -1,4 +1,4 @@
-/** Whether a program of this name counts as PostgreSQL's server: only the processes of such a one are found, and fenced. */
+/** Whether a program with this name counts as the PostgreSQL server. Only the processes of such a program are found and fenced. */
 export function isServerProgram(name: string): boolean {
   return name.includes('postgres');
 }

@@ -1,4 +1,4 @@
-/** What the local PostgreSQL is to this agent. */
+/** The state of the local PostgreSQL. */
 export type ServerSituation =
   | 'primary'
   | 'standby'
@@ -12,18 +12,18 @@ export type ServerSituation =
   | 'foreign'
   | 'unreadable';
 
-/** How far the agent may act of itself. */
+/** The cluster mode, which limits what the agent does by itself. */
 export type ModeSituation = 'automatic' | 'standby cluster' | 'paused';
 
-/** Who leads, as far as this agent knows. */
+/** Who the leader is, as far as this agent knows. */
 export type LeadSituation =
-  /** This agent, with a lease whose deadline is ahead. */
+  /** This agent, with a lease whose deadline has not passed. */
   | 'held'
-  /** The store says this member, but no lease is held here. */
+  /** The leader key names this member, but this agent holds no lease. */
   | 'named'
   | 'other'
   | 'nobody'
-  /** The store does not answer, and no lease is held. */
+  /** etcd is unreachable, and no lease is held. */
   | 'unknown';
 
 /** One cell of the table of decisions. Every observation falls into exactly one. */

@@ -1,6 +1,6 @@
 const UNITS = ['bytes', 'kB', 'MB', 'GB', 'TB'] as const;
 
-/** An amount of WAL for people: `512 bytes`, `12 MB`. Rounded down, in steps of 1024 as PostgreSQL counts. */
+/** Formats an amount of WAL, such as `512 bytes` or `12 MB`. Rounds down, in steps of 1024 like PostgreSQL. */
 export function sizeText(bytes: bigint): string {
   let [amount, unit] = [bytes, 0];
   while (amount >= 10_240n && unit < UNITS.length - 1) {

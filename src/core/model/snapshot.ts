@@ -6,13 +6,13 @@ import type { Observation } from './observation.ts';
 import type { RuleId } from './rule.ts';
 import type { Problem } from '../../errors/problem.ts';
 
-/** Boot clock: when a cycle was to begin, and when it did. */
+/** When a cycle was due and when it began, by the boot clock. */
 export interface CycleTiming {
   readonly dueMs: number;
   readonly beganMs: number;
 }
 
-/** What the loop publishes after each cycle; whoever answers questions answers from it and tells its age. */
+/** The state that the loop publishes after each cycle. The REST API answers from it and reports its age. */
 export interface Snapshot {
   readonly observation: Observation;
   readonly rule: RuleId;
@@ -27,20 +27,20 @@ export interface Snapshot {
   readonly events: readonly ClusterEvent[];
   /** The events of all members as last seen in etcd, oldest first. They are parsed on each call. */
   readonly clusterEvents?: () => readonly unknown[];
-  /** The dynamic configuration in force: the last good one while the store is silent or /config cannot be used. */
+  /** The dynamic configuration in effect. While etcd is unreachable or /config is invalid, this is the last valid one. */
   readonly config: DynamicConfig;
-  /** The last reading of the cluster, and the boot-clock time at which the store last answered while it was good. */
+  /** The last known view of the cluster, and the boot-clock time at which etcd last answered while that view was current. */
   readonly lastCluster: { readonly view: ClusterView; readonly atMs: number } | undefined;
-  /** What is being done about this member while it does not follow. */
+  /** The repair in progress, if this member is not replicating. */
   readonly healing?: Healing | undefined;
-  /** Copied logical slots that are not known to be good for a failover; undefined: there are no copies here. */
+  /** Copied logical slots that are not known to be ready for a failover; undefined if this member has no copies. */
   readonly unreadySlots?: readonly string[] | undefined;
   /** This leader is cut off, and its synchronous standbys may have replaced it. */
   readonly mayBeReplaced?: boolean;
-  /** Asked for by an operator and not done yet. */
+  /** An operator requested a reinitialization, and it has not finished. */
   readonly isReinitializing?: boolean;
-  /** Wall-clock epoch seconds of the last good answer from the store, 0 before the first. */
+  /** The time of the last successful answer from etcd, in seconds since the epoch; 0 before the first. */
   readonly storeSeenAtS: number;
-  /** What this member says of itself in the store; undefined before it has said anything. */
+  /** This member's published data; undefined before the first publication. */
   readonly member?: MemberData | undefined;
 }

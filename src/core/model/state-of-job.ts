@@ -2,7 +2,7 @@ import type { MemberState } from './cluster.ts';
 import { JOB_KINDS } from './job-kinds.ts';
 import type { Observation } from './observation.ts';
 
-/** undefined: there is no job, or one that says nothing about the state. */
+/** Returns undefined if there is no job, or if it does not affect the member's state. */
 export function stateOfJob({ job, self, postgres }: Observation): MemberState | undefined {
   if (job === undefined) return undefined;
   if (job.job.kind !== 'bootstrap' || self.hasCustomBootstrap !== true) return JOB_KINDS[job.job.kind].state;

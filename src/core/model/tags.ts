@@ -3,7 +3,7 @@ import type { Tags } from './cluster.ts';
 
 const PRIORITY_DEFAULT = 1;
 
-/** A tag as a flag, also where a member spells it as a word or a number; undefined: not set, or no such word. */
+/** Reads a tag as a boolean, also from a word or a number. Returns undefined if it is not set or not recognized. */
 export function flagOf(value: unknown): boolean | undefined {
   return value === undefined || value === null ? undefined : booleanFromWord(value);
 }
@@ -14,20 +14,20 @@ function numberOf(value: unknown): number | undefined {
   return typeof value === 'string' && /^\s*[-+]?\d{1,9}\s*$/.test(value) ? Number(value) : undefined;
 }
 
-/** Whether a member may never lead: `nofailover` where it is set, be it to false; else a `failover_priority` of 0 or less. */
+/** Whether a member can never become leader: `nofailover` if set (even to false), else `failover_priority` <= 0. */
 export function isNeverLeader(tags: Tags | undefined): boolean {
   const { nofailover, failover_priority: priority } = tags ?? {};
   return flagOf(nofailover) ?? (numberOf(priority) ?? PRIORITY_DEFAULT) <= 0;
 }
 
-/** Of members whose WAL reaches as far, the one with the higher number leads. 0 where `nofailover` is on; 1 where nothing is said. */
+/** Among members with the same WAL position, the highest priority wins. It is 0 with `nofailover`, and 1 by default. */
 export function failoverPriority(tags: Tags | undefined): number {
   const { nofailover, failover_priority: priority } = tags ?? {};
   if (flagOf(nofailover) === true) return 0;
   return numberOf(priority) ?? PRIORITY_DEFAULT;
 }
 
-/** Why a member may never lead, by its tags; undefined: it may. */
+/** Why a member's tags prevent it from becoming leader; undefined if they do not. */
 export function neverLeaderBecause(tags: Tags | undefined): string | undefined {
   if (!isNeverLeader(tags)) return undefined;
   return flagOf(tags?.['nofailover']) === true
@@ -35,7 +35,7 @@ export function neverLeaderBecause(tags: Tags | undefined): string | undefined {
     : `its failover_priority is ${failoverPriority(tags)}`;
 }
 
-/** What a boolean and the number beside it contradict each other in (contract: the text); undefined: they agree. */
+/** Patroni's warning for a boolean tag that contradicts its priority tag; undefined if they agree. */
 export function tagConflict(
   tags: Readonly<Record<string, unknown>>,
   flag: 'nofailover' | 'nosync',

@@ -2,23 +2,23 @@
 export interface ReplicaMethod {
   readonly name: string;
   readonly words: readonly string[];
-  /** Further keys of its section, as arguments. */
+  /** The other keys of its configuration section, as arguments. */
   readonly extras: readonly string[];
-  /** It is told scope, role, directory and source as well. */
+  /** Also pass the scope, role, data directory and source as arguments. */
   readonly withParams: boolean;
   /** It needs no member to copy from. */
   readonly needsNoLeader: boolean;
-  /** `keep_data`: it finds the old files in the data directory, and what it leaves after a failure stays. */
+  /** `keep_data`: the data directory is not emptied before the program runs, or after it fails. */
   readonly keepsData?: true;
 }
 
-/** A program that makes the cluster instead of initdb. */
+/** A program that creates the cluster instead of initdb. */
 export interface BootstrapMethod {
   readonly name: string;
   readonly words: readonly string[];
   readonly extras: readonly string[];
   readonly withParams: boolean;
-  /** What the program left of recovery settings stays as it is. */
+  /** Keep the recovery settings that the program wrote. */
   readonly keepsRecoveryConf: boolean;
   /** Recovery settings for the first start; undefined: none. */
   readonly recoveryConf: Readonly<Record<string, string>> | undefined;

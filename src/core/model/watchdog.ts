@@ -1,15 +1,15 @@
-/** off: never touched. automatic: used where it is there. required: without it nobody leads here. */
+/** off: never used. automatic: used if available. required: this member cannot be the leader without it. */
 export type WatchdogMode = 'off' | 'automatic' | 'required';
 
 /** The device that resets the machine when it is not kept alive in time. */
 export type WatchdogState =
   | { readonly kind: 'idle' }
-  /** Open, with the timeout that it itself tells. */
+  /** Open, with the timeout that the device reports. */
   | { readonly kind: 'armed'; readonly timeoutS: number }
   /** `isBusy`: another process has the device open, so it may become usable at any moment. */
   | { readonly kind: 'unusable'; readonly why: string; readonly isBusy?: true };
 
-/** Required, and not to be had: such a member does not stand for election. */
+/** Whether the watchdog is required but unusable. Such a member is not a candidate in elections. */
 export function hasWatchdogFailed(of: {
   readonly self: { readonly watchdog?: { readonly mode: WatchdogMode } };
   readonly watchdog: WatchdogState;

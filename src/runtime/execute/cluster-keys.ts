@@ -1,4 +1,4 @@
-// Writes of the keys that no lease and no pledge hangs on; each compares the revision that the plan was made from.
+// Writes to the keys that involve no lease and no vote. Each compares the revision that the plan was based on.
 import { compactJson } from '../../core/layout/compact-json.ts';
 import { encodeFailover } from '../../core/layout/failover-key.ts';
 import { encodeHistory } from '../../core/layout/history-key.ts';

@@ -1,4 +1,4 @@
-// How each kind of step is done. A step is complete: nothing here chooses.
+// The function that executes each kind of step. Steps are fully specified, so nothing here makes a decision.
 import type { Step, StepKind } from '../../core/model/plan.ts';
 import { BUDGETS } from '../budgets.ts';
 import {
@@ -71,7 +71,7 @@ const PERFORM: { readonly [K in StepKind]: Perform<K> } = {
   exit,
 };
 
-/** The kind stands beside the step, so that the compiler ties the two together. */
+/** The kind is a separate parameter so that the compiler can relate it to the step's type. */
 function perform<K extends StepKind>(kind: K, step: StepOf<K>, context: StepContext): Promise<StepOutcome> {
   return PERFORM[kind](step, context);
 }
@@ -81,7 +81,7 @@ export interface Undone {
   readonly why: string;
 }
 
-/** Does the steps in order. The first that is not done, or whose decision has got old, ends the list and is told. */
+/** Executes the steps in order. Stops at the first one that fails or whose decision is too old, and returns it. */
 export async function execute(steps: readonly Step[], context: StepContext): Promise<Undone | undefined> {
   const decidedMs = context.clock.bootMs();
   for (const step of steps) {

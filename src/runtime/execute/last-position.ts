@@ -3,7 +3,7 @@ import type { LastPosition } from '../../core/model/cluster.ts';
 import type { Write } from '../transactor.ts';
 import type { StepContext } from './step-context.ts';
 
-/** What outlives an outage of everything; in the transaction that tells the same position to Patroni in /status. */
+/** The position record that survives an outage of the whole cluster. It is written together with Patroni's /status. */
 export function lastPosition(at: Omit<LastPosition, 'name'>, { keys, self }: StepContext): Write {
   return { kind: 'put', key: keys.last, value: encodeLast({ name: self.name, ...at }) };
 }

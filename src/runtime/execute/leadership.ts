@@ -12,31 +12,31 @@ export const adoptKey: Perform<'adoptKey'> = (
   { term, leaseId, deadlineMs, ttlMs, unguarded },
   { keeper, unsettled },
 ) => {
-  // The agent that began this reign may have had writes on their way, which compare the reign that goes on.
+  // The previous agent may have left writes in flight. They compare this same term, so they can still be applied.
   unsettled.note('sync');
   unsettled.note('failsafe');
   keeper.adopt({ term, leaseId, deadlineMs, ttlMs, unguarded });
   return Promise.resolve(DONE);
 };
 
-/** What the member key says of the stop and the deletion become visible together: that is what `released` is told by. */
+/** The member key reports the stop in the transaction that deletes the leader key. That is how others recognize a release. */
 export const releaseKey: Perform<'releaseKey'> = async (step, context) => {
   const { keys, keeper, mirror, publisher, transactor } = context;
   await publisher.idle();
   const memberLease = await publisher.memberLease();
   const member = memberLease === undefined ? undefined : publisher.write(encodeMember(step.member), memberLease);
   if (member === undefined) return notDone('there is no lease to say on that PostgreSQL is down');
-  // With PostgreSQL down no promise carries a lead any more: who joined too late for the map may lead.
+  // With PostgreSQL down, failsafe mode no longer applies. Deleting /failsafe lets members that it does not list become leader.
   const gone = [keys.leader, keys.failsafe].map((key): Write => ({ kind: 'delete', key }));
   const writes: readonly Write[] = [...statusOf(step, context), member, ...gone];
   const leaseId = mirror.get(keys.leader)?.leaseId;
   const outcome = await transactor.commit(leaderIsOurs(context, step.term), writes);
-  // Refused: the key was no longer ours to give, which is as good.
+  // If the transaction was refused because the key is no longer ours, the goal is reached too.
   const isGone = outcome.kind === 'done' || (outcome.kind === 'refused' && !isStillOurs(step.term, context));
   if (outcome.kind === 'unknown') context.unsettled.note('release');
   if (!isGone) return fromTxn(outcome);
   keeper.release();
-  // What was sent in that reign compares it, and cannot land any more.
+  // Writes sent during that term compare it, so they can no longer be applied.
   for (const write of ['sync', 'failsafe', 'release'] as const) context.unsettled.settle(write);
   if (leaseId !== undefined && outcome.kind === 'done')
     void context.store.revokeLease(leaseId, { budgetMs: BUDGETS.lease });
@@ -71,7 +71,7 @@ export const disarmGuard: Perform<'disarmGuard'> = async (_step, { guard, keeper
 };
 
 export const fence: Perform<'fence'> = async (_step, context): Promise<StepOutcome> => {
-  // The kill goes on; a process in state D must not keep the next decision waiting.
+  // The kill continues in the background. A process in state D must not delay the next decision.
   const outcome = await Promise.race([context.fence.now(), pause(context.clock, BUDGETS.fence)]);
   if (outcome === undefined) return notDone('PostgreSQL is being killed');
   return outcome.kind === 'done' ? DONE : notDone(outcome.why);

@@ -1,4 +1,5 @@
-// What a pause begins and ends with. While our mark stands in the store, nobody takes the key and nothing fences this PostgreSQL.
+// Steps for entering and leaving maintenance mode. While this member's maintenance marker exists in etcd, no other member acquires
+// the leader lock and this PostgreSQL is not fenced.
 import { encodeUnguarded } from '../../core/layout/own-keys.ts';
 import { BUDGETS } from '../budgets.ts';
 import { DONE, notDone, type Perform, type StepOutcome } from './step-context.ts';
@@ -8,7 +9,7 @@ function unlessRefused(refusal: string | undefined): StepOutcome {
   return refusal === undefined ? DONE : notDone(refusal);
 }
 
-/** Compared: that nobody has led since, and that the pause still stands. So no mark lands after either. */
+/** Compares the term record and /config, so a delayed write cannot create the marker after a new term or after the pause has ended. */
 export const markUnguarded: Perform<'markUnguarded'> = async ({ systemId, termRevision, configRevision }, context) => {
   const { keys, self, transactor } = context;
   const outcome = await transactor.commit(
@@ -32,7 +33,7 @@ export const standDown: Perform<'standDown'> = async (_step, { keeper }) => unle
 export const armGuard: Perform<'armGuard'> = async ({ term }, { keeper }) =>
   unlessRefused(await keeper.guardAgain(term));
 
-/** /config is compared too: a next pause rests on the mark that still stands, and a deletion must not land after that. */
+/** Also compares /config: a later pause relies on the existing marker, so a delayed deletion must not remove it. */
 export const clearUnguarded: Perform<'clearUnguarded'> = async (
   { revision, configRevision },
   { keys, self, transactor },

@@ -2,14 +2,14 @@ import type { HistoryEntry } from '../../core/model/cluster.ts';
 
 export interface HistoryKnowledge {
   readonly known: readonly HistoryEntry[];
-  /** Who began the newest timeline, and when. */
+  /** The member that started the newest timeline, and when. */
   readonly newLeader: string;
   readonly at: string;
-  /** 0: as long as it gets. */
+  /** 0 means no limit. */
   readonly lengthMax: number;
 }
 
-/** The rows of a history file, with what the store knows of them beyond that; the newest row is told anew if it is new. */
+/** Adds the times and leader names stored in etcd to the rows of a history file. A new last row gets `at` and `newLeader`. */
 export function mergeHistory(
   rows: readonly HistoryEntry[],
   { known, newLeader, at, lengthMax }: HistoryKnowledge,

@@ -17,7 +17,7 @@ import type { Transactor } from '../transactor.ts';
 import type { WatchdogFeeder } from '../watchdog-feeder.ts';
 import type { Unsettled } from '../unsettled.ts';
 
-/** What steps are done with. */
+/** The components that steps use. */
 export interface StepContext {
   readonly self: Self;
   readonly keys: Keys;

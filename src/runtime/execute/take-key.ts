@@ -1,5 +1,5 @@
-// Takes the leader key in one transaction that compares everything the decision rests on. An outcome that the store did not
-// tell is read until it is known, or until the lease under it can no longer be alive.
+// Acquires the leader lock in one transaction that compares everything the decision was based on. If the outcome is unknown, the
+// key is read until the outcome is known or the lease must have expired.
 import type { TermRecord } from '../../core/model/cluster.ts';
 import type { TakeOver } from '../../core/model/plan.ts';
 import { known } from '../../core/model/seen.ts';
@@ -34,14 +34,14 @@ export const moveKey: Perform<'moveKey'> = async ({ takeOver }, context) => {
 };
 
 /**
- * A primary in failsafe mode that re-creates its key must not block the HA loop for a whole lease, or its grants would run out. If
- * the transaction lands later, the primary finds a term that it does not know and fences itself.
+ * A primary in failsafe mode that re-creates its key must not block the HA loop for a whole lease, or its grants would expire. If
+ * the transaction is applied later, the primary finds a term that it does not know and fences itself.
  */
 function settleWithinMs({ goesOn, revokes }: TakeOver, lease: Granted): number {
   return goesOn === true && revokes === undefined ? Math.min(lease.ttlMs, RECREATE_SETTLE_MS) : lease.ttlMs;
 }
 
-/** When it returns, the transaction cannot land any more, except as `settleWithinMs` describes. */
+/** After this returns, the transaction can no longer be applied, except as `settleWithinMs` describes. */
 async function putKey(takeOver: TakeOver, lease: Granted, context: StepContext): Promise<StepOutcome> {
   const deadMs = context.clock.bootMs() + settleWithinMs(takeOver, lease);
   if (context.grants.isBound()) {
@@ -53,17 +53,18 @@ async function putKey(takeOver: TakeOver, lease: Granted, context: StepContext):
   const outcome = await commit();
   if (outcome.kind === 'done') return termBegins(takeOver, outcome.revision, lease, context);
   if (outcome.kind === 'unknown') {
-    // One copy lands at most. A move that landed after the reading would go with its lease, and leave no key at all.
+    // Send it again; at most one copy is applied. A move applied after the read below would be deleted with its lease, leaving no
+    // leader key.
     if (takeOver.goesOn === true && takeOver.revokes !== undefined) await commit();
     const term = await findOut(lease.leaseId, deadMs, context);
     if (term !== undefined) return termBegins(takeOver, term, lease, context);
   }
-  // With its lease gone, a transaction that is still under way cannot be done any more; one that was refused never will be.
+  // Once the lease is revoked, a transaction that is still in flight fails. A refused one is never applied.
   await revoke(lease.leaseId, outcome.kind === 'unknown' ? deadMs : 0, context);
   return fromTxn(outcome);
 }
 
-/** A loop that waits for longer than this while promises carry the lead lets them run out. */
+/** In failsafe mode, a longer wait would block the loop until the grants expire. */
 function budgetOf({ goesOn, leaderTtlMs }: TakeOver): number {
   return goesOn === true ? Math.min(leaderTtlMs / 6, BUDGETS.write) : BUDGETS.write;
 }
@@ -83,12 +84,12 @@ function comparesOf(takeOver: TakeOver, { keys }: StepContext): readonly Compare
   ];
 }
 
-/** While one of the leaders' keys stands it must be of the very reign that the pledges are against. */
+/** An existing leader key must belong to the term that the votes were cast against. */
 function keyCompare({ revokes }: TakeOver, key: string): Compare {
   return revokes === undefined ? { target: 'create', key, revision: 0 } : { target: 'mod', key, revision: revokes };
 }
 
-/** A mark that came while we looked elsewhere says that the last leader may still write. */
+/** A maintenance marker written since the decision means that the previous leader may still accept writes. */
 function markOf({ lastLeaderMark }: TakeOver): readonly { readonly name: string; readonly revision: number }[] {
   return lastLeaderMark === undefined ? [] : [lastLeaderMark];
 }
@@ -114,7 +115,7 @@ function termRecord(
   return { name, timeline, ...(from && { from }), priority, grantedTtlMs, requestedTtlMs: leaderTtlMs };
 }
 
-/** Our leading is what the request asked for. The transaction compares that it is still the same one. */
+/** Whether this member becoming leader fulfills the /failover request. The transaction compares that the request is unchanged. */
 function fulfils({ mirror, self }: StepContext): boolean {
   const request = known(mirror.view())?.failover.value;
   return request !== undefined && (request.candidate === undefined || request.candidate === self.name);
@@ -126,7 +127,7 @@ async function termBegins(
   lease: Granted,
   context: StepContext,
 ): Promise<StepOutcome> {
-  // What was sent in the reign before compares that reign, and cannot land any more.
+  // Writes sent during the previous term compare that term, so they can no longer be applied.
   for (const write of ['sync', 'failsafe', 'vote', 'release'] as const) context.unsettled.settle(write);
   const refusal = await context.keeper.begin({
     term,
@@ -136,11 +137,11 @@ async function termBegins(
     unguarded: takeOver.unguarded,
   });
   if (refusal === undefined) return DONE;
-  // PostgreSQL runs: the key stays until it is fenced, and the guard stays armed.
+  // PostgreSQL is running as primary: keep the key until it is fenced, and leave the guard armed.
   if (takeOver.goesOn === true) return notDone(`the reign cannot go on: ${refusal}`);
   await context.transactor.commit(leaderIsOurs(context, term), [{ kind: 'delete', key: context.keys.leader }]);
   await revoke(lease.leaseId, 0, context);
-  // It may have taken the order without saying so, and would kill a standby at the deadline.
+  // The guard may have accepted the order without answering, and would then kill a standby at the deadline.
   await context.guard.disarm(BUDGETS.guard);
   return notDone(`the key is given back: ${refusal}`);
 }
@@ -149,7 +150,7 @@ function isOurs(key: KeyValue | undefined, leaseId: LeaseId, { self }: StepConte
   return key?.value === self.name && key.leaseId === leaseId;
 }
 
-/** The reign, if the key turns out to be ours; undefined if it is not, or was not to be read in the life of the lease. */
+/** Returns the term if the key is ours. Returns undefined if it is not, or if it could not be read before `deadMs`. */
 async function findOut(leaseId: LeaseId, deadMs: number, context: StepContext): Promise<number | undefined> {
   while (context.clock.bootMs() < deadMs) {
     const reads = await context.transactor.read([context.keys.leader], BUDGETS.write);
@@ -160,7 +161,7 @@ async function findOut(leaseId: LeaseId, deadMs: number, context: StepContext): 
   return undefined;
 }
 
-/** Once, then again until `deadMs`, when the lease is dead anyway. */
+/** Tries at least once, and retries until `deadMs`, when the lease has expired anyway. */
 async function revoke(leaseId: LeaseId, deadMs: number, { clock, store }: StepContext): Promise<void> {
   for (;;) {
     const answer = await store.revokeLease(leaseId, { budgetMs: BUDGETS.lease });

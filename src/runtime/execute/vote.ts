@@ -1,4 +1,4 @@
-// A pledge put whose answer was lost must never land after its withdrawal: every put compares the member key's revision, and
+// A vote whose response was lost must never be applied after its withdrawal. So every vote compares the member key's revision, and
 // every withdrawal writes the member key.
 import { encodeVote } from '../../core/layout/own-keys.ts';
 import type { TxnOutcome } from '../../ports/store.ts';
@@ -12,7 +12,7 @@ export const putVote: Perform<'putVote'> = async ({ term, position }, context) =
   if (leaseId === undefined) return notDone('there is no lease for the pledge to stand on');
   const kept = await grants.clear();
   if (kept !== undefined) return notDone(`the record of promises cannot be removed: ${kept}`);
-  // A leader may have been promised that we would not, since this was decided.
+  // This member may have given a failsafe grant since the decision.
   if (grants.isBound()) return notDone('a promise not to pledge runs');
   const member = keys.member(self.name);
   const revision = mirror.get(member)?.modRevision ?? 0;
@@ -23,7 +23,7 @@ export const putVote: Perform<'putVote'> = async ({ term, position }, context) =
   return settledBy(outcome, context);
 };
 
-/** Of a withdrawal and a take-over that counts the pledge only one can be done: each compares the key that the other writes. */
+/** A withdrawal and a takeover that counts the vote cannot both succeed: each compares the key that the other writes. */
 export const withdrawVote: Perform<'withdrawVote'> = async ({ term }, context) => {
   const { keys, publisher, self, transactor } = context;
   await publisher.idle();

@@ -7,7 +7,7 @@ export const armWatchdog: Perform<'armWatchdog'> = async ({ timeoutS }, { feeder
   }
   const state = await feeder.arm(timeoutS);
   if (state.kind !== 'armed') return notDone(state.kind === 'unusable' ? state.why : 'the watchdog was not armed');
-  // The next deadline leaves time to put the device away.
+  // Renew now, so that the deadline leaves time to disarm the device.
   keeper.checkNow();
   return DONE;
 };

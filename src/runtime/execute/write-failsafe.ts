@@ -2,10 +2,10 @@ import { encodeFailsafe } from '../../core/layout/failsafe-key.ts';
 import { notDone, type Perform } from './step-context.ts';
 import { fromTxn, leaderIsOurs } from './store-outcome.ts';
 
-/** An unknown outcome is told to the core, which asks everybody who may be in the map and writes again. */
+/** An unknown outcome is reported to the core, which then asks every member that /failsafe may list and repeats the write. */
 export const writeFailsafe: Perform<'writeFailsafe'> = async ({ term, revision, value }, context) => {
   const { keeper, keys, transactor, unsettled } = context;
-  // Decided before the members' promises began to carry the lead: they do not bind whom this would let lead.
+  // The write was decided before failsafe mode began. It could allow a member that has given no grant to become leader.
   if (keeper.isAskingMembers()) return notDone('the store does not carry the lead now');
   const key = keys.failsafe;
   const compares = [...leaderIsOurs(context, term), { target: 'mod', key, revision } as const];

@@ -16,7 +16,7 @@ export const writeSync: Perform<'writeSync'> = ({ leader, term, revision, value 
 export const deleteSync: Perform<'deleteSync'> = ({ term, revision }, context) =>
   commit({ term, revision, write: { kind: 'delete', key: context.keys.sync } }, context);
 
-/** An unknown outcome is told to the core, which writes again: a read would not keep the first write from landing late. */
+/** An unknown outcome is reported to the core, which repeats the write. A read would not stop the first write from being applied late. */
 async function commit({ leader, term, revision, write }: SyncWrite, context: StepContext): Promise<StepOutcome> {
   const { keys, transactor, unsettled } = context;
   const sameLeader =

@@ -12,7 +12,7 @@ export interface RepairMemory {
   readonly crashRecovered: boolean;
   /** Since when this member has been waiting for its slot on the leader before it clones. */
   readonly cloneWantedMs: number | undefined;
-  /** What is being done because this member does not follow; undefined: it follows or leads. */
+  /** The repair in progress; undefined if this member is replicating or is the leader. */
   readonly healing: Healing | undefined;
   readonly reclone: Reclone | undefined;
   readonly detour: Detour | undefined;
