@@ -88,7 +88,7 @@ function layoutWarnings(config: LocalConfig, dataDir: string): readonly Finding[
   const { kornak, postgresql } = config;
   const warnings: Finding[] = [];
   const warn = (path: readonly string[], reason: string, remedy: string): void =>
-    void warnings.push(finding({ path, reason, remedy, severity: 'warning' }));
+    void warnings.push(finding({ kind: 'defaultUsed', path, reason, remedy, severity: 'warning' }));
   const stateDir = stateDirOf(config);
   if (stateDir !== kornak.stateDir)
     warn(

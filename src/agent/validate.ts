@@ -38,7 +38,9 @@ export async function validated(wanted: Omit<ValidateArguments, 'env'>): Promise
 function sharedFindings({ config, document }: Loaded): readonly Finding[] {
   if (config?.bootstrap === undefined) return [];
   const { warnings } = withShared(document, postgresqlOf(config.bootstrap.dcs), false);
-  return warnings.map((reason) => finding({ path: ['bootstrap', 'dcs'], reason, severity: 'warning' }));
+  return warnings.map((reason) =>
+    finding({ kind: 'invalidValue', path: ['bootstrap', 'dcs'], reason, severity: 'warning' }),
+  );
 }
 
 /** What the installed PostgreSQL says of each parameter. No server is started or asked. */
@@ -71,7 +73,7 @@ async function parameterFindings(
         .map(({ text }) => {
           const [name = '', ...said] = text.split(': ');
           const path = [...SECTIONS[which], 'parameters', name];
-          return finding({ path, reason: said.join(': '), location: place(path), severity });
+          return finding({ kind: 'invalidParameter', path, reason: said.join(': '), location: place(path), severity });
         }),
     );
   } finally {

@@ -1,4 +1,4 @@
-// Every value that is in force on a member, and where it comes from.
+// Every value that is in effect on a member, and its source.
 import { decodeDynamicConfig, type DynamicConfig } from '../core/settings/dynamic-config.ts';
 import { withoutSecrets } from '../core/settings/hidden-secrets.ts';
 import { isRecord } from '../core/model/json-record.ts';
@@ -13,19 +13,19 @@ import { DYNAMIC_KEYS, type KeyTree, KNOWN_KEYS } from './settings/known-keys.ts
 import type { LocalConfig } from './local-config.ts';
 import { leaderLeaseMs } from '../core/settings/leader-lease.ts';
 
-/** The two documents as they are in force, and what was made of them. */
+/** The local and dynamic configurations in effect, and the decoded result. */
 export interface InEffect {
   readonly document: ConfigDocument;
   readonly shared: SettingMap;
-  /** Keys of `postgresql` that count from `shared`. */
+  /** The keys of `postgresql` that are taken from `shared`. */
   readonly taken: SettingMap;
   readonly config: LocalConfig;
 }
 
 type Leaf = readonly [path: Path, value: unknown];
 
-const STORE = '/config';
-/** Told by what they come to. */
+const DYNAMIC_SOURCE = '/config';
+/** Keys that are left out here. Parameters, pg_hba and pg_ident are reported by their merged result instead. */
 const MERGED = /^(bootstrap\.|postgresql\.(parameters|pg_hba_|pg_ident_))/;
 
 export function effectiveValues(
@@ -44,7 +44,7 @@ export function effectiveValues(
     ...leaves({ postgresql: taken }, KNOWN_KEYS).map(([path, value]) => ({
       key: path.join('.'),
       value,
-      source: STORE,
+      source: DYNAMIC_SOURCE,
     })),
     ...leaves(document.map, KNOWN_KEYS).map(([path, value]) => ({
       key: path.join('.'),
@@ -58,15 +58,15 @@ export function effectiveValues(
     .toSorted((a, b) => (a.key < b.key ? -1 : 1));
 }
 
-/** What was adjusted is told as it was adjusted, and what was of no use is not told. */
+/** Reports adjusted values as adjusted, and omits invalid ones. */
 function sharedValues(shared: SettingMap): readonly EffectiveValue[] {
   const { config, problems } = decodeDynamicConfig(shared);
   const unused = new Set(problems.map(({ path }) => path.join('.')));
   const given = leaves(shared, DYNAMIC_KEYS)
-    .map(([path, value]) => ({ key: path.join('.').replace(/^master_/, 'primary_'), value, source: STORE }))
+    .map(([path, value]) => ({ key: path.join('.').replace(/^master_/, 'primary_'), value, source: DYNAMIC_SOURCE }))
     .filter(({ key }) => !key.startsWith('postgresql.') || key in SHARED_DEFAULTS);
   const adjusted = Object.entries(adjustable(config)).map(([key, value]) => {
-    const source = given.some((row) => row.key === key) ? STORE : 'default';
+    const source = given.some((row) => row.key === key) ? DYNAMIC_SOURCE : 'default';
     return { key, value, source: unused.has(key) ? `${source}, adjusted` : source };
   });
   return [...given.filter(({ key }) => !unused.has(key)), ...adjusted];
@@ -101,7 +101,7 @@ function serverValues(inEffect: InEffect, role: SettingsRole, majorVersion: numb
   const rows = all.map(({ name, text, from }) => {
     const sources = {
       default: 'default',
-      dynamic: STORE,
+      dynamic: DYNAMIC_SOURCE,
       local: ofOwn(name),
       fixed: name === 'cluster_name' ? 'scope' : 'postgresql.listen',
     };
@@ -118,12 +118,12 @@ function serverValues(inEffect: InEffect, role: SettingsRole, majorVersion: numb
 }
 
 function sourceOf({ document, taken }: InEffect, path: Path): string {
-  if (path[0] === 'postgresql' && Object.hasOwn(taken, path[1] ?? '')) return STORE;
+  if (path[0] === 'postgresql' && Object.hasOwn(taken, path[1] ?? '')) return DYNAMIC_SOURCE;
   const place = locate(document, path);
-  return place === undefined ? 'the own file' : locationToText(place);
+  return place === undefined ? 'local file' : locationToText(place);
 }
 
-/** Without keys that have no effect: a misspelt one may hold a secret. */
+/** Omits keys that have no effect, because a misspelled one may hold a secret. */
 function leaves(map: SettingMap, tree: KeyTree | undefined, path: Path = []): readonly Leaf[] {
   return Object.entries(map).flatMap(([key, value]): readonly Leaf[] => {
     const known = tree?.[key];

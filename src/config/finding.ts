@@ -1,17 +1,24 @@
 import { oneLine } from '../core/layout/one-line.ts';
 import { masked } from '../core/settings/mask.ts';
 import { shownValue } from '../core/settings/setting-problem.ts';
+import { CONFIG_ERRORS } from '../errors/config.ts';
+import type { ErrorCode, Problem } from '../errors/problem.ts';
+
+/** The kind of mistake, by its name in the error catalog. */
+export type FindingKind = keyof typeof CONFIG_ERRORS;
 
 /** Where a value was read: a place in a file, or an environment variable. */
 export type Location =
   | { readonly kind: 'file'; readonly file: string; readonly line: number; readonly column: number }
   | { readonly kind: 'variable'; readonly variable: string };
 
-/** One thing worth telling about a configuration. Only errors keep the agent from starting. */
+/** An error or warning about a configuration. Only errors prevent the agent from starting. */
 export interface Finding {
-  /** Keys joined by dots; an index is a key. Empty: the file as a whole. */
+  readonly kind: FindingKind;
+  readonly code: ErrorCode;
+  /** Keys and list indexes, joined by dots. Empty if the finding is about the entire file. */
   readonly path: string;
-  /** As it may be shown: short, and without secrets. */
+  /** Shortened, with secrets masked. */
   readonly value: string;
   readonly reason: string;
   /** What to write or do instead. */
@@ -29,6 +36,7 @@ export function pathKey(path: Path): string {
 }
 
 export interface FindingDetails {
+  readonly kind: FindingKind;
   readonly path: Path;
   readonly value?: unknown;
   readonly reason: string;
@@ -39,10 +47,12 @@ export interface FindingDetails {
 
 const TEXT_LENGTH_MAX = 1000;
 
-/** The only maker of findings, so that no secret gets into one. */
+/** Create every finding with this function, which masks secrets. */
 export function finding(details: FindingDetails): Finding {
-  const { path, value, reason, remedy, location, severity } = details;
+  const { kind, path, value, reason, remedy, location, severity } = details;
   return {
+    kind,
+    code: CONFIG_ERRORS[kind].code,
     path: shortened(path.join('.')),
     value: value === null ? '' : shownValue(path, value),
     reason: masked(shortened(reason)),
@@ -62,9 +72,19 @@ export function locationToText(location: Location): string {
   return `${location.file} line ${location.line} column ${location.column}`;
 }
 
-/** One line: `path: value: reason; remedy (file line N column N)`. */
-export function formatFinding({ path, value, reason, remedy, location }: Finding): string {
-  const said = [path, value, remedy === undefined ? reason : `${reason}; ${remedy}`].filter((part) => part !== '');
-  const text = said.join(': ');
+/** One line: `path: value: reason; remedy (file line N column N) [code]`. */
+export function formatFinding(found: Finding): string {
+  return `${describe(found, found.remedy)} [${found.code}]`;
+}
+
+/** The finding as a catalog error, for output that shows the hint separately. */
+export function findingProblem(found: Finding): Problem {
+  const problem = CONFIG_ERRORS[found.kind]({ detail: describe(found) });
+  return { ...problem, hint: oneLine(found.remedy ?? problem.hint) };
+}
+
+function describe({ path, value, reason, location }: Finding, remedy?: string): string {
+  const parts = [path, value, remedy === undefined ? reason : `${reason}; ${remedy}`];
+  const text = parts.filter((part) => part !== '').join(': ');
   return oneLine(location === undefined ? text : `${text} (${locationToText(location)})`);
 }

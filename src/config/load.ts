@@ -12,7 +12,7 @@ import { reviewKeys } from './review/review-keys.ts';
 import { reviewSecurity } from './review/review-security.ts';
 import { reviewStores } from './review/review-stores.ts';
 import { reviewUnsupported } from './review/review-unsupported.ts';
-import { takeAsMeant } from './values/take-as-meant.ts';
+import { correctFileNameKeys } from './values/file-name-keys.ts';
 import { exceededLimit } from './yaml/limits.ts';
 import type { YamlFile } from './yaml/yaml-file.ts';
 
@@ -21,35 +21,38 @@ export interface Loaded {
   readonly config: LocalConfig | undefined;
   /** Errors first. */
   readonly findings: readonly Finding[];
-  /** As written, all sources together. */
+  /** All sources merged, before decoding. */
   readonly document: ConfigDocument;
   /** Where a value was written. */
   readonly place: (path: Path) => Location | undefined;
 }
 
 /**
- * Reads files and directories in the order given, later ones over earlier ones, then the environment over all of them. Never
- * throws: whatever is wrong is a finding.
+ * Reads files and directories in order. Later ones override earlier ones, and the environment overrides all. Never throws: every problem
+ * becomes a finding.
  */
 export async function load(paths: readonly string[], env: Environment): Promise<Loaded> {
   const files = (await Promise.all(paths.map(readConfigPath))).flat();
   const whole = paths.length === 0 ? wholeConfiguration(env) : undefined;
-  // A whole configuration in one variable stands for itself: the other variables are then ignored.
+  // If one variable holds the entire configuration, the other variables are ignored.
   return whole === undefined ? decodeFiles(files, env) : decodeFiles([whole], {});
 }
 
-/** For a start: images name a file whether there is one or not, and the environment may say everything. */
+/** Like `load`, but a missing file is accepted if the environment is complete. Container images name a file even if it does not exist. */
 export async function loadAtStart(paths: readonly string[], env: Environment): Promise<Loaded> {
   const alone = paths.length > 0 && !paths.some(existsSync) ? await load([], env) : undefined;
   if (alone?.config === undefined) return load(paths, env);
-  const reason = 'there is no such file; the environment alone is used';
+  const reason = 'there is no such file; using only the environment';
   return {
     ...alone,
-    findings: [...paths.map((path) => finding({ path: [path], reason, severity: 'warning' })), ...alone.findings],
+    findings: [
+      ...paths.map((path) => finding({ kind: 'unreadableFile', path: [path], reason, severity: 'warning' })),
+      ...alone.findings,
+    ],
   };
 }
 
-/** The same for files that are in memory already. */
+/** Like `load`, for files that are already in memory. */
 export function decodeFiles(files: readonly YamlFile[], env: Environment): Loaded {
   const environment = configFromEnvironment(env);
   const findings = [...files.flatMap((file) => file.findings), ...environment.findings];
@@ -59,8 +62,10 @@ export function decodeFiles(files: readonly YamlFile[], env: Environment): Loade
   if (isEmpty && !hasError(findings)) findings.push(nothingGiven());
   const exceeded = exceededLimit(merged.map);
   if (exceeded !== undefined)
-    findings.push(finding({ path: [], reason: `the configuration ${exceeded}`, severity: 'error' }));
-  const { document, findings: taken } = takeAsMeant({ ...merged, map: withoutOlderForms(merged.map) });
+    findings.push(
+      finding({ kind: 'limitExceeded', path: [], reason: `the configuration ${exceeded}`, severity: 'error' }),
+    );
+  const { document, findings: taken } = correctFileNameKeys({ ...merged, map: withoutOlderForms(merged.map) });
   const place = (path: Path): Location | undefined => locate(document, path);
   if (hasError(findings)) return { config: undefined, findings: errorsFirst(findings), document, place };
   const report: Report = { document, findings: [...findings, ...taken] };
@@ -68,7 +73,7 @@ export function decodeFiles(files: readonly YamlFile[], env: Environment): Loade
   reviewUnsupported(report);
   const decoded = decodeLocalConfig(document);
   const hasOtherStore = hasError(report.findings);
-  // Who is told that another store is not used needs no word about the missing section besides.
+  // After an error about an unsupported DCS, do not also report the missing etcd3 section.
   report.findings.push(...decoded.findings.filter(({ path }) => !(hasOtherStore && path === 'etcd3')));
   reviewKeys(report);
   if (decoded.config !== undefined) {
@@ -89,6 +94,7 @@ export function errorsFirst(findings: readonly Finding[]): readonly Finding[] {
 
 function nothingGiven(): Finding {
   return finding({
+    kind: 'noConfiguration',
     path: [],
     reason: 'there is no configuration',
     remedy: 'name a file, or set PATRONI_CONFIGURATION',

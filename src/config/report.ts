@@ -1,7 +1,7 @@
 import { type ConfigDocument, findingAt } from './sources/config-document.ts';
-import { type Finding, finding, type Path } from './finding.ts';
+import { type Finding, finding, type FindingKind, type Path } from './finding.ts';
 
-/** Collects what there is to say about a configuration while it is read. */
+/** Collects the findings while a configuration is read. */
 export interface Report {
   readonly document: ConfigDocument;
   readonly findings: Finding[];
@@ -13,22 +13,24 @@ interface Remark {
   readonly remedy?: string;
 }
 
-/** Beyond this many findings, more warnings help nobody and only cost time. */
+/** Further warnings are dropped, which bounds time and output. */
 const FINDINGS_MAX = 100;
 
-export function warn(report: Report, remark: Remark): void {
+export function warn(report: Report, kind: FindingKind, remark: Remark): void {
   const { document, findings } = report;
-  if (findings.length < FINDINGS_MAX) findings.push(findingAt(document, { ...remark, severity: 'warning' }));
+  if (findings.length < FINDINGS_MAX) findings.push(findingAt(document, { ...remark, kind, severity: 'warning' }));
   else if (findings.length === FINDINGS_MAX)
-    findings.push(finding({ path: [], reason: 'further warnings are not shown', severity: 'warning' }));
+    findings.push(
+      finding({ kind: 'moreWarnings', path: [], reason: 'further warnings are not shown', severity: 'warning' }),
+    );
 }
 
-/** The agent does not start with this. */
-export function refuse(report: Report, remark: Remark): void {
-  report.findings.push(findingAt(report.document, { ...remark, severity: 'error' }));
+/** Reports an error, which prevents the agent from starting. */
+export function refuse(report: Report, kind: FindingKind, remark: Remark): void {
+  report.findings.push(findingAt(report.document, { ...remark, kind, severity: 'error' }));
 }
 
 /** A mistake that Patroni runs with. The agent starts with a warning, and --validate-config reports an error. */
-export function tolerate(report: Report, remark: Remark): void {
-  report.findings.push({ ...findingAt(report.document, { ...remark, severity: 'warning' }), isTolerated: true });
+export function tolerate(report: Report, kind: FindingKind, remark: Remark): void {
+  report.findings.push({ ...findingAt(report.document, { ...remark, kind, severity: 'warning' }), isTolerated: true });
 }

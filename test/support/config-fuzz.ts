@@ -1,4 +1,4 @@
-// Configurations of the real world with something done to them, and what must hold of an agent that is given one.
+// Mutates real-world configurations, and checks how an agent handles them.
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { logLine } from '../../src/agent/log/log-line.ts';
@@ -46,7 +46,7 @@ const mutation = fc.oneof(
   { weight: 1, arbitrary: fc.record({ variables: some(fc.tuple(fc.constantFrom(...Object.keys(VARIABLES)), piece)) }) },
 );
 
-/** Throws with the smallest case that breaks something. Returns how many were refused. */
+/** Throws with the smallest failing case. Returns the number of refused configurations. */
 export function fuzzConfigurations(runs: number, seed: number): number {
   let refused = 0;
   const property = fc.property(fc.nat(BASES.length - 1), mutation, (index, change) => {
@@ -65,24 +65,24 @@ export function fuzzConfigurations(runs: number, seed: number): number {
       ('variables' in change ? change.variables : []).map(([name, put]) => [`PATRONI_${name}`, put]),
     );
     const loaded = decodeFiles([text === base.text ? base.file : readYaml(text, 'f.yml'), ...over], env);
-    assertSaid(loaded);
+    assertReported(loaded);
     if (loaded.config === undefined) refused += 1;
-    else assertTaken(new LiveConfig(base.document, {}, false), loaded);
+    else assertApplied(new LiveConfig(base.document, {}, false), loaded);
   });
   fc.assert(property, { numRuns: runs, seed });
   return refused;
 }
 
-/** A refusal names the key, or the line where the text has no keys. */
-function assertSaid({ config, findings }: Loaded): void {
+/** Every error names a key or a position, and every finding is one line. */
+function assertReported({ config, findings }: Loaded): void {
   const errors = findings.filter(({ severity }) => severity === 'error');
   assert.equal(config === undefined, errors.length > 0);
   for (const found of errors) assert.ok(found.path !== '' || found.location !== undefined, formatFinding(found));
   for (const found of findings) assert.doesNotMatch(formatFinding(found), /\n/);
 }
 
-/** By a running agent: whole or not at all, and what reads it afterwards does not throw. */
-function assertTaken(live: LiveConfig, { document, config }: Loaded): void {
+/** A running agent applies the configuration completely or not at all, and later readers do not throw. */
+function assertApplied(live: LiveConfig, { document, config }: Loaded): void {
   const before = live.outcome;
   const sources = { document, shared: config?.bootstrap?.dcs ?? {} };
   try {

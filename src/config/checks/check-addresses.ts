@@ -9,7 +9,7 @@ import type { HostPort, LocalConfig } from '../local-config.ts';
 
 const CONNECT_WAIT_MS = 2000;
 
-/** Whether the ports to listen on are free, and etcd answers. */
+/** Checks that the listen ports are free and that etcd is reachable. */
 export async function checkAddresses(
   config: LocalConfig,
   { ignoresPorts }: { readonly ignoresPorts: boolean },
@@ -24,7 +24,7 @@ async function checkRestapi({ restapi }: LocalConfig): Promise<readonly Observed
   return checkListen(['restapi', 'listen'], restapi.listen);
 }
 
-/** The port may be taken by the very server that the agent is to take over. */
+/** The port may be in use by the server that the agent is about to adopt. */
 async function checkPostgresql({ postgresql }: LocalConfig): Promise<readonly Observed[]> {
   if (await hasLivePostmaster(postgresql.dataDir)) return [];
   const addresses = postgresql.listenAddresses.split(',');
@@ -40,7 +40,7 @@ async function hasLivePostmaster(dataDir: string): Promise<boolean> {
     process.kill(pid, 0);
     return true;
   } catch (thrown) {
-    // Another user's process may not be signalled, and so it is there.
+    // EPERM means that the process exists and belongs to another user.
     return thrown instanceof Error && 'code' in thrown && thrown.code === 'EPERM';
   }
 }
@@ -48,20 +48,20 @@ async function hasLivePostmaster(dataDir: string): Promise<boolean> {
 async function checkListen(path: readonly string[], { host, port }: HostPort): Promise<readonly Observed[]> {
   const code = await bindError({ host, port });
   if (code === undefined) return [];
-  const at = { path, value: `${host}:${port}` };
+  const at = { kind: 'unusablePort', path, value: `${host}:${port}` } as const;
   if (code === 'EADDRINUSE') {
-    const remedy = `stop what listens there (ss -ltnp 'sport = :${port}' shows it), or choose another port`;
+    const remedy = `stop the process that uses it (ss -ltnp 'sport = :${port}' shows it), or choose another port`;
     return [{ ...at, reason: 'the port is in use', remedy, severity: 'error' }];
   }
   if (code === 'EACCES') return [{ ...at, reason: 'this user may not listen on the port', severity: 'error' }];
-  return [{ ...at, reason: `is no address of this machine (${code})`, severity: 'unreachable' }];
+  return [{ ...at, reason: `is not an address of this host (${code})`, severity: 'unreachable' }];
 }
 
-/** Listens for a moment. The error's code, or undefined where it went well. A name that nobody resolves in time is an error too. */
+/** Binds the port briefly. Returns the error code, or undefined on success. A DNS timeout counts as an error. */
 function bindError({ host, port }: HostPort): Promise<string | undefined> {
   return new Promise((resolve) => {
     const server = createServer();
-    const late = setTimeout(() => resolve('the name service does not answer'), CONNECT_WAIT_MS);
+    const late = setTimeout(() => resolve('DNS lookup timed out'), CONNECT_WAIT_MS);
     const finish = (code: string | undefined): void => {
       clearTimeout(late);
       resolve(code);
@@ -77,13 +77,15 @@ async function checkEtcd({ etcd }: LocalConfig): Promise<readonly Observed[]> {
   return etcd.endpoints.flatMap((endpoint, index) => {
     const problem = problems[index];
     if (problem === undefined) return [];
-    const remedy = 'start etcd there, correct the address, or open the way to it';
-    const reason = `etcd does not answer (${problem})`;
-    return [{ path: ['etcd3'], value: endpoint, reason, remedy, severity: 'unreachable' as const }];
+    const remedy = 'start etcd, correct the address, or check the firewall';
+    const reason = `etcd is unreachable (${problem})`;
+    return [
+      { kind: 'etcdUnreachable', path: ['etcd3'], value: endpoint, reason, remedy, severity: 'unreachable' } as const,
+    ];
   });
 }
 
-/** Only a connection is tried where certificates are needed for more. */
+/** For HTTPS, only the TCP connection is tested, because a request may need a client certificate. */
 async function etcdProblem(endpoint: string): Promise<string | undefined> {
   const refused = await connectError(endpoint);
   if (refused !== undefined || !endpoint.startsWith('http:')) return refused;
@@ -93,9 +95,9 @@ async function etcdProblem(endpoint: string): Promise<string | undefined> {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request.on('response', resolve).on('error', reject);
     });
-    return (await readText(response)).includes('etcdserver') ? undefined : 'what answers there is not etcd';
+    return (await readText(response)).includes('etcdserver') ? undefined : 'the server at this address is not etcd';
   } catch {
-    return 'no answer in time, or not by HTTP';
+    return 'no HTTP response in time';
   }
 }
 
@@ -107,7 +109,7 @@ function connectError(endpoint: string): Promise<string | undefined> {
       socket.destroy();
       resolve(code);
     };
-    socket.setTimeout(CONNECT_WAIT_MS, () => finish('no answer in time'));
+    socket.setTimeout(CONNECT_WAIT_MS, () => finish('connection timed out'));
     socket.once('connect', () => finish(undefined));
     socket.once('error', (error: NodeJS.ErrnoException) => finish(error.code ?? 'unknown error'));
   });

@@ -19,24 +19,26 @@ export async function checkCommands(
   ];
   const checked = commands.map(async ([path, words]) => {
     const program = words?.[0];
-    const reason = program === undefined ? undefined : await objection(program, env);
+    const reason = program === undefined ? undefined : await programProblem(program, env);
     if (reason === undefined) return [];
     const remedy = 'correct the command, or make the file executable (chmod +x)';
-    return [{ path, value: words?.join(' '), reason, remedy, severity: 'unreachable' as const }];
+    return [
+      { kind: 'unusableProgram', path, value: words?.join(' '), reason, remedy, severity: 'unreachable' } as const,
+    ];
   });
   return (await Promise.all(checked)).flat();
 }
 
-async function objection(program: string, env: Environment): Promise<string | undefined> {
+async function programProblem(program: string, env: Environment): Promise<string | undefined> {
   const places = program.includes('/')
     ? [program]
     : (env['PATH'] ?? '/usr/bin:/bin').split(delimiter).map((directory) => join(directory, program));
   const states = await Promise.all(places.map(stateOf));
   if (states.includes('executable')) return undefined;
-  return states.includes('there') ? `${program} is not executable` : `there is no program ${program}`;
+  return states.includes('not executable') ? `${program} is not executable` : `there is no program ${program}`;
 }
 
-async function stateOf(path: string): Promise<'executable' | 'there' | 'absent'> {
+async function stateOf(path: string): Promise<'executable' | 'not executable' | 'absent'> {
   try {
     if (!(await stat(path)).isFile()) return 'absent';
     await access(path, constants.X_OK);
@@ -44,6 +46,6 @@ async function stateOf(path: string): Promise<'executable' | 'there' | 'absent'>
   } catch (thrown) {
     const isMissing =
       thrown instanceof Error && 'code' in thrown && ['ENOENT', 'ENOTDIR'].includes(String(thrown.code));
-    return isMissing ? 'absent' : 'there';
+    return isMissing ? 'absent' : 'not executable';
   }
 }

@@ -11,14 +11,14 @@ import type { LocalConfig } from '../local-config.ts';
 
 export interface CheckOptions {
   readonly env: Environment;
-  /** What cannot be reached from here is an error too. */
+  /** Report unreachable addresses, files and programs as errors instead of warnings. */
   readonly isStrict: boolean;
-  /** Do not look whether the ports are free. */
+  /** Do not check whether the ports are free. */
   readonly ignoresPorts: boolean;
   readonly place: (path: Path) => Location | undefined;
 }
 
-/** Compares the configuration with the machine it is on. Changes nothing. */
+/** Checks the configuration against this host. Changes nothing. */
 export async function checkEnvironment(config: LocalConfig, options: CheckOptions): Promise<readonly Finding[]> {
   const observed = await Promise.all([
     checkDataDirectory(config),
@@ -33,23 +33,23 @@ export async function checkEnvironment(config: LocalConfig, options: CheckOption
   });
 }
 
-/** Names that may lie in an empty data directory: hidden files, and what a file system puts at its top. */
-function counts(name: string): boolean {
+/** A data directory that has only hidden files and lost+found counts as empty. */
+function isContent(name: string): boolean {
   return !name.startsWith('.') && name !== 'lost+found';
 }
 
 async function checkDataDirectory({ postgresql }: LocalConfig): Promise<readonly Observed[]> {
   const { dataDir } = postgresql;
-  const at = { path: ['postgresql', 'data_dir'], value: dataDir };
+  const at = { path: ['postgresql', 'data_dir'], value: dataDir, kind: 'unusableDataDirectory' } as const;
   try {
-    const names = (await readdir(dataDir)).filter(counts);
+    const names = (await readdir(dataDir)).filter(isContent);
     if (names.length === 0 || (await dataDirectoryMajor(dataDir)) !== undefined) return [];
-    const remedy = 'name an empty directory, or move away what is in it';
-    return [{ ...at, reason: 'is not empty and holds no cluster of PostgreSQL', remedy, severity: 'error' }];
+    const remedy = 'choose an empty directory, or move its contents elsewhere';
+    return [{ ...at, reason: 'is not empty and is not a PostgreSQL data directory', remedy, severity: 'error' }];
   } catch (thrown) {
     const code = errorCode(thrown);
     if (code === 'ENOENT') return [];
     if (code === 'ENOTDIR') return [{ ...at, reason: 'is not a directory', severity: 'error' }];
-    return [{ ...at, reason: `cannot be looked into by this user (${code})`, severity: 'unreachable' }];
+    return [{ ...at, reason: `cannot be read by this user (${code})`, severity: 'unreachable' }];
   }
 }

@@ -19,13 +19,13 @@ export async function checkFiles({ restapi, etcd, ctl, log, postgresql }: LocalC
     ['etcd3.cert', etcd.certFile],
     ['etcd3.key', etcd.keyFile],
     ['log.dir', log.dir],
-    // Those in the data directory come with it.
+    // Files inside the data directory may not exist until it is cloned.
     ...ofRoles.filter(([, file]) => file?.startsWith('/') === true && !file.startsWith(`${postgresql.dataDir}/`)),
   ];
   const checked = files.map(async ([key, file]) => {
     if (file === undefined) return [];
     const code = await access(file, constants.R_OK).then(() => undefined, errorCode);
-    const at = { path: key.split('.'), value: file };
+    const at = { path: key.split('.'), value: file, kind: 'unusablePath' } as const;
     if (code === undefined) return [];
     if (code === 'ENOENT')
       return [

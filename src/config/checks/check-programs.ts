@@ -8,11 +8,11 @@ import type { LocalConfig } from '../local-config.ts';
 
 const VERSION_WAIT_MS = 5000;
 
-/** Whether PostgreSQL's programs are there, and of the version that the data directory was made by. */
+/** Checks that PostgreSQL's programs exist and match the version of the data directory. */
 export async function checkPrograms({ postgresql }: LocalConfig, env: Environment): Promise<readonly Observed[]> {
   const dataMajor = await dataDirectoryMajor(postgresql.dataDir);
   const binDir = await findBinDir(postgresql, env);
-  const at = { path: ['postgresql', 'bin_dir'], value: postgresql.binDir };
+  const at = { path: ['postgresql', 'bin_dir'], value: postgresql.binDir, kind: 'unusableProgram' } as const;
   if (binDir === undefined) {
     return [{ ...at, reason: 'PostgreSQL is not installed', remedy: installHint(dataMajor), severity: 'error' }];
   }
@@ -38,7 +38,7 @@ function installHint(major: string | undefined, programs: readonly string[] = ['
   const names = programs.map((program) =>
     (PROGRAMS[program] ?? 'postgresql-N').replace('-N', major === undefined ? '' : `-${major}`),
   );
-  return `apt-get install ${[...new Set(names)].join(' ')}, or name the directory of the programs`;
+  return `apt-get install ${[...new Set(names)].join(' ')}, or set postgresql.bin_dir`;
 }
 
 async function compareVersions(
@@ -46,14 +46,14 @@ async function compareVersions(
   dataMajor: string,
   binDir: string,
 ): Promise<readonly Observed[]> {
-  const at = { path: ['postgresql', 'data_dir'], value: dataDir };
+  const at = { path: ['postgresql', 'data_dir'], value: dataDir, kind: 'versionMismatch' } as const;
   const binMajor = await postgresMajor(join(binDir, binNames.postgres));
   if (binMajor === undefined) {
-    const reason = 'the version of PostgreSQL cannot be told: postgres --version fails';
-    return [{ path: ['postgresql', 'bin_dir'], value: binDir, reason, severity: 'error' }];
+    const reason = 'cannot determine the PostgreSQL version: postgres --version failed';
+    return [{ kind: 'unusableProgram', path: ['postgresql', 'bin_dir'], value: binDir, reason, severity: 'error' }];
   }
   if (binMajor === dataMajor) return [];
-  const reason = `was made by PostgreSQL ${dataMajor}, but the programs are of version ${binMajor}`;
+  const reason = `was created by PostgreSQL ${dataMajor}, but the programs are version ${binMajor}`;
   return [{ ...at, reason, remedy: installHint(dataMajor), severity: 'error' }];
 }
 

@@ -3,13 +3,13 @@ import { delimiter, join } from 'node:path';
 import type { Environment } from '../sources/environment.ts';
 import type { PostgresqlConfig } from '../local-config.ts';
 
-/** Where packages put the programs of one major version, out of PATH. */
+/** Where packages install the programs of each major version, outside PATH. */
 const PACKAGE_DIRECTORIES = [
   { parent: '/usr/lib/postgresql', pattern: /^([0-9]+)$/ },
   { parent: '/usr', pattern: /^pgsql-([0-9]+)$/ },
 ] as const;
 
-/** What the agent calls, and the Debian package that brings it; N stands for the major version. */
+/** The programs that the agent runs, and their Debian packages. N is the major version. */
 export const PROGRAMS: Readonly<Record<string, string>> = {
   postgres: 'postgresql-N',
   initdb: 'postgresql-N',
@@ -25,8 +25,8 @@ export const REQUIRED_PROGRAMS = Object.keys(PROGRAMS).filter((program) => progr
 const SERVER_PROGRAMS = ['postgres', 'initdb'];
 
 /**
- * The directory of PostgreSQL's programs: the one configured; else one of PATH that has them all; else the packaged one whose
- * version the data directory has, or is named after, else the newest. undefined: there is none.
+ * Finds PostgreSQL's programs. In order: bin_dir, a directory on PATH that has all of them, the package whose version matches the data
+ * directory or its path, and the newest package. undefined if there is none.
  */
 export async function findBinDir(
   {

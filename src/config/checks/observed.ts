@@ -1,7 +1,8 @@
-import type { Path } from '../finding.ts';
+import type { FindingKind, Path } from '../finding.ts';
 
 /** A problem found by checking the configuration against this machine. `unreachable` is an error only with `--strict`. */
 export interface Observed {
+  readonly kind: FindingKind;
   readonly path: Path;
   readonly value: unknown;
   readonly reason: string;

@@ -13,16 +13,16 @@ const METHODS_MAX = 16;
 const BOOTSTRAP_OWN = ['command', 'no_params', 'keep_existing_recovery_conf', 'recovery_conf', 'scope', 'datadir'];
 const REPLICA_STANDARD = ['scope', 'role', 'datadir', 'connstring'];
 
-/** The method that `bootstrap.method` names; undefined: initdb makes the cluster. */
+/** The method that `bootstrap.method` names, or undefined for initdb. */
 export function decodeBootstrapMethod(report: Report): BootstrapMethod | undefined {
   const name = valueAt(report.document, ['bootstrap', 'method']);
   if (typeof name !== 'string' || name === INITDB) return undefined;
   const path = ['bootstrap', name];
   const section = valueAt(report.document, path);
   if (!isRecord(section)) {
-    warn(report, {
+    warn(report, 'invalidValue', {
       path: ['bootstrap', 'method'],
-      reason: 'names no section of bootstrap; initdb is used, as in Patroni',
+      reason: 'does not name a section of bootstrap; using initdb, as in Patroni',
     });
     return undefined;
   }
@@ -39,35 +39,39 @@ export function decodeBootstrapMethod(report: Report): BootstrapMethod | undefin
   };
 }
 
-/** What `postgresql.create_replica_methods` lists, in its order. */
+/** The methods in `postgresql.create_replica_methods`, in order. */
 export function decodeReplicaMethods(report: Report): readonly (typeof BASEBACKUP | ReplicaMethod)[] {
   const path = ['postgresql', 'create_replica_methods'];
   const listed = valueAt(report.document, path) ?? valueAt(report.document, ['postgresql', 'create_replica_method']);
   if (!listed) return [BASEBACKUP];
   const names = Array.isArray(listed) ? listed.filter((name): name is string => typeof name === 'string') : [];
   if (!Array.isArray(listed) || names.length !== listed.length) {
-    refuse(report, {
+    refuse(report, 'invalidValue', {
       path,
       reason: 'must be a list of names',
       remedy: 'for example create_replica_methods: [basebackup]',
     });
     return [BASEBACKUP];
   }
-  if (names.length > METHODS_MAX) refuse(report, { path, reason: `lists more than ${METHODS_MAX} methods` });
+  if (names.length > METHODS_MAX)
+    refuse(report, 'limitExceeded', { path, reason: `lists more than ${METHODS_MAX} methods` });
   if (names.length === 0 || names.length > METHODS_MAX) return [BASEBACKUP];
   return names
     .map((name) => (name === BASEBACKUP ? BASEBACKUP : replicaMethod(name, report)))
     .filter((method) => method !== undefined);
 }
 
-/** Sections that say how to copy and are in no list: standby_cluster may name one of them at any time. */
+/** Replica methods that are defined but not listed. standby_cluster may refer to them at any time. */
 export function decodeNamedMethods(report: Report): Readonly<Record<string, ReplicaMethod>> {
   const section = valueAt(report.document, ['postgresql']);
   const names = Object.keys(isRecord(section) ? section : {}).filter(
     (name) => hasCommand(name, report) && !isListed(name, report),
   );
   for (const name of names.slice(METHODS_MAX, METHODS_MAX + 1))
-    warn(report, { path: ['postgresql', name], reason: `only the first ${METHODS_MAX} unlisted methods are read` });
+    warn(report, 'limitExceeded', {
+      path: ['postgresql', name],
+      reason: `only the first ${METHODS_MAX} unlisted methods are read`,
+    });
   const methods = names.slice(0, METHODS_MAX).map((name) => [name, replicaMethod(name, report)] as const);
   return Object.fromEntries(
     methods.flatMap(([name, method]) => (method === undefined ? [] : [[name, method] as const])),
@@ -92,7 +96,7 @@ function replicaMethod(name: string, report: Report): ReplicaMethod | undefined 
   const words = wordsOf(map['command'] ?? name, [...path, 'command'], report);
   if (words === undefined) return undefined;
   const withParams = !isTruthy(map['no_params']);
-  // Passed on with the standard arguments, as scripts know it; without those, neither are they.
+  // As in Patroni, no_leader and keep_data are passed to the script only together with the standard arguments.
   const own = withParams ? ['command', ...REPLICA_STANDARD] : ['command', 'no_params', 'no_leader', 'keep_data'];
   const keeps = isTruthy(map['keep_data']) ? { keepsData: true as const } : {};
   const needsNoLeader = isTruthy(map['no_leader']);
@@ -102,7 +106,7 @@ function replicaMethod(name: string, report: Report): ReplicaMethod | undefined 
 function wordsOf(value: unknown, path: Path, report: Report): readonly string[] | undefined {
   const words = typeof value === 'string' ? commandWords(value) : [];
   if (typeof words !== 'string' && words.length > 0) return words;
-  refuse(report, { path, reason: typeof words === 'string' ? words : 'must be a command' });
+  refuse(report, 'invalidValue', { path, reason: typeof words === 'string' ? words : 'must be a command' });
   return undefined;
 }
 
@@ -112,7 +116,10 @@ function extrasOf(map: SettingMap, own: readonly string[], path: Path, report: R
   return given.flatMap(([key, value]) => {
     if (typeof value === 'string' || typeof value === 'number') return [`--${key}=${value}`];
     if (typeof value === 'boolean') return [`--${key}=${value ? 'True' : 'False'}`];
-    warn(report, { path: [...path, key], reason: 'must be text, a number, true or false to be an argument; left out' });
+    warn(report, 'invalidValue', {
+      path: [...path, key],
+      reason: 'must be text, a number, true or false to be an argument; ignored',
+    });
     return [];
   });
 }
@@ -120,7 +127,8 @@ function extrasOf(map: SettingMap, own: readonly string[], path: Path, report: R
 function textsOf(map: SettingMap, path: Path, report: Report): Readonly<Record<string, string>> {
   const texts = Object.entries(map).flatMap(([name, value]) => {
     const text = parameterText(value);
-    if (text === undefined) warn(report, { path: [...path, name], reason: 'must be a single value; left out' });
+    if (text === undefined)
+      warn(report, 'invalidValue', { path: [...path, name], reason: 'must be a single value; ignored' });
     return text === undefined ? [] : [[name.toLowerCase(), text] as const];
   });
   return Object.fromEntries(texts);
@@ -131,7 +139,7 @@ function isTruthy(value: unknown): boolean {
   return Boolean(value);
 }
 
-/** A section of the user's own that a list of methods names. */
+/** Whether the path is a user-defined bootstrap or replica method. */
 export function isMethodSection(path: Path, report: Report): boolean {
   const [top = '', name = ''] = path;
   const isAmongMethods = path.at(-2) === 'postgresql' || path.at(-2) === 'bootstrap';

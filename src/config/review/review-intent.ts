@@ -1,4 +1,4 @@
-// Settings that are valid and yet do not do what their author must have meant by them, with the form that would.
+// Warns about settings that are valid but probably do not do what was intended.
 import { tagConflict } from '../../core/model/tags.ts';
 import { leaderTtlProblem } from '../../core/settings/leader-ttl.ts';
 import { controlledParameter, isFixedParameter } from '../../core/settings/controlled-parameters.ts';
@@ -24,16 +24,16 @@ export function reviewIntent(config: LocalConfig, report: Report): void {
 
 function reviewLeftOvers({ postgresql }: LocalConfig, report: Report): void {
   if (Object.keys(mapAt(report.document, ['bootstrap', 'users'])).length > 0)
-    warn(report, {
+    warn(report, 'ignoredSetting', {
       path: ['bootstrap', 'users'],
-      reason: 'are not made any more, as in Patroni 4',
-      remedy: 'create them in bootstrap.post_bootstrap',
+      reason: 'is ignored, as in Patroni 4',
+      remedy: 'create the users in bootstrap.post_bootstrap',
     });
   const path = ['postgresql', 'data_dir'];
   if (!String(valueAt(report.document, path)).startsWith('/'))
-    warn(report, {
+    warn(report, 'doubtfulSetting', {
       path,
-      reason: 'is another directory wherever the agent is started',
+      reason: 'is a relative path, which depends on where the agent is started',
       remedy: `write ${postgresql.dataDir}`,
     });
 }
@@ -43,31 +43,31 @@ function reviewUserNames({ postgresql }: LocalConfig, report: Report): void {
     const path = ['postgresql', 'authentication', role, 'username'];
     const username = postgresql[role]?.username;
     if (username !== undefined && valueAt(report.document, path) !== username)
-      warn(report, { path, reason: `is not set; using ${username}` });
+      warn(report, 'defaultUsed', { path, reason: `is not set; using ${username}` });
   }
 }
 
-/** Only where every line that could let it stream asks for one. */
+/** Warns only if every pg_hba line for replication requires a password. */
 function reviewPasswords({ postgresql, bootstrap }: LocalConfig, report: Report): void {
   const lines = postgresql.pgHba ?? bootstrap?.dynamic.pgHba ?? bootstrap?.pgHba ?? [];
   const forStreaming = lines.filter((line) => /^\s*host\w*\s+replication\s/.test(line));
   const isAsked =
     forStreaming.length > 0 && forStreaming.every((line) => /\s(md5|scram-sha-256|password)\b/.test(line));
   if (isAsked && postgresql.replication.password === undefined)
-    warn(report, {
+    warn(report, 'missingKey', {
       path: ['postgresql', 'authentication', 'replication', 'password'],
-      reason: 'is not given, while pg_hba asks for one: no replica could stream',
+      reason: 'is not set, but pg_hba requires a password, so replicas cannot connect',
     });
 }
 
-/** Against the ttl of this file: what /config has by now, only the agent sees, and then the shorter one holds. */
+/** Checks against the ttl in this file. At run time, `effectiveConfig` also caps the value by the ttl in /config. */
 function reviewLeaderTtl({ kornak, bootstrap }: LocalConfig, report: Report): void {
   if (kornak.leaderTtlMs === undefined || bootstrap === undefined) return;
   const reason = leaderTtlProblem(kornak.leaderTtlMs, bootstrap.dynamic.ttlMs);
-  if (reason !== undefined) refuse(report, { path: ['kornak', 'leader_ttl'], reason });
+  if (reason !== undefined) refuse(report, 'conflictingSettings', { path: ['kornak', 'leader_ttl'], reason });
 }
 
-/** How to change the shared configuration from a shell. */
+/** A shell command that changes the dynamic configuration. */
 function patchConfig(config: LocalConfig, patch: unknown): string {
   const { apiUrl, authentication } = config.restapi;
   const user = authentication === undefined ? '' : ` -u ${authentication.username}`;
@@ -78,14 +78,15 @@ function reviewParameters(config: LocalConfig, report: Report): void {
   for (const [name, value] of Object.entries(config.postgresql.parameters)) {
     const path = ['postgresql', 'parameters', name];
     const rule = controlledParameter(name);
-    if (isFixedParameter(name)) warn(report, { path, reason: 'has no effect: postgresql.listen and scope set it' });
+    if (isFixedParameter(name))
+      warn(report, 'ignoredSetting', { path, reason: 'has no effect: postgresql.listen and scope set it' });
     if (rule === undefined) continue;
     const text = rule.read(value);
-    const refused = text === undefined ? `; there too it must be ${rule.accepted}` : '';
+    const refused = text === undefined ? `; it must be ${rule.accepted}` : '';
     const patch = { postgresql: { parameters: { [rule.name]: asNumber(text ?? rule.fallback) } } };
-    warn(report, {
+    warn(report, 'clusterWideSetting', {
       path,
-      reason: `has no effect in the file of one member: the cluster shares it, ${rule.fallback} unless /config has it${refused}`,
+      reason: `has no effect in a member's file: it is cluster-wide, and is ${rule.fallback} unless set in /config${refused}`,
       remedy: patchConfig(config, patch),
     });
   }
@@ -99,10 +100,10 @@ function reviewRestoreCommand(config: LocalConfig, report: Report): void {
   if (config.postgresql.recoveryConf['restore_command'] === undefined) return;
   const parameters = { ...config.bootstrap?.dynamic.parameters, ...config.postgresql.parameters };
   const isArchived = ['archive_command', 'archive_library'].some((name) => Boolean(parameters[name]));
-  const archive = isArchived ? '' : ', and nothing in this file fills the archive that it reads';
-  warn(report, {
+  const archive = isArchived ? '' : ', and this file does not set up archiving';
+  warn(report, 'doubtfulSetting', {
     path: ['postgresql', 'recovery_conf'],
-    reason: `restore_command is used only while this member follows another one, for WAL the primary no longer has${archive}; it restores no backup`,
+    reason: `restore_command is used only on a replica, for WAL that the primary no longer has${archive}; it does not restore a backup`,
     ...(isArchived ? {} : { remedy: 'set archive_mode: on and archive_command under postgresql.parameters' }),
   });
 }
@@ -111,7 +112,7 @@ function reviewRecoveryConf({ postgresql, bootstrap }: LocalConfig, report: Repo
   const names = Object.keys({ ...bootstrap?.dynamic.parameters, ...postgresql.parameters });
   const replacing = names.find(isRecoveryParameter);
   if (replacing === undefined || Object.keys(postgresql.recoveryConf).length === 0) return;
-  warn(report, {
+  warn(report, 'conflictingSettings', {
     path: ['postgresql', 'recovery_conf'],
     reason: `is ignored, as in Patroni, because postgresql.parameters has the recovery setting ${replacing}`,
     remedy: 'keep all recovery settings in one of the two',
@@ -122,7 +123,7 @@ function reviewRewindUser(config: LocalConfig, report: Report): void {
   const { usePgRewind, rewind, superuser } = config.postgresql;
   const isUsed = usePgRewind ?? config.bootstrap?.dynamic.usePgRewind ?? false;
   if (!isUsed || rewind !== undefined) return;
-  warn(report, {
+  warn(report, 'defaultUsed', {
     path:
       usePgRewind === undefined ? ['bootstrap', 'dcs', 'postgresql', 'use_pg_rewind'] : ['postgresql', 'use_pg_rewind'],
     reason: `there is no role for pg_rewind, so it connects as the superuser ${superuser.username}`,
@@ -133,25 +134,25 @@ function reviewRewindUser(config: LocalConfig, report: Report): void {
 function reviewBootstrap(config: LocalConfig, report: Report): void {
   if (config.bootstrap !== undefined) return;
   if (bootstrapErrors(report.findings).length > 0)
-    return warn(report, {
+    return warn(report, 'cannotBootstrap', {
       path: ['bootstrap'],
       reason: 'has errors, so this member can join a cluster but not create one',
     });
-  warn(report, {
+  warn(report, 'cannotBootstrap', {
     path: ['bootstrap'],
-    reason: 'is not there, so this agent joins a cluster but never makes one by itself',
-    remedy: `kornakctl -c FILE bootstrap ${config.scope} makes the cluster, or a section bootstrap: {dcs: {}} in this file`,
+    reason: 'is missing, so this member can join a cluster but does not create one',
+    remedy: `to create it, run kornakctl -c FILE bootstrap ${config.scope}, or add bootstrap: {dcs: {}} to this file`,
   });
 }
 
-/** Only where nobody has said anything about it: an asynchronous cluster may be what is wanted. */
+/** Warns only if the file does not mention synchronous_mode. An explicit off is deliberate. */
 function reviewSynchronousMode(config: LocalConfig, report: Report): void {
   if (config.bootstrap !== undefined && Object.hasOwn(config.bootstrap.dcs, 'synchronous_mode')) return;
   if (valueAt(report.document, ['synchronous_mode']) !== undefined) return;
-  warn(report, {
+  warn(report, 'defaultUsed', {
     path: ['synchronous_mode'],
-    reason: 'is off unless /config has it: a failover may then lose the last commits',
-    remedy: `to lose none, ${patchConfig(config, { synchronous_mode: true })}`,
+    reason: 'is off unless set in /config, so a failover can lose recent commits',
+    remedy: `to turn it on, ${patchConfig(config, { synchronous_mode: true })}`,
   });
 }
 
@@ -162,6 +163,6 @@ function reviewPriorityTags(report: Report): void {
     ['nosync', 'sync_priority'],
   ] as const) {
     const reason = tagConflict(tags, flag, priority);
-    if (reason !== undefined) warn(report, { path: ['tags', priority], reason });
+    if (reason !== undefined) warn(report, 'conflictingSettings', { path: ['tags', priority], reason });
   }
 }

@@ -10,14 +10,14 @@ import { looksLikeSecurity, UNKNOWN_SECURITY_KEY } from './security-keys.ts';
 import { suggestedKey, UNKNOWN_KEY } from './suggested-key.ts';
 import { type Report, warn } from '../report.ts';
 
-/** Says of each key that has no effect why it has none: unknown, or set in the wrong place. */
+/** Reports keys that have no effect because they are unknown or misplaced. */
 export function reviewKeys(report: Report): void {
   const unknown = unknownKeys(report);
   const isSecurity = new Set(unknown.filter((key) => isSecurityKey(key, report)));
-  reportUnknown([...isSecurity], UNKNOWN_SECURITY_KEY, report);
+  reportUnknown([...isSecurity], 'unknownSecurityKey', report);
   reportUnknown(
     unknown.filter((key) => !isSecurity.has(key) && !isAllowed(key)),
-    UNKNOWN_KEY,
+    'unknownKey',
     report,
   );
 }
@@ -27,7 +27,7 @@ export function reviewSecurityKeys(report: Report, sections: readonly string[]):
   const unknown = unknownKeys({ ...report, findings: [] }).filter(({ path }) => sections.includes(path[0] ?? ''));
   reportUnknown(
     unknown.filter((key) => isSecurityKey(key, report)),
-    UNKNOWN_SECURITY_KEY,
+    'unknownSecurityKey',
     report,
   );
 }
@@ -65,14 +65,14 @@ function reviewLevel({ path, tree, map }: Level, found: Unknown[], report: Repor
 function reviewShared(path: Path, known: KnownKey, report: Report): void {
   const value = valueAt(report.document, path);
   if (value === null || value === known.fallback) return;
-  warn(report, {
+  warn(report, 'clusterWideSetting', {
     path,
-    reason: 'has no effect in the file of one member: the cluster shares it',
-    remedy: 'PATCH /config sets it, or bootstrap.dcs in a new cluster',
+    reason: "has no effect in a member's file: it is cluster-wide",
+    remedy: 'set it with kornakctl edit-config, or in bootstrap.dcs for a new cluster',
   });
 }
 
-/** A misspelling may hide the telling word, so the nearest known key counts too. */
+/** A misspelling may hide the security-related word, so the nearest known key counts too. */
 function isSecurityKey({ path, siblings }: Unknown, report: Report): boolean {
   const key = path.at(-1) ?? '';
   if (path[0] === 'tags') return false;
@@ -91,16 +91,17 @@ function isAllowed({ path, siblings }: Unknown): boolean {
   return isOpen && nearestName(path.at(-1) ?? '', Object.keys(siblings)) === undefined;
 }
 
-function reportUnknown(unknown: readonly Unknown[], reason: string, report: Report): void {
+function reportUnknown(unknown: readonly Unknown[], kind: 'unknownKey' | 'unknownSecurityKey', report: Report): void {
+  const reason = kind === 'unknownKey' ? UNKNOWN_KEY : UNKNOWN_SECURITY_KEY;
   for (const { path, siblings } of unknown.slice(0, NAMED_MAX)) {
     const remedy = suggestedKey(path.at(-1) ?? '', siblings, KNOWN_KEYS);
-    // Without the value: it may be a password under a misspelt key.
+    // Omit the value, which may be a password under a misspelled key.
     const location = locate(report.document, path);
-    report.findings.push(finding({ path, reason, remedy, location, severity: 'warning' }));
+    report.findings.push(finding({ kind, path, reason, remedy, location, severity: 'warning' }));
   }
   const [next] = unknown.slice(NAMED_MAX);
   if (next === undefined) return;
-  const more = `and ${unknown.length - NAMED_MAX} more keys that Kornak and Patroni do not know; they have no effect`;
+  const more = `and ${unknown.length - NAMED_MAX} more keys are unknown and have no effect`;
   const location = locate(report.document, next.path);
-  report.findings.push(finding({ path: [], reason: more, location, severity: 'warning' }));
+  report.findings.push(finding({ kind: 'moreWarnings', path: [], reason: more, location, severity: 'warning' }));
 }

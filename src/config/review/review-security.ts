@@ -8,7 +8,7 @@ export function reviewSecurity({ restapi, ctl, etcd, postgresql }: LocalConfig, 
   if (restapi.tls === undefined)
     warnIfSet(report, 'restapi', ['keyfile', 'ciphers'], 'the REST API uses plain HTTP; set restapi.certfile');
   else if (restapi.tls.verifyClient !== 'none' && ctl.certFile === undefined)
-    warn(report, {
+    warn(report, 'conflictingSettings', {
       path: ['restapi', 'verify_client'],
       reason: 'rejects requests from kornakctl and other members, because ctl.certfile is not set',
       remedy: 'set ctl.certfile and ctl.keyfile to a client certificate',
@@ -18,7 +18,7 @@ export function reviewSecurity({ restapi, ctl, etcd, postgresql }: LocalConfig, 
   for (const key of ['channel_binding', 'gssencmode'].filter(
     (each) => postgresql.superuser.options[each] === 'require',
   ))
-    warn(report, {
+    warn(report, 'ineffectiveSecurity', {
       path: ['postgresql', 'authentication', 'superuser', key],
       reason: "SECURITY: this setting is NOT enforced on the agent's own connections, only for PostgreSQL's programs",
       remedy: 'use sslmode: verify-full',
@@ -38,5 +38,7 @@ export function reviewEtcdSecurity({ endpoints, srv, certFile, username }: EtcdC
 function warnIfSet(report: Report, section: string, keys: readonly string[], why: string): void {
   const reason = `SECURITY: this setting is NOT in effect: ${why}`;
   for (const key of keys.filter((each) => Boolean(valueAt(report.document, [section, each]))))
-    report.findings.push(findingAt(report.document, { path: [section, key], reason, severity: 'warning' }));
+    report.findings.push(
+      findingAt(report.document, { kind: 'ineffectiveSecurity', path: [section, key], reason, severity: 'warning' }),
+    );
 }

@@ -1,34 +1,38 @@
 import { valueAt } from '../sources/config-document.ts';
 import { refuse, type Report, warn } from '../report.ts';
 
-/** What is said of the stores of Patroni that Kornak does not use. */
+/** Display names of the Patroni DCS backends that Kornak does not support. */
 const OTHER_STORES: Readonly<Record<string, string>> = {
   consul: 'Consul',
   etcd: "etcd's API version 2",
   exhibitor: 'Exhibitor',
-  kubernetes: 'the API of Kubernetes',
+  kubernetes: 'the Kubernetes API',
   raft: "Patroni's own Raft",
   zookeeper: 'ZooKeeper',
 };
 
 /**
- * Refuses other stores by name. Beside `etcd3`, one that Patroni would prefer is refused too: members that run Patroni would
- * coordinate somewhere else.
+ * Refuses an unsupported DCS. If `etcd3` is also set, it refuses only one that Patroni would prefer, because members that run Patroni
+ * would then coordinate elsewhere.
  */
 export function reviewStores(report: Report): void {
   const hasEtcd3 = isGiven(report, 'etcd3');
   for (const [section, store] of Object.entries(OTHER_STORES)) {
     if (!isGiven(report, section)) continue;
     if (hasEtcd3 && section > 'etcd3') {
-      warn(report, { path: [section], reason: `${store} is not used; etcd3 is` });
+      warn(report, 'ignoredSetting', { path: [section], reason: `${store} is ignored; using etcd3` });
       continue;
     }
     const remedy =
       section === 'etcd'
-        ? 'the same etcd serves version 3: name the section etcd3'
+        ? 'rename the section to etcd3; the same etcd servers also provide version 3'
         : 'use etcd 3.4 or later and a section etcd3: {hosts: ["ADDRESS:2379"]}';
     const preferred = hasEtcd3 ? ', and Patroni would use it before etcd3' : '';
-    refuse(report, { path: [section], reason: `Kornak does not work with ${store}${preferred}`, remedy });
+    refuse(report, 'unsupportedSetting', {
+      path: [section],
+      reason: `Kornak does not support ${store}${preferred}`,
+      remedy,
+    });
   }
 }
 

@@ -1,9 +1,9 @@
 import type { KeyTree } from '../settings/known-keys.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
 
-export const UNKNOWN_KEY = 'is no key that Kornak or Patroni knows; it has no effect';
+export const UNKNOWN_KEY = 'is an unknown key and has no effect';
 
-/** What whoever wrote an unknown key may have meant: one like it beside it, or the same one elsewhere in `root`. */
+/** Suggests a fix for an unknown key: a similar key in the same section, or the same key elsewhere in `root`. */
 export function suggestedKey(key: string, siblings: KeyTree, root: KeyTree): string | undefined {
   const near = nearestName(key, Object.keys(siblings));
   if (near !== undefined) return `did you mean ${near}?`;
@@ -11,7 +11,7 @@ export function suggestedKey(key: string, siblings: KeyTree, root: KeyTree): str
   return elsewhere === undefined ? undefined : `it belongs at ${elsewhere}`;
 }
 
-/** Where else a key of this very name is known. */
+/** The path of a known key with exactly this name. */
 function placeOf(key: string, tree: KeyTree, path: readonly string[]): string | undefined {
   if (path.length > 0 && Object.hasOwn(tree, key)) return [...path, key].join('.');
   for (const [name, { inner }] of Object.entries(tree)) {

@@ -6,19 +6,18 @@ import { looksLikeSecurity, UNKNOWN_SECURITY_KEY } from './security-keys.ts';
 import { suggestedKey, UNKNOWN_KEY } from './suggested-key.ts';
 
 const SHOWN_KEY_LENGTH_MAX = 80;
-/** What else there is to say about it, its own reader says. */
+/** The decoder of these sections reports their problems. */
 const REPORTED_ELSEWHERE = ['standby_cluster'];
 
 /**
- * Of the keys of a dynamic configuration that have no effect, a line each with its path and what may have been meant; beyond the
- * first few only how many there are. Without values: one may be a password under a misspelt key. Such keys are kept, as the
- * contract has it.
+ * One line for each key of a dynamic configuration that has no effect, with a suggestion. After the first few, only a count. Values are
+ * omitted, because one may be a password under a misspelled key. As in Patroni, such keys stay in /config.
  */
 export function unusedDynamicKeys(document: unknown): readonly string[] {
   const unused = isRecord(document) ? unusedIn(document, DYNAMIC_KEYS, []) : [];
   const more = unused.length - NAMED_MAX;
-  // What may have been meant is looked for only where it is told: of thousands that takes seconds.
-  const lines = unused.slice(0, NAMED_MAX).map((say) => say());
+  // Compute suggestions only for the lines that are shown. For thousands of keys it would take seconds.
+  const lines = unused.slice(0, NAMED_MAX).map((format) => format());
   return more > 0 ? [...lines, `and ${more} more keys that have no effect`] : lines;
 }
 
@@ -36,7 +35,7 @@ function unknownAt(path: readonly string[], value: unknown, siblings: KeyTree): 
   const key = path.at(-1) ?? '';
   const isOfPostgresql = path.length === 2 && path[0] === 'postgresql';
   if (isOfPostgresql && LOCAL_ONLY.includes(key))
-    return [() => line(path, "has no effect here: only a member's own file sets it", undefined)];
+    return [() => line(path, "has no effect in /config; set it in each member's file", undefined)];
   const isMethod = isOfPostgresql && isRecord(value) && Object.hasOwn(value, 'command');
   const reason = looksLikeSecurity(key, value) ? UNKNOWN_SECURITY_KEY : UNKNOWN_KEY;
   return isMethod ? [] : [() => line(path, reason, suggestedKey(key, siblings, DYNAMIC_KEYS))];

@@ -76,15 +76,15 @@ function finish(values: ValuesOf<typeof SETTINGS>, { path, report }: Place): Boo
   const { problems } = decodeDynamicConfig({ failsafe_mode: true, ...values.dcs });
   for (const problem of [...problems, ...parameters.problems]) {
     const remark = { path: [...path, 'dcs', ...problem.path], reason: problem.reason };
-    (problem.severity === 'rejects' ? refuse : warn)(report, remark);
+    (problem.severity === 'rejects' ? refuse : warn)(report, 'invalidValue', remark);
   }
   return { ...values, dynamic, pgHba: values.pgHba ?? [] };
 }
 
 function parseInitdbOptions(value: unknown, { path, report }: Place): readonly string[] {
   const options = readOptionList(value, INITDB_FORBIDDEN);
-  for (const reason of options.problems) refuse(report, { path, reason });
+  for (const reason of options.problems) refuse(report, 'invalidValue', { path, reason });
   if (options.arguments.includes('--no-sync'))
-    warn(report, { path, reason: 'option no-sync could lose the new cluster in a crash; ignored' });
+    warn(report, 'ignoredSetting', { path, reason: 'option no-sync could lose the new cluster in a crash; ignored' });
   return options.arguments.filter((argument) => argument !== '--no-sync');
 }

@@ -112,7 +112,11 @@ function checkNamespace({ path, report }: Place): void {
   const inner = valueAt(report.document, [...path, 'namespace']);
   if (typeof inner !== 'string' || /^\/*service\/*$/.test(inner) || valueAt(report.document, ['namespace'])) return;
   const remedy = 'set namespace at the top level to the prefix that this cluster has in etcd';
-  refuse(report, { path: [...path, 'namespace'], reason: 'is not supported in this section', remedy });
+  refuse(report, 'unsupportedSetting', {
+    path: [...path, 'namespace'],
+    reason: 'is not supported in this section',
+    remedy,
+  });
 }
 
 /** A URL also replaces the credentials, even if it has none. */
@@ -123,7 +127,11 @@ function fromUrl(
 ): Pick<EtcdConfig, 'endpoints' | 'username' | 'password' | 'srv'> {
   const parsed = URL.canParse(url) ? new URL(url) : undefined;
   if (parsed === undefined || !['http:', 'https:'].includes(parsed.protocol) || parsed.hostname === '') {
-    refuse(report, { path: [...path, key], reason: 'must be a URL', remedy: 'for example https://etcd.example:2379' });
+    refuse(report, 'invalidValue', {
+      path: [...path, key],
+      reason: 'must be a URL',
+      remedy: 'for example https://etcd.example:2379',
+    });
     return { endpoints: [], username: undefined, password: undefined, srv: undefined };
   }
   // The URL parser drops the protocol's default port.
@@ -148,15 +156,19 @@ function percentDecoded(encoded: string): string {
 function endpointsFromHosts({ host, hosts = [], srv, port, protocol }: Values, { path, report }: Place): string[] {
   const entries = hosts.length > 0 ? hosts : host === undefined ? [] : [host];
   if (entries.length === 0 && srv === undefined) {
-    const remedy = 'give host, hosts, url or srv, for example hosts: ["10.0.0.1:2379"]';
-    refuse(report, { path, reason: 'names no member of etcd', remedy });
+    const remedy = 'set host, hosts, url or srv, for example hosts: ["10.0.0.1:2379"]';
+    refuse(report, 'missingKey', { path, reason: 'has no etcd address', remedy });
   }
   const endpoints = entries.flatMap((entry) => {
     const address = entry.includes('/') ? undefined : splitHostPort(entry, port);
     const endpoint = address && `${protocol}://${hostPortText(address)}`;
     if (endpoint !== undefined && URL.canParse(endpoint)) return [endpoint];
-    const reason = `${JSON.stringify(entry)} is no host or host:port`;
-    refuse(report, { path: [...path, hosts.length > 0 ? 'hosts' : 'host'], reason, remedy: 'a URL goes into url' });
+    const reason = `${JSON.stringify(entry)} is not a host or host:port`;
+    refuse(report, 'invalidValue', {
+      path: [...path, hosts.length > 0 ? 'hosts' : 'host'],
+      reason,
+      remedy: 'for a URL, use the url key',
+    });
     return [];
   });
   return [...new Set(endpoints)];

@@ -136,7 +136,7 @@ function decodeFormat({ format, type }: ValuesOf<typeof SETTINGS>, place: Place)
   const plain = { format: DEFAULT_FORMAT, fields: fieldsOf(DEFAULT_FORMAT) };
   if (type === 'plain' || !Array.isArray(format)) {
     const wanted = type === 'plain' ? 'must be text' : 'must be a list of attributes, or text';
-    warn(place.report, { path: place.path, reason: `${wanted}; the default is used` });
+    warn(place.report, 'invalidValue', { path: place.path, reason: `${wanted}; the default is used` });
     return plain;
   }
   const fields = format.flatMap((item: unknown, index) => listedFields(item, below(place, String(index))));
@@ -153,7 +153,10 @@ function listedFields(item: unknown, { path, report }: Place): readonly LogField
   const pairs = isRecord(item) ? Object.entries(item) : [];
   const fields = pairs.flatMap(([attribute, key]) => (typeof key === 'string' ? [{ attribute, key }] : []));
   if (pairs.length === 0 || fields.length < pairs.length)
-    warn(report, { path, reason: 'must be an attribute, or one with the key it gets; left out' });
+    warn(report, 'invalidValue', {
+      path,
+      reason: 'must be an attribute name, or a map from an attribute to its JSON key; ignored',
+    });
   return fields;
 }
 
@@ -161,7 +164,10 @@ function parseLoggers(loggers: unknown, { path, report }: Place): Readonly<Recor
   const levels = Object.entries(parseMap(loggers)).flatMap(([name, value]) => {
     const level = LOG_LEVELS.find((known) => typeof value === 'string' && known === value.toUpperCase());
     if (level !== undefined) return [[name, level] as const];
-    warn(report, { path: [...path, name], reason: `must be a level: ${LOG_LEVELS.join(', ')}; left out` });
+    warn(report, 'invalidValue', {
+      path: [...path, name],
+      reason: `must be a level: ${LOG_LEVELS.join(', ')}; ignored`,
+    });
     return [];
   });
   return Object.fromEntries(levels);

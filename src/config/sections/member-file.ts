@@ -82,13 +82,14 @@ const RESERVED_NAME = '__patroni_strict_sync_replica_placeholder__';
 /** PostgreSQL truncates and rewrites other application names, and /sync separates names with commas. */
 const SYNCHRONOUS_NAME = /^(?!\*$| |.* $|.*,)[ -~]{1,63}$/;
 const NEVER_SYNCHRONOUS =
-  'does not work with synchronous replication; take up to 63 ASCII characters, without a comma or blanks at the ends, and not *';
+  'does not work with synchronous replication; use up to 63 ASCII characters, without commas or leading or trailing spaces, and not *';
 
 function parseMemberName(value: unknown, { path, report }: Place): string {
   const name = parseText(value);
-  if (name === RESERVED_NAME) refuse(report, { path, reason: 'is reserved' });
+  if (name === RESERVED_NAME) refuse(report, 'invalidValue', { path, reason: 'is reserved' });
   // A member's name is the part of its etcd key after the last slash.
-  if (/[/\p{C}]/u.test(name)) refuse(report, { path, reason: 'may hold neither a slash nor a line break' });
-  else if (!SYNCHRONOUS_NAME.test(name)) warn(report, { path, reason: NEVER_SYNCHRONOUS });
+  if (/[/\p{C}]/u.test(name))
+    refuse(report, 'invalidValue', { path, reason: 'must not contain a slash or a control character' });
+  else if (!SYNCHRONOUS_NAME.test(name)) warn(report, 'doubtfulSetting', { path, reason: NEVER_SYNCHRONOUS });
   return name;
 }

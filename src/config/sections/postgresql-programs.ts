@@ -48,8 +48,8 @@ export const PROGRAM_SETTINGS = {
   }),
   binNames: section(BIN_NAMES, {
     finish: (names, { path, report }) => {
-      const reason = 'must have postgres in it: by that the guard knows what to end';
-      if (!isServerProgram(names.postgres)) refuse(report, { path: [...path, 'postgres'], reason });
+      const reason = 'must contain "postgres", because the guard identifies the server processes by that name';
+      if (!isServerProgram(names.postgres)) refuse(report, 'invalidValue', { path: [...path, 'postgres'], reason });
       return names;
     },
   })({
@@ -113,7 +113,7 @@ const REWIND_FORBIDDEN =
 
 function parseRewindOptions(value: unknown, { path, report }: Place): readonly string[] {
   const options = readOptionList(value, REWIND_FORBIDDEN);
-  for (const reason of options.problems) warn(report, { path, reason: `${reason}; left out` });
+  for (const reason of options.problems) warn(report, 'invalidValue', { path, reason: `${reason}; ignored` });
   return options.arguments;
 }
 
@@ -122,6 +122,7 @@ function parseBasebackupOptions(value: unknown, { path, report }: Place): readon
   const options = readOptionList(value, BASEBACKUP_FORBIDDEN);
   const usable = options.arguments.filter((argument) => !/^--compress(?!=server)/.test(argument));
   const compress = usable.length < options.arguments.length ? ['option compress must begin with server'] : [];
-  for (const reason of [...options.problems, ...compress]) warn(report, { path, reason: `${reason}; left out` });
+  for (const reason of [...options.problems, ...compress])
+    warn(report, 'invalidValue', { path, reason: `${reason}; ignored` });
   return usable;
 }

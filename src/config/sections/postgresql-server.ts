@@ -15,11 +15,20 @@ const parameters = kind({ types: ['map'] }, (written, { path, report }) => {
   if (Object.keys(map).length > PARAMETERS_MAX) throw new InvalidValue(`has more than ${PARAMETERS_MAX} parameters`);
   for (const [name, value] of Object.entries(map)) {
     const at = [...path, name];
-    if (!isParameterName(name)) tolerate(report, { path: at, reason: 'is not a valid parameter name; ignored' });
+    if (!isParameterName(name))
+      tolerate(report, 'invalidParameter', { path: at, reason: 'is not a valid parameter name; ignored' });
     else if (value === null)
-      warn(report, { path: at, reason: 'has no value; ignored', remedy: "write '' for an empty value" });
+      warn(report, 'invalidParameter', {
+        path: at,
+        reason: 'has no value; ignored',
+        remedy: "write '' for an empty value",
+      });
     else if (parameterText(value) === undefined)
-      tolerate(report, { path: at, reason: 'must be a single value; ignored', remedy: "write a list as 'a, b'" });
+      tolerate(report, 'invalidParameter', {
+        path: at,
+        reason: 'must be a single value; ignored',
+        remedy: "write a list as 'a, b'",
+      });
   }
   return map;
 });
@@ -86,10 +95,11 @@ function parseRecoveryConf(map: unknown, { path: above, report }: Place): Readon
   for (const [name, written] of Object.entries(parseMap(map))) {
     const path = [...above, name];
     const value = parameterText(written);
-    if (!isRecoveryParameter(name)) warn(report, { path, reason: 'is no recovery setting; left out' });
+    if (!isRecoveryParameter(name))
+      warn(report, 'invalidParameter', { path, reason: 'is not a recovery setting; ignored' });
     else if (isSetByAgent(name))
-      warn(report, { path, reason: 'is set by the agent itself while it follows; left out' });
-    else if (value === undefined) warn(report, { path, reason: 'must be a single value; left out' });
+      warn(report, 'ignoredSetting', { path, reason: 'is set by the agent itself on a replica; ignored' });
+    else if (value === undefined) warn(report, 'invalidParameter', { path, reason: 'must be a single value; ignored' });
     else kept.push([name.toLowerCase(), value]);
   }
   return Object.fromEntries(kept);

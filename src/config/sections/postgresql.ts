@@ -185,13 +185,13 @@ function parseListen(value: unknown, { path, report }: Place): ListenAddresses {
   const listen = splitListen(parseAnyText(value));
   if (listen === undefined) throw new InvalidValue('must be addresses and a port from 1 to 65535');
   if (listen.addresses.length === 1 || !listen.addresses.includes('*')) return listen;
-  tolerate(report, { path, reason: '* must stand alone; the other addresses are ignored' });
+  tolerate(report, 'invalidValue', { path, reason: '* must be the only address; the other addresses are ignored' });
   return { ...listen, addresses: ['*'] };
 }
 
 function parseDataDirectory(value: unknown): string {
   const written = parseText(value);
-  if (written.startsWith('~')) throw new InvalidValue('must be written out: nothing expands ~');
+  if (written.startsWith('~')) throw new InvalidValue('must be a full path: ~ is not expanded');
   const path = resolve(written);
   if (path === '/') throw new InvalidValue('must not be the root directory');
   return path;

@@ -159,11 +159,14 @@ function withDefaultPort(address: HostPort | undefined, port: number): HostPort 
 function checkVerification({ verifyClient, certFile, caFile }: Values, { path, report }: Place): void {
   if (verifyClient === 'none') return;
   if (certFile === undefined)
-    warn(report, { path: [...path, 'verify_client'], reason: 'protects nothing without TLS: set restapi.certfile' });
+    warn(report, 'ineffectiveSecurity', {
+      path: [...path, 'verify_client'],
+      reason: 'protects nothing without TLS: set restapi.certfile',
+    });
   else if (caFile === undefined)
-    refuse(report, {
+    refuse(report, 'missingKey', {
       path: [...path, 'cafile'],
-      reason: 'is required with verify_client: no certificate would be taken',
+      reason: 'is required with verify_client; without it, every client certificate is rejected',
     });
 }
 
@@ -171,7 +174,7 @@ function checkVerification({ verifyClient, certFile, caFile }: Values, { path, r
 function parseHeaders(written: unknown, { path, report }: Place): Readonly<Record<string, string>> {
   const entries = Object.entries(parseMap(written)).map(([name, value]) => {
     const reason = headerProblem(name, value);
-    if (reason !== undefined) refuse(report, { path: [...path, name], reason });
+    if (reason !== undefined) refuse(report, 'invalidValue', { path: [...path, name], reason });
     return [name, reason === undefined ? String(value) : ''] as const;
   });
   return Object.fromEntries(entries);
@@ -191,8 +194,8 @@ function parseAllowlist(value: unknown, place: Place): readonly string[] | undef
     .map(withPrefixLength)
     .filter((entry, index) => {
       if (isHostOrNetwork(entry)) return true;
-      const reason = 'is no host, address or network such as 10.0.0.0/24; left out';
-      warn(place.report, { path: [...place.path, String(index)], reason });
+      const reason = 'is not a host, address or network such as 10.0.0.0/24; ignored';
+      warn(place.report, 'invalidValue', { path: [...place.path, String(index)], reason });
       return false;
     });
 }

@@ -61,7 +61,7 @@ function isTruthy(value: TagValue): boolean {
 
 function parseTag(name: string, value: unknown, { path, report }: Place): TagValue {
   const read = BOOLEAN_TAGS.has(name) && value !== null ? booleanFromWord(value) : tagValue(value);
-  if (read === undefined) warn(report, { path, reason: 'must be true or false; taken as it is' });
+  if (read === undefined) warn(report, 'invalidValue', { path, reason: 'must be true or false; published unchanged' });
   return read ?? tagValue(value);
 }
 

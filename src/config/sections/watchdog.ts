@@ -50,6 +50,7 @@ const MODES = new Map<string, WatchdogMode>([
 function parseMode(value: unknown, { path, report }: Place): WatchdogMode {
   // YAML reads an unquoted off as false.
   const mode = value === false ? 'off' : MODES.get(typeof value === 'string' ? value.trim().toLowerCase() : '');
-  if (mode === undefined) warn(report, { path, reason: 'must be off, automatic or required; off is used' });
+  if (mode === undefined)
+    warn(report, 'invalidValue', { path, reason: 'must be off, automatic or required; off is used' });
   return mode ?? 'off';
 }

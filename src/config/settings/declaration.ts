@@ -67,14 +67,19 @@ export function kind<Value>(shape: Pick<LocalInfo, 'types' | 'unit' | 'choices'>
     const decode = (written: unknown, place: Place): Value | undefined => {
       const isSet = !isUnset(written, info);
       if (!isSet && written === false && info.types.includes('text'))
-        warn(place.report, { path: place.path, reason: 'counts as not set', remedy: 'put it in quotes if it is text' });
+        warn(place.report, 'ambiguousValue', {
+          path: place.path,
+          reason: 'is treated as not set',
+          remedy: 'put it in quotes if it is text',
+        });
       try {
         return parseOrSkip(isSet ? written : info.default, place);
       } catch (thrown) {
         if (!(thrown instanceof InvalidValue)) throw thrown;
         const hint = info.example === undefined ? {} : { remedy: `for example ${info.example}` };
         const reason = info.isLenient ? `${thrown.message}; ignored` : thrown.message;
-        (info.isLenient ? tolerate : refuse)(place.report, { path: place.path, reason, ...hint });
+        const mistake = isSet ? 'invalidValue' : 'missingKey';
+        (info.isLenient ? tolerate : refuse)(place.report, mistake, { path: place.path, reason, ...hint });
         return info.isLenient && parseOrSkip(info.default, place);
       }
     };

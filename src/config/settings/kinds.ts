@@ -13,7 +13,7 @@ import { InvalidValue, type Kind, kind, type Place } from './declaration.ts';
 export function parseAnyText(value: unknown): string {
   if (typeof value === 'number' || typeof value === 'boolean') throw new InvalidValue('must be text; put it in quotes');
   if (typeof value !== 'string') throw new InvalidValue('must be text');
-  if (value.startsWith('#FIXME')) throw new InvalidValue('is still to be filled in');
+  if (value.startsWith('#FIXME')) throw new InvalidValue('is a placeholder; replace it with a real value');
   if (value.includes('\uFFFD')) throw new InvalidValue('is not valid UTF-8');
   return value;
 }
@@ -22,7 +22,7 @@ export function parseAnyText(value: unknown): string {
 export function parseCredential(value: unknown, { path, report }: Place): string {
   if (typeof value !== 'number') return parseAnyText(value);
   const reason = 'was read as a number, which can change it (0123 becomes 83)';
-  warn(report, { path, reason, remedy: 'put it in quotes' });
+  warn(report, 'ambiguousValue', { path, reason, remedy: 'put it in quotes' });
   return String(value);
 }
 
@@ -110,7 +110,7 @@ export function parseLines(value: unknown, { path, report }: Place): readonly st
   const invalid = value.findIndex((line: unknown) => typeof line !== 'string');
   if (invalid >= 0) {
     const remedy = 'put it in quotes if it contains ": " or starts with #';
-    refuse(report, { path: [...path, String(invalid)], reason: 'must be a line of text', remedy });
+    refuse(report, 'invalidValue', { path: [...path, String(invalid)], reason: 'must be a line of text', remedy });
   }
   return invalid >= 0 || value.length === 0 ? undefined : (value as readonly string[]);
 }

@@ -3,7 +3,7 @@ import { mergePatch } from '../../core/settings/merge-patch.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { type Finding, finding, type FindingDetails, type Location, type Path, pathKey } from '../finding.ts';
 
-/** The configuration as written, from all files and the environment together, with the place of each value. */
+/** All files and the environment merged, before decoding, with the position of each value. */
 export interface ConfigDocument {
   readonly map: SettingMap;
   readonly places: ReadonlyMap<string, Location>;
@@ -15,7 +15,7 @@ export function overlay(below: ConfigDocument, above: ConfigDocument): ConfigDoc
   return { map: mergePatch(below.map, above.map).value, places: new Map([...below.places, ...above.places]) };
 }
 
-/** The place of the value, or of the nearest map around it. */
+/** The position of the value, or of the nearest map that contains it. */
 export function locate(document: ConfigDocument, path: Path): Location | undefined {
   for (let length = path.length; length > 0; length -= 1) {
     const place = document.places.get(pathKey(path.slice(0, length)));

@@ -9,9 +9,9 @@ import { readYaml } from '../yaml/yaml-file.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Variables are understood under either prefix; ours wins where both are set. */
+/** Both prefixes are accepted. KORNAK_ wins if both are set. */
 const PREFIXES = ['PATRONI_', 'KORNAK_'] as const;
-/** The whole configuration, read elsewhere. */
+/** The variable that holds an entire configuration. See `wholeConfiguration`. */
 const WHOLE = 'CONFIGURATION';
 
 interface EnvironmentConfig {
@@ -37,7 +37,14 @@ export function configFromEnvironment(env: Environment): EnvironmentConfig {
     if (known.kind === 'number' && typeof value !== 'number') {
       // As in Patroni. A Kubernetes service named patroni-etcd3 sets PATRONI_ETCD3_PORT to a URL.
       findings.push(
-        finding({ path: known.path, value, reason: 'is not a number; ignored', location, severity: 'warning' }),
+        finding({
+          kind: 'invalidValue',
+          path: known.path,
+          value,
+          reason: 'is not a number; ignored',
+          location,
+          severity: 'warning',
+        }),
       );
       continue;
     }
@@ -45,8 +52,10 @@ export function configFromEnvironment(env: Environment): EnvironmentConfig {
     places.set(pathKey(known.path), location);
   }
   for (const variable of unknown.filter((name) => looksLikeSecurity(name)))
-    findings.push(finding({ path: [variable], reason: UNKNOWN_SECURITY_KEY, severity: 'warning' }));
-  if (unknown.length > 0) findings.push(notActedOn(unknown));
+    findings.push(
+      finding({ kind: 'unknownSecurityKey', path: [variable], reason: UNKNOWN_SECURITY_KEY, severity: 'warning' }),
+    );
+  if (unknown.length > 0) findings.push(unknownVariables(unknown));
   return { document: { map, places }, findings };
 }
 
@@ -56,7 +65,7 @@ interface Given {
   readonly text: string;
 }
 
-/** In the order of the table, where the later of two for one key counts; unknown ones first. */
+/** Unknown variables first, then in declaration order. If two set the same key, the later one wins. */
 function given(env: Environment, prefix: string): readonly Given[] {
   const order = Object.keys(VARIABLES);
   return Object.entries(env)
@@ -78,14 +87,14 @@ function setAt(map: Record<string, unknown>, path: Path, value: unknown): void {
   map[key] = inner;
 }
 
-function notActedOn(variables: readonly string[]): Finding {
+function unknownVariables(variables: readonly string[]): Finding {
   const named = variables.toSorted().map((variable) => {
     const prefix = PREFIXES.find((one) => variable.startsWith(one)) ?? '';
     const near = nearestName(variable.slice(prefix.length), Object.keys(VARIABLES));
     return near === undefined ? variable : `${variable} (did you mean ${prefix}${near}?)`;
   });
-  const reason = `environment variables that are not acted on: ${named.join(', ')}`;
-  return finding({ path: [], reason, severity: 'warning' });
+  const reason = `unknown environment variables are ignored: ${named.join(', ')}`;
+  return finding({ kind: 'unknownVariable', path: [], reason, severity: 'warning' });
 }
 
 /** The whole configuration as one YAML document in a variable; undefined where it is not set. */

@@ -2,7 +2,7 @@ import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 
-/** Moves keys from where early versions of Patroni had them, and images still put them, to where they stand today. */
+/** Moves keys from their positions in early Patroni versions, which some images still use, to their current positions. */
 export function withoutOlderForms(map: SettingMap): SettingMap {
   const { postgresql: section } = map;
   if (!isRecord(section)) return map;

@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { lstat, readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { finding } from '../finding.ts';
+import { finding, type FindingKind } from '../finding.ts';
 import { decodeText } from '../yaml/decode-text.ts';
 import { LENGTH_MAX, TOO_LARGE } from '../yaml/limits.ts';
 import { readYaml, type YamlFile } from '../yaml/yaml-file.ts';
 
-/** A file, or the `.yml` and `.yaml` files of a directory in the order of their names. What cannot be read is an error in its place. */
+/** Reads a file, or the `.yml` and `.yaml` files of a directory in name order. An unreadable file yields an error finding. */
 export async function readConfigPath(path: string): Promise<readonly YamlFile[]> {
   const file = await readOne(path);
   if (file !== 'directory') return [file];
@@ -23,7 +23,12 @@ export async function readConfigPath(path: string): Promise<readonly YamlFile[]>
 /** As in Patroni, an entry that is not a file is skipped. Editors leave broken symbolic links as lock files. */
 async function readEntry(path: string): Promise<YamlFile | 'directory'> {
   if (existsSync(path)) return readOne(path);
-  const skipped = finding({ path: [path], reason: 'is a broken symbolic link; ignored', severity: 'warning' });
+  const skipped = finding({
+    kind: 'unreadableFile',
+    path: [path],
+    reason: 'is a broken symbolic link; ignored',
+    severity: 'warning',
+  });
   return (await lstat(path)).isSymbolicLink() ? { map: {}, places: new Map(), findings: [skipped] } : readOne(path);
 }
 
@@ -32,8 +37,8 @@ async function readOne(path: string): Promise<YamlFile | 'directory'> {
     const state = await stat(path);
     if (state.isDirectory()) return 'directory';
     if (!state.isFile()) return refused(path, 'is neither a file nor a directory');
-    // It would be read as a whole, whatever its size.
-    if (state.size > LENGTH_MAX) return refused(path, TOO_LARGE);
+    // Check the size first, because readFile has no limit.
+    if (state.size > LENGTH_MAX) return refused(path, TOO_LARGE, 'limitExceeded');
     return readYaml(decodeText(await readFile(path)), path);
   } catch (thrown) {
     return refused(path, reasonFor(thrown));
@@ -44,12 +49,12 @@ function reasonFor(thrown: unknown): string {
   const code = thrown instanceof Error && 'code' in thrown ? String(thrown.code) : 'unreadable';
   const reasons: Readonly<Record<string, string>> = {
     ENOENT: 'there is no such file',
-    EACCES: 'may not be read by this user',
-    ELOOP: 'is a symbolic link that leads nowhere',
+    EACCES: 'permission denied',
+    ELOOP: 'too many levels of symbolic links',
   };
   return reasons[code] ?? `cannot be read (${code})`;
 }
 
-function refused(path: string, reason: string): YamlFile {
-  return { map: undefined, places: new Map(), findings: [finding({ path: [path], reason, severity: 'error' })] };
+function refused(path: string, reason: string, kind: FindingKind = 'unreadableFile'): YamlFile {
+  return { map: undefined, places: new Map(), findings: [finding({ kind, path: [path], reason, severity: 'error' })] };
 }

@@ -5,8 +5,8 @@ import type { VariableKind } from './environment-variables.ts';
 import { readYaml } from '../yaml/yaml-file.ts';
 
 /**
- * What the text of a variable stands for: `a, b` is a list and `a: 1, b: 2` a map, each with or without its brackets. Text that
- * is not of the kind stays text, so that its key is refused with the reason.
+ * Parses a variable: `a, b` is a list and `a: 1, b: 2` is a map, with or without brackets. Text that does not parse is returned
+ * unchanged, so that the setting's decoder reports it.
  */
 export function variableValue(text: string, kind: VariableKind): unknown {
   if (kind === 'number') return integerFromText(text) ?? text;

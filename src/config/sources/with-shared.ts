@@ -1,4 +1,4 @@
-// The section `postgresql` of the dynamic configuration beneath a member's own: each key of the file replaces the shared one whole.
+// Merges the `postgresql` section of the dynamic configuration with a member's own. A local key replaces the dynamic one entirely.
 import { isRecord } from '../../core/model/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { type ConfigDocument, mapAt } from './config-document.ts';
@@ -9,24 +9,24 @@ import { LOCAL_ONLY } from '../settings/known-keys.ts';
 import type { LocalConfig } from '../local-config.ts';
 
 export interface Combined {
-  /** undefined: the member's own part is of no use. */
+  /** undefined: the member's own configuration is invalid. */
   readonly config: LocalConfig | undefined;
-  /** The shared keys that count. */
+  /** The dynamic keys that are applied. */
   readonly taken: SettingMap;
-  /** What is wrong with shared keys. */
+  /** Problems with dynamic keys. */
   readonly warnings: readonly string[];
 }
 
 /** The core reads these from /config itself, and parameters are merged one by one. */
 const NOT_TAKEN = /^(parameters|use_slots|use_pg_rewind|remove_data_directory_on_\w+)$/;
-/** They choose programs that run with the agent's own rights, or where it writes. */
+/** These keys select programs that run with the agent's privileges, or files that it writes. */
 const AS_THE_AGENT = postgresqlKeys(({ fromEtcd }) => fromEtcd === 'unprivileged');
 
 export function postgresqlOf(document: SettingMap): SettingMap {
   return isRecord(document['postgresql']) ? document['postgresql'] : {};
 }
 
-/** A shared key that cannot be used is left out. Whoever may write the store must not become root by that. */
+/** Invalid dynamic keys are ignored. Write access to etcd must not give root access to the host. */
 export function withShared(document: ConfigDocument, section: SettingMap, isRoot: boolean): Combined {
   const own = mapAt(document, ['postgresql']);
   const offered = Object.keys(section).filter(
@@ -41,10 +41,9 @@ export function withShared(document: ConfigDocument, section: SettingMap, isRoot
     };
   };
   const warnings = barred.map(
-    (key) =>
-      `postgresql.${key}: is not taken from the store by an agent that runs as root; put it into the member's own file`,
+    (key) => `postgresql.${key}: is ignored in /config because the agent runs as root; set it in the member's file`,
   );
-  // A key that the schema refuses hides what decoders have against others, so each round leaves some out.
+  // One invalid key can hide errors in others, so repeat until no errors remain. Each round drops at least one key.
   for (let keys = offered.filter((key) => !barred.includes(key)); ;) {
     const { config, taken, findings } = decoded(keys);
     const ofShared = findings.filter(({ path }) => keysAbove(path).some((key) => Object.hasOwn(taken, key)));
@@ -55,7 +54,7 @@ export function withShared(document: ConfigDocument, section: SettingMap, isRoot
         taken: config === undefined ? {} : taken,
         warnings: [...warnings, ...ofShared.map(formatFinding)],
       };
-    warnings.push(...errors.map((found) => `${formatFinding(found)}; ignored`));
+    warnings.push(...errors.map((found) => formatFinding({ ...found, reason: `${found.reason}; ignored` })));
     const invalid = new Set(errors.flatMap(({ path }) => keysAbove(path)));
     keys = keys.filter((key) => !invalid.has(key));
   }

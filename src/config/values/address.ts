@@ -13,8 +13,8 @@ function portFromText(text: string): number | undefined {
   return port >= 1 && port <= PORT_MAX ? port : undefined;
 }
 
-/** Parts at the last colon, as Patroni does. Without a colon, or where an address in brackets stands alone, `defaultPort` counts. */
-function partPort(text: string, defaultPort?: number): HostPort | undefined {
+/** Splits at the last colon, as Patroni does. `defaultPort` applies if there is no colon, or only an address in brackets. */
+function splitPort(text: string, defaultPort?: number): HostPort | undefined {
   const trimmed = text.trim();
   const hasPort = trimmed.includes(':') && !trimmed.endsWith(']');
   const cut = hasPort ? trimmed.lastIndexOf(':') : trimmed.length;
@@ -22,16 +22,16 @@ function partPort(text: string, defaultPort?: number): HostPort | undefined {
   return port === undefined ? undefined : { host: trimmed.slice(0, cut), port };
 }
 
-/** A name, an address, or nothing. A URL is none, and neither is what remains of an IPv6 address whose end was taken for the port. */
+/** Accepts a name, an address or empty text. Rejects a URL, and an IPv6 address whose last group was mistaken for the port. */
 function isHost(text: string): boolean {
   return text.includes(':') ? isIPv6(text) : !/[\s/@,?#[\]'"\\]/.test(text);
 }
 
-/** `host:port`, `[::1]:5432` and `::1:5432` alike. undefined where the port or the host is none. */
+/** Parses `host:port`, `[::1]:5432` or `::1:5432`. undefined if the host or port is invalid. */
 export function splitHostPort(text: string, defaultPort?: number): HostPort | undefined {
-  const parted = partPort(text, defaultPort);
-  const host = withoutBrackets(parted?.host ?? '');
-  return parted === undefined || !isHost(host) ? undefined : { host, port: parted.port };
+  const split = splitPort(text, defaultPort);
+  const host = withoutBrackets(split?.host ?? '');
+  return split === undefined || !isHost(host) ? undefined : { host, port: split.port };
 }
 
 export interface ListenAddresses {
@@ -41,26 +41,25 @@ export interface ListenAddresses {
 
 /** Several hosts with one port: `h1,h2:5432`. */
 export function splitListen(text: string): ListenAddresses | undefined {
-  const parted = partPort(text, 5432);
-  const addresses = (parted?.host ?? '').split(',').map((address) => withoutBrackets(address.trim()));
-  return parted === undefined || !addresses.every(isHost) ? undefined : { addresses, port: parted.port };
+  const split = splitPort(text, 5432);
+  const addresses = (split?.host ?? '').split(',').map((address) => withoutBrackets(address.trim()));
+  return split === undefined || !addresses.every(isHost) ? undefined : { addresses, port: split.port };
 }
 
 function withoutBrackets(host: string): string {
   return /^\[[^[\]]*\]$/.test(host) ? host.slice(1, -1) : host;
 }
 
-/** As it stands in a URL: IPv6 addresses in brackets. */
+/** Formatted for a URL, with IPv6 addresses in brackets. */
 export function hostPortText({ host, port }: HostPort): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** Means every address of the machine, so nobody can connect to it by that name. */
+/** A wildcard means all local addresses. Clients cannot connect to it. */
 export function isWildcard(host: string): boolean {
   return ['', '*', '0.0.0.0', '::', '0'].includes(host);
 }
 
-/** Means something else on each machine. */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || /^127(?:\.[0-9]{1,3}){3}$/.test(host);
 }

@@ -4,7 +4,7 @@ import { withoutFinalBreaks } from '../../core/settings/parameter-text.ts';
 /** Options for one of PostgreSQL's programs as the configuration lists them, turned into arguments. */
 interface OptionList {
   readonly arguments: readonly string[];
-  /** What could not be used, and why. */
+  /** Why each unusable option was skipped. */
   readonly problems: readonly string[];
 }
 
@@ -50,14 +50,14 @@ function splitPair(text: string): readonly [string, unknown] {
 
 function readPair(name: string, value: unknown, problems: string[]): readonly Option[] {
   if (!NAME.test(name)) {
-    problems.push(`${JSON.stringify(name)} is no name of an option; leave the dashes out`);
+    problems.push(`${JSON.stringify(name)} is not a valid option name; omit the leading dashes`);
     return [];
   }
   if (value === false || value === null) return [];
   if (value === true) return [{ name, value: undefined }];
   if (typeof value === 'string' || typeof value === 'number')
     return [{ name, value: unquoted(withoutFinalBreaks(String(value))) }];
-  problems.push(`option ${name} must have text for a value`);
+  problems.push(`option ${name} must have a text value`);
   return [];
 }
 

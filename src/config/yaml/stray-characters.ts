@@ -1,4 +1,4 @@
-// Characters that get into a file through a wrong encoding, a word processor or a web page, and that nobody can see in it.
+// Invisible characters that get into a file through a wrong encoding, a word processor or a web page.
 import type { YamlTrouble } from './yaml-trouble.ts';
 
 /** Looks like a space or like nothing, but is ordinary text to YAML. */
@@ -15,14 +15,20 @@ const IN_LINE = new RegExp(`${UNREADABLE}|(?<=^|[ \\t:,'"\\]}-])${INVISIBLE}`);
 export function strayTrouble(character: string): YamlTrouble {
   if (character === '\uFFFD')
     return {
+      kind: 'invalidEncoding',
       reason: 'is not valid UTF-8',
       remedy: 'convert it from its encoding, for example with iconv -f CP1251 -t UTF-8',
     };
   const code = `U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`;
   if (ANY_UNREADABLE.test(character))
-    return { reason: `contains a control character (${code})`, remedy: 'remove it, and save the file as UTF-8 text' };
+    return {
+      kind: 'strayCharacter',
+      reason: `contains a control character (${code})`,
+      remedy: 'remove it, and save the file as UTF-8 text',
+    };
   const name = /[\u00a0\u2007\u202f]/.test(character) ? 'a no-break space' : 'an invisible character';
   return {
+    kind: 'strayCharacter',
     reason: `contains ${name} (${code})`,
     remedy: 'delete it or type an ordinary space, or put the value in quotes if it is intended',
   };
@@ -39,7 +45,11 @@ export function doubtAbout(plain: string): YamlTrouble | undefined {
   const invisible = ANY_INVISIBLE.exec(plain)?.[0];
   if (invisible !== undefined) return strayTrouble(invisible);
   if (!/^[‘’‚“”„«]/.test(plain) || !/[‘’“”»]$/.test(plain)) return undefined;
-  return { reason: 'is in typographic quotes, which become part of the value', remedy: `use ' or "` };
+  return {
+    kind: 'strayCharacter',
+    reason: 'is in typographic quotes, which become part of the value',
+    remedy: `use ' or "`,
+  };
 }
 
 /** The offset of a stray character that explains a syntax error at `offset`: one on that line or a line next to it, or -1. */

@@ -3,7 +3,7 @@ import { type DocumentOptions, type ParseOptions, type ScalarTag, type SchemaOpt
 // Patroni's files are read by a YAML 1.1 loader whose plain scalars are narrower than YAML 1.1's: `y` and `n` are text, so are
 // `1e3`, `089` and `.`, and a date stays the text it was. `on` and `off` are booleans and `0644` is octal.
 
-/** A scalar that tells one of the library's rules, and the pattern that rule gets here; undefined: the rule is dropped. */
+/** `sample` identifies one of the library's rules, and `pattern` replaces its test. An undefined pattern drops the rule. */
 const NARROWED: readonly { readonly sample: string; readonly pattern: RegExp | undefined }[] = [
   { sample: 'y', pattern: /^(?:[Yy]es|YES|[Tt]rue|TRUE|[Oo]n|ON)$/ },
   { sample: 'n', pattern: /^(?:[Nn]o|NO|[Ff]alse|FALSE|[Oo]ff|OFF)$/ },

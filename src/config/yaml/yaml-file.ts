@@ -5,7 +5,7 @@ import { type Finding, finding, type Location } from '../finding.ts';
 import { indentContinuations } from './indent-continuations.ts';
 import { exceededLimit, LENGTH_MAX, TOO_LARGE } from './limits.ts';
 import { parseSyntax } from './yaml-syntax.ts';
-import { NOT_CLOSED, UnusableYaml } from './yaml-trouble.ts';
+import { UnusableYaml } from './yaml-trouble.ts';
 import { YamlValues } from './yaml-values.ts';
 
 /** A YAML mapping with the position of each of its values. */
@@ -21,7 +21,7 @@ export interface YamlFile {
 export function readYaml(written: string, file: string): YamlFile {
   const text = written.replace(/^\uFEFF+/, '').replaceAll(/\r{1,2}\n|\r/g, '\n');
   const strict = readText(text, file);
-  const indented = strict.findings[0]?.reason.endsWith(NOT_CLOSED.reason) ? indentContinuations(text) : text;
+  const indented = strict.findings[0]?.kind === 'notClosed' ? indentContinuations(text) : text;
   const lenient = indented === text ? strict : readText(indented, file);
   return lenient.map === undefined ? strict : lenient;
 }
@@ -33,7 +33,7 @@ function readText(text: string, file: string): YamlFile {
     return { kind: 'file', file, line: Math.max(line, 1), column: Math.max(col, 1) };
   };
   try {
-    if (text.length > LENGTH_MAX) throw new UnusableYaml({ reason: TOO_LARGE });
+    if (text.length > LENGTH_MAX) throw new UnusableYaml({ kind: 'limitExceeded', reason: TOO_LARGE });
     const values = new YamlValues(text, locate);
     const map = asMap(values.convert(parseSyntax(text, lines), []));
     return { map, places: values.places, findings: values.warnings };
@@ -46,9 +46,9 @@ function readText(text: string, file: string): YamlFile {
 }
 
 function asMap(value: unknown): SettingMap {
-  if (value === null) throw new UnusableYaml({ reason: 'is empty' });
-  if (!isRecord(value)) throw new UnusableYaml({ reason: 'must be a map of keys and values' });
+  if (value === null) throw new UnusableYaml({ kind: 'noConfiguration', reason: 'is empty' });
+  if (!isRecord(value)) throw new UnusableYaml({ kind: 'yamlSyntax', reason: 'must be a map of keys and values' });
   const reason = exceededLimit(value);
-  if (reason !== undefined) throw new UnusableYaml({ reason });
+  if (reason !== undefined) throw new UnusableYaml({ kind: 'limitExceeded', reason });
   return value;
 }

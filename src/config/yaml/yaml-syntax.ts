@@ -44,9 +44,10 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
   for (const lexeme of new Lexer().lex(text)) {
     if (errors > 0) break;
     count += 1;
-    if (count > TOKENS_MAX) throw new UnusableYaml({ reason: TOO_MANY_TOKENS }, parser.offset);
+    if (count > TOKENS_MAX) throw new UnusableYaml({ kind: 'limitExceeded', reason: TOO_MANY_TOKENS }, parser.offset);
     // The stack also holds the document and the current scalar.
-    if (parser.stack.length > DEPTH_MAX + 2) throw new UnusableYaml({ reason: TOO_DEEP }, parser.offset);
+    if (parser.stack.length > DEPTH_MAX + 2)
+      throw new UnusableYaml({ kind: 'limitExceeded', reason: TOO_DEEP }, parser.offset);
     for (const token of parser.next(lexeme)) {
       yield token;
       errors += Number(token.type === 'error');

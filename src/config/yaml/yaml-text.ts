@@ -5,7 +5,7 @@ export function yamlBlock(value: unknown): string {
   return stringify(value, { ...READABLE, sortMapEntries: true });
 }
 
-/** Several lines without the last line break; keys as they come. */
+/** Block style in insertion order, without the final line break. */
 export function yamlLines(value: unknown): string {
   return stringify(value, READABLE).trimEnd();
 }
@@ -20,7 +20,7 @@ export function yamlFlow(value: unknown): string {
   }).trimEnd();
 }
 
-/** 1.1, so that words such as on and yes are quoted where they are texts. Lists stand at the level of their key. */
+/** YAML 1.1, so that strings such as on and yes are quoted. Lists are not indented below their key. */
 const READABLE = {
   version: '1.1',
   lineWidth: 200,

@@ -1,7 +1,8 @@
-import type { Path } from '../finding.ts';
+import type { FindingKind, Path } from '../finding.ts';
 
 /** What is wrong with a YAML text, and how to fix it. */
 export interface YamlTrouble {
+  readonly kind: FindingKind;
   readonly reason: string;
   readonly remedy?: string;
 }
@@ -20,14 +21,16 @@ export class UnusableYaml extends Error {
   }
 }
 
-const QUOTE = 'put the whole value in quotes';
-export const NOT_CLOSED: YamlTrouble = { reason: 'a quote, bracket or brace is not closed' };
-const NO_COLON: YamlTrouble = { reason: 'a colon with a space after it is missing', remedy: 'write key: value' };
+type Explanation = Omit<YamlTrouble, 'kind'>;
 
-const TROUBLES: Readonly<Record<string, YamlTrouble>> = {
-  TAB_AS_INDENT: { reason: 'a tab indents the line', remedy: 'use spaces' },
+const QUOTE = 'put the whole value in quotes';
+const NOT_CLOSED: Explanation = { reason: 'a quote, bracket or brace is not closed' };
+const NO_COLON: Explanation = { reason: 'a colon with a space after it is missing', remedy: 'write key: value' };
+
+const TROUBLES: Readonly<Record<string, Explanation>> = {
+  TAB_AS_INDENT: { reason: 'the line is indented with a tab', remedy: 'use spaces' },
   BAD_INDENT: {
-    reason: 'the line is indented otherwise than those beside it',
+    reason: 'the line is indented differently from the lines around it',
     remedy: 'use the same number of spaces',
   },
   MULTILINE_IMPLICIT_KEY: NO_COLON,
@@ -38,21 +41,25 @@ const TROUBLES: Readonly<Record<string, YamlTrouble>> = {
   },
   BAD_SCALAR_START: { reason: 'a value begins with @, % or `', remedy: QUOTE },
   UNEXPECTED_TOKEN: { reason: 'there is more than one value', remedy: QUOTE },
-  BAD_DQ_ESCAPE: { reason: 'a backslash stands in double quotes', remedy: 'use single quotes' },
-  MULTIPLE_DOCS: { reason: 'a second document begins', remedy: 'leave out the line ---' },
+  BAD_DQ_ESCAPE: { reason: 'a double-quoted value has an invalid backslash escape', remedy: 'use single quotes' },
+  MULTIPLE_DOCS: { reason: 'a second document begins', remedy: 'remove the --- line' },
   TAG_RESOLVE_FAILED: {
-    reason: 'a value begins with ! and a name that nobody here resolves',
-    remedy: `${QUOTE}, or fill in what the name stands for`,
+    reason: 'a value begins with !, which marks an unsupported YAML tag',
+    remedy: `${QUOTE}, or replace the tag with the real value`,
   },
-  BAD_ALIAS: { reason: 'a value begins with *, which stands for an anchor that is not there', remedy: QUOTE },
+  BAD_ALIAS: { reason: 'a value begins with *, which refers to an undefined anchor', remedy: QUOTE },
   CODE_FENCE: { reason: 'the line is a Markdown code fence', remedy: 'remove the lines that start with ```' },
   CIRCULAR_ALIAS: { reason: 'an alias refers to the value that contains it' },
   BAD_MERGE: { reason: '<< must be followed by a map, or a list of maps' },
-  TEMPLATE: { reason: 'a key is a map or a list', remedy: 'fill in what {{ }} stands for, or put it in quotes' },
+  TEMPLATE: { reason: 'a key is a map or a list', remedy: 'replace the {{ }} placeholder, or put it in quotes' },
 };
 
 /** Does not use the library's message, which may quote a password. */
 export function syntaxTrouble(code: string, message = ''): YamlTrouble {
   const known = /^(Missing closing|Flow )/.test(message) ? NOT_CLOSED : TROUBLES[code];
-  return { ...known, reason: `is not valid YAML: ${known?.reason ?? code.toLowerCase().replaceAll('_', ' ')}` };
+  return {
+    ...known,
+    kind: known === NOT_CLOSED ? 'notClosed' : 'yamlSyntax',
+    reason: `is not valid YAML: ${known?.reason ?? code.toLowerCase().replaceAll('_', ' ')}`,
+  };
 }

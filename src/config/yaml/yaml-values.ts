@@ -91,7 +91,8 @@ export class YamlValues {
       if (!isRecord(source)) throw new UnusableYaml(syntaxTrouble('BAD_MERGE'), offsetOf(node), path);
       const entries = Object.entries(source);
       this.#merged += entries.length + 1;
-      if (this.#merged > VALUES_MAX) throw new UnusableYaml({ reason: TOO_MANY_VALUES }, offsetOf(node));
+      if (this.#merged > VALUES_MAX)
+        throw new UnusableYaml({ kind: 'limitExceeded', reason: TOO_MANY_VALUES }, offsetOf(node));
       for (const [key, value] of entries) into.set(key, value);
     }
   }
@@ -100,7 +101,8 @@ export class YamlValues {
   #child(marker: unknown, node: unknown, path: Path): unknown {
     if (path.reduce((length, key) => length + key.length, 0) <= PLACED_LENGTH_MAX)
       this.places.set(pathKey(path), this.#locate(offsetOf(marker)));
-    if (this.places.size > VALUES_MAX) throw new UnusableYaml({ reason: TOO_MANY_VALUES }, offsetOf(marker));
+    if (this.places.size > VALUES_MAX)
+      throw new UnusableYaml({ kind: 'limitExceeded', reason: TOO_MANY_VALUES }, offsetOf(marker));
     return this.convert(node, path);
   }
 
@@ -110,7 +112,7 @@ export class YamlValues {
   }
 }
 
-const DUPLICATE = { reason: 'stands here for the second time; the last one counts' };
+const DUPLICATE: YamlTrouble = { kind: 'duplicateKey', reason: 'appears more than once; using the last value' };
 
 /** Whether JSON can hold the value without changing it. Others, such as .inf or a 20-digit number, stay the text they were. */
 function isExact(value: unknown): boolean {

@@ -54,7 +54,7 @@ describe('postgresql of the dynamic configuration', () => {
     const live = new LiveConfig(own(), { postgresql }, true);
     expect(live.now.postgresql.callbacks).toEqual({});
     expect(live.outcome.warnings).toEqual([
-      expect.stringContaining('postgresql.callbacks: is not taken from the store'),
+      expect.stringContaining('postgresql.callbacks: is ignored in /config'),
     ]);
   });
 

@@ -8,7 +8,7 @@ import { formatFinding } from '../../../src/config/finding.ts';
 import { validateConfig } from '../../../src/config/validate-config.ts';
 
 let scratch = '';
-/** Stands for etcd, and for whatever holds a port. */
+/** Acts as etcd, and as a process that occupies a port. */
 let taken: Server;
 
 beforeEach(async () => {
@@ -62,15 +62,15 @@ bootstrap: {dcs: {synchronous_mode: off}}
   return findings.map((found) => `${found.severity} ${formatFinding(found)}`);
 }
 
-test('a machine on which all is ready: nothing to say', async () => {
+test('a correctly prepared host has no findings', async () => {
   expect(await check()).toEqual([]);
 });
 
-test('a data directory with something else in it', async () => {
+test('a data directory with unrelated files is an error', async () => {
   mkdirSync(join(scratch, 'data'));
   writeFileSync(join(scratch, 'data', 'letter.txt'), '');
   expect(await check()).toEqual([
-    expect.stringMatching(/^error postgresql\.data_dir: .*holds no cluster.*robin\.yml line 8 column 3\)$/),
+    expect.stringMatching(/^error postgresql\.data_dir: .*robin\.yml line 8 column 3\) \[KN3302]$/),
   ]);
 });
 
@@ -80,15 +80,15 @@ test('a data directory with hidden files only is empty', async () => {
   expect(await check()).toEqual([]);
 });
 
-test('a data directory of another version', async () => {
+test('a data directory of another major version is an error', async () => {
   mkdirSync(join(scratch, 'data'));
   writeFileSync(join(scratch, 'data', 'PG_VERSION'), '14\n');
   expect(await check()).toEqual([
-    expect.stringMatching(/made by PostgreSQL 14, but .* 15; apt-get install postgresql-14/),
+    expect.stringMatching(/PostgreSQL 14, but .* 15; apt-get install postgresql-14.*KN3304/),
   ]);
 });
 
-test('programs that are missing, with the package that has them', async () => {
+test('a missing program is reported with its package', async () => {
   rmSync(join(scratch, 'bin', 'pg_basebackup'));
   expect(await check()).toEqual([expect.stringMatching(/bin lacks pg_basebackup; apt-get install postgresql-client/)]);
 });
@@ -97,20 +97,20 @@ test('a port that is in use', async () => {
   const restapi = `127.0.0.1:${takenPort()}`;
   const found = await check({ restapi, ignoresPorts: false });
   expect(found.filter((line) => line.includes('restapi'))).toEqual([
-    expect.stringMatching(/^error restapi\.listen: .*the port is in use/),
+    expect.stringMatching(/^error restapi\.listen: .*in use.*KN3305/),
   ]);
 });
 
 test('an address of another machine is a warning, and an error only when strict', async () => {
   const restapi = '192.0.2.1:8008';
   const lenient = await check({ restapi, ignoresPorts: false });
-  expect(lenient.filter((line) => line.includes('restapi'))[0]).toMatch(/^warning .*no address of this machine/);
+  expect(lenient.filter((line) => line.includes('restapi'))[0]).toMatch(/^warning .*EADDRNOTAVAIL.*KN3305/);
   const strict = await check({ restapi, ignoresPorts: false, isStrict: true });
   expect(strict.filter((line) => line.includes('restapi'))[0]).toMatch(/^error /);
 });
 
-test('etcd that does not answer is a warning, and an error only when strict', async () => {
+test('unreachable etcd is a warning, and an error only when strict', async () => {
   const etcd = '127.0.0.1:1';
-  expect(await check({ etcd })).toEqual([expect.stringMatching(/^warning etcd3: .*does not answer.*ECONNREFUSED/)]);
+  expect(await check({ etcd })).toEqual([expect.stringMatching(/^warning etcd3: .*ECONNREFUSED.*KN3306/)]);
   expect(await check({ etcd, isStrict: true })).toEqual([expect.stringMatching(/^error etcd3: /)]);
 });

@@ -37,7 +37,7 @@ describe('the commands of callbacks and hooks', () => {
     expect(findings.find(({ severity }) => severity === 'error')?.path).toBe('postgresql.pre_promote');
   });
 
-  test('post_bootstrap goes before post_init, and must be there too', async () => {
+  test('post_bootstrap takes precedence over post_init, and must exist', async () => {
     const { config } = decodeOver(`bootstrap: {post_bootstrap: "${dir}/none.sh a", post_init: ${dir}/good.sh}\n`);
     expect(config?.bootstrap?.postBootstrap).toEqual([`${dir}/none.sh`, 'a']);
     const found = config === undefined ? [] : await checkCommands(config, {});
@@ -59,7 +59,7 @@ describe('the commands of callbacks and hooks', () => {
     ]);
   });
 
-  test('get a time that a hook may not exceed', () => {
+  test('have a hook_timeout of at most 60 seconds', () => {
     expect(decodeOver('kornak: {hook_timeout: 61}\n').config).toBeUndefined();
     expect(decodeOver('kornak: {hook_timeout: 5}\n').config?.kornak.hookTimeoutMs).toBe(5_000);
   });

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest';
 import { decodeDynamicConfig } from '../../../src/core/settings/dynamic-config.ts';
-import { finding, formatFinding } from '../../../src/config/finding.ts';
+import { finding, findingProblem, formatFinding } from '../../../src/config/finding.ts';
 
 const at = { kind: 'file', file: 'f.yml', line: 3, column: 5 } as const;
 
-test('one line: path, value, reason, remedy, place', () => {
+test('a finding is one line with its path, value, reason, remedy, position and code', () => {
   const found = finding({
+    kind: 'invalidValue',
     path: ['a', 'b'],
     value: 'x\ny',
     reason: 'is wrong',
@@ -13,7 +14,12 @@ test('one line: path, value, reason, remedy, place', () => {
     location: at,
     severity: 'error',
   });
-  expect(formatFinding(found)).toBe('a.b: x\\ny: is wrong; write z (f.yml line 3 column 5)');
+  expect(formatFinding(found)).toBe('a.b: x\\ny: is wrong; write z (f.yml line 3 column 5) [KN3102]');
+  expect(findingProblem(found)).toEqual({
+    code: 'KN3102',
+    message: 'invalid value: a.b: x\\ny: is wrong (f.yml line 3 column 5)',
+    hint: 'write z',
+  });
 });
 
 const HIDDEN: readonly (readonly [readonly string[], unknown])[] = [
@@ -31,11 +37,12 @@ const HIDDEN: readonly (readonly [readonly string[], unknown])[] = [
 ];
 
 test.each(HIDDEN)('%j does not show its secret', (path, value) => {
-  expect(finding({ path, value, reason: '', severity: 'error' }).value).not.toContain('geheim');
+  expect(finding({ kind: 'invalidValue', path, value, reason: '', severity: 'error' }).value).not.toContain('geheim');
 });
 
-test('neither do reason and remedy show one', () => {
+test('secrets are masked in the reason and the remedy', () => {
   const found = finding({
+    kind: 'invalidValue',
     path: [],
     reason: '"http://u:geheim@a" is no host',
     remedy: 'token=geheim',
@@ -44,12 +51,14 @@ test('neither do reason and remedy show one', () => {
   expect(JSON.stringify(found)).not.toContain('geheim');
 });
 
-test('what is said of the shared configuration does not either', () => {
+test('secrets are masked in warnings about the dynamic configuration', () => {
   const { warnings } = decodeDynamicConfig({ postgresql: { parameters: 'password=geheim' }, kornak: 'token=geheim' });
   expect(warnings).toHaveLength(2);
   expect(warnings.join()).not.toContain('geheim');
 });
 
-test('the path of the password file is no secret', () => {
-  expect(finding({ path: ['postgresql', 'pgpass'], value: '/p', reason: '', severity: 'error' }).value).toBe('/p');
+test('the path of the password file is not masked', () => {
+  expect(
+    finding({ kind: 'invalidValue', path: ['postgresql', 'pgpass'], value: '/p', reason: '', severity: 'error' }).value,
+  ).toBe('/p');
 });

@@ -28,13 +28,23 @@ function viewWith(c: string, b = BEHIND) {
 }
 
 test.each([
-  ['the replica that no commit waits for goes first', viewWith(BEHIND), 'c', { kind: 'go' }],
+  ['an asynchronous replica tests the change first', viewWith(BEHIND), 'c', { kind: 'go' }],
   ['the leader waits for it', viewWith(BEHIND), 'a', { kind: 'wait', first: 'c' }],
-  ['and follows it', viewWith(member({ revision: 5 })), 'a', { kind: 'go' }],
-  ['but not into what it refused', viewWith(member({ revision: 5, refused: 'x' })), 'a', { kind: 'refused' }],
-  ['an earlier refusal says nothing', viewWith(member({ revision: 4, refused: 'x' })), 'a', { kind: 'wait' }],
-  ['who is down is passed over', viewWith(member({ revision: 4 }, 'stopped')), 'a', { kind: 'wait', first: 'b' }],
-  ['a leader among Patroni members tries by itself', viewWith(member(), member()), 'a', { kind: 'go' }],
+  ['the leader proceeds after that replica accepts the change', viewWith(member({ revision: 5 })), 'a', { kind: 'go' }],
+  [
+    'the leader rejects a change that the replica rejected',
+    viewWith(member({ revision: 5, refused: 'x' })),
+    'a',
+    { kind: 'refused' },
+  ],
+  [
+    'a rejection of an earlier revision is ignored',
+    viewWith(member({ revision: 4, refused: 'x' })),
+    'a',
+    { kind: 'wait' },
+  ],
+  ['a stopped replica is skipped', viewWith(member({ revision: 4 }, 'stopped')), 'a', { kind: 'wait', first: 'b' }],
+  ['a leader with only Patroni replicas tests the change itself', viewWith(member(), member()), 'a', { kind: 'go' }],
 ])('%s', (_, view, me, turn) => {
   expect(turnOf(view, me)).toMatchObject(turn);
 });

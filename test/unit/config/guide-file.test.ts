@@ -11,7 +11,7 @@ test('the fixture is the guide’s file, byte for byte', () => {
   expect(digest).toBe('f60b7ef96d4633450b39f30ba4e4eed597cd2b4450f52bff3fedec4fcf978f5d');
 });
 
-test('it is accepted, and means what its author meant', async () => {
+test('the file is accepted and decoded as intended', async () => {
   const { config } = await load([FILE], {});
   expect(config).toMatchObject({
     scope: 'saleor-cluster',
@@ -31,7 +31,7 @@ test('it is accepted, and means what its author meant', async () => {
   expect(config?.postgresql.replication.password?.reveal()).toBe('replicator_password');
 });
 
-test('what does not do what was meant is named once, with its line and the form that would', async () => {
+test('each ineffective setting is reported once, with its line and a remedy', async () => {
   const { findings } = await load([FILE], {});
   const seen = findings.map(({ path, location, severity, remedy }) => {
     const line = location?.kind === 'file' ? location.line : undefined;
@@ -52,7 +52,7 @@ test('what does not do what was meant is named once, with its line and the form 
   ]);
 });
 
-test('the words name the command, the request and the bound', async () => {
+test('the remedies include the command, the request and the limit', async () => {
   const { findings } = await load([FILE], {});
   const text = findings.map(formatFinding).join('\n');
   expect(text).toContain('kornakctl -c FILE bootstrap saleor-cluster');

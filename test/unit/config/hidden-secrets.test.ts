@@ -12,28 +12,28 @@ test('secrets are hidden by their key and by their form', () => {
   });
 });
 
-test('what only sounds like one is shown', () => {
+test('keys that only resemble secrets are shown', () => {
   const plain = { password_encryption: 'md5', ssl_key_file: 'k', pgpass: '/p', command: 'PGPASSFILE=/p push' };
   expect(withoutSecrets(plain)).toEqual(plain);
 });
 
-test('what was read, changed elsewhere and handed in again keeps its secrets', () => {
+test('a masked configuration that is edited and written back keeps its secrets', () => {
   const given = withoutSecrets({ ...STORED, pg_hba: [LDAP], prefix: '*** ' });
   expect(withSecretsOf(STORED, given)).toEqual({ value: { ...STORED, pg_hba: [LDAP], prefix: '*** ' }, unknown: [] });
 });
 
-test('stars in a value that was changed are not written in place of its secret', () => {
+test('a mask in a changed value is reported instead of being written', () => {
   expect(withSecretsOf(STORED, { command: 'PGPASSWORD=*** pull' }).unknown).toEqual([
     'command: *** stands where a secret was; write it out',
   ]);
 });
 
-test('a secret ends where the next thing begins, not at an ampersand in it', () => {
+test('an ampersand inside a secret does not end the mask', () => {
   const texts = ['ldapbindpasswd=ab&cd', 'h?token=ab&x=1', 'PASS=ab; push'];
   expect(withoutSecrets({ texts })).toEqual({ texts: ['ldapbindpasswd=***', 'h?token=***&x=1', 'PASS=***; push'] });
 });
 
-test.each(['pass', '--pass', 'a://', 'a.'])('a value of %s over and over comes to an end', (piece) => {
+test.each(['pass', '--pass', 'a://', 'a.'])('masking terminates on %s repeated many times', (piece) => {
   const text = piece.repeat(100_000);
   expect(withoutSecrets({ text })['text'] === text).toBe(true);
 });

@@ -41,7 +41,7 @@ const editor = z.fromJSONSchema(
   JSON.parse(JSON.stringify(configJsonSchema())) as Parameters<typeof z.fromJSONSchema>[0],
 );
 
-test.each([...REAL_WORLD])('%s loads, names its source, and an editor has nothing against it', (_, text) => {
+test.each([...REAL_WORLD])('%s loads, names its source, and matches the schema', (_, text) => {
   const { findings, config, document } = decodeText(text);
   expect(findings.filter(({ severity }) => severity === 'error')).toEqual([]);
   expect(config).toBeDefined();
@@ -53,6 +53,6 @@ test.each([
   ['bootstrap.dcs.ttl', 5],
   ['log.level', 'LOUD'],
   ['postgresql.pg_hba', 'one line'],
-])('an editor objects to %s: %s', (key, value) => {
+])('the schema rejects %s: %s', (key, value) => {
   expect(editor.safeParse(nested(key, value)).success).toBe(false);
 });

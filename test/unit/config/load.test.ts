@@ -15,7 +15,7 @@ function warnings(loaded: ReturnType<typeof decodeText>): readonly string[] {
   return loaded.findings.filter(({ severity }) => severity === 'warning').map(formatFinding);
 }
 
-test('the least configuration is accepted without a word', () => {
+test('a minimal configuration has no findings', () => {
   const { config, findings } = decodeText(LEAST);
   expect(findings).toEqual([]);
   expect(config).toMatchObject({
@@ -36,7 +36,7 @@ test('a short leader_ttl of a new cluster is warned of only where failsafe mode 
   expect(of(', failsafe_mode: false')).toEqual([expect.stringContaining('can outlast it')]);
 });
 
-test('secrets show themselves to nobody', () => {
+test('secrets do not appear in JSON or inspect output', () => {
   const { config } = decodeText(LEAST);
   expect(`${JSON.stringify(config)}${inspect(config, { depth: 10 })}`).not.toMatch(/secret-/);
   expect(config?.postgresql.superuser.password?.reveal()).toBe('secret-s');
@@ -48,15 +48,15 @@ test('a password under a misspelt key is not shown', () => {
   expect(findings.map(formatFinding).join()).not.toContain('geheim');
 });
 
-/** YAML laid over the least configuration, and the one error it gives. */
+/** YAML that overrides the minimal configuration, and the one error it causes. */
 const REFUSED: readonly (readonly [string, string, string])[] = [
   ['a number for a name', 'name: 5', 'name: 5: must be text; put it in quotes; for example name: node-1'],
   ['a list for a map', 'restapi: [1]', 'restapi: must be a map; for example'],
-  ['a port beyond all ports', 'restapi: {listen: "h:70000"}', 'restapi.listen: h:70000: must be host:port'],
+  ['a port out of range', 'restapi: {listen: "h:70000"}', 'restapi.listen: h:70000: must be host:port'],
   ['a password that YAML reads as a boolean', 'etcd3: {password: no}', 'etcd3.password: ***: must be text'],
   ['a URL for an address', 'restapi: {listen: "http://0.0.0.0:8008"}', 'restapi.listen: http://0.0.0.0:8008: must be'],
   ['an IPv6 address without port', 'restapi: {connect_address: "2001:db8::1"}', 'restapi.connect_address: 2001:db8::1'],
-  ['a name that the store would part', 'name: a/b', 'name: a/b: may hold neither a slash'],
+  ['a name with a slash', 'name: a/b', 'name: a/b: must not contain a slash'],
   ['the root as data directory', 'postgresql: {data_dir: /}', 'postgresql.data_dir: /: must not be the root'],
   ['a number in pg_hba', 'postgresql: {pg_hba: [a, 1]}', 'postgresql.pg_hba.1: 1: must be a line of text'],
   ['parameters in a list', 'postgresql: {parameters: [a]}', 'postgresql.parameters: must be a map'],
@@ -65,10 +65,10 @@ const REFUSED: readonly (readonly [string, string, string])[] = [
   ['a leader_ttl below the floor', 'kornak: {leader_ttl: 1}', 'kornak.leader_ttl: 1: must be at least 2 s'],
   ['a leader_ttl far above ttl', 'kornak: {leader_ttl: 46}', 'kornak.leader_ttl: 46: must be at most 45 s beside'],
   ['the reserved name', 'name: __patroni_strict_sync_replica_placeholder__', 'name: __patroni_strict'],
-  ['etcd by its old API', 'etcd: {host: a}', 'etcd: Kornak does not work with etcd'],
-  ['Consul, which Patroni would prefer', 'consul: {host: a}', 'consul: Kornak does not work with Consul, and Patroni'],
-  ['a URL that is none', 'etcd3: {url: "a b"}', 'etcd3.url: a b: must be a URL'],
-  ['a URL for a host', 'etcd3: {host: "http://a:1"}', 'etcd3.host: http://a:1: "http://a:1" is no host'],
+  ['etcd by its old API', 'etcd: {host: a}', 'etcd: Kornak does not support etcd'],
+  ['Consul, which Patroni would prefer', 'consul: {host: a}', 'consul: Kornak does not support Consul, and Patroni'],
+  ['an invalid URL', 'etcd3: {url: "a b"}', 'etcd3.url: a b: must be a URL'],
+  ['a URL for a host', 'etcd3: {host: "http://a:1"}', 'etcd3.host: http://a:1: "http://a:1" is not a host'],
 ];
 
 test.each(REFUSED)('refused: %s', (_, over, expected) => {
@@ -80,15 +80,15 @@ test.each(REFUSED)('refused: %s', (_, over, expected) => {
 
 /** Mistakes that Patroni runs with. */
 const TOLERATED: readonly (readonly [string, string, string])[] = [
-  ['* beside others', 'postgresql: {listen: "*,a:1"}', 'postgresql.listen: *,a:1: * must stand alone'],
+  ['* with other addresses', 'postgresql: {listen: "*,a:1"}', 'postgresql.listen: *,a:1: * must be the only address'],
   ['every address as connect_address', 'restapi: {connect_address: "0.0.0.0:1"}', 'restapi.connect_address'],
   [
     'a shared leader_ttl far above ttl',
     'bootstrap: {dcs: {ttl: 20, kornak: {leader_ttl: 31}}}',
     'bootstrap.dcs.kornak.leader_ttl: 31: must be at most 30 s beside a ttl of 20 s',
   ],
-  ['an option that is the agent’s', 'bootstrap: {initdb: [pgdata]}', 'bootstrap.initdb: option pgdata is set by'],
-  ['a ttl that is no number', 'bootstrap: {dcs: {ttl: abc}}', 'bootstrap.dcs.ttl: abc: must be a whole number'],
+  ['an option that the agent sets', 'bootstrap: {initdb: [pgdata]}', 'bootstrap.initdb: option pgdata is set by'],
+  ['a non-numeric ttl', 'bootstrap: {dcs: {ttl: abc}}', 'bootstrap.dcs.ttl: abc: must be a whole number'],
   [
     'another method of bootstrap without its command',
     'bootstrap: {method: wale, wale: {no_params: true}}',
@@ -109,22 +109,22 @@ test.each(TOLERATED)('the agent starts, but validation fails: %s', (_, over, exp
 
 test.each(['zookeeper', 'kubernetes', 'raft', 'exhibitor', 'consul', 'etcd'])('refused by name: %s alone', (store) => {
   const loaded = decodeText(LEAST.replace('etcd3:', `${store}:`));
-  expect(errors(loaded)).toEqual([expect.stringMatching(new RegExp(`^${store}: Kornak does not work with .*etcd3`))]);
+  expect(errors(loaded)).toEqual([expect.stringMatching(new RegExp(`^${store}: Kornak does not support .*etcd3`))]);
 });
 
-test('everything that is wrong is told at once', () => {
+test('all errors are reported at once', () => {
   const loaded = decodeOver('name: 5\nkornak: {leader_ttl: x}\nbootstrap: {dcs: {ttl: abc}}');
   const reported = loaded.findings.filter(({ severity, isTolerated }) => severity === 'error' || isTolerated);
   expect(reported).toHaveLength(3);
 });
 
-const REMARKED: readonly (readonly [string, string, string])[] = [
-  ['a slip of the finger', 'postgresql: {listn: x}', 'did you mean listen?'],
+const WARNED: readonly (readonly [string, string, string])[] = [
+  ['a typo', 'postgresql: {listn: x}', 'did you mean listen?'],
   ['a key in the wrong section', 'use_pg_rewind: true', 'it belongs at'],
   ['a tag like a known one', 'tags: {no_failover: true}', 'did you mean nofailover?'],
-  ['what the cluster shares', 'ttl: 77', 'ttl: 77: has no effect in the file of one member'],
+  ['a cluster-wide setting', 'ttl: 77', 'ttl: 77: has no effect'],
   ['slots switched off here only', 'postgresql: {use_slots: false}', 'postgresql.use_slots: false: has no effect'],
-  ['a shared parameter', 'postgresql: {parameters: {max_connections: 500}}', '100 unless /config has it'],
+  ['a shared parameter', 'postgresql: {parameters: {max_connections: 500}}', '100 unless set in /config'],
   ['a parameter that listen sets', 'postgresql: {parameters: {port: 5}}', 'postgresql.listen and scope set it'],
   [
     'a shared parameter out of bounds',
@@ -132,8 +132,8 @@ const REMARKED: readonly (readonly [string, string, string])[] = [
     'at least 25',
   ],
   ['rewind without a role', 'postgresql: {use_pg_rewind: on}', 'connects as the superuser postgres'],
-  ['one machine only', 'restapi: {connect_address: "127.0.0.1:8008"}', 'leads each other machine to itself'],
-  ['another store beside etcd', 'raft: {self_addr: a}', 'is not used; etcd3 is'],
+  ['a loopback connect_address', 'restapi: {connect_address: "127.0.0.1:8008"}', 'KN3111'],
+  ['another DCS in addition to etcd3', 'raft: {self_addr: a}', 'KN3107'],
   [
     'a tag that contradicts another',
     'tags: {nofailover: false, failover_priority: 0}',
@@ -144,11 +144,11 @@ const REMARKED: readonly (readonly [string, string, string])[] = [
     (name) => [`the name "${name}"`, `name: "${name}"`, 'does not work with synchronous replication'] as const,
   ),
   ['a relative data directory', 'postgresql: {data_dir: pg}', `write ${process.cwd()}/pg`],
-  ['both forms of pg_hba', 'postgresql: {pg_hba: [a], pg_hba.conf: [b]}', 'ignored, because pg_hba is there too'],
-  ['the same key twice', 'log: {level: INFO, level: DEBUG}', 'stands here for the second time'],
+  ['both forms of pg_hba', 'postgresql: {pg_hba: [a], pg_hba.conf: [b]}', 'ignored, because pg_hba is also set'],
+  ['the same key twice', 'log: {level: INFO, level: DEBUG}', 'KN3008'],
 ];
 
-test.each(REMARKED)('accepted with a remark: %s', (_, over, expected) => {
+test.each(WARNED)('accepted with a warning: %s', (_, over, expected) => {
   const loaded = decodeOver(over);
   expect(errors(loaded)).toEqual([]);
   expect(loaded.config).toBeDefined();
@@ -157,20 +157,20 @@ test.each(REMARKED)('accepted with a remark: %s', (_, over, expected) => {
 
 const SILENT: readonly (readonly [string, string])[] = [
   ['a tag of the user’s own', 'tags: {datacenter: east}'],
-  ['tags that say nothing', 'tags: {clonefrom: false, noloadbalance: false, failover_priority: 1}'],
+  ['tags with default values', 'tags: {clonefrom: false, noloadbalance: false, failover_priority: 1}'],
   ['tags that are acted on', 'tags: {clonefrom: true, nostream: true, failover_priority: 2, sync_priority: 2}'],
   ['failsafe mode', 'bootstrap: {dcs: {failsafe_mode: true, primary_race_backoff: 3}}'],
   ['an empty pg_hba', 'postgresql: {pg_hba: []}'],
   ['a socket wherever the server has it', 'postgresql: {use_unix_socket: true}'],
   ['compression by the server', 'postgresql: {basebackup: {compress: server-zstd}}'],
-  ['slots as they are anyway', 'postgresql: {use_slots: true}'],
+  ['use_slots with its default value', 'postgresql: {use_slots: true}'],
 ];
 
-test.each(SILENT)('accepted without a word: %s', (_, over) => {
+test.each(SILENT)('accepted without a warning: %s', (_, over) => {
   expect(warnings(decodeOver(over))).toEqual([]);
 });
 
-test('keys count where early versions of Patroni had them', () => {
+test('keys are accepted in their early Patroni positions', () => {
   const older =
     '{name: null, postgresql: {name: old, authentication: null, pg_rewind: {username: a}, replication: {username: b}}}';
   expect(decodeOver(older).config).toMatchObject({
@@ -179,17 +179,17 @@ test('keys count where early versions of Patroni had them', () => {
   });
 });
 
-test('of thousands of unknown keys a few are named, and how many there are besides', () => {
+test('only the first few of thousands of unknown keys are listed', () => {
   const many = Array.from({ length: 3_000 }, (_, nth) => `odd_${nth}: 1`).join(', ');
   const texts = warnings(decodeOver(`postgresql: {${many}}`)).filter((text) => /odd_|more keys/.test(text));
   expect(texts).toHaveLength(11);
-  expect(texts[0]).toMatch(/^postgresql\.odd_0: is no key/);
-  expect(texts[10]).toMatch(/^and 2990 more keys that Kornak and Patroni do not know.*over\.yml line/);
+  expect(texts[0]).toMatch(/^postgresql\.odd_0: .*KN3104/);
+  expect(texts[10]).toMatch(/^and 2990 more keys.*over\.yml line.*KN3115/);
 });
 
-test('the section of a method that the user named is no unknown key', () => {
+test('a user-defined replica method is not an unknown key', () => {
   const loaded = decodeOver('postgresql: {create_replica_methods: [wal_e], wal_e: {command: x}}');
-  expect(warnings(loaded).join()).not.toContain('no key that');
+  expect(warnings(loaded).join()).not.toContain('KN3104');
 });
 
 describe('etcd', () => {
@@ -198,10 +198,10 @@ describe('etcd', () => {
     ['text with commas', 'hosts: "a:1, b"', ['http://a:1', 'http://b:2379']],
     ['a list', 'hosts: ["a:1", "b:2"]', ['http://a:1', 'http://b:2']],
     ['text with IPv6 addresses', 'hosts: "[::1]:1,[::2]:2"', ['http://[::1]:1', 'http://[::2]:2']],
-    ['hosts go before host', 'host: x, hosts: [a]', ['http://a:2379']],
+    ['hosts overrides host', 'host: x, hosts: [a]', ['http://a:2379']],
     ['another port and protocol', 'hosts: [a], port: 7, protocol: https', ['https://a:7']],
     ['an address with colons', 'host: "[::1]:2379"', ['http://[::1]:2379']],
-    ['a URL goes before hosts', 'hosts: [a], url: "https://u:p%40@b"', ['https://b:2379']],
+    ['a URL overrides hosts', 'hosts: [a], url: "https://u:p%40@b"', ['https://b:2379']],
   ];
 
   test.each(endpoints)('%s', (_, section, expected) => {
@@ -209,7 +209,7 @@ describe('etcd', () => {
     expect(config?.etcd.endpoints).toEqual(expected);
   });
 
-  test('a URL brings user and password', () => {
+  test('a URL supplies the user name and password', () => {
     const { config, findings } = decodeOver('etcd3: {url: "https://u:p%40@b", username: other}');
     expect(config?.etcd.username).toBe('u');
     expect(config?.etcd.password?.reveal()).toBe('p@');
@@ -228,14 +228,14 @@ describe('options for initdb and pg_basebackup', () => {
     expect(decodeOver(`bootstrap: {initdb: ${options}}`).config?.bootstrap?.initdbArguments).toEqual(expected);
   });
 
-  test('what cannot be used is left out of a clone', () => {
+  test('unusable pg_basebackup options are ignored', () => {
     const { config } = decodeOver('postgresql: {basebackup: [{checkpoint: fast}, {pgdata: /x}]}');
     expect(config?.postgresql.basebackupArguments).toEqual(['--checkpoint=fast']);
   });
 });
 
 describe('the environment', () => {
-  test('goes over the file, and ours over Patroni’s', () => {
+  test('overrides the file, and KORNAK_ overrides PATRONI_', () => {
     const env = { PATRONI_NAME: 'a', KORNAK_NAME: 'b', PATRONI_ETCD3_HOSTS: "'x:1','y:2'", PATRONI_SCOPE: '' };
     const { config, findings } = decodeText(LEAST, { ...env, PATRONI_SUPERUSER_PASSWORD: 'other' });
     expect(findings).toEqual([]);
@@ -243,7 +243,7 @@ describe('the environment', () => {
     expect(config?.postgresql.superuser.password?.reveal()).toBe('other');
   });
 
-  test('newer names of variables go before older ones', () => {
+  test('newer variable names override older ones', () => {
     const levels = { PATRONI_LOG_LEVEL: 'ERROR', PATRONI_LOGLEVEL: 'DEBUG' };
     expect(decodeText(LEAST, levels).config?.log.level).toBe('ERROR');
     expect(decodeText(LEAST, Object.fromEntries(Object.entries(levels).toReversed())).config?.log.level).toBe('ERROR');
@@ -269,7 +269,7 @@ describe('the environment', () => {
     expect(decodeText(LEAST, { [`KORNAK_${suffix}`]: text }).config).toMatchObject(expected as object);
   });
 
-  test('a user of another store alone does not choose it', () => {
+  test('a user name alone does not select another DCS', () => {
     expect(errors(decodeText(LEAST, { PATRONI_ETCD_USERNAME: 'a' }))).toEqual([]);
     expect(errors(decodeText(LEAST, { PATRONI_ETCD_HOST: 'a' }))).toEqual([expect.stringMatching(/^etcd: /)]);
   });
@@ -279,20 +279,20 @@ describe('the environment', () => {
     expect(errors(loaded)).toEqual([expect.stringContaining('(environment variable PATRONI_POSTGRESQL_LISTEN)')]);
   });
 
-  test('lists once what is not acted on', () => {
+  test('lists unknown variables in one warning', () => {
     const loaded = decodeText(LEAST, { PATRONI_POSTGRESQL_DATADIR: 'a', KORNAK_FOO: 'b' });
     const expected = 'KORNAK_FOO, PATRONI_POSTGRESQL_DATADIR (did you mean PATRONI_POSTGRESQL_DATA_DIR?)';
     expect(warnings(loaded)).toEqual([expect.stringContaining(expected)]);
   });
 
-  test('may be everything there is', async () => {
+  test('can hold the entire configuration', async () => {
     const { config } = await load([], { PATRONI_CONFIGURATION: LEAST, PATRONI_NAME: 'ignored' });
     expect(config?.name).toBe('robin');
   });
 
   test('without anything there is no configuration', async () => {
     const loaded = await load([], {});
-    expect(errors(loaded)).toEqual([expect.stringContaining('there is no configuration')]);
+    expect(errors(loaded)).toEqual([expect.stringContaining('KN3002')]);
   });
 });
 
@@ -307,7 +307,7 @@ describe('files', () => {
     rmSync(directory, { recursive: true });
   });
 
-  test('of a directory go over each other in the order of their names', async () => {
+  test('in a directory are merged in name order', async () => {
     writeFileSync(join(directory, '10-least.yml'), LEAST);
     writeFileSync(join(directory, '20-name.yaml'), 'name: batgirl\nbootstrap: null\n');
     writeFileSync(join(directory, '30-other.txt'), 'name: joker\n');
@@ -317,13 +317,13 @@ describe('files', () => {
   });
 
   const broken: readonly (readonly [string, string, RegExp])[] = [
-    ['not YAML', 'a: [1\nb: "x', /is not valid YAML: .*\(.*robin\.yml line 2 column 1\)$/],
+    ['not YAML', 'a: [1\nb: "x', /is not valid YAML: .*\(.*robin\.yml line 2 column 1\) \[KN3006]$/],
     ['empty', '', /: is empty|^is empty/],
     ['a list', '- a\n', /must be a map of keys and values/],
     ['an alias without anchor', 'a: *b\n', /is not valid YAML/],
-    ['without end', `a: ${'['.repeat(200)}`, /not valid YAML|nested more than/],
-    ['deeper than anyone writes', `a: ${'['.repeat(100)}${']'.repeat(100)}`, /nested more than 64 levels deep/],
-    ['larger than any configuration', `a: ${'x'.repeat(1024 * 1024)}`, /larger than 1 MiB/],
+    ['unclosed nesting', `a: ${'['.repeat(200)}`, /not valid YAML|nested more than/],
+    ['nested too deeply', `a: ${'['.repeat(100)}${']'.repeat(100)}`, /nested more than 64 levels deep/],
+    ['too large', `a: ${'x'.repeat(1024 * 1024)}`, /larger than 1 MiB/],
   ];
 
   test.each(broken)('refused: %s', async (_, text, expected) => {
@@ -334,8 +334,8 @@ describe('files', () => {
     expect(errors(loaded)).toEqual([expect.stringMatching(expected)]);
   });
 
-  test('one that is not there is an error, whatever the environment says', async () => {
+  test('a missing file is an error even if variables are set', async () => {
     const loaded = await load([join(directory, 'nowhere.yml')], { PATRONI_NAME: 'a' });
-    expect(errors(loaded)).toEqual([expect.stringMatching(/nowhere\.yml: there is no such file$/)]);
+    expect(errors(loaded)).toEqual([expect.stringMatching(/nowhere\.yml: there is no such file \[KN3001]$/)]);
   });
 });

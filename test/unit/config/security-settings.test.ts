@@ -11,7 +11,7 @@ function credentials(text: string): readonly (string | undefined)[] {
 
 function securityWarnings(text: string, env = {}): readonly string[] {
   const { findings } = decodeOver(text, env);
-  return findings.filter(({ reason }) => reason.startsWith('SECURITY')).map(({ path }) => path);
+  return findings.filter(({ code }) => code === 'KN3201' || code === 'KN3202').map(({ path }) => path);
 }
 
 test.each([

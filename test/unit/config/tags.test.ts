@@ -3,7 +3,7 @@ import { decodeOver } from './written-config.ts';
 
 test.each<{ readonly name: string; readonly written: string; readonly tags: unknown }>([
   {
-    name: 'flags that are off say nothing',
+    name: 'false flags are not published',
     written: '{nofailover: false, noloadbalance: no, clonefrom: off, nosync: false, nostream: false}',
     tags: {},
   },
@@ -13,12 +13,12 @@ test.each<{ readonly name: string; readonly written: string; readonly tags: unkn
     tags: { nofailover: true, clonefrom: true },
   },
   {
-    name: 'beside its priority a flag counts, also when it is off',
+    name: 'a false flag is published together with its priority',
     written: '{nofailover: false, failover_priority: 0, nosync: false, sync_priority: 2}',
     tags: { nofailover: false, failover_priority: 0, nosync: false, sync_priority: 2 },
   },
   {
-    name: 'a priority is no reason to keep another flag',
+    name: 'a priority does not keep an unrelated false flag',
     written: '{noloadbalance: false, nosync: false, failover_priority: 1}',
     tags: { failover_priority: 1 },
   },

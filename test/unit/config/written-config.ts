@@ -2,7 +2,7 @@ import { type Loaded, decodeFiles } from '../../../src/config/load.ts';
 import type { Environment } from '../../../src/config/sources/environment.ts';
 import { readYaml } from '../../../src/config/yaml/yaml-file.ts';
 
-/** The least that a member needs, with nothing to remark on but what every such file lacks. */
+/** A minimal configuration that causes no findings. */
 export const LEAST = `scope: batman
 name: robin
 restapi:
@@ -25,7 +25,7 @@ export function decodeText(text: string, env: Environment = {}): Loaded {
   return decodeFiles([readYaml(text, 'robin.yml')], env);
 }
 
-/** The least configuration with further YAML over it, as a second file. */
+/** The minimal configuration, overridden by a second file. */
 export function decodeOver(text: string, env: Environment = {}): Loaded {
   return decodeFiles([readYaml(LEAST, 'least.yml'), readYaml(text, 'over.yml')], env);
 }

@@ -37,38 +37,38 @@ test('the last of two equal keys counts, and merge keys work', () => {
   expect(findings).toHaveLength(1);
 });
 
-/** Texts with a secret in them that are no YAML, or not what their author meant, and what is said of them. */
+/** Invalid YAML that contains a secret, and the expected reason. */
 const REFUSED: readonly (readonly [string, string, RegExp])[] = [
   ['an open quote', 'p: "geheim\nb: [', /a quote, bracket or brace is not closed/],
   ['an open bracket', 'a: [geheim\nb: 1', /a quote, bracket or brace is not closed/],
   ['an anchor that is not there', 'a: {p: *geheim}', /begins with \*.*; put the whole value in quotes/],
   ['every address without quotes', 'postgresql:\n  listen: *:5432', /^postgresql\.listen: .* begins with \*/],
-  ['a tag that nobody resolves', 'p: !vault geheim', /begins with !/],
+  ['an unknown tag', 'p: !vault geheim', /begins with !/],
   ['a character that is reserved', 'p: @geheim', /begins with @/],
-  ['text behind the sign of a block', 'p: |geheim', /put the whole value in quotes/],
-  ['text behind a quote', "p: 'ge'geheim", /there is more than one value/],
+  ['text after a block indicator', 'p: |geheim', /put the whole value in quotes/],
+  ['text after a quote', "p: 'ge'geheim", /there is more than one value/],
   ['a key without its colon', 'a: 1\ngeheim\nb: 2', /a colon with a space after it is missing/],
   ['a colon without its space', 'a: 1\np:geheim\nb: 2', /a colon with a space after it is missing/],
-  ['a template that nobody filled in', 'p: {{ geheim }}', /fill in what \{\{ \}\} stands for/],
-  ['a tab', 'a:\n\tgeheim: 1', /a tab indents the line; use spaces/],
-  ['a line out of place', 'a:\n    b: 1\n  geheim: 2', /indented otherwise/],
+  ['an unfilled template', 'p: {{ geheim }}', /replace the \{\{ \}\} placeholder/],
+  ['a tab', 'a:\n\tgeheim: 1', /indented with a tab; use spaces/],
+  ['a line out of place', 'a:\n    b: 1\n  geheim: 2', /indented differently/],
   ['a line too deep', 'a:\n  b: 1\n   geheim: 2', /indented deeper than the one above/],
   ['a backslash', String.raw`p: "\geheim"`, /use single quotes/],
   ['a code fence', '```yaml\np: geheim\n```', /Markdown code fence/],
   ['a second document', 'a: 1\n---\ngeheim: 2', /a second document begins/],
 ];
 
-test.each(REFUSED)('%s is refused, and the file is not quoted: it may hold passwords', (_, text, expected) => {
+test.each(REFUSED)('%s is refused without quoting the file, which may contain passwords', (_, text, expected) => {
   const { map, findings } = readYaml(text, 'f.yml');
   expect(map).toBeUndefined();
   expect(findings.map(formatFinding)).toEqual([expect.stringMatching(expected)]);
-  expect(findings.map(formatFinding)[0]).toMatch(/\(f\.yml line \d column \d+\)$/);
+  expect(findings.map(formatFinding)[0]).toMatch(/\(f\.yml line \d column \d+\) \[KN300[56]]$/);
   expect(JSON.stringify(findings)).not.toContain('geheim');
 });
 
 const TEXT = 'tags:\n  site: Zürich 東京 🐘\n';
 const utf32 = (text: string): Buffer => Buffer.from(Uint32Array.from(text, (char) => char.codePointAt(0) ?? 0).buffer);
-const said = (text: string): readonly string[] => readYaml(text, 'f').findings.map(formatFinding);
+const reported = (text: string): readonly string[] => readYaml(text, 'f').findings.map(formatFinding);
 
 test.each([
   ['UTF-8 with a byte order mark', Buffer.from(`\uFEFF${TEXT}`)],
@@ -88,7 +88,9 @@ test.each([
 test.each(['a: 1\nb: café', 'a: 1\nb: "café"', 'a: 1\ncafé: 2', 'a:\n\u00a0\u00a0- b'])(
   'names the encoding and the line of %j in Latin-1',
   (text) => {
-    expect(said(decodeText(Buffer.from(text, 'latin1')))).toEqual([expect.stringMatching(/not valid UTF-8.* line 2 /)]);
+    expect(reported(decodeText(Buffer.from(text, 'latin1')))).toEqual([
+      expect.stringMatching(/not valid UTF-8.* line 2 /),
+    ]);
   },
 );
 
@@ -104,16 +106,16 @@ test.each([
   ['written as an escape', 'a: 1\nb: "\\0"', 'U+0000'],
 ])('refuses and names a stray character %s', (_, text, name) => {
   expect(readYaml(text, 'f').map).toBeUndefined();
-  expect(said(text)).toEqual([expect.stringContaining(name)]);
-  expect(said(text)[0]).toContain('line 2 ');
+  expect(reported(text)).toEqual([expect.stringContaining(name)]);
+  expect(reported(text)[0]).toContain('line 2 ');
 });
 
 test('warns about doubtful characters unless they are in quotes', () => {
-  expect(said('a: x\u00a0y\nb: “x”')).toEqual([
+  expect(reported('a: x\u00a0y\nb: “x”')).toEqual([
     expect.stringContaining('no-break'),
     expect.stringContaining('typographic'),
   ]);
-  expect(said('a: "\u00a0y"\nb: "“x”"')).toEqual([]);
+  expect(reported('a: "\u00a0y"\nb: "“x”"')).toEqual([]);
 });
 
 test.each([
@@ -153,5 +155,5 @@ test.each([
   ['repeat a long text', `a: &a ${'x'.repeat(9000)}\n${repeated(200, (i) => `b${i}: *a`)}`, '1 MiB of text'],
   ['contain themselves', 'a: &a [*a]', 'refers to the value that contains it'],
 ])('refuses aliases that %s', (_, text, reason) => {
-  expect(said(text)).toEqual([expect.stringContaining(reason)]);
+  expect(reported(text)).toEqual([expect.stringContaining(reason)]);
 });

@@ -121,7 +121,7 @@ test('of thousands of them a few are named, and how many there are besides', asy
   expect(talkLines).toHaveLength(22);
   expect(talkLines[9]).toMatch(/^Warning: slots\.A9: x: must be|^Warning: slots\.A9: x: is no name/);
   expect(talkLines[10]).toBe('Warning: and 1490 more values that cannot be used');
-  expect(talkLines[20]).toMatch(/^Warning: odd_9: is no key/);
+  expect(talkLines[20]).toMatch(/^Warning: odd_9: is an unknown key/);
   expect(talkLines[21]).toBe('Warning: and 1490 more keys that have no effect');
 });
 
