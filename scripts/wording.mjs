@@ -33,8 +33,8 @@ const RETIRED = [
   [/\bwhole again\b/, 'healthy'],
 ].map(([pattern, instead]) => ({ pattern: new RegExp(pattern, 'i'), instead }));
 
-/** Released etcd keys and JSON fields keep their names. They appear quoted, in a path, or as a key. */
-const RELEASED_NAME = /(?<=['"`/.])(reign|pledges?)\b|\b(reign|pledges)(?=[:=])/g;
+/** Released etcd keys, JSON fields and flags keep their names. They appear quoted, in a path, or as a key. */
+const RELEASED_NAME = /(?<=['"`/.])(reign|pledges?)\b|\b(reign|pledges)(?=[:=])|(?<=--|flags\.)anew\b|\banew(?=\?:)/g;
 
 function filesIn(path) {
   if (!statSync(path).isDirectory()) return [path];

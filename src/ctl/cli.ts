@@ -3,20 +3,25 @@ import { Command, Option } from 'commander';
 import type { ProgramParts } from './command-definition.ts';
 import { COMMANDS } from './commands/index.ts';
 import { addCommonOptions } from './common-options.ts';
+import { formatProblem, type Problem } from '../errors/problem.ts';
+import { CTL_ERRORS } from '../errors/ctl.ts';
 
 /** The command line: the global options and every command. */
 export function ctlProgram(parts: ProgramParts, name = 'kornakctl'): Command {
   const program = new Command(name)
-    .description('Shows and changes PostgreSQL clusters that Kornak or Patroni keep available.')
-    .option('-c, --config-file <file>', 'configuration file; that of a member will do')
-    .addOption(new Option('-d, --dcs-url <url>', 'where etcd is: etcd3://HOST:PORT/NAMESPACE').env('DCS_URL'))
+    .description('Inspect and manage PostgreSQL clusters that run under Kornak or Patroni.')
+    .option('-c, --config-file <file>', 'configuration file; the file of any member works')
+    .addOption(new Option('-d, --dcs-url <url>', 'etcd address: etcd3://HOST:PORT/NAMESPACE').env('DCS_URL'))
     .addOption(new Option('--dcs <url>').hideHelp())
-    .option('-k, --insecure', 'take any certificate of the REST API')
-    .option('--strict-exit', 'exit code 1 also where the REST API refused, not only where nothing could be asked')
+    .option('-k, --insecure', 'do not verify the TLS certificate of the REST API')
+    .option('--strict-exit', 'exit with code 1 when the REST API refuses a request')
     .exitOverride()
     .configureOutput({
       writeOut: (text) => {
         parts.terminal.out(text.trimEnd());
+      },
+      outputError: (text, write) => {
+        write(formatProblem(usageProblem(text)));
       },
       writeErr: (text) => {
         parts.terminal.talk(text.trimEnd());
@@ -26,4 +31,8 @@ export function ctlProgram(parts: ProgramParts, name = 'kornakctl'): Command {
   addCommonOptions(program, parts);
   tab(program, { completionCommandName: 'completion' });
   return program;
+}
+
+export function usageProblem(commanderText: string): Problem {
+  return CTL_ERRORS.invalidUsage({ detail: commanderText.replace(/^error: /, '').trimEnd() });
 }

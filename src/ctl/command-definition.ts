@@ -5,7 +5,7 @@ import type { Terminal } from './terminal/terminal.ts';
 export interface GlobalOptions {
   readonly configFile?: string;
   readonly dcsUrl?: string;
-  /** The same, by its older name. */
+  /** The older name of `dcsUrl`. */
   readonly dcs?: string;
   readonly insecure?: boolean;
   readonly strictExit?: boolean;
@@ -15,7 +15,7 @@ export interface ProgramParts {
   readonly terminal: Terminal;
   readonly ownVersion: () => string;
   readonly open: (options: GlobalOptions) => Promise<Session>;
-  /** Called before the command runs, where its outcome is wanted as JSON. */
+  /** Called before the command runs if `--json` asks for a report of its outcome. */
   readonly onReport?: () => void;
   /** Called with the exit code of the command that ran. */
   readonly done: (exitCode: number) => void;

@@ -6,7 +6,7 @@ export function addCommonOptions(program: Command, { onReport }: ProgramParts): 
   for (const command of program.commands.flatMap((each) => (each.commands.length > 0 ? each.commands : [each]))) {
     command.addOption(new Option('--group <number>').hideHelp().argParser(refuseGroup));
     if (command.options.some(({ long }) => long === '--json')) continue;
-    command.option('--json', 'the outcome as one JSON object; implies --strict-exit').on('option:json', () => {
+    command.option('--json', 'print the outcome as a JSON object; implies --strict-exit').on('option:json', () => {
       program.setOptionValue('strictExit', true);
       onReport?.();
     });
@@ -14,5 +14,5 @@ export function addCommonOptions(program: Command, { onReport }: ProgramParts): 
 }
 
 function refuseGroup(): never {
-  throw new InvalidArgumentError('Kornak does not run Citus clusters: leave it out');
+  throw new InvalidArgumentError('Kornak does not support Citus clusters.');
 }

@@ -17,12 +17,13 @@ import { readConfigPath } from '../config/sources/read-config-path.ts';
 import type { SettingMap } from '../core/settings/read-settings.ts';
 import { Refusal } from '../system/refusal.ts';
 import { dcsFromUrl } from './cluster/dcs-url.ts';
+import { CTL_ERRORS } from '../errors/ctl.ts';
 
 export interface CtlConfig extends CtlAccess {
   readonly scope: string | undefined;
   readonly namespace: string;
   readonly etcd: EtcdConfig;
-  /** Of the member whose file it is. */
+  /** The REST API address in the file, if it is a member's file. */
   readonly apiUrl: string | undefined;
 }
 
@@ -58,10 +59,7 @@ export async function loadCtlConfig(
 
 async function readDocument({ configFile }: CtlOptions, env: Environment): Promise<Report> {
   const path = configFile ?? namedFile(env) ?? defaultFiles().find((file) => existsSync(file));
-  if (path !== undefined && !existsSync(path)) {
-    const reason = 'not existing or no read rights. Check the -c/--config-file parameter';
-    throw new Refusal(`Provided config file ${path} ${reason}`);
-  }
+  if (path !== undefined && !existsSync(path)) throw new Refusal(CTL_ERRORS.configFileMissing({ path }));
   const files = path === undefined ? [wholeConfiguration(env) ?? []].flat() : await readConfigPath(path);
   const layers = [...files.map(({ map = {}, places }) => ({ map, places })), configFromEnvironment(env).document];
   const report = { document: layers.reduce(overlay, EMPTY_DOCUMENT), findings: files.flatMap((file) => file.findings) };
@@ -81,7 +79,7 @@ function decoded<Value>(
 
 function throwFirstError({ findings }: Report): void {
   const error = findings.find(({ severity }) => severity === 'error');
-  if (error !== undefined) throw new Refusal(formatFinding(error));
+  if (error !== undefined) throw new Refusal(CTL_ERRORS.invalidConfig({ detail: formatFinding(error) }));
 }
 
 function namedFile(env: Environment): string | undefined {
@@ -90,7 +88,6 @@ function namedFile(env: Environment): string | undefined {
   );
 }
 
-/** Used where they exist. */
 function defaultFiles(): readonly string[] {
   const folder = join(homedir(), '.config');
   return [join(folder, 'kornak', 'kornakctl.yaml'), join(folder, 'patroni', 'patronictl.yaml')];
@@ -99,7 +96,7 @@ function defaultFiles(): readonly string[] {
 /** `-d` replaces only the address. Credentials and certificates still come from the file. */
 function etcdFrom(report: Report, endpoint: string | undefined): EtcdConfig {
   if (endpoint === undefined && report.document.map[ETCD.key] === undefined)
-    throw new Refusal('no etcd is named: give -d etcd3://HOST:PORT, or -c FILE with an etcd3 section');
+    throw new Refusal(CTL_ERRORS.etcdNotConfigured());
   if (endpoint === undefined) return decoded(ETCD, report);
   const withoutAddress = { host: 'localhost', hosts: null, url: null, proxy: null, port: null, protocol: null };
   const etcd = decoded(ETCD, report, { ...mapAt(report.document, [ETCD.key]), ...withoutAddress });

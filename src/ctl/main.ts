@@ -1,16 +1,21 @@
 import { basename } from 'node:path';
 import { CommanderError } from 'commander';
 import { ownVersion } from './own-version.ts';
-import { ctlProgram } from './cli.ts';
+import { ctlProgram, usageProblem } from './cli.ts';
 import type { GlobalOptions, ProgramParts } from './command-definition.ts';
 import { RealTerminal } from './terminal/real-terminal.ts';
 import { Aborted } from './terminal/terminal.ts';
-import { Refusal } from '../system/refusal.ts';
 import { Report } from './output/report.ts';
 import type { Session } from './session.ts';
 import type { Terminal } from './terminal/terminal.ts';
+import { formatProblem, type Problem } from '../errors/problem.ts';
+import { CTL_ERRORS } from '../errors/ctl.ts';
+import { KornakError } from '../errors/kornak-error.ts';
 
-/** Runs kornakctl. 0: done, also where the REST API refused. 1: an error, or nobody answered a prompt. 2: wrong usage. */
+/**
+ * Runs kornakctl. Exit codes: 0 for success (also if the REST API refused), 1 for an error or an unanswered prompt, 2
+ * for wrong usage.
+ */
 export async function main(argv: readonly string[]): Promise<number> {
   const terminal = new RealTerminal();
   let exitCode = 0;
@@ -30,14 +35,14 @@ export async function main(argv: readonly string[]): Promise<number> {
     },
   };
   const program = ctlProgram(parts, basename(process.argv[1] ?? '') === 'patronictl' ? 'patronictl' : 'kornakctl');
-  // It has -c and -d of its own; after other commands they may stand for the global ones.
+  // query has its own -c and -d. After any other command, they are the global options.
   program.enablePositionalOptions(argv.includes('query'));
   try {
     await program.parseAsync([...argv], { from: 'user' });
     report?.print(exitCode);
   } catch (error) {
     exitCode = exitCodeOf(error, terminal);
-    report?.print(exitCode, error);
+    report?.print(exitCode, problemOf(error));
   } finally {
     await terminal.close();
   }
@@ -57,16 +62,18 @@ async function openSession(
   return realSession(config, terminal, strictExit === true);
 }
 
-/** Says what there is to say, once. Throws on what is a mistake in the program. */
+/** Prints the error once and returns the exit code. */
 export function exitCodeOf(error: unknown, terminal: Terminal): number {
+  // Commander has already printed its own errors.
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
-  if (error instanceof Aborted) {
-    terminal.talk(error.message === '' ? 'Aborted!' : `Aborted! (${error.message})`);
-    return 1;
-  }
-  if (error instanceof Refusal) {
-    terminal.talk(`Error: ${error.message}`);
-    return 1;
-  }
-  throw error;
+  if (error instanceof Aborted) terminal.talk('Aborted!');
+  terminal.talk(formatProblem(problemOf(error)));
+  if (!(error instanceof KornakError) && error instanceof Error) terminal.talk(error.stack ?? '');
+  return 1;
+}
+
+function problemOf(error: unknown): Problem {
+  if (error instanceof KornakError) return error.problem;
+  if (error instanceof CommanderError) return usageProblem(error.message);
+  return CTL_ERRORS.internal({ detail: error instanceof Error ? error.message : String(error) });
 }

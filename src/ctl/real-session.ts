@@ -7,9 +7,10 @@ import { etcdDcs } from './cluster/etcd-dcs.ts';
 import { Refusal } from '../system/refusal.ts';
 import type { Session } from './session.ts';
 import type { Terminal } from './terminal/terminal.ts';
-import { whoAsks } from './cluster/who-asks.ts';
+import { operatorIdentity } from './cluster/operator-identity.ts';
+import { CTL_ERRORS } from '../errors/ctl.ts';
 
-/** Commands end within seconds: no lease of theirs outlives a sleep of the machine, so the process's clock will do. */
+/** kornakctl holds no lease, so it does not need a clock that advances while the machine is suspended. */
 const CLOCK = {
   bootMs: () => performance.now(),
   wallAt: () => new Date().toISOString(),
@@ -23,13 +24,12 @@ const CLOCK = {
 
 export async function realSession(config: CtlConfig, terminal: Terminal, isStrict: boolean): Promise<Session> {
   const options = await etcdOptionsOf(config.etcd, CLOCK, systemAuthorities);
-  if (options.endpoints.length === 0)
-    throw new Refusal(`etcd3.srv: no SRV record of ${config.etcd.srv ?? ''} names a member of etcd`);
+  if (options.endpoints.length === 0) throw new Refusal(CTL_ERRORS.noSrvRecord({ domain: config.etcd.srv ?? '' }));
   const store = new EtcdStore(options);
   return {
     terminal,
     dcs: etcdDcs(store, config.namespace),
-    callApi: apiClient({ ...config, userAgent: whoAsks() }),
+    callApi: apiClient({ ...config, userAgent: operatorIdentity() }),
     scope: config.scope,
     ownApiUrl: config.apiUrl,
     isStrict,

@@ -6,9 +6,11 @@ import type { Terminal } from './terminal/terminal.ts';
 
 export interface ClusterReading {
   readonly view: ClusterView;
-  /** The dynamic configuration as it stands; undefined: none, or nonsense. */
+  /** etcd has no key for this cluster. */
+  readonly isAbsent?: boolean;
+  /** The dynamic configuration, or undefined if it is missing or invalid. */
   readonly config: JsonRecord | undefined;
-  /** Other clusters whose namespace lies below this one's name. */
+  /** Clusters that use this cluster's name as their namespace. */
   readonly nested?: readonly string[];
   /** The entries of the two journals, oldest first. They are parsed on each call. */
   readonly events: () => readonly unknown[];
@@ -17,36 +19,38 @@ export interface ClusterReading {
   readonly rolling?: StoredKey | undefined;
 }
 
-/** The store as commands use it: each read is one linearizable range, and no lease is ever taken. */
+/** The commands' access to etcd. Each read is one linearizable range request, and no lease is taken. */
 export interface Dcs {
-  /** Throws Refusal where the store does not answer. */
+  /** Throws Refusal if etcd does not answer. */
   read(cluster: string): Promise<ClusterReading>;
-  /** Only while /config has that revision. Throws Refusal where it was not written, or nobody knows. */
+  /** The names of all clusters in the namespace, or undefined if etcd does not answer or denies access. */
+  clusters(): Promise<readonly string[] | undefined>;
+  /** Writes only if /config still has that revision. Throws Refusal if the write failed or its outcome is unknown. */
   writeConfig(cluster: string, config: JsonRecord, revision: number): Promise<void>;
-  /** Only while /failover has that revision, as writeConfig. Without a request it is withdrawn. */
+  /** Conditional like writeConfig. An undefined request cancels the current one. */
   writeFailover(cluster: string, request: FailoverRequest | undefined, revision: number): Promise<void>;
-  /** The record of a rolling restart, as writeConfig; undefined deletes it. Returns its new revision. */
+  /** Conditional like writeConfig. An undefined record deletes the key. Returns the new revision. */
   writeRolling(cluster: string, record: JsonRecord | undefined, revision: number): Promise<number>;
-  /** Deletes every key of the cluster, while it has the leader of that view. Throws as writeConfig. */
+  /** Deletes every key of the cluster if the leader is still the one in `seen`. Throws like writeConfig. */
   remove(cluster: string, seen: ClusterView): Promise<void>;
-  /** Tells the audit of a change that no member was asked for. Best effort. */
+  /** Adds an audit entry for a change that was written directly to etcd. Best effort. */
   record(cluster: string, text: string): Promise<void>;
 }
 
-/** What every command works with. */
+/** The dependencies of every command. */
 export interface Session {
   readonly terminal: Terminal;
   readonly dcs: Dcs;
   readonly callApi: CallApi;
-  /** `scope` of the configuration, for commands without a cluster's name. */
+  /** The `scope` setting, used when no cluster name is given. */
   readonly scope: string | undefined;
   /** The REST API of the member whose configuration was given with -c. */
   readonly ownApiUrl: string | undefined;
-  /** A failure that the REST API answered is exit code 1, not 0. */
+  /** Exit with 1 instead of 0 if the REST API refuses a request. */
   readonly isStrict: boolean;
 }
 
-/** Exit code of a command that an API refused. */
+/** The exit code of a command whose request the REST API refused. */
 export function refusedExit({ isStrict }: Session): number {
   return isStrict ? 1 : 0;
 }

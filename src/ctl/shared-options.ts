@@ -18,27 +18,27 @@ export interface MemberFlags {
 }
 
 export function formatOption(): Option {
-  return new Option('-f, --format <format>', 'how to print').choices(FORMATS).default('pretty');
+  return new Option('-f, --format <format>', 'output format').choices(FORMATS).default('pretty');
 }
 
 export function jsonOption(): Option {
-  return new Option('--json', 'as a JSON array').implies({ format: 'json' });
+  return new Option('--json', 'print a JSON array').implies({ format: 'json' });
 }
 
 export function roleOption(): Option {
-  return new Option('-r, --role <role>', 'only members of this role').choices(MEMBER_ROLES).default('any');
+  return new Option('-r, --role <role>', 'select only members with this role').choices(MEMBER_ROLES).default('any');
 }
 
 export function addMemberOptions(command: Command): Command {
   return command
-    .addOption(new Option('-r, --role <role>', 'the first member of this role').choices(MEMBER_ROLES))
-    .option('-m, --member <name>', 'this member');
+    .addOption(new Option('-r, --role <role>', 'use the first member with this role').choices(MEMBER_ROLES))
+    .option('-m, --member <name>', 'use this member');
 }
 
 export function addWatchOptions(command: Command): Command {
   return command
-    .option('-W', 'show again every 2 seconds')
-    .option('-w, --watch <seconds>', 'show again every so many seconds', secondsToMs);
+    .option('-W', 'refresh every 2 seconds')
+    .option('-w, --watch <seconds>', 'refresh at this interval', secondsToMs);
 }
 
 export function watchIntervalMs({ watch, W }: WatchFlags): number | undefined {
@@ -53,6 +53,6 @@ export function collect(value: string, earlier: readonly string[]): readonly str
 function secondsToMs(text: string): number {
   const seconds = Number(text);
   if (text.trim() === '' || !(seconds >= 0 && seconds <= SECONDS_MAX))
-    throw new InvalidArgumentError(`not a number of seconds, or more than ${SECONDS_MAX}`);
+    throw new InvalidArgumentError(`It must be a number of seconds between 0 and ${SECONDS_MAX}.`);
   return seconds * 1000;
 }

@@ -2,10 +2,12 @@ import { type ApiCall, type ApiReply, withPath } from '../../api/client.ts';
 import type { Route } from '../../api/contract.ts';
 import type { Member } from '../../core/model/cluster.ts';
 import type { Session } from '../session.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { memberRefusal } from './member-error.ts';
 
 export type MemberCall = Omit<ApiCall, 'url'> & Route;
 
-/** Asks the REST API of a member. */
 export function callMember(
   { data }: Member,
   { path, ...call }: MemberCall,
@@ -13,13 +15,19 @@ export function callMember(
 ): Promise<ApiReply> {
   const url = withPath(data.apiUrl ?? '', path);
   return url === undefined
-    ? Promise.resolve({ kind: 'unreachable', why: 'it has published no api_url', isUnsent: true })
+    ? Promise.resolve({ kind: 'unreachable', why: 'the member has not published an api_url', isUnsent: true })
     : callApi({ ...call, url });
 }
 
-/** What to say after `Failed:` where the API has not done as it was asked, or nobody knows. */
-export function notDone(reply: ApiReply): string {
+/** Describes a request that failed or whose outcome is unknown, for patronictl's `Failed:` lines. */
+export function failureDetail(reply: ApiReply): string {
   if (reply.kind === 'answered') return `status code=${reply.status}, (${reply.body})`;
   const isCertain = reply.kind === 'unreachable' && reply.isUnsent === true;
-  return isCertain ? reply.why : `${reply.why}: whether it is done is not known`;
+  return isCertain ? reply.why : `${reply.why}; the result is unknown`;
+}
+
+/** The error for a request that the command cannot continue without. */
+export function failedRequest(name: string, reply: ApiReply): Refusal {
+  if (reply.kind !== 'answered') return new Refusal(CTL_ERRORS.memberUnreachable({ name, detail: reply.why }));
+  return memberRefusal(CTL_ERRORS.memberRefused({ name, detail: failureDetail(reply) }), reply);
 }

@@ -1,60 +1,62 @@
-// Which members a command is for: by role, by name, and as people confirm.
+// Selects the members that a command applies to, by role and by name.
 import { type MemberRoleShown, type ShownMember, shownMembers } from '../../api/status/cluster-document.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { namedCluster } from './named-cluster.ts';
 import { printedMembers } from '../output/print-members.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Session } from '../session.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
+import { readExisting } from './read-cluster.ts';
 
 export const MEMBER_ROLES = ['leader', 'primary', 'standby-leader', 'replica', 'standby', 'any'] as const;
 export type MemberRole = (typeof MEMBER_ROLES)[number];
 
-export interface MembersWanted {
+export interface MemberSelection {
   readonly cluster: string;
-  /** Empty: all of the role. */
+  /** If empty, all members with the role. */
   readonly members: readonly string[];
   readonly role: MemberRole;
 }
 
-/** Prints the table, then the members that were named and have the role. Throws Refusal where there are none. */
+/** Prints the member table and returns the named members that have the role. Throws Refusal if there are none. */
 export async function chosenMembers(
-  { cluster, members, role }: MembersWanted,
-  { dcs, terminal }: Session,
+  { cluster, members, role }: MemberSelection,
+  session: Session,
 ): Promise<{ readonly view: ClusterView; readonly chosen: readonly Member[] }> {
-  const { view } = await dcs.read(cluster);
-  terminal.table(printedMembers({ cluster, view, format: 'pretty' }));
-  if (view.members.length === 0) throw new Refusal(`${cluster} cluster doesn't have any members`);
+  const { view } = await readExisting(cluster, session);
+  session.terminal.table(printedMembers({ cluster, view, format: 'pretty' }));
+  if (view.members.length === 0) throw new Refusal(CTL_ERRORS.noMembers({ cluster }));
   const roles = new Map(shownMembers(view).map((shown) => [shown.name, shown.role]));
   const ofRole = view.members.filter(({ name }) => hasRole(roles.get(name), role));
   const chosen = members.length === 0 ? ofRole : ofRole.filter(({ name }) => members.includes(name));
   if (chosen.length === 0) {
     throw new Refusal(
-      members.length === 0 ? `${cluster} cluster doesn't have any ${role}` : `No ${role} among provided members`,
+      members.length === 0 ? CTL_ERRORS.noMemberWithRole({ cluster, role }) : CTL_ERRORS.noMatchingMember({ role }),
     );
   }
   return { view, chosen };
 }
 
-export interface OneWanted {
+export interface SingleMemberSelection {
   readonly cluster: string | undefined;
   readonly role?: MemberRole | undefined;
   readonly member?: string | undefined;
 }
 
-/** To connect to: the named one, else the first of the role, else the leader. */
+/** The member to connect to: the named one, otherwise the first with the role, otherwise the leader. */
 export async function oneMember(
-  { cluster, role, member }: OneWanted,
+  { cluster, role, member }: SingleMemberSelection,
   session: Session,
+  read = readExisting,
 ): Promise<ShownMember | undefined> {
-  if (role !== undefined && member !== undefined)
-    throw new Refusal('--role and --member are mutually exclusive options');
-  const { view } = await session.dcs.read(namedCluster(cluster, session));
+  if (role !== undefined && member !== undefined) throw new Refusal(CTL_ERRORS.roleAndMember());
+  const { view } = await read(namedCluster(cluster, session), session);
   return shownMembers(view)
     .filter(({ host }) => host !== undefined)
     .find((shown) => (member === undefined ? hasRole(shown.role, role ?? 'leader') : shown.name === member));
 }
 
-/** Judged by the leader key: a replica is who does not lead. */
+/** The leader key decides the role: every member that does not hold it is a replica. */
 function hasRole(shown: MemberRoleShown | undefined, role: MemberRole): boolean {
   const leads = shown === 'leader' || shown === 'standby_leader';
   if (role === 'any') return true;
@@ -63,6 +65,6 @@ function hasRole(shown: MemberRoleShown | undefined, role: MemberRole): boolean 
   return shown === (role === 'primary' ? 'leader' : 'standby_leader');
 }
 
-export function named(members: readonly Member[]): string {
+export function memberNames(members: readonly Member[]): string {
   return members.map(({ name }) => name).join(', ');
 }

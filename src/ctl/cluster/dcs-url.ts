@@ -1,30 +1,27 @@
 import { Refusal } from '../../system/refusal.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
 
 export interface DcsUrl {
   readonly endpoint: string;
-  /** undefined: the one of the file, or the default. */
+  /** If undefined, the namespace from the file or the default applies. */
   readonly namespace: string | undefined;
 }
 
 const PORT = 2379;
 const OTHER_STORES = ['consul', 'zookeeper', 'exhibitor', 'kubernetes', 'raft'];
 
-/** What -d names: `[etcd3://]HOST[:PORT][/NAMESPACE]`. It may hold a password, so no message repeats it. */
+/** Parses the value of -d, `[etcd3://]HOST[:PORT][/NAMESPACE]`. It may contain a password, so no message repeats it. */
 export function dcsFromUrl(text: string): DcsUrl {
   const [scheme, rest] = text.includes('://') ? splitAt(text, '://') : ['etcd3', text];
-  if (OTHER_STORES.includes(scheme.toLowerCase()))
-    throw new Refusal(`${scheme} is not supported: Kornak works with etcd3`);
+  if (OTHER_STORES.includes(scheme.toLowerCase())) throw new Refusal(CTL_ERRORS.unsupportedDcs({ scheme }));
   if (!['etcd3', 'etcd', 'http', 'https'].includes(scheme.toLowerCase()))
-    throw new Refusal(`Unknown dcs scheme: ${scheme}`);
+    throw new Refusal(CTL_ERRORS.unknownDcsScheme({ scheme }));
   const protocol = scheme.toLowerCase() === 'https' ? 'https' : 'http';
   const url = `${protocol}://${/^([/:]|$)/.test(rest) ? `localhost${rest}` : rest}`;
-  if (!URL.canParse(url)) throw new Refusal('-d (or DCS_URL) is no address: write etcd3://HOST:PORT/NAMESPACE');
+  if (!URL.canParse(url)) throw new Refusal(CTL_ERRORS.invalidDcsUrl());
   const { hostname, pathname, username } = new URL(url);
-  if (username !== '') {
-    const remedy = 'set PATRONI_ETCD3_USERNAME and PATRONI_ETCD3_PASSWORD, or give them in the file of -c';
-    throw new Refusal(`-d takes no user and password, which every process could read there: ${remedy}`);
-  }
-  // The default port of the protocol is dropped by the parser, and is not etcd's.
+  if (username !== '') throw new Refusal(CTL_ERRORS.credentialsInDcsUrl());
+  // The URL parser drops ports 80 and 443, so read the port from the text.
   const port = /:(\d+)(?:\/|$)/.exec(rest)?.[1] ?? String(PORT);
   const namespace = pathname.replaceAll(/^\/+|\/+$/g, '');
   return { endpoint: `${protocol}://${hostname}:${port}`, namespace: namespace === '' ? undefined : namespace };

@@ -7,10 +7,14 @@ import { AuditTrail } from '../../store/audit-trail.ts';
 import type { EtcdStore } from '../../store/etcd-store.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { ClusterReading, Dcs } from '../session.ts';
-import { whoAsks } from './who-asks.ts';
+import { operatorIdentity } from './operator-identity.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
 
 const BUDGET_MS = 5_000;
 const RECORD_MAX = 400;
+/** A key that identifies a cluster, relative to the namespace. A cluster name may contain slashes. */
+const CLUSTER_KEY = /^(.+?)\/(?:initialize|config|members\/[^/]+)$/;
 
 type Outcome = Awaited<ReturnType<EtcdStore['txn']>>;
 
@@ -27,23 +31,28 @@ export function etcdDcs(store: Pick<EtcdStore, 'range' | 'txn'>, namespace: stri
     async read(cluster) {
       const keys = keysFor(namespace, cluster);
       const answer = await store.range(keys.prefix, { budgetMs: BUDGET_MS });
-      if (answer.kind === 'unanswered') throw new Refusal(`etcd does not answer: ${answer.why}`);
+      if (answer.kind === 'unanswered') throw new Refusal(CTL_ERRORS.etcdUnreachable({ detail: answer.why }));
       return readingOf(answer.keyValues, answer.revision, keys);
+    },
+    async clusters() {
+      const { prefix } = keysFor(namespace, '');
+      const answer = await store.range(prefix, { budgetMs: BUDGET_MS, isKeysOnly: true });
+      if (answer.kind === 'unanswered') return undefined;
+      const names = answer.keyValues.flatMap(({ key }) => CLUSTER_KEY.exec(key.slice(prefix.length))?.[1] ?? []);
+      return [...new Set(names)].toSorted();
     },
     async writeConfig(cluster, config, revision) {
       const outcome = await write(keysFor(namespace, cluster).config, compactJson(config), revision);
-      const conflict = 'Config modification aborted due to concurrent changes';
-      if (outcome.kind !== 'done') throw new Refusal(whyNot(outcome, 'config', conflict));
+      if (outcome.kind !== 'done') throw writeRefusal(outcome, 'write the configuration', CTL_ERRORS.configConflict());
     },
     async writeFailover(cluster, request, revision) {
       const outcome = await write(keysFor(namespace, cluster).failover, encodeFailover(request), revision);
-      const conflict = 'somebody else changed the failover key at the same time';
-      if (outcome.kind !== 'done') throw new Refusal(whyNot(outcome, 'failover', conflict));
+      if (outcome.kind !== 'done') throw writeRefusal(outcome, 'write the failover key', CTL_ERRORS.failoverConflict());
     },
     async writeRolling(cluster, record, revision) {
       const outcome = await write(keysFor(namespace, cluster).rolling, record && compactJson(record), revision);
       if (outcome.kind === 'done') return outcome.revision;
-      throw new Refusal(whyNot(outcome, 'rolling', 'another kornakctl has taken the rolling restart over'));
+      throw writeRefusal(outcome, 'record the rolling restart', CTL_ERRORS.rollingConflict());
     },
     async remove(cluster, { leader }) {
       const { prefix, leader: key } = keysFor(namespace, cluster);
@@ -52,11 +61,7 @@ export function etcdDcs(store: Pick<EtcdStore, 'range' | 'txn'>, namespace: stri
         { compares, success: [{ kind: 'deletePrefix', prefix }] },
         { budgetMs: BUDGET_MS },
       );
-      if (outcome.kind === 'unknown') throw new Refusal(`it is unknown whether the keys were removed: ${outcome.why}`);
-      if (outcome.kind !== 'done')
-        throw new Refusal(
-          `nothing was removed: ${'why' in outcome ? outcome.why : 'the leader has changed meanwhile'}`,
-        );
+      if (outcome.kind !== 'done') throw writeRefusal(outcome, 'remove the cluster', CTL_ERRORS.removeConflict());
     },
     record: (cluster, text) =>
       new AuditTrail(store, keysFor(namespace, cluster).audit).add({
@@ -64,7 +69,7 @@ export function etcdDcs(store: Pick<EtcdStore, 'range' | 'txn'>, namespace: stri
         member: 'kornakctl',
         wallAt: new Date().toISOString(),
         text: text.slice(0, RECORD_MAX),
-        evidence: { claims: whoAsks() },
+        evidence: { claims: operatorIdentity() },
       }),
   };
 }
@@ -73,6 +78,7 @@ function readingOf(stored: readonly StoredKey[], revision: number, keys: Keys): 
   const view = decodeCluster(stored, revision, keys);
   return {
     view,
+    isAbsent: stored.length === 0,
     config: view.config.raw,
     nested: stored.flatMap(({ key }) => /^.+(?=\/initialize$)/.exec(key.slice(keys.prefix.length)) ?? []),
     events: () => journalEntries(keys.events, stored),
@@ -81,8 +87,8 @@ function readingOf(stored: readonly StoredKey[], revision: number, keys: Keys): 
   };
 }
 
-function whyNot(outcome: Outcome, key: string, conflict: string): string {
-  if (!('why' in outcome)) return conflict;
-  const what = outcome.kind === 'unknown' ? `it is unknown whether the ${key} key was written` : 'nothing was written';
-  return `${what}: ${outcome.why}`;
+function writeRefusal(outcome: Outcome, change: string, conflict: Problem): Refusal {
+  if (!('why' in outcome)) return new Refusal(conflict);
+  const error = outcome.kind === 'unknown' ? CTL_ERRORS.writeUnknown : CTL_ERRORS.writeFailed;
+  return new Refusal(error({ change, detail: outcome.why }));
 }

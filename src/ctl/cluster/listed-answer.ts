@@ -2,7 +2,10 @@ import type { ApiReply } from '../../api/client.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 
-/** The objects of a good answer that is a list; undefined for any other, such as Patroni's to a path that it does not have. */
+/**
+ * The objects in a 200 response that is a JSON array. Undefined for any other response, such as Patroni's for an
+ * unknown path.
+ */
 export function listedAnswer(reply: ApiReply): readonly JsonRecord[] | undefined {
   if (reply.kind !== 'answered' || reply.status !== 200) return undefined;
   try {

@@ -1,9 +1,10 @@
 import { Refusal } from '../../system/refusal.ts';
 import type { Session } from '../session.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
 
-/** The cluster that was named, or the one of the configuration. */
+/** The cluster given on the command line, or the configured `scope`. */
 export function namedCluster(named: string | undefined, { scope }: Session): string {
   const cluster = named ?? scope;
-  if (cluster === undefined) throw new Refusal('name the cluster, or give a configuration that does (-c)');
+  if (cluster === undefined) throw new Refusal(CTL_ERRORS.noClusterName());
   return cluster;
 }

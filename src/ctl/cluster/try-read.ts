@@ -1,7 +1,7 @@
 import { Refusal } from '../../system/refusal.ts';
 import type { ClusterReading, Session } from '../session.ts';
 
-/** Why nothing was read, for whoever goes on without: something was changed already, or is looked at again. */
+/** Returns the error instead of throwing it, for callers that have already changed something or that will retry. */
 export async function tryRead(
   cluster: string,
   { dcs }: Pick<Session, 'dcs'>,

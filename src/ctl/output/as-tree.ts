@@ -1,6 +1,9 @@
 import type { MemberRow } from './member-rows.ts';
 
-/** The leader, then depth first whoever replicates from whom. Members that name each other in a ring hang below the leader. */
+/**
+ * Orders the leader first, then the replicas depth first by `replicatefrom`. Members that form a cycle are placed
+ * below the leader.
+ */
 export function asTree(rows: readonly MemberRow[], leader: string | undefined): readonly MemberRow[] {
   const replicas = rows.filter(({ Member }) => Member !== leader);
   const left = new Set(replicas);

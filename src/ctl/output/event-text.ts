@@ -4,7 +4,7 @@ export function factsOf(evidence: StoredEvent['evidence']): readonly string[] {
   return Object.entries(evidence).map(([name, value]) => `${name}=${factText(value)}`);
 }
 
-/** Clocks tell more digits than anybody reads. */
+/** Numbers are rounded, because durations have more digits than are useful. */
 function factText(value: unknown): string {
   if (typeof value === 'string') return value;
   return typeof value === 'number' ? String(Math.round(value)) : JSON.stringify(value);
@@ -17,6 +17,8 @@ export function eventFields({
   rule,
   text,
   evidence,
+  code,
+  hint,
 }: StoredEvent): Readonly<Record<string, unknown>> {
-  return { kind, member, at: wallAt, rule, text, evidence };
+  return { kind, member, at: wallAt, rule, text, evidence, code, hint };
 }

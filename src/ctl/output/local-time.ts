@@ -3,7 +3,7 @@ export function localSeconds(at: Date): string {
   return `${localDate(at)} ${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}`;
 }
 
-/** As patronictl stamps what it did: five digits of a second. */
+/** patronictl's timestamp format, with five fractional digits. */
 export function localStamp(at: Date): string {
   return `${localSeconds(at)}.${String(at.getMilliseconds()).padStart(3, '0')}00`;
 }
@@ -13,7 +13,7 @@ export function localMinutes(at: Date): string {
   return `${localDate(at)}T${two(at.getHours())}:${two(at.getMinutes())}`;
 }
 
-/** A time as typed, with the zone of this machine where it has none; undefined where it is no time. */
+/** Normalizes a time that the user entered, adding the local zone if it has none. Undefined if it is invalid. */
 export function withZone(typed: string): string | undefined {
   const match = /^(\d{4}-\d{2}-\d{2})(?:[T ](\d{2}:\d{2})(:\d{2}(?:\.\d+)?)?)?\s*(Z|[+-]\d{2}(?::?\d{2})?)?$/i.exec(
     typed.trim(),

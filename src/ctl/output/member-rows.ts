@@ -1,8 +1,8 @@
-// The members of a cluster as rows of a table, whatever it is printed as.
+// The members of a cluster as table rows, independent of the output format.
 import { type LagShown, type ShownMember, shownMembers } from '../../api/status/cluster-document.ts';
 import type { ClusterView, MemberData, SettingsStatus, Tags, TagValue } from '../../core/model/cluster.ts';
 
-/** '' where there is nothing to show. */
+/** An empty cell is ''. */
 export interface MemberRow {
   readonly Member: string;
   readonly Host: string;
@@ -14,13 +14,13 @@ export interface MemberRow {
   readonly 'Replay LSN': string;
   readonly 'Replay Lag': number | '';
   readonly 'Pending restart': string;
-  /** Parameter and its change, one each. */
+  /** One entry for each parameter, with its old and new value. */
   readonly 'Pending restart reason': readonly string[];
   readonly 'Scheduled restart': string;
-  /** What a member of ours tells against itself. */
+  /** Problems that a Kornak member reports about itself. */
   readonly Trouble: string;
   readonly Tags: Tags;
-  /** On which rung it comes back, and why it does not follow. */
+  /** The current repair step, and why the member is not streaming. */
   readonly Healing: string;
 }
 
@@ -61,30 +61,30 @@ const UNFIT_TEXT = {
   stalled: 'disk stalled',
   readOnly: 'disk read-only',
   full: 'disk full',
-  failing: 'disk fails',
+  failing: 'disk failing',
 } as const;
 
 function trouble({ kornak }: MemberData): string {
   const left = kornak?.unfenced;
   return [
     ...(kornak?.unfit === undefined ? [] : [UNFIT_TEXT[kornak.unfit]]),
-    ...(left === undefined ? [] : [`not fenced: ${left} processes outlive SIGKILL`]),
+    ...(left === undefined ? [] : [`not fenced: ${left} processes survived SIGKILL`]),
     ...settingsTrouble(kornak?.settings),
   ].join('; ');
 }
 
-function settingsTrouble(told: SettingsStatus | undefined): readonly string[] {
+function settingsTrouble(status: SettingsStatus | undefined): readonly string[] {
   const said = {
-    '/config refused': told?.refused,
-    'own file refused': told?.refusedLocal,
-    'not as written': told?.corrected,
+    '/config refused': status?.refused,
+    'local file refused': status?.refusedLocal,
+    'settings adjusted': status?.corrected,
   };
   return Object.entries(said).flatMap(([what, why]) => (why === undefined ? [] : [`${what}: ${why}`]));
 }
 
 type LagCells = Pick<MemberRow, 'Receive LSN' | 'Receive Lag' | 'Replay LSN' | 'Replay Lag'>;
 
-/** A member of an old version tells one position only: what it means depends on whether it streams. */
+/** An old Patroni reports only one position. It is the receive LSN while streaming, and the replay LSN otherwise. */
 function lagCells({ lags, state }: ShownMember): LagCells {
   if (lags === undefined) return { 'Receive LSN': '', 'Receive Lag': '', 'Replay LSN': '', 'Replay Lag': '' };
   const { receive, replay, any } = lags;
@@ -103,7 +103,7 @@ function lsnCell(lag: LagShown): string {
   return lag === 'unknown' ? lag : lag.lsn;
 }
 
-/** Whole MB, halves to the even one. */
+/** Rounded to MB, half to even, as in patronictl. */
 function lagCell(lag: LagShown): number | '' {
   if (lag === 'unknown') return '';
   const megabytes = Number(lag.lag) / 1024 ** 2;

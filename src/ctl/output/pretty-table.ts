@@ -4,8 +4,8 @@ export interface Column {
 }
 
 /**
- * A table as patronictl draws it: rules around the header and at the end, after every row where a cell has several lines.
- * `title` is written over the upper rule.
+ * Draws a table like patronictl: borders around the header and at the end, and after every row if any cell has several
+ * lines. `title` is embedded in the top border.
  */
 export function prettyTable(columns: readonly Column[], rows: readonly (readonly string[])[], title = ''): string {
   const cells = rows.map((row) => columns.map((_, index) => (row[index] ?? '').split('\n')));

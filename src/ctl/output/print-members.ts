@@ -10,13 +10,13 @@ export interface MembersShown {
   readonly cluster: string;
   readonly view: ClusterView;
   readonly format: Format;
-  /** Show the columns that are empty as well. */
+  /** Also show empty columns. */
   readonly isExtended?: boolean;
-  /** In the order of replication, and one line each. */
+  /** Order by replication topology, with one line for each member. */
   readonly isTree?: boolean | undefined;
 }
 
-/** Longer ones make the table unreadable. */
+/** Longer restart reasons make the table unreadable. */
 const REASON_MAX = 50;
 
 const FIXED: readonly Column[] = [
@@ -51,10 +51,10 @@ const EXTRA_NAMES = [
 ] as const;
 
 type ExtraName = (typeof EXTRA_NAMES)[number];
-/** Shown only where there is something to show. */
+/** Hidden when empty, even with --extended. */
 const RARE: ReadonlySet<ExtraName> = new Set(['Healing', 'Trouble']);
 
-/** The members of one cluster as text, with what else is worth knowing about it below the pretty table. */
+/** Formats the members of a cluster. The pretty format adds maintenance mode and a scheduled switchover below the table. */
 export function printedMembers({ cluster, view, format, isExtended, isTree = false }: MembersShown): string {
   const rows = isTree ? asTree(memberRows(view), view.leader?.name) : memberRows(view);
   const isShown = (name: ExtraName): boolean =>

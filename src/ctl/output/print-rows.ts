@@ -4,23 +4,23 @@ import type { Format } from './format.ts';
 import { type Column, prettyTable } from './pretty-table.ts';
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 
-/** A cell as it reads in each kind of output. */
+/** A cell's value in each output format. */
 export interface Cell {
   readonly pretty: string;
   readonly tsv: string;
-  /** undefined: left out. */
+  /** If undefined, the field is omitted from JSON and YAML. */
   readonly data: unknown;
 }
 
 export interface Rows {
   readonly columns: readonly Column[];
-  /** What columns are called outside of the pretty table; the same where undefined. */
+  /** Column names for formats other than pretty. They default to the titles. */
   readonly names?: readonly string[];
   readonly rows: readonly (readonly Cell[])[];
   readonly title?: string;
 }
 
-/** Without a line break at the end. */
+/** The result has no trailing newline. */
 export function printedRows(format: Format, { columns, names, rows, title }: Rows, delimiter = '\t'): string {
   if (format === 'pretty')
     return prettyTable(
@@ -46,7 +46,7 @@ export function cell(value: string | number): Cell {
   return { pretty: String(value), tsv: String(value), data: value };
 }
 
-/** One that lists of objects leave out where it is empty. */
+/** A cell that JSON and YAML omit when it is empty. */
 export function optionalCell(value: string | number): Cell {
   return { pretty: String(value), tsv: String(value), data: value === '' ? undefined : value };
 }

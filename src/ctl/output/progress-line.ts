@@ -3,7 +3,7 @@ const PACE_MS = 200;
 const BAR_WIDTH = 20;
 const WIPE = '\r\u001B[K';
 
-/** One line that tells that a command is still at it. Pipes and files get none. */
+/** A status line that shows that a command is still running. It is not written to pipes or files. */
 export class ProgressLine {
   #what: string | undefined = 'waiting';
   #part: number | undefined;
@@ -20,13 +20,13 @@ export class ProgressLine {
     if (what === undefined) this.wipe();
   }
 
-  /** Before anything else is written. */
+  /** Call this before writing any other output. */
   wipe(): void {
     if (this.#isShown) process.stderr.write(WIPE);
     this.#isShown = false;
   }
 
-  /** While somebody types or reads. */
+  /** Hides the line while the user is typing or reading. */
   async without<T>(work: () => T | Promise<T>): Promise<T> {
     this.wipe();
     this.#isHeld = true;

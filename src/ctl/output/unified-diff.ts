@@ -5,7 +5,7 @@ interface Line {
   readonly text: string;
 }
 
-/** The lines of a unified diff without file names, as `diff -u` would draw it; none where the texts are the same. */
+/** The lines of a unified diff in the style of `diff -u`, without file names. Empty if the texts are equal. */
 export function unifiedDiff(before: string, after: string): readonly string[] {
   const lines = compared(linesOf(before), linesOf(after));
   const hunks = hunksOf(lines);
@@ -16,13 +16,13 @@ function linesOf(text: string): readonly string[] {
   return text === '' ? [] : text.replace(/\n$/, '').split('\n');
 }
 
-/** By the longest common subsequence: configurations are short. */
+/** Uses the longest common subsequence. Quadratic cost is acceptable because configurations are short. */
 function compared(before: readonly string[], after: readonly string[]): readonly Line[] {
   const common = commonLengths(before, after);
   const lines: Line[] = [];
   let at = 0;
   for (const [index, text] of before.entries()) {
-    // Without what is left out of `before` there is as much in common as with it: the rest of `after` does without it too.
+    // Keep the line only if dropping it would shorten the common subsequence.
     const isKept = (common[index]?.[at] ?? 0) > (common[index + 1]?.[at] ?? 0);
     if (!isKept) {
       lines.push({ mark: '-', text });
@@ -39,7 +39,7 @@ function added(texts: readonly string[]): readonly Line[] {
   return texts.map((text) => ({ mark: '+', text }));
 }
 
-/** For each pair of places, how many lines what follows them has in common. */
+/** For each pair of positions, the length of the longest common subsequence of the remaining lines. */
 function commonLengths(before: readonly string[], after: readonly string[]): readonly (readonly number[])[] {
   let below: readonly number[] = Array.from({ length: after.length + 1 }, () => 0);
   const rows = [below];
@@ -59,7 +59,7 @@ interface Hunk {
   readonly to: number;
 }
 
-/** Changes with their surroundings; those that touch are one. */
+/** Groups changes with their context lines, and merges groups that touch. */
 function hunksOf(lines: readonly Line[]): readonly Hunk[] {
   const hunks: Hunk[] = [];
   for (const [index, { mark }] of lines.entries()) {

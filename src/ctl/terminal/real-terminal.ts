@@ -8,26 +8,27 @@ import { Aborted } from './terminal.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Terminal } from './terminal.ts';
 import { edited, paged } from './user-programs.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
 
-const UNCLEAR_MAX = 10;
+const INVALID_ANSWERS_MAX = 10;
 
-/** stdin may also be a pipe: scripts answer prompts through one. */
+/** stdin may be a pipe, because scripts answer prompts that way. */
 export class RealTerminal implements Terminal {
   #lines: AsyncIterator<string> | undefined;
   #reader: Interface | undefined;
-  #isDeaf = false;
+  #isOutputClosed = false;
   #sink: ((line: string) => void) | undefined;
   readonly #progress = new ProgressLine();
 
   constructor() {
-    // Such as `| head -1`. What was asked for is done all the same.
+    // The reader closed the pipe, as `head -1` does. The command still finishes its work.
     process.stdout.on('error', () => {
-      this.#isDeaf = true;
+      this.#isOutputClosed = true;
     });
   }
 
-  get isDeaf(): boolean {
-    return this.#isDeaf;
+  get isOutputClosed(): boolean {
+    return this.#isOutputClosed;
   }
 
   out(line: string): void {
@@ -60,7 +61,7 @@ export class RealTerminal implements Terminal {
 
   async askSecret(question: string): Promise<string> {
     if (!process.stdin.isTTY) return this.#line(question);
-    // A reader that takes the keys itself and has nowhere to show them.
+    // A terminal-mode reader without an output stream does not echo the input.
     const reader = createInterface({ input: process.stdin, terminal: true });
     try {
       return await this.#line(question, reader[Symbol.asyncIterator]());
@@ -71,13 +72,13 @@ export class RealTerminal implements Terminal {
   }
 
   async confirm(question: string): Promise<boolean> {
-    for (let tries = 0; tries < UNCLEAR_MAX; tries += 1) {
+    for (let tries = 0; tries < INVALID_ANSWERS_MAX; tries += 1) {
       const answer = (await this.#line(`${question} [y/N]`)).trim().toLowerCase();
       if (['y', 'yes'].includes(answer)) return true;
       if (['', 'n', 'no'].includes(answer)) return false;
       this.talk('Error: invalid input');
     }
-    throw new Aborted();
+    throw new Aborted(CTL_ERRORS.invalidAnswers());
   }
 
   async read(file: string): Promise<string> {
@@ -85,13 +86,14 @@ export class RealTerminal implements Terminal {
     try {
       return decodeText(await readFile(file));
     } catch (error) {
-      throw new Refusal(`${file} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+      throw new Refusal(
+        CTL_ERRORS.fileUnreadable({ file, detail: error instanceof Error ? error.message : String(error) }),
+      );
     }
   }
 
   edit(before: string, name: string): Promise<string> {
-    if (!process.stdin.isTTY)
-      throw new Refusal('an editor needs a terminal: give the changes with -s, -p, --apply or --replace');
+    if (!process.stdin.isTTY) throw new Refusal(CTL_ERRORS.editorNeedsTerminal());
     return this.#progress.without(() => edited(before, name));
   }
 
@@ -116,7 +118,7 @@ export class RealTerminal implements Terminal {
     return new Date();
   }
 
-  /** Once the results are taken: what waits for a slow reader would be lost when the process ends. */
+  /** Resolves when stdout is flushed. Output buffered for a slow reader would be lost on exit. */
   async close(): Promise<void> {
     this.#progress.close();
     this.#reader?.close();
@@ -135,7 +137,7 @@ export class RealTerminal implements Terminal {
     });
     if (next.done !== true) return next.value;
     process.stderr.write('\n');
-    throw new Aborted('nobody answers: give the options that make prompts needless, such as --force');
+    throw new Aborted(CTL_ERRORS.noInput());
   }
 }
 

@@ -1,26 +1,31 @@
-/** What a command says and asks. Results go to stdout, everything else to stderr. */
+import { KornakError } from '../../errors/kornak-error.ts';
+
+/** A command's output and prompts. Results are written to stdout, everything else to stderr. */
 export interface Terminal {
-  /** Nobody reads the results any more: whoever did has closed the pipe. */
-  readonly isDeaf: boolean;
+  /** The reader of stdout has closed the pipe. */
+  readonly isOutputClosed: boolean;
   out(line: string): void;
-  /** A result that is there for people to see what they act on. */
+  /** Prints a table that shows the user what the command acts on. `--json` omits it. */
   table(text: string): void;
-  /** From now on results go there instead, and tables nowhere; undefined ends that. */
+  /** Sends results to `sink` and drops tables. Pass undefined to restore normal output. */
   divert(sink: ((line: string) => void) | undefined): void;
   talk(line: string): void;
-  /** What is waited for, and which part of it (0 to 1) is done; undefined: nothing is. Seen on a terminal, after two seconds. */
+  /**
+   * Shows what the command is waiting for and the completed fraction (0 to 1), or nothing if undefined. Appears only on
+   * a terminal, after two seconds.
+   */
   progress(what: string | undefined, part?: number): void;
-  /** The answer, or `fallback` for an empty one. Throws Aborted where nobody answers. */
+  /** Returns the answer, or `fallback` if it is empty. Throws Aborted at the end of input. */
   ask(question: string, fallback?: string): Promise<string>;
-  /** The same, and a terminal does not show what is typed. */
+  /** Like `ask`, but without echo. */
   askSecret(question: string): Promise<string>;
-  /** Default No. */
+  /** The default answer is no. */
   confirm(question: string): Promise<boolean>;
-  /** A file, or stdin for `-`. Throws Refusal where it cannot be read. */
+  /** Reads a file, or stdin for `-`. Throws Refusal if it cannot be read. */
   read(file: string): Promise<string>;
-  /** What somebody has made of the text with an editor. */
+  /** Opens the text in the user's editor and returns the result. */
   edit(text: string, name: string): Promise<string>;
-  /** Shows a diff, page by page and in colours where somebody looks on. */
+  /** Shows a diff, with a pager and colors if stdout is a terminal. */
   page(diff: string): Promise<void>;
   clear(): void;
   sleep(ms: number): Promise<void>;
@@ -28,4 +33,4 @@ export interface Terminal {
 }
 
 /** A prompt got no answer. */
-export class Aborted extends Error {}
+export class Aborted extends KornakError {}

@@ -1,12 +1,13 @@
-// The editor and the pager that people have chosen, on their terminal.
+// Runs the user's editor and pager.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { decodeText } from '../../config/yaml/decode-text.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
 
-/** What the text is once the editor has ended. */
+/** Returns the text after the editor has exited. */
 export function edited(text: string, name: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'kornakctl-'));
   const file = join(folder, name);
@@ -14,15 +15,15 @@ export function edited(text: string, name: string): string {
     writeFileSync(file, text, { mode: 0o600 });
     const chosen = process.env['EDITOR'] ?? '';
     const ended = ran(chosen === '' ? ['editor', 'vi'] : [chosen], file);
-    if (ended === undefined) throw new Refusal('no editor is found: set EDITOR, or give the changes as options');
-    if (ended !== 0) throw new Refusal(`the editor ended with ${ended}: nothing is changed`);
+    if (ended === undefined) throw new Refusal(CTL_ERRORS.noEditor());
+    if (ended !== 0) throw new Refusal(CTL_ERRORS.editorFailed({ status: ended }));
     return decodeText(readFileSync(file));
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-/** Exit code of the first program that is there. It may come with arguments, as EDITOR does. */
+/** Runs the first program that exists and returns its exit code. A program may include arguments, as EDITOR can. */
 function ran(programs: readonly string[], file: string): number | undefined {
   for (const program of programs) {
     const [name = '', ...args] = program.trim().split(/\s+/);
@@ -32,7 +33,7 @@ function ran(programs: readonly string[], file: string): number | undefined {
   return undefined;
 }
 
-/** Whether a pager has shown it. */
+/** Returns false if no pager could be started. */
 export function paged(text: string): boolean {
   const chosen = process.env['PAGER'] ?? '';
   const env = { ...process.env, LESS: process.env['LESS'] ?? 'FRX' };

@@ -1,12 +1,13 @@
 import { Refusal } from '../../system/refusal.ts';
 import type { Terminal } from './terminal.ts';
+import { formatProblem } from '../../errors/problem.ts';
 
-/** The store is shared: nobody reads faster than ten times a second. */
+/** Limits the load on etcd to ten reads a second. */
 const PACE_MIN_MS = 100;
 
 /**
- * Shows something once (`everyMs` undefined or 0), or again and again until nobody reads it any more. Who watches an outage goes
- * on watching: what fails after the first time is shown instead.
+ * Shows the output once (`everyMs` undefined or 0), or repeatedly until stdout is closed. After the first round,
+ * errors are displayed instead of thrown, so that a watch survives an outage.
  */
 export async function watched(
   everyMs: number | undefined,
@@ -20,8 +21,8 @@ export async function watched(
     return;
   }
   terminal.progress(undefined);
-  // Looked at first, so that the screen is only cleared for something to show.
-  for (let lines = first; !terminal.isDeaf; lines = await show().catch(asLine)) {
+  // Fetch before clearing, so that the screen is not blank during a slow read.
+  for (let lines = first; !terminal.isOutputClosed; lines = await show().catch(asLine)) {
     if (clears) terminal.clear();
     print(lines, terminal);
     await terminal.sleep(Math.max(everyMs, PACE_MIN_MS));
@@ -33,6 +34,6 @@ function print(lines: readonly string[], terminal: Terminal): void {
 }
 
 function asLine(error: unknown): readonly string[] {
-  if (error instanceof Refusal) return [`Error: ${error.message}`];
+  if (error instanceof Refusal) return [formatProblem(error.problem)];
   throw error;
 }

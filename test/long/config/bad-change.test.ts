@@ -56,7 +56,7 @@ test.each([
   const before = (await primary.api('/config')).text;
   const { code, stderr } = await cluster.ctl('edit-config', '--force', '-p', pair);
   expect(stderr).toMatch(report);
-  expect(stderr).toContain(`Not changed: ${replica.name} would not use it`);
+  expect(stderr).toContain(`failed validation on ${replica.name}`);
   expect([code, (await primary.api('/config')).text]).toEqual([1, before]);
 });
 

@@ -200,9 +200,7 @@ test('a rolling restart that was cut short goes on: everybody once, the leader b
   first.child.kill('SIGKILL');
   const { stdout, stderr } = await cluster.ctl('restart', 'demo', '--rolling', '--force');
   await writer.stop();
-  expect(stdout + stderr).toMatch(
-    new RegExp(`Going on with[^]*\\n${leader.name} \\(leader, by handing over.*\\nSuccess`),
-  );
+  expect(stdout + stderr).toMatch(new RegExp(`Resuming[^]*\\n${leader.name} \\(leader, by switchover.*\\nSuccess`));
   expect(stdout).not.toContain(`${done} (`);
   expect((await ofAll('pg_postmaster_start_time()')).filter((at) => before.includes(at))).toEqual([]);
   expect(await writer.lost()).toEqual([]);
@@ -223,7 +221,7 @@ test('one parameter raised and one lowered: standbys, the leader in place, stand
 withOthers('remove deletes the keys of that cluster and of no other', async () => {
   const { name } = await whole();
   await etcdctl('put', '/service/demo2/x/initialize', '1');
-  expect((await ran(ctl('remove', 'demo2'))).stderr).toContain('demo2 is the namespace of x');
+  expect((await ran(ctl('remove', 'demo2'))).stderr).toContain('demo2 is a namespace that contains other clusters: x');
   await Promise.all(cluster.members.map((member) => member.freeze()));
   expect((await ran(ctl('remove', 'demo'), `demo\nYes I am aware\n${name}\n`)).code).toBe(0);
   expect(await cluster.storeDump()).toBe('/service/demo2/x/initialize 1');

@@ -50,7 +50,10 @@ describe('a synchronous cluster of three', () => {
   test('is paused: list, REST and member keys say so', async () => {
     await pause();
     expect((await ctl('list', SCOPE)).text).toContain(' Maintenance mode: on');
-    expect(await ctl('pause', SCOPE)).toMatchObject({ code: 1, text: 'Error: Cluster is already paused\n' });
+    expect(await ctl('pause', SCOPE)).toMatchObject({
+      code: 1,
+      text: expect.stringMatching(/^Error: Cluster is already paused\n/) as string,
+    });
     expect((await keysBelow('members/')).every((line) => line.includes('"pause":true'))).toBe(true);
     expect((await leader.api('/patroni')).json['pause']).toBe(true);
     expect((await leader.api('/liveness')).status).toBe(200);
@@ -161,7 +164,7 @@ describe('a synchronous cluster of three', () => {
     await resume();
     await guarded();
     expect(await standing(leader)).toEqual(before);
-    expect((await ctl('resume', SCOPE)).text).toBe('Error: Cluster is not paused\n');
+    expect((await ctl('resume', SCOPE)).text).toMatch(/^Error: Cluster is not paused\n/);
   });
 
   test('B5: a leader that was stopped in pause gives the key up, and a synchronous standby leads after the pause', async () => {

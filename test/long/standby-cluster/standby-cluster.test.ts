@@ -265,7 +265,7 @@ describe('two clusters change places', () => {
   test('D8: the other is promoted, and the former primary receives its data through the archive', async () => {
     const told = await near.ctl('promote-cluster', 'near', '--force');
     expect(told.stdout).toMatch(/cluster is successfully promoted/);
-    expect(told.stderr).toContain('Nothing stops the other cluster');
+    expect(told.stderr).toContain('does not stop the remote cluster');
     const leader = await near.streaming();
     expect(await codes(leader, ['/primary', '/standby_leader'])).toEqual([200, 503]);
     // The last segment of the other had not been fetched: it came with the promotion, and the shutdown checkpoint with it.

@@ -95,7 +95,7 @@ test('kornakctl events shows every event and audit entry', async () => {
 test('kornakctl resumes an interrupted rolling restart', async () => {
   const session = ctlSession();
   session.terminal.nowMs = Date.parse('2026-12-26T18:15:00Z');
-  const options = { cluster: 'demo', isPending: false, isForced: true, isAnew: false, timeout: '1' };
+  const options = { cluster: 'demo', isPending: false, isForced: true, ignoresEarlierRun: false, timeout: '1' };
   // No member answers here, so it stops after it has picked up the record.
   await expect(rollingRestart(options, session)).rejects.toThrow();
   expect(session.terminal.text).toContain('2026-12-26T18:11:44.785Z');

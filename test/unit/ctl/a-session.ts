@@ -1,3 +1,4 @@
+import { expect } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
 import { decodeCluster, type StoredKey } from '../../../src/core/layout/decode-cluster.ts';
 import { recordFromJson } from '../../../src/core/layout/fields.ts';
@@ -8,6 +9,14 @@ import { Aborted } from '../../../src/ctl/terminal/terminal.ts';
 import { Refusal } from '../../../src/system/refusal.ts';
 import type { ClusterReading, Session } from '../../../src/ctl/session.ts';
 import type { Terminal } from '../../../src/ctl/terminal/terminal.ts';
+import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
+
+export const ETCD_DOWN = CTL_ERRORS.etcdUnreachable({ detail: 'refused' });
+
+/** Matches a thrown error by its code, and optionally by a part of its message. */
+export function failure({ code }: { readonly code: string }, detail = ''): object {
+  return { problem: { code, message: expect.stringContaining(detail) as string } };
+}
 
 export class FakeTerminal implements Terminal {
   readonly outLines: string[] = [];
@@ -15,11 +24,11 @@ export class FakeTerminal implements Terminal {
   readonly progressed: unknown[] = [];
   readonly questions: string[] = [];
   readonly #answers: string[];
-  /** What is read by name; `editor`: what comes back from it. */
+  /** File contents by name. `editor` is the text that the editor returns. */
   files: Readonly<Record<string, string>> = {};
   editedText: string | undefined;
   cleared = 0;
-  isDeaf = false;
+  isOutputClosed = false;
   /** Ends an endless command. */
   sleepsLeft = 1_000;
   nowMs = new Date(2026, 10, 23, 6, 38, 49, 683).getTime();
@@ -86,7 +95,7 @@ export class FakeTerminal implements Terminal {
   sleep(ms: number): Promise<void> {
     this.nowMs += ms;
     this.sleepsLeft -= 1;
-    return this.sleepsLeft > 0 ? Promise.resolve() : Promise.reject(new Aborted('enough'));
+    return this.sleepsLeft > 0 ? Promise.resolve() : Promise.reject(new Error('enough'));
   }
 
   now(): Date {
@@ -96,7 +105,7 @@ export class FakeTerminal implements Terminal {
   #answer(question: string): Promise<string> {
     this.questions.push(question);
     const answer = this.#answers.shift();
-    return answer === undefined ? Promise.reject(new Aborted()) : Promise.resolve(answer);
+    return answer === undefined ? Promise.reject(new Aborted(CTL_ERRORS.noInput())) : Promise.resolve(answer);
   }
 }
 
@@ -112,6 +121,7 @@ export function readingOf(values: Readonly<Record<string, string>>): ClusterRead
   }));
   return {
     view: decodeCluster(stored, 100, keys),
+    isAbsent: stored.length === 0,
     config: recordFromJson(values['config'] ?? ''),
     events: () => journalEntries(keys.events, stored),
     audit: () => journalEntries(keys.audit, stored),
@@ -130,39 +140,40 @@ export interface FakeSession extends Session {
   readonly configs: { readonly cluster: string; readonly config: unknown; readonly revision: number }[];
 }
 
-export interface Told {
+export interface Scenario {
   readonly clusters?: Clusters;
   readonly answers?: readonly string[];
   readonly api?: (call: ApiCall) => ApiReply;
   readonly scope?: string;
   readonly ownApiUrl?: string;
   readonly isStrict?: boolean;
-  /** From this reading on the store does not answer. */
-  readonly silentFrom?: number;
+  /** etcd is unreachable from this read onward, counting from 1. */
+  readonly etcdDownFrom?: number;
 }
 
-export function aSession(told: Told): FakeSession {
+export function aSession(scenario: Scenario): FakeSession {
   const calls: ApiCall[] = [];
   const written: FakeSession['written'] = [];
   const configs: FakeSession['configs'] = [];
   const removed: string[] = [];
   let reads = 0;
   return {
-    terminal: new FakeTerminal(told.answers),
+    terminal: new FakeTerminal(scenario.answers),
     calls,
     written,
     configs,
     removed,
-    scope: told.scope,
-    ownApiUrl: told.ownApiUrl,
-    isStrict: told.isStrict === true,
+    scope: scenario.scope,
+    ownApiUrl: scenario.ownApiUrl,
+    isStrict: scenario.isStrict === true,
     dcs: {
       read(cluster) {
         reads += 1;
-        return reads >= (told.silentFrom ?? Infinity)
-          ? Promise.reject(new Refusal('etcd does not answer: refused'))
-          : Promise.resolve(readingOf(told.clusters?.[cluster] ?? {}));
+        return reads >= (scenario.etcdDownFrom ?? Infinity)
+          ? Promise.reject(new Refusal(ETCD_DOWN))
+          : Promise.resolve(readingOf(scenario.clusters?.[cluster] ?? {}));
       },
+      clusters: () => Promise.resolve(Object.keys(scenario.clusters ?? {})),
       writeConfig(cluster, config, revision) {
         configs.push({ cluster, config, revision });
         return Promise.resolve();
@@ -180,7 +191,7 @@ export function aSession(told: Told): FakeSession {
     },
     callApi(call) {
       calls.push(call);
-      return Promise.resolve(told.api?.(call) ?? { kind: 'unreachable', why: 'refused', isUnsent: true });
+      return Promise.resolve(scenario.api?.(call) ?? { kind: 'unreachable', why: 'refused', isUnsent: true });
     },
   };
 }
@@ -192,7 +203,7 @@ function member(port: number, role: string, more = ''): string {
 
 const STREAMS = ',"replay_lsn":67108960,"receive_lsn":67108960,"replication_state":"streaming"';
 
-/** The cluster of the contract's examples. */
+/** A healthy cluster with a primary and one replica. */
 export const BATMAN: Readonly<Record<string, string>> = {
   initialize: '7711251641445478941',
   config: '{"ttl":30,"loop_wait":10}',

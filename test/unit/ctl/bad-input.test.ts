@@ -1,10 +1,14 @@
-// Every command with what people get wrong: a message, an exit code, and nothing done.
+// Runs every command with common mistakes. Each must print a message, set an exit code and change nothing.
 import { expect, test } from 'vitest';
-import type { Told } from './a-session.ts';
+import { type Scenario, BATMAN } from './a-session.ts';
 import { runCtl } from './run-ctl.ts';
+import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 
-async function outcome(line: string, told?: Told) {
-  const { code, session } = await runCtl(line.split(' '), told);
+/** `other` exists, but has no members and no configuration. */
+const CLUSTERS = { batman: BATMAN, other: { initialize: '1' } };
+
+async function outcome(line: string, scenario?: Scenario) {
+  const { code, session } = await runCtl(line.split(' '), { clusters: CLUSTERS, ...scenario });
   const { terminal, calls, written, configs, removed } = session;
   const done = [...calls.filter(({ method }) => method !== 'GET'), ...written, ...configs, ...removed];
   return { code, said: [...terminal.outLines, ...terminal.talkLines].join('\n'), done };
@@ -36,14 +40,16 @@ const ALL = [
 ];
 
 test.each(ALL)('%s without etcd', async (line) => {
-  expect(await outcome(line, { silentFrom: 1 })).toEqual(refused('etcd does not answer'));
+  expect(await outcome(line, { etcdDownFrom: 1 })).toEqual(refused('could not read from etcd'));
 });
 
-test.each(ALL)('%s for a group of Citus', async (line) => {
-  expect(await outcome(`${line} --group 1`)).toEqual(refused('does not run Citus', 2));
+test.each(ALL)('%s rejects --group', async (line) => {
+  expect(await outcome(`${line} --group 1`)).toEqual(refused('does not support Citus', 2));
 });
 
-test.each(ASKING)('%s where nobody answers', async (line) => expect(await outcome(line)).toEqual(refused('Aborted!')));
+test.each(ASKING)('%s aborts if its prompt is not answered', async (line) =>
+  expect(await outcome(line)).toEqual(refused('Aborted!')),
+);
 
 test.each([
   ['restart other --force', "other cluster doesn't have any members"],
@@ -68,17 +74,17 @@ test.each([
   ['reinit batman postgresql0 --force', 'No replica among provided members'],
   ['switchover --candidate x --force', 'Member x does not exist in cluster batman'],
   ['switchover --leader postgresql1 --force', 'Member postgresql1 is not the leader of cluster batman'],
-  ['show-config --member x', '--member must name one of the members'],
-  ['restart batman --rolling --force --timeout soon', '--timeout must be'],
-  ['restart batman --rolling --force --timeout 5', 'after 5 seconds postgresql0 is not answering'],
-  ['remove /', 'name the cluster'],
+  ['show-config --member x', CTL_ERRORS.noSuchMember.code],
+  ['restart batman --rolling --force --timeout soon', CTL_ERRORS.invalidTimeout.code],
+  ['restart batman --rolling --force --timeout 5', 'after 5 seconds: postgresql0 is not answering'],
+  ['remove /', CTL_ERRORS.noClusterName.code],
 ])('%s', async (line, said) => expect(await outcome(line)).toEqual(refused(said)));
 
 test.each([
   ['restart batman -r boss', 'Allowed choices'],
   ['restart batman --rolling --any', 'cannot be used with'],
-  ['restart batman postgresql1 --rolling', 'name none'],
-  ['events -n many', 'not a whole number'],
+  ['restart batman postgresql1 --rolling', 'no member names'],
+  ['events -n many', 'non-negative integer'],
 ])('%s is wrong usage', async (line, said) => expect(await outcome(line)).toEqual(refused(said, 2)));
 
 test.each([
@@ -95,7 +101,7 @@ test.each([
   ['reinit batman postgresql1 --force', 'Failed: reinitialize for member postgresql1, refused'],
   ['pause', 'Can not find accessible cluster member'],
   ['demote-cluster --host x --force', 'refused'],
-])('%s where no API can be reached', async (line, text) => {
+])('%s fails if no REST API is reachable', async (line, text) => {
   const { code, said } = await outcome(line, { isStrict: true });
   expect([code, said]).toEqual([1, expect.stringContaining(text)]);
 });

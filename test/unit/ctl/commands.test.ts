@@ -6,7 +6,9 @@ import { history } from '../../../src/ctl/commands/history/history.ts';
 import { list } from '../../../src/ctl/commands/list/list.ts';
 import { showConfig } from '../../../src/ctl/commands/show-config/show-config.ts';
 import { serverVersion, version } from '../../../src/ctl/commands/version/version.ts';
-import { aSession, BATMAN, member } from './a-session.ts';
+import { aSession, BATMAN, member, failure, ETCD_DOWN } from './a-session.ts';
+import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
+import { formatProblem } from '../../../src/errors/problem.ts';
 
 const LIST = { clusters: [], format: 'tsv', isExtended: false, withTimestamp: false, everyMs: undefined } as const;
 
@@ -15,7 +17,7 @@ function ok(body: unknown, status = 200): ApiReply {
 }
 
 describe('list', () => {
-  test('shows each cluster that is named, with the time on demand', async () => {
+  test('shows each named cluster, with a timestamp if requested', async () => {
     const session = aSession({ clusters: { batman: BATMAN }, scope: 'other' });
     expect(await list({ ...LIST, clusters: ['batman', 'x'], withTimestamp: true }, session)).toBe(0);
     const lines = session.terminal.text.split('\n');
@@ -23,7 +25,7 @@ describe('list', () => {
     expect(lines.filter((line) => line.startsWith('batman\t'))).toHaveLength(2);
   });
 
-  test('takes the cluster of the configuration, and does without any', async () => {
+  test('defaults to the configured scope, and succeeds without one', async () => {
     const session = aSession({ clusters: { batman: BATMAN }, scope: 'batman' });
     expect(await list(LIST, session)).toBe(0);
     expect(session.terminal.text).toContain('postgresql0');
@@ -33,7 +35,7 @@ describe('list', () => {
     expect(none.terminal.talkLines).toEqual(['Listing members: No cluster names were provided']);
   });
 
-  test('shows again and again, on a cleared screen', async () => {
+  test('clears the screen before each refresh', async () => {
     const session = aSession({ clusters: { batman: BATMAN } });
     session.terminal.sleepsLeft = 3;
     await expect(list({ ...LIST, clusters: ['batman'], everyMs: 2_000 }, session)).rejects.toThrow('enough');
@@ -42,20 +44,20 @@ describe('list', () => {
   });
 });
 
-test('whoever watches goes on watching while the store does not answer, until nobody reads it', async () => {
-  const session = aSession({ clusters: { batman: BATMAN }, silentFrom: 2 });
+test('a watch continues through an etcd outage and ends when stdout is closed', async () => {
+  const session = aSession({ clusters: { batman: BATMAN }, etcdDownFrom: 2 });
   const { terminal } = session;
   const sleep = terminal.sleep.bind(terminal);
   terminal.sleep = (ms) => {
-    terminal.isDeaf = terminal.cleared === 3;
+    terminal.isOutputClosed = terminal.cleared === 3;
     return sleep(ms);
   };
   expect(await list({ ...LIST, clusters: ['batman'], everyMs: 1 }, session)).toBe(0);
-  expect(terminal.outLines.slice(1)).toEqual(Array(2).fill('Error: etcd does not answer: refused'));
+  expect(terminal.outLines.slice(1)).toEqual(Array(2).fill(formatProblem(ETCD_DOWN)));
   expect(terminal.nowMs - new Date(2026, 10, 23, 6, 38, 49, 683).getTime()).toBe(300);
 });
 
-test('every 0 seconds is once', async () => {
+test('a watch interval of 0 prints once', async () => {
   const session = aSession({ clusters: { batman: BATMAN } });
   expect(await list({ ...LIST, clusters: ['batman'], everyMs: 0 }, session)).toBe(0);
   expect(session.terminal.outLines).toHaveLength(1);
@@ -64,7 +66,7 @@ test('every 0 seconds is once', async () => {
 const HISTORY =
   '[[1,67417464,"no recovery target specified","2026-11-23T06:38:49.683356+00:00","postgresql1"],[2,67417465,"x"]]';
 
-test('history as the contract draws it', async () => {
+test('history prints the same table as patronictl', async () => {
   const session = aSession({ clusters: { batman: { history: HISTORY.replace(',[2,67417465,"x"]', '') } } });
   expect(await history({ cluster: 'batman', format: 'pretty' }, session)).toBe(0);
   expect(session.terminal.text).toBe(`\
@@ -75,7 +77,7 @@ test('history as the contract draws it', async () => {
 +----+----------+------------------------------+----------------------------------+-------------+`);
 });
 
-test('history keeps what short rows lack as blanks', async () => {
+test('history pads short rows with blanks', async () => {
   const session = aSession({ clusters: { batman: { history: HISTORY } } });
   await history({ cluster: 'batman', format: 'json' }, session);
   expect(session.terminal.text).toContain(
@@ -95,19 +97,19 @@ test('show-config prints sorted YAML and a blank line, or nothing', async () => 
   expect(none.terminal.outLines).toEqual([]);
 });
 
-test('a command without a cluster says so', async () => {
-  await expect(showConfig(undefined, aSession({}))).rejects.toThrow('name the cluster');
+test('a command fails if no cluster name is given or configured', async () => {
+  await expect(showConfig(undefined, aSession({}))).rejects.toMatchObject(failure(CTL_ERRORS.noClusterName));
 });
 
 describe('version', () => {
-  test('our own needs no configuration', async () => {
+  test('prints the version of kornakctl without a configuration', async () => {
     const session = aSession({});
     const opening = { terminal: session.terminal, open: () => Promise.reject(new Error('not needed')) };
     expect(await version({ own: '1.2.3', cluster: undefined, members: [] }, opening)).toBe(0);
     expect(session.terminal.outLines).toEqual(['kornakctl version 1.2.3']);
   });
 
-  test('of members, also of one that does not answer', async () => {
+  test('prints the versions of the members, and names one that is unreachable', async () => {
     const session = aSession({
       clusters: { batman: BATMAN },
       api: ({ url }) =>
@@ -160,7 +162,7 @@ const EVENTS = [
     atMs: 3,
     rule: 'V05',
     text: 'b leads',
-    evidence: { lagBytes: 0, reign: 11.6 },
+    evidence: { lagBytes: 0, tookMs: 11.6 },
   },
 ];
 const UNRELATED = {
@@ -212,47 +214,45 @@ describe('explain', () => {
       ? ok({ events: [PROMOTED, EVENTS[2]] })
       : { kind: 'unreachable', why: 'refused' };
 
-  test('tells what led to the last role change, its rules, evidence and timers', async () => {
+  test('shows the events before the last leader change, with rules, evidence and timers', async () => {
     const session = aSession({ clusters, api });
     expect(await explain({ cluster: 'batman', isJson: false }, session)).toBe(0);
     expect(session.terminal.outLines).toEqual([
-      'Cluster batman: postgresql1 leads. Last role change at 2026-11-23T07:00:01.250Z, by rule V05: b leads',
+      'Cluster batman: postgresql1 is the leader. Last leader change at 2026-11-23T07:00:01.250Z, by rule V05: b leads',
       'It began with rule V01 on b: the leader key is gone',
       '    +0.000 s  b  V01   the leader key is gone',
       '                       manner=expired',
       '    +1.250 s  b  V05   b leads',
-      '                       lagBytes=0, reign=12',
+      '                       lagBytes=0, tookMs=12',
       '    +2.000 s  b  L02   b serves',
       'Timers: leader_ttl 17 s, ttl 30 s, loop_wait 10 s, retry_timeout 10 s, health_timeout 5 s, primary_start_timeout 300 s, primary_stop_timeout 0 s',
     ]);
-    expect(session.terminal.talkLines).toEqual([
-      'postgresql0 does not answer (refused): events that only it knows are missing',
-    ]);
+    expect(session.terminal.talkLines).toEqual([expect.stringContaining('postgresql0 (refused)')]);
   });
 
-  test('as JSON', async () => {
+  test('prints JSON', async () => {
     const session = aSession({ clusters, api });
     await explain({ cluster: 'batman', isJson: true }, session);
-    const told: unknown = JSON.parse(session.terminal.text);
-    expect(told).toMatchObject({
+    const scenario: unknown = JSON.parse(session.terminal.text);
+    expect(scenario).toMatchObject({
       cluster: 'batman',
       leader: 'postgresql1',
-      events: [{ rule: 'V01' }, { rule: 'V05', evidence: { reign: 11.6 } }, { rule: 'L02' }],
+      events: [{ rule: 'V01' }, { rule: 'V05', evidence: { tookMs: 11.6 } }, { rule: 'L02' }],
       timers: { leader_ttl: 17 },
     });
   });
 
-  test('the last failover link by link', async () => {
+  test('shows the steps of the last failover', async () => {
     const session = aSession({ clusters, api });
     expect(await explain({ cluster: 'batman', isJson: false, isChain: true }, session)).toBe(0);
     expect(session.terminal.outLines).toEqual([
-      'Cluster batman: postgresql1 leads. Last role change at 2026-11-23T07:00:01.250Z, by rule V05: b leads',
+      'Cluster batman: postgresql1 is the leader. Last leader change at 2026-11-23T07:00:01.250Z, by rule V05: b leads',
       'It began with rule V01 on b: the leader key is gone',
-      'link          at                 after  on  rule',
+      'step          at                 after  on  rule',
       'key gone      07:00:00.000              b   V01   the leader key is gone',
       'key taken     07:00:01.250    +1.250 s  b   V05   b leads',
       'writable      07:00:02.000    +0.750 s  b   L02   b serves',
-      'From the first to the last link: 2.000 s',
+      'Total: 2.000 s',
       'Longest: key gone to key taken, 1.250 s',
       expect.stringMatching(/^Timers: /),
     ]);
@@ -273,7 +273,7 @@ describe('explain', () => {
     });
   });
 
-  test('says that failsafe mode carries the cluster, as its members tell it', async () => {
+  test('shows the failsafe status that the members report', async () => {
     const asked = ({ url }: ApiCall): ApiReply =>
       url.includes(':38009/')
         ? ok({ events: [], failsafe: { leads: true, since_ms: 12_340 } })
@@ -281,28 +281,28 @@ describe('explain', () => {
     const session = aSession({ clusters, api: asked });
     expect(await explain({ cluster: 'batman', isJson: false }, session)).toBe(0);
     expect(session.terminal.outLines.filter((line) => line.startsWith('Failsafe'))).toEqual([
-      'Failsafe mode: postgresql0 has promised postgresql1 not to lead for 2.1 s more',
-      'Failsafe mode: postgresql1 has led without the store for 12.3 s, as every member in /failsafe agrees',
+      'Failsafe mode: postgresql0 has confirmed postgresql1 as primary and will not be promoted for another 2.1 s',
+      'Failsafe mode: postgresql1 has continued as primary without etcd for 12.3 s, confirmed by all members in /failsafe',
     ]);
   });
 
-  test('where nothing is known it says so', async () => {
-    const session = aSession({ clusters: { batman: {} } });
+  test('reports that no leader change is recorded', async () => {
+    const session = aSession({ clusters: { batman: { status: '{}' } } });
     expect(await explain({ cluster: 'batman', isJson: false }, session)).toBe(0);
     expect(session.terminal.outLines).toEqual([
-      'Cluster batman: nobody leads. No role change is recorded.',
+      'Cluster batman: no leader. No leader change is recorded.',
       'Timers: there is no dynamic configuration',
     ]);
   });
 
-  test('where the events are gone, the history tells that somebody has led since', async () => {
-    const told = '[[1, 83886240, "no recovery target specified", "2026-11-23T08:00:00+00:00", "c"]]';
+  test('falls back to /history if the events of the last change are missing', async () => {
+    const scenario = '[[1, 83886240, "no recovery target specified", "2026-11-23T08:00:00+00:00", "c"]]';
     const record = '{"name":"c","timeline":2}';
-    const known = { batman: { ...clusters.batman, history: told, 'kornak/reign': record } };
+    const known = { batman: { ...clusters.batman, history: scenario, 'kornak/reign': record } };
     const session = aSession({ clusters: known, api });
     await explain({ cluster: 'batman', isJson: false, isChain: true }, session);
-    expect(session.terminal.text).toContain('c has led since, on timeline 2: its events are not recorded');
-    expect(session.terminal.text).toContain('/history: timeline 1 ended at 2026-11-23T08:00:00+00:00, c led on:');
+    expect(session.terminal.text).toContain('c became the leader later, on timeline 2');
+    expect(session.terminal.text).toContain('/history: timeline 1 ended at 2026-11-23T08:00:00+00:00, new leader c:');
   });
 });
 
@@ -311,7 +311,7 @@ describe('bootstrap', () => {
   const own = 'http://127.0.0.1:8008/patroni';
   const options = { cluster: 'batman', member: undefined };
 
-  /** An agent that answers the same each time, but for /primary, which turns good after so many asks. */
+  /** An agent with fixed responses, except that /primary succeeds after the given number of requests. */
   function agent(answers: Readonly<Record<string, ApiReply>>, asksUntilPrimary = 0) {
     let asks = 0;
     return ({ url }: ApiCall): ApiReply => {
@@ -324,7 +324,7 @@ describe('bootstrap', () => {
     };
   }
 
-  test('begins, tells the progress and waits until the member serves', async () => {
+  test('starts the bootstrap, shows progress and waits for the primary', async () => {
     const api = agent(
       {
         '/patroni': ok(WHO),
@@ -336,48 +336,58 @@ describe('bootstrap', () => {
     const session = aSession({ api, ownApiUrl: own });
     expect(await bootstrap(options, session)).toBe(0);
     expect(session.terminal.talkLines).toEqual(['postgresql0: the bootstrap has begun', 'postgresql0: initdb (40 %)']);
-    expect(session.terminal.outLines).toEqual(['Cluster batman is initialised: postgresql0 is its primary']);
+    expect(session.terminal.outLines).toEqual(['Cluster batman is initialized; postgresql0 is the primary']);
     expect(session.calls.filter(({ method }) => method === 'POST').map(({ url }) => url)).toEqual([
       'http://127.0.0.1:8008/kornak/bootstrap',
     ]);
   });
 
   test.each([
-    { name: 'nothing names the member', told: { ownApiUrl: undefined }, options, why: 'say on which member' },
+    {
+      name: 'no member is chosen',
+      scenario: { ownApiUrl: undefined },
+      options,
+      error: CTL_ERRORS.bootstrapMemberRequired,
+    },
     {
       name: 'the member is not running',
-      told: { clusters: { batman: BATMAN } },
+      scenario: { clusters: { batman: BATMAN } },
       options: { ...options, member: 'x' },
-      why: 'no member x of cluster batman is running (running: postgresql0, postgresql1)',
+      error: CTL_ERRORS.noSuchMember,
     },
     {
       name: 'no agent answers',
-      told: { ownApiUrl: own },
+      scenario: { ownApiUrl: own },
       options,
-      why: 'no agent answers at http://127.0.0.1:8008/patroni: refused',
+      error: CTL_ERRORS.memberUnreachable,
     },
-    { name: 'it is no agent', told: { ownApiUrl: own, api: () => ok('<html>') }, options, why: 'is no agent' },
+    {
+      name: 'the server is not an agent',
+      scenario: { ownApiUrl: own, api: () => ok('<html>') },
+      options,
+      error: CTL_ERRORS.notAnAgent,
+    },
     {
       name: 'another cluster',
-      told: { ownApiUrl: own, api: agent({ '/patroni': ok(WHO) }) },
+      scenario: { ownApiUrl: own, api: agent({ '/patroni': ok(WHO) }) },
       options: { ...options, cluster: 'x' },
-      why: 'belongs to cluster batman, not to x',
+      error: CTL_ERRORS.otherCluster,
     },
-  ])('is not even asked for: $name', async ({ told, options: given, why }) => {
-    const { ownApiUrl, ...rest } = { ownApiUrl: undefined, ...told };
+  ])('sends no request: $name', async ({ scenario, options: given, error }) => {
+    const { ownApiUrl, ...rest } = { ownApiUrl: undefined, ...scenario };
     const session = aSession(ownApiUrl === undefined ? rest : { ...rest, ownApiUrl });
-    await expect(bootstrap(given, session)).rejects.toThrow(why);
+    await expect(bootstrap(given, session)).rejects.toMatchObject(failure(error));
     expect(session.calls.filter(({ method }) => method !== 'GET')).toEqual([]);
   });
 
-  test('is refused with the reason', async () => {
+  test('shows the reason for a refusal', async () => {
     const api = agent({ '/patroni': ok(WHO), '/kornak/bootstrap': ok('the cluster exists', 409) });
-    await expect(bootstrap(options, aSession({ api, ownApiUrl: own }))).rejects.toThrow(
-      'postgresql0 refuses: the cluster exists (status 409)',
+    await expect(bootstrap(options, aSession({ api, ownApiUrl: own }))).rejects.toMatchObject(
+      failure(CTL_ERRORS.memberRefused, 'the cluster exists'),
     );
   });
 
-  test('fails with what the agent told, not with what it told before', async () => {
+  test('reports the new failure and ignores earlier ones', async () => {
     const failed = {
       kind: 'bootstrap.failed',
       member: 'postgresql0',
@@ -394,18 +404,20 @@ describe('bootstrap', () => {
       if (path === '/primary') return ok({}, 503);
       return ok({ events: [{ ...failed, wallAt: '2026-11-22T07:00:00Z', text: 'old' }, ...(asked ? [failed] : [])] });
     };
-    await expect(bootstrap(options, aSession({ api, ownApiUrl: own }))).rejects.toThrow(
-      'bootstrap failed on postgresql0: no space left',
+    await expect(bootstrap(options, aSession({ api, ownApiUrl: own }))).rejects.toMatchObject(
+      failure(CTL_ERRORS.bootstrapFailed, 'no space left'),
     );
   });
 
-  test('gives up on an agent that is heard no more', async () => {
+  test('fails if the agent stops answering', async () => {
     let begun = false;
     const api = (call: ApiCall): ApiReply => {
       if (begun) return { kind: 'unreachable', why: 'refused' };
       begun = call.method === 'POST';
       return call.method === 'POST' ? ok('begun', 202) : ok(WHO);
     };
-    await expect(bootstrap(options, aSession({ api, ownApiUrl: own }))).rejects.toThrow('does not answer any more');
+    await expect(bootstrap(options, aSession({ api, ownApiUrl: own }))).rejects.toMatchObject(
+      failure(CTL_ERRORS.memberStoppedAnswering),
+    );
   });
 });

@@ -19,7 +19,7 @@ async function file(text: string): Promise<string> {
   return path;
 }
 
-/** Nothing of whoever runs the tests. */
+/** Isolates the tests from the user's environment. */
 const HERE = { HOME: '/nonexistent' };
 
 async function loaded(
@@ -45,7 +45,7 @@ postgresql:
   listen: nonsense that is not looked at
 `;
 
-test("a member's file says where etcd and its own API are", async () => {
+test("a member's file provides the etcd and REST API addresses", async () => {
   const config = await loaded(MEMBER);
   expect(config).toMatchObject({
     scope: 'batman',
@@ -58,7 +58,7 @@ test("a member's file says where etcd and its own API are", async () => {
   expect(JSON.stringify(config)).not.toContain('secret');
 });
 
-test('ctl stands above restapi, -d above etcd3, variables above the file', async () => {
+test('ctl overrides restapi, -d overrides etcd3, and environment variables override the file', async () => {
   const text = `${MEMBER}ctl:\n  insecure: true\n  authentication: {username: op, password: x}\n`;
   const config = await loaded(text, { dcsUrl: 'etcd3://h:2380/other', env: { KORNAK_SCOPE: 'robin' } });
   expect(config).toMatchObject({ scope: 'robin', namespace: 'other', isInsecure: true });
@@ -78,14 +78,14 @@ test.each([
 test.each([
   { text: 'a: [', why: 'not valid YAML' },
   { text: '- a', why: 'must be a map' },
-  { text: 'scope: a', why: 'no etcd is named' },
+  { text: 'scope: a', why: 'no etcd address' },
   { text: 'etcd3: {}', why: 'names no member of etcd' },
   { text: 'etcd3: {host: 5}', why: 'etcd3.host' },
 ])('the file "$text" is refused: $why', async ({ text, why }) => {
   await expect(loaded(text)).rejects.toThrow(why);
 });
 
-test('a file that was named must exist', async () => {
+test('an explicitly named file must exist', async () => {
   await expect(loadCtlConfig({ configFile: '/nonexistent/x', dcsUrl: 'h', isInsecure: false }, HERE)).rejects.toThrow(
     'Provided config file /nonexistent/x not existing or no read rights. Check the -c/--config-file parameter',
   );
@@ -110,7 +110,7 @@ test.each([
 test.each([
   { url: 'foo://h', why: 'Unknown dcs scheme: foo' },
   { url: 'consul://h', why: 'consul is not supported' },
-  { url: 'etcd3://h:port', why: 'is no address' },
+  { url: 'etcd3://h:port', why: 'not a valid address' },
 ])('$url is refused: $why', ({ url, why }) => {
   expect(() => dcsFromUrl(url)).toThrow(why);
 });

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { editConfig, type EditConfigOptions } from '../../../src/ctl/commands/edit-config/edit-config.ts';
 import { withPair } from '../../../src/ctl/commands/edit-config/config-change.ts';
 import { unifiedDiff } from '../../../src/ctl/output/unified-diff.ts';
-import { aSession, BATMAN, type FakeSession } from './a-session.ts';
+import { aSession, BATMAN, type FakeSession, failure } from './a-session.ts';
+import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 
 const CONFIG = '{"ttl":30,"loop_wait":10,"postgresql":{"parameters":{"work_mem":"4MB"}}}';
 const NOTHING: EditConfigOptions = {
@@ -25,7 +26,7 @@ async function edit(
   return { session, code, written: session.configs[0]?.config };
 }
 
-test('a change is shown, confirmed and written if nobody was faster', async () => {
+test('a change is shown, confirmed and written conditionally on the revision', async () => {
   const { session } = await edit({ pairs: ['ttl=40', 'postgresql.parameters.work_mem=null'] });
   expect(session.terminal.text).toBe(`\
 ---${' '}
@@ -42,13 +43,13 @@ Configuration changed`);
   expect(session.configs).toEqual([{ cluster: 'batman', config: { loop_wait: 10, ttl: 40 }, revision: 11 }]);
 });
 
-test('without options an editor is opened on the whole as YAML', async () => {
+test('without options, an editor opens the full configuration as YAML', async () => {
   const { session, written } = await edit({}, { editor: 'ttl: 20\n' });
   expect(session.terminal.editedText).toBe('loop_wait: 10\npostgresql:\n  parameters:\n    work_mem: 4MB\nttl: 30\n');
   expect(written).toEqual({ ttl: 20 });
 });
 
-test('a file replaces, another is merged into it, then come single values', async () => {
+test('--replace is applied first, then --apply, then --set', async () => {
   const files = { r: 'ttl: 20\nloop_wait: 5\n', a: 'ttl: null\npause: true\n' };
   const options = { replaceFile: 'r', applyFile: 'a', pairs: ['loop_wait=7'], isForced: true };
   const { session, written } = await edit(options, files);
@@ -57,8 +58,8 @@ test('a file replaces, another is merged into it, then come single values', asyn
 });
 
 test.each<{ readonly name: string; readonly options: Partial<EditConfigOptions>; readonly text: string }>([
-  { name: 'what changes nothing', options: { pairs: ['ttl=30'] }, text: 'Not changed' },
-  { name: 'an editor left as it was', options: {}, text: 'Not changed' },
+  { name: 'an unchanged value', options: { pairs: ['ttl=30'] }, text: 'Not changed' },
+  { name: 'an unedited document', options: {}, text: 'Not changed' },
   { name: 'stdin', options: { applyFile: '-', isQuiet: true }, text: 'Use --force option to apply changes' },
 ])('$name is not written', async ({ options, text }) => {
   const { session, code } = await edit(options, { '-': 'ttl: 50' });
@@ -67,14 +68,14 @@ test.each<{ readonly name: string; readonly options: Partial<EditConfigOptions>;
   expect(code).toBe(0);
 });
 
-test('quiet shows no diff, and No is no error', async () => {
+test('--quiet shows no diff, and declining is not an error', async () => {
   const session = aSession({ clusters: { batman: BATMAN }, answers: ['n'] });
   expect(await editConfig({ ...NOTHING, pairs: ['ttl=40'], isQuiet: true }, session)).toBe(0);
   expect(session.terminal.outLines).toEqual([]);
   expect(session.configs).toEqual([]);
 });
 
-test('a document that cannot be used can be repaired, and one to come is warned of', async () => {
+test('an already invalid configuration can be edited, with warnings', async () => {
   const { session, written } = await edit({ pairs: ['kept=2', 'pause=perhaps'] }, {}, '{"ttl":"soon","kept":1}');
   expect(written).toEqual({ ttl: 'soon', kept: 2, pause: 'perhaps' });
   expect(session.terminal.talkLines).toEqual([
@@ -85,23 +86,20 @@ test('a document that cannot be used can be repaired, and one to come is warned 
 });
 
 test.each([
-  ['loop_wait=often', 'Not changed: loop_wait: often: must be a whole number of seconds'],
-  ['synchronous_node_count=0', 'Not changed: synchronous_node_count: 0: must be at least 1'],
-  ['standby_cluster.port=0', 'Not changed: standby_cluster: must name whom to follow: host, port or restore_command'],
-  ['standby_cluster=on', 'Not changed: standby_cluster: true: must name whom to follow'],
-  [
-    'kornak.leader_ttl=46',
-    'Not changed: kornak.leader_ttl: 46: must be at most 45 s beside a ttl of 30 s: lower it, or raise ttl',
-  ],
-  ['kornak.leader_ttl=1500ms', 'Not changed: kornak.leader_ttl: 1500ms: must be at least 2 s'],
-  ['standby_cluster={host: "a b"}', 'Not changed: standby_cluster.host: a b: must be a host name or an address'],
-  ['standby_cluster={host: a, port: x}', 'Not changed: standby_cluster.port: x: must be a port between 1 and 65535'],
-  ['synchronous_node_count=-2', 'Not changed: synchronous_node_count: -2: must be at least 1'],
-])('%s, which members could not use, is refused with the reason', async (pair, why) => {
-  await expect(edit({ pairs: [pair] })).rejects.toThrow(why);
+  ['loop_wait=often', 'loop_wait: often: must be a whole number of seconds'],
+  ['synchronous_node_count=0', 'synchronous_node_count: 0: must be at least 1'],
+  ['standby_cluster.port=0', 'standby_cluster: must name whom to follow: host, port or restore_command'],
+  ['standby_cluster=on', 'standby_cluster: true: must name whom to follow'],
+  ['kornak.leader_ttl=46', 'kornak.leader_ttl: 46: must be at most 45 s beside a ttl of 30 s: lower it, or raise ttl'],
+  ['kornak.leader_ttl=1500ms', 'kornak.leader_ttl: 1500ms: must be at least 2 s'],
+  ['standby_cluster={host: "a b"}', 'standby_cluster.host: a b: must be a host name or an address'],
+  ['standby_cluster={host: a, port: x}', 'standby_cluster.port: x: must be a port between 1 and 65535'],
+  ['synchronous_node_count=-2', 'synchronous_node_count: -2: must be at least 1'],
+])('%s is rejected with the reason', async (pair, why) => {
+  await expect(edit({ pairs: [pair] })).rejects.toMatchObject(failure(CTL_ERRORS.invalidChange, why));
 });
 
-test('keys that have no effect are kept, and warned of with what may have been meant', async () => {
+test('unknown keys are kept, with a warning and a suggestion', async () => {
   const pairs = ['loop_wiat=5', 'use_pg_rewind=true', 'postgresql.parametres.work_mem=secret', 'mine=1'];
   const { session, written } = await edit({ pairs });
   expect(written).toMatchObject({ loop_wiat: 5, use_pg_rewind: true, mine: 1 });
@@ -114,7 +112,7 @@ test('keys that have no effect are kept, and warned of with what may have been m
   ]);
 });
 
-test('of thousands of them a few are named, and how many there are besides', async () => {
+test('thousands of warnings are cut to the first few and a count', async () => {
   const map = (prefix: string): string => Array.from({ length: 1_500 }, (_, nth) => `${prefix}${nth}: x`).join(', ');
   const { session } = await edit({ applyFile: '-' }, { '-': `{${map('odd_')}, slots: {${map('A')}}}` });
   const { talkLines } = session.terminal;
@@ -125,14 +123,14 @@ test('of thousands of them a few are named, and how many there are besides', asy
   expect(talkLines[21]).toBe('Warning: and 1490 more keys that have no effect');
 });
 
-test('keys that only a member sets are named', async () => {
+test('keys that are valid only in a local file cause a warning', async () => {
   const { session } = await edit({ pairs: ['postgresql.data_dir=/x', 'kornak.leader_ttl=6'] });
   expect(session.terminal.talkLines).toEqual([
     "Warning: postgresql.data_dir: has no effect here: only a member's own file sets it",
   ]);
 });
 
-test('timings that do not fit are warned of with what is used instead, as the contract has it', async () => {
+test('inconsistent timings cause a warning that names the value used instead', async () => {
   const { session, written } = await edit({ pairs: ['ttl=20', 'loop_wait=10', 'retry_timeout=8'] });
   expect(written).toMatchObject({ ttl: 20, loop_wait: 10, retry_timeout: 8 });
   expect(session.terminal.talkLines).toEqual([
@@ -140,7 +138,7 @@ test('timings that do not fit are warned of with what is used instead, as the co
   ]);
 });
 
-test('a count of synchronous standbys that the members cannot reach is warned of', async () => {
+test('a synchronous_node_count above the number of standbys causes a warning', async () => {
   const { session, written } = await edit({ pairs: ['synchronous_mode=quorum', 'synchronous_node_count=9'] });
   expect(written).toMatchObject({ synchronous_node_count: 9 });
   expect(session.terminal.talkLines.join()).toContain('Warning: synchronous_node_count: 9: only');
@@ -179,7 +177,7 @@ test('a diff has a hunk for each group of changes, with three lines around', () 
   expect(unifiedDiff('a', 'a\n')).toEqual([]);
 });
 
-test('whatever changes, a diff leads from the one to the other', () => {
+test('a diff reproduces both texts', () => {
   const texts = ['', 'a', 'b\na', 'a\nb\na', 'a\nc\nb\na\na', 'x\na\nb\nc', 'c\nb\na'];
   for (const before of texts) {
     for (const after of texts) {
@@ -202,5 +200,7 @@ test('a file with a repeated key is applied with a warning', async () => {
 
 test('a no-break space is named as the cause, in a file and in an option', async () => {
   await expect(edit({ applyFile: '-' }, { '-': 'ttl:\u00a040' })).rejects.toThrow(/no-break space.*standard input/);
-  await expect(edit({ pairs: ['pause=true\u00a0'] })).rejects.toThrow('no-break space');
+  await expect(edit({ pairs: ['pause=true\u00a0'] })).rejects.toMatchObject({
+    problem: { hint: expect.stringContaining('no-break space') as string },
+  });
 });

@@ -3,20 +3,20 @@ import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
 import type { Action, ManualFailoverOptions } from '../../../src/ctl/commands/failover/manual-failover-request.ts';
 import { manualFailover } from '../../../src/ctl/commands/failover/manual-failover.ts';
 import { withZone } from '../../../src/ctl/output/local-time.ts';
-import { aSession, BATMAN, member, STREAMS, type Told } from './a-session.ts';
+import { aSession, BATMAN, member, STREAMS, type Scenario, ETCD_DOWN } from './a-session.ts';
 
 const NONE = { cluster: 'batman', leader: undefined, candidate: undefined, scheduled: undefined, isForced: false };
 const FORCED = { ...NONE, isForced: true };
 const DONE: ApiReply = { kind: 'answered', status: 200, body: 'Successfully switched over to "postgresql1"' };
 const STAMP = '2026-11-23 06:38:49.68300';
 
-function session(told: Told = {}) {
-  return aSession({ clusters: { batman: BATMAN }, api: () => DONE, ...told });
+function session(scenario: Scenario = {}) {
+  return aSession({ clusters: { batman: BATMAN }, api: () => DONE, ...scenario });
 }
 
 const { leader: _, ...LEADERLESS } = BATMAN;
 
-test('a switchover asks in this order, sends one request and shows the cluster before and after', async () => {
+test('a switchover prompts in order, sends one request and shows the cluster before and after', async () => {
   const open = session({ answers: ['', 'postgresql1', '', 'y'] });
   expect(await manualFailover('switchover', NONE, open)).toBe(0);
   expect(open.terminal.questions).toEqual([
@@ -39,14 +39,14 @@ test('a switchover asks in this order, sends one request and shows the cluster b
   expect(open.written).toEqual([]);
 });
 
-test('--force asks nothing', async () => {
+test('--force skips all prompts', async () => {
   const open = session();
   expect(await manualFailover('switchover', FORCED, open)).toBe(0);
   expect(open.terminal.questions).toEqual([]);
   expect(open.calls[0]?.body).toEqual({ candidate: null, leader: 'postgresql0', scheduled_at: undefined });
 });
 
-test('a failover asks for the candidate only, and goes to it where nobody leads', async () => {
+test('a failover is sent to the candidate if the cluster has no leader', async () => {
   const open = session({ clusters: { batman: LEADERLESS }, answers: ['y'] });
   expect(await manualFailover('failover', { ...NONE, candidate: 'postgresql1' }, open)).toBe(0);
   expect(open.terminal.questions).toEqual(['Are you sure you want to failover cluster batman? [y/N]: ']);
@@ -108,13 +108,13 @@ test.each<Refused>([
   expect(open.written).toEqual([]);
 });
 
-test('a prompt that nobody answers ends it with nothing done', async () => {
+test('an unanswered prompt aborts without sending a request', async () => {
   const open = session({ answers: ['postgresql0'] });
   await expect(manualFailover('switchover', NONE, open)).rejects.toThrow();
   expect(open.calls).toEqual([]);
 });
 
-test('failing over to an asynchronous member is asked about', async () => {
+test('a failover to an asynchronous replica needs extra confirmation', async () => {
   const open = session({ clusters: { batman: SYNC }, answers: ['y', 'y'] });
   await manualFailover('failover', { ...NONE, candidate: 'postgresql1' }, open);
   expect(open.terminal.questions[0]).toBe(
@@ -148,7 +148,7 @@ test.each<{ readonly reply: ApiReply; readonly line: string }>([
     reply: { kind: 'late', why: 'no answer within 180 seconds' },
     line: 'Switchover result unknown, details: no answer within 180 seconds',
   },
-])('what the API refused is told, exit code 0 unless strict: $line', async ({ reply, line }) => {
+])('a refusal is printed, and exits with 0 unless --strict-exit is given: $line', async ({ reply, line }) => {
   const open = session({ api: () => reply });
   expect(await manualFailover('switchover', FORCED, open)).toBe(0);
   expect(open.terminal.outLines.at(-1)).toBe(line);
@@ -156,7 +156,7 @@ test.each<{ readonly reply: ApiReply; readonly line: string }>([
   expect(open.written).toEqual([]);
 });
 
-test('where no API can be reached the store is asked', async () => {
+test('the request is written to etcd if the REST API is unreachable', async () => {
   const open = session({ api: () => ({ kind: 'unreachable', why: 'refused' }) });
   expect(await manualFailover('switchover', { ...FORCED, candidate: 'postgresql1' }, open)).toBe(0);
   expect(open.terminal.outLines[2]).toBe(`${STAMP} Could not switchover using Patroni api, falling back to DCS`);
@@ -165,15 +165,13 @@ test('where no API can be reached the store is asked', async () => {
   ]);
 });
 
-test('what is done stays done where the store does not answer afterwards', async () => {
-  const open = session({ silentFrom: 2 });
+test('a completed switchover succeeds even if etcd is unreachable afterwards', async () => {
+  const open = session({ etcdDownFrom: 2 });
   expect(await manualFailover('switchover', FORCED, open)).toBe(0);
-  expect(open.terminal.talkLines).toEqual([
-    'What the cluster looks like now is not known: etcd does not answer: refused',
-  ]);
+  expect(open.terminal.talkLines).toEqual([expect.stringContaining(ETCD_DOWN.message)]);
 });
 
-test('an old member that knows failover only is asked for that', async () => {
+test('falls back to /failover for a member that does not support /switchover', async () => {
   const api = ({ url }: ApiCall): ApiReply =>
     url.endsWith('/switchover')
       ? { kind: 'answered', status: 501, body: 'x Server does not support this operation x' }

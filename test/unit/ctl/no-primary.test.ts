@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { explain } from '../../../src/ctl/commands/explain/explain.ts';
 import { manualFailover } from '../../../src/ctl/commands/failover/manual-failover.ts';
 import { list } from '../../../src/ctl/commands/list/list.ts';
-import { aSession, type Told } from './a-session.ts';
+import { aSession, type Scenario } from './a-session.ts';
 
 const json = JSON.stringify;
 const replica = (name: string, more: Readonly<Record<string, unknown>> = {}): string =>
@@ -79,20 +79,20 @@ describe('kornakctl list', () => {
 });
 
 describe('kornakctl explain', () => {
-  const told: Told = {
+  const scenario: Scenario = {
     clusters: { demo: LEADERLESS },
     api: () => ({ kind: 'answered', status: 200, body: json({ rule: 'V55', why: 'waiting for pg1' }) }),
   };
 
   test('gives the cause, the command and the decision of each member', async () => {
-    const session = aSession(told);
+    const session = aSession(scenario);
     await explain({ cluster: 'demo', isJson: false }, session);
     expect(session.terminal.text).toContain('kornakctl failover --candidate pg2');
     expect(session.terminal.text).toContain('pg2 (rule V55): waiting for pg1');
   });
 
   test('gives the same as JSON', async () => {
-    const session = aSession(told);
+    const session = aSession(scenario);
     await explain({ cluster: 'demo', isJson: true }, session);
     expect(JSON.parse(session.terminal.text)).toMatchObject({
       no_primary: { hint: expect.stringContaining('kornakctl failover'), members: [{ name: 'pg2', rule: 'V55' }] },

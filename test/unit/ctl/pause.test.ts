@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { pause } from '../../../src/ctl/commands/pause/pause.ts';
-import { Refusal } from '../../../src/system/refusal.ts';
-import { aSession, BATMAN, type FakeSession, type Told } from './a-session.ts';
+import { aSession, BATMAN, type FakeSession, type Scenario, failure } from './a-session.ts';
+import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 
-const OPTIONS = { cluster: 'batman', isPatient: false };
+const OPTIONS = { cluster: 'batman', waits: false };
 const DONE = { kind: 'answered', status: 200, body: '{}' } as const;
 
-function session(more: Partial<Told> = {}, keys: Readonly<Record<string, string>> = {}): FakeSession {
+function session(more: Partial<Scenario> = {}, keys: Readonly<Record<string, string>> = {}): FakeSession {
   return aSession({ clusters: { batman: { ...BATMAN, ...keys } }, api: () => DONE, ...more });
 }
 
@@ -20,7 +20,7 @@ describe('pause', () => {
     expect(one.terminal.text).toBe('Success: cluster management is paused');
   });
 
-  test('asks the next member where one is not reached, and nobody after an answer', async () => {
+  test('tries the next member if one is unreachable', async () => {
     const one = session({
       api: ({ url }) => (url.includes(':8008') ? { kind: 'unreachable', why: 'refused' } : DONE),
     });
@@ -29,10 +29,10 @@ describe('pause', () => {
     await expect(pause('pause', OPTIONS, silent)).rejects.toThrow('Can not find accessible cluster member');
     expect(silent.calls.length).toBeGreaterThan(1);
     const late = session({ api: () => ({ kind: 'late', why: 'no answer within 10 seconds' }) });
-    await expect(pause('pause', OPTIONS, late)).rejects.toThrow('whether the request was taken is not known');
+    await expect(pause('pause', OPTIONS, late)).rejects.toMatchObject(failure(CTL_ERRORS.requestUnconfirmed));
   });
 
-  test('tells what an API refused', async () => {
+  test('prints a refusal from the REST API', async () => {
     const one = session({ api: () => ({ kind: 'answered', status: 503, body: 'no' }), isStrict: true });
     expect(await pause('pause', OPTIONS, one)).toBe(1);
     expect(one.terminal.text).toBe('Failed: pause cluster management status code=503, (no)');
@@ -41,31 +41,29 @@ describe('pause', () => {
   test.each([
     ['pause', '{"pause":true}', 'Cluster is already paused'],
     ['resume', '{"loop_wait":10}', 'Cluster is not paused'],
-  ] as const)('%s is refused where it is so already', async (action, config, text) => {
+  ] as const)('%s fails if the cluster is already in that state', async (action, config, text) => {
     const one = session({}, { config });
-    await expect(pause(action, OPTIONS, one)).rejects.toThrow(new Refusal(text));
+    await expect(pause(action, OPTIONS, one)).rejects.toThrow(text);
     expect(one.calls).toEqual([]);
   });
 
-  test('resumes by taking the setting away', async () => {
+  test('resume removes the pause setting', async () => {
     const one = session({}, { config: '{"pause":true}' });
     await pause('resume', OPTIONS, one);
     expect(one.calls[0]).toMatchObject({ body: { pause: null } });
     expect(one.terminal.text).toBe('Success: cluster management is resumed');
   });
 
-  test('waits by the members’ keys, and names who has not seen it', async () => {
+  test('--wait polls the member keys and names the members that have not seen the change', async () => {
     const one = session({}, { config: '{"loop_wait":3}' });
-    expect(await pause('pause', { ...OPTIONS, isPatient: true }, one)).toBe(1);
+    expect(await pause('pause', { ...OPTIONS, waits: true }, one)).toBe(1);
     const [first, last] = one.terminal.outLines;
     expect(first).toBe("'pause' request sent, waiting until it is recognized by all nodes");
     expect(last).toMatch(/^\S+(, \S+)* members didn't recognized pause state after 4 seconds$/);
-    const unknown = session({ silentFrom: 2 }, { config: '{"loop_wait":3}' });
-    expect(await pause('pause', { ...OPTIONS, isPatient: true }, unknown)).toBe(1);
-    expect(unknown.terminal.outLines.at(-1)).toBe(
-      'The request was taken, but after 4 seconds it is not known who has seen it',
-    );
+    const unknown = session({ etcdDownFrom: 2 }, { config: '{"loop_wait":3}' });
+    expect(await pause('pause', { ...OPTIONS, waits: true }, unknown)).toBe(1);
+    expect(unknown.terminal.outLines.at(-1)).toContain('etcd is unreachable after 4 seconds');
     const seen = session({}, { config: '{"pause":true}' });
-    expect(await pause('resume', { ...OPTIONS, isPatient: true }, seen)).toBe(0);
+    expect(await pause('resume', { ...OPTIONS, waits: true }, seen)).toBe(0);
   });
 });

@@ -3,8 +3,11 @@ import { etcdDcs } from '../../../src/ctl/cluster/etcd-dcs.ts';
 import { exitCodeOf } from '../../../src/ctl/main.ts';
 import { Aborted } from '../../../src/ctl/terminal/terminal.ts';
 import { Refusal } from '../../../src/system/refusal.ts';
-import { aSession } from './a-session.ts';
+import { aSession, failure } from './a-session.ts';
 import { runCtl } from './run-ctl.ts';
+import { Report } from '../../../src/ctl/output/report.ts';
+import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
+import { formatProblem } from '../../../src/errors/problem.ts';
 
 const run = (...argv: readonly string[]) => runCtl(argv);
 
@@ -32,8 +35,8 @@ test.each([
   { argv: ['history', 'batman', '-f', 'yaml'], part: '[]' },
   { argv: ['show-config'], part: 'loop_wait: 10' },
   { argv: ['version'], part: 'kornakctl version 1.2.3' },
-  { argv: ['explain'], part: 'Cluster batman: postgresql0 leads' },
-  { argv: ['explain', 'last-failover', 'batman'], part: 'Cluster batman: postgresql0 leads' },
+  { argv: ['explain'], part: 'Cluster batman: postgresql0 is the leader' },
+  { argv: ['explain', 'last-failover', 'batman'], part: 'Cluster batman: postgresql0 is the leader' },
   { argv: ['explain', 'last-failover', 'x', '--format', 'json'], part: '"chain": null' },
   { argv: ['explain', 'x', '--json'], part: '"cluster": "x"' },
   { argv: ['switchover', '--force', '--leader', 'postgresql0'], part: 'falling back to DCS' },
@@ -63,30 +66,57 @@ test.each([
   { argv: ['switchover', '--leader', 'x', '--force'], code: 1 },
   { argv: ['switchover'], code: 1 },
   { argv: ['bootstrap', 'batman', '--member', 'x'], code: 1 },
-])('$argv ends with $code', async ({ argv, code }) => {
+])('$argv exits with $code', async ({ argv, code }) => {
   const ran = await run(...argv);
   expect(ran.code).toBe(code);
   expect(ran.session.calls).toEqual([]);
   expect(ran.session.written).toEqual([]);
 });
 
-test('a word that flush does not know is named', async () => {
+test('flush rejects an unknown target', async () => {
   const { code, session } = await run('flush', 'batman', 'postgresql1', 'restrat');
   expect(code).toBe(2);
-  expect(session.terminal.talkLines).toEqual(['error: the last word must be restart or switchover']);
+  expect(session.terminal.talkLines).toEqual([expect.stringMatching(/^error KN2002: .*restart or switchover/)]);
   expect(session.calls).toEqual([]);
 });
 
-test('what went wrong is told once', () => {
+test('an error is printed once, with its code and hint', () => {
   const { terminal } = aSession({});
-  expect(exitCodeOf(new Refusal('no'), terminal)).toBe(1);
-  expect(exitCodeOf(new Aborted(), terminal)).toBe(1);
-  expect(exitCodeOf(new Aborted('why'), terminal)).toBe(1);
-  expect(terminal.talkLines).toEqual(['Error: no', 'Aborted!', 'Aborted! (why)']);
-  expect(() => exitCodeOf(new TypeError('a mistake'), terminal)).toThrow('a mistake');
+  const [refusal, noInput] = [CTL_ERRORS.noLeader(), CTL_ERRORS.noInput()];
+  expect(exitCodeOf(new Refusal(refusal), terminal)).toBe(1);
+  expect(exitCodeOf(new Aborted(noInput), terminal)).toBe(1);
+  expect(terminal.talkLines).toEqual([formatProblem(refusal), 'Aborted!', formatProblem(noInput)]);
 });
 
-test('the store is read by one range below the cluster, and /failover written as it was read', async () => {
+test('an unexpected exception is reported as an internal error, followed by its stack trace', () => {
+  const { terminal } = aSession({});
+  const bug = new TypeError('a bug');
+  expect(exitCodeOf(bug, terminal)).toBe(1);
+  expect(terminal.talkLines).toEqual([formatProblem(CTL_ERRORS.internal({ detail: 'a bug' })), bug.stack]);
+});
+
+test("--json reports the code and hint of an error, or those of a member's refusal", async () => {
+  const { terminal } = aSession({});
+  terminal.divert = () => undefined;
+  const report = new Report(terminal);
+  const body = '{"code":"KN4999","hint":"wait"}';
+  await report.noting(() => Promise.resolve({ kind: 'answered', status: 503, body }))({
+    method: 'POST',
+    url: 'x',
+    budgetMs: 1,
+  });
+  const { message, code, hint } = CTL_ERRORS.notPaused();
+  report.print(1, CTL_ERRORS.notPaused());
+  report.print(1);
+  report.print(0);
+  expect(terminal.outLines.map((line): unknown => JSON.parse(line))).toMatchObject([
+    { ok: false, error: message, code, hint },
+    { ok: false, code: 'KN4999', hint: 'wait' },
+    { ok: true, error: null, code: null, hint: null },
+  ]);
+});
+
+test('a cluster is read with one range request, and /failover is written conditionally', async () => {
   const asked: unknown[] = [];
   const dcs = etcdDcs(
     {
@@ -114,23 +144,23 @@ test('the store is read by one range below the cluster, and /failover written as
 });
 
 test.each([
-  { outcome: { kind: 'refused', revision: 1, reads: [], sentAtMs: 0 } as const, why: 'somebody else' },
-  { outcome: { kind: 'notDone', why: 'x' } as const, why: 'nothing was written: x' },
-  { outcome: { kind: 'unknown', why: 'x' } as const, why: 'it is unknown whether' },
-])('a write that ends as $outcome.kind is told as such', async ({ outcome, why }) => {
+  { outcome: { kind: 'refused', revision: 1, reads: [], sentAtMs: 0 } as const, error: CTL_ERRORS.failoverConflict },
+  { outcome: { kind: 'notDone', why: 'x' } as const, error: CTL_ERRORS.writeFailed },
+  { outcome: { kind: 'unknown', why: 'x' } as const, error: CTL_ERRORS.writeUnknown },
+])('a write with the outcome $outcome.kind has its own error code', async ({ outcome, error }) => {
   const silent = {
-    range: () => Promise.resolve({ kind: 'unanswered', why: 'nobody' } as const),
+    range: () => Promise.resolve({ kind: 'unanswered', why: 'refused' } as const),
     txn: () => Promise.resolve(outcome),
   };
-  await expect(etcdDcs(silent, 's').writeFailover('c', {}, 1)).rejects.toThrow(why);
-  await expect(etcdDcs(silent, 's').read('c')).rejects.toThrow('etcd does not answer: nobody');
+  await expect(etcdDcs(silent, 's').writeFailover('c', {}, 1)).rejects.toMatchObject(failure(error));
+  await expect(etcdDcs(silent, 's').read('c')).rejects.toMatchObject(failure(CTL_ERRORS.etcdUnreachable, 'refused'));
 });
 
-test('the configuration is written only as it was read', async () => {
+test('the configuration is written only if its revision is unchanged', async () => {
   const outcome = { kind: 'refused', revision: 1, reads: [], sentAtMs: 0 } as const;
   const txns: unknown[] = [];
   const store = {
-    range: () => Promise.resolve({ kind: 'unanswered', why: 'nobody' } as const),
+    range: () => Promise.resolve({ kind: 'unanswered', why: 'refused' } as const),
     txn(txn: unknown) {
       txns.push(txn);
       return Promise.resolve(outcome);

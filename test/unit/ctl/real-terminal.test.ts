@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '../../..');
 
-/** Shows the time of day until nobody reads it. */
+/** Prints a line repeatedly until stdout is closed. */
 const WATCHING = `
   import { RealTerminal } from '${ROOT}/src/ctl/terminal/real-terminal.ts';
   import { watched } from '${ROOT}/src/ctl/terminal/watched.ts';
@@ -13,7 +13,7 @@ const WATCHING = `
   process.stderr.write('over');
 `;
 
-test('a reader that goes away ends a watch, and nothing is said about it', async () => {
+test('a watch ends silently when its reader closes the pipe', async () => {
   const script = '"$0" --import tsx --input-type=module -e "$1" | head -1';
   const ended = promisify(execFile)('sh', ['-c', script, process.execPath, WATCHING], { cwd: ROOT, timeout: 15_000 });
   expect(await ended).toEqual({ stdout: 'now\n', stderr: 'over' });

@@ -4,7 +4,8 @@ import { explainCandidates } from '../../../src/ctl/commands/explain/explain-can
 import { flushSwitchover } from '../../../src/ctl/commands/flush/flush-switchover.ts';
 import { recover } from '../../../src/ctl/commands/recover/recover.ts';
 import { Refusal } from '../../../src/system/refusal.ts';
-import { aSession, BATMAN } from './a-session.ts';
+import { aSession, BATMAN, ETCD_DOWN, failure } from './a-session.ts';
+import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 
 const answered = (status: number, body: string): ApiReply => ({ kind: 'answered', status, body });
 const { leader: _, ...WITHOUT_LEADER } = BATMAN;
@@ -24,18 +25,18 @@ function document(member: string, lsn: number, more = ''): string {
 describe('recover --plan', () => {
   const options = { cluster: 'batman', isPlan: true, isJson: false, urls: [] };
 
-  test('names the safe winner, the evidence, and what to run', async () => {
+  test('shows the safe candidate, the evidence and the command to run', async () => {
     const session = aSession({
       clusters: { batman: DOWN },
       api: ({ url }) => answered(200, document(url.includes('38008') ? 'postgresql0' : 'postgresql1', 67108960)),
     });
     expect(await recover(options, session)).toBe(0);
-    expect(session.terminal.text).toContain('Safe winner: postgresql0. postgresql0 led last');
+    expect(session.terminal.text).toContain('Safe candidate: postgresql0');
     expect(session.terminal.text).toContain('kornakctl failover batman --candidate postgresql0 --force');
     expect(session.terminal.text).toContain('postgresql1: waiting for postgresql0');
   });
 
-  test('or that there is none, what is missing, and the price of going on', async () => {
+  test('without a safe candidate, shows the missing member and the possible data loss', async () => {
     const session = aSession({
       clusters: { batman: DOWN },
       api: ({ url }) =>
@@ -44,13 +45,14 @@ describe('recover --plan', () => {
           : answered(200, document('postgresql1', 67108000)),
     });
     expect(await recover(options, session)).toBe(1);
-    expect(session.terminal.text).toContain('No safe winner');
+    expect(session.terminal.text).toContain('No safe candidate');
     expect(session.terminal.text).toContain('Missing: postgresql0.');
-    expect(session.terminal.text).toContain('postgresql0 does not answer: refused');
-    expect(session.terminal.text).toContain('At a price: postgresql1. at least 960 bytes');
+    expect(session.terminal.text).toContain('No data from postgresql0: refused');
+    expect(session.terminal.text).toContain('Candidate with possible data loss: postgresql1');
+    expect(session.terminal.text).toContain('960 bytes');
   });
 
-  test('says it as one JSON object as well', async () => {
+  test('prints the plan as JSON', async () => {
     const session = aSession({
       clusters: { batman: DOWN },
       api: () => answered(200, document('postgresql1', 67108960)),
@@ -64,29 +66,29 @@ describe('recover --plan', () => {
     });
   });
 
-  test('goes as far as it can without the store, by addresses that are given', async () => {
+  test('uses the --url addresses while etcd is unreachable', async () => {
     const session = aSession({ api: () => answered(200, document('postgresql0', 67108960, ',"was_primary":true')) });
     const silent = {
       ...session,
-      dcs: { ...session.dcs, read: () => Promise.reject(new Refusal('etcd does not answer: refused')) },
+      dcs: { ...session.dcs, read: () => Promise.reject(new Refusal(ETCD_DOWN)) },
     };
     expect(await recover({ ...options, urls: ['http://127.0.0.1:38008'] }, silent)).toBe(1);
-    expect(session.terminal.text).toContain('etcd does not answer: refused. Nobody can lead before it answers again.');
-    expect(session.terminal.text).toContain('was the primary of the newest timeline');
+    expect(session.terminal.text).toContain(ETCD_DOWN.message);
+    expect(session.terminal.text).toContain('Candidate with possible data loss: postgresql0');
     expect(session.terminal.text).not.toContain('kornakctl failover');
     expect(session.calls.map(({ url }) => url)).toEqual(['http://127.0.0.1:38008/kornak/recovery']);
   });
 
-  test('has nothing to run where somebody serves', async () => {
+  test('suggests no command if a primary is running', async () => {
     const session = aSession({
       clusters: { batman: BATMAN },
       api: () => answered(200, document('postgresql0', 67108960).replace('standby', 'primary')),
     });
     expect(await recover(options, session)).toBe(0);
-    expect(session.terminal.text).toContain('Nothing is to be run.');
+    expect(session.terminal.text).toContain('There is no command to run.');
   });
 
-  test('takes no member of another cluster for one of the same name', async () => {
+  test('ignores a member of the same name in another cluster', async () => {
     const session = aSession({
       clusters: { batman: DOWN },
       api: () => answered(200, document('postgresql0', 67108960, ',"scope":"robin"')),
@@ -95,15 +97,17 @@ describe('recover --plan', () => {
     expect(session.terminal.text).toContain('it is a member of cluster robin');
   });
 
-  test('does nothing but plan', async () => {
-    await expect(recover({ ...options, isPlan: false }, aSession({}))).rejects.toThrow('--plan');
+  test('requires --plan', async () => {
+    await expect(recover({ ...options, isPlan: false }, aSession({}))).rejects.toMatchObject(
+      failure(CTL_ERRORS.planRequired),
+    );
   });
 });
 
 describe('explain --candidates', () => {
   const status = '{"state":"running","role":"replica","timeline":1,"xlog":{"received_location":67108960}}';
 
-  test('ranks who may lead, by what the members answer', async () => {
+  test('ranks the candidates by their reported positions', async () => {
     const session = aSession({ clusters: { batman: BATMAN }, api: () => answered(200, status) });
     expect(await explainCandidates({ cluster: 'batman', isJson: true }, session)).toBe(0);
     expect(JSON.parse(session.terminal.text)).toMatchObject({
@@ -112,7 +116,7 @@ describe('explain --candidates', () => {
     });
   });
 
-  test('and says why others may not', async () => {
+  test('shows why a member is not eligible', async () => {
     const tagged = {
       ...BATMAN,
       'members/postgresql1': (BATMAN['members/postgresql1'] ?? '').replace('{', '{"tags":{"failover_priority":0},'),
@@ -128,7 +132,7 @@ describe('explain --candidates', () => {
 describe('flush switchover', () => {
   const SCHEDULED = { ...BATMAN, failover: '{"leader":"postgresql0","scheduled_at":"2030-01-01T00:00:00+00:00"}' };
 
-  test('asks the leader', async () => {
+  test('sends the request to the leader', async () => {
     const session = aSession({
       clusters: { batman: SCHEDULED },
       api: () => answered(200, 'scheduled switchover deleted'),
@@ -138,7 +142,7 @@ describe('flush switchover', () => {
     expect(session.calls).toMatchObject([{ method: 'DELETE', url: 'http://127.0.0.1:38008/switchover' }]);
   });
 
-  test('else the others, else the store', async () => {
+  test('falls back to the other members, then to etcd', async () => {
     const session = aSession({ clusters: { batman: SCHEDULED } });
     expect(await flushSwitchover('batman', session)).toBe(0);
     expect(session.calls).toHaveLength(2);
@@ -146,7 +150,7 @@ describe('flush switchover', () => {
     expect(session.written).toMatchObject([{ cluster: 'batman', request: undefined }]);
   });
 
-  test('tells what the API refused', async () => {
+  test('prints a refusal from the REST API', async () => {
     const session = aSession({
       clusters: { batman: SCHEDULED },
       api: () => answered(404, 'no switchover is scheduled'),
@@ -155,7 +159,7 @@ describe('flush switchover', () => {
     expect(session.terminal.outLines).toEqual(['Failed: no switchover is scheduled']);
   });
 
-  test('has nothing to do where none is scheduled', async () => {
+  test('does nothing if no switchover is scheduled', async () => {
     const session = aSession({ clusters: { batman: BATMAN } });
     expect(await flushSwitchover('batman', session)).toBe(0);
     expect(session.terminal.outLines).toEqual(['No pending scheduled switchover']);

@@ -3,7 +3,7 @@ import type { ApiReply } from '../../../src/api/client.ts';
 import { flushRestart } from '../../../src/ctl/commands/flush/flush-restart.ts';
 import { reload } from '../../../src/ctl/commands/reload/reload.ts';
 import { restart, type RestartOptions } from '../../../src/ctl/commands/restart/restart.ts';
-import { aSession, BATMAN, type FakeSession, member, STREAMS, type Told } from './a-session.ts';
+import { aSession, BATMAN, type FakeSession, member, STREAMS, type Scenario } from './a-session.ts';
 
 const NONE: RestartOptions = {
   cluster: 'batman',
@@ -19,7 +19,8 @@ const NONE: RestartOptions = {
 const FORCED = { ...NONE, isForced: true };
 const DONE: ApiReply = { kind: 'answered', status: 200, body: 'restarted successfully' };
 const answered = (status: number, body: string): ApiReply => ({ kind: 'answered', status, body });
-const session = (told: Told = {}): FakeSession => aSession({ clusters: { batman: BATMAN }, api: () => DONE, ...told });
+const session = (scenario: Scenario = {}): FakeSession =>
+  aSession({ clusters: { batman: BATMAN }, api: () => DONE, ...scenario });
 const said = (open: FakeSession): readonly string[] => open.terminal.outLines.slice(1);
 const PLANNED = {
   ...BATMAN,
@@ -30,7 +31,7 @@ const PLANNED = {
   ),
 };
 
-test('restart shows the cluster, asks in this order, and asks each member', async () => {
+test('restart shows the cluster, prompts in order and sends a request to each member', async () => {
   const open = session({ answers: ['', 'y', ''] });
   expect(await restart(NONE, open)).toBe(0);
   expect(open.terminal.questions).toEqual([
@@ -45,7 +46,7 @@ test('restart shows the cluster, asks in this order, and asks each member', asyn
   expect(said(open)).toEqual(['Success: restart on member postgresql0', 'Success: restart on member postgresql1']);
 });
 
-test('roles are judged by the leader key', async () => {
+test('the leader key determines the roles', async () => {
   const open = session();
   await restart({ ...FORCED, role: 'replica', timeout: '10' }, open);
   expect(open.calls).toMatchObject([{ url: 'http://127.0.0.1:38009/restart', body: { timeout: '10' } }]);
@@ -54,19 +55,19 @@ test('roles are judged by the leader key', async () => {
   );
 });
 
-test('--pending keeps those that wait for a restart', async () => {
+test('--pending selects only members with a pending restart', async () => {
   const open = session({ clusters: { batman: PLANNED } });
   await restart({ ...FORCED, isPending: true }, open);
   expect(open.calls).toMatchObject([{ url: 'http://127.0.0.1:38009/restart', body: { restart_pending: true } }]);
 });
 
-test('--any takes one', async () => {
+test('--any restarts one member', async () => {
   const open = session();
   await restart({ ...FORCED, isAny: true }, open);
   expect(open.calls).toHaveLength(1);
 });
 
-test('a schedule with --force takes back the one before it', async () => {
+test('--scheduled with --force cancels the existing schedule first', async () => {
   const open = session({
     clusters: { batman: PLANNED },
     api: ({ method }) => answered(method === 'POST' ? 202 : 200, ''),
@@ -83,11 +84,11 @@ test.each<[ApiReply, string]>([
   [{ kind: 'unreachable', why: 'refused', isUnsent: true }, 'Failed: restart for member postgresql1, refused'],
   [
     { kind: 'unreachable', why: 'socket hang up' },
-    'Failed: restart for member postgresql1, socket hang up: whether it is done is not known',
+    'Failed: restart for member postgresql1, socket hang up; the result is unknown',
   ],
   [
     { kind: 'late', why: 'no answer within 600 seconds' },
-    'Failed: restart for member postgresql1, no answer within 600 seconds: whether it is done is not known',
+    'Failed: restart for member postgresql1, no answer within 600 seconds; the result is unknown',
   ],
 ])('%j', async (reply, line) => {
   const open = session({ api: () => reply, isStrict: true });
@@ -95,7 +96,7 @@ test.each<[ApiReply, string]>([
   expect(said(open)).toEqual([line]);
 });
 
-test('it is refused while paused, and where the answer is No', async () => {
+test('a restart fails if it is scheduled while paused, or is declined', async () => {
   const paused = session({ clusters: { batman: { ...BATMAN, config: '{"pause":true}' } } });
   await expect(restart({ ...FORCED, scheduled: '2030-01-01T00:00Z' }, paused)).rejects.toThrow(
     "Can't schedule restart in the paused state",
@@ -103,7 +104,7 @@ test('it is refused while paused, and where the answer is No', async () => {
   await expect(restart({ ...NONE, scheduled: 'now' }, session({ answers: ['n'] }))).rejects.toThrow('Aborted restart');
 });
 
-test('reload asks each member, and says by when', async () => {
+test('reload sends a request to each member and shows when it will be processed', async () => {
   const open = session({ answers: ['y'], api: () => answered(202, 'reload scheduled') });
   expect(await reload({ cluster: 'batman', members: [], role: 'leader', isForced: false }, open)).toBe(0);
   expect(open.calls).toMatchObject([{ method: 'POST', url: 'http://127.0.0.1:38008/reload' }]);
@@ -112,7 +113,7 @@ test('reload asks each member, and says by when', async () => {
   ]);
 });
 
-test('flush takes back what is scheduled, and says where nothing is', async () => {
+test('flush cancels scheduled restarts and names the members that have none', async () => {
   const open = session({ clusters: { batman: PLANNED } });
   expect(await flushRestart({ cluster: 'batman', members: [], role: 'any', isForced: true }, open)).toBe(0);
   expect(open.calls.map(({ method, url }) => [method, url])).toEqual([['DELETE', 'http://127.0.0.1:38009/restart']]);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nextStep, type Standing } from '../../../src/ctl/commands/restart/next-step.ts';
+import { nextStep, type MemberState } from '../../../src/ctl/commands/restart/next-step.ts';
 import { BATMAN } from './a-session.ts';
 import { runCtl } from './run-ctl.ts';
 
@@ -7,16 +7,16 @@ const LOWERED = { pending: { max_connections: { old_value: '100', new_value: '90
 const RAISED = { pending: { max_connections: { old_value: '90', new_value: '100' } } };
 const DONE = { pending: undefined };
 
-/** a leads, b is synchronous. */
-test.each<[string, Partial<Standing>[], string | undefined, string?]>([
-  ['who is not waited for goes first', [RAISED, RAISED, RAISED], 'restart c'],
-  ['but not before who is on its way', [{}, {}, {}], 'restart b', 'b'],
-  ['the leader hands over last', [RAISED, DONE, DONE], 'switchover a'],
-  ['or restarts, where nobody else may lead', [{}, { ...DONE, mayLead: false }], 'restart a'],
-  ['the leader lowers first', [LOWERED, LOWERED, LOWERED], 'restart a'],
-  ['also one that does not tell why', [{}, LOWERED], 'restart a'],
-  ['then the standbys do', [DONE, LOWERED], 'restart b'],
-  ['nobody is due', [DONE, DONE], undefined],
+/** a is the leader and b is synchronous. */
+test.each<[string, Partial<MemberState>[], string | undefined, string?]>([
+  ['an asynchronous standby restarts first', [RAISED, RAISED, RAISED], 'restart c'],
+  ['a standby that an earlier run began to restart comes first', [{}, {}, {}], 'restart b', 'b'],
+  ['the leader switches over last', [RAISED, DONE, DONE], 'switchover a'],
+  ['the leader restarts in place if no standby can be promoted', [{}, { ...DONE, mayLead: false }], 'restart a'],
+  ['the leader restarts first for a lowered parameter', [LOWERED, LOWERED, LOWERED], 'restart a'],
+  ['the leader restarts first if only a standby reports the lowered parameter', [{}, LOWERED], 'restart a'],
+  ['standbys restart after the leader for a lowered parameter', [DONE, LOWERED], 'restart b'],
+  ['there is no step if no member needs a restart', [DONE, DONE], undefined],
 ])('%s', (_, members, expected, begun) => {
   const all = members.map((more, at) => ({
     name: 'abc'.charAt(at),
@@ -41,9 +41,9 @@ test.each([
     STREAMING,
   ],
   ['too few standbys are synchronous', { config: '{"synchronous_mode":true}' }, STREAMING],
-  ['postgresql1 does not stream', {}, []],
+  ['postgresql1 is not streaming', {}, []],
   ['postgresql1 has not caught up', {}, STREAMING],
-])('nobody is restarted while %s', async (why, keys, replication) => {
+])('no member is restarted while %s', async (why, keys, replication) => {
   const { code, session } = await runCtl('restart batman --rolling --force'.split(' '), {
     clusters: { batman: { ...BATMAN, ...keys } },
     api: ({ url }) => {

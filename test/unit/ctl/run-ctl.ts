@@ -1,7 +1,7 @@
 import { exitCodeOf } from '../../../src/ctl/main.ts';
 import { ctlProgram } from '../../../src/ctl/cli.ts';
 import type { GlobalOptions } from '../../../src/ctl/command-definition.ts';
-import { aSession, BATMAN, type FakeSession, type Told } from './a-session.ts';
+import { aSession, BATMAN, type FakeSession, type Scenario } from './a-session.ts';
 
 interface Ran {
   readonly code: number;
@@ -9,8 +9,8 @@ interface Ran {
   readonly opened: GlobalOptions | undefined;
 }
 
-export async function runCtl(argv: readonly string[], told: Told = {}): Promise<Ran> {
-  const session = aSession({ clusters: { batman: BATMAN }, scope: 'batman', ...told });
+export async function runCtl(argv: readonly string[], scenario: Scenario = {}): Promise<Ran> {
+  const session = aSession({ clusters: { batman: BATMAN }, scope: 'batman', ...scenario });
   let opened: GlobalOptions | undefined;
   let code = -1;
   const program = ctlProgram({

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { demoteCluster, promoteCluster } from '../../../src/ctl/commands/standby-cluster/standby-cluster.ts';
 import { Refusal } from '../../../src/system/refusal.ts';
 import type { ClusterReading } from '../../../src/ctl/session.ts';
-import { aSession, BATMAN, type FakeSession, readingOf, type Told } from './a-session.ts';
+import { aSession, BATMAN, type FakeSession, readingOf, type Scenario, ETCD_DOWN } from './a-session.ts';
 
 const OPTIONS = { cluster: 'batman', isForced: false };
 const TARGET = { host: 'far', port: undefined, restoreCommand: undefined, primarySlotName: undefined };
@@ -12,8 +12,8 @@ const OF_STANDBY = '{"standby_cluster":{"host":"far"}}';
 const member = (role: string, state = 'running'): string =>
   `{"conn_url":"postgres://127.0.0.1:5432/postgres","api_url":"http://127.0.0.1:8008/patroni","state":"${state}","role":"${role}"}`;
 
-/** What the store shows, reading by reading; the last stays. */
-function session(readings: readonly Readonly<Record<string, string>>[], more: Partial<Told> = {}): FakeSession {
+/** The contents of etcd for each successive read. The last entry repeats. */
+function session(readings: readonly Readonly<Record<string, string>>[], more: Partial<Scenario> = {}): FakeSession {
   const one = aSession({ answers: ['y'], api: () => DONE, ...more });
   let next = 0;
   const keys = () => Object.entries({ ...BATMAN, ...readings[Math.min(next++, readings.length - 1)] });
@@ -24,7 +24,7 @@ function session(readings: readonly Readonly<Record<string, string>>[], more: Pa
 const LEADS = { leader: 'postgresql0', 'members/postgresql0': member('primary') };
 
 describe('demote-cluster', () => {
-  test('asks, patches the leader, and tells once a second how far it is', async () => {
+  test('prompts, patches the configuration through the leader and reports progress every second', async () => {
     const one = session([
       LEADS,
       { ...LEADS, 'members/postgresql0': member('demoted', 'stopped') },
@@ -44,14 +44,14 @@ describe('demote-cluster', () => {
     ]);
   });
 
-  test('tells how far the other cluster must be before it is promoted', async () => {
+  test('shows the LSN that the remote cluster must reach before its promotion', async () => {
     const follows = member('standby_leader').replace('{', '{"xlog_location":67108960,');
     const one = session([LEADS, { ...LEADS, config: OF_STANDBY, 'members/postgresql0': follows }]);
     await demoteCluster({ ...OPTIONS, target: TARGET }, one);
-    expect(one.terminal.talkLines.at(-1)).toContain('has received the WAL of this one, up to 0/4000060');
+    expect(one.terminal.talkLines.at(-1)).toContain('up to 0/4000060');
   });
 
-  test('waits for who led before, whoever leads now', async () => {
+  test('waits for the previous leader even if the leader has changed', async () => {
     const moved = { leader: 'postgresql1', 'members/postgresql1': member('standby_leader'), config: OF_STANDBY };
     const one = session([
       LEADS,
@@ -66,11 +66,11 @@ describe('demote-cluster', () => {
   });
 
   test.each([
-    ['nobody leads', { leader: '' }, TARGET, 'Cluster has no leader, demotion is not possible'],
-    ['it is one', { config: OF_STANDBY }, TARGET, 'Cluster is already in the required state'],
-    ['nothing is named', {}, { ...TARGET, host: undefined }, 'At least --host, --port or --restore-command'],
-    ['the port is none', {}, { ...TARGET, port: 'x' }, 'standby_cluster.port: x: must be a port'],
-  ])('refused where %s', async (_, keys, target, why) => {
+    ['the cluster has no leader', { leader: '' }, TARGET, 'Cluster has no leader, demotion is not possible'],
+    ['it is already a standby cluster', { config: OF_STANDBY }, TARGET, 'Cluster is already in the required state'],
+    ['no source is given', {}, { ...TARGET, host: undefined }, 'At least --host, --port or --restore-command'],
+    ['the port is invalid', {}, { ...TARGET, port: 'x' }, 'standby_cluster.port: x: must be a port'],
+  ])('fails if %s', async (_, keys, target, why) => {
     const one = session([{ ...LEADS, ...keys }]);
     await expect(demoteCluster({ ...OPTIONS, target }, one)).rejects.toThrow(why);
     expect(one.calls).toEqual([]);
@@ -80,10 +80,10 @@ describe('demote-cluster', () => {
 describe('promote-cluster', () => {
   const before = { ...LEADS, config: OF_STANDBY, 'members/postgresql0': member('standby_leader') };
 
-  test('says that nothing stops the other cluster, takes the section out and waits for a primary', async () => {
+  test('warns about two primaries, removes standby_cluster and waits for a primary', async () => {
     const one = session([before, before, LEADS]);
     expect(await promoteCluster(OPTIONS, one)).toBe(0);
-    expect(one.terminal.talkLines[0]).toContain('Nothing stops the other cluster');
+    expect(one.terminal.talkLines[0]).toContain('does not stop the remote cluster');
     expect(one.terminal.questions).toEqual(['Are you sure you want to promote batman cluster? [y/N]: ']);
     expect(one.calls[0]).toMatchObject({ method: 'PATCH', body: { standby_cluster: null } });
     const lines = one.terminal.outLines.filter((line) => line.startsWith('2026-'));
@@ -93,31 +93,31 @@ describe('promote-cluster', () => {
     ]);
   });
 
-  test('a store that does not answer for a moment does not end the wait', async () => {
+  test('keeps waiting through a brief etcd outage', async () => {
     const one = session([before, before, LEADS]);
     let reads = 0;
     const halting = (cluster: string): Promise<ClusterReading> => {
       reads += 1;
-      return reads === 2 ? Promise.reject(new Refusal('etcd does not answer')) : one.dcs.read(cluster);
+      return reads === 2 ? Promise.reject(new Refusal(ETCD_DOWN)) : one.dcs.read(cluster);
     };
     expect(await promoteCluster(OPTIONS, { ...one, dcs: { ...one.dcs, read: halting } })).toBe(0);
-    expect(one.terminal.text).toContain('2026-11-23 06:38:50 etcd does not answer\n');
+    expect(one.terminal.text).toContain(`2026-11-23 06:38:50 ${ETCD_DOWN.message}\n`);
     expect(one.terminal.text).toContain('cluster is successfully promoted');
   });
 
-  test('is refused where the cluster stands by for nobody, and where nobody says yes', async () => {
+  test('fails if the cluster is not a standby cluster, or the prompt is declined', async () => {
     await expect(promoteCluster(OPTIONS, session([LEADS]))).rejects.toThrow('Cluster is already in the required state');
     const one = session([before], { answers: ['n'] });
     await expect(promoteCluster(OPTIONS, one)).rejects.toThrow('Aborted cluster promotion');
     expect(one.calls).toEqual([]);
   });
 
-  test('what the API refused is told, and a cluster that does not come to it in time', async () => {
+  test('reports a refusal from the REST API, and a timeout', async () => {
     const refused = session([before], { api: () => ({ kind: 'answered', status: 409, body: 'no' }), isStrict: true });
     expect(await promoteCluster(OPTIONS, refused)).toBe(1);
     expect(refused.terminal.text).toContain('Failed to promote batman cluster: status code=409, (no)');
     const late = session([before]);
     expect(await promoteCluster(OPTIONS, late)).toBe(1);
-    expect(late.terminal.text).toContain('after 10 minutes the cluster is not promoted yet');
+    expect(late.terminal.text).toContain('has not been promoted after 10 minutes');
   });
 });

@@ -23,7 +23,7 @@ test('a plain cluster', () => {
 const PENDING =
   ',"pending_restart":true,"pending_restart_reason":{"max_connections":{"old_value":"100","new_value":"101"}}';
 
-test('rows of several lines are ruled off, and a scheduled switchover stands below: the example of the contract', () => {
+test('multi-line rows have borders, and a scheduled switchover is shown below the table', () => {
   const values = {
     initialize: '7711251641445478941',
     leader: 'postgresql0',
@@ -50,7 +50,7 @@ test('rows of several lines are ruled off, and a scheduled switchover stands bel
                       to: postgresql2`);
 });
 
-test('an unknown cluster is an empty table: the example of the contract', () => {
+test('an unknown cluster is an empty table, as in patronictl', () => {
   expect(printedMembers({ cluster: 'nonexist', view: readingOf({}).view, format: 'pretty' })).toBe(`\
 + Cluster: nonexist (uninitialized) +-------------+-----+------------+-----+
 | Member | Host | Role | State | TL | Receive LSN | Lag | Replay LSN | Lag |
@@ -124,7 +124,7 @@ test.each([
   expect(shown(values, 'tsv').split('\n')[2]?.split('\t')[7]).toBe(shownLag);
 });
 
-test('a member of an old version tells one position', () => {
+test('an old Patroni member reports only one position', () => {
   const old = (state: string) =>
     shown({ leader: 'x', 'members/a': `{"xlog_location":100,${state}}`, status: '{"optime":100}' }, 'tsv').split(
       '\n',
@@ -152,12 +152,12 @@ test('roles, pause, long reasons and scheduled restarts', () => {
   expect(text.split('\n').at(-1)).toBe(' Maintenance mode: on');
 });
 
-test('all columns on demand', () => {
+test('--extended shows all columns', () => {
   expect(shown(BATMAN, 'pretty', true)).toContain(
     '| Pending restart | Pending restart reason | Scheduled restart | Tags |',
   );
 });
 
-test('a title is cut where the table is narrow', () => {
+test('the title is truncated to the width of the table', () => {
   expect(prettyTable([{ title: 'A' }], [['1']], ' Cluster: long ')).toBe('+ Cl+\n| A |\n+---+\n| 1 |\n+---+');
 });

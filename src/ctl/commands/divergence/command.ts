@@ -6,17 +6,17 @@ interface DivergenceFlags {
 }
 
 const SUBCOMMANDS = [
-  ['list', 'List what members have given up when they were rewound or cloned anew'],
-  ['show', 'Show one of those records'],
-  ['discard', 'Delete what is kept of one; what was held may then be given up'],
+  ['list', 'List the WAL and data that members set aside when they were rewound or reinitialized'],
+  ['show', 'Show one divergence record'],
+  ['discard', 'Delete the saved WAL and data of a record, and allow a held repair to proceed'],
 ] as const;
 
 export const divergenceCommand: CommandDefinition = (program, parts) => {
-  const group = program.command('divergence').description('WAL and data that members gave up');
+  const group = program.command('divergence').description('Inspect and discard diverged WAL and data');
   for (const [action, description] of SUBCOMMANDS) {
     const command = group.command(`${action} [cluster] [member] [id]`).description(description);
-    if (action === 'discard') command.option('--force', 'ask nothing');
-    else command.option('--json', 'as one JSON object');
+    if (action === 'discard') command.option('--force', 'do not prompt');
+    else command.option('--json', 'print a JSON object');
     command.action(async (...given: [string | undefined, string | undefined, string | undefined, DivergenceFlags]) => {
       const [cluster, member, id, flags] = given;
       const [isJson, isForced] = [flags.json === true, flags.force === true];

@@ -8,6 +8,12 @@ import { namedCluster } from '../../cluster/named-cluster.ts';
 import { optionalCell, printedRows } from '../../output/print-rows.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Session } from '../../session.ts';
+import { failedRequest } from '../../cluster/call-member.ts';
+import { memberNames } from '../../cluster/chosen-members.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { errorOf } from '../../cluster/member-error.ts';
+import { codeLines } from '../../output/code-lines.ts';
+import { readExisting, readOrWarn } from '../../cluster/read-cluster.ts';
 
 export type DivergenceAction = 'list' | 'show' | 'discard';
 
@@ -20,45 +26,46 @@ export interface DivergenceOptions {
 }
 
 const BUDGET_MS = 10_000;
-/** A data directory that was moved aside takes its time to be deleted. */
+/** Deleting a data directory that was moved aside can take minutes. */
 const DISCARD_MS = 600_000;
 const PATH = '/kornak/divergence';
 
-interface Held {
+interface MemberRecords {
   readonly member: Member;
-  /** undefined: it does not tell. */
+  /** Undefined if the member did not return its records. */
   readonly records: readonly JsonRecord[] | undefined;
 }
 
-/**
- * What members have given up, from each of them: lists it, shows one record, or deletes what is kept of it. Exit code 1 where a
- * member does not tell.
- */
+/** Lists, shows or discards the records of diverged WAL and data. `list` exits with 1 if a member does not answer. */
 export async function divergence(
   action: DivergenceAction,
   options: DivergenceOptions,
   session: Session,
 ): Promise<number> {
   const cluster = namedCluster(options.cluster, session);
-  const { view } = await session.dcs.read(cluster);
+  const read = action === 'list' && options.member === undefined ? readOrWarn : readExisting;
+  const { view } = await read(cluster, session);
   const named =
     options.member === undefined ? view.members : view.members.filter(({ name }) => name === options.member);
   if (options.member !== undefined && named.length === 0)
-    throw new Refusal(`no member ${options.member} of cluster ${cluster} is running`);
+    throw new Refusal(
+      CTL_ERRORS.noSuchMember({ cluster, name: options.member, names: memberNames(view.members) || 'none' }),
+    );
   if (action === 'list') return listAll(named, options, session);
   const [member, id] = await chosen(named, options, session);
   return action === 'show' ? show(member, id, options, session) : discard(member, id, options, session);
 }
 
-async function recordsOf(members: readonly Member[], session: Session): Promise<readonly Held[]> {
+async function recordsOf(members: readonly Member[], session: Session): Promise<readonly MemberRecords[]> {
   const asked = members.map(async (member) => {
     const reply = await session.callApi({ method: 'GET', url: urlOf(member, ''), budgetMs: BUDGET_MS });
-    const isHeard = reply.kind === 'answered' && reply.status === 200;
-    if (!isHeard) {
+    const isAnswered = reply.kind === 'answered' && reply.status === 200;
+    if (!isAnswered) {
       const why = reply.kind === 'answered' ? `${reply.body} (status ${reply.status})` : reply.why;
-      session.terminal.talk(`${member.name} does not tell: ${why}`);
+      const lines = [`Could not list the divergences of ${member.name}: ${why}`, ...codeLines(errorOf(reply))];
+      session.terminal.talk(lines.join('\n'));
     }
-    const list = isHeard ? recordFromJson(reply.body)?.['divergences'] : undefined;
+    const list = isAnswered ? recordFromJson(reply.body)?.['divergences'] : undefined;
     return { member, records: isList(list) ? list.filter(isRecord) : undefined };
   });
   return Promise.all(asked);
@@ -94,7 +101,7 @@ function cellsOf(record: JsonRecord): readonly (string | number)[] {
   ];
 }
 
-/** The only one there is need not be named, if every member has told. */
+/** The ID is optional if there is exactly one record and every member has answered. */
 async function chosen(
   members: readonly Member[],
   { id }: DivergenceOptions,
@@ -109,18 +116,18 @@ async function chosen(
       .map((record) => [member, textField(record, 'id') ?? ''] as const),
   );
   const [only] = found;
-  const isWhole = id !== undefined || held.every(({ records }) => records !== undefined);
-  if (only !== undefined && found.length === 1 && isWhole) return only;
+  const isComplete = id !== undefined || held.every(({ records }) => records !== undefined);
+  if (only !== undefined && found.length === 1 && isComplete) return only;
   if (only === undefined)
-    throw new Refusal(id === undefined ? 'nothing is recorded' : `no member has a divergence ${id}`);
+    throw new Refusal(id === undefined ? CTL_ERRORS.noDivergence() : CTL_ERRORS.noSuchDivergence({ id }));
   const names = found.map(([member, each]) => `${member.name} ${each}`).join(', ');
-  throw new Refusal(`say which one, as CLUSTER MEMBER ID: ${names}`);
+  throw new Refusal(CTL_ERRORS.ambiguousDivergence({ records: names }));
 }
 
 async function recordOf(member: Member, id: string, session: Session): Promise<JsonRecord> {
   const reply = await session.callApi({ method: 'GET', url: urlOf(member, id), budgetMs: BUDGET_MS });
   const record = reply.kind === 'answered' && reply.status === 200 ? recordFromJson(reply.body) : undefined;
-  if (record === undefined) throw new Refusal(`${member.name} does not tell of ${id}`);
+  if (record === undefined) throw failedRequest(member.name, reply);
   return record;
 }
 
@@ -148,11 +155,11 @@ function linesOf(record: JsonRecord): readonly string[] {
   ];
 }
 
-/** The member knows the mode of the cluster, not how its leader came to lead. */
+/** The member knows the synchronous mode, but not whether the failover was forced. */
 function acknowledgedText({ mayBeAcknowledged, verdict }: JsonRecord): string {
   if (mayBeAcknowledged === true) return 'yes';
   if (verdict === 'none') return 'no';
-  return 'only if a failover was forced or made by hand, or to sessions with synchronous_commit off or local';
+  return 'only if the failover was forced or manual, or to sessions with synchronous_commit off or local';
 }
 
 function line(label: string, value: unknown): string {
@@ -164,15 +171,15 @@ function shown(value: unknown): string {
 }
 
 function positionLines({ fork, leader, end, timeline, bytes, transactions }: JsonRecord): readonly string[] {
-  const told = isRecord(transactions) ? transactions : {};
+  const counts = isRecord(transactions) ? transactions : {};
   const on = (record: JsonRecord, name: string): string =>
     `${shown(record[name])} on timeline ${shown(record['timeline'])}`;
   return [
-    line('Leader then', isRecord(leader) ? on(leader, 'member') : undefined),
+    line('Leader at the time', isRecord(leader) ? on(leader, 'member') : undefined),
     line('Fork', isRecord(fork) ? on(fork, 'lsn') : 'none in common'),
     line('End', `${shown(end)} on timeline ${shown(timeline)}`),
     line('Bytes', bytes),
-    line('Transactions', `${shown(told['committed'])} committed, ${shown(told['aborted'])} aborted`),
+    line('Transactions', `${shown(counts['committed'])} committed, ${shown(counts['aborted'])} aborted`),
   ];
 }
 
@@ -193,9 +200,8 @@ async function discard(member: Member, id: string, { isForced }: DivergenceOptio
   if (isForced) terminal.talk(`Deleting ${what}`);
   else if (!(await terminal.confirm(`Permanently delete ${what}?`))) return 0;
   const reply = await session.callApi({ method: 'DELETE', url: urlOf(member, id), budgetMs: DISCARD_MS });
-  if (reply.kind !== 'answered')
-    throw new Refusal(`${member.name} does not answer: ${reply.why}; whether it is discarded is not known`);
-  if (reply.status !== 200) throw new Refusal(`${member.name} refuses: ${reply.body} (status ${reply.status})`);
+  if (reply.kind !== 'answered') throw new Refusal(CTL_ERRORS.discardUnknown({ name: member.name, detail: reply.why }));
+  if (reply.status !== 200) throw failedRequest(member.name, reply);
   terminal.out(`${member.name}: ${reply.body}`);
   return 0;
 }
@@ -214,6 +220,6 @@ async function whatIsDeleted(member: Member, id: string, session: Session): Prom
 function urlOf({ name, data }: Member, id: string): string {
   const path = id === '' ? PATH : `${PATH}/${encodeURIComponent(id)}`;
   const url = data.apiUrl === undefined ? undefined : withPath(data.apiUrl, path);
-  if (url === undefined) throw new Refusal(`${name} has published no api_url`);
+  if (url === undefined) throw new Refusal(CTL_ERRORS.noApiUrl({ name }));
   return url;
 }

@@ -15,23 +15,23 @@ interface EditFlags {
 export const editConfigCommand: CommandDefinition = (program, parts) => {
   program
     .command('edit-config [cluster]')
-    .description('Change the dynamic configuration; in an editor where no change is given')
-    .option('-q, --quiet', 'show no diff')
+    .description('Change the dynamic configuration; opens an editor if no change is given')
+    .option('-q, --quiet', 'do not show the diff')
     .option('-s, --set <path=value>', 'set one value, or remove it with null; may be repeated', collect, [])
-    .option('-p, --pg <parameter=value>', 'the same below postgresql.parameters', collect, [])
+    .option('-p, --pg <parameter=value>', 'like --set, for a key in postgresql.parameters', collect, [])
     .option('--apply <file>', 'merge a YAML file; - is stdin')
-    .option('--replace <file>', 'take a YAML file instead of all; - is stdin')
-    .option('--dry-run', 'show the diff and what a member makes of it, and write nothing')
-    .option('--no-trial', 'write it without having a member try it; members still do before they use it')
-    .option('--force', 'ask nothing')
+    .option('--replace <file>', 'replace the configuration with a YAML file; - is stdin')
+    .option('--dry-run', 'show the diff and validate the change on a member, without writing it')
+    .option('--no-trial', 'skip validation; members still validate the change before they apply it')
+    .option('--force', 'do not prompt')
     .action(
       withSession(program, parts, async (session, cluster: string | undefined, flags: EditFlags) => {
         const { editConfig } = await import('./edit-config.ts');
         const pairs = [...flags.set, ...flags.pg.map((pair) => `postgresql.parameters.${pair.trimStart()}`)];
         const { apply: applyFile, replace: replaceFile } = flags;
         const [isQuiet, isForced] = [flags.quiet === true, flags.force === true];
-        const [isDryRun, isUntried] = [flags.dryRun === true, !flags.trial];
-        return editConfig({ cluster, isDryRun, isUntried, isQuiet, isForced, pairs, applyFile, replaceFile }, session);
+        const [isDryRun, skipsTrial] = [flags.dryRun === true, !flags.trial];
+        return editConfig({ cluster, isDryRun, skipsTrial, isQuiet, isForced, pairs, applyFile, replaceFile }, session);
       }),
     );
 };

@@ -1,23 +1,27 @@
-// What edit-config makes of a configuration, apart from asking and writing.
+// Parses and applies the changes for edit-config.
 import { readYaml } from '../../../config/yaml/yaml-file.ts';
 import { type Finding, formatFinding } from '../../../config/finding.ts';
 import { oneLine } from '../../../core/layout/one-line.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
 import type { SettingMap } from '../../../core/settings/read-settings.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
 
 const PARAMETERS = ['postgresql', 'parameters'];
 
-/** A whole document. Throws Refusal where it is no YAML map. */
+/** Parses a YAML document. Throws Refusal if it is not a mapping. */
 export function mapFromYaml(text: string, name: string, warn: (line: string) => void): SettingMap {
   const { map, findings } = readYaml(text, name);
   const [finding] = findings;
-  if (map === undefined) throw new Refusal(finding === undefined ? `${name} is no map` : formatFinding(finding));
+  if (map === undefined)
+    throw new Refusal(
+      CTL_ERRORS.invalidYaml({ detail: finding === undefined ? `${name} is not a mapping` : formatFinding(finding) }),
+    );
   for (const warning of findings) warn(formatFinding(warning));
   return map;
 }
 
-/** `PATH=VALUE` with a YAML value; null removes, and what is empty then goes too. */
+/** Applies `PATH=VALUE`, where VALUE is YAML. null removes the key, and any parent that becomes empty. */
 export function withPair(config: SettingMap, pair: string): SettingMap {
   const at = pair.indexOf('=');
   const path = pair.slice(0, at).trim().split('.');
@@ -28,11 +32,14 @@ export function withPair(config: SettingMap, pair: string): SettingMap {
 }
 
 function invalid(pair: string, cause?: Finding): Refusal {
-  const said = [cause?.reason, cause?.remedy].filter((part) => part !== undefined).join('; ');
-  return new Refusal(`Invalid parameter setting ${oneLine(pair)}${said === '' ? '' : `: the value ${said}`}`);
+  const values = { pair: oneLine(pair) };
+  const detail = [cause?.reason, cause?.remedy].filter((part) => part !== undefined).join('; ');
+  return new Refusal(
+    detail === '' ? CTL_ERRORS.invalidPair(values) : CTL_ERRORS.invalidPairValue({ ...values, detail }),
+  );
 }
 
-/** Names of parameters may contain dots, and nothing is below them. */
+/** Parameter names may contain dots, and have no nested keys. */
 function namedPath(path: readonly string[]): readonly string[] {
   const isParameter = path.length > PARAMETERS.length && PARAMETERS.every((key, index) => path[index] === key);
   return isParameter ? [...PARAMETERS, path.slice(PARAMETERS.length).join('.')] : path;

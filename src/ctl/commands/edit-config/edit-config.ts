@@ -9,7 +9,7 @@ import { tooManyStandbys } from '../../../core/settings/too-many-standbys.ts';
 import type { SettingMap } from '../../../core/settings/read-settings.ts';
 import { firstFew } from '../../../config/review/first-few.ts';
 import { unusedDynamicKeys } from '../../../config/review/unused-dynamic-keys.ts';
-import { askForTrial } from './ask-for-trial.ts';
+import { validateOnMember } from './trial.ts';
 import { mapFromYaml, withPair } from './config-change.ts';
 import { namedCluster } from '../../cluster/named-cluster.ts';
 import { Refusal } from '../../../system/refusal.ts';
@@ -17,15 +17,18 @@ import type { Session } from '../../session.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
 import { unifiedDiff } from '../../output/unified-diff.ts';
 import { yamlBlock } from '../../../config/yaml/yaml-text.ts';
+import { overrideWarnings } from './local-overrides.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { readExisting } from '../../cluster/read-cluster.ts';
 
 export interface EditConfigOptions {
   readonly cluster: string | undefined;
-  /** No diff. */
+  /** Do not show the diff. */
   readonly isQuiet: boolean;
   readonly isForced: boolean;
   readonly isDryRun?: boolean;
-  /** No member is asked to try it first. */
-  readonly isUntried?: boolean;
+  /** Skip validation on a member. */
+  readonly skipsTrial?: boolean;
   /** `PATH=VALUE`, from the top of the document. */
   readonly pairs: readonly string[];
   /** Files; `-` is stdin. */
@@ -33,13 +36,13 @@ export interface EditConfigOptions {
   readonly applyFile: string | undefined;
 }
 
-/** Changes the dynamic configuration in the store, unless somebody else changes it meanwhile. */
+/** Changes the dynamic configuration in etcd, unless another client changes it first. */
 export async function editConfig(options: EditConfigOptions, session: Session): Promise<number> {
   const { terminal, dcs } = session;
   const cluster = namedCluster(options.cluster, session);
-  const { view } = await dcs.read(cluster);
+  const { view } = await readExisting(cluster, session);
   const { raw, revision } = view.config;
-  if (raw === undefined) throw new Refusal(`The config key does not exist in the cluster ${cluster}`);
+  if (raw === undefined) throw new Refusal(CTL_ERRORS.noConfigKey({ cluster }));
   const { value: changed, unknown } = withSecretsOf(raw, await changedConfig(raw, options, terminal));
   if (yamlBlock(raw) === yamlBlock(changed) && unknown.length === 0) {
     terminal.out('Not changed');
@@ -47,19 +50,21 @@ export async function editConfig(options: EditConfigOptions, session: Session): 
   }
   if (!options.isQuiet) await terminal.page(diffText(raw, changed));
   const refusals = [...unknown, ...newRefusals(raw, changed)];
-  if (refusals.length > 0) throw new Refusal(`Not changed: ${refusals.join('; ')}`);
-  for (const warning of warningsOf(changed, view)) terminal.talk(`Warning: ${warning}`);
-  if (options.isUntried !== true) await askForTrial(view, changed, session);
+  if (refusals.length > 0) throw new Refusal(CTL_ERRORS.invalidChange({ detail: refusals.join('; ') }));
+  const paths = changedPaths(raw, changed);
+  const overrides = await overrideWarnings({ cluster, view, paths }, session);
+  for (const warning of [...warningsOf(changed, view), ...overrides]) terminal.talk(`Warning: ${warning}`);
+  if (options.skipsTrial !== true) await validateOnMember(view, changed, session);
   if (!(await isToBeWritten(options, terminal))) return 0;
   await dcs.writeConfig(cluster, changed, revision);
   terminal.out('Configuration changed');
-  await dcs.record(cluster, `edit-config ${changedPaths(raw, changed).join(', ')}`);
+  await dcs.record(cluster, `edit-config ${paths.join(', ')}`);
   return 0;
 }
 
 function diffText(before: SettingMap, after: SettingMap): string {
   const diff = unifiedDiff(yamlBlock(withoutSecrets(before)), yamlBlock(withoutSecrets(after)));
-  return diff.length === 0 ? 'Only secrets are changed' : diff.join('\n');
+  return diff.length === 0 ? 'Only secret values differ' : diff.join('\n');
 }
 
 function warningsOf(changed: SettingMap, { members }: ClusterView): readonly string[] {
@@ -75,7 +80,7 @@ function warningsOf(changed: SettingMap, { members }: ClusterView): readonly str
 async function isToBeWritten(options: EditConfigOptions, terminal: Terminal): Promise<boolean> {
   if (options.isDryRun === true) terminal.out('Dry run: nothing was written');
   else if (options.isForced) return true;
-  // Whoever pipes the change in cannot be asked by the same way.
+  // A prompt cannot be answered if the change was read from stdin.
   else if ([options.replaceFile, options.applyFile].includes('-')) terminal.out('Use --force option to apply changes');
   else return terminal.confirm('Apply these changes?');
   return false;

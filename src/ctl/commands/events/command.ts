@@ -5,12 +5,12 @@ import type { EventsOptions } from './events.ts';
 export const eventsCommand: CommandDefinition = (program, parts) => {
   program
     .command('events [cluster]')
-    .description('Show who asked for what, and what was decided by which rule on what evidence')
-    .option('-n, --limit <count>', 'the last so many', parseCount, 50)
-    .option('-m, --member <name>', 'only what this member told')
-    .option('--kind <kind>', 'only kinds that begin so: leader, request, sync, …')
-    .option('-f, --follow', 'go on showing what comes')
-    .option('--json', 'one JSON object a line')
+    .description('Show operator requests and cluster decisions, with their rules and evidence')
+    .option('-n, --limit <count>', 'number of most recent events to show', parseCount, 50)
+    .option('-m, --member <name>', 'show only events from this member')
+    .option('--kind <kind>', 'show only event kinds with this prefix, such as leader, request or sync')
+    .option('-f, --follow', 'keep printing new events')
+    .option('--json', 'print one JSON object per line')
     .action(
       withSession(program, parts, async (session, cluster: string | undefined, flags: EventsOptions) => {
         const { events } = await import('./events.ts');
@@ -20,6 +20,6 @@ export const eventsCommand: CommandDefinition = (program, parts) => {
 };
 
 function parseCount(text: string): number {
-  if (!/^\d+$/.test(text)) throw new InvalidArgumentError('not a whole number');
+  if (!/^\d+$/.test(text)) throw new InvalidArgumentError('It must be a non-negative integer.');
   return Number(text);
 }

@@ -6,12 +6,14 @@ import { localSeconds } from '../../output/local-time.ts';
 import { namedCluster } from '../../cluster/named-cluster.ts';
 import type { ClusterReading, Session } from '../../session.ts';
 import { tryRead } from '../../cluster/try-read.ts';
+import { readOrWarn } from '../../cluster/read-cluster.ts';
+import { codeLines } from '../../output/code-lines.ts';
 
 export interface EventsOptions {
   readonly cluster: string | undefined;
   readonly limit: number;
   readonly member?: string;
-  /** What the kind begins with. */
+  /** A prefix of the event kind. */
   readonly kind?: string;
   readonly follow?: boolean;
   readonly json?: boolean;
@@ -19,18 +21,19 @@ export interface EventsOptions {
 
 const PACE_MS = 1_000;
 
-/** Prints what was asked for and what was decided, in the order of time. */
+/** Prints requests and decisions in chronological order. */
 export async function events(options: EventsOptions, session: Session): Promise<number> {
-  const { terminal, dcs } = session;
+  const { terminal } = session;
   const cluster = namedCluster(options.cluster, session);
-  const shown = wanted(await dcs.read(cluster), options);
+  const reading = await readOrWarn(cluster, session);
+  const shown = wanted(reading, options);
   for (const event of shown.slice(Math.max(0, shown.length - options.limit))) terminal.out(lineOf(event, options));
-  if (shown.length === 0) terminal.talk(`No such events are recorded for ${cluster}`);
+  if (shown.length === 0 && reading.isAbsent !== true) terminal.talk(`No matching events are recorded for ${cluster}`);
   if (options.follow === true) await follow(cluster, shown, options, session);
   return 0;
 }
 
-/** By what was seen and not by time: a member that was cut off tells its events late. */
+/** Tracks the events already printed instead of a timestamp, because a partitioned member publishes its events late. */
 async function follow(
   cluster: string,
   first: readonly StoredEvent[],
@@ -39,11 +42,11 @@ async function follow(
 ): Promise<void> {
   const { terminal } = session;
   terminal.progress(undefined);
-  for (let [before, wasAway] = [first, false]; !terminal.isDeaf;) {
+  for (let [before, wasUnreachable] = [first, false]; !terminal.isOutputClosed;) {
     await terminal.sleep(PACE_MS);
     const reading = await tryRead(cluster, session);
-    if ('why' in reading && !wasAway) terminal.talk(`${reading.why}; trying on`);
-    wasAway = 'why' in reading;
+    if ('why' in reading && !wasUnreachable) terminal.talk(`${reading.why}; retrying`);
+    wasUnreachable = 'why' in reading;
     if ('why' in reading) continue;
     const seen = new Set(before.map((event) => spacedJson(event)));
     before = wanted(reading, options);
@@ -57,11 +60,12 @@ function wanted(reading: ClusterReading, { member, kind = '' }: EventsOptions): 
 }
 
 function lineOf(event: StoredEvent, { json }: EventsOptions): string {
-  const { wallMs, member, kind, rule, text, evidence } = event;
+  const { wallMs, member, kind, rule, text, evidence, code, hint } = event;
   const isRequest = kind.startsWith('request.');
   if (json === true) return spacedJson({ ...eventFields(event), rule: isRequest ? null : rule });
   const facts = [...(isRequest ? [] : [`rule ${rule}`]), ...factsOf(evidence)].join(', ');
-  return `${localSeconds(new Date(wallMs))}  ${member}  ${kind.padEnd(20)}  ${text} (${facts})`.replaceAll(
+  const error = codeLines({ code, hint }).join('');
+  return `${localSeconds(new Date(wallMs))}  ${member}  ${kind.padEnd(20)}  ${text} (${facts})${error}`.replaceAll(
     /\p{Cc}/gu,
     ' ',
   );

@@ -1,17 +1,20 @@
-// A change of leaders, link by link: one line each.
-import type { FailoverChain, Link } from '../../../core/explain/failover-chain.ts';
+// Formats a leader change with one line for each step.
+import type { FailoverChain, Link, LinkName } from '../../../core/explain/failover-chain.ts';
 
 const NAME_WIDTH = 12;
 
-export function chainLines({ links, totalMs, longest }: FailoverChain): readonly string[] {
+export function chainLines({ links, totalMs, longest, isSwitchover }: FailoverChain): readonly string[] {
+  const label = (name: LinkName): string => (isSwitchover && name === 'fault' ? 'switchover' : name);
   const memberWidth = Math.max(2, ...links.map(({ member }) => member.length));
-  const head = `${'link'.padEnd(NAME_WIDTH)}  ${'at'.padEnd(12)}  ${'after'.padStart(10)}  ${'on'.padEnd(memberWidth)}  rule`;
-  const total = links.length < 2 ? [] : [`From the first to the last link: ${seconds(totalMs)}`];
-  const worst = longest === undefined ? [] : [`Longest: ${longest.from} to ${longest.to}, ${seconds(longest.ms)}`];
-  return [head, ...links.map((link) => lineOf(link, memberWidth)), ...total, ...worst, ...clockLine(links)];
+  const head = `${'step'.padEnd(NAME_WIDTH)}  ${'at'.padEnd(12)}  ${'after'.padStart(10)}  ${'on'.padEnd(memberWidth)}  rule`;
+  const rows = links.map((link) => lineOf(label(link.name), link, memberWidth));
+  const total = links.length < 2 ? [] : [`Total${isSwitchover ? ' (planned switchover)' : ''}: ${seconds(totalMs)}`];
+  const worst =
+    longest === undefined ? [] : [`Longest: ${label(longest.from)} to ${label(longest.to)}, ${seconds(longest.ms)}`];
+  return [head, ...rows, ...total, ...worst, ...clockLine(links)];
 }
 
-function lineOf({ name, wallMs, member, rule, text, afterMs }: Link, memberWidth: number): string {
+function lineOf(name: string, { wallMs, member, rule, text, afterMs }: Link, memberWidth: number): string {
   const after = afterMs === undefined ? '' : `${afterMs < 0 ? '' : '+'}${seconds(afterMs)}`;
   const at = new Date(wallMs).toISOString().slice(11, 23);
   return `${name.padEnd(NAME_WIDTH)}  ${at}  ${after.padStart(10)}  ${member.padEnd(memberWidth)}  ${rule.padEnd(4)}  ${text}`;
@@ -21,7 +24,7 @@ function clockLine(links: readonly Link[]): readonly string[] {
   const clocks = [...new Set(links.map(({ member }) => member))];
   return clocks.length < 2
     ? []
-    : [`Times are UTC by the clocks of ${clocks.join(' and ')}: between them, as good as those agree`];
+    : [`Times are in UTC, from the clocks of ${clocks.join(' and ')}; intervals between members include clock skew`];
 }
 
 function seconds(ms: number): string {
@@ -30,9 +33,10 @@ function seconds(ms: number): string {
 
 /** For `--format json`. */
 export function chainFields(chain: FailoverChain): Readonly<Record<string, unknown>> {
-  const { leader, previous, timeline, links, totalMs, longest } = chain;
+  const { leader, previous, timeline, links, totalMs, longest, isSwitchover } = chain;
   return {
     leader,
+    planned: isSwitchover,
     previous: previous ?? null,
     timeline: timeline ?? null,
     links: links.map((link) => ({

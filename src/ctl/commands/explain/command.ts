@@ -10,10 +10,10 @@ interface ExplainFlags {
 export const explainCommand: CommandDefinition = (program, parts) => {
   program
     .command('explain [topic] [cluster]')
-    .description('Tell why the last role change happened; topic last-failover: the time of each of its links')
-    .addOption(new Option('-f, --format <format>', 'how to print').choices(['pretty', 'json']).default('pretty'))
-    .option('--candidates', 'tell instead who would lead, in which order, and why (not)')
-    .option('--json', 'as one JSON object: --format json')
+    .description('Explain the last leader change; the topic last-failover shows the duration of each step')
+    .addOption(new Option('-f, --format <format>', 'output format').choices(['pretty', 'json']).default('pretty'))
+    .option('--candidates', 'rank the failover candidates and show why any member is not eligible')
+    .option('--json', 'same as --format json')
     .action(
       withSession(
         program,

@@ -1,4 +1,4 @@
-// Who would lead, in which order, and why (not): by the function that the members elect with.
+// Ranks the failover candidates with the same function that the members use in an election.
 import { peerStatusFrom } from '../../../api/peers/peer-status.ts';
 import { spacedJson } from '../../../core/layout/compact-json.ts';
 import { type Contender, contenders, currentVotes } from '../../../core/explain/candidates.ts';
@@ -11,6 +11,7 @@ import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { namedCluster } from '../../cluster/named-cluster.ts';
 import { prettyTable } from '../../output/pretty-table.ts';
 import type { Session } from '../../session.ts';
+import { readOrWarn } from '../../cluster/read-cluster.ts';
 
 const BUDGET_MS = 2_000;
 
@@ -19,26 +20,27 @@ export async function explainCandidates(
   session: Session,
 ): Promise<number> {
   const cluster = namedCluster(options.cluster, session);
-  const { view } = await session.dcs.read(cluster);
+  const { view, isAbsent } = await readOrWarn(cluster, session);
+  if (isAbsent === true && !options.isJson) return 0;
   const peers = new Map(await Promise.all(view.members.map((member) => ask(member, session))));
   const { maximumLagOnFailoverBytes: maximumLagBytes, checkTimeline } =
     view.config.value ?? decodeDynamicConfig({}).config;
   const others = { ...view, members: view.members.filter(({ name }) => name !== view.leader?.name) };
   const all = contenders({ view: others, peers, maximumLagBytes, checkTimeline });
-  session.terminal.out(options.isJson ? spacedJson(document(cluster, view, all)) : picture(cluster, view, all));
+  session.terminal.out(options.isJson ? spacedJson(document(cluster, view, all)) : tableOf(cluster, view, all));
   return 0;
 }
 
 async function ask({ name, data }: Member, { callApi }: Session): Promise<readonly [string, Seen<PeerStatus>]> {
-  if (data.apiUrl === undefined) return [name, unknown('it has published no api_url')];
+  if (data.apiUrl === undefined) return [name, unknown('the member has not published an api_url')];
   const reply = await callApi({ method: 'GET', url: data.apiUrl, budgetMs: BUDGET_MS });
   if (reply.kind !== 'answered') return [name, unknown(reply.why)];
   const status = peerStatusFrom(reply.body);
-  return [name, status === undefined ? unknown('its answer holds no status') : seen(status, 0)];
+  return [name, status === undefined ? unknown('the response contains no status') : seen(status, 0)];
 }
 
-function picture(cluster: string, view: ClusterView, all: readonly Contender[]): string {
-  const columns = ['Rank', 'Member', 'WAL reaches', 'Known from', 'Behind', 'Priority', 'Tags', 'Why (not)'].map(
+function tableOf(cluster: string, view: ClusterView, all: readonly Contender[]): string {
+  const columns = ['Rank', 'Member', 'WAL position', 'Source', 'Behind', 'Priority', 'Tags', 'Eligibility'].map(
     (title) => ({ title }),
   );
   const rows = all.map((each) => [
@@ -51,15 +53,19 @@ function picture(cluster: string, view: ClusterView, all: readonly Contender[]):
     tagText(tagsOf(view, each.name)),
     reason(each),
   ]);
-  const head = view.leader === undefined ? 'nobody leads' : `${view.leader.name} leads`;
+  const head = view.leader === undefined ? 'no leader' : `leader: ${view.leader.name}`;
   const request = view.failover.value?.candidate;
-  const asked = request === undefined ? [] : [`An operator has asked for ${request}.`];
+  const asked = request === undefined ? [] : [`An operator has requested a failover to ${request}.`];
   return [prettyTable(columns, rows, ` Cluster: ${cluster} (${head}) `), ...asked, ...voteLines(view)].join('\n');
 }
 
 function reason({ bars, isVoter, canVote }: Contender): string {
   if (bars.length > 0) return bars.join('; ');
-  const parts = ['may lead', ...(isVoter ? ['synchronous'] : []), ...(canVote ? [] : ['cannot pledge: not Kornak'])];
+  const parts = [
+    'eligible',
+    ...(isVoter ? ['synchronous'] : []),
+    ...(canVote ? [] : ['cannot vote (not a Kornak member)']),
+  ];
   return parts.join(', ');
 }
 
@@ -76,7 +82,7 @@ function tagText(tags: Tags): string {
 function voteLines(view: ClusterView): readonly string[] {
   const votes = currentVotes(view);
   if (view.leader !== undefined || votes.length === 0) return [];
-  return [`Pledges: ${votes.map(({ name, position }) => `${name} ${positionToText(position)}`).join('; ')}`];
+  return [`Votes: ${votes.map(({ name, position }) => `${name} ${positionToText(position)}`).join('; ')}`];
 }
 
 function document(cluster: string, view: ClusterView, all: readonly Contender[]): Readonly<Record<string, unknown>> {

@@ -19,122 +19,145 @@ import { namedCluster } from '../../cluster/named-cluster.ts';
 import type { Session } from '../../session.ts';
 import { storedEventsOf } from '../../../api/status/stored-event.ts';
 import { leaderLeaseMs } from '../../../core/settings/leader-lease.ts';
+import { type CodeAndHint, codeLines } from '../../output/code-lines.ts';
+import { readOrWarn } from '../../cluster/read-cluster.ts';
 
 export interface ExplainOptions {
   readonly cluster: string | undefined;
   readonly isJson: boolean;
-  /** The chain of the last change of leaders alone: one line for each link. */
+  /** Show only the steps of the last leader change, with their durations. */
   readonly isChain?: boolean;
 }
 
 const BUDGET_MS = 3_000;
 
-/** Tells why the last role change happened: each event that led to it or the links of its chain, and the timers in force. */
+/** Explains the last leader change, as events or as timed steps, and shows the timers in effect. */
 export async function explain(options: ExplainOptions, session: Session): Promise<number> {
   const cluster = namedCluster(options.cluster, session);
-  const { view, events: stored } = await session.dcs.read(cluster);
+  const { view, events: stored, isAbsent } = await readOrWarn(cluster, session);
+  if (isAbsent === true && !options.isJson) return 0;
   const own = await Promise.all(view.members.map((member) => askMember(member, session)));
   const change = lastRoleChange(storedEventsOf([stored(), ...own.map(({ events }) => events)]), view.term.value?.name);
   const chain = change && failoverChain(change);
-  const failsafe = own.flatMap((each) => each.failsafe ?? []);
-  const story = change?.story ?? [];
-  const lines = options.isJson
-    ? [
-        spacedJson({
-          cluster,
-          leader: view.leader?.name ?? null,
-          no_primary: outageFields(view, own),
-          chain: chain === undefined ? null : chainFields(chain),
-          history: newestHistory(view),
-          events: story.map(eventFields),
-          failsafe,
-          timers: timers(view),
-        }),
-      ]
-    : [
-        ...headline(cluster, view, change),
-        ...outageLines(cluster, view, own),
-        ...failsafe,
-        ...(options.isChain === true ? chainOrHistory(view, chain) : told(story)),
-        timerLine(view),
-      ];
+  const findings = { cluster, view, own, change, chain };
+  const lines = options.isJson ? [spacedJson(documentOf(findings))] : linesOf(findings, options);
   for (const line of lines) session.terminal.out(line);
   return 0;
 }
 
-interface OwnWord {
-  /** A member keeps what it could not write into the store. */
-  readonly events: readonly unknown[];
-  /** What it says of failsafe mode, while that carries the cluster. */
-  readonly failsafe?: string | undefined;
-  /** Its latest decision. */
-  readonly decision?: { readonly name: string; readonly rule: string; readonly why: string } | undefined;
+interface Findings {
+  readonly cluster: string;
+  readonly view: ClusterView;
+  readonly own: readonly MemberExplanation[];
+  readonly change: RoleChange | undefined;
+  readonly chain: FailoverChain | undefined;
 }
 
-async function askMember({ name, data }: Member, { callApi, terminal }: Session): Promise<OwnWord> {
+function documentOf({ cluster, view, own, change, chain }: Findings): Readonly<Record<string, unknown>> {
+  return {
+    cluster,
+    leader: view.leader?.name ?? null,
+    no_primary: outageFields(view, own),
+    chain: chain === undefined ? null : chainFields(chain),
+    history: newestHistory(view),
+    events: (change?.story ?? []).map(eventFields),
+    failsafe: own.flatMap((each) => each.failsafe ?? []),
+    timers: timers(view),
+  };
+}
+
+function linesOf({ cluster, view, own, change, chain }: Findings, { isChain }: ExplainOptions): readonly string[] {
+  return [
+    ...headline(cluster, view, change),
+    ...outageLines(cluster, view, own),
+    ...own.flatMap((each) => each.failsafe ?? []),
+    ...(isChain === true ? chainOrHistory(view, chain) : eventLines(change?.story ?? [])),
+    timerLine(view),
+  ];
+}
+
+interface MemberExplanation {
+  /** Includes events that the member could not write to etcd. */
+  readonly events: readonly unknown[];
+  /** Its status line while failsafe mode is active. */
+  readonly failsafe?: string | undefined;
+  /** Its latest decision. */
+  readonly decision?:
+    (CodeAndHint & { readonly name: string; readonly rule: string; readonly why: string }) | undefined;
+}
+
+async function askMember({ name, data }: Member, { callApi, terminal }: Session): Promise<MemberExplanation> {
   const url = data.apiUrl === undefined ? undefined : withPath(data.apiUrl, '/kornak/explain');
   if (url === undefined) return { events: [] };
   const reply = await callApi({ method: 'GET', url, budgetMs: BUDGET_MS });
   if (reply.kind !== 'answered') {
-    terminal.talk(`${name} does not answer (${reply.why}): events that only it knows are missing`);
+    terminal.talk(`Warning: could not reach ${name} (${reply.why}); some of its events may be missing`);
     return { events: [] };
   }
   const document = reply.status === 200 ? (recordFromJson(reply.body) ?? {}) : {};
   const events = fieldOf(document, 'events');
-  const [rule, why] = [textField(document, 'rule'), textField(document, 'why')];
+  const [rule, why, code, hint] = ['rule', 'why', 'code', 'hint'].map((field) => textField(document, field));
   return {
     events: isList(events) ? events : [],
     failsafe: failsafeLine(name, fieldOf(document, 'failsafe')),
-    decision: rule === undefined || why === undefined ? undefined : { name, rule, why },
+    decision: rule === undefined || why === undefined ? undefined : { name, rule, why, code, hint },
   };
 }
 
-function outageFields(view: ClusterView, own: readonly OwnWord[]): Readonly<Record<string, unknown>> | null {
+function outageFields(view: ClusterView, own: readonly MemberExplanation[]): Readonly<Record<string, unknown>> | null {
   const outage = whyNoPrimary(view);
   return outage === undefined ? null : { ...outage, members: own.flatMap((each) => each.decision ?? []) };
 }
 
-function outageLines(cluster: string, view: ClusterView, own: readonly OwnWord[]): readonly string[] {
+function outageLines(cluster: string, view: ClusterView, own: readonly MemberExplanation[]): readonly string[] {
   const lines = noPrimaryLines(cluster, view);
   const decisions = lines.length === 0 ? [] : own.flatMap((each) => each.decision ?? []);
-  return [...lines, ...decisions.map(({ name, rule, why }) => `  ${name} (rule ${rule}): ${why}`)];
+  return [
+    ...lines,
+    ...decisions.flatMap((it) => [
+      `  ${it.name} (rule ${it.rule}): ${it.why}`,
+      ...codeLines(it).map((line) => `  ${line}`),
+    ]),
+  ];
 }
 
 function failsafeLine(name: string, failsafe: unknown): string | undefined {
   if (!isRecord(failsafe)) return undefined;
   const { leads, since_ms: sinceMs, leader, promised_ms: grantedMs } = failsafe;
-  const seconds = (ms: unknown): string => (typeof ms === 'number' ? `${(ms / 1000).toFixed(1)} s` : 'some time');
+  const seconds = (ms: unknown): string => (typeof ms === 'number' ? `${(ms / 1000).toFixed(1)} s` : 'an unknown time');
   return leads === true
-    ? `Failsafe mode: ${name} has led without the store for ${seconds(sinceMs)}, as every member in /failsafe agrees`
-    : `Failsafe mode: ${name} has promised ${String(leader)} not to lead for ${seconds(grantedMs)} more`;
+    ? `Failsafe mode: ${name} has continued as primary without etcd for ${seconds(sinceMs)}, confirmed by all members in /failsafe`
+    : `Failsafe mode: ${name} has confirmed ${String(leader)} as primary and will not be promoted for another ${seconds(grantedMs)}`;
 }
 
 function headline(cluster: string, { leader }: ClusterView, change: RoleChange | undefined): readonly string[] {
-  const now = leader === undefined ? 'nobody leads' : `${leader.name} leads`;
-  if (change === undefined) return [`Cluster ${cluster}: ${now}. No role change is recorded.`];
+  const now = leader === undefined ? 'no leader' : `${leader.name} is the leader`;
+  if (change === undefined) return [`Cluster ${cluster}: ${now}. No leader change is recorded.`];
   const { taken, story } = change;
   const [cause] = story;
   return [
-    `Cluster ${cluster}: ${now}. Last role change at ${taken.wallAt}, by rule ${taken.rule}: ${taken.text}`,
+    `Cluster ${cluster}: ${now}. Last leader change at ${taken.wallAt}, by rule ${taken.rule}: ${taken.text}`,
     ...(cause === undefined || cause === taken
       ? []
       : [`It began with rule ${cause.rule} on ${cause.member}: ${cause.text}`]),
   ];
 }
 
-/** Events are best effort; who leads on which timeline is on record all the same. */
+/** Events are best effort, but the term and /history always record the leader and its timeline. */
 function chainOrHistory(view: ClusterView, chain: FailoverChain | undefined): readonly string[] {
   const { value: term } = view.term;
   const newest = view.history.value?.at(-1);
   const isOfThisTerm = term === undefined || chain === undefined || term.name === chain.leader;
   const gap = isOfThisTerm
     ? []
-    : [`${term.name} has led since, on timeline ${term.timeline}: its events are not recorded`];
+    : [
+        `${term.name} became the leader later, on timeline ${term.timeline}; the events of that change were not recorded`,
+      ];
   const row =
     newest?.at === undefined
       ? []
       : [
-          `/history: timeline ${newest.timeline} ended at ${newest.at}, ${newest.newLeader ?? 'nobody named'} led on: ${newest.reason}`,
+          `/history: timeline ${newest.timeline} ended at ${newest.at}, new leader ${newest.newLeader ?? 'unknown'}: ${newest.reason}`,
         ];
   return [...(chain === undefined ? [] : chainLines(chain)), ...gap, ...row];
 }
@@ -144,18 +167,19 @@ function newestHistory({ history }: ClusterView): readonly unknown[] | null {
   return newest === undefined ? null : historyRow(newest);
 }
 
-function told(story: readonly StoredEvent[]): readonly string[] {
+function eventLines(story: readonly StoredEvent[]): readonly string[] {
   const startMs = story[0]?.wallMs ?? 0;
   const nameWidth = Math.max(0, ...story.map(({ member }) => member.length));
-  return story.flatMap(({ wallMs, member, rule, text, evidence }) => {
+  return story.flatMap(({ wallMs, member, rule, text, evidence, code, hint }) => {
     const after = `+${((wallMs - startMs) / 1000).toFixed(3)} s`.padStart(12);
     const facts = factsOf(evidence);
     const line = `${after}  ${member.padEnd(nameWidth)}  ${rule.padEnd(4)}  ${text}`;
-    return facts.length === 0 ? [line] : [line, `${' '.repeat(14 + nameWidth + 2)}      ${facts.join(', ')}`];
+    const details = [...(facts.length === 0 ? [] : [`  ${facts.join(', ')}`]), ...codeLines({ code, hint })];
+    return [line, ...details.map((detail) => ' '.repeat(20 + nameWidth) + detail)];
   });
 }
 
-/** By the names that the configuration has for them, in seconds. */
+/** Keyed by setting name, in seconds. */
 function timers({ config }: ClusterView): Readonly<Record<string, number>> {
   const { value } = config;
   if (value === undefined) return {};

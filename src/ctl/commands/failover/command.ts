@@ -15,21 +15,21 @@ interface FailoverFlags {
 export const switchoverCommand: CommandDefinition = (program, parts) => {
   program
     .command('switchover [cluster]')
-    .description('Hand leadership to another member')
-    .option('--candidate <member>', 'who is to lead')
-    .option('--force', 'ask nothing')
-    .option('--leader <member>', 'who leads now')
+    .description('Switch the leader role to a replica')
+    .option('--candidate <member>', 'the member to promote')
+    .option('--force', 'do not prompt')
+    .option('--leader <member>', 'the current leader')
     .addOption(new Option('--primary <member>').hideHelp())
-    .option('--scheduled <time>', 'when, as ISO 8601 or now')
+    .option('--scheduled <time>', 'when to run it: an ISO 8601 time or "now"')
     .action(withSession(program, parts, run('switchover')));
 };
 
 export const failoverCommand: CommandDefinition = (program, parts) => {
   program
     .command('failover [cluster]')
-    .description('Make a member the leader, also where nobody leads')
-    .option('--candidate <member>', 'who is to lead')
-    .option('--force', 'ask nothing')
+    .description('Promote a member, even if the cluster has no leader')
+    .option('--candidate <member>', 'the member to promote')
+    .option('--force', 'do not prompt')
     .action(withSession(program, parts, run('failover')));
 };
 

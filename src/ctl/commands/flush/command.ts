@@ -5,9 +5,9 @@ export const flushCommand: CommandDefinition = (program, parts) => {
   program
     .command('flush <cluster> <what...>')
     .usage('[options] <cluster> [members...] restart|switchover')
-    .description('Take scheduled restarts, or a scheduled switchover, back')
+    .description('Cancel scheduled restarts or a scheduled switchover')
     .addOption(roleOption())
-    .option('--force', 'ask nothing')
+    .option('--force', 'do not prompt')
     .action(
       withSession(program, parts, async (session, cluster: string, words: string[], { role, force }: MemberFlags) => {
         const [members, what] = [words.slice(0, -1), words.at(-1)];
@@ -15,7 +15,8 @@ export const flushCommand: CommandDefinition = (program, parts) => {
           const { flushSwitchover } = await import('./flush-switchover.ts');
           return flushSwitchover(cluster, session);
         }
-        if (what !== 'restart') program.error('error: the last word must be restart or switchover', { exitCode: 2 });
+        if (what !== 'restart')
+          program.error('error: the last argument must be restart or switchover', { exitCode: 2 });
         const { flushRestart } = await import('./flush-restart.ts');
         return flushRestart({ cluster, members, role, isForced: force === true }, session);
       }),

@@ -1,20 +1,23 @@
 import type { Member } from '../../../core/model/cluster.ts';
-import { callMember, notDone } from '../../cluster/call-member.ts';
-import { chosenMembers, type MembersWanted, named } from '../../cluster/chosen-members.ts';
+import { callMember, failureDetail } from '../../cluster/call-member.ts';
+import { chosenMembers, type MemberSelection, memberNames } from '../../cluster/chosen-members.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { printFailure } from '../../cluster/member-error.ts';
 
 const BUDGET_MS = 15_000;
 
-/** Takes scheduled restarts back. */
+/** Cancels scheduled restarts. */
 export async function flushRestart(
-  options: MembersWanted & { readonly isForced: boolean },
+  options: MemberSelection & { readonly isForced: boolean },
   session: Session,
 ): Promise<number> {
   const { chosen } = await chosenMembers(options, session);
   const { terminal } = session;
-  const question = `Are you sure you want to flush members ${named(chosen)}?`;
-  if (!options.isForced && !(await terminal.confirm(question))) throw new Refusal('Aborted flush');
+  const question = `Are you sure you want to flush members ${memberNames(chosen)}?`;
+  if (!options.isForced && !(await terminal.confirm(question)))
+    throw new Refusal(CTL_ERRORS.declined({ action: 'flush' }));
   let hasFailed = false;
   for (const member of chosen) {
     if (member.data.scheduledRestart === undefined) terminal.out(`No scheduled restart for member ${member.name}`);
@@ -28,6 +31,7 @@ async function flushOne(member: Member, session: Session): Promise<boolean> {
   const reply = await callMember(member, { method: 'DELETE', path: '/restart', budgetMs: BUDGET_MS }, session);
   const isDone = reply.kind === 'answered' && (reply.status === 200 || reply.status === 404);
   if (isDone) terminal.out(`Success: flush scheduled restart for member ${member.name}`);
-  else terminal.out(`Failed: flush scheduled restart for member ${member.name}, ${notDone(reply)}`);
+  else
+    printFailure(`Failed: flush scheduled restart for member ${member.name}, ${failureDetail(reply)}`, reply, terminal);
   return isDone;
 }

@@ -3,12 +3,14 @@ import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { callMember } from '../../cluster/call-member.ts';
 import { localStamp } from '../../output/local-time.ts';
 import { refusedExit, type Session } from '../../session.ts';
+import { readOrWarn } from '../../cluster/read-cluster.ts';
+import { printFailure } from '../../cluster/member-error.ts';
 
 const BUDGET_MS = 15_000;
 
-/** Takes a scheduled switchover back, by the leader's API, else by another's, else in the store. */
+/** Cancels a scheduled switchover through the leader, then any other member, and finally directly in etcd. */
 export async function flushSwitchover(cluster: string, session: Session): Promise<number> {
-  const { view } = await session.dcs.read(cluster);
+  const { view } = await readOrWarn(cluster, session);
   const { terminal } = session;
   if (view.failover.value?.scheduledAt === undefined) {
     terminal.out('No pending scheduled switchover');
@@ -16,16 +18,20 @@ export async function flushSwitchover(cluster: string, session: Session): Promis
   }
   for (const member of leaderFirst(view)) {
     const reply = await callMember(member, { method: 'DELETE', path: '/switchover', budgetMs: BUDGET_MS }, session);
-    if (reply.kind === 'answered' && (reply.status === 200 || reply.status === 404)) {
-      terminal.out(`${reply.status === 200 ? 'Success' : 'Failed'}: ${reply.body}`);
-      return reply.status === 200 ? 0 : refusedExit(session);
+    if (reply.kind !== 'answered') continue;
+    if (reply.status === 200) {
+      terminal.out(`Success: ${reply.body}`);
+      return 0;
     }
-    if (reply.kind === 'answered')
-      terminal.out(`Failed: member=${member.name}, status_code=${reply.status}, (${reply.body})`);
+    if (reply.status === 404) {
+      printFailure(`Failed: ${reply.body}`, reply, terminal);
+      return refusedExit(session);
+    }
+    printFailure(`Failed: member=${member.name}, status_code=${reply.status}, (${reply.body})`, reply, terminal);
   }
   terminal.out(`${localStamp(terminal.now())} Could not find any accessible member of cluster ${cluster}`);
   await session.dcs.writeFailover(cluster, undefined, view.failover.revision);
-  await session.dcs.record(cluster, 'flush switchover: written to the store');
+  await session.dcs.record(cluster, 'flush switchover: written directly to etcd');
   return 0;
 }
 

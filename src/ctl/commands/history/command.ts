@@ -5,7 +5,7 @@ import { formatOption, jsonOption } from '../../shared-options.ts';
 export const historyCommand: CommandDefinition = (program, parts) => {
   program
     .command('history [cluster]')
-    .description('Show the timelines that ended, and why')
+    .description('Show the history of failovers and switchovers')
     .addOption(formatOption())
     .addOption(jsonOption())
     .action(

@@ -2,15 +2,16 @@ import { namedCluster } from '../../cluster/named-cluster.ts';
 import type { Format } from '../../output/format.ts';
 import { cell, printedRows } from '../../output/print-rows.ts';
 import type { Session } from '../../session.ts';
+import { readOrWarn } from '../../cluster/read-cluster.ts';
 
 export interface HistoryOptions {
   readonly cluster: string | undefined;
   readonly format: Format;
 }
 
-/** Shows the timelines that ended, why, and who led afterwards. */
+/** Shows each timeline switch with its reason and the new leader. */
 export async function history({ cluster, format }: HistoryOptions, session: Session): Promise<number> {
-  const { view } = await session.dcs.read(namedCluster(cluster, session));
+  const { view } = await readOrWarn(namedCluster(cluster, session), session);
   const rows = (view.history.value ?? []).map(({ timeline, lsn, reason, at, newLeader }) => [
     cell(timeline),
     { ...cell(lsn.toString()), data: lsn },

@@ -13,15 +13,15 @@ export const listCommand: CommandDefinition = (program, parts) => {
   addWatchOptions(program.command('list [clusters...]'))
     .description('Show the members of clusters')
     .addOption(formatOption())
-    .option('-e, --extended', 'show all columns, also empty ones')
-    .option('-t, --timestamp', 'print the time first')
+    .option('-e, --extended', 'also show empty columns')
+    .option('-t, --timestamp', 'print a timestamp before the table')
     .addOption(jsonOption())
     .action(withSession(program, parts, run('table')));
 };
 
 export const topologyCommand: CommandDefinition = (program, parts) => {
   addWatchOptions(program.command('topology [clusters...]'))
-    .description('Show the members of clusters by who replicates from whom')
+    .description('Show the replication topology of clusters')
     .addOption(jsonOption())
     .action(withSession(program, parts, run('tree')));
 };

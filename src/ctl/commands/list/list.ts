@@ -4,15 +4,18 @@ import { printedMembers } from '../../output/print-members.ts';
 import type { Format } from '../../output/format.ts';
 import type { Session } from '../../session.ts';
 import { watched } from '../../terminal/watched.ts';
+import { causeLines } from './causes.ts';
+import { formatProblem } from '../../../errors/problem.ts';
+import { noSuchCluster } from '../../cluster/read-cluster.ts';
 
 export interface ListOptions {
-  /** Empty: the one of the configuration. */
+  /** If empty, the configured `scope`. */
   readonly clusters: readonly string[];
   readonly format: Format;
   readonly isExtended: boolean;
   readonly isTree?: boolean;
   readonly withTimestamp: boolean;
-  /** undefined: once. */
+  /** If undefined, print once. */
   readonly everyMs: number | undefined;
 }
 
@@ -30,14 +33,18 @@ export async function list(options: ListOptions, session: Session): Promise<numb
 
 async function shown(
   cluster: string,
-  { format, isExtended, isTree }: ListOptions,
-  { dcs, terminal }: Session,
+  { format, isExtended, isTree, everyMs = 0 }: ListOptions,
+  session: Session,
 ): Promise<string> {
-  const { view } = await dcs.read(cluster);
+  const reading = await session.dcs.read(cluster);
+  const { view, isAbsent = false } = reading;
   const members = printedMembers({ cluster, view, format, isExtended, isTree });
-  const outage = noPrimaryLines(cluster, view);
-  if (format === 'pretty') return [members, ...outage].join('\n');
-  for (const line of outage) terminal.talk(line);
+  const notes = isAbsent
+    ? [formatProblem(await noSuchCluster(cluster, session))]
+    : [...noPrimaryLines(cluster, view), ...(await causeLines(reading, session))];
+  // An error belongs on stderr, except in a watch, which would clear it from the screen.
+  if (format === 'pretty' && (!isAbsent || everyMs > 0)) return [members, ...notes].join('\n');
+  for (const line of notes) session.terminal.talk(line);
   return members;
 }
 

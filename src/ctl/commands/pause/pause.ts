@@ -1,18 +1,21 @@
-// pause and resume: one change of the dynamic configuration through the REST API, and the wait until every member has seen it.
+// pause and resume: change the dynamic configuration through the REST API, and optionally wait for every member.
 import type { ApiReply } from '../../../api/client.ts';
 import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { callMember } from '../../cluster/call-member.ts';
-import { named } from '../../cluster/chosen-members.ts';
+import { memberNames } from '../../cluster/chosen-members.ts';
 import { namedCluster } from '../../cluster/named-cluster.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type ClusterReading, refusedExit, type Session } from '../../session.ts';
 import { tryRead } from '../../cluster/try-read.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { readExisting } from '../../cluster/read-cluster.ts';
+import { printFailure } from '../../cluster/member-error.ts';
 
 export interface PauseOptions {
   readonly cluster: string | undefined;
-  /** Return once every member has seen it. */
-  readonly isPatient: boolean;
+  /** Wait until every member has seen the change. */
+  readonly waits: boolean;
 }
 
 export type PauseAction = 'pause' | 'resume';
@@ -26,19 +29,20 @@ interface Wanted {
 const CALL_MS = 10_000;
 const POLL_MS = 1_000;
 
-/** Puts a cluster into maintenance mode, where nothing happens by itself, or takes it out again. */
+/** Turns maintenance mode, which disables automatic failover, on or off. */
 export async function pause(action: PauseAction, options: PauseOptions, session: Session): Promise<number> {
-  const { terminal, dcs } = session;
+  const { terminal } = session;
   const cluster = namedCluster(options.cluster, session);
-  const reading = await dcs.read(cluster);
+  const reading = await readExisting(cluster, session);
   const wanted = action === 'pause';
-  if (configOf(reading).paused === wanted) throw new Refusal(`Cluster is ${wanted ? 'already' : 'not'} paused`);
+  if (configOf(reading).paused === wanted)
+    throw new Refusal(wanted ? CTL_ERRORS.alreadyPaused() : CTL_ERRORS.notPaused());
   const reply = await ask(reading, wanted, session);
   if (reply.status !== 200) {
-    terminal.out(`Failed: ${action} cluster management status code=${reply.status}, (${reply.body})`);
+    printFailure(`Failed: ${action} cluster management status code=${reply.status}, (${reply.body})`, reply, terminal);
     return refusedExit(session);
   }
-  if (options.isPatient) {
+  if (options.waits) {
     terminal.out(`'${action}' request sent, waiting until it is recognized by all nodes`);
     const { loopWaitMs } = configOf(reading);
     if (!(await recognized({ cluster, isPaused: wanted, loopWaitMs }, session))) return 1;
@@ -51,7 +55,7 @@ function configOf({ config }: ClusterReading): { readonly paused: boolean; reado
   return decodeDynamicConfig(config ?? {}).config;
 }
 
-/** The leader first; whoever answers first decides. */
+/** Tries the leader first. The first response is final. */
 async function ask(
   { view }: ClusterReading,
   isPaused: boolean,
@@ -65,15 +69,14 @@ async function ask(
     if (reply.kind === 'answered') return reply;
     isCertain &&= reply.kind === 'unreachable' && reply.isUnsent === true;
   }
-  const doubt = isCertain ? '' : ': whether the request was taken is not known, kornakctl list tells';
-  throw new Refusal(`Can not find accessible cluster member${doubt}`);
+  throw new Refusal(isCertain ? CTL_ERRORS.noAccessibleMember() : CTL_ERRORS.requestUnconfirmed());
 }
 
 function rank({ name }: Member, leader: string | undefined): number {
   return name === leader ? 0 : 1;
 }
 
-/** By the members' keys; whoever has not seen it in time is named. */
+/** Polls the member keys, and names the members that have not seen the change in time. */
 async function recognized({ cluster, isPaused, loopWaitMs }: Wanted, session: Session): Promise<boolean> {
   const { terminal } = session;
   const waitMs = loopWaitMs + POLL_MS;
@@ -84,7 +87,7 @@ async function recognized({ cluster, isPaused, loopWaitMs }: Wanted, session: Se
     if (late === '') return true;
     if (terminal.now().getTime() >= endMs) {
       const after = `after ${Math.round(waitMs / 1_000)} seconds`;
-      const unknown = `The request was taken, but ${after} it is not known who has seen it`;
+      const unknown = `The request was accepted, but etcd is unreachable ${after}; it is unknown which members have seen it`;
       terminal.out(late === undefined ? unknown : `${late} members didn't recognized pause state ${after}`);
       return false;
     }
@@ -93,5 +96,5 @@ async function recognized({ cluster, isPaused, loopWaitMs }: Wanted, session: Se
 }
 
 function stragglers({ view }: ClusterReading, isPaused: boolean): string {
-  return named(view.members.filter(({ data }) => (data.pause === true) !== isPaused));
+  return memberNames(view.members.filter(({ data }) => (data.pause === true) !== isPaused));
 }

@@ -12,14 +12,14 @@ import type { QueryOptions } from './query.ts';
 
 export const queryCommand: CommandDefinition = (program, parts) => {
   addWatchOptions(addMemberOptions(program.command('query [cluster]')))
-    .description('Run SQL on a member; the leader where none is chosen')
-    .option('-c, --command <sql>', 'the statements')
-    .option('-f, --file <file>', 'a file with them; - is stdin')
-    .option('-U, --username <user>', 'as whom')
-    .option('--password', 'ask for the password')
-    .option('-d, --dbname <database>', 'in which database')
-    .addOption(new Option('--format <format>', 'how to print').choices(FORMATS).default('tsv'))
-    .option('--delimiter <text>', 'between the columns of tsv', '\t')
+    .description('Run SQL on a member (default: the leader)')
+    .option('-c, --command <sql>', 'the SQL to run')
+    .option('-f, --file <file>', 'read the SQL from a file; - is stdin')
+    .option('-U, --username <user>', 'database user')
+    .option('--password', 'prompt for the password')
+    .option('-d, --dbname <database>', 'database name')
+    .addOption(new Option('--format <format>', 'output format').choices(FORMATS).default('tsv'))
+    .option('--delimiter <text>', 'column separator for the tsv format', '\t')
     .addOption(jsonOption())
     .action(
       withSession(program, parts, async (session, cluster: string | undefined, flags: QueryOptions & WatchFlags) => {

@@ -1,5 +1,5 @@
 import { type Client, DatabaseError } from 'pg';
-import { type MemberRole, oneMember, type OneWanted } from '../../cluster/chosen-members.ts';
+import { type MemberRole, oneMember, type SingleMemberSelection } from '../../cluster/chosen-members.ts';
 import type { Format } from '../../output/format.ts';
 import { localSeconds } from '../../output/local-time.ts';
 import { type Cell, cell, printedRows, type Rows } from '../../output/print-rows.ts';
@@ -7,12 +7,15 @@ import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { connected } from './sql-client.ts';
 import { watched } from '../../terminal/watched.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { formatProblem } from '../../../errors/problem.ts';
+import { readOrWarn } from '../../cluster/read-cluster.ts';
 
-export interface QueryOptions extends OneWanted {
+export interface QueryOptions extends SingleMemberSelection {
   readonly command?: string;
   readonly file?: string;
   readonly username?: string;
-  /** Ask for one. */
+  /** Prompt for a password. */
   readonly password?: boolean;
   readonly dbname?: string;
   readonly format: Format;
@@ -29,7 +32,7 @@ const IN_RECOVERY: Partial<Record<MemberRole, boolean>> = {
   'standby-leader': true,
 };
 
-/** Runs SQL on a member. What goes wrong there is a row, so that a watch goes on through a failover. */
+/** Runs SQL on a member. Errors are printed as rows, so that a watch continues through a failover. */
 export async function query(options: QueryOptions, session: Session): Promise<number> {
   const { terminal } = session;
   const sql = await statementOf(options, session);
@@ -45,30 +48,32 @@ export async function query(options: QueryOptions, session: Session): Promise<nu
 }
 
 async function statementOf({ command, file }: QueryOptions, { terminal }: Session): Promise<string> {
-  if (command !== undefined && file !== undefined)
-    throw new Refusal('--file and --command are mutually exclusive options');
+  if (command !== undefined && file !== undefined) throw new Refusal(CTL_ERRORS.fileAndCommand());
   if (file !== undefined) return terminal.read(file);
-  if (command === undefined) throw new Refusal('You need to specify either --command or --file');
+  if (command === undefined) throw new Refusal(CTL_ERRORS.noSql());
   return command;
 }
 
-/** The rows, or why there are none. */
+/** Returns the rows or an error text. */
 async function resultOf(
   sql: string,
   password: string | undefined,
   options: QueryOptions,
   session: Session,
 ): Promise<Rows | string> {
-  const member = await oneMember(options, session);
+  const member = await oneMember(options, session, readOrWarn);
   if (member === undefined) return unavailable(options);
   const { host, port, data } = member;
   const database = options.dbname ?? /\/\/[^/]*\/([^?]+)/.exec(data.connUrl ?? '')?.[1];
-  const client = await connected({ host, port, database, user: options.username, password }).catch(String);
-  if (typeof client === 'string') return `ERROR, no connection to ${member.name}: ${client}`;
+  const client = await connected(member.name, { host, port, database, user: options.username, password });
+  if ('hint' in client) {
+    session.terminal.talk(formatProblem(client));
+    return `ERROR, ${client.message}`;
+  }
   try {
     return (await isOfRole(client, options)) ? await rowsOf(client, sql) : unavailable(options);
   } catch (error) {
-    if (!(error instanceof DatabaseError)) return `ERROR, whether it was done is not known: ${String(error)}`;
+    if (!(error instanceof DatabaseError)) return `ERROR, the result of the statement is unknown: ${String(error)}`;
     session.terminal.talk(error.message);
     return `ERROR, SQLSTATE: ${error.code}`;
   } finally {
@@ -81,14 +86,14 @@ function unavailable({ role, member }: QueryOptions): string {
   return role === undefined ? 'No connection is available' : `No connection to role ${role} is available`;
 }
 
-/** The leader key is ahead of PostgreSQL while roles change. */
+/** During a role change, the leader key changes before PostgreSQL does. */
 async function isOfRole(client: Client, { role = 'any' }: QueryOptions): Promise<boolean> {
   if (IN_RECOVERY[role] === undefined) return true;
   const { rows } = await client.query<{ it: boolean }>('select pg_catalog.pg_is_in_recovery() as it');
   return rows[0]?.it === IN_RECOVERY[role];
 }
 
-/** Of several statements, those of the last. */
+/** With several statements, returns the rows of the last one. */
 async function rowsOf(client: Client, text: string): Promise<Rows> {
   const { fields = [], rows = [] } = [await client.query<Value[]>({ text, rowMode: 'array' })].flat().at(-1) ?? {};
   return { columns: fields.map(({ name }) => ({ title: name })), rows: rows.map((row) => row.map(cellOf)) };

@@ -1,14 +1,20 @@
-// A connection for people's own statements. What is not said comes from PGUSER, PGPASSWORD, PGSSLMODE, ~/.pgpass and their kin.
+// The connection for the user's SQL. Defaults come from PGUSER, PGPASSWORD, PGSSLMODE, ~/.pgpass and so on.
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
 import { Client, type ClientConfig, DatabaseError } from 'pg';
+import pgpass from 'pgpass';
+import type { Problem } from '../../../errors/problem.ts';
 import { systemAuthorities } from '../../../system/trust-store.ts';
-import { userName } from '../../cluster/who-asks.ts';
+import { userName } from '../../cluster/operator-identity.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
 
-export type SqlTarget = Pick<ClientConfig, 'host' | 'port' | 'user' | 'password' | 'database'>;
+export interface SqlTarget extends Pick<ClientConfig, 'host' | 'port' | 'user' | 'database'> {
+  readonly password: string | undefined;
+}
 
 const CONNECT_MS = 5_000;
-/** By type: bool, int8, int2, int4. All others stay as PostgreSQL writes them. */
+/** Keyed by type OID: bool, int8, int2, int4. Other types keep PostgreSQL's text form. */
 const PARSERS: Readonly<Record<number, (text: string) => unknown>> = {
   16: (text) => text === 't',
   20: BigInt,
@@ -16,7 +22,36 @@ const PARSERS: Readonly<Record<number, (text: string) => unknown>> = {
   23: Number,
 };
 
-export async function connected(target: SqlTarget): Promise<Client> {
+/** Connects to the member called `name`, or returns why that failed. */
+export async function connected(name: string, target: SqlTarget): Promise<Client | Problem> {
+  const user = target.user ?? process.env['PGUSER'] ?? userName();
+  const password = async (): Promise<string> => {
+    const found = await passwordFor({ ...target, user });
+    if (found === undefined) throw new KornakError(CTL_ERRORS.passwordRequired({ name, user }));
+    return found;
+  };
+  try {
+    return await connectWithSslMode({ ...target, user, password });
+  } catch (error) {
+    if (error instanceof KornakError) return error.problem;
+    const problem = error instanceof DatabaseError ? CTL_ERRORS.loginRejected : CTL_ERRORS.sqlUnreachable;
+    return problem({ name, detail: (error instanceof Error && error.message) || String(error) });
+  }
+}
+
+/** Uses libpq's order. Called only when the server asks for a password. */
+async function passwordFor({ host, port, user, database, password }: SqlTarget): Promise<string | undefined> {
+  const given = [password, process.env['PGPASSWORD']].find(Boolean);
+  const connection = { host, port, user, database: database ?? process.env['PGDATABASE'] ?? user };
+  return (
+    given ??
+    new Promise((resolve) => {
+      pgpass(connection, resolve);
+    })
+  );
+}
+
+async function connectWithSslMode(target: ClientConfig): Promise<Client> {
   const mode = process.env['PGSSLMODE'] ?? (process.env['PGSSLROOTCERT'] === 'system' ? 'verify-full' : 'prefer');
   try {
     return await connect(target, mode !== 'disable' && tlsOptions(mode));
@@ -27,17 +62,16 @@ export async function connected(target: SqlTarget): Promise<Client> {
   }
 }
 
-async function connect(target: SqlTarget, ssl: ConnectionOptions | false): Promise<Client> {
+async function connect(target: ClientConfig, ssl: ConnectionOptions | false): Promise<Client> {
   const client = new Client({
     ...target,
-    user: target.user ?? process.env['PGUSER'] ?? userName(),
     ssl,
     connectionTimeoutMillis: CONNECT_MS,
     keepAlive: true,
     fallback_application_name: 'Patroni ctl',
     types: { getTypeParser: (type: number) => PARSERS[type] ?? String },
   });
-  client.on('error', () => undefined); // The statement under way is told.
+  client.on('error', () => undefined); // The running query receives the error too.
   await client.connect().catch(async (error: unknown) => {
     await client.end();
     throw error;

@@ -10,10 +10,10 @@ interface RecoverFlags {
 export const recoverCommand: CommandDefinition = (program, parts) => {
   program
     .command('recover [cluster]')
-    .description('Tell who can lead when nobody does, why nothing happens by itself, and what to run')
-    .option('--plan', 'only plan; nothing is changed')
-    .option('--url <url>', 'REST address of a member whose key is gone; may be repeated', collect, [])
-    .option('--json', 'as one JSON object')
+    .description('Show why a cluster has no leader, which member can be promoted, and the command to run')
+    .option('--plan', 'print the plan without changing anything (required)')
+    .option('--url <url>', 'REST API address of a member that has no key in etcd; may be repeated', collect, [])
+    .option('--json', 'print a JSON object')
     .action(
       withSession(program, parts, async (session, cluster: string | undefined, flags: RecoverFlags) => {
         const { recover } = await import('./recover.ts');

@@ -1,76 +1,92 @@
-// What to do when nobody leads and nothing happens by itself: the data of every member side by side, and who can lead.
+// Plans recovery for a cluster without a leader: compares the members' data and shows which one can be promoted.
 import { spacedJson } from '../../../core/layout/compact-json.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { positionToText } from '../../../core/model/lsn.ts';
 import { planRecovery, type RecoveryFacts, type RecoveryPlan } from '../../../core/explain/recovery-plan.ts';
 import { namedCluster } from '../../cluster/named-cluster.ts';
 import { prettyTable } from '../../output/pretty-table.ts';
-import { type Gathered, gather } from './recovery-facts.ts';
+import { type RecoveryAnswer, gatherAll } from './recovery-facts.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Session } from '../../session.ts';
 import { tryRead } from '../../cluster/try-read.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { formatProblem } from '../../../errors/problem.ts';
+import { noSuchCluster } from '../../cluster/read-cluster.ts';
 
 export interface RecoverOptions {
   readonly cluster: string | undefined;
-  /** Only ever plans: what it names is for a person to run. */
+  /** The command only prints a plan. The operator runs it. */
   readonly isPlan: boolean;
   readonly isJson: boolean;
-  /** Addresses of REST APIs of members whose keys are gone. */
+  /** REST API addresses of members that have no key in etcd. */
   readonly urls: readonly string[];
 }
 
 interface Found {
   readonly cluster: string;
-  /** undefined: the store does not answer. */
+  readonly isAbsent: boolean;
+  /** The primary that a member currently confirms in failsafe mode. */
+  readonly failsafeLeader: string | undefined;
+  /** Undefined if etcd is unreachable. */
   readonly view: ClusterView | undefined;
-  readonly storeWhy: string | undefined;
+  readonly etcdError: string | undefined;
   readonly facts: readonly RecoveryFacts[];
-  readonly silent: readonly Extract<Gathered, { kind: 'silent' }>[];
+  readonly silent: readonly Extract<RecoveryAnswer, { kind: 'silent' }>[];
   readonly plan: RecoveryPlan;
-  /** undefined: nothing is to be run. */
+  /** Undefined if there is no command to run. */
   readonly command: string | undefined;
 }
 
-/** Changes nothing. Exit code 0 where a safe winner is named, else 1. */
+/** Changes nothing. Exits with 0 if there is a safe candidate or a running primary, and with 1 otherwise. */
 export async function recover(options: RecoverOptions, session: Session): Promise<number> {
-  if (!options.isPlan) throw new Refusal('recover only makes plans so far: add --plan');
+  if (!options.isPlan) throw new Refusal(CTL_ERRORS.planRequired());
   const cluster = namedCluster(options.cluster, session);
   const found = await find(cluster, options.urls, session);
+  if (found.isAbsent) {
+    const problem = await noSuchCluster(cluster, session);
+    // If members of that name answer, etcd has lost its data and the plan is still useful.
+    if (found.facts.length === 0 && !options.isJson) throw new Refusal(problem);
+    session.terminal.talk(formatProblem(problem));
+  }
   for (const line of options.isJson ? [spacedJson(fields(found))] : lines(found)) session.terminal.out(line);
   return found.plan.winner === undefined ? 1 : 0;
 }
 
 async function find(cluster: string, urls: readonly string[], session: Session): Promise<Found> {
   const reading = await tryRead(cluster, session);
-  const { view, storeWhy } =
-    'why' in reading ? { view: undefined, storeWhy: reading.why } : { view: reading.view, storeWhy: undefined };
-  const members = (view?.members ?? []).flatMap(({ name, data }) =>
-    data.apiUrl === undefined ? [] : [gather({ cluster, name }, data.apiUrl, session)],
-  );
+  const { view, etcdError } =
+    'why' in reading ? { view: undefined, etcdError: reading.why } : { view: reading.view, etcdError: undefined };
   const own = session.ownApiUrl === undefined ? [] : [session.ownApiUrl];
-  const gathered = await Promise.all([
-    ...members,
-    ...[...own, ...urls].map((url) => gather({ cluster }, url, session)),
-  ]);
+  const gathered = await gatherAll(cluster, view, [...own, ...urls], session);
   const facts = new Map(
     gathered.flatMap((each) => (each.kind === 'facts' ? [[each.facts.name, each.facts] as const] : [])),
   );
   const silent = gathered
     .filter((each) => each.kind === 'silent')
     .filter((each) => each.name === undefined || !facts.has(each.name));
-  const plan = planRecovery([...facts.values()], view);
+  const [failsafeLeader] = gathered.flatMap((each) => (each.kind === 'facts' ? (each.failsafeLeader ?? []) : []));
+  const plan = withFailsafe(planRecovery([...facts.values()], view), failsafeLeader);
   return {
     cluster,
+    isAbsent: 'view' in reading && reading.isAbsent === true,
+    failsafeLeader,
     view,
-    storeWhy,
+    etcdError,
     facts: [...facts.values()],
     silent,
     plan,
-    command: commandFor(cluster, plan, view),
+    command: failsafeLeader === undefined ? commandFor(cluster, plan, view) : undefined,
   };
 }
 
-/** Where somebody leads there is nothing to run; where the store is silent nobody can lead before it is back. */
+/** A primary in failsafe mode may accept writes even if it has no key in etcd and kornakctl cannot reach it. */
+function withFailsafe(plan: RecoveryPlan, leader: string | undefined): RecoveryPlan {
+  if (leader === undefined || plan.winner === leader) return plan;
+  const why = `${leader} may still be accepting writes in failsafe mode, so no other member can be promoted`;
+  return { winner: undefined, why, missing: leader, fallback: undefined };
+}
+
+/** There is no command to run if the cluster has a leader or etcd is unreachable. */
 function commandFor(
   cluster: string,
   { winner, fallback }: RecoveryPlan,
@@ -82,26 +98,34 @@ function commandFor(
 }
 
 function lines(found: Found): readonly string[] {
-  const { plan, view, storeWhy, command } = found;
+  const { plan, view, etcdError, command, failsafeLeader } = found;
   const { winner, fallback } = plan;
+  const isPrimary = found.facts.some(({ name, server }) => name === winner && server === 'primary');
   return [
     table(found),
-    ...(storeWhy === undefined ? [] : [`The store: ${storeWhy}. Nobody can lead before it answers again.`]),
-    ...found.silent.map(({ name, url, why }) => `${name ?? url} does not answer: ${why}`),
-    ...remembered(view),
+    ...(etcdError === undefined
+      ? []
+      : [`Warning: ${etcdError}. No member can be promoted until etcd is available again.`]),
+    ...(failsafeLeader === undefined
+      ? []
+      : [`${failsafeLeader} continues as primary in failsafe mode. Restore its access to etcd.`]),
+    ...found.silent.map(({ name, url, why }) => `No data from ${name ?? url}: ${why}`),
+    ...etcdLines(view),
     '',
-    winner === undefined ? `No safe winner: ${plan.why}.` : `Safe winner: ${winner}. ${plan.why}.`,
+    winner === undefined
+      ? `No safe candidate: ${plan.why}.`
+      : `${isPrimary ? 'Running primary' : 'Safe candidate'}: ${winner} (${plan.why}).`,
     ...(plan.missing === undefined ? [] : [`Missing: ${plan.missing}.`]),
-    ...(fallback === undefined ? [] : [`At a price: ${fallback.name}. ${fallback.price}.`]),
-    ...waiting(found),
+    ...(fallback === undefined ? [] : [`Candidate with possible data loss: ${fallback.name} (${fallback.price}).`]),
+    ...decisionLines(found),
     ...(command === undefined
-      ? ['Nothing is to be run.']
-      : [`To have ${winner ?? fallback?.name ?? ''} lead now: ${command}`]),
+      ? ['There is no command to run.']
+      : [`To promote ${winner ?? fallback?.name ?? ''} now, run: ${command}`]),
   ];
 }
 
 function table({ cluster, facts }: Found): string {
-  const columns = ['Member', 'Server', 'pg_control', 'WAL reaches', 'Priority', 'System identifier'].map((title) => ({
+  const columns = ['Member', 'Server', 'pg_control', 'WAL position', 'Priority', 'System identifier'].map((title) => ({
     title,
   }));
   const rows = facts.map((each) => [
@@ -109,42 +133,48 @@ function table({ cluster, facts }: Found): string {
     each.server,
     each.controlState ?? '',
     each.position === undefined ? '' : `${each.isExact ? '' : 'at least '}${positionToText(each.position)}`,
-    each.neverLeader === undefined ? String(each.priority) : 'never leads',
+    each.neverLeader === undefined ? String(each.priority) : 'not eligible',
     each.systemId ?? '',
   ]);
   return prettyTable(columns, rows, ` Cluster: ${cluster} `);
 }
 
-function remembered(view: ClusterView | undefined): readonly string[] {
+function etcdLines(view: ClusterView | undefined): readonly string[] {
   const last = view?.last.value;
   if (view === undefined) return [];
   const led =
     view.term.value === undefined
       ? []
-      : [`${view.leader?.name ?? view.term.value.name} ${view.leader === undefined ? 'led last' : 'leads'}.`];
-  const told =
+      : [
+          `${view.leader?.name ?? view.term.value.name} ${view.leader === undefined ? 'was the last leader' : 'is the leader'}.`,
+        ];
+  const reported =
     last === undefined
       ? []
-      : [`Last told position: ${positionToText(last)} by ${last.name}${last.final ? ', after a clean shutdown' : ''}.`];
+      : [
+          `Last published position: ${positionToText(last)} by ${last.name}${last.final ? ', after a clean shutdown' : ''}.`,
+        ];
   const { leader, voters, quorum } = view.sync.value;
   const sync =
     leader === undefined
       ? []
-      : [`/sync: leader ${leader}, synchronous ${voters.join(', ') || 'nobody'}, quorum ${quorum}.`];
-  return [...led, ...told, ...sync];
+      : [`/sync: leader ${leader}, synchronous ${voters.join(', ') || 'none'}, quorum ${quorum}.`];
+  return [...led, ...reported, ...sync];
 }
 
-function waiting({ facts, view }: Found): readonly string[] {
+function decisionLines({ facts, view }: Found): readonly string[] {
   if (view?.leader !== undefined) return [];
-  const told = facts.flatMap(({ name, why }) => (why === undefined ? [] : [`  ${name}: ${why}`]));
-  return told.length === 0 ? [] : ['Why nothing happens by itself:', ...told];
+  const reported = facts.flatMap(({ name, why }) => (why === undefined ? [] : [`  ${name}: ${why}`]));
+  return reported.length === 0 ? [] : ['Why no member is promoted automatically:', ...reported];
 }
 
-function fields({ cluster, view, storeWhy, facts, silent, plan, command }: Found): Readonly<Record<string, unknown>> {
+function fields(found: Found): Readonly<Record<string, unknown>> {
+  const { cluster, view, etcdError, facts, silent, plan, command, failsafeLeader } = found;
   return {
     cluster,
     leader: view?.leader?.name ?? null,
-    store: storeWhy ?? 'answers',
+    failsafe_leader: failsafeLeader ?? null,
+    store: etcdError ?? 'answers',
     members: facts.map(({ position, ...each }) => ({ ...each, timeline: position?.timeline, lsn: position?.lsn })),
     silent: silent.map(({ name, url, why }) => ({ name: name ?? null, url, why })),
     winner: plan.winner ?? null,

@@ -1,39 +1,67 @@
-import { type ApiReply, withPath } from '../../../api/client.ts';
+import { withPath } from '../../../api/client.ts';
 import { countField, fieldOf, lsnField, recordFromJson, textField } from '../../../core/layout/fields.ts';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
 import { failoverPriority, neverLeaderBecause } from '../../../core/model/tags.ts';
 import type { RecoveryFacts } from '../../../core/explain/recovery-plan.ts';
 import { tagsFrom } from '../../../api/peers/peer-status.ts';
+import type { ClusterView } from '../../../core/model/cluster.ts';
 import type { Session } from '../../session.ts';
 
 const BUDGET_MS = 5_000;
 
-export type Gathered =
-  | { readonly kind: 'facts'; readonly url: string; readonly facts: RecoveryFacts }
+export type RecoveryAnswer =
+  | {
+      readonly kind: 'facts';
+      readonly url: string;
+      readonly facts: RecoveryFacts;
+      /** The member that it confirms as primary in failsafe mode. */
+      readonly failsafeLeader: string | undefined;
+      /** REST API addresses by member name, as it last read them from etcd. */
+      readonly knownMembers: JsonRecord;
+    }
   | { readonly kind: 'silent'; readonly url: string; readonly name: string | undefined; readonly why: string };
 
-/** Asks a member what it could lead from. */
-export async function gather(
+/** Asks a member for the state of its data directory. */
+async function gather(
   { cluster, name }: { readonly cluster: string; readonly name?: string },
   apiUrl: string,
   { callApi }: Session,
-): Promise<Gathered> {
+): Promise<RecoveryAnswer> {
   const url = withPath(apiUrl, '/kornak/recovery');
-  if (url === undefined) return { kind: 'silent', url: apiUrl, name, why: 'it is no URL' };
+  if (url === undefined) return { kind: 'silent', url: apiUrl, name, why: 'the address is not a valid URL' };
   const reply = await callApi({ method: 'GET', url, budgetMs: BUDGET_MS });
-  const facts = factsFrom(reply, cluster);
-  return typeof facts === 'string' ? { kind: 'silent', url, name, why: facts } : { kind: 'facts', url, facts };
+  const silent = (why: string): RecoveryAnswer => ({ kind: 'silent', url, name, why });
+  if (reply.kind !== 'answered') return silent(reply.why);
+  const record = (reply.status === 200 ? recordFromJson(reply.body) : undefined) ?? {};
+  const [member, scope = cluster, failsafeLeader] = ['member', 'scope', 'failsafe_leader'].map((field) =>
+    textField(record, field),
+  );
+  if (member === undefined) return silent(`status ${reply.status}; it is not a Kornak agent, or it is still starting`);
+  if (scope !== cluster) return silent(`it is a member of cluster ${scope}`);
+  const knownMembers = isRecord(record['known_members']) ? record['known_members'] : {};
+  return { kind: 'facts', url, facts: factsOf(member, record), failsafeLeader, knownMembers };
 }
 
-function factsFrom(reply: ApiReply, cluster: string): RecoveryFacts | string {
-  if (reply.kind !== 'answered') return reply.why;
-  const record = reply.status === 200 ? recordFromJson(reply.body) : undefined;
-  const name = record && textField(record, 'member');
-  if (record === undefined || name === undefined)
-    return `status ${reply.status}: it is no agent of Kornak, or an older one`;
-  const scope = textField(record, 'scope') ?? cluster;
-  return scope === cluster ? factsOf(name, record) : `it is a member of cluster ${scope}`;
+/** Asks the members in etcd and at `urls`, then the members that only they or the failsafe key know about. */
+export async function gatherAll(
+  cluster: string,
+  view: ClusterView | undefined,
+  urls: readonly string[],
+  session: Session,
+): Promise<readonly RecoveryAnswer[]> {
+  const first = await Promise.all([
+    ...(view?.members ?? []).flatMap(({ name, data }) =>
+      data.apiUrl === undefined ? [] : [gather({ cluster, name }, data.apiUrl, session)],
+    ),
+    ...urls.map((url) => gather({ cluster }, url, session)),
+  ]);
+  const asked = new Set(first.map((each) => (each.kind === 'facts' ? each.facts.name : each.name)));
+  const known = [view?.failsafe.value ?? {}, ...first.map((each) => (each.kind === 'facts' ? each.knownMembers : {}))];
+  const others = [...new Map(known.flatMap((members) => Object.entries(members)))].flatMap(([name, url]) =>
+    asked.has(name) || typeof url !== 'string' ? [] : [gather({ cluster, name }, url, session)],
+  );
+  return [...first, ...(await Promise.all(others))];
 }
 
 function factsOf(name: string, record: JsonRecord): RecoveryFacts {

@@ -1,4 +1,4 @@
-// `reinit --wait`: whether the copies that were asked for have been made.
+// `reinit --wait`: waits for the requested copies.
 import { countField, isList, recordFromJson, textField } from '../../../core/layout/fields.ts';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
@@ -6,81 +6,91 @@ import type { Member } from '../../../core/model/cluster.ts';
 import { callMember } from '../../cluster/call-member.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Session } from '../../session.ts';
+import { memberNames } from '../../cluster/chosen-members.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
 
 const ASK_MS = 30_000;
 const PACE_MS = 2_000;
-/** A member that has not been heard of for so long is not waited for any more. */
+/** Stop waiting for a member that has not answered for this long. */
 const SILENT_MS = 120_000;
-/** Nor one that has been at no work for so long, or whose copies have failed so often. It goes on trying by itself. */
+/** Also stop if it has been idle for this long, or its copy has failed this often. The member keeps retrying. */
 const IDLE_MS = 120_000;
 const TRIES_MAX = 3;
 
-interface Awaited {
+interface PendingCopy {
   readonly member: Member;
-  heardMs: number;
+  answeredMs: number;
   workedMs: number;
-  /** The agent's own number of its try, which counts those before the request too. */
+  /** The agent's attempt counter, which includes attempts from before the request. */
   lastTry?: number | undefined;
   retries: number;
 }
 
-/** Returns once each has its copy. Throws where one has none and does not come to it. */
-export async function awaitCopies(members: readonly Member[], session: Session): Promise<void> {
+/** Returns when every member has its copy. Throws Refusal on failure or timeout. */
+export async function awaitCopies(members: readonly Member[], timeoutMs: number, session: Session): Promise<void> {
   const { terminal } = session;
-  terminal.out(`Waiting for reinitialize to complete on: ${members.map(({ name }) => name).join(', ')}`);
+  terminal.out(`Waiting for reinitialize to complete on: ${memberNames(members)}`);
   const startedMs = terminal.now().getTime();
-  const open = new Set<Awaited>(
-    members.map((member) => ({ member, heardMs: startedMs, workedMs: startedMs, retries: 0 })),
+  const open = new Set<PendingCopy>(
+    members.map((member) => ({ member, answeredMs: startedMs, workedMs: startedMs, retries: 0 })),
   );
   while (open.size > 0) {
+    if (terminal.now().getTime() - startedMs >= timeoutMs) {
+      const names = memberNames([...open].map(({ member }) => member));
+      throw new Refusal(CTL_ERRORS.reinitTimeout({ names, seconds: Math.round(timeoutMs / 1000) }));
+    }
     await terminal.sleep(PACE_MS);
     for (const awaited of open) {
-      if (!(await isOver(awaited, session))) continue;
-      await assertCopied(awaited.member, session);
+      if (!(await isComplete(awaited, session))) continue;
       open.delete(awaited);
       terminal.out(`Reinitialize is completed on: ${awaited.member.name}`);
     }
   }
 }
 
-async function isOver(awaited: Awaited, session: Session): Promise<boolean> {
-  const { name } = awaited.member;
-  const status = await ask(awaited.member, '/patroni', session);
+async function isComplete(awaited: PendingCopy, session: Session): Promise<boolean> {
+  const { member } = awaited;
+  const { name } = member;
+  const status = await ask(member, '/patroni', session);
   const state = textField(status, 'state');
   const nowMs = session.terminal.now().getTime();
-  if (state === undefined && nowMs - awaited.heardMs > SILENT_MS)
-    throw new Refusal(`${name} does not answer any more; its log has the reason`);
-  if (state === undefined) return false;
-  awaited.heardMs = nowMs;
-  if (state.endsWith('failed')) throw new Refusal(`${name}: ${state}; kornakctl explain has the reason`);
-  if (state !== 'creating replica') return true;
-  followCopy(awaited, below(status, 'kornak'), session);
+  if (state === 'creating replica') {
+    awaited.answeredMs = nowMs;
+    followCopy(awaited, below(status, 'kornak'), session);
+    return false;
+  }
+  if (state?.endsWith('failed') === true) throw new Refusal(CTL_ERRORS.reinitStartFailed({ name, state }));
+  if (state !== undefined && (await isCopyConfirmed(member, session))) return true;
+  if (nowMs - awaited.answeredMs > SILENT_MS) throw new Refusal(CTL_ERRORS.memberStoppedAnswering({ name }));
   return false;
 }
 
-/** A member of Patroni tells nothing of its copy, and is waited for as long as it answers. */
-function followCopy(awaited: Awaited, told: JsonRecord, { terminal }: Session): void {
+/** A Patroni member reports no progress, so only the time limit applies to it. */
+function followCopy(awaited: PendingCopy, status: JsonRecord, { terminal }: Session): void {
   const { name } = awaited.member;
-  const [job, healing] = [below(told, 'job'), below(told, 'healing')];
+  const [job, healing] = [below(status, 'job'), below(status, 'healing')];
   const [progress, percent, why] = [textField(job, 'progress'), countField(job, 'percent'), textField(healing, 'why')];
   terminal.progress(`${name}: ${progress ?? why ?? 'creating replica'}`, percent && percent / 100);
-  if (progress !== undefined || why === undefined) awaited.workedMs = awaited.heardMs;
+  if (progress !== undefined || why === undefined) awaited.workedMs = awaited.answeredMs;
   noteTry(awaited, countField(healing, 'try'));
-  if (awaited.heardMs - awaited.workedMs > IDLE_MS || awaited.retries >= TRIES_MAX)
-    throw new Refusal(`${name} does not come to a copy (${why}), and goes on trying: see kornakctl explain`);
+  if (awaited.answeredMs - awaited.workedMs > IDLE_MS || awaited.retries >= TRIES_MAX)
+    throw new Refusal(CTL_ERRORS.reinitStuck({ name, detail: why ?? 'no reason was reported' }));
 }
 
-function noteTry(awaited: Awaited, number: number | undefined): void {
+function noteTry(awaited: PendingCopy, number: number | undefined): void {
   if (number === undefined) return;
   if (number > (awaited.lastTry ?? number)) awaited.retries += 1;
   awaited.lastTry = number;
 }
 
-/** An agent forgets the request when it is restarted, and then runs on the data that it has. */
-async function assertCopied(member: Member, session: Session): Promise<void> {
-  const { events } = await ask(member, '/kornak/explain', session);
-  if (!isList(events) || events.some((event) => isRecord(event) && event['kind'] === 'member.cloned')) return;
-  throw new Refusal(`the agent of ${member.name} knows of no copy: if it was restarted meanwhile, ask for one again`);
+/** False if the member does not answer. Throws if it has no copy: a restarted agent loses the request and starts on its old data. */
+async function isCopyConfirmed(member: Member, session: Session): Promise<boolean> {
+  const explanation = await ask(member, '/kornak/explain', session);
+  const { events } = explanation;
+  // Patroni answers an unknown path with its status document.
+  if (!isList(events)) return textField(explanation, 'state') !== undefined;
+  if (events.some((event) => isRecord(event) && event['kind'] === 'member.cloned')) return true;
+  throw new Refusal(CTL_ERRORS.reinitLost({ name: member.name }));
 }
 
 async function ask(member: Member, path: '/patroni' | '/kornak/explain', session: Session): Promise<JsonRecord> {

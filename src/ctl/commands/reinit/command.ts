@@ -1,23 +1,30 @@
+import { Option } from 'commander';
 import { type CommandDefinition, withSession } from '../../command-definition.ts';
 
 interface ReinitFlags {
   readonly force?: boolean;
   readonly fromLeader?: boolean;
   readonly wait?: boolean;
+  readonly timeout?: string;
 }
 
 export const reinitCommand: CommandDefinition = (program, parts) => {
   program
     .command('reinit <cluster> [members...]')
-    .description('Have replicas cloned anew; their data are moved aside')
-    .option('--force', 'ask nothing, and cancel what is under way there')
-    .option('--from-leader', 'copy from the leader, whoever else offers itself')
-    .option('--wait', 'until the copies are there')
+    .description('Reinitialize replicas; their old data directories are moved aside')
+    .option('--force', 'do not prompt, and cancel any operation in progress on the member')
+    .option('--from-leader', 'copy from the leader even if another member is tagged clonefrom')
+    .option('--wait', 'wait until the copies are complete')
+    .addOption(
+      new Option('--timeout <time>', 'stop waiting after this time (default: 24h); implies --wait').implies({
+        wait: true,
+      }),
+    )
     .action(
       withSession(program, parts, async (session, cluster: string, members: string[], flags: ReinitFlags) => {
         const { reinit } = await import('./reinit.ts');
         const [isForced, fromLeader, waits] = [flags.force === true, flags.fromLeader === true, flags.wait === true];
-        return reinit({ cluster, members, isForced, fromLeader, waits }, session);
+        return reinit({ cluster, members, isForced, fromLeader, waits, timeout: flags.timeout }, session);
       }),
     );
 };

@@ -1,37 +1,45 @@
 import type { ApiReply } from '../../../api/client.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { awaitCopies } from './await-copies.ts';
-import { callMember, notDone } from '../../cluster/call-member.ts';
+import { callMember, failureDetail } from '../../cluster/call-member.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
+import { timeoutMsOf } from '../../timeout-option.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { readExisting } from '../../cluster/read-cluster.ts';
+import { printFailure } from '../../cluster/member-error.ts';
 
 export interface ReinitOptions {
   readonly cluster: string;
   readonly members: readonly string[];
   readonly isForced: boolean;
   readonly fromLeader: boolean;
-  /** Until the copies are there. */
+  /** Wait until the copies are complete. */
   readonly waits: boolean;
+  /** Time limit for the wait, as typed. */
+  readonly timeout?: string | undefined;
 }
 
 const ASK_MS = 30_000;
+const WAIT_MS = 24 * 3_600_000;
 const IN_PROGRESS = ' already in progress';
 
-/** Has replicas cloned anew; their data are moved aside. */
+/** Reinitializes replicas. Their old data directories are moved aside. */
 export async function reinit(options: ReinitOptions, session: Session): Promise<number> {
   const { cluster } = options;
-  const { terminal, dcs } = session;
-  const { view } = await dcs.read(cluster);
+  const { terminal } = session;
+  const timeoutMs = timeoutMsOf(options.timeout, WAIT_MS);
+  const { view } = await readExisting(cluster, session);
   terminal.table(printedMembers({ cluster, view, format: 'pretty' }));
   const chosen = await chosenMembers(options, view, session);
   if (chosen.length === 0) return 0;
   const names = chosen.map(({ name }) => name).join(', ');
   if (!options.isForced && !(await terminal.confirm(`Are you sure you want to reinitialize members ${names}?`)))
-    throw new Refusal('Aborted reinitialize');
+    throw new Refusal(CTL_ERRORS.declined({ action: 'reinitialize' }));
   const begun: Member[] = [];
   for (const member of chosen) if (await begin(member, options, session)) begun.push(member);
-  if (options.waits && begun.length > 0) await awaitCopies(begun, session);
+  if (options.waits && begun.length > 0) await awaitCopies(begun, timeoutMs, session);
   return begun.length === chosen.length ? 0 : refusedExit(session);
 }
 
@@ -40,36 +48,36 @@ async function chosenMembers(
   view: ClusterView,
   { terminal }: Session,
 ): Promise<readonly Member[]> {
-  if (view.members.length === 0) throw new Refusal(`${cluster} cluster doesn't have any members`);
+  if (view.members.length === 0) throw new Refusal(CTL_ERRORS.noMembers({ cluster }));
   const replicas = view.members.filter(({ name }) => name !== view.leader?.name);
   if (members.length > 0) {
     const found = replicas.filter(({ name }) => members.includes(name));
-    if (found.length === 0) throw new Refusal('No replica among provided members');
+    if (found.length === 0) throw new Refusal(CTL_ERRORS.noMatchingMember({ role: 'replica' }));
     return found;
   }
   if (isForced) return [];
   const names = replicas.map(({ name }) => name);
   const answer = await terminal.ask(`Which member do you want to reinitialize [${names.join(', ')}]?`, '');
   const member = replicas.find(({ name }) => name === answer);
-  if (member === undefined) throw new Refusal(`${answer} is not a member of cluster`);
+  if (member === undefined) throw new Refusal(CTL_ERRORS.notAMember({ name: answer, names: names.join(', ') }));
   return [member];
 }
 
-/** False: it was refused. */
+/** Returns false if the request was refused. */
 async function begin(member: Member, options: ReinitOptions, session: Session): Promise<boolean> {
   const { terminal } = session;
   const reply = await post(member, { force: options.isForced, from_leader: options.fromLeader }, session);
-  if (isDone(reply)) return told(member, session);
+  if (isDone(reply)) return printSuccess(member, session);
   const isBusy = reply.kind === 'answered' && reply.body.endsWith(IN_PROGRESS);
   if (isBusy && !options.isForced) {
-    terminal.out(failureText(member, reply));
+    printFailure(failureText(member, reply), reply, terminal);
     if (!(await terminal.confirm('Do you want to cancel it and reinitialize anyway?'))) return false;
     const again = await post(member, { force: true, from_leader: options.fromLeader }, session);
-    if (isDone(again)) return told(member, session);
-    terminal.out(failureText(member, again));
+    if (isDone(again)) return printSuccess(member, session);
+    printFailure(failureText(member, again), again, terminal);
     return false;
   }
-  terminal.out(failureText(member, reply));
+  printFailure(failureText(member, reply), reply, terminal);
   return false;
 }
 
@@ -77,13 +85,13 @@ function isDone(reply: ApiReply): boolean {
   return reply.kind === 'answered' && reply.status === 200;
 }
 
-function told({ name }: Member, { terminal }: Session): true {
+function printSuccess({ name }: Member, { terminal }: Session): true {
   terminal.out(`Success: reinitialize for member ${name}`);
   return true;
 }
 
 function failureText({ name }: Member, reply: ApiReply): string {
-  return `Failed: reinitialize for member ${name}, ${notDone(reply)}`;
+  return `Failed: reinitialize for member ${name}, ${failureDetail(reply)}`;
 }
 
 function post(member: Member, body: unknown, session: Session): Promise<ApiReply> {

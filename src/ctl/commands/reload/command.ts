@@ -4,9 +4,9 @@ import { type MemberFlags, roleOption } from '../../shared-options.ts';
 export const reloadCommand: CommandDefinition = (program, parts) => {
   program
     .command('reload <cluster> [members...]')
-    .description('Have members read their configuration files again')
+    .description('Reload the configuration files of members')
     .addOption(roleOption())
-    .option('--force', 'ask nothing')
+    .option('--force', 'do not prompt')
     .action(
       withSession(program, parts, async (session, cluster: string, members: string[], { role, force }: MemberFlags) => {
         const { reload } = await import('./reload.ts');

@@ -1,19 +1,22 @@
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
-import { callMember, notDone } from '../../cluster/call-member.ts';
-import { chosenMembers, type MembersWanted, named } from '../../cluster/chosen-members.ts';
+import { callMember, failureDetail } from '../../cluster/call-member.ts';
+import { chosenMembers, type MemberSelection, memberNames } from '../../cluster/chosen-members.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { printFailure } from '../../cluster/member-error.ts';
 
 const BUDGET_MS = 15_000;
 
-/** Has members read their own files again. */
+/** Asks members to reload their configuration files. */
 export async function reload(
-  options: MembersWanted & { readonly isForced: boolean },
+  options: MemberSelection & { readonly isForced: boolean },
   session: Session,
 ): Promise<number> {
   const { view, chosen } = await chosenMembers(options, session);
-  const question = `Are you sure you want to reload members ${named(chosen)}?`;
-  if (!options.isForced && !(await session.terminal.confirm(question))) throw new Refusal('Aborted reload');
+  const question = `Are you sure you want to reload members ${memberNames(chosen)}?`;
+  if (!options.isForced && !(await session.terminal.confirm(question)))
+    throw new Refusal(CTL_ERRORS.declined({ action: 'reload' }));
   let hasFailed = false;
   for (const member of chosen) hasFailed = !(await reloadOne(member, view, session)) || hasFailed;
   return hasFailed ? refusedExit(session) : 0;
@@ -27,6 +30,6 @@ async function reloadOne(member: Member, view: ClusterView, session: Session): P
   else if (reply.kind === 'answered' && reply.status === 202) {
     const seconds = (view.config.value?.loopWaitMs ?? 10_000) / 1000;
     terminal.out(`Reload request received for member ${name} and will be processed within ${seconds} seconds`);
-  } else terminal.out(`Failed: reload for member ${name}, ${notDone(reply)}`);
+  } else printFailure(`Failed: reload for member ${name}, ${failureDetail(reply)}`, reply, terminal);
   return reply.kind === 'answered' && (reply.status === 200 || reply.status === 202);
 }

@@ -5,7 +5,7 @@ import { formatOption } from '../../shared-options.ts';
 export const removeCommand: CommandDefinition = (program, parts) => {
   program
     .command('remove <cluster>')
-    .description('Delete all keys of a cluster from the store; always asks')
+    .description('Delete all keys of a cluster from etcd; always prompts for confirmation')
     .addOption(formatOption())
     .action(
       withSession(program, parts, async (session, cluster: string, { format }: { readonly format: Format }) => {

@@ -20,27 +20,31 @@ export const restartCommand: CommandDefinition = (program, parts) => {
     .addOption(
       new Option(
         '--rolling',
-        'all of them, one by one, the leader by a switchover; goes on where it was stopped',
+        'restart all members one at a time, with a switchover for the leader; resumes an interrupted run',
       ).conflicts(['role', 'any', 'scheduled', 'pgVersion']),
     )
-    .addOption(new Option('--anew', '--rolling, but from the beginning').implies({ rolling: true }))
-    .option('--any', 'only one of them, whichever')
-    .option('--scheduled <time>', 'when, as ISO 8601 or now')
-    .option('--pg-version <version>', 'only where the running version is below')
-    .option('--pending', 'only where parameters wait for a restart')
+    .addOption(new Option('--anew', 'like --rolling, but do not resume an interrupted run').implies({ rolling: true }))
+    .option('--any', 'restart one of the selected members, chosen at random')
+    .option('--scheduled <time>', 'when to run it: an ISO 8601 time or "now"')
+    .option('--pg-version <version>', 'restart only if the running PostgreSQL version is lower than this')
+    .option('--pending', 'restart only if a restart is pending')
     .option(
       '--timeout <time>',
-      'give up on a start that takes longer, and fail over; with --rolling: stop where the cluster is not whole for so long',
+      'fail over if the restart takes longer; with --rolling, how long to wait for a healthy cluster before each step',
     )
-    .option('--force', 'ask nothing')
+    .option('--force', 'do not prompt')
     .action(
       withSession(program, parts, async (session, cluster: string, members: string[], flags: RestartFlags) => {
         const { role, scheduled, timeout, pgVersion: version } = flags;
         const [isAny, isPending, isForced] = [flags.any === true, flags.pending === true, flags.force === true];
         if (flags.rolling === true) {
-          if (members.length > 0) program.error('error: --rolling is for all members: name none', { exitCode: 2 });
+          if (members.length > 0)
+            program.error('error: --rolling restarts all members and takes no member names', { exitCode: 2 });
           const { rollingRestart } = await import('./rolling-restart.ts');
-          return rollingRestart({ cluster, isPending, isForced, isAnew: flags.anew === true, timeout }, session);
+          return rollingRestart(
+            { cluster, isPending, isForced, ignoresEarlierRun: flags.anew === true, timeout },
+            session,
+          );
         }
         const { restart } = await import('./restart.ts');
         return restart({ cluster, members, role, scheduled, version, timeout, isAny, isPending, isForced }, session);

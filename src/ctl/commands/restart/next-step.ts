@@ -1,15 +1,16 @@
-// Whose turn it is in a rolling restart. It follows from how the members stand, so that another run can go on anywhere.
+// Chooses the next step of a rolling restart. It depends only on the members' state, so that another run can resume at
+// any point.
 import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
 
-export interface Standing {
+export interface MemberState {
   readonly name: string;
   readonly leads: boolean;
   readonly mayLead: boolean;
   readonly isVoter: boolean;
   /** When its PostgreSQL was started. */
   readonly startedAt: string;
-  /** By parameter, `old_value` and `new_value`; undefined: no restart is pending. */
+  /** `old_value` and `new_value` for each parameter, or undefined if no restart is pending. */
   readonly pending: JsonRecord | undefined;
 }
 
@@ -19,7 +20,7 @@ export interface Step {
   readonly why: string;
 }
 
-/** A standby does not run with less of these than its primary has. */
+/** A standby cannot run with a lower value of these parameters than its primary. */
 const SHARED = [
   'max_connections',
   'max_worker_processes',
@@ -28,37 +29,41 @@ const SHARED = [
   'max_locks_per_transaction',
 ];
 
-/** undefined: nobody is due. `begun`: who may be on its way down for another run, and goes before any other standby. */
+/**
+ * Undefined if no member needs a restart. `begun` is a member that an earlier run may already be restarting; it comes
+ * before other standbys.
+ */
 export function nextStep(
-  all: readonly Standing[],
-  isDue: (member: Standing) => boolean,
+  all: readonly MemberState[],
+  isDue: (member: MemberState) => boolean,
   begun?: string,
 ): Step | undefined {
   const leader = all.find(({ leads }) => leads);
-  const rank = ({ name, isVoter }: Standing): number => (name === begun ? -1 : Number(isVoter));
+  const rank = ({ name, isVoter }: MemberState): number => (name === begun ? -1 : Number(isVoter));
   const standbys = all.filter(({ leads }) => !leads).toSorted((a, b) => rank(a) - rank(b));
   const lowered =
     leader?.pending &&
-    witnessesOf(leader, standbys)
+    reasonSources(leader, standbys)
       .map((each) => changed(each, -1))
       .find(Boolean);
   const standby = standbys.find((each) => (lowered === undefined ? isDue(each) : changed(each, 1) !== undefined));
   if (standby !== undefined) return { kind: 'restart', name: standby.name, why: 'standby' };
   if (leader === undefined || !isDue(leader)) return undefined;
   const { name } = leader;
-  // A successor would keep the higher value that it ran with as a standby.
-  if (lowered !== undefined) return { kind: 'restart', name, why: `leader, in place and first: ${lowered} is lowered` };
+  // After a switchover, the new leader would keep the higher value that it used as a standby.
+  if (lowered !== undefined)
+    return { kind: 'restart', name, why: `leader, restarted first because ${lowered} is lowered` };
   if (!standbys.some(({ mayLead }) => mayLead))
-    return { kind: 'restart', name, why: 'leader, in place: nobody else may lead' };
-  return { kind: 'switchover', name, why: 'leader, by handing over' };
+    return { kind: 'restart', name, why: 'leader, restarted in place because no replica can be promoted' };
+  return { kind: 'switchover', name, why: 'leader, by switchover' };
 }
 
-/** An old Patroni does not tell why a restart is pending. */
-function witnessesOf(leader: Standing, standbys: readonly Standing[]): readonly Standing[] {
+/** An old Patroni does not report why a restart is pending, so the standbys' reasons are used instead. */
+function reasonSources(leader: MemberState, standbys: readonly MemberState[]): readonly MemberState[] {
   return Object.keys(leader.pending ?? {}).length > 0 ? [leader] : standbys;
 }
 
-function changed({ pending = {} }: Standing, direction: 1 | -1): string | undefined {
+function changed({ pending = {} }: MemberState, direction: 1 | -1): string | undefined {
   return SHARED.find((parameter) => {
     const change = pending[parameter];
     return isRecord(change) && Math.sign(Number(change['new_value']) - Number(change['old_value'])) === direction;

@@ -1,14 +1,16 @@
 // restart: the questions that patronictl asks, then one request to each member.
 import type { ApiReply } from '../../../api/client.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import { callMember, notDone } from '../../cluster/call-member.ts';
-import { chosenMembers, type MembersWanted, named } from '../../cluster/chosen-members.ts';
-import { askedTime } from '../../asked-time.ts';
+import { callMember, failureDetail } from '../../cluster/call-member.ts';
+import { chosenMembers, type MemberSelection, memberNames } from '../../cluster/chosen-members.ts';
+import { scheduledTime } from '../../scheduled-time.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { printFailure } from '../../cluster/member-error.ts';
 
-export interface RestartOptions extends MembersWanted {
-  /** One of them, picked by chance. */
+export interface RestartOptions extends MemberSelection {
+  /** Restart one of them, chosen at random. */
   readonly isAny: boolean;
   readonly scheduled: string | undefined;
   readonly version: string | undefined;
@@ -17,13 +19,13 @@ export interface RestartOptions extends MembersWanted {
   readonly isForced: boolean;
 }
 
-/** The API answers once PostgreSQL serves again, within the stop and primary_start_timeout. */
+/** The API answers when PostgreSQL is running again, which takes up to the stop time plus primary_start_timeout. */
 const BUDGET_MS = 600_000;
 
 export async function restart(options: RestartOptions, session: Session): Promise<number> {
   const { view, chosen } = await chosenMembers(options, session);
   const question = (example: string): string => `When should the restart take place (e.g. ${example}) `;
-  const schedule = await askedTime({ ...options, action: 'restart', question, view }, session);
+  const schedule = await scheduledTime({ ...options, action: 'restart', question, view }, session);
   const members = narrowed(chosen, options, schedule);
   await confirm(members, schedule, options, session);
   const version = options.version ?? (options.isForced ? '' : await askVersion(session));
@@ -60,16 +62,16 @@ async function confirm(
   { terminal }: Session,
 ): Promise<void> {
   if (isForced) return;
-  const what = `restart${schedule === undefined ? '' : ' of'} members ${named(members)}`;
+  const what = `restart${schedule === undefined ? '' : ' of'} members ${memberNames(members)}`;
   const pending = isPending ? ' if they are pending restart then' : '';
   const question =
     schedule === undefined
       ? `Are you sure you want to ${what}?`
       : `Are you sure you want to schedule ${what} at ${schedule}${pending}?`;
-  if (!(await terminal.confirm(question))) throw new Refusal('Aborted restart');
+  if (!(await terminal.confirm(question))) throw new Refusal(CTL_ERRORS.declined({ action: 'restart' }));
 }
 
-/** False: the member did not do as it was asked. */
+/** Returns false if the request failed. */
 async function restartOne(
   member: Member,
   body: Readonly<Record<string, unknown>>,
@@ -81,8 +83,10 @@ async function restartOne(
   if (isForced && 'schedule' in body && member.data.scheduledRestart !== undefined)
     await callMember(member, { ...call, method: 'DELETE' }, session);
   const reply = await callMember(member, { ...call, method: 'POST', body }, session);
-  session.terminal.out(outcome(member.name, reply));
-  return reply.kind === 'answered' && (reply.status === 200 || reply.status === 202);
+  const isDone = reply.kind === 'answered' && (reply.status === 200 || reply.status === 202);
+  if (isDone) session.terminal.out(outcome(member.name, reply));
+  else printFailure(outcome(member.name, reply), reply, session.terminal);
+  return isDone;
 }
 
 function outcome(name: string, reply: ApiReply): string {
@@ -90,5 +94,5 @@ function outcome(name: string, reply: ApiReply): string {
   if (status === 200) return `Success: restart on member ${name}`;
   if (status === 202) return `Success: restart scheduled on member ${name}`;
   if (status === 409) return `Failed: another restart is already scheduled on member ${name}`;
-  return `Failed: restart for member ${name}, ${notDone(reply)}`;
+  return `Failed: restart for member ${name}, ${failureDetail(reply)}`;
 }

@@ -9,10 +9,10 @@ interface ShowFlags {
 export const showConfigCommand: CommandDefinition = (program, parts) => {
   program
     .command('show-config [cluster]')
-    .description('Print the dynamic configuration, secrets as ***')
-    .option('--effective', 'instead every value that is in force on a member, and where it comes from')
-    .option('--member <name>', 'that member; the leader where none is named')
-    .option('--json', 'as JSON')
+    .description('Print the dynamic configuration, with secrets masked')
+    .option('--effective', 'print the effective configuration of a member and the source of each value')
+    .option('--member <name>', 'the member for --effective (default: the leader)')
+    .option('--json', 'print JSON')
     .action(
       withSession(
         program,

@@ -11,12 +11,12 @@ interface DemoteFlags {
 export const demoteClusterCommand: CommandDefinition = (program, parts) => {
   program
     .command('demote-cluster [cluster]')
-    .description('Have a whole cluster follow another one')
-    .option('--host <host>', 'host of the other cluster; several with commas between')
-    .option('--port <port>', 'port there')
-    .option('--restore-command <command>', 'how WAL of the other cluster is fetched from its archive')
-    .option('--primary-slot-name <slot>', 'slot there, which nobody makes by itself')
-    .option('--force', 'ask nothing')
+    .description('Convert the cluster to a standby cluster')
+    .option('--host <host>', 'host of the remote primary, or a comma-separated list')
+    .option('--port <port>', 'port of the remote primary')
+    .option('--restore-command <command>', 'command that fetches WAL from the archive of the remote cluster')
+    .option('--primary-slot-name <slot>', 'replication slot on the remote primary; you must create it')
+    .option('--force', 'do not prompt')
     .action(
       withSession(program, parts, async (session, cluster: string | undefined, flags: DemoteFlags) => {
         const { demoteCluster } = await import('./standby-cluster.ts');
@@ -30,8 +30,8 @@ export const demoteClusterCommand: CommandDefinition = (program, parts) => {
 export const promoteClusterCommand: CommandDefinition = (program, parts) => {
   program
     .command('promote-cluster [cluster]')
-    .description('Have a cluster that follows another one go on by itself')
-    .option('--force', 'ask nothing')
+    .description('Promote a standby cluster so that it accepts writes')
+    .option('--force', 'do not prompt')
     .action(
       withSession(
         program,

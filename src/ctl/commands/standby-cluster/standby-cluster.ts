@@ -1,16 +1,19 @@
-// demote-cluster and promote-cluster: one change of the dynamic configuration, and the wait until the cluster is what it says.
+// demote-cluster and promote-cluster: change the dynamic configuration and wait until it has taken effect.
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { lsnToText } from '../../../core/model/lsn.ts';
 import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { isStandbyCluster } from '../../../core/settings/is-standby-cluster.ts';
-import { callMember, notDone } from '../../cluster/call-member.ts';
+import { callMember, failureDetail } from '../../cluster/call-member.ts';
 import { localSeconds } from '../../output/local-time.ts';
 import { namedCluster } from '../../cluster/named-cluster.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type ClusterReading, refusedExit, type Session } from '../../session.ts';
 import { tryRead } from '../../cluster/try-read.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { readExisting } from '../../cluster/read-cluster.ts';
+import { printFailure } from '../../cluster/member-error.ts';
 
 export interface StandbyTarget {
   readonly host: string | undefined;
@@ -24,7 +27,7 @@ export interface ChangeOptions {
   readonly isForced: boolean;
 }
 
-/** What is to come of the cluster, and in which words that is told. */
+/** The requested change, and the words for it in messages. */
 interface Change {
   readonly verb: 'demote' | 'promote';
   readonly noun: 'demotion' | 'promotion';
@@ -34,73 +37,71 @@ interface Change {
 
 const CALL_MS = 10_000;
 const PACE_MS = 1_000;
-/** A copy of the other cluster may have to be made; whoever waits for longer looks with kornakctl list. */
+/** The leader may have to clone the remote cluster. After this time, the user can follow it with kornakctl list. */
 const WAIT_MS = 600_000;
-const NO_FENCE =
-  'Nothing stops the other cluster: as long as it accepts writes there are two primaries, and what is written there is not here.';
+const TWO_PRIMARIES_WARNING =
+  'Warning: this command does not stop the remote cluster. While it accepts writes there are two primaries, and its writes are not replicated here.';
 
-/** Has the cluster follow another one; done once its leader follows and whoever led before runs. */
+/** Converts the cluster to a standby cluster. Returns when it has a standby leader and the previous leader is running. */
 export async function demoteCluster(
   { target, ...options }: ChangeOptions & { readonly target: StandbyTarget },
   session: Session,
 ): Promise<number> {
   const { host, port, restoreCommand, primarySlotName } = target;
   if (host === undefined && port === undefined && restoreCommand === undefined)
-    throw new Refusal('At least --host, --port or --restore-command should be specified');
+    throw new Refusal(CTL_ERRORS.standbyTargetRequired());
   const given = { host, port, primary_slot_name: primarySlotName, restore_command: restoreCommand };
   const section = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
   const patch = { standby_cluster: section };
   const [refusal] = decodeDynamicConfig(patch).warnings;
-  if (refusal !== undefined) throw new Refusal(refusal);
+  if (refusal !== undefined) throw new Refusal(CTL_ERRORS.invalidStandbyTarget({ detail: refusal }));
   return await change({ verb: 'demote', noun: 'demotion', role: 'standby_leader', patch }, options, session);
 }
 
-/** Has the cluster go on by itself; done once its leader accepts writes. */
+/** Promotes a standby cluster. Returns when its leader accepts writes. */
 export async function promoteCluster(options: ChangeOptions, session: Session): Promise<number> {
   const patch = { standby_cluster: null };
   return await change({ verb: 'promote', noun: 'promotion', role: 'primary', patch }, options, session);
 }
 
 async function change(wanted: Change, options: ChangeOptions, session: Session): Promise<number> {
-  const { terminal, dcs } = session;
+  const { terminal } = session;
   const cluster = namedCluster(options.cluster, session);
-  const reading = await dcs.read(cluster);
+  const reading = await readExisting(cluster, session);
   const leader = leaderMember(reading.view);
-  if (leader === undefined) throw new Refusal(`Cluster has no leader, ${wanted.noun} is not possible`);
+  if (leader === undefined) throw new Refusal(CTL_ERRORS.noLeaderToChange({ change: wanted.noun }));
   if (isStandbyCluster(reading.config ?? {}) === (wanted.verb === 'demote'))
-    throw new Refusal('Cluster is already in the required state');
+    throw new Refusal(CTL_ERRORS.alreadyInState());
   terminal.table(printedMembers({ cluster, view: reading.view, format: 'pretty' }));
-  if (wanted.verb === 'promote') terminal.talk(NO_FENCE);
+  if (wanted.verb === 'promote') terminal.talk(TWO_PRIMARIES_WARNING);
   const question = `Are you sure you want to ${wanted.verb} ${cluster} cluster?`;
-  if (!options.isForced && !(await terminal.confirm(question))) throw new Refusal(`Aborted cluster ${wanted.noun}`);
-  const failure = await patched(leader, wanted, session);
-  if (failure !== undefined) {
-    terminal.out(`Failed to ${wanted.verb} ${cluster} cluster: ${failure}`);
+  if (!options.isForced && !(await terminal.confirm(question)))
+    throw new Refusal(CTL_ERRORS.declined({ action: `cluster ${wanted.noun}` }));
+  const reply = await callMember(
+    leader,
+    { method: 'PATCH', path: '/config', body: wanted.patch, budgetMs: CALL_MS },
+    session,
+  );
+  if (reply.kind !== 'answered' || reply.status !== 200) {
+    printFailure(`Failed to ${wanted.verb} ${cluster} cluster: ${failureDetail(reply)}`, reply, terminal);
     return refusedExit(session);
   }
   return (await reached(wanted, { cluster, before: leader.name }, session)) ? 0 : 1;
 }
 
-/** Why it was not done; undefined: it was. */
-async function patched(leader: Member, { patch }: Change, session: Session): Promise<string | undefined> {
-  const call = { method: 'PATCH', path: '/config', body: patch, budgetMs: CALL_MS } as const;
-  const reply = await callMember(leader, call, session);
-  return reply.kind === 'answered' && reply.status === 200 ? undefined : notDone(reply);
-}
-
-interface Place {
+interface ChangeTarget {
   readonly cluster: string;
-  /** Who led before. */
+  /** The leader before the change. */
   readonly before: string;
 }
 
-async function reached(wanted: Change, place: Place, session: Session): Promise<boolean> {
+async function reached(wanted: Change, place: ChangeTarget, session: Session): Promise<boolean> {
   const { terminal } = session;
   const { cluster } = place;
   const startedMs = terminal.now().getTime();
   for (;;) {
     await terminal.sleep(PACE_MS);
-    // The change is made: a store that does not answer for a moment does not undo it.
+    // The configuration is already changed, so keep waiting through a brief etcd outage.
     const reading = await tryRead(cluster, session);
     if (!('why' in reading) && isReached(wanted, place, reading)) {
       terminal.out(`${localSeconds(terminal.now())} cluster is successfully ${wanted.verb}d`);
@@ -109,32 +110,32 @@ async function reached(wanted: Change, place: Place, session: Session): Promise<
       return true;
     }
     terminal.out(
-      `${localSeconds(terminal.now())} ${'why' in reading ? reading.why : standing(wanted, place, reading)}`,
+      `${localSeconds(terminal.now())} ${'why' in reading ? reading.why : progressText(wanted, place, reading)}`,
     );
     if (terminal.now().getTime() - startedMs >= WAIT_MS) {
       terminal.out(
-        `The configuration is changed, and after ${WAIT_MS / 60_000} minutes the cluster is not ${wanted.verb}d yet`,
+        `The configuration was changed, but the cluster has not been ${wanted.verb}d after ${WAIT_MS / 60_000} minutes; follow it with "kornakctl list"`,
       );
       return false;
     }
   }
 }
 
-/** Nothing here can see how far the other cluster has come, and what it lacks at its promotion is rewound here. */
+/** The remote cluster's position is not visible from here. WAL that it lacks when it is promoted is rewound on this cluster. */
 function beforePromoting(leader: Member | undefined): string {
   const end = leader?.data.xlogLocation;
-  const upTo = end === undefined ? 'to its end' : `up to ${lsnToText(end)}`;
-  return `If the other cluster is yet to be promoted, see first that it has received the WAL of this one, ${upTo}: what it lacks is lost.`;
+  const upTo = end === undefined ? '' : `, up to ${lsnToText(end)}`;
+  return `Before you promote the remote cluster, check that it has received all WAL from this cluster${upTo}. Any WAL that it lacks will be lost.`;
 }
 
-function isReached({ verb, role }: Change, { before }: Place, { view }: ClusterReading): boolean {
+function isReached({ verb, role }: Change, { before }: ChangeTarget, { view }: ClusterReading): boolean {
   const data = leaderMember(view)?.data;
   const previous = view.members.find(({ name }) => name === before)?.data;
   const isBack = verb === 'promote' || previous === undefined || previous.state === 'running';
   return data?.role === role && data.state === 'running' && isBack;
 }
 
-function standing({ verb }: Change, { before }: Place, { view }: ClusterReading): string {
+function progressText({ verb }: Change, { before }: ChangeTarget, { view }: ClusterReading): string {
   const leader = leaderMember(view);
   const { role = 'None', state = 'None' } = leader?.data ?? {};
   const previous = view.members.find(({ name }) => name === before);

@@ -3,42 +3,45 @@ import { isRecord } from '../../../core/model/json-record.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import type { Session } from '../../session.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
+import { readOrWarn } from '../../cluster/read-cluster.ts';
 
-/** Our own version needs no configuration. */
-export interface Opening {
+/** Printing kornakctl's own version needs no configuration, so the session is opened on demand. */
+export interface LazySession {
   readonly terminal: Terminal;
   readonly open: () => Promise<Session>;
 }
 
 export interface VersionOptions {
   readonly own: string;
-  /** That the program was called by. */
+  /** The name that the program was invoked with. */
   readonly name?: string;
-  /** undefined: only our own version. */
+  /** If undefined, print only kornakctl's version. */
   readonly cluster: string | undefined;
-  /** Empty: all. */
+  /** If empty, all members. */
   readonly members: readonly string[];
 }
 
 const BUDGET_MS = 5_000;
 
-/** Prints our version, then for each member those of its agent and its PostgreSQL. */
+/** Prints kornakctl's version, then each member's agent and PostgreSQL versions. */
 export async function version(
   { own, name: called = 'kornakctl', cluster, members }: VersionOptions,
-  opening: Opening,
+  opening: LazySession,
 ): Promise<number> {
   opening.terminal.out(`${called} version ${own}`);
   if (cluster === undefined) return 0;
   const session = await opening.open();
-  const { view } = await session.dcs.read(cluster);
+  const { view } = await readOrWarn(cluster, session);
   const asked = view.members.filter(({ name }) => members.length === 0 || members.includes(name));
-  const told = await Promise.all(asked.map(async (member) => `${member.name}: ${await versionsOf(member, session)}`));
-  for (const line of ['', ...told]) opening.terminal.out(line);
+  const versions = await Promise.all(
+    asked.map(async (member) => `${member.name}: ${await versionsOf(member, session)}`),
+  );
+  for (const line of ['', ...versions]) opening.terminal.out(line);
   return 0;
 }
 
 async function versionsOf({ data }: Member, { callApi }: Session): Promise<string> {
-  if (data.apiUrl === undefined) return 'failed to get version: it has published no api_url';
+  if (data.apiUrl === undefined) return 'failed to get version: the member has not published an api_url';
   const reply = await callApi({ method: 'GET', url: data.apiUrl, budgetMs: BUDGET_MS });
   if (reply.kind !== 'answered') return `failed to get version: ${reply.why}`;
   const document = recordFromJson(reply.body) ?? {};

@@ -7,7 +7,7 @@ const from = (port: number, name: string) =>
 const printed = async (line: string, more = {}) =>
   (await runCtl(line.split(' '), { clusters: { batman: { ...BATMAN, ...more } } })).session.terminal.text;
 
-test('topology is the table of the contract', async () => {
+test('topology prints the same table as patronictl', async () => {
   expect(await printed('topology', { 'members/postgresql2': from(35432, 'postgresql1') })).toBe(`\
 + Cluster: batman (7711251641445478941) ------+-----------+----+-------------+-----+------------+-----+-----------------------------------------------+
 | Member          | Host            | Role    | State     | TL | Receive LSN | Lag | Replay LSN | Lag | Tags                                          |
@@ -18,7 +18,7 @@ test('topology is the table of the contract', async () => {
 +-----------------+-----------------+---------+-----------+----+-------------+-----+------------+-----+-----------------------------------------------+`);
 });
 
-test('topology loses nobody who replicates from itself, from a ring or from nobody known', async () => {
+test('topology includes members whose replicatefrom is themselves, a cycle or an unknown member', async () => {
   const text = await printed('topology', {
     'members/w': from(1, 'w'),
     'members/x': from(2, 'y'),
@@ -38,7 +38,7 @@ test.each([
   ['query other --command x', '2026-11-23 06:38:49\tNo connection is available'],
 ])('%s', async (line, text) => expect(await printed(line)).toBe(text));
 
-test('remove asks what playbooks expect', async () => {
+test('remove uses the prompts that playbooks expect', async () => {
   const { session } = await runCtl(['remove', 'batman'], { answers: ['batman', 'Yes I am aware', 'postgresql0'] });
   expect(session.terminal.questions).toEqual([
     'Please confirm the cluster name to remove: ',
@@ -48,7 +48,7 @@ test('remove asks what playbooks expect', async () => {
   expect(session.removed).toEqual(['batman']);
 });
 
-test('reinit --wait shows how far the copy is', async () => {
+test('reinit --wait shows the progress of the copy', async () => {
   const bodies = ['', '{"state":"creating replica","kornak":{"job":{"progress":"copying","percent":40}}}'];
   const api = () => ({ kind: 'answered', status: 200, body: bodies.shift() ?? '{"state":"running"}' }) as const;
   const { session } = await runCtl('reinit batman postgresql1 --force --wait'.split(' '), { api });

@@ -1,4 +1,4 @@
-// Before each step of a rolling restart: no second member goes down while another is not back.
+// Runs before each step of a rolling restart, so that two members are never down at once.
 import { isDeepStrictEqual } from 'node:util';
 import { isList, lsnField, recordFromJson, textField } from '../../../core/layout/fields.ts';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
@@ -9,110 +9,120 @@ import { callMember } from '../../cluster/call-member.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Session } from '../../session.ts';
 import { tryRead } from '../../cluster/try-read.ts';
-import type { Standing } from './next-step.ts';
+import type { MemberState } from './next-step.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
 
-export interface Awaited {
+export interface HealthCheck {
   readonly cluster: string;
-  /** Who belongs to it, whether its key is there or not. */
+  /** All expected members, including those that currently have no key. */
   readonly names: readonly string[];
   readonly withinMs: number;
-  /** Of the whole restart, for the progress bar. */
+  /** The completed fraction of the rolling restart, for the progress bar. */
   readonly part: number;
 }
 
-export interface Whole {
+export interface HealthyCluster {
   readonly view: ClusterView;
-  readonly standings: readonly Standing[];
+  readonly states: readonly MemberState[];
 }
 
-interface Asked extends Member {
-  /** {}: it does not answer. */
+interface MemberWithStatus extends Member {
+  /** Empty if the member does not answer. */
   readonly status: JsonRecord;
 }
 
 const PACE_MS = 1_000;
 const ASK_MS = 3_000;
 
-/** Two looks in a row must agree: a pending restart shows a moment after its cause. Throws Refusal with what is amiss. */
-export async function whenWhole({ cluster, names, withinMs, part }: Awaited, session: Session): Promise<Whole> {
+/** Two consecutive checks must agree, because a pending restart appears shortly after its cause. Throws Refusal on timeout. */
+export async function waitUntilHealthy(
+  { cluster, names, withinMs, part }: HealthCheck,
+  session: Session,
+): Promise<HealthyCluster> {
   const { terminal } = session;
   const endMs = terminal.now().getTime() + withinMs;
   let mark: bigint | undefined;
-  const look = async (): Promise<Whole | string> => {
+  const look = async (): Promise<HealthyCluster | string> => {
     const reading = await tryRead(cluster, session);
     if ('why' in reading) return reading.why;
     const { view } = reading;
-    refuseHopeless(view);
+    assertRestartable(view);
     const all = await Promise.all(view.members.map((member) => asked(member, session)));
     mark ??= positionOf(all.find(({ name }) => name === view.leader?.name));
     const troubles = [clusterTrouble(view, names), ...all.map((member) => memberTrouble(member, all, view, mark))];
-    return troubles.find(Boolean) ?? { view, standings: all.map((member) => standingOf(member, view)) };
+    return troubles.find(Boolean) ?? { view, states: all.map((member) => memberStateOf(member, view)) };
   };
   for (let before: unknown; ; await terminal.sleep(PACE_MS)) {
     const found = await look();
-    if (typeof found !== 'string' && isDeepStrictEqual(found.standings, before)) return found;
-    before = typeof found === 'string' ? undefined : found.standings;
-    const trouble = typeof found === 'string' ? found : 'the members settle';
-    if (terminal.now().getTime() > endMs) throw new Refusal(`after ${withinMs / 1000} seconds ${trouble}`);
+    if (typeof found !== 'string' && isDeepStrictEqual(found.states, before)) return found;
+    before = typeof found === 'string' ? undefined : found.states;
+    const trouble = typeof found === 'string' ? found : 'the state of the members is still changing';
+    if (terminal.now().getTime() > endMs)
+      throw new Refusal(CTL_ERRORS.rollingNotHealthy({ seconds: withinMs / 1000, detail: trouble }));
     terminal.progress(trouble, part);
   }
 }
 
-function refuseHopeless({ config, members, failover }: ClusterView): void {
-  if (failover.value?.scheduledAt !== undefined)
-    throw new Refusal('a switchover is scheduled: flush it, or wait for it');
-  if (config.value?.paused === true) throw new Refusal('the cluster is paused: resume it first');
+function assertRestartable({ config, members, failover }: ClusterView): void {
+  if (failover.value?.scheduledAt !== undefined) throw new Refusal(CTL_ERRORS.rollingSwitchoverScheduled());
+  if (config.value?.paused === true) throw new Refusal(CTL_ERRORS.rollingPaused());
   for (const { name, data } of members) {
     const { refused, refusedLocal } = data.kornak?.settings ?? {};
     const why = refused ?? refusedLocal;
-    if (why !== undefined)
-      throw new Refusal(`${name} has refused the configuration, and no restart would bring it into force: ${why}`);
+    if (why !== undefined) throw new Refusal(CTL_ERRORS.rollingConfigRejected({ name, detail: why }));
   }
 }
 
-async function asked(member: Member, session: Session): Promise<Asked> {
+async function asked(member: Member, session: Session): Promise<MemberWithStatus> {
   const reply = await callMember(member, { method: 'GET', path: '/patroni', budgetMs: ASK_MS }, session);
   return { ...member, status: (reply.kind === 'answered' && recordFromJson(reply.body)) || {} };
 }
 
-function positionOf(member: Asked | undefined): bigint | undefined {
+function positionOf(member: MemberWithStatus | undefined): bigint | undefined {
   const xlog = member?.status['xlog'];
   return isRecord(xlog) ? (lsnField(xlog, 'location') ?? lsnField(xlog, 'replayed_location')) : undefined;
 }
 
 function clusterTrouble(view: ClusterView, names: readonly string[]): string | undefined {
   const { leader, members, sync } = view;
-  if (leader === undefined) return 'nobody leads';
+  if (leader === undefined) return 'the cluster has no leader';
   const gone = [leader.name, ...names].find((name) => !members.some((member) => member.name === name));
-  if (gone !== undefined) return `${gone} is not among the members (--anew forgets one that has left for good)`;
-  const direct = heirsIn(view).filter(({ data }) => (data.tags?.['replicatefrom'] ?? leader.name) === leader.name);
+  if (gone !== undefined) return `${gone} is missing from the cluster (pass --anew if it has been removed permanently)`;
+  const direct = promotableStandbys(view).filter(
+    ({ data }) => (data.tags?.['replicatefrom'] ?? leader.name) === leader.name,
+  );
   const wanted = isSynchronous(view) ? Math.min(direct.length, view.config.value?.synchronousNodeCount ?? 1) : 0;
   return sync.value.voters.length < wanted ? 'too few standbys are synchronous' : undefined;
 }
 
-/** The standbys that may lead. */
-export function heirsIn(view: ClusterView): readonly Member[] {
+/** The standbys that can be promoted. */
+export function promotableStandbys(view: ClusterView): readonly Member[] {
   return view.members.filter((member) => member.name !== view.leader?.name && mayLead(member, view));
 }
 
-function memberTrouble(member: Asked, all: readonly Asked[], view: ClusterView, mark = 0n): string | undefined {
+function memberTrouble(
+  member: MemberWithStatus,
+  all: readonly MemberWithStatus[],
+  view: ClusterView,
+  mark = 0n,
+): string | undefined {
   const { name, data, status } = member;
   if (status['state'] !== 'running') return `${name} is ${textField(status, 'state') ?? 'not answering'}`;
   if ((data.kornak?.settings?.revision ?? Infinity) < view.config.revision)
-    return `${name} has not tried the configuration`;
+    return `${name} has not validated the new configuration yet`;
   if (name !== view.leader?.name) return standbyTrouble(member, all, mark);
-  return status['role'] === 'replica' ? `${name} is not promoted` : undefined;
+  return status['role'] === 'replica' ? `${name} has not been promoted yet` : undefined;
 }
 
-/** One that never leads may be behind on purpose. */
-function standbyTrouble(member: Asked, all: readonly Asked[], mark: bigint): string | undefined {
+/** A standby that cannot be promoted may be delayed on purpose. */
+function standbyTrouble(member: MemberWithStatus, all: readonly MemberWithStatus[], mark: bigint): string | undefined {
   const { name, data } = member;
   if (data.tags?.['nostream']) return undefined;
   const senders = all.flatMap(({ status: { replication } }) =>
     isList(replication) ? replication.filter(isRecord) : [],
   );
   if (!senders.some((it) => it['application_name'] === name && it['state'] === 'streaming'))
-    return `${name} does not stream`;
+    return `${name} is not streaming`;
   return isNeverLeader(data.tags) || (positionOf(member) ?? 0n) >= mark ? undefined : `${name} has not caught up`;
 }
 
@@ -127,7 +137,7 @@ function mayLead({ data: { tags = {}, kornak } }: Member, view: ClusterView): bo
   );
 }
 
-function standingOf(member: Asked, view: ClusterView): Standing {
+function memberStateOf(member: MemberWithStatus, view: ClusterView): MemberState {
   const { name, status } = member;
   const reasons = isRecord(status['pending_restart_reason']) ? status['pending_restart_reason'] : {};
   return {

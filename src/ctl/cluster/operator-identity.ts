@@ -1,11 +1,11 @@
 import { hostname, userInfo } from 'node:os';
 
-/** For the audit, and fit for a header. Nothing proves it. */
-export function whoAsks(): string {
+/** Identifies the user in audit entries. The text is safe for an HTTP header, and is not authenticated. */
+export function operatorIdentity(): string {
   return `kornakctl (${process.env['SUDO_USER'] ?? userName()}@${hostname()})`.replaceAll(/[^ -~]/g, '?');
 }
 
-/** A container may run under a number that has no name. */
+/** A container may run under a UID that has no name. */
 export function userName(): string {
   try {
     return userInfo().username;

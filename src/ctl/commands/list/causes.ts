@@ -1,0 +1,49 @@
+// Why a member is not running. Its key in etcd has only the state; the cause is in its events and its latest decision.
+import { storedEventsOf } from '../../../api/status/stored-event.ts';
+import { isList, recordFromJson, textField } from '../../../core/layout/fields.ts';
+import { oneLine } from '../../../core/layout/one-line.ts';
+import type { Member } from '../../../core/model/cluster.ts';
+import type { JsonRecord } from '../../../core/model/json-record.ts';
+import { callMember } from '../../cluster/call-member.ts';
+import { type CodeAndHint, codeLines } from '../../output/code-lines.ts';
+import type { ClusterReading, Session } from '../../session.ts';
+
+const BUDGET_MS = 2_000;
+const FAILURES: ReadonlySet<string> = new Set(['job.failed', 'bootstrap.failed']);
+const SUCCESSES: ReadonlySet<string> = new Set(['postgres.started', 'member.cloned', 'member.rewound']);
+
+/** Empty for a healthy cluster, in which case no member is contacted. */
+export async function causeLines(reading: ClusterReading, session: Session): Promise<readonly string[]> {
+  const lines = reading.view.members.filter(isDown).map(async (member) => {
+    const reply = await callMember(member, { method: 'GET', path: '/kornak/explain', budgetMs: BUDGET_MS }, session);
+    const explanation = (reply.kind === 'answered' ? recordFromJson(reply.body) : undefined) ?? {};
+    const cause = causeOf(member.name, explanation, reading);
+    return cause === undefined
+      ? []
+      : [oneLine(`${member.name} (${member.data.state}): ${cause.text}`), ...codeLines(cause)];
+  });
+  return (await Promise.all(lines)).flat();
+}
+
+function isDown({ data: { state, kornak } }: Member): boolean {
+  if (kornak === undefined) return false;
+  return (
+    state.endsWith('failed') || ['stopped', 'creating replica'].includes(state) || kornak.healing?.rung === 'clone'
+  );
+}
+
+/** The latest failure, unless a success followed it; otherwise the member's current decision. */
+function causeOf(
+  name: string,
+  explanation: JsonRecord,
+  reading: ClusterReading,
+): (CodeAndHint & { readonly text: string }) | undefined {
+  const { events } = explanation;
+  const latest = storedEventsOf([reading.events(), isList(events) ? events : []]).findLast(
+    ({ member, kind }) => member === name && (FAILURES.has(kind) || SUCCESSES.has(kind)),
+  );
+  if (latest !== undefined && FAILURES.has(latest.kind))
+    return { ...latest, text: `last failure at ${latest.wallAt}: ${latest.text}` };
+  const [text, code, hint] = ['why', 'code', 'hint'].map((field) => textField(explanation, field));
+  return text === undefined ? undefined : { text, code, hint };
+}

@@ -1,0 +1,14 @@
+import { oneLine } from '../../core/layout/one-line.ts';
+
+/** From a member's response or event. Patroni and older releases send neither field. */
+export interface CodeAndHint {
+  readonly code?: string | undefined;
+  readonly hint?: string | undefined;
+}
+
+/** The lines to print below a member's message. */
+export function codeLines({ code, hint }: CodeAndHint): readonly string[] {
+  return Object.entries({ code, hint }).flatMap(([label, text]) =>
+    text === undefined ? [] : [`  ${label}: ${oneLine(text)}`],
+  );
+}
