@@ -257,7 +257,7 @@ export const memory = (more: Partial<Memory> = {}): Memory => ({
   ...more,
 });
 
-/** What another member answers for itself. */
+/** The status that another member reports. */
 export function peerStatus(more: Partial<PeerStatus> = {}): PeerStatus {
   return {
     role: 'replica',
@@ -272,7 +272,7 @@ export function peerStatus(more: Partial<PeerStatus> = {}): PeerStatus {
   };
 }
 
-/** The leader key has been gone for a moment, given back by b in good order. */
+/** The leader key disappeared a moment ago, because b released it. */
 export const RELEASED: Vacancy = {
   sinceMs: NOW_MS - 20,
   previous: { name: 'b', term: 10, leaseTtlMs: 6_000 },

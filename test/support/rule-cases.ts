@@ -5,7 +5,7 @@ import type { Observation } from '../../src/core/model/observation.ts';
 import type { StepKind } from '../../src/core/model/plan.ts';
 import { memory } from './core-builders.ts';
 
-/** Which rule is to decide on an observation, and what it does. */
+/** An observation, with the expected rule and steps. */
 export interface RuleCase {
   readonly name: string;
   readonly obs: Observation;
@@ -14,7 +14,7 @@ export interface RuleCase {
   readonly steps: readonly StepKind[];
 }
 
-/** A test for each. */
+/** Defines one test per case. */
 export function ruleTable(cases: readonly RuleCase[]): void {
   test.each(cases)('$name: $rule', ({ obs, mem, rule, steps }) => {
     const decision = decide(obs, memory(mem));

@@ -1,4 +1,4 @@
-// An observation for every cell of the table of decisions, as plain as it can be.
+// The simplest observation for each cell of the decision table.
 import type { ModeSituation, LeadSituation, ServerSituation, Situation } from '../../src/core/model/situation.ts';
 import type { LocalPostgres } from '../../src/core/model/local-postgres.ts';
 import type { Memory } from '../../src/core/model/memory.ts';
@@ -47,7 +47,7 @@ const RAW: Readonly<Record<ModeSituation, Record<string, unknown>>> = {
 };
 
 export const SITUATIONS: readonly Situation[] = MODES.flatMap((mode) =>
-  // Object.keys tells no more than that they are texts.
+  // Object.keys returns plain strings.
   (Object.keys(SERVERS) as ServerSituation[]).flatMap((server) => LEADS.map((lead) => ({ mode, server, lead }))),
 );
 
@@ -56,7 +56,7 @@ export function observationOf({ mode, server, lead }: Situation): { obs: Observa
   const members = [member('a'), member('b', lead === 'other' ? { role: 'primary' } : {}), member('c')];
   const leader = lead === 'other' ? leaderKey('b') : lead === 'nobody' ? undefined : leaderKey('a');
   const cluster =
-    lead === 'unknown' ? unknown('the store does not answer') : view({ config: configKey(raw), leader, members });
+    lead === 'unknown' ? unknown('etcd is unreachable') : view({ config: configKey(raw), leader, members });
   const lease = lead === 'held' ? held() : ({ kind: 'none' } as const);
   return {
     obs: observation({ postgres: { ...SERVERS[server](), pauseNoted: mode === 'paused' }, cluster, lease }),

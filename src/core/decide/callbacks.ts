@@ -1,4 +1,4 @@
-// When the user's callbacks are due. Derived from what is, not from what was done: a change is told once it is seen, whoever made it.
+// Decides when the user's callbacks run. They follow the observed state, so a change is reported once, whatever caused it.
 import { changed } from '../model/changed.ts';
 import type { CallbackCall, CallbackRole, CallbacksCalled } from '../model/callback.ts';
 import type { PostmasterId } from '../model/local-postgres.ts';
@@ -7,7 +7,7 @@ import { leadsStandby } from './standby-cluster/remote.ts';
 
 export interface CallbacksDue {
   readonly calls: readonly CallbackCall[];
-  readonly told: CallbacksCalled;
+  readonly reported: CallbacksCalled;
 }
 
 function isSame(a: PostmasterId | undefined, b: PostmasterId | undefined): boolean {
@@ -18,13 +18,13 @@ function leads(role: CallbackRole | undefined): boolean {
   return role === 'primary' || role === 'standby_leader';
 }
 
-/** What this member is to the world; undefined while that is about to change or cannot be told. */
+/** The role to report. Undefined while it is unknown or about to change. */
 function roleNow(ctx: Context): CallbackRole | undefined {
   if (ctx.obs.job?.job.kind === 'bootstrap') return undefined;
   if (ctx.primary !== undefined) return ctx.held !== undefined || ctx.paused ? 'primary' : undefined;
   if (ctx.standby === undefined) return undefined;
   if (ctx.held === undefined) return 'replica';
-  // A standby with the key is on its way to be promoted, but in a standby cluster.
+  // A standby that holds the leader lock is about to be promoted, except in a standby cluster.
   return leadsStandby(ctx) ? 'standby_leader' : undefined;
 }
 
@@ -32,54 +32,57 @@ function isShuttingDown(ctx: Context): boolean {
   return ctx.obs.requests.some((request) => request.kind === 'shutdown');
 }
 
-/** A server that was told of is gone by our own doing, and not to come back at once. */
-function afterStop(ctx: Context, told: CallbacksCalled): CallbacksDue | undefined {
+/** The agent has stopped or fenced a server that was reported as running, and is not restarting it. */
+function afterStop(ctx: Context, reported: CallbacksCalled): CallbacksDue | undefined {
   const { ended, postgres } = ctx.obs;
-  if (told.server === undefined || postgres.postmaster !== undefined) return undefined;
+  if (reported.server === undefined || postgres.postmaster !== undefined) return undefined;
   const isStopped = ended?.job.kind === 'stop' && ended.outcome.kind === 'done';
   const isFenced = ctx.obs.lease.kind === 'lost';
   if (!isStopped && !isFenced) return undefined;
-  const role = leads(told.role) && !isShuttingDown(ctx) ? 'demoted' : (told.role ?? 'replica');
-  return { calls: [{ action: 'on_stop', role }], told: { role, server: undefined, restarting: false } };
+  const role = leads(reported.role) && !isShuttingDown(ctx) ? 'demoted' : (reported.role ?? 'replica');
+  return { calls: [{ action: 'on_stop', role }], reported: { role, server: undefined, restarting: false } };
 }
 
-/** Who led cannot any more, and no stop has said so: what follows the leader, such as an address, must let go of this member. */
-function afterLoss(ctx: Context, told: CallbacksCalled): CallbacksDue | undefined {
-  if (!leads(told.role) || ctx.held !== undefined || ctx.paused || ctx.obs.job !== undefined) return undefined;
+/**
+ * The member lost leadership without an on_stop. Anything that follows the leader, such as a virtual IP address, must
+ * be moved away.
+ */
+function afterLoss(ctx: Context, reported: CallbacksCalled): CallbacksDue | undefined {
+  if (!leads(reported.role) || ctx.held !== undefined || ctx.paused || ctx.obs.job !== undefined) return undefined;
   if (ctx.obs.postgres.postmaster !== undefined) return undefined;
   return {
     calls: [{ action: 'on_role_change', role: 'demoted' }],
-    told: { role: 'demoted', server: undefined, restarting: false },
+    reported: { role: 'demoted', server: undefined, restarting: false },
   };
 }
 
-function afterStart(ctx: Context, told: CallbacksCalled): CallbacksDue | undefined {
+function afterStart(ctx: Context, reported: CallbacksCalled): CallbacksDue | undefined {
   const server = ctx.obs.postgres.postmaster;
   const role = roleNow(ctx);
   if (role === undefined || server === undefined) return undefined;
-  const isNew = !isSame(server, told.server);
-  if (!isNew && role === told.role) return undefined;
+  const isNew = !isSame(server, reported.server);
+  if (!isNew && role === reported.role) return undefined;
   const now: CallbacksCalled = { role, server, restarting: false };
-  if (told.role === undefined) return { calls: [{ action: 'on_start', role }], told: now };
-  if (role !== told.role) return { calls: [{ action: 'on_role_change', role }], told: now };
-  return { calls: [{ action: told.restarting ? 'on_restart' : 'on_start', role }], told: now };
+  if (reported.role === undefined) return { calls: [{ action: 'on_start', role }], reported: now };
+  if (role !== reported.role) return { calls: [{ action: 'on_role_change', role }], reported: now };
+  return { calls: [{ action: reported.restarting ? 'on_restart' : 'on_start', role }], reported: now };
 }
 
-/** A restart is under way or has just succeeded; a failed one is told of like any other end of a server. */
+/** A restart is running or has just succeeded. A failed restart is reported like any other stop. */
 function isRestarting({ obs }: Context, before: boolean): boolean {
   if (obs.job?.job.kind === 'restart') return true;
   if (obs.ended?.job.kind === 'restart') return obs.ended.outcome.kind === 'done';
   return before;
 }
 
-/** The table of the contract: on_start, on_restart, on_stop and on_role_change. on_reload belongs to the reload itself. */
+/** Patroni's on_start, on_restart, on_stop and on_role_change. on_reload is called by the reload itself. */
 export function callbacksDue(ctx: Context): CallbacksDue {
   const before = ctx.mem.callbacks;
-  const told = changed(before, { restarting: isRestarting(ctx, before.restarting) });
-  if (told.restarting && ctx.obs.job !== undefined) return { calls: [], told };
-  const due = afterStop(ctx, told) ?? afterLoss(ctx, told) ?? afterStart(ctx, told);
+  const reported = changed(before, { restarting: isRestarting(ctx, before.restarting) });
+  if (reported.restarting && ctx.obs.job !== undefined) return { calls: [], reported };
+  const due = afterStop(ctx, reported) ?? afterLoss(ctx, reported) ?? afterStart(ctx, reported);
   if (due !== undefined) return due;
-  // Between the server's end and that of the job which stopped it, it is not known yet whose doing that was.
+  // Until the stop job has ended, it is not known whether the agent stopped the server.
   const isGone = ctx.obs.postgres.postmaster === undefined && ctx.obs.job?.job.kind !== 'stop';
-  return { calls: [], told: isGone ? changed(told, { server: undefined }) : told };
+  return { calls: [], reported: isGone ? changed(reported, { server: undefined }) : reported };
 }

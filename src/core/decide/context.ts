@@ -20,31 +20,31 @@ import { type Problem, problemFields } from '../../errors/problem.ts';
 
 export type HeldLease = Extract<LeaseState, { kind: 'held' }>;
 
-/** An observation with what every rule asks of it, worked out once. */
+/** An observation, with the derived facts that most rules need. */
 export interface Context {
   readonly obs: Observation;
   readonly mem: Memory;
   readonly me: string;
   readonly nowMs: number;
   readonly config: DynamicConfig;
-  /** undefined: the store does not answer. */
+  /** Undefined while etcd is unreachable. */
   readonly view: ClusterView | undefined;
   readonly leader: LeaderKey | undefined;
-  /** Nothing happens by itself. An agent that knows no configuration yet goes by the note of an earlier one. */
+  /** Maintenance mode. An agent that has not read the configuration yet uses the pause file in its state directory. */
   readonly paused: boolean;
-  /** Our own mark in the store: nothing fences the PostgreSQL here. */
+  /** This member's maintenance marker in etcd: no guard fences its PostgreSQL. */
   readonly mark: UnguardedMark | undefined;
-  /** The leader lease, while its deadline is ahead. */
+  /** The leader lease, until its deadline. */
   readonly held: HeldLease | undefined;
   readonly primary: PrimaryStatus | undefined;
   readonly standby: StandbyStatus | undefined;
-  /** A server runs that may accept writes: a primary, or one that cannot be told to be a standby. */
+  /** A running server may accept writes: it is a primary, or is not known to be a standby. */
   readonly mayWrite: boolean;
-  /** Who follows whom; of this member's own tags its file knows better than the store. */
+  /** The replication topology. This member's tags come from its own configuration, which may be newer than etcd. */
   readonly topology: Topology;
   /** The server must run with hot_standby_feedback, whatever its configuration says. */
   readonly wantsFeedback: boolean;
-  /** Of a standby cluster: what its section sets for the recovery here. */
+  /** The recovery settings from the `standby_cluster` section, if any. */
   readonly recovery: Readonly<Record<string, string>> | undefined;
 }
 
@@ -60,7 +60,7 @@ export interface EventDraft {
   readonly problem?: Problem | undefined;
 }
 
-/** What a rule that matched came to. */
+/** The result of a rule that matched. */
 export interface Ruling {
   readonly why: string;
   /** The log level of `why`; INFO if absent. DEBUG is for routine work, and for what an event already says. */
@@ -70,20 +70,20 @@ export interface Ruling {
   readonly steps?: readonly Step[];
   readonly memory?: Partial<Memory>;
   readonly events?: readonly EventDraft[];
-  /** Members to ask what they are. */
+  /** Members whose status is to be requested. */
   readonly probe?: readonly string[];
   /** Decide again after this time at the latest, if no event comes first. */
   readonly wakeInMs?: number;
 }
 
-/** One row of the table: the first whose `match` answers decides. Ids are stable and never reused. */
+/** The first rule whose `match` returns a ruling decides. Ids are stable and never reused. */
 export interface Rule {
   readonly id: RuleId;
   readonly title: string;
   readonly match: (ctx: Context) => Ruling | undefined;
 }
 
-/** What cannot be read says nothing: it counts what the server was when last seen, or what the guard was told of it. */
+/** With an unreadable data directory, use the last known role, or else whether the guard is armed. */
 function mayWriteUnread({ guard, job }: Observation, { role }: Memory): boolean {
   return role === 'primary' || job?.job.kind === 'promote' || (role === 'none' && guard.kind === 'armed');
 }
@@ -96,12 +96,12 @@ function mayWrite(obs: Observation, mem: Memory): boolean {
   if (sql !== undefined) return sql.kind === 'primary';
   if (postgres.data.kind === 'unreadable') return mayWriteUnread(obs, mem);
   if (postgres.data.kind !== 'cluster') return false;
-  // It does not answer: the signal file says how it was started, but a promotion under way removes it only at its end.
+  // The server does not answer. standby.signal shows how it was started, but a promotion removes that file only at its end.
   return !postgres.data.standbySignal || mem.role === 'primary' || job?.job.kind === 'promote';
 }
 
-function areUntagged(told: Tags | undefined, own: Tags): boolean {
-  return told === undefined && Object.keys(own).length === 0;
+function areUntagged(published: Tags | undefined, own: Tags): boolean {
+  return published === undefined && Object.keys(own).length === 0;
 }
 
 function topologyOf(obs: Observation, mem: Memory, view: ClusterView | undefined): Topology {
@@ -117,9 +117,9 @@ function topologyOf(obs: Observation, mem: Memory, view: ClusterView | undefined
 
 function isPaused({ cluster, postgres }: Observation, mem: Memory, config: DynamicConfig): boolean {
   const stored = known(cluster)?.config;
-  // A document that means nothing says nothing about a pause either.
-  const isSaid = stored !== undefined && (stored.value !== undefined || stored.revision === 0);
-  return isSaid || mem.lastConfig !== undefined ? config.paused : postgres.pauseNoted;
+  // An invalid /config does not show whether the cluster is paused.
+  const isKnown = stored !== undefined && (stored.value !== undefined || stored.revision === 0);
+  return isKnown || mem.lastConfig !== undefined ? config.paused : postgres.pauseNoted;
 }
 
 function ownMark({ cluster, self }: Observation): UnguardedMark | undefined {
@@ -149,7 +149,7 @@ export function makeContext(obs: Observation, mem: Memory): Context {
     standby: sql?.kind === 'standby' ? sql : undefined,
     mayWrite: mayWrite(obs, mem),
     topology,
-    // While the store is silent nobody knows who streams from here.
+    // While etcd is unreachable, it is not known which members stream from this one.
     wantsFeedback: view === undefined ? mem.appliedFeedback : needsFeedback(scene),
     recovery: recoveryOf(config.standbyCluster, held !== undefined),
   };
@@ -167,13 +167,13 @@ export function isTagged(ctx: Context, name: string, tag: string): boolean {
   return tagsOf(ctx, name)?.[tag] === true;
 }
 
-/** The timeline number that came with the key; undefined while the view does not show our reign yet. */
+/** The timeline reserved with the leader lock. Undefined until the view shows this member's term. */
 export function claimedTimeline(ctx: Context): number | undefined {
   const record = ctx.view?.term;
   return ctx.held !== undefined && record?.revision === ctx.held.term ? record.value?.timeline : undefined;
 }
 
-/** Settings to run with; `syncNames` is what commits are to wait for. */
+/** The server settings to apply. `syncNames` is the value of synchronous_standby_names. */
 export function settingsWith(ctx: Context, syncNames: string | undefined): ServerSettings {
   const { parameters, pgHba, pgIdent } = ctx.config;
   const feedback = ctx.wantsFeedback ? { hotStandbyFeedback: true } : {};
@@ -182,12 +182,12 @@ export function settingsWith(ctx: Context, syncNames: string | undefined): Serve
   return { parameters, pgHba, pgIdent, syncNames, managesSync, ...feedback, ...(recovery && { recovery }) };
 }
 
-/** How a setting for synchronous replication is written. */
+/** The options that determine the form of synchronous_standby_names. */
 export function syncManner({ config }: Context): { readonly mode: SynchronousMode; readonly strict: boolean } {
   return { mode: config.synchronousMode, strict: config.synchronousModeStrict };
 }
 
-/** What to remember when the server is given its settings. */
+/** What to remember when settings are applied to the server. */
 export function settingsGiven(ctx: Context): Pick<Memory, 'appliedConfig' | 'appliedLocal' | 'appliedFeedback'> {
   return {
     appliedConfig: ctx.view && (ctx.obs.self.settings ?? ctx.view.config).revision,
@@ -196,7 +196,7 @@ export function settingsGiven(ctx: Context): Pick<Memory, 'appliedConfig' | 'app
   };
 }
 
-/** /config or the local file has changed since the server was given its settings; never while the store is silent. */
+/** /config or the local file has changed since settings were last applied. False while etcd is unreachable. */
 export function hasNewSettings(ctx: Context): boolean {
   const { appliedConfig, appliedLocal, appliedFeedback } = settingsGiven(ctx);
   const { mem } = ctx;
@@ -219,7 +219,7 @@ export function leaderServes(ctx: Context): boolean {
   return data.role === 'primary' || (data.role === 'standby_leader' && ctx.config.standbyCluster !== undefined);
 }
 
-/** Of a cluster whose server is down. */
+/** The contents of pg_control, only while the server is down. */
 export function controlOf(ctx: Context): ControlData | undefined {
   const { data, postmaster } = ctx.obs.postgres;
   return postmaster === undefined && data.kind === 'cluster' ? data.control : undefined;

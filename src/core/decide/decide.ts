@@ -31,14 +31,14 @@ function firstMatch(ctx: Context): { rule: Rule; ruling: Ruling } {
   return { rule: FALLBACK, ruling: { why: FALLBACK.title } };
 }
 
-interface Said {
+interface Outputs {
   readonly published: NonNullable<Memory['published']>;
   readonly probe: readonly PeerAddress[];
   readonly calls: NonNullable<Plan['callbacks']>;
 }
 
-function planOf(ctx: Context, after: Context, ruling: Ruling, { published, probe, calls }: Said): Plan {
-  // The lease keeper goes by a verdict only while it is young.
+function planOf(ctx: Context, after: Context, ruling: Ruling, { published, probe, calls }: Outputs): Plan {
+  // The lease keeper accepts only a recent verdict, so a leader must decide often.
   const quietMs = ctx.obs.lease.kind === 'held' ? LIMITS.primaryQuietMs : ctx.config.loopWaitMs;
   const wakeInMs = Math.min(
     ruling.wakeInMs ?? quietMs,
@@ -61,13 +61,13 @@ function planOf(ctx: Context, after: Context, ruling: Ruling, { published, probe
   };
 }
 
-/** What the leader looks like is judged with everything else known. */
+/** Runs after the other memory updates, because it depends on them. */
 function withSuspicion(ctx: Context): Context {
   const mem = revised(ctx.mem, { suspicion: noteSuspicion(ctx) });
   return mem === ctx.mem ? ctx : { ...ctx, mem };
 }
 
-/** Total and pure: an observation and a memory come to exactly one decision, on any machine, at any time. */
+/** Pure and total: the same observation and memory always give the same decision. */
 export function decide(obs: Observation, before: Memory): Decision {
   const noted = note(obs, before);
   const ctx = withSuspicion(makeContext(obs, noted.memory));
@@ -78,18 +78,18 @@ export function decide(obs: Observation, before: Memory): Decision {
   const callbacks = callbacksDue(after);
   const probe = peersToAsk(ctx, ruling);
   const startsJob = ruling.steps?.some((step) => step.kind === 'startJob') === true;
-  const told = releaseReportedOnce(ctx.mem, ruling);
+  const reported = releaseReportedOnce(ctx.mem, ruling);
   const events: ClusterEvent[] = [
     ...noted.events.map((draft) => toEvent(ctx, before.jobRule ?? rule.id, draft)),
-    ...told.events.map((draft) => toEvent(ctx, rule.id, draft)),
+    ...reported.events.map((draft) => toEvent(ctx, rule.id, draft)),
   ];
   return {
     plan: planOf(ctx, after, ruling, { published, probe, calls: callbacks.calls }),
     memory: revised(mem, {
       published,
-      callbacks: callbacks.told,
+      callbacks: callbacks.reported,
       gaveSettings: ruling.memory?.appliedConfig !== undefined,
-      releaseReported: told.releaseReported,
+      releaseReported: reported.releaseReported,
       slots: withReadiness(after),
       jobRule: startsJob ? rule.id : mem.jobRule,
       probedMs: probe.length > 0 ? ctx.nowMs : mem.probedMs,

@@ -5,8 +5,8 @@ type Cell = readonly RuleId[];
 type Leads = Readonly<Record<LeadSituation, Cell>>;
 
 /**
- * Rules that may decide wherever they match: they fence, wait for running work, answer requests, leave on request, end a release
- * that was begun, or take note of what has become of something.
+ * Rules that may decide in any situation. They fence, wait for a running job, answer requests, shut down on request,
+ * finish releasing the leader lock, or record an outcome.
  */
 export const ANYWHERE: ReadonlySet<RuleId> = new Set(
   rules(
@@ -15,8 +15,8 @@ export const ANYWHERE: ReadonlySet<RuleId> = new Set(
 );
 
 /**
- * Which rules may decide in which situation, in the order in which they are asked. A new situation does not compile before its
- * cells are filled, and a simulated run that decides by a rule which is not in its cell is no good run.
+ * The rules that may decide in each situation, in priority order. A new situation does not compile until its cells are
+ * filled in, and a simulation fails if a rule decides outside its cells.
  */
 export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<ServerSituation, Leads>>>> = {
   automatic: {

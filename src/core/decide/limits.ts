@@ -1,99 +1,102 @@
-/** Bounds of the core's waits, in milliseconds, and of its tries. */
+/** Timeouts, intervals and retry limits of the decision rules. Times are in milliseconds. */
 export const LIMITS = {
-  /** How long a candidate waits for the pledges of members that are up. */
+  /** How long a candidate waits for the votes of running members. */
   voteWaitMs: 1_000,
   /** The same wait for a live member that may be ahead or has a higher failover_priority. */
   rivalWaitMs: 4_000,
-  /** How long an inspection of the last leader's PostgreSQL is good for a takeover. */
+  /** How long an inspection of the last leader's PostgreSQL is valid for a takeover. */
   inspectionFreshMs: 3_000,
   /** After this long without a primary, members log a warning. */
   outageNoticeMs: 10_000,
-  /** How long a better candidate may leave the key untaken before the next one does. */
+  /** How long a better candidate has to acquire the leader lock before the next one may. */
   betterWaitMs: 2_000,
-  /** How long the candidate named by a switchover may leave the key untaken. */
+  /** How long the candidate named by a switchover has to acquire the leader lock. */
   namedCandidateWaitMs: 3_000,
-  /** How long whoever was named although it is not in /sync leaves the key to those who are. */
+  /** How long a named candidate that is not in /sync waits for the members that are. */
   outsiderWaitMs: 15_000,
-  /** A leader of which nothing was heard for so long may be suspected: three beats. */
+  /** A leader may be suspected after this long without a sign of life: three heartbeats. */
   silentLeaderMs: 750,
-  /** Its machine's word that nothing runs there counts at once for so long; then the age of the lease tells more. */
+  /** Refused connections to the leader's host are sufficient evidence for this long. After that, the age of its lease decides. */
   refusedMs: 1_000,
-  /** A leader renews this often: an outage then begins with most of the lease left, and an older renewal shows that the leader is gone. */
+  /**
+   * The lease renewal interval. An outage then begins with most of the lease left, and a missed renewal shows that the
+   * leader is down.
+   */
   renewMs: 1_000,
   /** A leader without etcd and its synchronous standbys fails its health checks after this. It is longer than an etcd election. */
   isolatedMs: 3_500,
-  /** A leader is replaced whatever it was doing, once its lease has not been renewed for this long and nothing on its host answers. */
+  /** A leader is replaced in any state once its lease has not been renewed for this long and nothing on its host answers. */
   abandonedMs: 3_000,
-  /** What a renewal may take over that. */
+  /** How late a renewal may be. */
   renewalLateMs: 250,
-  /** Only an answer of the store as young as this tells that a lease is overdue. */
+  /** Only a reply from etcd at most this old can show that a renewal is overdue. */
   leaseReportedMs: 1_500,
-  /** WAL that arrived so long ago tells of a leader that still writes. */
+  /** WAL received within this time shows that the leader is still writing. */
   streamingMs: 1_000,
-  /** A process of the server that has not read for so long whom commits wait for is told of. */
+  /** A server process that has not reloaded synchronous_standby_names for this long is reported. */
   unreadMs: 3_000,
-  /** Peers are asked what they are this often while that may matter. */
+  /** The interval between status requests to other members, while their status matters. */
   probeEveryMs: 1_000,
   /** How long the candidates of a switchover may take to answer before PostgreSQL is stopped. */
   candidateAnswerMs: 2_000,
-  /** How long the checkpoint before a switchover may take; it only makes the shutdown shorter. */
+  /** Timeout of the checkpoint before a switchover, which only shortens the shutdown. */
   checkpointFirstMs: 30_000,
-  /** How long a primary that is gone waits for the answers of its synchronous standbys before it is started again. */
+  /** After a crash, how long the leader waits for its synchronous standbys to answer before it restarts PostgreSQL. */
   crashAnswerMs: 1_000,
-  /** After that the key is left to them for so long: whoever does not take it by then has a reason that it did not tell. */
+  /** After a crash, how long the former leader leaves the leader lock to its synchronous standbys. */
   crashAsideMs: 2_000,
-  /** Who has more WAL to replay than this serves no sooner than a primary that is started again. */
+  /** With more WAL than this to replay, promoting a standby is no faster than restarting the primary. */
   replayAheadBytes: 16_777_216n,
-  /** How long the old leader of a switchover keeps out of the race. */
+  /** How long the old leader stays out of the election after a switchover. */
   switchedAwayMs: 10_000,
   /** How long a stopped leader waits for its candidate to have received the shutdown checkpoint. */
   handOverMs: 5_000,
-  /** Within this time of taking the key, PostgreSQL must have begun to serve, or the key is given up. */
+  /** PostgreSQL must serve within this time of acquiring the leader lock, or the lock is released. */
   takeUpMs: 60_000,
-  /** How long a new member waits to see its slot on the leader before it clones without knowing. */
+  /** How long a new member waits for its replication slot on the leader before it clones anyway. */
   slotWaitMs: 5_000,
-  /** After a promotion that failed, this member leaves the key to others for so long: no less than what they wait for a better one. */
+  /** How long a member stays out of the election after a failed promotion. At least `betterWaitMs`. */
   othersFirstMs: 5_000,
-  /** A standby that starts without the leader of today may come up by itself for so long before it is started anew. */
+  /** How long a standby that was started without the current leader may take to come up before it is restarted. */
   startAloneMs: 10_000,
   /** How long a restart waits for a configuration change to be tested. The test may wait a minute for another member's. */
   settingsTestMs: 90_000,
   /** Time for PostgreSQL to load tested settings and report whether they need a restart. */
   settingsLoadMs: 2_000,
-  /** A scheduled switchover that comes later than this many `loop_wait`s is stale. */
+  /** A scheduled switchover is stale once it is overdue by this multiple of `loop_wait`. */
   staleScheduleLoops: 1.5,
 
-  /** Trouble with server or storage that is over sooner is not told. */
+  /** Server and storage problems that end sooner than this are not reported. */
   troubleReportedMs: 2_000,
-  /** So many times `health_timeout` a server may leave new connections unanswered whose WAL moves on for those that stand. */
+  /** The multiple of `health_timeout` for which a server may ignore new connections while existing sessions still write WAL. */
   patienceWhileServing: 3,
-  /** What a PostgreSQL that is gone has left may end by itself for so long. */
+  /** How long the remaining processes of a dead postmaster have to exit by themselves. */
   leftoversMs: 200,
-  /** What is killed is gone by then, unless it is in state D. */
+  /** A killed process is gone after this time, unless it is in uninterruptible sleep. */
   killedByMs: 1_000,
-  /** Free space that makes a member worth handing over to: four WAL segments. */
+  /** The free space that a member needs to be worth a handover: four WAL segments. */
   roomMiB: 64,
-  /** Between two tries to hand over for want of space. */
+  /** The interval between attempts to hand over because of a full disk. */
   handOverAgainMs: 60_000,
-  /** Who gave up leadership as unfit leaves the key to others for so long. */
+  /** How long a leader that stepped down as unfit stays out of the election. */
   unfitAsideMs: 10_000,
 
-  /** After taking the key, a leader gives the running voters of the last reign so long to connect. */
+  /** How long a new leader waits for the running synchronous standbys of the previous term to connect. */
   reconnectMs: 3_000,
 
-  /** A member that leaves on purpose waits so many `loop_wait`s to be out of /sync. */
+  /** The multiple of `loop_wait` for which a member that is shutting down waits to be removed from /sync. */
   leaveSyncLoops: 2,
-  /** The wish to leave is told for so long after it was last felt. */
+  /** How long a request to leave /sync stays published after its cause has ended. */
   leavingMs: 3_000,
 
-  /** A copy that has run for so long outlasts a vacancy as long. */
+  /** A clone that has run for this long continues for as long again when the cluster has no leader. */
   copyGraceMs: 10_000,
-  /** For work that is ended sooner where it stands still. */
+  /** The deadline of jobs that are cancelled earlier if they make no progress. */
   slowWorkMs: 24 * 3_600_000,
   cloneMs: 7 * 24 * 3_600_000,
   startStandbyMs: 3_600_000,
   followMs: 30_000,
-  /** Above the longest that a hook may be given, so that its own bound ends it. */
+  /** Longer than the largest hook timeout, so that the hook's own timeout applies. */
   prePromoteMs: 65_000,
   cutOffMs: 10_000,
   stopMs: 60_000,
@@ -104,48 +107,48 @@ export const LIMITS = {
   setAsideMs: 30_000,
   removeDataMs: 3_600_000,
   recordMs: 600_000,
-  /** For giving a key up in good order before its lease is let run out. */
+  /** The time allowed for releasing the leader lock cleanly before the lease is left to expire. */
   giveUpMs: 2_000,
 
   startTries: 3,
   rewindTries: 2,
   promoteTries: 2,
-  /** First pause after a failed piece of work; doubles with each try up to the largest. */
+  /** The first delay after a failed job. It doubles with each attempt, up to the maximum. */
   holdOffMs: 1_000,
   holdOffMaxMs: 30_000,
 
-  /** A primary looks at its standbys this often while nothing wakes it. */
+  /** How often an idle primary checks its standbys. */
   primaryQuietMs: 1_000,
-  /** How long a standby goes without WAL that nobody seems to have before it is cloned anew. */
+  /** How long a standby waits for WAL that no member seems to have before it is reinitialized. */
   walGoneMs: 15_000,
-  /** A standby that does not stream for so long tells why. */
+  /** A standby that has not streamed for this long reports the reason. */
   reportMs: 5_000,
   replayStuckMs: 60_000,
-  /** How often it is looked whether people have discarded what is held. */
+  /** How often to check whether an operator has discarded the retained diverged data. */
   heldLookMs: 5_000,
-  /** The store must have been silent for so long before PostgreSQL is started without it. */
+  /** How long etcd must be unreachable before PostgreSQL is started without it. */
   silentMs: 3_000,
-  /** A slot that could not be made, dropped or moved is tried again after this. */
+  /** The delay before retrying to create, drop or advance a slot. */
   slotPauseMs: 1_000,
   /** Replicas restart this far apart to copy logical slots, in up to `copyTurns` groups. */
   copyTurnMs: 1_000,
   copyTurns: 3,
-  /** First pause between two copies of logical slots; doubles up to the largest. After a quiet time it is as if none had been. */
+  /** The first delay between copies of logical slots. It doubles up to the maximum, and resets after a quiet period. */
   copyPauseMs: 2_000,
   copyPauseMaxMs: 600_000,
-  /** What is left of such a pause at most when a reign begins. */
+  /** The most that remains of that delay when a new term begins. */
   copyPauseOfTermMs: 160_000,
   copySlotsMs: 600_000,
-  /** Logical slots are tended this often at most. */
+  /** The minimum interval between updates of logical slots. */
   logicalPauseMs: 2_000,
-  /** A standby that is not connected is asked to try again this often. */
+  /** How often a disconnected standby is made to reconnect. */
   nudgeMs: 500,
-  /** The same for one that follows another cluster, which may be away for long. */
+  /** The same interval for an upstream in another cluster, which may be down for a long time. */
   nudgeRemoteMs: 5_000,
-  /** A receiver may take so long to connect at first, and at most where others have not done better. */
+  /** The initial time that a WAL receiver has to connect, and the maximum after repeated failures. */
   connectingMs: 10_000,
   connectingMaxMs: 300_000,
-  /** Pace while something is under way that sends no event. */
+  /** The polling interval while waiting for something that sends no event. */
   paceMs: 100,
 } as const;
 

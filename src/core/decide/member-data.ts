@@ -14,22 +14,22 @@ import { catalogXmins, failoverSlots } from './slots/slots-ready.ts';
 import { guardKills, unfencedCount } from './lease/unfenced.ts';
 import { unfitOf, walFreeMiB } from './server/unfit.ts';
 
-/** What this version of the protocol between Kornak members can do. */
+/** The protocol version and features that this member announces to the others. */
 const CAPABILITIES = { protocol: 1, can: ['pledge', 'guard', 'promise', 'revoke'] } as const;
 
 function stateOf(ctx: Context): MemberState {
-  // Never `stopped`, which the others take for a release.
+  // Never `stopped`: other members would conclude that it cannot accept writes.
   if (unfencedCount(ctx) > 0) return 'stop failed';
   if (guardKills(ctx.obs) > 0 || ctx.obs.postgres.health.leftovers > 0) return 'stopping';
   const { postgres } = ctx.obs;
-  const byWork = stateOfWork(ctx);
-  if (byWork !== undefined) return byWork;
+  const byJob = stateDuringJob(ctx);
+  if (byJob !== undefined) return byJob;
   if (postgres.sql.kind === 'seen') return 'running';
   if (postgres.postmaster !== undefined) return postgres.starting ? 'starting' : 'running';
   return failureOf(ctx) ?? 'stopped';
 }
 
-/** Why no server runs, where that was not meant. */
+/** The state of a server that is down because of a failure. */
 function failureOf({ mem, obs }: Context): MemberState | undefined {
   if (mem.bootstrapFailed && obs.postgres.data.kind !== 'cluster')
     return obs.self.hasCustomBootstrap === true ? 'custom bootstrap failed' : 'initdb failed';
@@ -39,22 +39,22 @@ function failureOf({ mem, obs }: Context): MemberState | undefined {
     : undefined;
 }
 
-/** before_stop may take long, and PostgreSQL serves meanwhile: a stream that breaks then is no sign that everything has arrived. */
-function mayServeOn({ primary, obs }: Context): boolean {
+/** PostgreSQL keeps serving during a slow before_stop script, so a broken stream then does not mean that all WAL has arrived. */
+function mayKeepServing({ primary, obs }: Context): boolean {
   return primary !== undefined && obs.self.hasBeforeStop === true;
 }
 
-function isToStop({ primary, mem: { switchover } }: Context): boolean {
+function isAboutToStop({ primary, mem: { switchover } }: Context): boolean {
   return primary !== undefined && switchover !== undefined && switchover.stoppedMs === undefined;
 }
 
-/** Whoever asked for a new copy waits until it is there, whatever is done on the way. */
-function stateOfWork(ctx: Context): MemberState | undefined {
+/** A reinitialization shows as `creating replica` from start to end, because the client that requested it waits on that state. */
+function stateDuringJob(ctx: Context): MemberState | undefined {
   const { obs, mem } = ctx;
   if (mem.reclone?.cause === 'reinitialize') return 'creating replica';
-  if ((isToStop(ctx) || obs.job?.job.kind === 'stop') && mayServeOn(ctx)) return undefined;
-  // Told with the decision: who takes over acts on it while the server stops.
-  if (isToStop(ctx)) return 'stopping';
+  if ((isAboutToStop(ctx) || obs.job?.job.kind === 'stop') && mayKeepServing(ctx)) return undefined;
+  // Published with the decision, so that the candidate can prepare while the server stops.
+  if (isAboutToStop(ctx)) return 'stopping';
   return stateOfJob(obs);
 }
 
@@ -112,10 +112,10 @@ function resignationOf({ mem: { resignedTerm, termSeen } }: Context): Pick<Korna
   return resignedTerm !== undefined && resignedTerm === termSeen?.revision ? { resigned: resignedTerm } : {};
 }
 
-/** Of a leader; what it last told stands while the server does not answer. */
+/** A leader keeps publishing the last known value while its server does not answer. */
 function synchronousCommitOf({ primary, held, mem }: Context): Pick<KornakCapabilities, 'synchronousCommit'> {
-  const told = held === undefined ? undefined : mem.published?.data.kornak?.synchronousCommit;
-  const synchronousCommit = primary?.sync.synchronousCommit ?? told;
+  const published = held === undefined ? undefined : mem.published?.data.kornak?.synchronousCommit;
+  const synchronousCommit = primary?.sync.synchronousCommit ?? published;
   return synchronousCommit === undefined ? {} : { synchronousCommit };
 }
 
@@ -127,7 +127,7 @@ function restartsOf({ mem }: Context): Partial<MemberData> {
   };
 }
 
-/** `members/NAME` as it is now. */
+/** The current value for `members/NAME`. */
 export function memberDataNow(ctx: Context): MemberData {
   const { self } = ctx.obs;
   const promoted = ctx.held !== undefined && ctx.mem.checkpointTerm !== ctx.held.term && !leadsStandby(ctx);
@@ -168,8 +168,8 @@ function sameJson(a: unknown, b: unknown): boolean {
   return a === b || JSON.stringify(a) === JSON.stringify(b);
 }
 
-/** Same but for positions, which change all the time and are told once a loop_wait. */
-function sameStanding(a: MemberData, b: MemberData): boolean {
+/** Equal except for WAL positions, which change constantly and are published once per `loop_wait`. */
+function sameExceptPositions(a: MemberData, b: MemberData): boolean {
   return (
     a.state === b.state &&
     a.role === b.role &&
@@ -208,7 +208,7 @@ function textWithoutFreeSpace(data: MemberData): string {
 export function publication(ctx: Context): NonNullable<Memory['published']> {
   const data = memberDataNow(ctx);
   const last = ctx.mem.published;
-  if (last === undefined || !sameStanding(last.data, data)) return { data, atMs: ctx.nowMs };
+  if (last === undefined || !sameExceptPositions(last.data, data)) return { data, atMs: ctx.nowMs };
   if (ctx.nowMs - last.atMs < ctx.config.loopWaitMs) return last;
   return { data: isUnchanged(last.data, data) ? last.data : data, atMs: ctx.nowMs };
 }

@@ -41,7 +41,11 @@ function waitingFor({ obs: { postgres } }: Context): string {
 export const FALLBACK: Rule = {
   id: 'Z90',
   title: 'wait for the next event',
-  match: (ctx) => ({ why: waitingFor(ctx), wakeInMs: LIMITS.primaryQuietMs }),
+  match: (ctx) => {
+    const { sql, starting } = ctx.obs.postgres;
+    const level = sql.kind === 'seen' || starting ? 'DEBUG' : undefined;
+    return { why: waitingFor(ctx), level, wakeInMs: LIMITS.primaryQuietMs };
+  },
 };
 
 const DEFINED: readonly Rule[] = [

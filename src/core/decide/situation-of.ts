@@ -21,7 +21,7 @@ function modeSituation({ paused, config }: Context): ModeSituation {
   return config.standbyCluster === undefined ? 'automatic' : 'standby cluster';
 }
 
-/** The cell of the table of decisions that an observation falls into. */
+/** The cell of the decision table that an observation falls into. */
 export function situationOf(ctx: Context): Situation {
   return { mode: modeSituation(ctx), server: serverSituation(ctx), lead: leadSituation(ctx) };
 }

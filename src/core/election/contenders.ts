@@ -8,42 +8,45 @@ import { bytesBehind, clusterTimeline, isOnOldTimeline } from './remembered.ts';
 import { containsName, currentVotes, unionOf } from './union.ts';
 import { unlistedBar } from './unlisted.ts';
 
-/** What the standing of everybody is worked out from. */
+/** The input for ranking the members. */
 export interface RaceInput {
   readonly view: ClusterView;
   readonly peers: ReadonlyMap<string, Seen<PeerStatus>>;
   readonly maximumLagBytes: number;
   readonly checkTimeline: boolean;
-  /** What the asking member knows of itself better than the store does. */
+  /** The calling member's own state, which is newer than its member key. */
   readonly self?: { readonly name: string; readonly tags: Tags; readonly position: WalPosition | undefined };
 }
 
 /** A member as a candidate. */
 export interface Contender {
   readonly name: string;
-  /** How far its WAL reaches; undefined: nobody can tell. */
+  /** The end of its WAL, if known. */
   readonly position: WalPosition | undefined;
-  /** Where that is known from: a pledge binds its owner, an answer to a probe is as old as itself, told data up to a loop_wait. */
+  /**
+   * The source of `position`: a binding vote (`pledge`), a status request (`probe`), or the member key (`told`), up to
+   * `loop_wait` old.
+   */
   readonly source: 'itself' | 'pledge' | 'probe' | 'told' | 'nothing';
   readonly priority: number;
-  /** Among those who together hold every acknowledged commit. */
+  /** It is in /sync, whose members together have every acknowledged commit. */
   readonly isVoter: boolean;
-  /** Behind the last position that the store remembers; undefined: not known. */
+  /** Its lag behind the last leader position in etcd, if known. */
   readonly behindBytes: bigint | undefined;
-  /** It can bind itself by a pledge; a Patroni member cannot. */
+  /** A Patroni member cannot vote. */
   readonly canVote: boolean;
   /** It was seen running as primary. */
   readonly isPrimary: boolean;
-  /** Why it may not lead; empty: it may. */
+  /** The reasons why it may not lead. Empty if it may. */
   readonly bars: readonly string[];
-  /** 1 is who the leadership falls to. Only who may lead has one. */
+  /** 1 is the best candidate. Undefined if it may not lead. */
   readonly rank: number | undefined;
 }
 
-/** Every member that the store names, best first; those who may not lead after those who may. */
+/** Every member in etcd, best first. Members that may not lead come last. */
 export function contenders(input: RaceInput): readonly Contender[] {
   const { members } = input.view;
-  // A pledge stands on its owner's lease: it lives, even where its member key has not come back yet.
+  // A vote is attached to its owner's lease, so the owner is alive even if its member key has not been re-created yet.
   const names = new Set([...members, ...currentVotes(input.view)].map(({ name }) => name));
   if (input.self !== undefined) names.add(input.self.name);
   const all = [...names].map((name) => unranked(name, input));
@@ -114,7 +117,7 @@ function positionOf(
   return { position: { timeline, lsn: xlogLocation }, source: 'told' };
 }
 
-/** What a member's answer says of its WAL; undefined where it tells no timeline or no position. */
+/** The WAL position in a member's status. Undefined without both a timeline and an LSN. */
 export function probedPosition({ timeline, location, receivedLsn, replayedLsn }: PeerStatus): WalPosition | undefined {
   const lsn = location ?? (receivedLsn === undefined ? replayedLsn : maxLsn(receivedLsn, replayedLsn ?? receivedLsn));
   return timeline === undefined || timeline === 0 || lsn === undefined || lsn === 0n ? undefined : { timeline, lsn };
@@ -130,9 +133,9 @@ function barsOf(name: string, facts: Facts, judged: Judged): readonly string[] {
   const { input, position } = judged;
   const isAskedFor = input.view.failover.value?.candidate === name;
   const bars = [neverLeaderBecause(facts.tags), watchdogBar(facts), unfitBar(facts), stateBar(facts, judged)];
-  if (position === undefined) bars.push('how far its WAL reaches is not known');
+  if (position === undefined) bars.push('its WAL position is unknown');
   else if (input.checkTimeline && isOnOldTimeline(name, input.view, position.timeline))
-    bars.push(`on timeline ${position.timeline}, while the cluster is on ${clusterTimeline(input.view)}`);
+    bars.push(`on timeline ${position.timeline} while the cluster is on timeline ${clusterTimeline(input.view)}`);
   if (!isAskedFor) bars.push(lossBar(name, judged));
   bars.push(unlistedBar(input.view, name));
   return bars.filter((bar) => bar !== undefined);
@@ -142,13 +145,13 @@ function watchdogBar({ peer }: Facts): string | undefined {
   return peer?.watchdogFailed === true ? 'its watchdog does not work' : undefined;
 }
 
-/** By its own word, so that nobody waits for it as the better one. */
+/** The member reports this itself, so that others do not wait for it as a better candidate. */
 function unfitBar({ member, isSelf }: Facts): string | undefined {
   const unfit = isSelf ? undefined : member?.data.kornak?.unfit;
-  return unfit === undefined ? undefined : `says that it is not fit to lead: ${unfit}`;
+  return unfit === undefined ? undefined : `reports that it is unfit to lead: ${unfit}`;
 }
 
-/** A pledge that stands tells more than an answer that did not come. */
+/** A current vote outweighs a failed status request. */
 function stateBar({ member, peer, isSelf }: Facts, { source, silence }: Judged): string | undefined {
   if (isSelf || source === 'pledge') return undefined;
   if (silence !== undefined) return `does not answer: ${silence}`;
@@ -156,11 +159,11 @@ function stateBar({ member, peer, isSelf }: Facts, { source, silence }: Judged):
   return state === 'running' ? undefined : `its state is ${state}`;
 }
 
-/** Who leads must not take from the cluster what was promised to it. */
+/** A new leader must not lose more data than the configuration allows. */
 function lossBar(name: string, { input, behindBytes }: Judged): string | undefined {
   const union = unionOf(input.view);
   if (union.length > 0)
-    return containsName(union, name) ? undefined : `not among the synchronous members ${union.join(', ')}`;
+    return containsName(union, name) ? undefined : `not one of the synchronous members (${union.join(', ')})`;
   if (behindBytes === undefined || behindBytes <= BigInt(input.maximumLagBytes)) return undefined;
-  return `${behindBytes} bytes behind the last known position of the leader: more than maximum_lag_on_failover`;
+  return `${behindBytes} bytes behind the leader's last known position, which exceeds maximum_lag_on_failover`;
 }

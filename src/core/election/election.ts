@@ -11,33 +11,33 @@ export interface Candidate {
   readonly name: string;
   readonly position: WalPosition;
   readonly priority: number;
-  /** Everybody, this member included. */
+  /** All members, including this one. */
   readonly field: readonly Contender[];
-  /** Members that are up and whose pledge is worth waiting for. */
+  /** Running members whose votes are worth waiting for. */
   readonly expected: readonly string[];
-  /** Patroni members that have not answered since the key went, and may. */
+  /** Patroni members that have not answered since the leader key disappeared, and still may. */
   readonly unasked: readonly string[];
   /** Live members that may beat this one. Their positions are awaited even when the wait for the others is over. */
   readonly rivals?: readonly string[];
-  /** Whom an operator named to lead. */
+  /** The candidate that an operator requested. */
   readonly named: string | undefined;
-  /** From whom an operator wanted the leadership to go: not waited for as a better one, unless it has more. */
+  /** The leader that an operator is switching away from. It counts as a better candidate only if it has more WAL. */
   readonly leaving: string | undefined;
 }
 
 export type ElectionResult =
-  /** Take the key; everything that it rests on is in `counted`. */
+  /** Acquire the leader lock, conditional on the `counted` votes. */
   | { readonly kind: 'take'; readonly counted: readonly Vote[]; readonly why: string }
-  /** Not yet: somebody's pledge or answer, or a better candidate, is waited for. */
+  /** Wait for a vote or a status from another member. */
   | { readonly kind: 'wait'; readonly for: 'votes'; readonly why: string }
-  /** `name`: the best of all, from whose time on the others' are counted. */
+  /** Wait for a better candidate. `name` is the best one; each candidate's turn is timed from the start of its turn. */
   | { readonly kind: 'wait'; readonly for: 'better'; readonly name: string; readonly why: string }
   | { readonly kind: 'no'; readonly why: string };
 
-export interface Patience {
-  /** Pledges and answers of members that are up are waited for no longer. */
+export interface ElectionTimers {
+  /** The wait for the votes and answers of running members has timed out. */
   readonly votesOver: boolean;
-  /** How many better candidates have had their time, one after the other, since this one was the best. */
+  /** How many better candidates have used up their turn since `best` became the best one. */
   readonly turnsOver: (best: string) => number;
 }
 
@@ -45,33 +45,34 @@ interface Race {
   readonly view: ClusterView;
   readonly me: Candidate;
   readonly mine: Vote;
-  /** Pledges of others that count: of members of /sync, where it is active. */
+  /** The other members' votes. With synchronous replication, only those of members in /sync. */
   readonly votes: readonly Vote[];
-  /** Patroni members, which cannot pledge: what they answered counts in the place of a pledge. */
+  /** Patroni members cannot vote, so their reported positions count instead. */
   readonly polled: readonly (Contender & { readonly position: WalPosition })[];
 }
 
-/** Whether this member takes the vacant key (safety.md 4, steps 4 and 6). It may lead, by its tags and by /sync. */
-export function elect(view: ClusterView, me: Candidate, patience: Patience): ElectionResult {
+/** Whether this member acquires the free leader lock (docs/explain/safety.md). The caller has checked its tags and /sync. */
+export function elect(view: ClusterView, me: Candidate, timers: ElectionTimers): ElectionResult {
   const mine = currentVotes(view).find((vote) => vote.name === me.name);
-  if (mine === undefined) return { kind: 'wait', for: 'votes', why: 'own pledge not standing yet' };
+  if (mine === undefined)
+    return { kind: 'wait', for: 'votes', why: "waiting for this member's vote to appear in etcd" };
   const race = raceOf(view, me, mine);
   const primary = me.field.find((each) => each.isPrimary && each.name !== me.name);
-  if (primary !== undefined) return { kind: 'no', why: `${primary.name} still runs as primary` };
+  if (primary !== undefined) return { kind: 'no', why: `${primary.name} is still running as primary` };
 
   const result = count(race);
   const isAskedFor = me.named === me.name;
   if (isAskedFor && result.kind === 'take') return result;
-  const missing = missingOf(race, patience);
-  if (missing.length > 0) return { kind: 'wait', for: 'votes', why: `waiting for the pledge of ${missing.join(', ')}` };
-  return (isAskedFor ? undefined : waitForBetter(race, patience)) ?? result;
+  const missing = missingOf(race, timers);
+  if (missing.length > 0) return { kind: 'wait', for: 'votes', why: `waiting for the vote of ${missing.join(', ')}` };
+  return (isAskedFor ? undefined : waitForBetter(race, timers)) ?? result;
 }
 
-/** The best may stand aside: then it is the turn of the second, not of whoever is quickest. */
-function waitForBetter(race: Race, patience: Patience): ElectionResult | undefined {
+/** If the best candidate does not take over, the second best gets the next turn, rather than the fastest. */
+function waitForBetter(race: Race, timers: ElectionTimers): ElectionResult | undefined {
   const better = betterThanMe(race);
   const [best] = better;
-  const next = best && better[patience.turnsOver(best.name)];
+  const next = best && better[timers.turnsOver(best.name)];
   if (best === undefined || next === undefined) return undefined;
   return { kind: 'wait', for: 'better', name: best.name, why: precedence(next, race.me) };
 }
@@ -87,7 +88,7 @@ function raceOf(view: ClusterView, me: Candidate, mine: Vote): Race {
   return { view, me, mine, votes: currentVotes(view).filter((vote) => counts(vote.name)), polled };
 }
 
-function missingOf({ view, me, votes, polled }: Race, { votesOver }: Patience): readonly string[] {
+function missingOf({ view, me, votes, polled }: Race, { votesOver }: ElectionTimers): readonly string[] {
   const union = unionOf(view);
   const awaited = new Set([...(votesOver ? [] : [...me.expected, ...me.unasked]), ...(me.rivals ?? [])]);
   const heard = new Set([me, ...votes, ...polled].map(({ name }) => name));
@@ -95,7 +96,7 @@ function missingOf({ view, me, votes, polled }: Race, { votesOver }: Patience): 
   return union.length === 0 ? missing : missing.filter((name) => containsName(union, name));
 }
 
-/** Those who may lead and stand before this member, best first. */
+/** The eligible members that rank above this one, best first. */
 function betterThanMe({ me, votes, polled }: Race): readonly Ranked[] {
   const own = { name: me.name, position: me.position, priority: me.priority };
   const known = me.field.flatMap((each) => {
@@ -109,11 +110,15 @@ function betterThanMe({ me, votes, polled }: Race): readonly Ranked[] {
   return before.toSorted(compareRanked);
 }
 
-/** A Patroni member promotes before it writes /sync. Of a voter whose key has run out nobody can tell whether it is one. */
+/** A Patroni member promotes before it writes /sync. A standby whose member key has expired may be a Patroni member. */
 function mayPatroniHaveLed(view: ClusterView, { field }: Candidate): boolean {
   const voters = field.filter((each) => each.isVoter);
   const isAllThere = unionOf(view).every((name) => voters.some((each) => containsName([each.name], name)));
   return voters.some((each) => !each.canVote) || (!isAllThere && hasPatroniReported(view));
+}
+
+function votesText(votes: number): string {
+  return votes === 1 ? '1 vote' : `${votes} votes`;
 }
 
 function count({ view, me, mine, votes, polled }: Race): ElectionResult {
@@ -123,19 +128,21 @@ function count({ view, me, mine, votes, polled }: Race): ElectionResult {
   const counted = [...votes.filter(isNotAhead), mine];
   if (unionOf(view).length === 0) {
     const ahead = [...votes, ...polled].filter((each) => !isNotAhead(each)).map((each) => each.name);
-    const left = ahead.length === 0 ? '' : `; ${ahead.join(', ')} is ahead but does not lead`;
+    const left = ahead.length === 0 ? '' : `; ${ahead.join(', ')} is ahead but has not taken over`;
     return {
       kind: 'take',
       counted,
-      why: `most advanced of ${counted.length} at ${positionToText(me.position)}${left}`,
+      why: `best WAL position (${positionToText(me.position)}) of ${votesText(counted.length)}${left}`,
     };
   }
   if (sync.value.leader === me.name && !mayPatroniHaveLed(view, me))
-    return { kind: 'take', counted, why: 'named by /sync as the leader: nobody has reigned since' };
+    return {
+      kind: 'take',
+      counted,
+      why: '/sync still names this member as the leader, so no other member has led since',
+    };
   const agreeing = counted.length + polled.filter(isNotAhead).length;
   const needed = sync.value.quorum + 1;
-  if (agreeing < needed)
-    return { kind: 'no', why: `${agreeing} pledges not ahead of ${positionToText(me.position)}, ${needed} needed` };
-  const told = `${agreeing} of the synchronous members pledged, ${needed} needed; at ${positionToText(me.position)}`;
-  return { kind: 'take', counted, why: told };
+  const why = `${votesText(agreeing)} from synchronous members at or behind ${positionToText(me.position)}, ${needed} needed`;
+  return agreeing < needed ? { kind: 'no', why } : { kind: 'take', counted, why };
 }

@@ -1,6 +1,6 @@
 import { comparePositions, type WalPosition } from '../model/lsn.ts';
 
-/** What candidates are ordered by. */
+/** The fields that candidates are ranked by. */
 export interface Ranked {
   readonly name: string;
   readonly position: WalPosition;
@@ -8,7 +8,7 @@ export interface Ranked {
   readonly priority: number;
 }
 
-/** Total order, so that all candidates agree on one: most advanced first, then the higher priority, then by name. Negative: `a` first. */
+/** A total order, so that all candidates agree: most WAL first, then higher priority, then name. Negative if `a` ranks first. */
 export function compareRanked(a: Ranked, b: Ranked): number {
   const byPosition = comparePositions(b.position, a.position);
   if (byPosition !== 0) return byPosition;
@@ -16,7 +16,7 @@ export function compareRanked(a: Ranked, b: Ranked): number {
   return a.name < b.name ? -1 : a.name > b.name ? 1 : 0;
 }
 
-/** Why `first` stands before `second`, in the words that the contract has for it; said by the second. */
+/** Why `first` ranks above `second`, from the point of view of `second`. The texts are Patroni's. */
 export function precedence(first: Ranked, second: Pick<Ranked, 'position' | 'priority'>): string {
   if (comparePositions(first.position, second.position) > 0)
     return `Wal position of ${first.name} is ahead of my wal position`;

@@ -1,61 +1,67 @@
 import type { ClusterView } from '../model/cluster.ts';
 import { type Lsn, LSN_ZERO, type WalPosition } from '../model/lsn.ts';
 
-/** How far the WAL of whoever led last reached, as far as the store remembers. */
+/** The last leader's WAL position, as recorded in etcd. */
 export interface Remembered {
   readonly lsn: Lsn;
-  /** undefined: it comes from a /status without a timeline, such as Patroni's. */
+  /** Undefined if the position comes from a /status without a timeline, such as Patroni's. */
   readonly timeline: number | undefined;
-  /** Nothing was written behind it by who led last. */
+  /** The last leader wrote nothing after this position. */
   readonly final: boolean;
 }
 
 export function rememberedOf({ last, status, term }: ClusterView): Remembered | undefined {
   const { optime } = status;
   const record = last.value;
-  // A Patroni leader tells /status alone.
+  // A Patroni leader writes only /status.
   if (record === undefined || (optime !== undefined && optime > record.lsn))
     return optime === undefined ? undefined : { lsn: optime, timeline: undefined, final: false };
   const { lsn, timeline } = record;
   return { lsn, timeline, final: record.final && record.term === term.revision };
 }
 
-/** Nobody has led since this member told its position in the newest reign, be it of Kornak or, by what it writes to /status, of Patroni. */
+/**
+ * This member published its position in the latest term, and no other member has led since. A Patroni leader would show
+ * in /status.
+ */
 export function ledLast(name: string, { last, term, status }: ClusterView): boolean {
   const record = last.value;
   if (record?.name !== name || record.term !== term.revision) return false;
   return (status.optime ?? record.lsn) <= record.lsn;
 }
 
-/** Whoever told last told both keys, as ours do: a leader of Patroni's tells /status alone, and goes on behind what ours told. */
+/** Kornak writes the same position to both keys. A Patroni leader writes only /status, which then gets ahead. */
 export function hasPatroniReported({ last, status }: ClusterView): boolean {
   return (status.optime ?? LSN_ZERO) > (last.value?.lsn ?? LSN_ZERO);
 }
 
-/** It makes no record of its reign: only /status and /history tell that one of Patroni was promoted past this timeline. */
+/** Patroni writes no term record, so only /status and /history show that a Patroni member was promoted past this timeline. */
 export function hasPatroniLedBeyond(view: ClusterView, timeline: number): boolean {
   const isReportedSince = hasPatroniReported(view) || view.history.revision > view.last.revision;
   return isReportedSince && timeline < clusterTimeline(view);
 }
 
-/** Who was promoted in the place of a primary on this timeline, as people are told; undefined: nobody that the store knows of. */
+/** The member that was promoted in place of a primary on this timeline, for use in messages. Undefined if etcd shows none. */
 export function whoLedSince(name: string, view: ClusterView, timeline: number): string | undefined {
   const term = view.term.value;
   if (term === undefined || term.name === name)
-    return hasPatroniLedBeyond(view, timeline) ? 'a member of Patroni' : undefined;
+    return hasPatroniLedBeyond(view, timeline) ? 'a Patroni member' : undefined;
   const isLeftBehind = timeline <= (term.from?.timeline ?? 0) || timeline < (view.last.value?.timeline ?? 0);
   return isLeftBehind ? term.name : undefined;
 }
 
-/** A crash cuts off a record that was not whole; no record is as long. */
+/** A crash can lose an incomplete last record. No record is assumed to be longer than this. */
 const LAST_RECORD_MAX = 16n * 1024n * 1024n;
 
-/** Its WAL ends far before what this very member told of it in the newest reign: its disk, or its machine, was put back. */
+/**
+ * The member's WAL ends well before the position that it published in the latest term: its disk or host was restored
+ * from a snapshot.
+ */
 export function wasPutBack(name: string, view: ClusterView, position: WalPosition): boolean {
   return ledLast(name, view) && bytesBehind(view, position) > LAST_RECORD_MAX;
 }
 
-/** How many of the bytes that the store remembers are not in WAL that reaches to `position`. */
+/** How many bytes up to the last leader position in etcd are missing from WAL that ends at `position`. */
 export function bytesBehind(view: ClusterView, position: WalPosition): bigint {
   const remembered = rememberedOf(view);
   if (remembered === undefined) return 0n;
@@ -66,18 +72,19 @@ export function bytesBehind(view: ClusterView, position: WalPosition): bigint {
 }
 
 /**
- * On a timeline that began after `told` was told. Where the newest reign began that one, or began on it, whatever lay behind its
- * beginning was given up with it, by the race or by an order.
+ * The reference position for a member on a timeline that began after `published` was written. If the latest term began
+ * that timeline, or began on it, the WAL after the term's starting point was already given up by the election or by a
+ * manual failover.
  */
-function reachOfNewer(view: ClusterView, { timeline }: WalPosition, told: Lsn): Lsn {
-  const reach = view.status.optime ?? told;
+function reachOfNewer(view: ClusterView, { timeline }: WalPosition, published: Lsn): Lsn {
+  const reach = view.status.optime ?? published;
   const { timeline: claimed, from } = view.term.value ?? {};
-  // Ours tell both keys alike: one of Patroni has led since.
-  if (from === undefined || reach !== told) return reach;
+  // Kornak writes the same position to both keys, so a difference means that a Patroni member has led since.
+  if (from === undefined || reach !== published) return reach;
   return (timeline === claimed || timeline === from.timeline) && from.lsn < reach ? from.lsn : reach;
 }
 
-/** Of a tail on an older timeline only what lies before the fork is part of the newer one. */
+/** WAL on an older timeline counts only up to the point where the newer timeline forked. */
 function sharedReach(view: ClusterView, position: WalPosition, timeline: number | undefined): bigint {
   if (timeline === undefined || position.timeline >= timeline) return position.lsn;
   const left = leftOlderAt(view, position.timeline);
@@ -85,9 +92,9 @@ function sharedReach(view: ClusterView, position: WalPosition, timeline: number 
 }
 
 /**
- * No later than there the line of who led last parted from that timeline. What began last may not be in /history yet, but in the
- * record of the reign. A timeline that is not in the line has forked twice or more, nobody here knows where: it is taken to share
- * no more than any other, and nothing where all that is known of the line begins after it.
+ * The latest point at which the last leader's history left this timeline. The newest fork may be only in the term
+ * record and not yet in /history. A timeline outside that history has forked at least twice at unknown points. It is
+ * assumed to share no more than any other timeline, and nothing if the known history begins after it.
  */
 function leftOlderAt({ history, term }: ClusterView, timeline: number): Lsn | undefined {
   const { from } = term.value ?? {};
@@ -96,22 +103,22 @@ function leftOlderAt({ history, term }: ClusterView, timeline: number): Lsn | un
   return end !== undefined && end.timeline > timeline ? LSN_ZERO : end?.lsn;
 }
 
-/** WAL that reaches to `position` holds everything that who led last has written. */
+/** Whether WAL that ends at `position` contains everything that the last leader wrote. */
 export function holdsEverything(view: ClusterView, position: WalPosition): boolean {
   const remembered = rememberedOf(view);
   if (remembered === undefined || !remembered.final || remembered.timeline === undefined) return false;
   return position.timeline >= remembered.timeline && position.lsn >= remembered.lsn;
 }
 
-/** The newest timeline that the store knows somebody to have led on. */
+/** The newest timeline on which etcd shows a leader. */
 export function clusterTimeline({ last, history }: ClusterView): number {
   const ended = (history.value ?? []).map((entry) => entry.timeline);
   return Math.max(last.value?.timeline ?? 0, ...ended.map((timeline) => timeline + 1));
 }
 
 /**
- * What `check_timeline` bars. Not whom /sync names as its leader since it took the key from this very timeline and that has not been
- * promoted yet: only an order let it, and there may be nobody else left who may lead.
+ * Whether `check_timeline` excludes the member. It does not exclude the leader in /sync that acquired the lock on this
+ * timeline and has not been promoted yet: a manual failover chose it, and no other member may be eligible.
  */
 export function isOnOldTimeline(name: string, view: ClusterView, timeline: number): boolean {
   const newest = clusterTimeline(view);

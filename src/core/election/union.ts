@@ -1,17 +1,17 @@
 import type { ClusterView, Vote } from '../model/cluster.ts';
 
-/** Pledges that stand against the reign that ended. Those of an earlier one say nothing. */
+/** The votes to replace the latest term. Votes about earlier terms are ignored. */
 export function currentVotes(view: ClusterView): readonly Vote[] {
   return view.votes.filter((vote) => vote.term === view.term.revision);
 }
 
-/** `U`: those who together hold every acknowledged commit; empty where synchronous replication is not active. */
+/** The leader and standbys in /sync, which together have every acknowledged commit. Empty without synchronous replication. */
 export function unionOf(view: { readonly sync: { readonly value: ClusterView['sync']['value'] } }): readonly string[] {
   const { leader, voters } = view.sync.value;
   return leader === undefined ? [] : [...new Set([leader, ...voters])];
 }
 
-/** Names in /sync are compared without regard to capitals, as PostgreSQL compares them. */
+/** Names in /sync are compared case-insensitively, as in PostgreSQL. */
 export function containsName(list: readonly string[], name: string): boolean {
   return list.some((item) => item.toLowerCase() === name.toLowerCase());
 }

@@ -1,4 +1,4 @@
-// What people may be told of an election, by the very functions that elect: nobody outside of the core decides by it.
+// The election's own functions, exported so that reports match it. Nothing outside the core may base a decision on them.
 export { type Contender, contenders } from '../election/contenders.ts';
 export { currentVotes } from '../election/union.ts';
 export { unlistedBar } from '../election/unlisted.ts';

@@ -1,9 +1,9 @@
-// A change of leaders as a chain of moments, each with who told it and by which clock. What nobody recorded is left out, never
-// guessed.
+// A leader change as a sequence of moments, each with the member and the clock that recorded it. Moments that no member
+// recorded are left out, never guessed.
 import { fieldOf } from '../layout/fields.ts';
 import type { JsonRecord } from '../model/json-record.ts';
 
-/** An event as a member told it; what this version does not know of it is left as it is. */
+/** An event as a member recorded it. Kinds and evidence that this version does not know are preserved. */
 export interface StoredEvent {
   readonly kind: string;
   readonly member: string;
@@ -17,8 +17,9 @@ export interface StoredEvent {
 }
 
 /**
- * `fault`: a member acted on something that ended a reign. `suspected`: a voter took the leader for dead. `key gone`: the new
- * leader saw nobody hold the key. `writable`: its PostgreSQL was out of recovery.
+ * `fault`: the old leader acted on what ended its term, which may be a planned switchover. `suspected`: a synchronous
+ * standby presumed the leader dead. `key gone`: the new leader saw that the leader lock was free. `writable`: its
+ * PostgreSQL left recovery.
  */
 export type LinkName = 'fault' | 'suspected' | 'key gone' | 'key taken' | 'promote sent' | 'writable';
 
@@ -29,15 +30,15 @@ export interface Link {
   readonly member: string;
   readonly rule: string;
   readonly text: string;
-  /** Since the link before; undefined for the first. Across two machines it is as good as their clocks. */
+  /** The time since the previous link, if any. Between two hosts it is only as accurate as their clocks. */
   readonly afterMs: number | undefined;
 }
 
 export interface FailoverChain {
   readonly leader: string;
-  /** Who led before, as far as anybody told. */
+  /** The previous leader, if recorded. */
   readonly previous: string | undefined;
-  /** The timeline that began. */
+  /** The new timeline. */
   readonly timeline: number | undefined;
   /** The change was a planned switchover: the link named `fault` is then its start, and not a failure. */
   readonly isSwitchover: boolean;
@@ -49,7 +50,7 @@ export interface FailoverChain {
 
 type Moment = Omit<Link, 'afterMs'>;
 
-/** Told by the one who led, when it stopped or was stopped. */
+/** Events that the old leader records when it stops or is stopped. */
 const FAULTS: ReadonlySet<string> = new Set([
   'switchover.started',
   'leader.released',
@@ -80,7 +81,6 @@ function numberIn(event: StoredEvent | undefined, name: string): number | undefi
   return typeof value === 'number' && Number.isFinite(value) ? value : undefined;
 }
 
-/** `story`: of one change, in the order of time; `taken`: that somebody went for the key, the last in it before a promotion. */
 export function failoverChain({ taken, story }: RoleChange): FailoverChain {
   const leader = taken.member;
   const promoted = story.find(({ kind, member }) => kind === 'postgres.promoted' && member === leader);
@@ -121,24 +121,24 @@ function faultOf(story: readonly StoredEvent[], leader: string): Moment | undefi
   return fault && momentOf(fault, 'fault');
 }
 
-/** A key that was taken from somebody was vacant at no time: what counts then is the suspicion. */
+/** A revoked leader lock was never free, so the suspicion marks the start instead. */
 function isRevoked({ evidence }: StoredEvent): boolean {
   return fieldOf(evidence, 'manner') === 'revoked';
 }
 
 function suspicionOf(story: readonly StoredEvent[], taken: StoredEvent): Moment | undefined {
-  const told = ofLeaderOrFirst(story, 'leader.suspected', taken);
+  const reported = ofLeaderOrFirst(story, 'leader.suspected', taken);
   const sinceMs = isRevoked(taken) ? numberIn(taken, 'vacantMs') : undefined;
-  if (sinceMs === undefined) return told && momentOf(told, 'suspected');
-  return byLeader(taken, told, { name: 'suspected', agoMs: sinceMs, text: 'the leader is suspected' });
+  if (sinceMs === undefined) return reported && momentOf(reported, 'suspected');
+  return byLeader(taken, reported, { name: 'suspected', agoMs: sinceMs, text: 'the leader is suspected' });
 }
 
 function keyGone(story: readonly StoredEvent[], taken: StoredEvent): Moment | undefined {
   if (isRevoked(taken)) return undefined;
-  const told = ofLeaderOrFirst(story, 'leader.gone', taken);
+  const reported = ofLeaderOrFirst(story, 'leader.gone', taken);
   const vacantMs = numberIn(taken, 'vacantMs');
-  if (vacantMs === undefined) return told && momentOf(told, 'key gone');
-  return byLeader(taken, told, { name: 'key gone', agoMs: vacantMs, text: 'nobody holds the leader key' });
+  if (vacantMs === undefined) return reported && momentOf(reported, 'key gone');
+  return byLeader(taken, reported, { name: 'key gone', agoMs: vacantMs, text: 'the leader lock is free' });
 }
 
 function ofLeaderOrFirst(story: readonly StoredEvent[], kind: string, taken: StoredEvent): StoredEvent | undefined {
@@ -146,17 +146,17 @@ function ofLeaderOrFirst(story: readonly StoredEvent[], kind: string, taken: Sto
   return all.find(({ member }) => member === taken.member) ?? all[0];
 }
 
-/** By the clock of the new leader, so that all that follows is by the same one. */
+/** Uses the new leader's clock, like all later links. */
 function byLeader(
   taken: StoredEvent,
-  told: StoredEvent | undefined,
+  reported: StoredEvent | undefined,
   { name, agoMs, text }: { readonly name: LinkName; readonly agoMs: number; readonly text: string },
 ): Moment {
   const own = momentOf(taken, name, agoMs);
-  return told?.member === taken.member ? { ...momentOf(told, name), wallMs: own.wallMs } : { ...own, text };
+  return reported?.member === taken.member ? { ...momentOf(reported, name), wallMs: own.wallMs } : { ...own, text };
 }
 
-/** Going for the key is one thing, having it another: only who was promoted tells when it had it. */
+/** `leader.acquired` records an attempt. Only the promotion event records when the leader lock was actually acquired. */
 function keyTaken(taken: StoredEvent, promoted: StoredEvent | undefined): Moment {
   const agoMs = numberIn(promoted, 'keyAgoMs');
   const moment = momentOf(taken, 'key taken');
@@ -168,7 +168,7 @@ function promotion(promoted: StoredEvent | undefined): readonly (Moment | undefi
   const sentAgoMs = numberIn(promoted, 'sentAgoMs') ?? numberIn(promoted, 'tookMs');
   const sent = sentAgoMs === undefined ? undefined : momentOf(promoted, 'promote sent', sentAgoMs);
   return [
-    sent && { ...sent, text: 'PostgreSQL is told to leave recovery' },
+    sent && { ...sent, text: 'requested the promotion of PostgreSQL' },
     momentOf(promoted, 'writable', numberIn(promoted, 'openAgoMs')),
   ];
 }
@@ -188,22 +188,22 @@ function longestOf(links: readonly Link[]): FailoverChain['longest'] {
 }
 
 export interface RoleChange {
-  /** Somebody took the leadership. */
+  /** The event in which the new leader acquired the leader lock. */
   readonly taken: StoredEvent;
   /** From its cause to the promotion, oldest first. */
   readonly story: readonly StoredEvent[];
 }
 
-/** A clock of another machine may be off; so old an event has nothing to do with it. */
+/** Older events are considered unrelated, even allowing for clock differences between hosts. */
 const STORY_MS = 600_000;
 const STORY_EVENTS_MAX = 40;
 
-/** What starts a change of roles; whatever stands before the first of them has nothing to do with it. */
+/** Events that start a leader change. Anything before the first of them is unrelated. */
 const CAUSES: ReadonlySet<string> = new Set([...FAULTS, 'leader.suspected', 'leader.gone', 'cluster.bootstrapped']);
 
 /**
- * The last time that somebody came to lead, and what led to it; undefined: none is recorded. Several go for the key and one gets
- * it: `holder` is who the record of the reign names.
+ * The last leader change and the events that led to it, if one is recorded. Several members may try to acquire the
+ * leader lock, so `holder` names the one in the term record.
  */
 export function lastRoleChange(events: readonly StoredEvent[], holder?: string): RoleChange | undefined {
   const change = changeAt(events, holder);
@@ -230,7 +230,7 @@ function changeAt(events: readonly StoredEvent[], holder: string | undefined): n
   return acquired >= 0 ? acquired : lastOf(({ kind }) => kind === 'postgres.promoted');
 }
 
-/** Where the change before ended. A try of another member in the same vacancy belongs to this one. */
+/** The index at which the previous change ended. Another member's attempt in the same election belongs to the current change. */
 function beforeThat(events: readonly StoredEvent[], change: number): number {
   const taken = events[change];
   const previous = taken === undefined ? undefined : fieldOf(taken.evidence, 'previous');

@@ -1,2 +1,2 @@
-// How far stopped data reach, for people who plan a recovery.
+// The end of the WAL in a stopped data directory, for planning a recovery.
 export { localEndOf } from '../recovery/divergence.ts';

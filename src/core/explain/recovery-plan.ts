@@ -6,74 +6,74 @@ import type { ClusterView } from '../model/cluster.ts';
 import { positionToText, type WalPosition } from '../model/lsn.ts';
 import { sizeText } from '../model/size-text.ts';
 
-/** What a member tells of its data. */
+/** What a member reports about its data. */
 export interface RecoveryFacts {
   readonly name: string;
   readonly systemId: string | undefined;
-  /** What runs there: `primary`, `standby`, `starting`, `down`; or `no data`. */
+  /** `primary`, `standby`, `starting`, `down` or `no data`. */
   readonly server: string;
-  /** pg_control's word for how it stopped or runs. */
+  /** The database cluster state in pg_control. */
   readonly controlState: string | undefined;
   readonly position: WalPosition | undefined;
-  /** Its WAL reaches no further than `position`; else at least as far. */
+  /** `position` is the end of its WAL. Otherwise it is a lower bound. */
   readonly isExact: boolean;
   /** It was a primary when it last ran. */
   readonly wasPrimary: boolean;
   readonly priority: number;
-  /** Why it may never lead, by its tags. */
+  /** Why its tags exclude it from leading. */
   readonly neverLeader: string | undefined;
   /** What its agent is doing now. */
   readonly why: string | undefined;
 }
 
 export interface RecoveryPlan {
-  /** Who can lead without a loss, as far as is known; undefined: nobody who answers. */
+  /** The member that can lead without known data loss. Undefined if none of the reachable members can. */
   readonly winner: string | undefined;
   readonly why: string;
-  /** What would have to come back for a safe winner. */
+  /** What must become available before there is a safe winner. */
   readonly missing: string | undefined;
-  /** Who could lead at a price, and the price. */
+  /** The member that could lead with possible data loss, and what would be lost. */
   readonly fallback: { readonly name: string; readonly price: string } | undefined;
 }
 
 type Candidate = RecoveryFacts & { readonly position: WalPosition };
 
-/** The safe winner among those who answered. Pure; without the store only a primary that serves is one. */
+/** Finds the safe winner among the members that answered. Without etcd, only a running primary can be one. */
 export function planRecovery(all: readonly RecoveryFacts[], view: ClusterView | undefined): RecoveryPlan {
-  const serving = all.find((each) => each.server === 'primary' && isOfNewestLine(each, all, view));
+  const serving = all.find((each) => each.server === 'primary' && isCurrentPrimary(each, all, view));
   if (serving !== undefined)
-    return settled(serving.name, `${serving.name} serves as primary: nothing is to be recovered`);
+    return settled(serving.name, `${serving.name} is running as primary, so no recovery is needed`);
   const fit = candidatesOf(all, view).toSorted(compareRanked);
   if (fit.length === 0)
     return {
       winner: undefined,
-      why: 'nobody who answered has data and may lead',
+      why: 'no reachable member has data and is eligible to become the leader',
       missing: 'any member with data',
       fallback: undefined,
     };
-  if (view === undefined) return withoutStore(fit);
+  if (view === undefined) return withoutEtcd(fit);
   return withBars(unionOf(view).length > 0 ? synchronous(fit, view) : asynchronous(fit, view), view);
 }
 
-/** A primary that was replaced may run on, in pause or without its agent. */
-function isOfNewestLine(one: RecoveryFacts, all: readonly RecoveryFacts[], view: ClusterView | undefined): boolean {
+/** A replaced primary may still be running, in maintenance mode or without its agent. */
+function isCurrentPrimary(one: RecoveryFacts, all: readonly RecoveryFacts[], view: ClusterView | undefined): boolean {
   const timeline = one.position?.timeline ?? 0;
   if (view === undefined) return all.every(({ position }) => (position?.timeline ?? 0) <= timeline);
   if (view.leader !== undefined) return view.leader.name === one.name;
   return !isForeign(one, view) && whoLedSince(one.name, view, timeline) === undefined;
 }
 
-/** Whose data would do may be kept from the key all the same. */
+/** /failsafe may exclude a member even if its data qualifies. */
 function withBars(plan: RecoveryPlan, view: ClusterView): RecoveryPlan {
-  const told = (text: string, name: string | undefined): string => {
+  const withBar = (text: string, name: string | undefined): string => {
     const bar = name === undefined ? undefined : unlistedBar(view, name);
-    return bar === undefined ? text : `${text}. But ${name} is ${bar}`;
+    return bar === undefined ? text : `${text}. However, ${name} is ${bar}`;
   };
   const { why, winner, fallback } = plan;
   return {
     ...plan,
-    why: told(why, winner),
-    fallback: fallback && { ...fallback, price: told(fallback.price, fallback.name) },
+    why: withBar(why, winner),
+    fallback: fallback && { ...fallback, price: withBar(fallback.price, fallback.name) },
   };
 }
 
@@ -81,7 +81,7 @@ function settled(winner: string, why: string): RecoveryPlan {
   return { winner, why, missing: undefined, fallback: undefined };
 }
 
-/** Data of another cluster are no candidate's. */
+/** A member with another cluster's data is not a candidate. */
 function candidatesOf(all: readonly RecoveryFacts[], view: ClusterView | undefined): readonly Candidate[] {
   return all.flatMap((each) =>
     each.position === undefined || each.neverLeader !== undefined || isForeign(each, view)
@@ -105,77 +105,77 @@ function synchronous(fit: readonly Candidate[], view: ClusterView): RecoveryPlan
   if (best !== undefined && voters.length > quorum && inexact.length === 0)
     return settled(
       best.name,
-      `${voters.length} of the synchronous members ${union.join(', ')} answer, ${quorum + 1} are enough, and ${best.name} reaches furthest`,
+      `${voters.length} of the synchronous members (${union.join(', ')}) answered, ${quorum + 1} needed, and ${best.name} has the most WAL`,
     );
   if (last !== undefined)
     return settled(
       last.name,
-      `/sync names ${last.name} as the leader: nobody has led since, and it has every acknowledged commit`,
+      `/sync names ${last.name} as the leader, so no other member has led since and it has every acknowledged commit`,
     );
   const lacking = quorum + 1 - voters.length;
   const missing =
     lacking > 0
       ? `${lacking} more of ${union.filter((name) => !voters.some((each) => each.name === name)).join(', ')}`
-      : `PostgreSQL running on ${inexact.join(', ')}, to know how far its WAL reaches`;
+      : `PostgreSQL running on ${inexact.join(', ')}, to find the end of its WAL`;
   const [first] = fit;
   return {
     winner: undefined,
-    why: `of the synchronous members ${union.join(', ')} too little is known to tell who has every acknowledged commit`,
+    why: `too few of the synchronous members (${union.join(', ')}) reported an exact position to determine which has every acknowledged commit`,
     missing,
-    fallback: first && { name: first.name, price: 'commits that were acknowledged may be lost' },
+    fallback: first && { name: first.name, price: 'acknowledged commits may be lost' },
   };
 }
 
 function asynchronous(fit: readonly Candidate[], view: ClusterView): RecoveryPlan {
   const ours = fit.find((each) => each.name === view.term.value?.name);
-  const whole = fit.find((each) => each.isExact && holdsEverything(view, each.position));
-  if (whole !== undefined)
+  const complete = fit.find((each) => each.isExact && holdsEverything(view, each.position));
+  if (complete !== undefined)
     return settled(
-      whole.name,
-      `it has everything up to the clean shutdown of ${view.last.value?.name ?? 'the last leader'}`,
+      complete.name,
+      `it has all WAL up to the clean shutdown of ${view.last.value?.name ?? 'the last leader'}`,
     );
-  if (hasPatroniReported(view)) return withoutLastLeader(fit, view, 'a member of Patroni');
+  if (hasPatroniReported(view)) return withoutLastLeader(fit, view, 'a Patroni member');
   if (ours !== undefined && isAsRemembered(ours, view))
-    return settled(ours.name, `${ours.name} led last: nobody can have more`);
+    return settled(ours.name, `${ours.name} was the last leader, so no member has more WAL`);
   const since = ours && whoLedSince(ours.name, view, ours.position.timeline);
   return withoutLastLeader(fit, view, since ?? view.term.value?.name);
 }
 
 function withoutLastLeader([best]: readonly Candidate[], view: ClusterView, last: string | undefined): RecoveryPlan {
-  if (best === undefined) return { winner: undefined, why: 'nobody answered', missing: last, fallback: undefined };
+  if (best === undefined) return { winner: undefined, why: 'no member answered', missing: last, fallback: undefined };
   const behind = bytesBehind(view, best.position);
   const price =
     behind > 0n
-      ? `at least ${sizeText(behind)} of WAL that ${last ?? 'the last leader'} told of are lost`
-      : `what ${last ?? 'the last leader'} wrote after it last told its position is lost`;
+      ? `at least ${sizeText(behind)} of WAL written by ${last ?? 'the last leader'} would be lost`
+      : `any WAL that ${last ?? 'the last leader'} wrote after it last published its position would be lost`;
   return {
     winner: undefined,
-    why: `without synchronous replication only ${last ?? 'the last leader'}, who led last, surely has everything, and it does not answer`,
+    why: `without synchronous replication, only the last leader${last === undefined ? '' : ` (${last})`} is certain to have every commit, and it is not available`,
     missing: last ?? 'the last leader',
     fallback: { name: best.name, price },
   };
 }
 
-/** Its data were not put back; and if it passes for the leader, nobody has replaced it. */
+/** Its data was not restored to an earlier state and, if it appears to be the leader, it has not been replaced. */
 function isAsRemembered({ name, position, isExact, server }: Candidate, view: ClusterView): boolean {
   if (isExact && wasPutBack(name, view, position)) return false;
   const passesForLeader = server === 'primary' || [view.term.value?.name, view.sync.value.leader].includes(name);
   return !passesForLeader || whoLedSince(name, view, position.timeline) === undefined;
 }
 
-/** Only the store knows who led last: whoever does not answer may have. */
-function withoutStore(fit: readonly Candidate[]): RecoveryPlan {
+/** Only etcd knows the last leader, which may be a member that did not answer. */
+function withoutEtcd(fit: readonly Candidate[]): RecoveryPlan {
   const newest = Math.max(...fit.map((each) => each.position.timeline));
   const primary = fit.find((each) => each.wasPrimary && each.position.timeline === newest);
   const best = primary ?? fit[0];
-  const merit = primary === undefined ? 'reaches furthest' : 'was the primary of the newest timeline';
+  const merit = primary === undefined ? 'has the most WAL' : 'was the primary on the newest timeline';
   return {
     winner: undefined,
-    why: 'the store does not answer, and only it knows who led last',
-    missing: 'the store',
+    why: 'etcd is unreachable, so the last leader is unknown',
+    missing: 'etcd',
     fallback: best && {
       name: best.name,
-      price: `of those who answered it ${merit}, ${positionToText(best.position)}; more may be elsewhere (add members with --url)`,
+      price: `among the members that answered, it ${merit} (${positionToText(best.position)}); other members may have more (add them with --url)`,
     },
   };
 }

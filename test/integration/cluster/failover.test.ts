@@ -53,7 +53,7 @@ describe('a synchronous cluster of three loses nothing it acknowledged', () => {
       },
       () => undefined,
     );
-    expect(await old.log()).toContain('hands over after the crash');
+    expect(await old.log()).toContain('is releasing the leader lock after the crash');
   });
 
   test('when only the agent dies: its guard ends PostgreSQL by the deadline', async () => {

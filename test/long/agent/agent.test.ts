@@ -34,7 +34,7 @@ test('bootstraps, is adopted after kill -9, and stops cleanly on SIGTERM', async
   second.process.kill('SIGTERM');
   const { code, stderr } = await second.ended;
   expect(code).toBe(0);
-  expect(stderr).toContain('carries on its reign');
+  expect(stderr).toContain('continues as leader after an agent restart');
   expect(works(member)).toBe(false);
 });
 

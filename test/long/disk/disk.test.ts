@@ -111,7 +111,9 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
     const after = await cluster.primary(60_000, before);
     expect(after.name).not.toBe(before.name);
     await nothingLost();
-    expect(JSON.stringify((await explained(before))['cluster_events'])).toContain('answers no new connection');
+    expect(JSON.stringify((await explained(before))['cluster_events'])).toContain(
+      'does not respond to new connections',
+    );
   }, 120_000);
 
   test('a read-only disk under the leader: another leads once it has everything', async () => {

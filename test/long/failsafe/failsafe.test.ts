@@ -103,7 +103,7 @@ describe('three members', () => {
     expect(await cluster.streaming()).toBe(leader);
     expect(await timelineOf(leader)).toBe(timeline);
     expect(await writer.lost()).toEqual([]);
-    expect(await leader.log()).not.toContain('PostgreSQL killed');
+    expect(await leader.log()).not.toContain('event=postgres.fenced');
   });
 
   test('etcd ends the leader lease early, as a leader of its own does that thaws: the primary serves on', async () => {
@@ -186,7 +186,7 @@ describe('three members', () => {
     await sleep(GRANTED_MS);
     await writer.acknowledges();
     expect(await cluster.primary(5_000, leader)).toBe(winner);
-    expect(await winner.log()).not.toContain('PostgreSQL killed: the leader lease is lost: the members');
+    expect(await winner.log()).not.toContain('second primary: the leader lease was lost: the members');
     leader.start();
     await back();
     await writer.stop();

@@ -76,14 +76,14 @@ describe('failsafe mode from one member to three', () => {
     await restoreBackup(a, b);
     await a.killNode();
     b.start();
-    expect(await decides(b, 'V47', 60_000)).toContain('not in /failsafe (a): may not lead');
+    expect(await decides(b, 'V47', 60_000)).toContain('not in /failsafe (a), so it cannot become the leader');
     expect(await b.sql('select pg_is_in_recovery() as reads')).toEqual([{ reads: true }]);
     expect(await cluster.storeDump()).not.toContain(`/service/${cluster.scope}/leader `);
   });
 
   test('nor by an order, which is refused with the way out', async () => {
     const { status, text } = await b.api('/failover', { method: 'POST', body: { candidate: 'b' } });
-    expect([status, text]).toEqual([412, expect.stringContaining('delete /failsafe once a is surely down')]);
+    expect([status, text]).toEqual([412, expect.stringContaining('delete /failsafe once a is certainly down')]);
   });
 
   test('with the leader back both are in /failsafe (F4)', async () => {

@@ -172,9 +172,7 @@ describe('a change of roles', () => {
     await until('before_stop runs', async () => (await stops()) > stopsBefore);
     const { code, stdout } = await cluster.ctl('flush', 'batman', 'switchover', '--force');
     expect([code, stdout.trim()]).toEqual([0, 'Success: scheduled switchover deleted']);
-    await until('it is told', async () =>
-      (await leader.log()).includes('was taken back before PostgreSQL was stopped'),
-    );
+    await until('it is told', async () => (await leader.log()).includes('event=switchover.cancelled'));
     await rm(join(leader.dir, 'linger'));
     await leader.sql('create table after_all (n int)');
     expect(await startedAt()).toBe(before);
@@ -214,9 +212,7 @@ describe('a change of roles', () => {
     await writeFile(join(replica.dir, 'refuse'), '');
     leader.signal('SIGKILL');
     await leader.killPostgres();
-    await until('pre_promote has refused', async () =>
-      (await replica.log()).includes('pre_promote refuses the promotion'),
-    );
+    await until('pre_promote has refused', async () => (await replica.log()).includes('KN7007'));
     expect((await replica.sql('select pg_is_in_recovery() as standby'))[0]).toEqual({ standby: true });
     leader.start();
     expect(await cluster.primary(60_000)).toBe(leader);

@@ -105,7 +105,7 @@ withOthers('HAProxy, psql, Python and readers of the keys find the primary befor
   const after = await whole();
   await allFind(after);
   // Its agent was younger than a lease when the switchover was asked for.
-  expect(await after.log()).not.toContain('an earlier agent may have promised');
+  expect(await after.log()).not.toContain('the previous agent may have given a failsafe grant');
   proxy.child.kill();
 });
 

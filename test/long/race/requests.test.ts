@@ -155,7 +155,7 @@ describe('priorities and requests', () => {
     wayOfB.close();
     const asked = a.api('/switchover', { method: 'POST', body: { leader: 'a', candidate: 'b' } });
     asked.catch(() => undefined);
-    await logOf(a, 'a hands over to b');
+    await logOf(a, 'a is releasing the leader lock: b has received all WAL');
     await b.killNode();
     expect((await cluster.primary(60_000, b)).name).toBe('c');
     expect(await asked).toMatchObject({ status: 200, text: 'Switched over to "c" instead of "b"' });

@@ -43,7 +43,7 @@ describe('after a total outage', () => {
     await writer.stop();
     await outage();
     worst.start();
-    expect(await decides(worst, 'V55', LATE_MS)).toContain(`waiting for ${last.name}, which led last`);
+    expect(await decides(worst, 'V55', LATE_MS)).toContain(`for the last leader, ${last.name}:`);
     better.start();
     await decides(better, 'V55', LATE_MS);
     const plan = await cluster.ctl('recover', cluster.scope, '--plan', '--json');

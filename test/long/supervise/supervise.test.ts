@@ -77,7 +77,7 @@ describe('a synchronous cluster of supervised agents', () => {
     expect({ postmaster: await startOf(leader), timeline: await timelineOf(leader) }).toEqual(before);
     expect(await cluster.streaming()).toBe(leader);
     expect(await leader.log()).toMatch(/WARNING: The agent was ended by SIGKILL: starting it again$/m);
-    expect(await leader.log()).toContain('carries on its reign');
+    expect(await leader.log()).toContain('continues as leader after an agent restart');
   });
 
   test('SIGHUP reaches the agent; with its supervisor killed it goes on, and a second supervisor cannot start another one', async () => {

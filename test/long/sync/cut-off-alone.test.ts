@@ -66,7 +66,7 @@ describe('the only voter, behind a way that can be cut', () => {
     await way.api.heal();
     await way.postgres.heal();
     await cluster.streaming(1);
-    expect(await voter.log()).not.toContain('gives no sign of life');
+    expect(await voter.log()).not.toContain('event=leader.suspected');
     await settled(cluster, leader, { voters: ['b'], quorum: 0, names: 'b' });
   }
 
@@ -93,7 +93,7 @@ describe('the only voter, behind a way that can be cut', () => {
       throw new Error(`${String(error)}\n${await cluster.lastWords()}`, { cause: error });
     });
     expect(next).toBe(voter);
-    expect(await voter.log()).toMatch(/b goes for the leader key/);
+    expect(await voter.log()).toMatch(/b is acquiring the leader lock/);
     // In strict mode its commits wait: nobody is left to acknowledge them.
     await writer.stop();
     expect(await writer.lost()).toEqual([]);

@@ -7,7 +7,7 @@ import { patchConfig, syncKey } from '../../support/sync-cluster.ts';
 
 const LEADER_TTL_S = 6;
 const SOON_MS = 30_000;
-const REVOKED = /takes the leader key of (\S+), whose reign is revoked/g;
+const REVOKED = /is acquiring the leader lock from (\S+):/g;
 
 async function logs(cluster: TestCluster): Promise<string> {
   return (await Promise.all(cluster.members.map((member) => member.log()))).join('\n');
@@ -83,7 +83,7 @@ describe('a leader that goes silent', () => {
       throw new Error(`${String(error)}\n${await cluster.lastWords()}`, { cause: error });
     });
     await writer.acknowledges();
-    expect(await next.log()).toContain(`takes the leader key of ${old.name}, whose reign is revoked`);
+    expect(await next.log()).toContain(`is acquiring the leader lock from ${old.name}:`);
     expect(await count(cluster)).toBeGreaterThan(before);
     await writer.stop();
     expect(await writer.lost()).toEqual([]);
@@ -101,7 +101,7 @@ describe('a leader that goes silent', () => {
       },
       60_000,
     );
-    expect((await logs(cluster)).match(/is silent: no heartbeat, PostgreSQL does not answer/)).not.toBeNull();
+    expect((await logs(cluster)).match(/sends no heartbeat and its PostgreSQL does not answer/)).not.toBeNull();
   });
 
   test('a dead node: the same (quorum)', async () => {
@@ -168,7 +168,7 @@ describe('a leader that goes silent', () => {
     const before = await revoked(cluster);
     await leader.killNode();
     const next = await cluster.primary(60_000, leader);
-    expect(await next.log()).toContain(`the leader key of ${leader.name} is gone`);
+    expect(await next.log()).toMatch(new RegExp(`the leader lock of ${leader.name} (has expired|is gone)`));
     expect(await revoked(cluster)).toEqual(before);
   });
 });

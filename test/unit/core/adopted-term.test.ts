@@ -1,4 +1,4 @@
-// An agent that carries on the reign of an earlier one does not know what that one had on its way to the store.
+// An agent that resumes the term of a previous agent does not know which of its writes to etcd are still in flight.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
@@ -29,18 +29,18 @@ function led(more: Partial<ClusterView> = {}): ClusterView {
   });
 }
 
-describe('an adopted reign', () => {
+describe('a resumed term', () => {
   const adopted = decided({ cluster: led(), postgres: primary(), guard: GUARDED });
   const carriesOn = { cluster: led(), postgres: primary(), lease: held(), guard: GUARDED };
 
-  test('asks nobody to carry the lead before it has written /failsafe itself: an earlier write may yet name more', () => {
+  test('requests no failsafe grants before it has written /failsafe, because an earlier write may still add members', () => {
     expect(adopted.rule).toBe('F10');
     const unsettled = new Set(['sync', 'failsafe'] as const);
     const next = decide(observation({ ...carriesOn, unsettled }), { ...adopted.memory, ...SERVING });
     expect(callOf(next)).toBeUndefined();
   });
 
-  test('asks them once its own write is answered', () => {
+  test('requests failsafe grants once its own write has succeeded', () => {
     const unsettled = new Set(['failsafe'] as const);
     const before = decide(observation({ ...carriesOn, unsettled }), { ...adopted.memory, ...SERVING });
     const after = decide(observation(carriesOn), before.memory);
@@ -51,24 +51,24 @@ describe('an adopted reign', () => {
   const unsettled = new Set(['sync'] as const);
   const asItStands = { kind: 'writeSync', term: 10, value: sync.value, revision: 20 };
 
-  test('starts no PostgreSQL that went before a late write of /sync is kept from landing', () => {
+  test('does not start a crashed PostgreSQL while a late write to /sync may take effect', () => {
     const gone = decided({ cluster: led({ sync }), postgres: down(), lease: held(), unsettled }, SERVING);
     expect(gone.rule).toBe('P05');
     expect(gone.plan.steps).toEqual([asItStands]);
   });
 
-  test('restarts none either', () => {
+  test('does not restart PostgreSQL while a late write to /sync may take effect', () => {
     const requests = [{ kind: 'restart', id: 1, wish: {} }] as const;
     const asked = decided({ ...carriesOn, cluster: led({ sync }), unsettled, requests }, SERVING);
     expect(asked.rule).toBe('P05');
   });
 
-  test('starts it at once where the setting was its own, which the write was safe with', () => {
+  test('starts PostgreSQL at once if this agent set synchronous_standby_names itself', () => {
     const mem = { ...SERVING, syncNamesSet: 'b' };
     expect(decided({ cluster: led({ sync }), postgres: down(), lease: held(), unsettled }, mem).rule).toBe('D20');
   });
 
-  test('starts it at once where no write is on its way', () => {
+  test('starts PostgreSQL at once if no write is in flight', () => {
     expect(decided({ cluster: led({ sync }), postgres: down(), lease: held() }, SERVING).rule).toBe('D20');
   });
 });

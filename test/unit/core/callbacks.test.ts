@@ -1,4 +1,4 @@
-// When each callback of the contract is due, decided by the core alone: a row of what happens, and what is called for it.
+// When each of Patroni's callbacks runs. Each row has an observation and the expected calls.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { CallbackRole, CallbacksCalled } from '../../../src/core/model/callback.ts';
@@ -33,7 +33,7 @@ const restart: Job = {
   startWithinMs: 1,
 };
 
-const told = (role: CallbackRole | undefined, more: Partial<CallbacksCalled> = {}): CallbacksCalled => ({
+const reported = (role: CallbackRole | undefined, more: Partial<CallbacksCalled> = {}): CallbacksCalled => ({
   role,
   server: role === undefined ? undefined : FIRST,
   restarting: false,
@@ -69,152 +69,152 @@ const calls = (seen: Observation, mem: Memory): readonly string[] =>
 describe('callbacks', () => {
   test.each<Row>([
     {
-      what: 'a primary that the agent finds running, or has bootstrapped',
+      what: 'a primary that the agent finds running or has bootstrapped',
       seen: { ...leading, postgres: primary() },
-      before: told(undefined),
+      before: reported(undefined),
       called: ['on_start primary'],
     },
     {
       what: 'a standby that the agent finds running',
       seen: { ...following, postgres: standby() },
-      before: told(undefined),
+      before: reported(undefined),
       called: ['on_start replica'],
     },
-    { what: 'nothing new', seen: { ...following, postgres: standby() }, before: told('replica'), called: [] },
+    { what: 'no change', seen: { ...following, postgres: standby() }, before: reported('replica'), called: [] },
     {
-      what: 'a promotion: once it accepts writes',
+      what: 'a promoted server that accepts writes',
       seen: { ...leading, postgres: primary() },
-      before: told('replica'),
+      before: reported('replica'),
       called: ['on_role_change primary'],
     },
     {
-      what: 'a standby that has the key and is to be promoted',
+      what: 'a standby that holds the leader lock and awaits promotion',
       seen: { ...leading, postgres: standby() },
-      before: told('replica'),
+      before: reported('replica'),
       called: [],
     },
     {
-      what: 'the same role in a new server, by whomever it was started',
+      what: 'a new server process in the same role, whatever started it',
       seen: { ...following, postgres: by(standby(), SECOND) },
-      before: told('replica'),
+      before: reported('replica'),
       called: ['on_start replica'],
     },
     {
-      what: 'a former primary that comes back as a standby: no on_start besides',
+      what: 'a former primary that returns as a standby, without on_start',
       seen: { ...following, postgres: by(standby(), SECOND) },
-      before: told('demoted', { server: undefined }),
+      before: reported('demoted', { server: undefined }),
       called: ['on_role_change replica'],
     },
     {
-      what: 'a restart: while it is under way',
+      what: 'a restart in progress',
       seen: { ...following, postgres: by(standby(), undefined), job: runningJob(restart) },
-      before: told('replica'),
+      before: reported('replica'),
       called: [],
     },
     {
-      what: 'a restart: once it is done',
+      what: 'a completed restart',
       seen: { ...following, postgres: by(standby(), SECOND), ended: ended(restart) },
-      before: told('replica', { restarting: true }),
+      before: reported('replica', { restarting: true }),
       called: ['on_restart replica'],
     },
     {
-      what: 'a restart that failed, and a start after it',
+      what: 'a start after a failed restart',
       seen: { ...following, postgres: by(standby(), SECOND), ended: ended(restart, { kind: 'failed', why: 'late' }) },
-      before: told('replica', { restarting: true }),
+      before: reported('replica', { restarting: true }),
       called: ['on_start replica'],
     },
     {
       what: 'a standby that was stopped',
       seen: { ...following, postgres: down({}, true), ended: ended(stop) },
-      before: told('replica'),
+      before: reported('replica'),
       called: ['on_stop replica'],
     },
     {
       what: 'a stop that failed',
       seen: { ...following, postgres: standby(), ended: ended(stop, { kind: 'failed', why: 'stuck' }) },
-      before: told('replica'),
+      before: reported('replica'),
       called: [],
     },
     {
       what: 'a primary that was stopped for a switchover',
       seen: { ...leading, postgres: down({ state: 'shut down' }), ended: ended(stop) },
-      before: told('primary'),
+      before: reported('primary'),
       called: ['on_stop demoted'],
     },
     {
-      what: 'a primary that was stopped because the agent is asked to shut down',
+      what: 'a primary that was stopped for an agent shutdown',
       seen: {
         ...leading,
         postgres: down({ state: 'shut down' }),
         ended: ended(stop),
         requests: [{ kind: 'shutdown', id: 1 }],
       },
-      before: told('primary'),
+      before: reported('primary'),
       called: ['on_stop primary'],
     },
     {
       what: 'a primary that was fenced',
       seen: { ...following, postgres: down(), lease: { kind: 'lost', term: 10, why: 'refused' } },
-      before: told('primary'),
+      before: reported('primary'),
       called: ['on_stop demoted'],
     },
     {
-      what: 'a crashed primary that is started again under its lease',
+      what: 'a crashed primary that is being restarted under its lease',
       seen: { ...leading, postgres: down() },
-      before: told('primary'),
+      before: reported('primary'),
       mem: { servingTerm: 10, role: 'primary' },
       called: [],
     },
     {
-      what: 'a crashed primary that runs again',
+      what: 'a crashed primary that is running again',
       seen: { ...leading, postgres: by(primary(), SECOND) },
-      before: told('primary', { server: undefined }),
+      before: reported('primary', { server: undefined }),
       called: ['on_start primary'],
     },
     {
-      what: 'a primary that could not be started and gave up its key (known failure 32)',
+      what: 'a primary that failed to start and released the leader lock (known failure 32)',
       seen: { cluster: view(), postgres: down() },
-      before: told('primary', { server: undefined }),
+      before: reported('primary', { server: undefined }),
       called: ['on_role_change demoted'],
     },
     {
-      what: 'a bootstrap under way',
+      what: 'a bootstrap in progress',
       seen: { postgres: primary(), job: runningJob({ kind: 'bootstrap', settings }) },
-      before: told(undefined),
+      before: reported(undefined),
       called: [],
     },
   ])('$what: $called', ({ seen, before, mem, called }) => {
     expect(calls(observation(seen), memory({ callbacks: before, ...mem }))).toEqual(called);
   });
 
-  test('a server that is gone before the job that stops it has ended is told of by that end', () => {
+  test('on_stop is called when the stop job ends, even if the server exited earlier', () => {
     const gone = down({ state: 'shut down' });
     const during = decide(
       observation({ ...leading, postgres: gone, job: runningJob(stop) }),
-      memory({ callbacks: told('primary') }),
+      memory({ callbacks: reported('primary') }),
     );
     expect(during.plan.callbacks).toEqual([]);
     const after = observation({ ...leading, postgres: gone, ended: ended(stop) });
     expect(calls(after, during.memory)).toEqual(['on_stop demoted']);
   });
 
-  test('each change is told once', () => {
+  test('each change is reported once', () => {
     const seen = observation({ ...leading, postgres: primary() });
-    const first = decide(seen, memory({ callbacks: told('replica') }));
+    const first = decide(seen, memory({ callbacks: reported('replica') }));
     expect(first.plan.callbacks).toHaveLength(1);
     expect(decide(seen, first.memory).plan.callbacks).toEqual([]);
   });
 
-  test('who was stopped for a switchover that then failed is told to be primary again', () => {
+  test('a primary that restarts after an aborted switchover is reported as primary again', () => {
     const stopped = observation({ ...leading, postgres: down({ state: 'shut down' }), ended: ended(stop) });
-    const after = decide(stopped, memory({ callbacks: told('primary') }));
+    const after = decide(stopped, memory({ callbacks: reported('primary') }));
     const back = observation({ ...leading, postgres: by(primary(), SECOND) });
     expect(calls(back, after.memory)).toEqual(['on_role_change primary']);
   });
 
-  test('a changed configuration is told with the reload itself, not before it', () => {
+  test('a configuration change is reported with the reload, and not before', () => {
     const seen = observation({ ...following, postgres: standby({ upstream: { host: 'b', port: 5432 } }) });
-    const { plan, rule } = decide(seen, memory({ callbacks: told('replica'), appliedConfig: 3 }));
+    const { plan, rule } = decide(seen, memory({ callbacks: reported('replica'), appliedConfig: 3 }));
     expect(rule).toBe('R60');
     expect(plan.steps).toMatchObject([{ kind: 'applySettings', callback: { action: 'on_reload', role: 'replica' } }]);
   });
@@ -227,19 +227,19 @@ describe('pre_promote', () => {
     return { ...base, self: { ...base.self, hasPrePromote: true } };
   };
 
-  test('is asked with the key held, before the promotion', () => {
+  test('runs after the leader lock is acquired and before the promotion', () => {
     const { rule, plan } = decide(seen(), memory());
     expect(rule).toBe('L35');
     expect(plan.steps).toMatchObject([{ kind: 'startJob', job: { kind: 'prePromote' } }]);
   });
 
-  test('agrees: the promotion follows, in this reign alone', () => {
+  test('allows the promotion on success, for this term only', () => {
     const agreed = decide(seen({ ended: ended({ kind: 'prePromote' }) }), memory());
     expect(agreed.rule).toBe('L40');
     expect(decide(seen({ lease: held(11) }), agreed.memory).rule).not.toBe('L40');
   });
 
-  test('refuses: the key is released, and others go first for ttl', () => {
+  test('releases the leader lock on failure, and the member stays out of the election for ttl', () => {
     const refused = ended({ kind: 'prePromote' }, { kind: 'failed', why: 'pre_promote failed (exit code 1)' });
     const { rule, plan, memory: after } = decide(seen({ ended: refused }), memory());
     expect(rule).toBe('L32');
@@ -247,7 +247,7 @@ describe('pre_promote', () => {
     expect(after.standAsideUntilMs).toBe(NOW_MS + 30_000);
   });
 
-  test('is ended when the lease is lost meanwhile', () => {
+  test('is cancelled when the lease is lost', () => {
     const lost = observation({ cluster: claimed, postgres: standby(), job: runningJob({ kind: 'prePromote' }) });
     expect(decide(lost, memory()).plan.steps).toMatchObject([{ kind: 'cancelJob' }]);
   });

@@ -1,4 +1,4 @@
-// A primary that is gone although nobody stopped it: started again in place, or given up to a standby that holds everything.
+// A crashed primary is either restarted in place, or replaced by a standby that has every acknowledged commit.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView, Member, MemberData } from '../../../src/core/model/cluster.ts';
@@ -66,13 +66,13 @@ function crash({ voters = ['b'], quorum = 0, peers = {}, config = REWINDABLE, b 
 }
 
 describe('a crashed primary with a synchronous standby', () => {
-  test('asks it at once whether it is there', () => {
+  test('requests the status of the standby at once', () => {
     const { rule, plan } = crash({});
     expect(rule).toBe('D13');
     expect(plan.probe.map(({ name }) => name)).toEqual(['b']);
   });
 
-  test('asks it also while processes that are left behind end', () => {
+  test('requests it even while leftover processes are exiting', () => {
     const postgres = down();
     const { rule, plan } = crash({
       more: { postgres: { ...postgres, health: { ...postgres.health, leftovers: 3 } } },
@@ -81,32 +81,32 @@ describe('a crashed primary with a synchronous standby', () => {
     expect(plan.probe.map(({ name }) => name)).toEqual(['b']);
   });
 
-  test('gives the key up once it has answered', () => {
+  test('releases the leader lock once the standby has answered', () => {
     const { rule, plan, events } = crash({ peers: { b: peer() } });
     expect(rule).toBe('D12');
     expect(plan.steps).toMatchObject([{ kind: 'releaseKey', term: 10, member: { state: 'stopped' } }]);
     expect(events.map(({ kind }) => kind)).toEqual(['postgres.crashed', 'leader.released']);
   });
 
-  test('lets the others have it first, and not for long: one may stand aside itself (seed 15)', () => {
+  test('stays out of the election only briefly, because the standby may decline (seed 15)', () => {
     const asideMs = crash({ peers: { b: peer() } }).memory.standAsideUntilMs - NOW_MS;
     expect(asideMs).toBeGreaterThan(1_000);
     expect(asideMs).toBeLessThanOrEqual(2_000);
   });
 
-  test('does not forget that it stands aside for longer already', () => {
+  test('does not shorten an existing period of staying out of the election', () => {
     const mem = { standAsideUntilMs: NOW_MS + 30_000 };
     expect(crash({ peers: { b: peer() }, mem }).memory.standAsideUntilMs).toBe(NOW_MS + 30_000);
   });
 
-  test('of a quorum needs as many as elect one', () => {
+  test('needs enough standbys for an election in quorum mode', () => {
     const quorum = { voters: ['b', 'c'], quorum: 1 };
     expect(crash({ ...quorum, peers: { b: peer(), c: unknown('refused') } }).rule).toBe('D20');
     expect(crash({ ...quorum, peers: { b: peer() } }).rule).toBe('D13');
     expect(crash({ ...quorum, peers: { b: peer(), c: peer() } }).rule).toBe('D12');
   });
 
-  test('counts a voter that may not lead, and gives nothing up to such alone', () => {
+  test('counts a nofailover standby as a voter, but does not hand over to it alone', () => {
     const nofailover = { nofailover: true };
     const quorum = { voters: ['b', 'c'], quorum: 1 };
     expect(crash({ ...quorum, peers: { b: peer({ tags: nofailover }), c: peer() } }).rule).toBe('D12');
@@ -115,40 +115,40 @@ describe('a crashed primary with a synchronous standby', () => {
 
   test.each<[string, Scene]>([
     ['does not answer', { peers: { b: unknown('refused') } }],
-    ['has not answered within a moment', { mem: { goneMs: NOW_MS - 1_000 } }],
-    ['answered before the crash only', { peers: { b: peer({}, NOW_MS - 2_000) }, mem: { goneMs: NOW_MS - 1_000 } }],
-    ['has much to replay', { peers: { b: peer({ receivedLsn: at(1000 + 17 * 2 ** 20) }) } }],
+    ['has not answered in time', { mem: { goneMs: NOW_MS - 1_000 } }],
+    ['answered only before the crash', { peers: { b: peer({}, NOW_MS - 2_000) }, mem: { goneMs: NOW_MS - 1_000 } }],
+    ['has a lot of WAL to replay', { peers: { b: peer({ receivedLsn: at(1000 + 17 * 2 ** 20) }) } }],
     ['is on another timeline', { peers: { b: peer({ timeline: 2 }) } }],
     ['is a primary itself', { peers: { b: peer({ role: 'primary' }) } }],
-    ['is not fit', { peers: { b: peer() }, b: { kornak: { protocol: 1, can: ['pledge'], unfit: 'full' } } }],
-    ['lacks its watchdog', { peers: { b: peer({ watchdogFailed: true }) } }],
+    ['is unfit', { peers: { b: peer() }, b: { kornak: { protocol: 1, can: ['pledge'], unfit: 'full' } } }],
+    ['has a failed watchdog', { peers: { b: peer({ watchdogFailed: true }) } }],
     ['is a Patroni member', { peers: { b: peer() }, cluster: { members: [member('a'), patroni('b')] } }],
     [
-      'could not be followed without a new copy',
+      'could not be followed without a new base backup',
       { peers: { b: peer() }, more: { postgres: down({ rewindable: false }) } },
     ],
-    ['was not waited for', { peers: { b: peer() }, mem: { synchronousCommit: 'local' } }],
+    ['was not waited for by commits', { peers: { b: peer() }, mem: { synchronousCommit: 'local' } }],
     [
-      'may not be told apart: /sync is unsettled',
+      'is uncertain because a write to /sync is unanswered',
       { peers: { b: peer() }, more: { unsettled: new Set(['sync'] as const) } },
     ],
     [
-      'is not to take over by the configuration',
+      'may not take over because of the configuration',
       { peers: { b: peer() }, config: { ...REWINDABLE, kornak: { failover_on_crash: false } } },
     ],
     ['is asynchronous', { voters: [], peers: { b: peer() } }],
-  ])('is started again in place where that %s', (_, scene) => {
+  ])('is restarted in place if the standby %s', (_, scene) => {
     const { rule } = crash(scene);
     expect(['D20', 'P05']).toContain(rule);
   });
 
-  test('with primary_start_timeout 0 goes by who could lead at all', () => {
+  test('with primary_start_timeout 0 releases the lock if any member could lead', () => {
     const { rule } = crash({ peers: { b: peer() }, config: { ...REWINDABLE, primary_start_timeout: 0 } });
     expect(rule).toBe('D20');
   });
 });
 
-test('what commits wait for is remembered of a primary that can be asked no more', () => {
+test('synchronous_commit is remembered after the primary has stopped answering', () => {
   const serving = observation({ postgres: primary(), lease: held(), cluster: view({ leader: leaderKey('a') }) });
   const { memory: before } = decide(serving, memory());
   const { memory: after } = decide(observation({ postgres: down(), lease: held() }), before);

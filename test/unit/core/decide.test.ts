@@ -60,13 +60,13 @@ describe('fencing', () => {
       steps: ['fence'],
     },
     {
-      name: 'a primary whose key another holds is killed',
+      name: 'a primary is killed if another member holds the leader lock',
       obs: observation({ postgres: primary(), lease: held(10), cluster: view({ leader: leaderKey('b', 20) }) }),
       rule: 'F30',
       steps: ['fence'],
     },
     {
-      name: 'a view older than the reign proves nothing',
+      name: 'a view older than the term is ignored',
       obs: observation({
         postgres: primary({ senders: [] }),
         lease: held(200),
@@ -76,7 +76,7 @@ describe('fencing', () => {
       steps: [],
     },
     {
-      name: 'a server that does not answer and was a primary is killed',
+      name: 'an unresponsive server that was a primary is killed',
       obs: observation({ postgres: postgres() }),
       mem: { role: 'primary' },
       rule: 'F30',
@@ -89,7 +89,7 @@ describe('fencing', () => {
       steps: [],
     },
     {
-      name: 'the reign that the guard of this machine names is carried on',
+      name: 'the term that the local guard is armed for is resumed',
       obs: observation({
         postgres: primary(),
         cluster: ledByA,
@@ -99,7 +99,7 @@ describe('fencing', () => {
       steps: ['adoptKey'],
     },
     {
-      name: 'a guard of another reign proves nothing',
+      name: 'a guard that is armed for another term is ignored',
       obs: observation({
         postgres: primary(),
         cluster: ledByA,
@@ -109,7 +109,7 @@ describe('fencing', () => {
       steps: ['fence'],
     },
     {
-      name: 'a lost lease is put away when nothing writes',
+      name: 'a lost lease is discarded once nothing can write',
       obs: observation({ postgres: down(), lease: { kind: 'lost', term: 10, why: 'refused' } }),
       rule: 'F40',
       steps: ['disarmGuard'],
@@ -117,16 +117,16 @@ describe('fencing', () => {
   ]);
 });
 
-describe('initialising', () => {
+describe('bootstrap', () => {
   ruleTable([
     {
-      name: 'without a cluster, /initialize is raced for',
+      name: 'without a cluster, a member tries to create /initialize',
       obs: observation({ postgres: empty, cluster: nothing }),
       rule: 'B60',
       steps: ['raceInitialize'],
     },
     {
-      name: 'the winner initialises',
+      name: 'the winner initializes the cluster',
       obs: observation({
         postgres: empty,
         cluster: { ...nothing, initialize: { value: '', revision: 5 }, bootstrapper: 'a' },
@@ -158,7 +158,7 @@ describe('initialising', () => {
       steps: ['takeKey'],
     },
     {
-      name: 'and is started as primary',
+      name: 'the first leader starts as primary',
       obs: observation({
         postgres: down({ state: 'shut down' }),
         lease: held(10),
@@ -177,13 +177,13 @@ describe('initialising', () => {
       steps: ['startJob'],
     },
     {
-      name: 'but waits for its slot first',
+      name: 'a member without data waits for its slot before it clones',
       obs: observation({ postgres: empty, cluster: ledByB }),
       rule: 'B70',
       steps: [],
     },
     {
-      name: 'what an interrupted clone left is put aside',
+      name: 'the remains of an interrupted clone are moved aside',
       obs: observation({
         postgres: postgres({ postmaster: undefined, data: { kind: 'unfinished', work: 'clone' } }),
         cluster: ledByB,
@@ -192,13 +192,13 @@ describe('initialising', () => {
       steps: ['startJob'],
     },
     {
-      name: 'data of another cluster are refused',
+      name: 'the data of another cluster is refused',
       obs: observation({ postgres: down({ systemId: '1234567890123' }) }),
       rule: 'G10',
       steps: ['exit'],
     },
     {
-      name: 'a nonsense identity is written anew by the leader',
+      name: 'the leader rewrites an invalid system identifier',
       obs: observation({
         postgres: primary(),
         lease: held(),
@@ -208,7 +208,7 @@ describe('initialising', () => {
       steps: ['setInitialize'],
     },
     {
-      name: 'an identity that is gone is left to the leader (known failure 41)',
+      name: 'only the leader restores a deleted system identifier (known failure 41)',
       obs: observation({
         postgres: standby({ upstream: upstreamB, receiverRuns: true }),
         cluster: { ...ledByB, initialize: { value: undefined, revision: 9 } },
@@ -225,35 +225,35 @@ describe('initialising', () => {
   ]);
 });
 
-describe('nobody leads', () => {
+describe('a cluster without a leader', () => {
   const streaming = standby({ upstream: upstreamB, receiverRuns: true });
   ruleTable([
     {
-      name: 'the receiver is stopped first',
+      name: 'the WAL receiver is stopped first',
       obs: observation({ postgres: streaming, vacancy: RELEASED }),
       rule: 'V10',
       steps: ['startJob'],
     },
     {
-      name: 'a connecting receiver counts as running',
+      name: 'a connecting WAL receiver counts as running',
       obs: observation({ postgres: standby({ receiverRuns: true }), vacancy: RELEASED }),
       rule: 'V10',
       steps: ['startJob'],
     },
     {
-      name: 'a restarted standby that is still replaying does not pledge',
+      name: 'a restarted standby that is still replaying does not vote',
       obs: observation({ postgres: standby({ replayedAll: false }), vacancy: RELEASED }),
       rule: 'V20',
       steps: [],
     },
     {
-      name: 'then it pledges',
+      name: 'a standby votes once it has replayed its WAL',
       obs: observation({ postgres: standby(), vacancy: RELEASED }),
       rule: 'V30',
       steps: ['putVote'],
     },
     {
-      name: 'a pledge against an earlier reign is none',
+      name: 'a vote about an earlier term does not count',
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
@@ -263,13 +263,13 @@ describe('nobody leads', () => {
       steps: ['putVote'],
     },
     {
-      name: 'without a watched expiry the deadline is waited out',
+      name: 'the lease deadline is awaited if its expiry was not observed',
       obs: observation({ postgres: standby(), vacancy: vanished, cluster: view({ votes: [voteOf('a', 1000)] }) }),
       rule: 'V50',
       steps: [],
     },
     {
-      name: 'while /sync is nonsense nobody but the last leader may lead',
+      name: 'a replica may not lead while /sync is invalid',
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
@@ -283,7 +283,7 @@ describe('nobody leads', () => {
       steps: [],
     },
     {
-      name: 'and the last leader may',
+      name: 'the last leader may lead while /sync is invalid',
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
@@ -296,7 +296,7 @@ describe('nobody leads', () => {
       steps: ['takeKey'],
     },
     {
-      name: 'a reign that came and went unseen is waited out, however the last one seen went',
+      name: 'the lease of an unobserved term is awaited, however the previous term ended',
       obs: observation({
         postgres: standby(),
         vacancy: { ...RELEASED, previous: { name: 'a', term: 9, leaseTtlMs: 6_000 } },
@@ -306,13 +306,13 @@ describe('nobody leads', () => {
       steps: [],
     },
     {
-      name: 'pledges of members that are up are waited for',
+      name: 'the votes of running members are awaited',
       obs: observation({ postgres: standby(), vacancy: RELEASED, cluster: view({ votes: [voteOf('a', 1000)] }) }),
       rule: 'V76',
       steps: [],
     },
     {
-      name: 'the most advanced takes the key',
+      name: 'the member with the most WAL acquires the leader lock',
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
@@ -322,7 +322,7 @@ describe('nobody leads', () => {
       steps: ['takeKey'],
     },
     {
-      name: 'who is behind does not',
+      name: 'a member that is behind does not acquire the leader lock',
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
@@ -332,7 +332,7 @@ describe('nobody leads', () => {
       steps: [],
     },
     {
-      name: 'a longer tail on an older timeline is behind',
+      name: 'more WAL on an older timeline counts as behind',
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
@@ -342,7 +342,7 @@ describe('nobody leads', () => {
       steps: [],
     },
     {
-      name: 'under synchronous replication only its members run',
+      name: 'with synchronous replication only members of /sync are candidates',
       obs: observation({
         postgres: standby(),
         vacancy: vanished,
@@ -352,7 +352,7 @@ describe('nobody leads', () => {
       steps: [],
     },
     {
-      name: 'and their pledges make waiting needless',
+      name: 'the votes of synchronous members make it unnecessary to wait for the lease',
       obs: observation({
         postgres: standby(),
         vacancy: vanished,
@@ -366,7 +366,7 @@ describe('nobody leads', () => {
       steps: ['takeKey'],
     },
     {
-      name: 'who is named by a request goes without waiting for better ones',
+      name: 'a requested candidate does not wait for better ones',
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
@@ -379,7 +379,7 @@ describe('nobody leads', () => {
       steps: ['takeKey'],
     },
     {
-      name: 'others stand aside for it',
+      name: 'other members wait for the requested candidate',
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
@@ -393,7 +393,7 @@ describe('nobody leads', () => {
     },
   ]);
 
-  test('the take-over rests on everything it was decided from, and claims an unused timeline', () => {
+  test('the takeover is conditional on every key that it depends on, and reserves an unused timeline', () => {
     const cluster = view({
       members: [member('a')],
       sync: { value: syncOf('b', ['a']), revision: 30 },
@@ -414,23 +414,23 @@ describe('nobody leads', () => {
   });
 });
 
-describe('the holder of the key', () => {
+describe('the holder of the leader lock', () => {
   const claimed = { term: { value: { name: 'a', timeline: 2 }, revision: 10 } };
   ruleTable([
     {
-      name: 'is promoted once its receiver is off',
+      name: 'is promoted once its WAL receiver has stopped',
       obs: observation({ postgres: standby(), lease: held(), cluster: view({ ...claimed, leader: leaderKey('a') }) }),
       rule: 'L40',
       steps: ['startJob'],
     },
     {
-      name: 'gives the key back where its timeline was begun already',
+      name: 'releases the lock if its reserved timeline is already in use',
       obs: observation({ postgres: standby(), lease: held(), cluster: ledByA }),
       rule: 'L30',
       steps: ['releaseKey'],
     },
     {
-      name: 'stops the receiver first',
+      name: 'stops the WAL receiver first',
       obs: observation({ postgres: standby({ receiverRuns: true }), lease: held(), cluster: ledByA }),
       rule: 'L20',
       steps: ['startJob'],
@@ -443,27 +443,27 @@ describe('the holder of the key', () => {
       steps: ['releaseKey'],
     },
     {
-      name: 'gives back a key that no lease of its own is behind',
+      name: 'releases a lock for which it holds no lease',
       obs: observation({ postgres: down(), cluster: ledByA }),
       rule: 'L10',
       steps: ['releaseKey'],
     },
     {
-      name: 'starts a crashed PostgreSQL again',
+      name: 'restarts a crashed PostgreSQL',
       obs: observation({ postgres: down(), lease: held(), cluster: ledByA }),
       mem: { servingTerm: 10 },
       rule: 'D20',
       steps: ['startJob'],
     },
     {
-      name: 'releases when it cannot be started',
+      name: 'releases the lock if PostgreSQL cannot be started',
       obs: observation({ postgres: down(), lease: held(), cluster: ledByA }),
       mem: { servingTerm: 10, startTries: 3 },
       rule: 'D20',
       steps: ['releaseKey'],
     },
     {
-      name: 'leads on',
+      name: 'continues as leader',
       obs: observation({
         postgres: primary({ slots: [] }),
         lease: held(),
@@ -478,21 +478,21 @@ describe('the holder of the key', () => {
       steps: [],
     },
     {
-      name: 'makes slots before they are asked for',
+      name: 'creates slots before replicas need them',
       obs: observation({ postgres: primary({ slots: [] }), lease: held(), cluster: ledByA }),
       mem: settledLeader,
       rule: 'P10',
       steps: ['writeStatus', 'createSlot', 'createSlot'],
     },
     {
-      name: 'leads on while the store is silent',
+      name: 'continues as leader while etcd is unreachable',
       obs: observation({ postgres: primary(), lease: held(), cluster: unknown('no answer') }),
       rule: 'U10',
       steps: [],
     },
   ]);
 
-  test('has every member of the union acknowledge before it is promoted', () => {
+  test('makes commits wait for every member of /sync before it is promoted', () => {
     const cluster = view({
       ...claimed,
       leader: leaderKey('a'),
@@ -502,7 +502,7 @@ describe('the holder of the key', () => {
     expect(step).toMatchObject({ job: { kind: 'promote', aboveTimeline: 1, settings: { syncNames: '2 (b,c)' } } });
   });
 
-  test('does not renew while PostgreSQL hangs', () => {
+  test('does not renew its lease while PostgreSQL hangs', () => {
     const hung = decide(
       observation({ postgres: postgres(), lease: held(), cluster: ledByA }),
       memory({ role: 'primary', servingTerm: 10, answeredMs: NOW_MS - 5_001 }),
@@ -559,14 +559,14 @@ describe('switchover', () => {
       steps: ['startJob'],
     },
     {
-      name: 'refused where the candidate does not stream',
+      name: 'it is refused if the candidate is not streaming',
       obs: observation({ postgres: primary(), lease: held(), cluster: wanted }),
       mem: settledLeader,
       rule: 'S30',
       steps: ['writeFailover'],
     },
     {
-      name: 'one in the future waits',
+      name: 'a scheduled one waits',
       obs: observation({
         postgres: serving,
         lease: held(),
@@ -580,28 +580,28 @@ describe('switchover', () => {
       steps: ['writeStatus'],
     },
     {
-      name: 'the candidate is asked whether it has everything',
+      name: 'the candidate is asked whether it has all WAL',
       obs: observation({ postgres: down({ state: 'shut down' }), lease: held(), cluster: wanted }),
       mem: stopped,
       rule: 'S15',
       steps: [],
     },
     {
-      name: 'a candidate at the checkpoint has not received it yet',
+      name: 'a candidate at the start of the shutdown checkpoint has not received it yet',
       obs: observation({ postgres: down({ state: 'shut down' }), lease: held(), cluster: wanted, peers: peers(1100) }),
       mem: stopped,
       rule: 'S15',
       steps: [],
     },
     {
-      name: 'then the key is released',
+      name: 'the leader lock is released once the candidate has the shutdown checkpoint',
       obs: observation({ postgres: down({ state: 'shut down' }), lease: held(), cluster: wanted, peers: peers(1101) }),
       mem: stopped,
       rule: 'S10',
       steps: ['releaseKey'],
     },
     {
-      name: 'leadership stays when the candidate does not get it',
+      name: 'it is aborted if the candidate does not receive the shutdown checkpoint',
       obs: observation({ postgres: down({ state: 'shut down' }), lease: held(), cluster: wanted }),
       mem: { ...stopped, switchover: { ...stopped.switchover, stoppedMs: NOW_MS - 6_000 } },
       rule: 'S20',
@@ -610,7 +610,7 @@ describe('switchover', () => {
   ]);
 });
 
-describe('a member whose leader is another', () => {
+describe('a member when another one is the leader', () => {
   const forked = {
     ...ledByB,
     members: [member('a'), member('b', { role: 'primary', timeline: 2 })],
@@ -619,25 +619,25 @@ describe('a member whose leader is another', () => {
   const recorded = { id: '1', verdict: 'diverged', isHeld: false, leader: 'b', atMs: NOW_MS } as const;
   ruleTable([
     {
-      name: 'follows it',
+      name: 'follows the leader',
       obs: observation({ postgres: standby(), cluster: ledByB }),
       rule: 'R40',
       steps: ['startJob'],
     },
     {
-      name: 'withdraws its pledge first',
+      name: 'withdraws its vote first',
       obs: observation({ postgres: standby(), cluster: { ...ledByB, votes: [voteOf('a', 1000)] } }),
       rule: 'R10',
       steps: ['withdrawVote'],
     },
     {
-      name: 'withdraws a pledge whose outcome is unknown',
+      name: 'withdraws a vote whose outcome is unknown',
       obs: observation({ postgres: standby(), cluster: ledByB, unsettled: new Set(['vote'] as const) }),
       rule: 'R10',
       steps: ['withdrawVote'],
     },
     {
-      name: 'receives nothing more from the old one while the new one does not serve',
+      name: 'stops streaming from the old leader even before the new one serves',
       obs: observation({
         postgres: standby({ upstream: { host: 'c', port: 5432 } }),
         cluster: view({ leader: leaderKey('b') }),
@@ -646,32 +646,32 @@ describe('a member whose leader is another', () => {
       steps: ['startJob'],
     },
     {
-      name: 'with data up to the fork follows',
+      name: 'follows if its WAL ends at or before the fork',
       obs: observation({ postgres: standby(), cluster: forked }),
       rule: 'R40',
       steps: ['startJob'],
     },
     {
-      name: 'with data beyond the fork is stopped',
+      name: 'is stopped if it has WAL beyond the fork',
       obs: observation({ postgres: standby({ receivedLsn: at(1001) }), cluster: forked }),
       rule: 'R30',
       steps: ['startJob'],
     },
     {
-      name: 'crashed as primary: its end is found out first',
+      name: 'first finds the end of its WAL if it crashed as primary',
       obs: observation({ postgres: down(), cluster: forked }),
       rule: 'D50',
       steps: ['startJob'],
     },
     {
-      name: 'a clean former primary beyond the fork is rewound',
+      name: 'is rewound if it was a primary and shut down cleanly beyond the fork',
       obs: observation({ postgres: down({ state: 'shut down', checkpointLsn: at(1000) }), cluster: forked }),
       mem: { recorded },
       rule: 'D60',
       steps: ['startJob'],
     },
     {
-      name: 'one whose shutdown checkpoint the leader has follows',
+      name: 'follows if the leader has its shutdown checkpoint',
       obs: observation({
         postgres: down({ state: 'shut down', checkpointLsn: at(900), checkpointEndLsn: at(1000) }),
         cluster: forked,
@@ -680,7 +680,7 @@ describe('a member whose leader is another', () => {
       steps: ['startJob'],
     },
     {
-      name: 'without rewind it is put aside and cloned',
+      name: 'is reinitialized if pg_rewind cannot be used',
       obs: observation({
         postgres: postgres({
           postmaster: undefined,
@@ -697,13 +697,13 @@ describe('a member whose leader is another', () => {
       steps: ['startJob'],
     },
     {
-      name: 'that lost its connection is asked to connect again at once',
+      name: 'reconnects at once after losing its connection',
       obs: observation({ postgres: standby({ upstream: upstreamB }), cluster: ledByB }),
       rule: 'R80',
       steps: ['applySettings'],
     },
     {
-      name: 'but not all the time',
+      name: 'limits how often it reconnects',
       obs: observation({ postgres: standby({ upstream: upstreamB }), cluster: ledByB }),
       mem: { nudgedMs: NOW_MS - 100 },
       rule: 'R90',
@@ -718,7 +718,7 @@ describe('a member whose leader is another', () => {
   ]);
 });
 
-describe('leaving', () => {
+describe('agent shutdown', () => {
   const shutdown = [{ kind: 'shutdown', id: 7 }] as const;
   ruleTable([
     {
@@ -728,7 +728,7 @@ describe('leaving', () => {
       steps: ['startJob'],
     },
     {
-      name: 'then leadership is released',
+      name: 'the leader lock is released after PostgreSQL has stopped',
       obs: observation({ postgres: down({ state: 'shut down' }), lease: held(), cluster: ledByA, requests: shutdown }),
       rule: 'X30',
       steps: ['releaseKey', 'exit'],
@@ -736,7 +736,7 @@ describe('leaving', () => {
   ]);
 });
 
-test('a server that an agent left in a cluster it was making is stopped first (B30)', () => {
+test('a server left running by an interrupted bootstrap is stopped first (B30)', () => {
   const left = postgres({ data: { kind: 'unfinished', work: 'bootstrap' }, sql: unknown('no answer') });
   const { rule, plan } = decide(observation({ postgres: left, cluster: nothing }), memory());
   expect({ rule, steps: plan.steps }).toMatchObject({
@@ -745,7 +745,7 @@ test('a server that an agent left in a cluster it was making is stopped first (B
   });
 });
 
-test('what comes of a job is told as the doing of the rule that started it', () => {
+test('the outcome of a job is attributed to the rule that started it', () => {
   const job = {
     kind: 'follow',
     follow: undefined,
@@ -757,13 +757,13 @@ test('what comes of a job is told as the doing of the rule that started it', () 
   expect(events.map(({ kind, rule }) => ({ kind, rule }))).toEqual([{ kind: 'job.failed', rule: first.rule }]);
 });
 
-test('the store must have been silent for a while before PostgreSQL is started without it', () => {
+test('etcd must be unreachable for a while before PostgreSQL is started without it', () => {
   const silent = observation({ postgres: down({ state: 'shut down' }), cluster: unknown('no answer') });
   expect(decide(silent, memory()).rule).toBe('U30');
   expect(decide(silent, memory({ silentSinceMs: NOW_MS - 3_000 })).rule).toBe('U20');
 });
 
-describe('a server that refuses our password', () => {
+describe('a server that rejects the password', () => {
   const refused = { ...postgres({ loginRefused: 'password authentication failed' }) };
   const asStandby = {
     ...refused,
@@ -771,20 +771,20 @@ describe('a server that refuses our password', () => {
   } as const;
   ruleTable([
     {
-      name: 'ends an agent that it never let in',
+      name: 'makes the agent exit if it has never logged in',
       obs: observation({ postgres: asStandby, cluster: ledByB }),
       rule: 'G05',
       steps: ['exit'],
     },
     {
-      name: 'is stopped first where this agent started it',
+      name: 'is stopped first if this agent started it',
       obs: observation({ postgres: asStandby, cluster: ledByB }),
       mem: { startTries: 1, role: 'replica' },
       rule: 'G05',
       steps: ['startJob'],
     },
     {
-      name: 'is borne by an agent that it let in before',
+      name: 'is tolerated by an agent that has logged in before',
       obs: observation({ postgres: asStandby, cluster: ledByB }),
       mem: { wasLetIn: true, role: 'replica' },
       rule: 'Z90',
@@ -797,7 +797,7 @@ test('rule ids are unique', () => {
   expect(new Set(RULES.map((rule) => rule.id)).size).toBe(RULES.length);
 });
 
-test('a view that is unknown never leads to a write to the store', () => {
+test('nothing is written to etcd while it is unreachable', () => {
   const kinds: StepKind[] = ['takeKey', 'writeSync', 'putVote', 'setInitialize', 'writeConfig', 'raceInitialize'];
   for (const pg of [primary(), standby(), down(), empty]) {
     for (const lease of [held(), { kind: 'none' }, { kind: 'lost', term: 1, why: '' }] as const) {

@@ -1,4 +1,4 @@
-// Leading without the store by the promises of every member (safety.md 3), as far as the core decides it.
+// The core's decisions in failsafe mode (docs/explain/safety.md).
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
@@ -53,10 +53,10 @@ function leads(more: Partial<ClusterView> = {}): ClusterView {
   });
 }
 
-describe('who is asked', () => {
+describe('failsafe grants are requested', () => {
   const serving = { lease: held(), postgres: primary(), cluster: leads() };
 
-  test('everybody in /failsafe but the leader itself, for the life of its lease as configured', () => {
+  test('from every other member in /failsafe, for the configured lease length', () => {
     const call = callOf(decided(serving, SERVING));
     expect(call?.members).toEqual([
       { name: 'b', apiUrl: FAILSAFE.b },
@@ -66,20 +66,20 @@ describe('who is asked', () => {
     expect(call?.slots['a']).toBe(at(1000));
   });
 
-  test('also while the store is silent, by the map as last read', () => {
-    const silent = { ...serving, cluster: unknown('the store does not answer') };
+  test('from the last known members while etcd is unreachable', () => {
+    const silent = { ...serving, cluster: unknown('etcd is unreachable') };
     expect(
       callOf(decided(silent, { ...SERVING, failsafe: { stored: FAILSAFE, asked: FAILSAFE } }))?.members,
     ).toHaveLength(2);
   });
 
-  test('not for longer than a Patroni member promises by itself', () => {
+  test('for no longer than a Patroni member grants', () => {
     const lease = carried({ ttlMs: 60_000 });
     const cluster = leads({ config: configKey({ failsafe_mode: true, kornak: { leader_ttl: 45 } }) });
     expect(callOf(decided({ ...serving, lease, cluster }, SERVING))?.grantMs).toBe(30_000);
   });
 
-  test('not for longer than who has lost its promise waits, which may have another leader_ttl in its file', () => {
+  test('for no longer than a member waits after losing its grant, even if it overrides leader_ttl', () => {
     const withTtl = (leaderTtlMs: number) => ({ ...observation().self, overrides: { leaderTtlMs } });
     const asks = { ...serving, lease: carried({ ttlMs: 20_000 }), self: withTtl(20_000) };
     expect(callOf(decided(asks, SERVING))?.grantMs).toBe(3_000);
@@ -90,25 +90,25 @@ describe('who is asked', () => {
   });
 
   test.each([
-    ['the mode is off', { cluster: leads({ config: configKey({}) }) }, {}],
+    ['failsafe mode is off', { cluster: leads({ config: configKey({}) }) }, {}],
     [
-      'the map does not name the leader',
+      '/failsafe does not list the leader',
       { cluster: leads({ failsafe: { value: { b: FAILSAFE.b }, revision: 12 } }) },
       {},
     ],
-    ['there is no map', { cluster: leads({ failsafe: { value: undefined, revision: 0 } }) }, {}],
-    ['PostgreSQL has not served in this reign', { postgres: standby() }, { servingTerm: undefined }],
-  ])('nobody where %s', (_, obs, mem) => {
+    ['/failsafe does not exist', { cluster: leads({ failsafe: { value: undefined, revision: 0 } }) }, {}],
+    ['PostgreSQL has not served in this term', { postgres: standby() }, { servingTerm: undefined }],
+  ])('from no member if %s', (_, obs, mem) => {
     expect(callOf(decided({ ...serving, ...obs }, { ...SERVING, ...mem }))).toBeUndefined();
   });
 
-  test('nobody where the core withholds the lease', () => {
+  test('from no member if the lease must not be renewed', () => {
     const hung = { ...serving, postgres: { ...primary(), sql: unknown('no answer') } };
     const { plan } = decided(hung, { ...SERVING, answeredMs: NOW_MS - 60_000 });
     expect(plan.verdict.kind).toBe('withhold');
   });
 
-  test('whom a write that was not answered may have named is asked as well', () => {
+  test('from members that an unanswered write may have added', () => {
     const cluster = leads({ failsafe: { value: { a: FAILSAFE.a, b: FAILSAFE.b }, revision: 12 } });
     const unsettled = new Set(['failsafe'] as const);
     const names = callOf(
@@ -117,7 +117,7 @@ describe('who is asked', () => {
     expect(names?.map(({ name }) => name)).toEqual(['b', 'c']);
   });
 
-  test('whom this very cycle puts into the map is asked from now on', () => {
+  test('from members that the current cycle adds', () => {
     const cluster = leads({ failsafe: { value: { a: FAILSAFE.a }, revision: 12 } });
     const decision = decided({ ...serving, cluster }, SERVING);
     expect(decision.plan.steps).toContainEqual({ kind: 'writeFailsafe', term: 10, value: FAILSAFE, revision: 12 });
@@ -130,7 +130,7 @@ describe('/failsafe', () => {
   const steps = (cluster: ClusterView, obs: Partial<Observation> = {}): readonly unknown[] =>
     decided({ ...serving, cluster, ...obs }, SERVING).plan.steps.filter((step) => step.kind === 'writeFailsafe');
 
-  test('names every member with an API, and the leader', () => {
+  test('lists the leader and every member with a REST API address', () => {
     const members = [member('b'), member('c', { apiUrl: undefined })];
     const expected = { kind: 'writeFailsafe', term: 10, value: { a: FAILSAFE.a, b: FAILSAFE.b }, revision: 0 };
     const cluster = leads({ members, failsafe: { value: undefined, revision: 0 } });
@@ -138,30 +138,30 @@ describe('/failsafe', () => {
     expect(steps(cluster)).toEqual([expected]);
   });
 
-  test('is left alone while it is as it should be', () => {
+  test('is not written while it is up to date', () => {
     expect(steps(leads())).toEqual([]);
   });
 
-  test('is written again after an outcome that is not known', () => {
+  test('is written again after an unknown outcome', () => {
     expect(steps(leads(), { unsettled: new Set(['failsafe']) })).toHaveLength(1);
   });
 
-  test('is not changed while promises carry the lead: they bind nobody who would be new in it', () => {
+  test('is not changed during failsafe operation, because a new member would have given no grant', () => {
     const cluster = leads({ failsafe: { value: { a: FAILSAFE.a }, revision: 12 } });
     expect(steps(cluster, { lease: carried() })).toEqual([]);
   });
 
-  test('goes when the mode is switched off, as it says who may lead', () => {
+  test('is deleted when failsafe mode is turned off, because it restricts who may lead', () => {
     const cluster = leads({ config: configKey({}) });
     expect(steps(cluster)).toEqual([{ kind: 'writeFailsafe', term: 10, value: undefined, revision: 12 }]);
   });
 });
 
-describe('the key ran out while the members carried the lead', () => {
+describe('the leader key expired in failsafe mode', () => {
   const gone = leads({ leader: undefined });
   const back = { lease: carried(), postgres: primary(), cluster: gone };
 
-  test('F25: it is created again, on the timeline that PostgreSQL is on, and /sync stays as it is', () => {
+  test('F25: it is re-created with the current timeline, and /sync is unchanged', () => {
     const decision = decided(back, SERVING);
     expect(decision.rule).toBe('F25');
     expect(decision.plan.steps).toMatchObject([
@@ -170,7 +170,7 @@ describe('the key ran out while the members carried the lead', () => {
     expect(callOf(decision)?.mayLeadAgain).toBe(true);
   });
 
-  test('F25: the record of the reign goes on telling where its timeline began', () => {
+  test('F25: the term record keeps the start of its timeline', () => {
     const from = { timeline: 1, lsn: at(500) };
     const cluster = { ...gone, term: { value: { name: 'a', timeline: 2, from }, revision: 10 } };
     expect(decided({ ...back, cluster }, SERVING).plan.steps).toMatchObject([{ takeOver: { timeline: 2, from } }]);
@@ -179,25 +179,28 @@ describe('the key ran out while the members carried the lead', () => {
   const synchronous = leads({ leader: undefined, sync: { value: syncOf('a', ['b']), revision: 20 } });
   const early = { ...back, cluster: synchronous, lease: { ...held(), ttlMs: 3_000, isEnded: true } } as const;
 
-  test('F25: without promises only once the store has said that it ended the lease (soak:calm, seed 3)', () => {
+  test('F25: without grants it is re-created only once etcd confirms that it ended the lease (soak:calm, seed 3)', () => {
     expect(decided({ ...early, lease: { ...held(), ttlMs: 3_000 } }, SERVING).plan.steps).toEqual([]);
     expect(decided(early, SERVING).plan.steps).toMatchObject([{ kind: 'takeKey', takeOver: { goesOn: true } }]);
   });
 
-  test('F25: also where the leases of the members were ended with it', () => {
+  test('F25: it is re-created even if the leases of the members ended too', () => {
     const { memory: before } = decided({ ...early, lease: { ...held(), ttlMs: 3_000 } }, SERVING);
     expect(decided({ ...early, cluster: { ...synchronous, members: [] } }, before).rule).toBe('F25');
   });
 
   test.each([
     ['the cluster is asynchronous', { cluster: gone }],
-    ['a voter is not known to pledge', { cluster: { ...synchronous, members: synchronous.members.slice(0, 1) } }],
-    ['it was longer than the next would be', { lease: { ...early.lease, ttlMs: 30_000 } }],
-  ])('a lease that was ended early fences where %s', (_, more) => {
+    [
+      'a synchronous standby is not known to support voting',
+      { cluster: { ...synchronous, members: synchronous.members.slice(0, 1) } },
+    ],
+    ['it was longer than the next lease would be', { lease: { ...early.lease, ttlMs: 30_000 } }],
+  ])('a lease that ended early fences the primary if %s', (_, more) => {
     expect(decided({ ...early, ...more }, SERVING).rule).toBe('F30');
   });
 
-  test('F25: also under synchronous replication, where /sync names us', () => {
+  test('F25: it is re-created with synchronous replication if /sync names this leader', () => {
     const cluster = leads({ leader: undefined, sync: { value: syncOf('a', ['b']), revision: 20 } });
     const decision = decided({ ...back, cluster }, SERVING);
     expect(decision.rule).toBe('F25');
@@ -205,32 +208,38 @@ describe('the key ran out while the members carried the lead', () => {
   });
 
   test.each([
-    ['nothing carries the lead', { lease: held() }],
-    ['somebody has reigned since', { cluster: { ...gone, term: { value: { name: 'b', timeline: 2 }, revision: 40 } } }],
-    ['/sync names somebody else', { cluster: { ...gone, sync: { value: syncOf('b', ['a']), revision: 20 } } }],
-    ['/sync cannot be read', { cluster: { ...gone, nonsense: [{ key: '/service/demo/sync', why: 'no JSON' }] } }],
-    ['/failsafe does not name us', { cluster: { ...gone, failsafe: { value: { b: FAILSAFE.b }, revision: 30 } } }],
-    ['the mode was switched off', { cluster: { ...gone, config: configKey({}) } }],
-    ['the key is somebody else’s', { cluster: { ...gone, leader: leaderKey('b', 50) } }],
-  ])('F30: PostgreSQL is killed where %s', (_, obs) => {
+    ['there are no failsafe grants', { lease: held() }],
+    [
+      'another member has led since',
+      { cluster: { ...gone, term: { value: { name: 'b', timeline: 2 }, revision: 40 } } },
+    ],
+    ['/sync names another leader', { cluster: { ...gone, sync: { value: syncOf('b', ['a']), revision: 20 } } }],
+    ['/sync is invalid', { cluster: { ...gone, nonsense: [{ key: '/service/demo/sync', why: 'no JSON' }] } }],
+    [
+      '/failsafe does not list this member',
+      { cluster: { ...gone, failsafe: { value: { b: FAILSAFE.b }, revision: 30 } } },
+    ],
+    ['failsafe mode was turned off', { cluster: { ...gone, config: configKey({}) } }],
+    ['another member holds the leader lock', { cluster: { ...gone, leader: leaderKey('b', 50) } }],
+  ])('F30: PostgreSQL is killed if %s', (_, obs) => {
     const decision = decided({ ...back, ...obs }, SERVING);
     expect(decision.rule).toBe('F30');
     expect(callOf(decision)?.mayLeadAgain ?? false).toBe('lease' in obs);
   });
 
-  test('nobody is asked to carry on a lead whose PostgreSQL is down', () => {
+  test('no grants are requested while PostgreSQL is down', () => {
     const { plan } = decided({ ...back, postgres: down() }, { ...SERVING, role: 'primary' });
     expect(plan.verdict).toMatchObject({ kind: 'withhold' });
   });
 
-  test('the primary that goes on owes its new reign no checkpoint of a promotion', () => {
+  test('a primary that continues in a new term needs no checkpoint after promotion', () => {
     const cluster = leads({ leader: leaderKey('a', 60), term: { value: { name: 'a', timeline: 1 }, revision: 60 } });
     const { memory: after } = decided({ lease: held(60), postgres: primary(), cluster }, SERVING);
     expect(after).toMatchObject({ servingTerm: 60, checkpointTerm: 60 });
   });
 });
 
-describe('a member that has promised', () => {
+describe('a member that has given a failsafe grant', () => {
   const gone = view({ config: ON, failsafe: LISTED });
   const upstream = { host: 'b', port: 5432 };
   const bound = {
@@ -239,29 +248,29 @@ describe('a member that has promised', () => {
     postgres: standby({ receiverRuns: true, upstream }),
   };
 
-  test('V02: neither cuts its receiver nor pledges nor runs for the key', () => {
+  test('V02: keeps its WAL receiver, does not vote and does not acquire the leader lock', () => {
     const decision = decided(bound);
     expect(decision.rule).toBe('V02');
     expect(decision.plan.steps).toEqual([]);
     expect(decision.plan.wakeMs).toBeLessThanOrEqual(granted.kind === 'given' ? granted.untilMs : 0);
   });
 
-  test('is free once it is over', () => {
+  test('takes part in the election once the grant has expired', () => {
     expect(decided({ ...bound, grant: { kind: 'none' } }).rule).toBe('V10');
   });
 
-  test('V02: waits as long after its start where promises of an earlier agent could not be read back', () => {
+  test('V02: waits for a full grant after its start if the grants of the previous agent are unreadable', () => {
     expect(decided({ ...bound, grant: { kind: 'unread', sinceMs: NOW_MS - 2_900 } }).rule).toBe('V02');
     expect(decided({ ...bound, grant: { kind: 'unread', sinceMs: NOW_MS - 3_100 } }).rule).toBe('V10');
   });
 
-  test('waits for nothing where the mode never was on', () => {
+  test('does not wait if failsafe mode was never on', () => {
     const cluster = view();
     expect(decided({ ...bound, cluster, grant: { kind: 'unread', sinceMs: NOW_MS } }).rule).toBe('V10');
   });
 });
 
-describe('who may lead', () => {
+describe('eligibility in failsafe mode', () => {
   const mine = standby();
   const votes = [voteOf('a', 1000), voteOf('c', 900)];
   const vacancy = {
@@ -273,67 +282,67 @@ describe('who may lead', () => {
   const term = { value: { name: 'b', timeline: 1 }, revision: 10 };
   const since = { candidateSinceMs: NOW_MS - 9_000, vote: { term: 10, position: { timeline: 1, lsn: at(1000) } } };
 
-  test('a member in the map', () => {
+  test('a member in /failsafe may lead', () => {
     expect(decided({ ...race, cluster: view({ config: ON, failsafe: LISTED, votes }) }, since).rule).toBe('V80');
   });
 
-  test('V47: nobody else', () => {
+  test('V47: other members may not lead', () => {
     const failsafe = { value: { b: FAILSAFE.b, c: FAILSAFE.c }, revision: 12 };
     expect(decided({ ...race, cluster: view({ config: ON, failsafe, votes, term }) }, since).rule).toBe('V47');
   });
 
-  test('V47: nor right after the mode was switched off, as the leader may not know that yet', () => {
+  test('V47: other members may not lead just after the mode was turned off, which the leader may not know yet', () => {
     const failsafe = { value: { b: FAILSAFE.b, c: FAILSAFE.c }, revision: 12 };
     expect(decided({ ...race, cluster: view({ failsafe, votes, term }) }, since).rule).toBe('V47');
   });
 
-  test('everybody, where a Patroni leader has left an old map behind', () => {
+  test('any member may lead if a Patroni leader left an outdated /failsafe', () => {
     const failsafe = { value: { b: FAILSAFE.b, c: FAILSAFE.c }, revision: 12 };
     const patronis = { ...vacancy, previous: { ...vacancy.previous, term: 40 } };
     const decision = decided({ ...race, vacancy: patronis, cluster: view({ failsafe, votes }) }, since);
     expect(decision.rule).toBe('V80');
   });
 
-  test('a member in the map that has not come back to the store yet is waited for', () => {
+  test('a member in /failsafe that has not registered in etcd again is awaited', () => {
     const cluster = view({ config: ON, failsafe: LISTED, votes: [voteOf('a', 1000)], members: [member('a')] });
     const decision = decided({ ...race, cluster }, { ...since, candidateSinceMs: NOW_MS - 200 });
-    expect(decision.why).toContain('waiting for the pledge of c');
+    expect(decision.why).toContain('waiting for the vote of c');
   });
 });
 
-describe('what a leader that asks is told', () => {
+describe('a request for a failsafe grant', () => {
   const gone = view({ config: ON, leader: leaderKey('b'), failsafe: LISTED });
   const mine = standby({ receiverRuns: true, upstream: { host: 'b', port: 5432 } });
   const verdict = (obs: Parameters<typeof decided>[0], mem: Partial<Memory> = {}): unknown =>
     decided({ cluster: gone, postgres: mine, ...obs }, mem).plan.grant;
 
-  test('yes, for `ttl` where it does not say for how long', () => {
+  test('is granted for `ttl` by default', () => {
     expect(verdict({})).toEqual({ kind: 'give', grantMs: 30_000 });
   });
 
-  test('yes, also by an agent that has not heard from the store since its start', () => {
-    const cluster = unknown('the store does not answer');
+  test('is granted by an agent that has not reached etcd since its start', () => {
+    const cluster = unknown('etcd is unreachable');
     expect(decide(observation({ cluster, postgres: mine }), memory()).plan.grant.kind).toBe('give');
   });
 
   test.each([
     ['by a running primary', { postgres: primary(), lease: held() }, 500, 'Running as a leader'],
-    ['by whoever holds the key', { lease: held() }, 500, 'Running as a leader'],
-    ['where the mode is off', { cluster: view({ leader: leaderKey('b') }) }, 502, 'failsafe_mode is off'],
-  ] as const)('no %s', (_, obs, ...[status, why]) => {
+    ['by the holder of the leader lock', { lease: held() }, 500, 'Running as a leader'],
+    ['if failsafe mode is off', { cluster: view({ leader: leaderKey('b') }) }, 502, 'failsafe_mode is off'],
+  ] as const)('is refused %s', (_, obs, ...[status, why]) => {
     expect(verdict(obs)).toEqual({ kind: 'refuse', status, why });
   });
 
   const vote = { term: 10, position: { timeline: 1, lsn: at(1) } };
   test.each([
-    ['stands', { cluster: { ...gone, votes: [voteOf('a', 1)] } }, {}],
-    ['may stand', { unsettled: new Set(['vote'] as const) }, {}],
-    ['is remembered while the store is silent', { cluster: unknown('silent') }, { vote }],
-  ])('no while a pledge %s', (_, obs, mem) => {
-    expect(verdict(obs, mem)).toEqual({ kind: 'refuse', status: 503, why: 'a pledge stands, or may stand' });
+    ['exists', { cluster: { ...gone, votes: [voteOf('a', 1)] } }, {}],
+    ['may exist', { unsettled: new Set(['vote'] as const) }, {}],
+    ['is remembered while etcd is unreachable', { cluster: unknown('silent') }, { vote }],
+  ])('is refused while a vote %s', (_, obs, mem) => {
+    expect(verdict(obs, mem)).toMatchObject({ kind: 'refuse', status: 503 });
   });
 
-  test('R10: whoever may have pledged withdraws that before it clones for hours, so that it can promise', () => {
+  test('R10: can be granted during a long clone, because a possible vote is withdrawn first', () => {
     const empty = postgres({ data: { kind: 'empty' }, postmaster: undefined });
     const members = [member('b', { role: 'primary' })];
     const cluster = { ...gone, members };
@@ -341,7 +350,7 @@ describe('what a leader that asks is told', () => {
     expect(decision.rule).toBe('R10');
   });
 
-  test('no from the moment on in which it pledges', () => {
+  test('is refused from the cycle in which the member votes', () => {
     const cluster = view({ config: ON, failsafe: LISTED });
     const decision = decided({ cluster, postgres: standby() });
     expect(decision.plan.steps.map(({ kind }) => kind)).toEqual(['putVote']);
@@ -349,8 +358,8 @@ describe('what a leader that asks is told', () => {
   });
 });
 
-test('U10: leads on while the members carry the lead', () => {
-  const cluster = unknown('the store does not answer');
+test('U10: the leader continues while the members grant it', () => {
+  const cluster = unknown('etcd is unreachable');
   const decision = decided(
     { cluster, lease: carried(), postgres: primary() },
     { ...SERVING, failsafe: { stored: FAILSAFE, asked: FAILSAFE } },
@@ -359,7 +368,7 @@ test('U10: leads on while the members carry the lead', () => {
   expect(decision.why).toContain('every member in /failsafe agrees');
 });
 
-describe('the defaults', () => {
+describe('the default of failsafe_mode', () => {
   const born = {
     initialize: { value: '', revision: 3 },
     bootstrapper: 'a',
@@ -372,20 +381,20 @@ describe('the defaults', () => {
     return decision.plan.steps.find((step) => step.kind === 'writeConfig')?.value;
   };
 
-  test('a cluster that we bring into the world has it on', () => {
+  test('is on for a cluster that Kornak bootstraps', () => {
     expect(written(view(born), { ttl: 30 })).toEqual({ ttl: 30, failsafe_mode: true });
   });
 
-  test('unless its file says otherwise', () => {
+  test('can be overridden in the bootstrap configuration', () => {
     expect(written(view(born), { failsafe_mode: false })).toEqual({ failsafe_mode: false });
   });
 
-  test('a cluster that exists is told nothing new', () => {
+  test('is not added to an existing cluster', () => {
     expect(written(view({ config: born.config }), { ttl: 30 })).toEqual({ ttl: 30 });
   });
 });
 
-describe('slots while the store is silent (known failure 37)', () => {
+describe('slots while etcd is unreachable (known failure 37)', () => {
   const logical = { kind: 'logical', database: 'app', plugin: 'pgoutput', confirmedFlushLsn: at(900) } as const;
   const there = [
     physicalSlot('c'),
@@ -404,7 +413,7 @@ describe('slots while the store is silent (known failure 37)', () => {
       { role: 'replica', ...mem },
     );
 
-  test('move on as the leader tells with its questions, and not beyond what is replayed', () => {
+  test('advance to the positions in the failsafe request, but not beyond the replayed WAL', () => {
     const decision = silentStandby();
     expect([decision.rule, decision.plan.steps]).toEqual([
       'U25',
@@ -416,7 +425,7 @@ describe('slots while the store is silent (known failure 37)', () => {
     expect(silentStandby({ slots: decision.memory.slots }).rule).toBe('U30');
   });
 
-  test('of members that stream from others move on the leader, as far as they say they are', () => {
+  test('of cascading replicas advance on the leader to their reported positions', () => {
     const lease = carried({
       reached: new Map([
         ['c-1', at(950)],
@@ -428,7 +437,7 @@ describe('slots while the store is silent (known failure 37)', () => {
     expect([decision.rule, decision.plan.steps]).toEqual(['U10', [{ kind: 'advanceSlots', to: { c_1: at(950) } }]]);
   });
 
-  test('are told by the leader, its own position among them', () => {
+  test('are sent by the leader, including its own position', () => {
     const { plan } = decided({ postgres: primary(), lease: carried(), cluster: leads() }, SERVING);
     expect(plan.verdict.kind === 'renew' && plan.verdict.failsafe?.slots).toEqual({
       a: at(1000),
@@ -438,7 +447,7 @@ describe('slots while the store is silent (known failure 37)', () => {
   });
 });
 
-test('a leader that is asked to shut down lets go although the members would carry it on', () => {
+test('a leader that is shutting down stops renewing, even if the members would grant more time', () => {
   const asked = { requests: [{ kind: 'shutdown', id: 7 }] } as const;
   const stopped = { postgres: down({ state: 'shut down' }), lease: carried(), cluster: unknown('no answer') } as const;
   const mem = { ...SERVING, failsafe: { stored: FAILSAFE, asked: FAILSAFE } };

@@ -205,7 +205,9 @@ describe('data that cannot be put aside', () => {
     const failed = ruled({ postgres: diverged, ended: refused(NOW_MS) }, given);
     expect([failed.rule, failed.plan.steps]).toEqual(['D40', []]);
     expect(failed.memory).toMatchObject({ holdOffMs: NOW_MS + LIMITS.holdOffMaxMs, healing: { rung: 'clone', why } });
-    expect(failed.events).toMatchObject([{ kind: 'job.failed', text: `setAside failed: ${why}` }]);
+    expect(failed.events).toMatchObject([
+      { kind: 'job.failed', text: `moving the data directory aside failed: ${why}` },
+    ]);
 
     const nowMs = NOW_MS + LIMITS.holdOffMaxMs;
     const again = decide(observation({ cluster: ledByB(), postgres: diverged, nowMs }), failed.memory);

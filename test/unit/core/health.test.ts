@@ -240,7 +240,7 @@ describe('a server that answers nobody new', () => {
     const it = decided(leading(sick(serving, health)));
     expect(it).toMatchObject({ rule: 'P90', verdict: 'renew' });
     expect(it.events.map(({ text }) => text)).toEqual([
-      'a: PostgreSQL turns new connections away: sorry, too many clients already',
+      'a: PostgreSQL rejects new connections: sorry, too many clients already',
     ]);
   });
 

@@ -1,4 +1,4 @@
-// The member that /sync names as leader may come back alone, since nobody has reigned since: as far as that is known.
+// The leader in /sync may return alone, provided that no other member is known to have led since.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
@@ -27,22 +27,22 @@ function alone(more: Partial<ClusterView>): Decision {
   return decide(observation({ postgres: standby(), vacancy, cluster }), mem);
 }
 
-describe('the leader that /sync names comes back while its voters are away', () => {
-  test('it leads: nobody has told a position since its own', () => {
+describe('the leader in /sync returns while its synchronous standbys are down', () => {
+  test('it leads if no member has published a later position', () => {
     expect(alone({}).rule).toBe('V80');
   });
 
-  test('not where /status goes on behind its own word: a Patroni voter led, and writes /sync after its promotion', () => {
+  test('it does not lead if /status is ahead of its position: a Patroni member writes /sync only after its promotion', () => {
     const decision = alone({ status: { ...view().status, optime: at(1_100) } });
     expect(decision.rule).toBe('V85');
     expect(decision.why).toContain('2 needed');
   });
 
-  test('it leads also where it went before it told anything', () => {
+  test('it leads if it went down before publishing any position', () => {
     expect(alone({ last: { value: { ...reportedByMe.value, name: 'b', term: 8 }, revision: 30 } }).rule).toBe('V80');
   });
 
-  test('a voter that is there tells by itself that it is none of Patroni', () => {
+  test('a running standby shows by its member key that it is not a Patroni member', () => {
     const [b, c] = ['b', 'c'].map((name) => member(name, { state: 'stopped' }));
     const status = { ...view().status, optime: at(1_100) };
     if (b !== undefined && c !== undefined) expect(alone({ members: [member('a'), b, c], status }).rule).toBe('V80');

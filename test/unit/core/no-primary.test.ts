@@ -82,9 +82,9 @@ describe('a primary that crashed and cannot start', () => {
   });
 
   test('is not replaced by a replica beyond maximum_lag_on_failover', () => {
-    const { rule, why } = decideAfter(20_000, withB(resigned(), 5_000_000), {}, neverStreamed);
+    const { rule, problem } = decideAfter(20_000, withB(resigned(), 5_000_000), {}, neverStreamed);
     expect(rule).toBe('V70');
-    expect(why).toContain('kornakctl failover --candidate a');
+    expect(problem?.hint).toContain('kornakctl failover --candidate a');
   });
 
   test('is waited for after a total outage, also when its agent is back and has released the old lock', () => {
@@ -151,9 +151,9 @@ describe('a leader whose agent stopped in maintenance mode', () => {
     ['can be acknowledged by a Patroni member', running('ANY 1 (a,c)'), patroniVoter],
     ['is down in asynchronous mode', { kind: 'down' } as const, { sync: { value: syncOf(undefined), revision: 0 } }],
   ])('is not replaced, with an error in the log, when its PostgreSQL %s', (_, server, more) => {
-    const { rule, level, why } = decideOn(server, more);
+    const { rule, level, problem } = decideOn(server, more);
     expect({ rule, level }).toEqual({ rule: 'V48', level: 'ERROR' });
-    expect(why).toContain('kornakctl failover --candidate');
+    expect(problem?.code).toBe('KN7102');
   });
 
   test('is not replaced on an old confirmation', () => {
@@ -206,9 +206,9 @@ describe('the log of a cluster without a primary', () => {
 
   test.each(leaderless.map((situation) => ({ ...situation })))('names a command: $mode, $server', (situation) => {
     const { obs, mem } = observationOf(situation);
-    const { why, level, plan } = decide(obs, memory({ ...mem, candidateSinceMs: NOW_MS - 20_000 }));
+    const { why, level, problem, plan } = decide(obs, memory({ ...mem, candidateSinceMs: NOW_MS - 20_000 }));
     expect(why).not.toContain('nothing to do');
-    expect(plan.steps.length > 0 || (why.includes('kornakctl') && level !== undefined)).toBe(true);
+    expect(plan.steps.length > 0 || (problem !== undefined && (level === 'WARNING' || level === 'ERROR'))).toBe(true);
   });
 
   test('says why PostgreSQL cannot be used', () => {

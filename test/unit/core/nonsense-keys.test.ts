@@ -1,4 +1,4 @@
-// Anybody can write anything into the store. What cannot be read must never let somebody lead who could not before.
+// Any client can write anything to etcd. An invalid key must never make a member eligible that was not eligible before.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import { decodeFailsafe } from '../../../src/core/layout/failsafe-key.ts';
@@ -37,7 +37,7 @@ function vacated(cluster: Partial<ClusterView>, mem: Partial<Memory> = {}): Deci
   return decide(obs, memory({ lastConfig: config(), candidateSinceMs: NOW_MS - 2_000, ...mem }));
 }
 
-test('a mark of an unguarded PostgreSQL keeps everybody from the key where nobody can tell who led last', () => {
+test('a maintenance marker blocks every takeover if the last leader is unknown', () => {
   const unguarded = [{ name: 'b', term: 10, revision: 40 }];
   const decision = vacated({ unguarded, term: { value: undefined, revision: 10 } });
   expect(decision.rule).toBe('V48');
@@ -45,16 +45,16 @@ test('a mark of an unguarded PostgreSQL keeps everybody from the key where nobod
   expect(vacated({ term: { value: undefined, revision: 10 } }).rule).toBe('V80');
 });
 
-test('/failsafe that cannot be read leaves the lead to who led last: nobody else knows whom that one asks', () => {
+test('an invalid /failsafe lets only the last leader lead, because its members are unknown', () => {
   const nonsense = [{ key: '/service/demo/failsafe', why: 'not a JSON object' }];
   const cluster = { config: FAILSAFE, failsafe: { value: undefined, revision: 30 }, nonsense };
   const decision = vacated(cluster);
   expect(decision.rule).toBe('V47');
-  expect(decision.why).toContain('/failsafe cannot be read');
+  expect(decision.problem?.code).toBe('KN7105');
   expect(vacated({ ...cluster, term: { value: { name: 'a', timeline: 1 }, revision: 10 } }).rule).toBe('V80');
 });
 
-test('a map of other things than members keeps the last leader from nothing', () => {
+test('a /failsafe that lists no real members does not block the last leader', () => {
   const failsafe = { value: { x: 'http://x:8008' }, revision: 30 };
   expect(vacated({ config: FAILSAFE, failsafe }).rule).toBe('V47');
   const term = { value: { name: 'a', timeline: 1 }, revision: 10 };
@@ -63,7 +63,7 @@ test('a map of other things than members keeps the last leader from nothing', ()
   expect(decodeFailsafe('{"a":"https://a:8008/patroni","b":7}').value).toBeUndefined();
 });
 
-test('/config that cannot be read ends no pause for an agent that has just started', () => {
+test('an invalid /config does not end maintenance mode for a newly started agent', () => {
   const nonsense = { value: undefined, raw: undefined, revision: 9 };
   const cluster = view({ config: nonsense, leader: leaderKey('b') });
   const obs = observation({ postgres: { ...primary(), pauseNoted: true }, cluster });
@@ -71,14 +71,14 @@ test('/config that cannot be read ends no pause for an agent that has just start
   expect(decide(observation({ postgres: primary(), cluster }), memory()).rule).toBe('F30');
 });
 
-test('/config that is no JSON is left to whoever knows what stood there', () => {
+test('a /config that is not JSON is rewritten only by an agent that knows its last value', () => {
   const broken = { value: undefined, raw: undefined, revision: 9 };
   const lead = { postgres: primary(), lease: held(), cluster: view({ config: broken, leader: leaderKey('a') }) };
   expect(decide(observation(lead), memory()).rule).not.toBe('G30');
   expect(decide(observation(lead), memory({ lastConfig: config({ ttl: 40 }) })).rule).toBe('G30');
 });
 
-test('timelines that no server could have come to count for nothing', () => {
+test('impossible timeline numbers are ignored', () => {
   expect(decodeMember('{"state":"running","timeline":4294967295}').value.timeline).toBeUndefined();
   expect(decodeMember('{"state":"running","timeline":700}').value.timeline).toBe(700);
   expect(decodeHistory('[[4294967295,100,"no recovery target specified"]]').value).toBeUndefined();
@@ -87,7 +87,7 @@ test('timelines that no server could have come to count for nothing', () => {
   expect(decodeLast('{"name":"a","reign":7,"timeline":4294967295,"lsn":100}').value).toBeUndefined();
 });
 
-describe('a leader writes anew', () => {
+describe('the leader repairs', () => {
   const settled = { checkpointTerm: 10, historyTerm: 10, servingTerm: 10, statusAtMs: NOW_MS };
 
   function tasks(cluster: Partial<ClusterView>): readonly string[] {
@@ -96,14 +96,14 @@ describe('a leader writes anew', () => {
     return decide(obs, memory({ lastConfig: config(), ...settled })).plan.steps.map(({ kind }) => kind);
   }
 
-  test('/history that says nothing: who has diverged would wait for it for ever', () => {
+  test('an invalid /history, for which a diverged replica would wait forever', () => {
     const good = { value: [{ timeline: 3, lsn: at(500), reason: 'x' }], revision: 30 };
     expect(tasks({ history: good })).not.toContain('refreshHistory');
     expect(tasks({ history: { value: undefined, revision: 40 } })).toContain('refreshHistory');
     expect(tasks({ history: { value: [], revision: 40 } })).toContain('refreshHistory');
   });
 
-  test('/sync that says nothing goes also where nobody is to be waited for: it would keep all others from leading', () => {
+  test('an invalid /sync by deleting it in asynchronous mode, because it would block every other member', () => {
     const history = { value: [{ timeline: 3, lsn: at(500), reason: 'x' }], revision: 30 };
     expect(tasks({ history, sync: { value: syncOf(undefined), revision: 40 } })).toContain('deleteSync');
     expect(tasks({ history })).not.toContain('deleteSync');

@@ -1,4 +1,4 @@
-// A promotion by hand and a reign that did not know of it took one timeline number: the former primary of the one meets the other.
+// A manual promotion and a later term used the same timeline number. The former primary of one now meets the leader of the other.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
@@ -16,7 +16,7 @@ import {
   view,
 } from '../../support/core-builders.ts';
 
-/** Fork and number are the same, as of two standbys that had all of one primary's WAL. */
+/** The fork point and the timeline number are equal, as for two standbys that both had all of one primary's WAL. */
 function decided(timeline: number, mem: Partial<Memory> = {}, state: ControlState = 'shut down') {
   const history = timeline === 1 ? [] : [{ timeline: timeline - 1, lsn: at(400), reason: '' }];
   const cluster = view({
@@ -37,22 +37,22 @@ const recorded = (verdict: 'none' | 'diverged') => ({
   recorded: { id: 'x', verdict, isHeld: false, leader: 'b', atMs: NOW_MS },
 });
 
-describe.each([1, 2])('a former primary on timeline %i, as the leader is', (timeline) => {
-  test('does not follow before the leader’s server was asked (D55)', () => {
+describe.each([1, 2])('a former primary on timeline %i, like the leader', (timeline) => {
+  test('does not follow before the leader’s server has been checked (D55)', () => {
     expect(decided(timeline)).toMatchObject({ rule: 'D55', job: { kind: 'recordDivergence' } });
   });
 
-  test('is never rewound, for which there is nothing to do by its numbers, but put aside and cloned (D60)', () => {
+  test('is reinitialized, because pg_rewind would see no divergence (D60)', () => {
     const { rule, why, job } = decided(timeline, recorded('diverged'));
     expect({ rule, job }).toMatchObject({ rule: 'D60', job: { kind: 'setAside', work: 'diverged', record: 'x' } });
     expect(why).toContain('pg_rewind goes by the numbers of timelines');
   });
 
-  test('follows where its end is in the leader’s WAL, as that of a copy is (D70)', () => {
+  test('follows if its last record is in the leader’s WAL, as after a clone (D70)', () => {
     expect(decided(timeline, recorded('none'))).toMatchObject({ rule: 'D70', job: { kind: 'startStandby' } });
   });
 
-  test('a standby of that timeline follows as ever (D70)', () => {
+  test('follows as usual if it was a standby on that timeline (D70)', () => {
     expect(decided(timeline, {}, 'shut down in recovery')).toMatchObject({
       rule: 'D70',
       job: { kind: 'startStandby' },

@@ -1,4 +1,4 @@
-// What a paused cluster does and does not, and how a pause ends. Each case names the rule that decides it.
+// Behavior in maintenance mode and when it ends. Each case names the deciding rule.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView, Member, UnguardedMark } from '../../../src/core/model/cluster.ts';
@@ -85,16 +85,16 @@ function stepOf<K extends StepKind>(decision: Decision, kind: K): Extract<Step, 
   return step;
 }
 
-describe('a primary in pause', () => {
+describe('a primary in maintenance mode', () => {
   table([
     {
-      name: 'that leads has its guard stand down only after the note and the mark',
+      name: 'disarms its guard only after writing the pause file and the marker',
       obs: { postgres: primary(), lease: held(), guard: armed, cluster: pausedView({ leader: leaderKey('a') }) },
       rule: 'Y10',
       steps: ['notePause', 'markUnguarded', 'standDown'],
     },
     {
-      name: 'without the key has its watchdog disarmed: nobody keeps it alive',
+      name: 'disarms its watchdog without the leader lock, because nothing sends keepalives',
       obs: {
         postgres: noted(primary()),
         watchdog: { kind: 'armed', timeoutS: 10 },
@@ -104,7 +104,7 @@ describe('a primary in pause', () => {
       steps: ['disarmWatchdog'],
     },
     {
-      name: 'that leads unguarded does its upkeep as ever',
+      name: 'does its routine work as an unguarded leader',
       obs: {
         postgres: noted(primary({ slots: [] })),
         lease: unguarded,
@@ -115,7 +115,7 @@ describe('a primary in pause', () => {
       steps: ['writeStatus', 'createSlot', 'createSlot'],
     },
     {
-      name: 'that is asked to leave leaves PostgreSQL and the key alone',
+      name: 'leaves PostgreSQL and the leader lock alone on shutdown',
       obs: {
         postgres: noted(primary()),
         lease: unguarded,
@@ -126,7 +126,7 @@ describe('a primary in pause', () => {
       steps: ['exit'],
     },
     {
-      name: 'of another cluster gives the key back and does not exit',
+      name: 'releases the leader lock without exiting if its data belongs to another cluster',
       obs: {
         postgres: noted(primary()),
         lease: unguarded,
@@ -136,25 +136,25 @@ describe('a primary in pause', () => {
       steps: ['releaseKey'],
     },
     {
-      name: 'that nobody guards is marked before anything else',
+      name: 'writes the marker first if it is unguarded',
       obs: { postgres: noted(primary()), cluster: pausedView({ leader: leaderKey('b') }) },
       rule: 'Y35',
       steps: ['markUnguarded'],
     },
     {
-      name: 'whose agent was started again carries on its reign without a guard',
+      name: 'resumes its term without a guard after an agent restart',
       obs: { postgres: noted(primary()), cluster: pausedView({ leader: leaderKey('a'), unguarded: [mark('a')] }) },
       rule: 'Y40',
       steps: ['adoptKey'],
     },
     {
-      name: 'takes the key that nobody holds',
+      name: 'acquires the free leader lock',
       obs: { postgres: noted(primary()), cluster: pausedView({ unguarded: [mark('a')] }) },
       rule: 'Y45',
       steps: ['takeKey'],
     },
     {
-      name: 'leaves the free key to who led last and runs',
+      name: 'leaves the free lock to the last leader if that is running',
       obs: {
         postgres: noted(primary()),
         cluster: pausedView({
@@ -167,13 +167,13 @@ describe('a primary in pause', () => {
       steps: [],
     },
     {
-      name: 'that was replaced leaves the key alone when its successor is gone (soak seed 102272)',
+      name: 'does not acquire the lock after it was replaced, even if its successor is gone (soak seed 102272)',
       obs: { postgres: noted(primary()), cluster: pausedView(replaced) },
       rule: 'Y45',
       steps: [],
     },
     {
-      name: 'also where the key of that successor was created again',
+      name: 'does not acquire the lock after it was replaced, even if the successor re-created its key',
       obs: {
         postgres: noted(primary()),
         cluster: pausedView({
@@ -186,7 +186,7 @@ describe('a primary in pause', () => {
       steps: [],
     },
     {
-      name: 'that was replaced takes it by order',
+      name: 'acquires the lock by manual failover after it was replaced',
       obs: {
         postgres: noted(primary()),
         cluster: pausedView({ ...replaced, failover: { value: { candidate: 'a' }, revision: 9 } }),
@@ -195,13 +195,13 @@ describe('a primary in pause', () => {
       steps: ['takeKey'],
     },
     {
-      name: 'that people promoted after that successor takes it',
+      name: 'acquires the lock if it was promoted by hand after its successor',
       obs: { postgres: noted(primary({ timeline: 3 })), cluster: pausedView(replaced) },
       rule: 'Y45',
       steps: ['takeKey'],
     },
     {
-      name: 'leaves the free key to whom a request names',
+      name: 'leaves the free lock to a requested candidate',
       obs: {
         postgres: noted(primary()),
         cluster: pausedView({ failover: { value: { candidate: 'b' }, revision: 9 }, unguarded: [mark('a')] }),
@@ -210,32 +210,32 @@ describe('a primary in pause', () => {
       steps: [],
     },
     {
-      name: 'beside a leader stays one',
+      name: 'stays a primary while another member is the leader',
       obs: { postgres: noted(primary()), cluster: pausedView({ leader: leaderKey('b'), unguarded: [mark('a')] }) },
       rule: 'Y50',
       steps: [],
     },
     {
-      name: 'whose key is gone is not fenced',
+      name: 'is not fenced when its leader key is gone',
       obs: { postgres: noted(primary()), lease: unguarded, cluster: pausedView({ unguarded: [mark('a')] }) },
       rule: 'Y50',
       steps: [],
     },
     {
-      name: 'goes on while the store is silent (known failure 84)',
+      name: 'keeps running while etcd is unreachable (known failure 84)',
       obs: { postgres: noted(primary()), cluster: unknown('no answer') },
       mem: { lastConfig: PAUSED.config.value },
       rule: 'Y50',
       steps: [],
     },
     {
-      name: 'whose agent was started while the store is silent goes on by the note beside its data',
+      name: 'keeps running because of the pause file if its agent starts while etcd is unreachable',
       obs: { postgres: noted(primary()), cluster: unknown('no answer') },
       rule: 'Y50',
       steps: [],
     },
     {
-      name: 'goes on paused although /config was deleted (known failure 84)',
+      name: 'stays paused after /config is deleted (known failure 84)',
       obs: {
         postgres: noted(primary({ slots: [] })),
         lease: unguarded,
@@ -256,19 +256,19 @@ describe('a primary in pause', () => {
       steps: ['writeStatus', 'createSlot', 'createSlot'],
     },
     {
-      name: 'whose guarded lease was lost before the mark stood is fenced as ever',
+      name: 'is fenced if its guarded lease was lost before the marker was written',
       obs: { postgres: primary(), lease: { kind: 'lost', term: 10, why: 'refused' }, cluster: pausedView() },
       rule: 'F30',
       steps: ['fence'],
     },
     {
-      name: 'has the guard of an earlier agent stand down once marked',
+      name: 'disarms the guard of the previous agent once the marker is written',
       obs: { postgres: noted(primary()), guard: armed, cluster: pausedView() },
       rule: 'Y30',
       steps: ['markUnguarded', 'standDown'],
     },
     {
-      name: 'under the guard of a reign that another has ended is fenced',
+      name: 'is fenced under the guard of a term that another member has ended',
       obs: {
         postgres: noted(primary()),
         guard: armed,
@@ -278,20 +278,20 @@ describe('a primary in pause', () => {
       steps: ['fence'],
     },
     {
-      name: 'is promoted to the end although the lock is lost (known failure 73)',
+      name: 'completes its promotion although the lock is lost (known failure 73)',
       obs: { postgres: noted(standby()), job: running(promoteJob), cluster: pausedView() },
       rule: 'Y25',
       steps: [],
     },
     ...[primary(), down({ state: 'shut down' })].map((server) => ({
-      name: `is restarted to the end although the lock is lost, ${server.postmaster === undefined ? 'down' : 'up'} now (known failure 73)`,
+      name: `completes its restart although the lock is lost, ${server.postmaster === undefined ? 'down' : 'up'} now (known failure 73)`,
       obs: { postgres: noted(server), job: running(restartJob), cluster: pausedView() },
       mem: { restart: { requestId: 7, outcome: undefined } },
       rule: 'Y25',
       steps: [],
     })),
     {
-      name: 'is restarted to the end although the store does not answer (known failure 73)',
+      name: 'completes its restart although etcd is unreachable (known failure 73)',
       obs: { postgres: noted(down({ state: 'shut down' })), job: running(restartJob), cluster: unknown('silent') },
       mem: { restart: { requestId: 7, outcome: undefined }, lastConfig: configKey({ pause: true }).value },
       rule: 'Y25',
@@ -299,7 +299,7 @@ describe('a primary in pause', () => {
     },
   ]);
 
-  test('tells whoever asked for a restart what came of it, although the lock was lost meanwhile (known failure 73)', () => {
+  test('answers a restart request although the lock was lost meanwhile (known failure 73)', () => {
     const ended = { ...exited(restartJob), outcome: { kind: 'done', facts: {} } } as const;
     const request = { kind: 'restart', id: 7, wish: {} } as const;
     const obs = observation({ postgres: noted(primary()), cluster: pausedView(), ended, requests: [request] });
@@ -311,7 +311,7 @@ describe('a primary in pause', () => {
     expect(decision.memory.restart).toBeUndefined();
   });
 
-  test('is told once of a leader beside it', () => {
+  test('reports once that another member is the leader', () => {
     const obs = observation({
       postgres: noted(primary()),
       cluster: pausedView({ leader: leaderKey('b'), unguarded: [mark('a')] }),
@@ -321,7 +321,7 @@ describe('a primary in pause', () => {
     expect(decide(obs, first.memory).events).toEqual([]);
   });
 
-  test('that waits for its synchronous standbys keeps /sync when it takes the key; one by hand is alone', () => {
+  test('keeps /sync when it acquires the lock only if its commits still wait for those standbys', () => {
     const taking = (names: string, leader: string): unknown => {
       const sync = { names, synchronousCommit: 'on', checkpointerIdleSinceReload: true };
       const cluster = pausedView({ sync: { value: syncOf(leader, ['c']), revision: 8 }, unguarded: [mark('a')] });
@@ -333,7 +333,7 @@ describe('a primary in pause', () => {
     expect(taking('', 'b')).toEqual({ leader: 'a', voters: [], quorum: 0 });
   });
 
-  test('whose agent was started again keeps the names that commits wait for (known failure 47)', () => {
+  test('keeps synchronous_standby_names after an agent restart (known failure 47)', () => {
     const sync = { names: 'b', synchronousCommit: 'on', checkpointerIdleSinceReload: true };
     const config = configKey({ pause: true, synchronous_mode: true });
     const cluster = view({
@@ -351,7 +351,7 @@ describe('a primary in pause', () => {
     expect(stepsOf(decision)).not.toContain('writeSync');
   });
 
-  test('renews its lease whatever PostgreSQL says', () => {
+  test('renews its lease whatever the state of PostgreSQL', () => {
     const obs = observation({
       postgres: noted(postgres()),
       lease: unguarded,
@@ -360,7 +360,7 @@ describe('a primary in pause', () => {
     expect(decide(obs, memory({ answeredMs: NOW_MS - 600_000 })).plan.verdict.kind).toBe('renew');
   });
 
-  test('tells that it is one, with or without the key, and that it sees the pause', () => {
+  test('publishes its role and the pause, with or without the leader lock', () => {
     const obs = observation({
       postgres: noted(primary()),
       cluster: pausedView({ leader: leaderKey('b'), unguarded: [mark('a')] }),
@@ -369,11 +369,11 @@ describe('a primary in pause', () => {
   });
 });
 
-describe('what does not write, in pause,', () => {
+describe('a member that accepts no writes in maintenance mode:', () => {
   const nobody = pausedView();
   table([
     {
-      name: 'a stopped PostgreSQL stays down (known failure 11: also one tagged nofailover)',
+      name: 'a stopped PostgreSQL stays down, even if tagged nofailover (known failure 11)',
       obs: {
         postgres: noted(down({}, true)),
         cluster: pausedView({ leader: leaderKey('b') }),
@@ -383,7 +383,7 @@ describe('what does not write, in pause,', () => {
       steps: [],
     },
     {
-      name: 'changed recovery parameters start nothing (known failure 51)',
+      name: 'changed recovery parameters do not start PostgreSQL (known failure 51)',
       obs: {
         postgres: noted(down({}, true)),
         cluster: pausedView({ leader: leaderKey('b'), config: configKey({ pause: true }, 99) }),
@@ -401,7 +401,7 @@ describe('what does not write, in pause,', () => {
       steps: [],
     },
     {
-      name: 'a stopped leader gives the key back',
+      name: 'a stopped leader releases the lock',
       obs: {
         postgres: noted(down()),
         lease: unguarded,
@@ -411,32 +411,32 @@ describe('what does not write, in pause,', () => {
       steps: ['releaseKey'],
     },
     {
-      name: 'a stopped leader whose agent was started again gives the key back',
+      name: 'a stopped leader releases the lock after an agent restart',
       obs: { postgres: noted(down()), cluster: pausedView({ leader: leaderKey('a') }) },
       rule: 'Y65',
       steps: ['releaseKey'],
     },
     {
-      name: 'a leader that people made a standby gives the key back',
+      name: 'a leader that was demoted by hand releases the lock',
       obs: { postgres: noted(standby()), lease: unguarded, cluster: pausedView({ leader: leaderKey('a') }) },
       mem: { servingTerm: 10 },
       rule: 'Y70',
       steps: ['releaseKey'],
     },
     {
-      name: 'a mark goes once PostgreSQL is seen down',
+      name: 'the marker is deleted once PostgreSQL is down',
       obs: { postgres: noted(down()), cluster: pausedView({ unguarded: [mark('a')] }) },
       rule: 'Y05',
       steps: ['clearUnguarded'],
     },
     {
-      name: 'a mark stays while processes of a PostgreSQL that is gone still work',
+      name: 'the marker stays while backends outlive the postmaster',
       obs: { postgres: rest, cluster: pausedView({ unguarded: [mark('a')] }) },
       rule: 'Y75',
       steps: [],
     },
     {
-      name: 'nor is the key given back meanwhile',
+      name: 'the lock is kept while backends outlive the postmaster',
       obs: {
         postgres: rest,
         lease: unguarded,
@@ -446,7 +446,7 @@ describe('what does not write, in pause,', () => {
       steps: [],
     },
     {
-      name: 'a mark stays while a server runs of which nothing can be read yet',
+      name: 'the marker stays while a server of unknown state is running',
       obs: {
         postgres: noted(postgres({ data: { kind: 'unreadable', why: 'no answer' } })),
         cluster: pausedView({ unguarded: [mark('a')] }),
@@ -455,7 +455,7 @@ describe('what does not write, in pause,', () => {
       steps: [],
     },
     {
-      name: 'a standby that people start is left to come up, however long it was down',
+      name: 'a standby that was started by hand may finish starting, however long it was down',
       obs: {
         postgres: noted({ ...standby(), starting: true, sql: unknown('it recovers') }),
         cluster: pausedView({ leader: leaderKey('b'), members: [member('a'), member('b', { role: 'primary' })] }),
@@ -464,28 +464,33 @@ describe('what does not write, in pause,', () => {
       rule: 'Z90',
       steps: [],
     },
-    { name: 'a standby goes for no key', obs: { postgres: noted(standby()), cluster: nobody }, rule: 'Y80', steps: [] },
     {
-      name: 'a standby keeps its upstream while nobody leads (known failure 56)',
+      name: 'a standby does not acquire the lock',
+      obs: { postgres: noted(standby()), cluster: nobody },
+      rule: 'Y80',
+      steps: [],
+    },
+    {
+      name: 'a standby keeps its upstream while there is no leader (known failure 56)',
       obs: { postgres: noted(standby({ upstream: { host: 'b', port: 5432 }, receiverRuns: true })), cluster: nobody },
       rule: 'Y80',
       steps: [],
     },
     {
-      name: 'a standby notes the pause',
+      name: 'a standby writes the pause file',
       obs: { postgres: standby(), cluster: nobody },
       rule: 'Y60',
       steps: ['notePause'],
     },
     {
-      name: 'a stopped server is not started while the store is silent',
+      name: 'a stopped server is not started while etcd is unreachable',
       obs: { postgres: noted(down({}, true)), cluster: unknown('no answer') },
       mem: { silentSinceMs: NOW_MS - 60_000 },
       rule: 'Y55',
       steps: [],
     },
     {
-      name: 'a standby that is named goes for the key',
+      name: 'the requested candidate acquires the lock',
       obs: {
         postgres: noted(standby()),
         cluster: pausedView({
@@ -501,7 +506,7 @@ describe('what does not write, in pause,', () => {
       steps: ['takeKey'],
     },
     {
-      name: 'a standby that is not the one named only pledges',
+      name: 'a standby that is not the requested candidate only votes',
       obs: {
         postgres: noted(standby()),
         cluster: pausedView({ failover: { value: { candidate: 'c' }, revision: 9 }, votes: [voteOf('a', 1000)] }),
@@ -511,7 +516,7 @@ describe('what does not write, in pause,', () => {
       steps: [],
     },
     {
-      name: 'slots of an earlier reign stay',
+      name: 'the slots of an earlier term are kept',
       obs: {
         postgres: noted(
           standby({
@@ -526,7 +531,7 @@ describe('what does not write, in pause,', () => {
       steps: [],
     },
     {
-      name: 'replay that people paused stays paused',
+      name: 'replay that was paused by hand stays paused',
       obs: {
         postgres: noted(standby({ upstream: { host: 'b', port: 5432 }, replayPaused: true, receiverRuns: true })),
         cluster: pausedView({ leader: leaderKey('b') }),
@@ -536,7 +541,7 @@ describe('what does not write, in pause,', () => {
     },
   ]);
 
-  test('a leader that handed over is brought back by its own agent, also in pause', () => {
+  test('the old leader of a switchover is restarted by its agent', () => {
     const cluster = pausedView({
       leader: leaderKey('b', 20),
       members: members(member('b', { role: 'primary', timeline: 2 })),
@@ -552,7 +557,7 @@ describe('what does not write, in pause,', () => {
 
 const ANSWERS: Observation['peers'] = new Map([['b', seen(peerStatus(), NOW_MS)]]);
 
-describe('a request in pause', () => {
+describe('a switchover request in maintenance mode', () => {
   const leading = (request: ClusterView['failover']['value']): Decision => {
     const postgresSeen = noted(primary({ senders: [sender('b')] }));
     const cluster = pausedView({
@@ -564,13 +569,13 @@ describe('a request in pause', () => {
     return decide(observation({ postgres: postgresSeen, lease: unguarded, cluster, peers: ANSWERS }), mem);
   };
 
-  test('with a candidate is granted', () => {
+  test('is carried out with a candidate', () => {
     const decision = leading({ leader: 'a', candidate: 'b' });
     expect(decision.rule).toBe('S40');
     expect(stepOf(decision, 'startJob').job.kind).toBe('stop');
   });
 
-  test('without one is dropped', () => {
+  test('is refused without a candidate', () => {
     const decision = leading({ leader: 'a' });
     expect(decision.rule).toBe('S30');
     expect(stepOf(decision, 'writeFailover').value).toBeUndefined();
@@ -581,23 +586,23 @@ describe('a request in pause', () => {
   });
 });
 
-describe('a pause that has ended', () => {
+describe('the end of maintenance mode', () => {
   const marked = (more: Partial<ClusterView> = {}): ClusterView => view({ unguarded: [mark('a')], ...more });
   table([
     {
-      name: 'has the guard armed first',
+      name: 'arms the guard first',
       obs: { postgres: noted(primary()), lease: unguarded, cluster: marked({ leader: leaderKey('a') }) },
       rule: 'Y85',
       steps: ['armGuard'],
     },
     {
-      name: 'has the mark go once the guard is armed',
+      name: 'deletes the marker once the guard is armed',
       obs: { postgres: noted(primary()), lease: held(), guard: armed, cluster: marked({ leader: leaderKey('a') }) },
       rule: 'Y86',
       steps: ['clearUnguarded'],
     },
     {
-      name: 'keeps the mark while the guard is not seen armed',
+      name: 'keeps the marker until the guard is known to be armed',
       obs: {
         postgres: noted(primary({ slots: [] })),
         lease: held(),
@@ -609,26 +614,26 @@ describe('a pause that has ended', () => {
       steps: ['writeStatus', 'createSlot', 'createSlot'],
     },
     {
-      name: 'has the leader carry on a key that it holds by name',
+      name: 'makes the leader resume a leader key in its name',
       obs: { postgres: noted(primary()), cluster: marked({ leader: leaderKey('a') }) },
       rule: 'Y87',
       steps: ['adoptKey'],
     },
     {
-      name: 'has who led last take the key again under its guard',
+      name: 'makes the last leader acquire the lock again under its guard',
       obs: { postgres: noted(primary()), cluster: marked() },
       rule: 'Y88',
       steps: ['takeKey'],
     },
     {
-      name: 'waits for the store rather than fence what is marked',
+      name: 'does not fence a primary with a marker while etcd is unreachable',
       obs: { postgres: noted(primary()), cluster: unknown('no answer') },
       mem: { lastConfig: configKey().value },
       rule: 'Y89',
       steps: [],
     },
     {
-      name: 'fences a primary that another has followed',
+      name: 'fences a primary that was replaced',
       obs: {
         postgres: noted(primary()),
         cluster: marked({ leader: leaderKey('b', 20), term: { value: { name: 'b', timeline: 2 }, revision: 20 } }),
@@ -646,13 +651,13 @@ describe('a pause that has ended', () => {
       steps: ['fence'],
     },
     {
-      name: 'has its note go',
+      name: 'removes the pause file',
       obs: { postgres: noted(standby()), cluster: view({ leader: leaderKey('b') }) },
       rule: 'Y95',
       steps: ['notePause'],
     },
     {
-      name: 'lets nobody lead while the last leader is unguarded',
+      name: 'allows no takeover while the last leader is unguarded',
       obs: {
         postgres: standby(),
         cluster: view({
@@ -676,7 +681,7 @@ describe('a pause that has ended', () => {
     },
   ]);
 
-  test('the mark of somebody who did not lead last keeps nobody from the key', () => {
+  test('does not block a takeover for the marker of a member that was not the last leader', () => {
     const cluster = view({
       votes: [voteOf('a', 1000)],
       term: { value: { name: 'b', timeline: 1 }, revision: 10 },
@@ -689,7 +694,7 @@ describe('a pause that has ended', () => {
     expect(decision.rule).not.toBe('V48');
   });
 
-  test('a take-over compares the mark of who led last, also that there is none', () => {
+  test('makes a takeover conditional on the marker of the last leader, or on its absence', () => {
     const term = { value: { name: 'b', timeline: 1 }, revision: 10 };
     const vacancy = {
       sinceMs: NOW_MS - 20_000,
@@ -703,7 +708,7 @@ describe('a pause that has ended', () => {
   });
 });
 
-describe('what goes wrong beside a pause', () => {
+describe('failures around maintenance mode', () => {
   const leading = { postgres: primary(), lease: held(), guard: armed, cluster: pausedView({ leader: leaderKey('a') }) };
   const follows = pausedView({ leader: leaderKey('b'), members: members(member('b', { role: 'primary' })) });
   const failed = {
@@ -718,56 +723,56 @@ describe('what goes wrong beside a pause', () => {
   };
   table([
     {
-      name: 'a member whose start has failed is left to people',
+      name: 'a failed start is not retried',
       obs: { postgres: noted(down({ state: 'shut down in recovery' }, true)), cluster: follows, ended: failed },
       mem: { pause: { downByUs: true, parallelOf: undefined } },
       rule: 'Y75',
       steps: [],
     },
     {
-      name: 'a note that cannot be written keeps no guard armed',
+      name: 'an unwritable pause file does not keep the guard armed',
       obs: { ...leading, undone: 'notePause' },
       rule: 'Y10',
       steps: ['markUnguarded', 'standDown'],
     },
     {
-      name: 'nor a standby from anything',
+      name: 'an unwritable pause file does not block a standby',
       obs: { postgres: standby(), cluster: pausedView(), undone: 'notePause' },
       rule: 'Y80',
       steps: [],
     },
     {
-      name: 'nor one that cannot be taken away',
+      name: 'an undeletable pause file does not block a standby',
       obs: { postgres: noted(standby()), cluster: view(), undone: 'notePause' },
       rule: 'V30',
       steps: ['putVote'],
     },
     {
-      name: 'a member with the data of another cluster answers who asks for a copy',
+      name: 'a member with the data of another cluster answers a reinitialize request',
       obs: { postgres: noted(down({ systemId: '1234567890123' })), cluster: follows, requests: reinitialize },
       rule: 'Y20',
       steps: ['answer'],
     },
     {
-      name: 'so does a parallel primary',
+      name: 'a second primary answers a reinitialize request',
       obs: { postgres: noted(primary()), cluster: { ...follows, unguarded: [mark('a')] }, requests: reinitialize },
       rule: 'Y50',
       steps: ['answer'],
     },
     {
-      name: 'a primary that one of Patroni has replaced does not take the key',
+      name: 'a primary that a Patroni member has replaced does not acquire the lock',
       obs: { postgres: noted(primary()), cluster: pausedView(patroniLed) },
       rule: 'Y45',
       steps: [],
     },
     {
-      name: 'nor where that one lagged, and has written less than this one told',
+      name: 'it does not acquire the lock even if that member lagged and has written less',
       obs: { postgres: noted(primary()), cluster: pausedView({ ...patroniLed, status: view().status }) },
       rule: 'Y45',
       steps: [],
     },
     {
-      name: 'nor where /status alone is newer than what this one told',
+      name: 'it does not acquire the lock even if only /status is newer than its own position',
       obs: {
         postgres: noted(primary()),
         cluster: pausedView({
@@ -779,7 +784,7 @@ describe('what goes wrong beside a pause', () => {
       steps: [],
     },
     {
-      name: 'and is fenced when the pause is over',
+      name: 'it is fenced when maintenance mode ends',
       obs: { postgres: noted(primary()), cluster: view(patroniLed) },
       rule: 'F30',
       steps: ['fence'],

@@ -20,10 +20,10 @@ const evidenceOf = (ended: FinishedJob) =>
     memory(),
   ).events.find(({ kind }) => kind === 'postgres.promoted')?.evidence;
 
-test('tells how long ago the key was taken, the promotion sent and the server open', () => {
+test('records how long ago the lock was acquired, the promotion was requested and writes were accepted', () => {
   expect(evidenceOf(PROMOTION)).toEqual({
     tookMs: 120,
-    term: 10,
+    reign: 10,
     keyAgoMs: 200,
     timeline: 2,
     sentAgoMs: 90,
@@ -31,7 +31,7 @@ test('tells how long ago the key was taken, the promotion sent and the server op
   });
 });
 
-test('leaves out what the job does not tell', () => {
+test('omits what the job did not report', () => {
   const ended: FinishedJob = { ...PROMOTION, outcome: { kind: 'done', facts: {} } };
   expect(evidenceOf(ended)).toEqual({ tookMs: 120, reign: 10, keyAgoMs: 200 });
 });

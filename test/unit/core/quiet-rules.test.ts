@@ -1,4 +1,4 @@
-// Rules whose work is to wait, to put away or to leave alone: what they keep from happening is seen only where they are missing.
+// Rules that wait, clean up or leave something alone. Their effect shows only when they are missing.
 import { describe } from 'vitest';
 import { NO_HEALTH } from '../../../src/core/model/health.ts';
 import { unknown } from '../../../src/core/model/seen.ts';
@@ -18,7 +18,7 @@ import {
 } from '../../support/core-builders.ts';
 import { type RuleCase, ruleTable } from '../../support/rule-cases.ts';
 
-const silent = unknown('the store does not answer');
+const silent = unknown('etcd is unreachable');
 const armed = { kind: 'armed', term: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 } as const;
 const ledByB = view({ leader: leaderKey('b'), members: [member('a'), member('b', { role: 'primary' }), member('c')] });
 const ledByA = view({ leader: leaderKey('a') });
@@ -26,14 +26,14 @@ const voted = [voteOf('a', 1000)];
 
 const CASES: readonly RuleCase[] = [
   {
-    name: 'who asked for the new cluster is told that it serves',
+    name: 'a bootstrap request is answered once the cluster serves',
     obs: observation({ postgres: primary(), lease: held(), cluster: view({ leader: leaderKey('a') }) }),
     mem: { bootstrapRequest: 7, servingTerm: 10 },
     rule: 'B20',
     steps: ['answer'],
   },
   {
-    name: 'who leads and finds its data gone lets others lead',
+    name: 'a leader whose data is gone releases the lock',
     obs: observation({
       postgres: postgres({ postmaster: undefined, data: { kind: 'empty' } }),
       lease: held(),
@@ -44,14 +44,14 @@ const CASES: readonly RuleCase[] = [
     steps: ['releaseKey'],
   },
   {
-    name: 'what may have been released is not started again, whoever could lead',
+    name: 'PostgreSQL is not restarted after a release with an unknown outcome',
     obs: observation({ postgres: down(), lease: held(), cluster: ledByA, unsettled: new Set(['release']) }),
     mem: { servingTerm: 10 },
     rule: 'L15',
     steps: ['releaseKey'],
   },
   {
-    name: 'who may have released the key is not promoted any more',
+    name: 'a standby is not promoted after a release with an unknown outcome',
     obs: observation({
       postgres: standby(),
       lease: held(),
@@ -62,7 +62,7 @@ const CASES: readonly RuleCase[] = [
     steps: ['releaseKey'],
   },
   {
-    name: 'whom a switchover names does not lead without what the old leader wrote to its end',
+    name: 'the candidate of a switchover does not lead without all of the old leader’s WAL',
     obs: observation({
       postgres: standby(),
       cluster: view({
@@ -78,7 +78,7 @@ const CASES: readonly RuleCase[] = [
     steps: [],
   },
   {
-    name: 'a lost lease keeps its guard while sessions outlive their postmaster',
+    name: 'the guard of a lost lease stays armed while backends outlive their postmaster',
     obs: observation({
       postgres: { ...down({ state: 'in production' }), health: { ...NO_HEALTH, leftovers: 2 } },
       lease: { kind: 'lost', term: 10, why: 'the key is gone' },
@@ -88,7 +88,7 @@ const CASES: readonly RuleCase[] = [
     steps: ['fence'],
   },
   {
-    name: 'sessions that outlive their postmaster are killed also while a checkpoint there has not come to its end',
+    name: 'backends that outlive their postmaster are killed even during a checkpoint job',
     obs: observation({
       postgres: { ...down({ state: 'in production' }), health: { ...NO_HEALTH, leftovers: 2 } },
       lease: { kind: 'lost', term: 10, why: 'the key is gone' },
@@ -99,7 +99,7 @@ const CASES: readonly RuleCase[] = [
     steps: ['fence'],
   },
   {
-    name: 'who handed over stays down while the candidate takes the key',
+    name: 'the old leader stays down while the candidate acquires the lock',
     obs: observation({ postgres: down({ state: 'shut down' }), cluster: view() }),
     mem: {
       switchover: {
@@ -115,32 +115,32 @@ const CASES: readonly RuleCase[] = [
     steps: [],
   },
   {
-    name: 'a start that failed is not tried again at once',
+    name: 'a failed start is not retried at once',
     obs: observation({ postgres: down({ state: 'shut down in recovery' }, true), cluster: ledByB }),
     mem: { holdOffMs: NOW_MS + 700, role: 'replica' },
     rule: 'D40',
     steps: [],
   },
   {
-    name: 'a primary under the guard of an earlier agent is left alone until the store answers',
+    name: 'a primary under the guard of the previous agent keeps running until etcd answers',
     obs: observation({ postgres: primary(), guard: armed, cluster: silent }),
     rule: 'F20',
     steps: [],
   },
   {
-    name: 'a guard armed over a server that is down stands down',
+    name: 'the guard of a stopped server is disarmed',
     obs: observation({ postgres: down({ state: 'shut down' }), guard: armed, cluster: ledByB }),
     rule: 'F50',
     steps: ['disarmGuard'],
   },
   {
-    name: 'a guard armed over a standby may hide a promote signal on its way: killed, then disarmed',
+    name: 'a standby under an armed guard is killed first, because a promotion may be pending',
     obs: observation({ postgres: standby(), guard: armed, cluster: ledByB }),
     rule: 'F50',
     steps: ['fence', 'disarmGuard'],
   },
   {
-    name: 'nobody leads a cluster that another member is still initialising',
+    name: 'there is no election while another member initializes the cluster',
     obs: observation({
       postgres: standby(),
       cluster: view({ initialize: { value: '', revision: 3 }, bootstrapper: 'c', votes: voted }),
@@ -150,7 +150,7 @@ const CASES: readonly RuleCase[] = [
     steps: [],
   },
   {
-    name: 'who is further behind than allowed does not lead',
+    name: 'a member beyond maximum_lag_on_failover does not lead',
     obs: observation({
       postgres: standby(),
       cluster: view({ votes: voted, status: { optime: at(1000 + 1_048_577), slots: {}, retainSlots: [] } }),
@@ -165,7 +165,7 @@ const CASES: readonly RuleCase[] = [
     steps: [],
   },
   {
-    name: 'a shutdown ends the running work first',
+    name: 'a shutdown cancels the running job first',
     obs: observation({
       postgres: standby(),
       cluster: ledByB,
@@ -183,6 +183,6 @@ const CASES: readonly RuleCase[] = [
   },
 ];
 
-describe('a rule that keeps something from happening', () => {
+describe('a preventive rule', () => {
   ruleTable(CASES);
 });

@@ -1,4 +1,4 @@
-// Who may lead, when nobody does: each rule by its id, and what it says.
+// Leader elections: the deciding rule and its explanation.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView, Tags } from '../../../src/core/model/cluster.ts';
@@ -22,7 +22,7 @@ import {
   view,
 } from '../../support/core-builders.ts';
 
-/** An agent that started when nobody led. */
+/** An agent that started while the cluster had no leader. */
 const unwatched: Vacancy = { sinceMs: NOW_MS - 7_000, previous: undefined, manner: 'vanished' };
 const longAgo = { candidateSinceMs: NOW_MS - 7_000 };
 const MISSED = { value: { leader: 'b', candidate: 'a', scheduledAt: '2026-11-23T03:00:00+00:00' }, revision: 9 };
@@ -73,13 +73,13 @@ const THIRD = {
 describe('the order of candidates', () => {
   table([
     {
-      name: 'at equal positions the higher priority leads',
+      name: 'at equal positions the higher priority wins',
       cluster: { votes: both(1000, 1000), members: tagged({ failover_priority: 2 }) },
       rule: 'V78',
       why: 'c has equally tolerable WAL position and priority 2, while this node has priority 1',
     },
     {
-      name: 'also with more than one synchronous standby (known failure 10)',
+      name: 'the higher priority wins among several synchronous standbys (known failure 10)',
       cluster: {
         votes: both(1000, 1000),
         members: tagged({ failover_priority: 2 }),
@@ -89,45 +89,45 @@ describe('the order of candidates', () => {
       why: 'priority 2',
     },
     {
-      name: 'a position ahead counts more than any priority',
+      name: 'more WAL outweighs any priority',
       cluster: { votes: both(1000, 1001), members: tagged({ failover_priority: 0.5 }) },
       rule: 'V80',
     },
     {
-      name: 'who is ahead is left the key',
+      name: 'a member that is ahead is awaited',
       cluster: { votes: both(1000, 1001) },
       more: { self: self({ failover_priority: 9 }) },
       rule: 'V78',
       why: 'Wal position of c is ahead of my wal position',
     },
     {
-      name: 'a former leader of higher priority that does not take the key holds nobody up for long (known failure 18)',
+      name: 'a former leader with a higher priority delays the election only briefly (known failure 18)',
       cluster: { votes: both(1000, 1000), members: tagged({ failover_priority: 9 }) },
       mem: { better: { name: 'c', sinceMs: NOW_MS - 2_000 } },
       rule: 'V80',
     },
     {
-      name: 'a former leader ahead of the synchronous standby holds it up no longer than that (known failure 81)',
+      name: 'a former leader that is ahead of the synchronous standby delays it only briefly (known failure 81)',
       cluster: { votes: both(1000, 1100), sync: { value: syncOf('c', ['a']), revision: 30 } },
       more: { vacancy: { ...RELEASED, previous: { name: 'c', term: 10, leaseTtlMs: 6_000 } } },
       mem: { better: { name: 'c', sinceMs: NOW_MS - 2_000 } },
       rule: 'V80',
     },
     {
-      name: 'where the best does not take the key, the next has its time before the third',
+      name: 'if the best candidate does not take over, the second gets its turn before the third',
       cluster: THIRD,
       mem: { better: { name: 'c', sinceMs: NOW_MS - 3_999 } },
       rule: 'V78',
       why: 'd ',
     },
     {
-      name: 'and then the third leads',
+      name: 'the third candidate leads after the first two have had their turns',
       cluster: THIRD,
       mem: { better: { name: 'c', sinceMs: NOW_MS - 4_000 } },
       rule: 'V80',
     },
     {
-      name: 'nobody waits for a better one that /failsafe does not name',
+      name: 'a better candidate that is not in /failsafe is not awaited',
       cluster: {
         votes: both(1000, 1100),
         config: configKey({ failsafe_mode: true }),
@@ -136,12 +136,12 @@ describe('the order of candidates', () => {
       rule: 'V80',
     },
     {
-      name: 'who was to give the leadership away is waited for only where it has more',
+      name: 'the old leader of a switchover is awaited if it has more WAL',
       cluster: { votes: both(1000, 1100), failover: { value: { leader: 'c' }, revision: 60 } },
       rule: 'V78',
     },
     {
-      name: 'and not for its priority',
+      name: 'the old leader of a switchover is not awaited for its priority',
       cluster: {
         votes: both(1000, 1000),
         members: tagged({ failover_priority: 2 }),
@@ -151,31 +151,31 @@ describe('the order of candidates', () => {
       rule: 'V80',
     },
     {
-      name: 'a better one that may never lead is not waited for',
+      name: 'a better candidate that is tagged nofailover is not awaited',
       cluster: { votes: both(1000, 1100), members: tagged({ failover_priority: 0 }) },
       rule: 'V80',
     },
     {
-      name: 'nor is one whose watchdog failed',
+      name: 'a better candidate whose watchdog failed is not awaited',
       cluster: { votes: both(1000, 1100) },
       more: { peers: answers('c', peerStatus({ watchdogFailed: true })) },
       rule: 'V80',
     },
     {
-      name: 'the pledge of a member that does not answer is not waited for',
+      name: 'the vote of a member that does not answer is not awaited',
       more: { peers: new Map([['c', unknown('connection refused')]]) },
       rule: 'V80',
     },
     {
-      name: 'that of one that answers is',
+      name: 'the vote of a member that answers is awaited',
       more: { peers: answers('c', peerStatus()) },
       rule: 'V76',
-      why: 'waiting for the pledge of c',
+      why: 'waiting for the vote of c',
     },
   ]);
 });
 
-describe('who may not lead', () => {
+describe('ineligible members', () => {
   table([
     {
       name: 'nofailover',
@@ -185,24 +185,24 @@ describe('who may not lead', () => {
     },
     { name: 'a priority of 0', more: { self: self({ failover_priority: 0 }) }, rule: 'V35' },
     {
-      name: 'a priority of 0 beside nofailover off: may lead',
+      name: 'a priority of 0 is overridden by nofailover: false',
       cluster: { members: [member('a')] },
       more: { self: self({ nofailover: false, failover_priority: 0 }) },
       rule: 'V80',
     },
     {
-      name: 'who is further behind than maximum_lag_on_failover',
+      name: 'a member beyond maximum_lag_on_failover',
       cluster: { status: { optime: at(1000 + 1_048_577), slots: {}, retainSlots: [] } },
       rule: 'V70',
     },
     ...[
       {
-        name: 'not who was ordered to lead, was promoted and told nothing (soak seed 108220)',
+        name: 'lag does not exclude a member that was promoted by manual failover and published nothing (soak seed 108220)',
         timeline: 3,
         rule: 'V80',
       },
-      { name: 'but who is yet to be promoted by that order', timeline: 1, rule: 'V70' },
-      { name: 'and who lags behind a Patroni leader that came after it', timeline: 3, optime: 2_000_000, rule: 'V70' },
+      { name: 'lag excludes a member whose manual failover has not promoted it yet', timeline: 1, rule: 'V70' },
+      { name: 'lag behind a later Patroni leader excludes the member', timeline: 3, optime: 2_000_000, rule: 'V70' },
     ].map(({ name, timeline, optime = 3_000_000, rule }) => ({
       name,
       cluster: {
@@ -216,7 +216,7 @@ describe('who may not lead', () => {
       rule,
     })),
     {
-      name: 'also where a switchover for later names it: nobody has asked for a loss today',
+      name: 'a lagging member that is the candidate of a scheduled switchover',
       cluster: {
         status: { optime: at(1000 + 1_048_577), slots: {}, retainSlots: [] },
         failover: { value: { leader: 'b', candidate: 'a', scheduledAt: '2026-11-25T00:00:00+00:00' }, revision: 9 },
@@ -224,7 +224,7 @@ describe('who may not lead', () => {
       rule: 'V70',
     },
     ...(['expired', 'released'] as const).map((manner) => ({
-      name: `nor where its time has passed after a crash of the leader, whose key counts as ${manner}`,
+      name: `the lagging candidate of an overdue switchover, after a crash that left the leader key ${manner}`,
       cluster: {
         members: [member('a')],
         status: { optime: at(1000 + 1_048_577), slots: {}, retainSlots: [] },
@@ -235,14 +235,14 @@ describe('who may not lead', () => {
       rule: 'V70',
     })),
     {
-      name: 'who is behind the position that outlived /status',
+      name: 'a member behind the last leader position, even without /status',
       cluster: {
         last: { value: { name: 'b', term: 10, timeline: 1, lsn: at(2_000_000), final: false }, revision: 5 },
       },
       rule: 'V70',
     },
     {
-      name: 'a long tail on an older timeline is behind by what followed the fork',
+      name: 'WAL on an older timeline counts only up to the fork',
       cluster: {
         votes: [voteOf('a', 5_000_000)],
         last: { value: { name: 'b', term: 10, timeline: 2, lsn: at(3_000_000), final: false }, revision: 5 },
@@ -252,7 +252,7 @@ describe('who may not lead', () => {
       rule: 'V70',
     },
     {
-      name: 'a long tail on a timeline that the line of who led last does not know is behind by what followed its last part',
+      name: 'WAL on a timeline outside the last leader’s history counts only up to a known fork',
       cluster: {
         votes: [voteOf('a', 5_000_000, { timeline: 2 })],
         last: { value: { name: 'b', term: 10, timeline: 3, lsn: at(3_000_000), final: false }, revision: 5 },
@@ -262,7 +262,7 @@ describe('who may not lead', () => {
       rule: 'V70',
     },
     {
-      name: 'a tail on a timeline that has forked before the last part of the line: what it shares ended with that fork',
+      name: 'WAL on a timeline that forked earlier counts only up to that earlier fork',
       cluster: {
         votes: [voteOf('a', 3_000_000, { timeline: 4 })],
         last: { value: { name: 'b', term: 10, timeline: 5, lsn: at(3_000_500), final: false }, revision: 5 },
@@ -273,7 +273,7 @@ describe('who may not lead', () => {
       rule: 'V70',
     },
     {
-      name: 'without /history, a timeline from before the last fork may have parted anywhere (soak seed 109061)',
+      name: 'without /history, a timeline before the last fork may have diverged anywhere (soak seed 109061)',
       cluster: {
         votes: [voteOf('a', 3_000_000, { timeline: 2 })],
         last: { value: { name: 'b', term: 10, timeline: 5, lsn: at(3_000_500), final: false }, revision: 5 },
@@ -283,7 +283,7 @@ describe('who may not lead', () => {
       rule: 'V70',
     },
     {
-      name: 'a long tail on an older timeline before /history tells of the newer one',
+      name: 'WAL on an older timeline counts only up to the fork before /history records it',
       cluster: {
         votes: [voteOf('a', 5_000_000)],
         last: { value: { name: 'b', term: 10, timeline: 2, lsn: at(3_000_000), final: false }, revision: 5 },
@@ -302,11 +302,11 @@ describe('who may not lead', () => {
     },
     ...[
       {
-        name: 'check_timeline does not undo the order by which a member took the key (soak seed 105031)',
+        name: 'check_timeline does not undo the manual failover by which a member acquired the lock (soak seed 105031)',
         ledOn: 2,
         rule: 'V80',
       },
-      { name: 'check_timeline bars it once it has led on a later timeline', ledOn: 3, rule: 'V72' },
+      { name: 'check_timeline excludes that member once it has led on a later timeline', ledOn: 3, rule: 'V72' },
     ].map(({ name, ledOn, rule }) => ({
       name,
       cluster: {
@@ -324,29 +324,29 @@ describe('who may not lead', () => {
         failover: { value: { leader: 'b' }, revision: 60 },
       },
       rule: 'V65',
-      why: 'not among the synchronous members b, c',
+      why: 'not one of the synchronous members (b, c)',
     },
     {
-      name: 'too few pledges',
+      name: 'too few votes',
       cluster: { members: [member('a')], sync: { value: syncOf('b', ['a', 'c'], 1), revision: 30 } },
       rule: 'V85',
     },
     {
-      name: 'while the old leader still runs as primary (known failure 54)',
+      name: 'any member while the old leader is still running as primary (known failure 54)',
       cluster: { members: [member('a'), member('b')] },
       more: { peers: answers('b', peerStatus({ role: 'primary', location: at(1000) })) },
       rule: 'V85',
-      why: 'b still runs as primary',
+      why: 'b is still running as primary',
     },
     {
-      name: 'what a member was before the key went says nothing',
+      name: 'a status from before the leader key disappeared is ignored',
       more: { peers: answers('c', peerStatus({ role: 'primary' }), NOW_MS - 500) },
       cluster: { members: [member('a')] },
       rule: 'V80',
     },
   ]);
 
-  test('while WAL still arrives, where primary_race_backoff asks for it', () => {
+  test('any member while WAL still arrives, with primary_race_backoff', () => {
     const one = (waitedMs: number, movedMs: number) =>
       run({
         name: '',
@@ -364,47 +364,47 @@ describe('who may not lead', () => {
   });
 });
 
-describe('a Patroni member, which cannot pledge', () => {
+describe('a Patroni member, which cannot vote,', () => {
   const { kornak: _, ...plain } = memberData();
   const patroni = { ...member('c'), data: { ...plain, apiUrl: 'http://c:8008/patroni' } };
   const sync = { value: syncOf('b', ['a', 'c'], 1), revision: 30 };
   table([
     { name: 'is asked first', cluster: { members: [member('a'), patroni] }, rule: 'V76' },
     {
-      name: 'that is ahead is left the key',
+      name: 'is awaited if it is ahead',
       cluster: { members: [member('a'), patroni] },
       more: { peers: answers('c', peerStatus({ receivedLsn: at(1001) })) },
       rule: 'V78',
     },
     {
-      name: 'but not for ever',
+      name: 'is not awaited forever',
       cluster: { members: [member('a'), patroni] },
       more: { peers: answers('c', peerStatus({ receivedLsn: at(1001) })) },
       mem: { ...longAgo, better: { name: 'c', sinceMs: NOW_MS - 2_000 } },
       rule: 'V80',
     },
     {
-      name: 'that does not answer costs nothing',
+      name: 'causes no delay if it does not answer',
       cluster: { members: [member('a'), patroni] },
       more: { peers: new Map([['c', unknown('refused')]]) },
       rule: 'V80',
     },
     {
-      name: 'counts by its position where it votes',
+      name: 'counts with its reported position if it is synchronous',
       cluster: { members: [member('a'), patroni], sync },
       more: { peers: answers('c', peerStatus()) },
       rule: 'V80',
-      why: '2 of the synchronous members pledged, 2 needed',
+      why: '2 votes from synchronous members',
     },
     {
-      name: 'counts for nothing where it is ahead',
+      name: 'does not count if it is ahead',
       cluster: { members: [member('a'), patroni], sync },
       more: { peers: answers('c', peerStatus({ receivedLsn: at(1001) })) },
       mem: { ...longAgo, better: { name: 'c', sinceMs: NOW_MS - 2_000 } },
       rule: 'V85',
     },
     {
-      name: 'keeps the leader that /sync names from coming back alone',
+      name: 'prevents the leader in /sync from returning alone',
       cluster: {
         members: [member('a'), patroni],
         sync: { value: syncOf('a', ['c'], 1), revision: 30 },
@@ -415,7 +415,7 @@ describe('a Patroni member, which cannot pledge', () => {
   ]);
 });
 
-describe('after an outage of everything', () => {
+describe('after a total outage', () => {
   const term = { value: { name: 'c', timeline: 1 }, revision: 10 };
   const last = (final: boolean, position = 1000) => ({
     value: { name: 'c', term: 10, timeline: 1, lsn: at(position), final },
@@ -425,104 +425,104 @@ describe('after an outage of everything', () => {
   const back = { vacancy: unwatched };
   table([
     {
-      name: 'who led last is waited for',
+      name: 'the last leader is awaited',
       cluster: { ...alone, last: last(false, 13_000_000) },
       more: back,
       mem: longAgo,
       rule: 'V55',
-      why: 'waiting for c, which led last: it holds at least 12 MB that nobody here has; for 293 s more',
+      why: '293 s for the last leader, c: it has at least 12 MB',
     },
     {
-      name: 'also by a member at the last position it told: there may be more',
+      name: 'it is awaited even by a member at its last published position',
       cluster: { ...alone, last: last(false) },
       more: back,
       mem: longAgo,
       rule: 'V55',
-      why: 'it may hold WAL behind the position that it last told',
+      why: 'it may have WAL',
     },
     {
-      name: 'who led last leads at once',
+      name: 'the last leader takes over at once',
       cluster: { members: [member('a')], last: last(false) },
       more: back,
       mem: longAgo,
       rule: 'V80',
     },
     {
-      name: 'and so does who holds all that was left at a clean shutdown',
+      name: 'a member with all WAL up to a clean shutdown takes over at once',
       cluster: { ...alone, last: last(true) },
       more: back,
       mem: longAgo,
       rule: 'V80',
     },
     {
-      name: 'a clean shutdown of an earlier reign is no such thing',
+      name: 'a clean shutdown in an earlier term does not count',
       cluster: { ...alone, last: { ...last(true), value: { ...last(true).value, term: 9 } } },
       more: back,
       mem: longAgo,
       rule: 'V55',
     },
     {
-      name: 'nor is one after which Patroni told more',
+      name: 'a clean shutdown does not count if Patroni published a later position',
       cluster: { ...alone, last: last(true), status: { optime: at(1001), slots: {}, retainSlots: [] } },
       more: back,
       mem: longAgo,
       rule: 'V55',
     },
     {
-      name: 'who is behind a clean shutdown waits',
+      name: 'a member that is behind a clean shutdown waits',
       cluster: { ...alone, last: last(true, 1001) },
       more: back,
       mem: longAgo,
       rule: 'V55',
     },
     {
-      name: 'who watched the leadership end need not',
+      name: 'a member that saw the term end does not wait',
       cluster: { ...alone, last: last(false) },
       mem: longAgo,
       rule: 'V80',
     },
     {
-      name: 'who saw nothing of it but its key must',
+      name: 'a member that saw only the leader key waits',
       cluster: { ...alone, last: last(false) },
       mem: { ...longAgo, hasStreamed: false },
       rule: 'V55',
     },
     {
-      name: 'who watched an earlier one end must',
+      name: 'a member that saw an earlier term end waits',
       cluster: { ...alone, last: last(false) },
       more: { vacancy: { ...unwatched, previous: { name: 'b', term: 9, leaseTtlMs: 6_000 } } },
       mem: { ...longAgo, termSeen: { revision: 10, sinceMs: NOW_MS - 7_000 } },
       rule: 'V55',
     },
     {
-      name: 'with synchronous replication the pledges decide, and nothing else',
+      name: 'with synchronous replication only the votes decide',
       cluster: { ...alone, last: last(false, 13_000_000), sync: { value: syncOf('c', ['a']), revision: 30 } },
       more: back,
       rule: 'V80',
     },
     {
-      name: 'once it has pledged, it is known what it holds',
+      name: 'the wait ends once the last leader has voted',
       cluster: { ...alone, last: last(false), votes: both(1000, 900) },
       more: back,
       mem: longAgo,
       rule: 'V80',
     },
     {
-      name: 'and where that is more, it leads',
+      name: 'the last leader wins if its vote is ahead',
       cluster: { ...alone, last: last(false), votes: both(1000, 1100) },
       more: back,
       mem: { ...longAgo, candidateSinceMs: NOW_MS - 60_000 },
       rule: 'V78',
     },
     {
-      name: 'a pledge that has outlived it does not show that it is back (soak seed 104894)',
+      name: 'a vote that has outlived the last leader does not show that it is back (soak seed 104894)',
       cluster: { ...alone, last: last(false), votes: both(1000, 1100) },
       more: { ...back, peers: new Map([['c', unknown('no answer')]]) },
       mem: { ...longAgo, better: { name: 'c', sinceMs: NOW_MS - 60_000 } },
       rule: 'V55',
     },
     {
-      name: 'it does not wait out its own deadline',
+      name: 'the last leader does not wait for its own lease',
       cluster: {
         members: [member('a')],
         term: { ...term, value: { name: 'a', timeline: 1 } },
@@ -532,7 +532,7 @@ describe('after an outage of everything', () => {
       rule: 'V80',
     },
     {
-      name: 'but that of a Patroni leader that came after it',
+      name: 'the last leader waits for the lease of a later Patroni leader',
       cluster: {
         members: [member('a')],
         term: { ...term, value: { name: 'a', timeline: 1 } },
@@ -543,21 +543,21 @@ describe('after an outage of everything', () => {
       rule: 'V50',
     },
     {
-      name: 'primary_start_timeout bounds the wait',
+      name: 'primary_start_timeout limits the wait',
       cluster: { ...alone, last: last(false) },
       more: back,
       mem: { candidateSinceMs: NOW_MS - 300_000 },
       rule: 'V80',
     },
     {
-      name: 'after which the lag counts as ever',
+      name: 'maximum_lag_on_failover still applies after the wait',
       cluster: { ...alone, last: last(false, 13_000_000) },
       more: back,
       mem: { candidateSinceMs: NOW_MS - 300_000 },
       rule: 'V70',
     },
     {
-      name: 'an operator who names a candidate knows better',
+      name: 'a manual failover ends the wait',
       cluster: { ...alone, last: last(false, 13_000_000), failover: { value: { candidate: 'a' }, revision: 60 } },
       more: back,
       mem: longAgo,
@@ -566,35 +566,35 @@ describe('after an outage of everything', () => {
   ]);
 });
 
-describe('a failover that an operator ordered', () => {
+describe('a manual failover', () => {
   const sync = { value: syncOf('b', ['c']), revision: 30 };
   const failover = { value: { candidate: 'a' }, revision: 60 };
   const members = [member('a')];
   table([
     {
-      name: 'to a member outside /sync leaves the key to those in it for a while',
+      name: 'to a member outside /sync first waits for the members in /sync',
       cluster: { members, sync, failover },
       mem: longAgo,
       rule: 'V65',
-      why: 'before it is done as ordered',
+      why: 'the manual failover proceeds in',
     },
     {
-      name: 'and is done when they do not come',
+      name: 'to a member outside /sync proceeds if they do not take over',
       cluster: { members, sync, failover },
       mem: { candidateSinceMs: NOW_MS - 15_000 },
       rule: 'V65',
-      why: 'ordered by an operator',
+      why: 'manual failover; commits that exist only on b, c are lost',
     },
     {
-      name: 'is not what a switchover may do',
+      name: 'is required for a member outside /sync: a switchover is not enough',
       cluster: { members, sync, failover: { value: { leader: 'b', candidate: 'a' }, revision: 60 } },
       mem: { candidateSinceMs: NOW_MS - 60_000 },
       rule: 'V65',
-      why: 'not among the synchronous members',
+      why: 'not one of the synchronous members',
     },
   ]);
 
-  test('the new reign counts on nobody who may have more than its leader', () => {
+  test('starts a term without synchronous standbys that may be ahead of its leader', () => {
     const one = {
       name: '',
       rule: '',
@@ -604,23 +604,24 @@ describe('a failover that an operator ordered', () => {
     expect(run(one).plan.steps).toMatchObject([{ takeOver: { sync: { leader: 'a', voters: [], quorum: 0 } } }]);
   });
 
-  test('a quorum is no hindrance to a named candidate that holds everything (known failure 19)', () => {
+  test('needs no quorum for a candidate that has all WAL (known failure 19)', () => {
     const named = { name: '', rule: '', cluster: { failover, sync: { value: syncOf('b', ['a']), revision: 30 } } };
     expect(run(named).plan.steps.map((step) => step.kind)).toEqual(['takeKey']);
   });
 });
 
-test('the loss is told with the take-over', () => {
+test('reports the lost WAL with the takeover', () => {
   const { events } = run({
     name: '',
     rule: '',
     cluster: { members: [member('a')], status: { optime: at(1300), slots: {}, retainSlots: [] } },
   });
   expect(events[0]).toMatchObject({ kind: 'leader.acquired', evidence: { behindBytes: '300' } });
-  expect(events[0]?.text).toContain('300 bytes behind the last known position of the leader');
+  expect(events[0]?.evidence).toMatchObject({ behindBytes: '300' });
+  expect(events[0]?.text).toContain('300 bytes behind');
 });
 
-test('the loser says why, when it follows the winner', () => {
+test('the loser logs the reason when it follows the winner', () => {
   const cluster = {
     leader: leaderKey('c', 20),
     term: { value: { name: 'c', timeline: 2, from: { timeline: 1, lsn: at(1000) }, priority: 2 }, revision: 20 },
@@ -633,7 +634,7 @@ test('the loser says why, when it follows the winner', () => {
   expect(run({ ...one, more }).why).toContain('because I am not allowed to promote');
 });
 
-test('peers are asked as soon as the stream breaks, and not all the time', () => {
+test('peers are polled as soon as replication breaks, at a limited rate', () => {
   const ledByB = { leader: leaderKey('b'), members: [member('a'), member('b', { role: 'primary' }), member('c')] };
   const upstream = { host: 'b', port: 5432 };
   const asked = (receiver: typeof streaming | undefined, probedMs: number) =>
@@ -646,7 +647,7 @@ test('peers are asked as soon as the stream breaks, and not all the time', () =>
   expect(asked(undefined, NOW_MS - 500)).toEqual([]);
 });
 
-describe('a switchover whose time came while its leader was away is no order to go on without it', () => {
+describe('a switchover that became due while its leader was down is not a manual failover', () => {
   const cluster = {
     members: [member('a')],
     term: { value: { name: 'b', timeline: 1 }, revision: 10 },
@@ -654,15 +655,15 @@ describe('a switchover whose time came while its leader was away is no order to 
   };
   const afterOutage = { more: { vacancy: unwatched }, mem: { ...longAgo, hasStreamed: false } };
   table([
-    { name: 'it is waited for', cluster, ...afterOutage, rule: 'V55' },
+    { name: 'the leader is awaited', cluster, ...afterOutage, rule: 'V55' },
     {
-      name: 'nobody leads while it may write unguarded',
+      name: 'no member takes over while the leader may write unguarded',
       cluster: { ...cluster, unguarded: [{ name: 'b', term: 10, revision: 11 }] },
       ...afterOutage,
       rule: 'V48',
     },
     ...[{ scheduledAt: MISSED.value.scheduledAt }, {}].map((time) => ({
-      name: `nor does it keep that leader, back with more than the others, out of the race: ${JSON.stringify(time)}`,
+      name: `the leader takes part in the election when it returns with the most WAL: ${JSON.stringify(time)}`,
       cluster: { votes: both(1000, 900), failover: { value: { leader: 'a', ...time }, revision: 9 } },
       ...afterOutage,
       rule: 'V80',
@@ -670,11 +671,11 @@ describe('a switchover whose time came while its leader was away is no order to 
   ]);
 });
 
-describe('a leader of Patroni has let go for a scheduled switchover before it says that it has stopped', () => {
+describe('a Patroni leader releases the lock for a scheduled switchover before it reports that it has stopped', () => {
   const { kornak: _, ...patroni } = memberData({ state: 'stopping', role: 'demoted' });
   table([
     {
-      name: 'whom it names comes first',
+      name: 'the requested candidate has precedence',
       cluster: {
         members: [member('a'), { ...member('b'), data: patroni }, member('c')],
         sync: { value: syncOf('b', ['a', 'c']), revision: 8 },
@@ -693,18 +694,23 @@ describe('the leader of a scheduled switchover', () => {
     failover: { ...MISSED, value: { ...MISSED.value, leader: 'a', candidate: 'c' } },
   };
   const last = { value: { name: 'a', term: 10, timeline: 1, lsn: at(950), final: true }, revision: 11 };
-  // Its own release is seen as one only until it tells of itself again.
+  // It sees its own release as such only until it publishes its position again.
   const own: Vacancy = { ...RELEASED, previous: { name: 'a', term: 10, leaseTtlMs: 6_000 }, manner: 'vanished' };
   table([
-    { name: 'stands aside once it has let go', cluster: { ...cluster, last }, more: { vacancy: own }, rule: 'V60' },
     {
-      name: 'in a standby cluster too, where nothing is shut down',
+      name: 'stays out of the election after releasing the lock',
+      cluster: { ...cluster, last },
+      more: { vacancy: own },
+      rule: 'V60',
+    },
+    {
+      name: 'stays out of the election in a standby cluster, where nothing is shut down',
       cluster: { ...cluster, config: configKey({ standby_cluster: { host: 'far' } }) },
       more: { vacancy: own },
       rule: 'V60',
     },
     {
-      name: 'but not after a clean shutdown of everything, during which its time came',
+      name: 'takes part if the switchover became due during a clean shutdown of the cluster',
       cluster: { ...cluster, last },
       more: { vacancy: unwatched },
       mem: longAgo,

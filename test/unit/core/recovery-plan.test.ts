@@ -25,92 +25,94 @@ const last = (final: boolean) => ({
 });
 
 describe('the safe winner after an outage', () => {
-  test('with synchronous replication is the first of enough of its members', () => {
+  test('is the best synchronous member, if enough of them answer', () => {
     const plan = planRecovery([facts('b', 900), facts('c', 1000), facts('d', 2000)], view({ sync: sync(1) }));
     expect(plan.winner).toBe('c');
   });
 
-  test('is nobody while too few of them answer, and who is missing is named', () => {
+  test('is undefined while too few synchronous members answer, and the missing ones are named', () => {
     const plan = planRecovery([facts('c', 1000), facts('d', 2000)], view({ sync: sync(1) }));
     expect(plan).toMatchObject({ winner: undefined, missing: '1 more of a, b', fallback: { name: 'd' } });
   });
 
-  test('is the leader that /sync names, alone', () => {
+  test('is the leader in /sync, even alone', () => {
     expect(planRecovery([facts('a', 1000)], view({ sync: sync(1) })).winner).toBe('a');
   });
 
-  test('is not told from a stopped standby, whose WAL may reach further than pg_control says', () => {
+  test('cannot be determined from a stopped standby, whose WAL may extend beyond pg_control', () => {
     const plan = planRecovery([facts('b', 900, { isExact: false, server: 'down' })], view({ sync: sync() }));
     expect(plan.winner).toBeUndefined();
     expect(plan.missing).toContain('PostgreSQL running on b');
   });
 
-  test.each([true, false])('is told to be barred where /failsafe does not name it, with failsafe_mode %s', (isOn) => {
+  test.each([true, false])('is reported as excluded if it is not in /failsafe, with failsafe_mode %s', (isOn) => {
     const failsafe = { value: { a: 'http://a' }, revision: 12 };
     const config = configKey({ failsafe_mode: isOn });
     const whole = planRecovery([facts('b', 1000)], view({ last: last(true), config, failsafe }));
     const behind = planRecovery([facts('b', 900)], view({ last: last(false), config, failsafe }));
-    for (const told of [whole.why, behind.fallback?.price]) expect(told).toContain('b is not in /failsafe (a)');
+    for (const reported of [whole.why, behind.fallback?.price]) expect(reported).toContain('b is not in /failsafe (a)');
   });
 
-  test('without synchronous replication is who led last', () => {
+  test('is the last leader without synchronous replication', () => {
     const plan = planRecovery([facts('a', 1000), facts('b', 1000)], view({ last: last(false) }));
-    expect(plan).toMatchObject({ winner: 'a', why: 'a led last: nobody can have more' });
+    expect(plan).toMatchObject({ winner: 'a', why: 'a was the last leader, so no member has more WAL' });
   });
 
-  test('but not where its data end far before what it told: they were put back to an earlier state', () => {
+  test('is not the last leader if its data was restored to an earlier state', () => {
     const end = 900_000_000;
-    const told = { value: { ...last(false).value, lsn: at(end) }, revision: 11 };
+    const reported = { value: { ...last(false).value, lsn: at(end) }, revision: 11 };
     const status = { ...view().status, optime: at(end) };
     const back = [facts('a', end - 100_000_000), facts('b', end - 1_000)];
-    expect(planRecovery(back, view({ last: told, status }))).toMatchObject({
+    expect(planRecovery(back, view({ last: reported, status }))).toMatchObject({
       winner: undefined,
       fallback: { name: 'b' },
     });
-    expect(planRecovery(back, view({ last: told, status, sync: sync(2) })).winner).toBeUndefined();
-    expect(planRecovery(back.slice(0, 1), view({ last: told, status, sync: sync() })).winner).toBeUndefined();
-    expect(planRecovery([facts('a', end - 8_192)], view({ last: told, status })).winner).toBe('a');
+    expect(planRecovery(back, view({ last: reported, status, sync: sync(2) })).winner).toBeUndefined();
+    expect(planRecovery(back.slice(0, 1), view({ last: reported, status, sync: sync() })).winner).toBeUndefined();
+    expect(planRecovery([facts('a', end - 8_192)], view({ last: reported, status })).winner).toBe('a');
   });
 
-  test('or who has all that a clean shutdown left', () => {
+  test('is a member that has all WAL up to a clean shutdown', () => {
     expect(planRecovery([facts('b', 1000)], view({ last: last(true) })).winner).toBe('b');
     expect(planRecovery([facts('b', 999)], view({ last: last(true) })).winner).toBeUndefined();
   });
 
-  test('else nobody, and what it costs to go on is told', () => {
+  test('is otherwise undefined, and the possible loss is reported', () => {
     const plan = planRecovery([facts('b', 700)], view({ last: last(false) }));
     expect(plan).toMatchObject({ winner: undefined, missing: 'a', fallback: { name: 'b' } });
     expect(plan.fallback?.price).toContain('at least 300 bytes');
   });
 
-  test('never has data of another cluster, none at all, or a tag against it', () => {
+  test('is never a member with another cluster’s data, no data or a nofailover tag', () => {
     const all = [
       facts('a', 9000, { systemId: '1' }),
       facts('b', 8000, { position: undefined }),
       facts('c', 7000, { neverLeader: 'tagged nofailover' }),
     ];
-    expect(planRecovery(all, view({ last: last(false) })).why).toBe('nobody who answered has data and may lead');
+    expect(planRecovery(all, view({ last: last(false) })).why).toBe(
+      'no reachable member has data and is eligible to become the leader',
+    );
   });
 
-  test('is not looked for while somebody serves', () => {
-    expect(planRecovery([facts('b', 1000, { server: 'primary' })], view()).why).toContain('nothing is to be recovered');
+  test('is the running primary, if there is one', () => {
+    expect(planRecovery([facts('b', 1000, { server: 'primary' })], view()).why).toContain('no recovery is needed');
   });
 
   test.each([
     { mode: 'synchronous', more: { sync: sync() } },
     { mode: 'asynchronous', more: {} },
-  ])('is no primary that was replaced in pause and still runs, $mode', ({ more }) => {
+  ])('is not a primary that was replaced in maintenance mode and is still running, $mode', ({ more }) => {
     const term = { value: { name: 'b', timeline: 2, from: { timeline: 1, lsn: at(900) } }, revision: 20 };
     const plan = planRecovery([facts('a', 1000, { server: 'primary' })], view({ term, ...more }));
     expect(plan).toMatchObject({ winner: undefined, fallback: { name: 'a' } });
   });
 
-  test('nor a primary with the data of another cluster', () => {
+  test('is not a primary with the data of another cluster', () => {
     expect(planRecovery([facts('a', 1000, { server: 'primary', systemId: '1' })], view()).winner).toBeUndefined();
   });
 
   test.each([1, 2])(
-    'nor the last of ours to lead, now on timeline %i, where one of Patroni has led since',
+    'is not the last Kornak leader, now on timeline %i, if a Patroni member has led since',
     (timeline) => {
       const history = { value: [{ timeline: 1, lsn: at(1000), reason: 'r' }], revision: 40 };
       const status = { ...view().status, optime: at(5000) };
@@ -118,11 +120,11 @@ describe('the safe winner after an outage', () => {
         [facts('a', 1000, { position: { timeline, lsn: at(1000) } })],
         view({ last: last(false), history, status }),
       );
-      expect(plan).toMatchObject({ winner: undefined, missing: 'a member of Patroni', fallback: { name: 'a' } });
+      expect(plan).toMatchObject({ winner: undefined, missing: 'a Patroni member', fallback: { name: 'a' } });
     },
   );
 
-  test('without the store is nobody: the primary of the newest timeline that answers may have been replaced', () => {
+  test('is undefined without etcd, because even the newest primary that answers may have been replaced', () => {
     const old = facts('b', 5000, { wasPrimary: true, server: 'primary' });
     const one = facts('a', 1000, { wasPrimary: true, position: { timeline: 2, lsn: at(1000) } });
     expect(planRecovery([old, one], undefined)).toMatchObject({ winner: undefined, fallback: { name: 'a' } });

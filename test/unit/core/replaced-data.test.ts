@@ -33,7 +33,7 @@ describe('a leader whose data end before what it told', () => {
     const decision = back(END - 100_000_000);
     expect(decision.rule).toBe('V25');
     expect(decision.plan.steps).toEqual([]);
-    expect(decision.why).toContain('put back to an earlier state');
+    expect(decision.problem?.code).toBe('KN7103');
   });
 
   test('leads where people say so', () => {

@@ -1,5 +1,5 @@
-// Taking the power of a leader that gives no sign of life (safety.md 4): when its voters suspect it, what they do then, and what
-// ends it. Each rule by its id; F numbers are those of safety-findings.md.
+// Revoking the term of an unresponsive leader (docs/explain/safety.md): when its synchronous standbys suspect it, what
+// they do, and what ends the suspicion. Titles name the rule, or a finding (F…) from docs/explain/safety-findings.md.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView, Member, MemberData } from '../../../src/core/model/cluster.ts';
@@ -56,7 +56,7 @@ function led(more: Partial<ClusterView> = {}): ClusterView {
 /** Commits wait for this member alone. */
 const alone: Partial<ClusterView> = { sync: { value: syncOf('b', ['a'], 0), revision: 20 } };
 
-/** Everything says that it is dead: silent for a second, PostgreSQL as well, its lease not renewed. */
+/** All evidence says that the leader is dead: no heartbeat for a second, no answer from PostgreSQL, and no lease renewal. */
 function silent(more: Partial<LeaderSigns> = {}): LeaderSigns {
   return {
     term: 10,
@@ -69,12 +69,12 @@ function silent(more: Partial<LeaderSigns> = {}): LeaderSigns {
   };
 }
 
-/** Silent, and an election in the store has made its lease of three seconds young. */
+/** The leader is silent, and an etcd election has reset its lease of three seconds. */
 function rearmed(rearm: Partial<Rearm> & Pick<Rearm, 'sinceMs'>): LeaderSigns {
   return silent({ lease: { askedMs: NOW_MS - 50, minAgeMs: 0, rearm: { grantedMs: 3_000, ...rearm } } });
 }
 
-/** Its machine says that nobody is there any more. */
+/** The leader's host refuses connections. */
 function refused(more: Partial<LeaderSigns> = {}): LeaderSigns {
   return silent({
     beat: { atMs: NOW_MS - 300, renewMs: 1_000 },
@@ -114,7 +114,7 @@ const suspicion: Suspicion = {
   isAtOnce: false,
   why: 'b is silent',
 };
-/** Suspected, and cut off from it already. */
+/** The leader is suspected, and this member has stopped its WAL receiver. */
 const cutOff: Partial<Scene> = { status: {}, mem: { suspicion, isCutOff: true } };
 
 function takesKey({ plan }: Decision) {
@@ -123,82 +123,95 @@ function takesKey({ plan }: Decision) {
 }
 
 describe('a leader is suspected', () => {
-  test('V10: silent in every way, and its lease not renewed: the receiver is stopped first', () => {
+  test('V10: if it is silent and its lease is not renewed, and the WAL receiver is stopped first', () => {
     const decision = run({});
     expect(decision.rule).toBe('V10');
     expect(decision.plan.steps).toMatchObject([{ kind: 'startJob', job: { kind: 'cutOff' } }]);
     expect(decision.memory.suspicion).toMatchObject({ leader: 'b', term: 10, sinceMs: NOW_MS });
     expect(decision.events.map(({ kind }) => kind)).toEqual(['leader.suspected']);
-    expect(decision.events[0]?.text).toContain('b is silent');
+    expect(decision.events[0]?.text).toContain('leader b sends no heartbeat');
     expect(decision.events[0]?.evidence).toEqual({ leader: 'b', reign: 10, silentMs: 1_000 });
   });
 
-  test('V10: refused by its machine for agent and PostgreSQL with no WAL arriving, without waiting for silence', () => {
+  test('V10: without waiting for silence if its host refuses connections and no WAL arrives', () => {
     const decision = run({ signs: refused(), status: { upstream }, cluster: led(alone) });
     expect(decision.rule).toBe('V10');
-    expect(decision.why).toContain('gives no sign of life');
+    expect(decision.why).toContain('leader b is unresponsive');
     expect(decision.memory.suspicion?.isAtOnce).toBe(false);
   });
 
-  test('V10: refused, at once where another must say so as well', () => {
+  test('V10: at once on refused connections if a second standby must agree', () => {
     const decision = run({ signs: refused({ lease: undefined }), status: { upstream } });
     expect(decision.rule).toBe('V10');
     expect(decision.memory.suspicion?.isAtOnce).toBe(true);
     expect(decision.events[0]?.text).toBe(
-      'b refuses connections to agent and PostgreSQL, and no WAL arrives; last heard of 300 ms ago',
+      'leader b refuses connections to its agent and to PostgreSQL, and no WAL arrives (last seen 300 ms ago); starting a leader election',
     );
   });
 
-  test('V10: its lease, which an election in the store made young, is left as it is', () => {
+  test('V10: if its lease is not renewed after an etcd election has reset it', () => {
     const signs = rearmed({ sinceMs: NOW_MS - 650 });
     const decision = run({ signs, cluster: led(alone) });
     expect(decision.rule).toBe('V10');
-    expect(decision.events[0]?.text).toContain('not renewed since an election in the store');
+    expect(decision.events[0]?.text).toContain('not been renewed since an etcd leader election');
   });
 
   test.each([
-    { ends: false, name: 'while it shows', rearm: { sinceMs: NOW_MS - 60 } },
-    { ends: false, name: 'when what it gave is used up', rearm: { sinceMs: NOW_MS - 2_000, endedMs: NOW_MS - 1_050 } },
-    { ends: true, name: 'but a renewal after it is', rearm: { sinceMs: NOW_MS - 2_000, endedMs: NOW_MS - 1_051 } },
-  ])('an election in the store is no sign of life: $name', ({ rearm, ends }) => {
+    { ends: false, name: 'while the extension is visible', rearm: { sinceMs: NOW_MS - 60 } },
+    {
+      ends: false,
+      name: 'after the extension has run out',
+      rearm: { sinceMs: NOW_MS - 2_000, endedMs: NOW_MS - 1_050 },
+    },
+    { ends: true, name: 'a later renewal is one', rearm: { sinceMs: NOW_MS - 2_000, endedMs: NOW_MS - 1_051 } },
+  ])('an etcd election is not a sign of life: $name', ({ rearm, ends }) => {
     expect(run({ ...cutOff, signs: rearmed(rearm) }).memory.suspicion).toEqual(ends ? undefined : suspicion);
   });
 
-  test('the other members are asked what they are at once', () => {
+  test('and the status of the other members is requested at once', () => {
     expect(run({}).plan.probe.map(({ name }) => name)).toEqual(['b', 'c']);
   });
 
   const unsuspected: readonly (Scene & { readonly name: string })[] = [
-    { name: 'a beat came less than 750 ms ago', signs: silent({ beat: { atMs: NOW_MS - 700, renewMs: 1_000 } }) },
-    { name: 'no beat of this reign was ever heard', signs: silent({ beat: undefined }) },
-    { name: 'the signs are of another reign', signs: silent({ term: 9 }) },
-    { name: 'nothing is listened to', signs: undefined },
-    { name: 'PostgreSQL was not asked', signs: silent({ postgres: undefined }) },
+    {
+      name: 'a heartbeat arrived less than 750 ms ago',
+      signs: silent({ beat: { atMs: NOW_MS - 700, renewMs: 1_000 } }),
+    },
+    { name: 'no heartbeat has arrived in this term', signs: silent({ beat: undefined }) },
+    { name: 'the evidence is from another term', signs: silent({ term: 9 }) },
+    { name: 'the leader is not monitored', signs: undefined },
+    { name: 'PostgreSQL was not probed', signs: silent({ postgres: undefined }) },
     { name: 'PostgreSQL answers', signs: silent({ postgres: { kind: 'answers', askedMs: NOW_MS - 600 } }) },
     {
-      name: 'PostgreSQL was asked before the last beat',
+      name: 'PostgreSQL was probed before the last heartbeat',
       signs: silent({ postgres: { kind: 'silent', askedMs: NOW_MS - 1_001 } }),
     },
-    { name: 'WAL or a keepalive came to the receiver', status: streaming(400) },
+    { name: 'the WAL receiver got WAL or a keepalive', status: streaming(400) },
     {
-      name: 'it has had no time to renew since an election in the store',
+      name: 'it has had no time to renew since an etcd election',
       signs: rearmed({ sinceMs: NOW_MS - 600 }),
     },
-    { name: 'nor at the pace of a longer lease', signs: rearmed({ sinceMs: NOW_MS - 1_000, grantedMs: 6_000 }) },
-    { name: 'it may have renewed since an election', signs: rearmed({ sinceMs: NOW_MS - 900, endedMs: NOW_MS - 500 }) },
+    {
+      name: 'it has had no time to renew a longer lease since an etcd election',
+      signs: rearmed({ sinceMs: NOW_MS - 1_000, grantedMs: 6_000 }),
+    },
+    {
+      name: 'it may have renewed since an etcd election',
+      signs: rearmed({ sinceMs: NOW_MS - 900, endedMs: NOW_MS - 500 }),
+    },
     { name: 'the age of its lease is not known', signs: silent({ lease: undefined }) },
     {
-      name: 'F25: its lease was renewed lately: this member is the one cut off',
+      name: 'F25: its lease was renewed recently, so this member is the isolated one',
       signs: silent({ lease: { askedMs: NOW_MS - 50, minAgeMs: 1_000 } }),
     },
     {
-      name: 'F25: as much where its machine refuses every connection of the only one that must say so',
+      name: 'F25: its host refuses connections, but this member is the only voter',
       signs: refused({ lease: { askedMs: NOW_MS - 50, minAgeMs: 0 } }),
       status: { upstream },
       cluster: led(alone),
     },
     {
-      name: 'F25: nor for longer than a second, by when a renewal tells',
+      name: 'F25: its host has refused connections for over a second, so the lease age decides',
       signs: refused({
         beat: { atMs: NOW_MS - 1_001, renewMs: 1_000 },
         lease: { askedMs: NOW_MS - 50, minAgeMs: 0 },
@@ -206,54 +219,54 @@ describe('a leader is suspected', () => {
       status: { upstream },
     },
     {
-      name: 'it renews seldom, so that an old renewal says nothing',
+      name: 'it renews rarely, so an old renewal proves nothing',
       signs: silent({ beat: { atMs: NOW_MS - 1_000, renewMs: 2_000 } }),
     },
     {
-      name: 'what the store told of its lease is old',
+      name: 'the lease age from etcd is outdated',
       signs: silent({
         beat: { atMs: NOW_MS - 5_000, renewMs: 1_000 },
         lease: { askedMs: NOW_MS - 1_600, minAgeMs: 1_300 },
       }),
     },
-    { name: 'refused, but WAL still arrives', signs: refused() },
+    { name: 'connections are refused, but WAL still arrives', signs: refused() },
     {
-      name: 'PostgreSQL refuses, but the heartbeat is only silent for a moment',
+      name: 'PostgreSQL refuses connections, but the heartbeat is only slightly late',
       signs: refused({ link: 'silent' }),
       status: { upstream },
     },
-    { name: 'F27: it said that it is stopping', signs: silent({ said: 'stopping' }) },
+    { name: 'F27: it announced that it is stopping', signs: silent({ said: 'stopping' }) },
     {
-      name: 'F27: its member key says that it restarts',
+      name: 'F27: its member key shows a restart',
       cluster: led({ members: [voter('a'), leaderOf({ state: 'restarting' }), voter('c')] }),
     },
     {
-      name: 'F27: a switchover is asked for',
+      name: 'F27: a switchover is requested',
       cluster: led({ failover: { value: { leader: 'b', candidate: 'c' }, revision: 30 } }),
     },
     {
-      name: 'it was paused when it last told',
+      name: 'its member key shows maintenance mode',
       cluster: led({ members: [voter('a'), leaderOf({ pause: true }), voter('c')] }),
     },
     {
-      name: 'the cluster is to follow another one',
+      name: 'the cluster is becoming a standby cluster',
       cluster: led({ config: configKey({ standby_cluster: { host: 'x' } }) }),
     },
     {
       name: 'F22: the cluster is paused',
       cluster: led({ config: { ...configKey({ pause: true }), value: config({ pause: true }) } }),
     },
-    { name: 'nothing fences it', cluster: led({ unguarded: [{ name: 'b', term: 9, revision: 15 }] }) },
+    { name: 'it is unguarded', cluster: led({ unguarded: [{ name: 'b', term: 9, revision: 15 }] }) },
     {
-      name: 'F11: a leader of Patroni',
+      name: 'F11: it is a Patroni member',
       cluster: led({ members: [voter('a'), ofPatroni('b', 'primary'), voter('c')] }),
     },
     {
-      name: 'F11: its reign has no record of ours',
+      name: 'F11: it has no term record',
       cluster: led({ term: { value: { name: 'a', timeline: 1 }, revision: 8 } }),
     },
     {
-      name: 'an older leader that does not know how to be revoked',
+      name: 'it runs an older version without revocation',
       cluster: led({
         members: [
           voter('a'),
@@ -263,48 +276,54 @@ describe('a leader is suspected', () => {
       }),
     },
     {
-      name: 'an older voter that does not take part',
+      name: 'a synchronous standby runs an older version without revocation',
       cluster: led({
         members: [voter('a'), leaderOf(), voter('c', { kornak: { protocol: 1, can: ['pledge', 'guard'] } })],
       }),
     },
     {
-      name: 'F23: a voter of Patroni',
+      name: 'F23: a synchronous standby is a Patroni member',
       cluster: led({ members: [voter('a'), leaderOf(), ofPatroni('c', 'replica')] }),
     },
     {
-      name: 'F15: commits do not wait for their standbys',
+      name: 'F15: its commits do not wait for standbys',
       cluster: led({
         members: [voter('a'), leaderOf({ kornak: { ...kornak, synchronousCommit: 'local' } }), voter('c')],
       }),
     },
     {
-      name: 'F15: it is not known for what commits wait',
+      name: 'F15: its synchronous_commit is unknown',
       cluster: led({ members: [voter('a'), leaderOf({ kornak }), voter('c')] }),
     },
-    { name: 'asynchronous: the lease decides', cluster: led({ sync: { value: syncOf(undefined), revision: 20 } }) },
+    {
+      name: 'replication is asynchronous, so the lease decides',
+      cluster: led({ sync: { value: syncOf(undefined), revision: 20 } }),
+    },
     { name: '/sync names another leader', cluster: led({ sync: { value: syncOf('c', ['a', 'b'], 1), revision: 20 } }) },
-    { name: 'this member is no voter', cluster: led({ sync: { value: syncOf('b', ['c'], 0), revision: 20 } }) },
-    { name: 'F2: how far the WAL here reaches is not known', status: { ...streaming(), replayedAll: false } },
+    {
+      name: 'this member is not a synchronous standby',
+      cluster: led({ sync: { value: syncOf('b', ['c'], 0), revision: 20 } }),
+    },
+    { name: 'F2: the end of the local WAL is unknown', status: { ...streaming(), replayedAll: false } },
     { name: 'this agent has never seen it alive', mem: { hasStreamed: false }, status: { upstream } },
     {
-      name: 'F12: this member has promised it not to lead',
+      name: 'F12: it has a failsafe grant from this member',
       more: {
         grant: { kind: 'given', leader: 'b', connUrl: undefined, sinceMs: NOW_MS - 100, untilMs: NOW_MS + 2_000 },
       },
     },
   ];
-  test.each(unsuspected)('not: $name', (scene) => {
+  test.each(unsuspected)('not if $name', (scene) => {
     const decision = run(scene);
     expect(decision.rule.startsWith('V')).toBe(false);
     expect(decision.memory.suspicion).toBeUndefined();
   });
 
-  test('a message that the clock says is still to come says nothing', () => {
+  test('even if the last WAL message has a future timestamp', () => {
     expect(run({ status: streaming(-3_600_000) }).rule).toBe('V10');
   });
 
-  test('a switchover that is planned for later changes nothing about that', () => {
+  test('even if a switchover is scheduled for later', () => {
     const failover = { value: { leader: 'b', scheduledAt: '2030-01-01T00:00:00+00:00' }, revision: 30 };
     expect(run({ cluster: led({ failover }) }).rule).toBe('V10');
   });
@@ -315,18 +334,18 @@ describe('a leader is suspected', () => {
   });
 });
 
-describe('while it is suspected', () => {
-  test('V30: the pledge is made for the reign that stands', () => {
+describe('while the leader is suspected', () => {
+  test('V30: the member votes to end the current term', () => {
     const decision = run({ ...cutOff });
     expect(decision.rule).toBe('V30');
     expect(decision.plan.steps).toEqual([{ kind: 'putVote', term: 10, position: { timeline: 1, lsn: at(1000) } }]);
   });
 
-  test('V76: the other voter, which is up, is waited for', () => {
+  test('V76: the other running standby is awaited', () => {
     expect(run({ ...cutOff, cluster: led({ votes: [voteOf('a', 1000)] }) }).rule).toBe('V76');
   });
 
-  test('V80: q + 1 of the voters have pledged: the key is taken by its reign', () => {
+  test('V80: with quorum + 1 votes the leader lock is taken over, conditional on its term', () => {
     const votes = [voteOf('a', 1000), voteOf('c', 900)];
     const decision = run({ ...cutOff, cluster: led({ votes }) });
     expect(decision.rule).toBe('V80');
@@ -342,10 +361,10 @@ describe('while it is suspected', () => {
     expect(decision.events).toMatchObject([
       { kind: 'leader.acquired', evidence: { previous: 'b', manner: 'revoked' } },
     ]);
-    expect(decision.why).toContain('of b, whose reign is revoked');
+    expect(decision.why).toContain('acquiring the leader lock from b');
   });
 
-  test('V85: fewer than q + 1 are not enough, whoever else is silent', () => {
+  test('V85: fewer than quorum + 1 votes are not enough, even if the others are silent', () => {
     const waited = { ...suspicion, sinceMs: NOW_MS - 1_500 };
     const decision = run({
       ...cutOff,
@@ -359,7 +378,7 @@ describe('while it is suspected', () => {
     expect(decision.rule).toBe('V85');
   });
 
-  test('V85: what the leader itself may have pledged does not count', () => {
+  test('V85: a vote by the leader itself does not count', () => {
     const waited = { ...suspicion, sinceMs: NOW_MS - 1_500 };
     const decision = run({
       ...cutOff,
@@ -370,7 +389,7 @@ describe('while it is suspected', () => {
     expect(decision.rule).toBe('V85');
   });
 
-  test('V85: pledges against an earlier reign say nothing', () => {
+  test('V85: votes about an earlier term do not count', () => {
     const waited = { ...suspicion, sinceMs: NOW_MS - 1_500 };
     const decision = run({
       ...cutOff,
@@ -381,7 +400,7 @@ describe('while it is suspected', () => {
     expect(decision.rule).toBe('V85');
   });
 
-  test('V78: a better candidate has its time, counted from when it was first seen', () => {
+  test('V78: a better candidate gets its turn, timed from when it was first seen', () => {
     const votes = [voteOf('a', 1000), voteOf('c', 1200)];
     const first = run({
       ...cutOff,
@@ -397,7 +416,7 @@ describe('while it is suspected', () => {
     expect(later.rule).toBe('V80');
   });
 
-  test('V85: whoever answers as primary is not replaced', () => {
+  test('V85: a member that answers as primary is not replaced', () => {
     const status = {
       role: 'primary',
       state: 'running',
@@ -410,49 +429,49 @@ describe('while it is suspected', () => {
     expect(run({ ...cutOff, more: { peers }, cluster: led({ votes }) }).rule).toBe('V85');
   });
 
-  test('V35: who may not lead by its tags pledges all the same, and then leaves it to others', () => {
+  test('V35: a nofailover member votes but does not take over', () => {
     const self = { ...observation().self, tags: { nofailover: true } };
     expect(run({ ...cutOff, more: { self } }).rule).toBe('V30');
     const votes = [voteOf('a', 1000), voteOf('c', 900)];
     expect(run({ ...cutOff, more: { self }, cluster: led({ votes }) }).rule).toBe('V35');
   });
 
-  test('V47: who is not in /failsafe may not lead', () => {
+  test('V47: a member outside /failsafe may not lead', () => {
     const failsafe = { value: { b: 'http://b', c: 'http://c' }, revision: 9 };
     const cluster = led({ failsafe, config: configKey({ failsafe_mode: true }), votes: [voteOf('a', 1000)] });
     expect(run({ ...cutOff, cluster }).rule).toBe('V47');
   });
 
-  test('a server of its own that does not answer for a moment ends nothing', () => {
+  test('a brief failure to query the local server does not end the suspicion', () => {
     const postgres = { ...standby(), sql: unknown('no answer') };
     expect(run({ ...cutOff, more: { postgres } }).memory.suspicion).toEqual(suspicion);
   });
 });
 
-describe('a suspicion ends, and the pledge is withdrawn by R10', () => {
+describe('a suspicion ends, and R10 withdraws the vote', () => {
   const voted = led({ votes: [voteOf('a', 1000)] });
   const mem = { suspicion, isCutOff: true, vote: { term: 10, position: { timeline: 1, lsn: at(1000) } } };
   test.each<{ name: string; signs: LeaderSigns | undefined; cluster?: ClusterView }>([
-    { name: 'a beat', signs: silent({ beat: { atMs: NOW_MS - 100, renewMs: 1_000 } }) },
+    { name: 'a heartbeat arrives', signs: silent({ beat: { atMs: NOW_MS - 100, renewMs: 1_000 } }) },
     { name: 'PostgreSQL answers', signs: silent({ postgres: { kind: 'answers', askedMs: NOW_MS - 100 } }) },
     {
-      name: 'PostgreSQL answers after all what it was asked before',
+      name: 'PostgreSQL answers an earlier probe late',
       signs: silent({ postgres: { kind: 'answers', askedMs: NOW_MS - 600 } }),
     },
     { name: 'its lease is renewed', signs: silent({ lease: { askedMs: NOW_MS - 50, minAgeMs: 0 } }) },
-    { name: 'nobody listens any more', signs: undefined },
+    { name: 'the leader is no longer monitored', signs: undefined },
     {
       name: 'the cluster is paused',
       signs: silent(),
       cluster: { ...voted, config: { ...configKey({ pause: true }), value: config({ pause: true }) } },
     },
     {
-      name: 'a switchover is asked for',
+      name: 'a switchover is requested',
       signs: silent(),
       cluster: { ...voted, failover: { value: { leader: 'b' }, revision: 31 } },
     },
     {
-      name: 'another leads',
+      name: 'another member leads',
       signs: silent(),
       cluster: { ...voted, leader: leaderKey('c', 12), term: { value: { name: 'c', timeline: 2 }, revision: 12 } },
     },
@@ -466,10 +485,10 @@ describe('a suspicion ends, and the pledge is withdrawn by R10', () => {
   });
 
   test.each([
-    { askedMs: 1_000, minAgeMs: 0, ends: false, name: 'it may have been renewed before' },
-    { askedMs: 2_000, minAgeMs: 1_000, ends: false, name: 'an old renewal' },
-    { askedMs: 1_001, minAgeMs: 0, ends: true, name: 'it was surely renewed since' },
-  ])('one that came at once: $name', ({ askedMs, minAgeMs, ends }) => {
+    { askedMs: 1_000, minAgeMs: 0, ends: false, name: 'the renewal may have preceded it' },
+    { askedMs: 2_000, minAgeMs: 1_000, ends: false, name: 'the renewal is old' },
+    { askedMs: 1_001, minAgeMs: 0, ends: true, name: 'the renewal is certainly newer' },
+  ])('an immediate suspicion: $name', ({ askedMs, minAgeMs, ends }) => {
     const sinceMs = NOW_MS - 3_000;
     const signs = refused({
       beat: { atMs: sinceMs - 100, renewMs: 1_000 },
@@ -480,18 +499,18 @@ describe('a suspicion ends, and the pledge is withdrawn by R10', () => {
     expect(after.memory.suspicion).toEqual(ends ? undefined : before);
   });
 
-  test('WAL that arrives before the receiver is stopped', () => {
+  test('WAL arrives before the WAL receiver is stopped', () => {
     const scene = { status: streaming(100), mem: { suspicion, isCutOff: false } };
     expect(run(scene).memory.suspicion).toBeUndefined();
     expect(run({ ...scene, status: streaming(201) }).memory.suspicion).toEqual(suspicion);
   });
 
-  test('not while it stands: the pledge stays', () => {
+  test('the vote stays while the suspicion lasts', () => {
     const obs = observation({ postgres: standby(), cluster: voted, leaderSigns: silent() });
     expect(decide(obs, memory({ role: 'replica', ...mem })).rule).toBe('V76');
   });
 
-  test('once the key is gone by itself, the pledge serves for what follows', () => {
+  test('the vote stays valid if the leader key expires', () => {
     const cluster = { ...voted, leader: undefined };
     const decision = decide(observation({ postgres: standby(), cluster }), memory({ role: 'replica', ...mem }));
     expect(decision.memory.suspicion).toBeUndefined();
@@ -499,8 +518,8 @@ describe('a suspicion ends, and the pledge is withdrawn by R10', () => {
   });
 });
 
-describe('what is listened to', () => {
-  test('the leader of a synchronous cluster, by its reign and its lease', () => {
+describe('the monitored leader', () => {
+  test('is the leader of a synchronous cluster, identified by its term and lease', () => {
     expect(run({ signs: silent({ beat: { atMs: NOW_MS - 100, renewMs: 1_000 } }) }).plan.watch).toEqual({
       name: 'b',
       term: 10,
@@ -510,11 +529,11 @@ describe('what is listened to', () => {
     });
   });
 
-  test('nobody without synchronous replication', () => {
+  test('is undefined without synchronous replication', () => {
     expect(run({ cluster: led({ sync: { value: syncOf(undefined), revision: 1 } }) }).plan.watch).toBeUndefined();
   });
 
-  test('the same as before while the store is silent for a moment', () => {
+  test('does not change during a brief etcd outage', () => {
     const obs = observation({ postgres: standby(), cluster: unknown('silent'), leaderSigns: silent() });
     expect(decide(obs, memory({ role: 'replica' })).plan.watch).toBe('as before');
   });
@@ -532,16 +551,16 @@ describe('the leader', () => {
       memory({ role: 'primary', servingTerm: 10 }),
     );
 
-  test('renews every second at least while it may be revoked', () => {
+  test('renews at least every second while its term may be revoked', () => {
     expect(leading().plan.verdict).toMatchObject({ kind: 'renew', everyMs: 1_000 });
   });
 
-  test('as much while its server does not answer: a pace that changes looks like a renewal that is late', () => {
+  test('keeps that interval while its server does not answer, because a change would look like a late renewal', () => {
     const sql = unknown('no answer');
     expect(leading({ postgres: { ...primary(), sql } }).plan.verdict).toMatchObject({ everyMs: 1_000 });
   });
 
-  test('else at the pace of an explicit leader_ttl', () => {
+  test('otherwise renews at the interval of an explicit leader_ttl', () => {
     const explicit = { ...cluster, config: configKey({ kornak: { leader_ttl: 6 } }) };
     expect(leading({}, explicit).plan.verdict).toMatchObject({ everyMs: 1_000 });
     const unsynced = { ...explicit, sync: { value: syncOf(undefined), revision: 0 } };
@@ -550,23 +569,23 @@ describe('the leader', () => {
     expect(leading({}, old).plan.verdict).toEqual({ kind: 'renew' });
   });
 
-  test('tells what commits wait for, and that it can be revoked', () => {
+  test('publishes synchronous_commit and its support for revocation', () => {
     const told = leading().plan.publish?.kornak;
     expect(told?.synchronousCommit).toBe('on');
     expect(told?.can).toContain('revoke');
   });
 
-  test('its heartbeat says that it leads', () => {
+  test('announces in its heartbeat that it leads', () => {
     expect(leading().plan.heartbeat).toBe('leads');
   });
 
-  test('F27: and that it is stopping before anything of that can be seen', () => {
+  test('F27: announces a stop before it becomes visible', () => {
     const decision = leading({ requests: [{ kind: 'shutdown', id: 1 }] });
     expect(decision.plan.steps).toMatchObject([{ kind: 'startJob', job: { kind: 'stop' } }]);
     expect(decision.plan.heartbeat).toBe('stopping');
   });
 
-  test('F27: as much with a restart', () => {
+  test('F27: announces a restart as a stop', () => {
     const decision = leading({ requests: [{ kind: 'restart', id: 1, wish: {} }] });
     expect(decision.plan.steps).toMatchObject([{ kind: 'startJob', job: { kind: 'restart' } }]);
     expect(decision.plan.heartbeat).toBe('stopping');

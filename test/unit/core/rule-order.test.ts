@@ -13,6 +13,6 @@ test.each([
   { name: 'not defined', defined: ['B10'], order: ['B10', 'C10'] },
   { name: 'listed twice', defined: ['B10', 'C10'], order: ['C10', 'B10', 'C10'] },
   { name: 'defined twice', defined: ['B10', 'C10', 'C10'], order: ['B10', 'C10'] },
-])('a rule that is $name is named in an error', ({ defined, order }) => {
+])('the error names a rule that is $name', ({ defined, order }) => {
   expect(() => inOrder(defined.map(rule), order)).toThrow(/: C10$/);
 });

@@ -23,7 +23,7 @@ import {
 
 const sync = (quorum: number): ClusterView['sync'] => ({ value: syncOf('b', ['a', 'c'], quorum), revision: 30 });
 
-/** What a decides, whose leader b is gone: its pledge stands, c does not answer. */
+/** The decision of a, which has voted, after its leader b has gone and while c does not answer. */
 function run(cluster: Partial<ClusterView>, more: Partial<Observation> = {}): Decision {
   const votes = [voteOf('a', 1000, { revision: 77 })];
   const seenCluster = view({
@@ -41,13 +41,13 @@ const takeOverOf = ({ plan }: Decision) => {
   return step?.kind === 'takeKey' ? step.takeOver : undefined;
 };
 
-test.each([1, 2, 3])('F1: q + 1 of /sync decide, though synchronous_node_count is %i by now', (count) => {
+test.each([1, 2, 3])('F1: the quorum in /sync decides, even if synchronous_node_count is now %i', (count) => {
   const config = configKey({ synchronous_mode: 'quorum', synchronous_node_count: count }, 4);
   expect(run({ sync: sync(1), config }).rule).toBe('V85');
   expect(run({ sync: sync(0), config }).rule).toBe('V80');
 });
 
-test('F5: what a voter tells of its position when asked is no pledge, also where nobody holds the key', () => {
+test('F5: a reported position is not a vote, even if the leader lock is free', () => {
   const answer = {
     role: 'replica',
     state: 'running',
@@ -73,7 +73,7 @@ test('F5: what a voter tells of its position when asked is no pledge, also where
   expect(decide(obs([mine, voteOf('c', 900)]), memory({ hasStreamed: true, ...patience })).rule).toBe('V80');
 });
 
-test('F8: who may not lead and has more is not counted: too few are left', () => {
+test('F8: an ineligible member that is ahead does not count, which leaves too few votes', () => {
   const members = [member('a'), member('c', { tags: { nofailover: true } })];
   const ahead = run({ members, sync: sync(1), votes: [voteOf('a', 1000), voteOf('c', 2000)] });
   expect(ahead.rule).toBe('V85');
@@ -86,7 +86,7 @@ test('F8: who may not lead and has more is not counted: too few are left', () =>
   ).toEqual(['a', 'c']);
 });
 
-test('F13: the timeline claimed is above every one that anybody has begun, claimed or told of', () => {
+test('F13: the reserved timeline is above every one that a member has used, reserved or published', () => {
   const votes = [voteOf('a', 1000), voteOf('c', 900, { timeline: 1 })];
   const told = (name: string, timeline: number) => member(name, { timeline });
   expect(takeOverOf(run({ votes, members: [told('a', 1), told('c', 1)] }))?.timeline).toBe(4);
@@ -95,20 +95,20 @@ test('F13: the timeline claimed is above every one that anybody has begun, claim
   expect(takeOverOf(run({ votes, history, members: [told('a', 1), told('c', 1)] }))?.timeline).toBe(10);
 });
 
-test('F17: a pledge counts for the reign that it was made against, and for no later one', () => {
+test('F17: a vote counts only for the term that it was cast about', () => {
   const votes = [voteOf('a', 1000), voteOf('c', 900, { term: 9 })];
   expect(run({ sync: sync(1), votes }).rule).toBe('V85');
   expect(run({ sync: sync(1), votes: [voteOf('a', 1000, { term: 9 })] }).rule).toBe('V30');
 });
 
-test('F19: the same people stay in /sync, with the same quorum, so that a winner that fails can be followed', () => {
+test('F19: /sync keeps its members and quorum, so that a winner that fails can be replaced', () => {
   const votes = [voteOf('a', 1000), voteOf('c', 900)];
   const takeOver = takeOverOf(run({ sync: sync(1), votes }));
   expect(takeOver?.sync).toEqual(syncOf('a', ['b', 'c'], 1));
   expect(takeOver?.syncRevision).toBe(30);
 });
 
-test('F21: the own name on the leader key proves nothing without the guard of this machine', () => {
+test('F21: a leader key in this member’s name proves nothing without the local guard', () => {
   const cluster = view({ leader: leaderKey('a') });
   const guarded = (term: number): Observation['guard'] => ({
     kind: 'armed',
@@ -123,7 +123,7 @@ test('F21: the own name on the leader key proves nothing without the guard of th
   expect(rule({ kind: 'disarmed' })).toBe('F30');
 });
 
-test('F22, F27: a take-over rests on /config and /failover as they were read: a pause or a request meanwhile refuses it', () => {
+test('F22, F27: a takeover is conditional on /config and /failover, so a new pause or request fails it', () => {
   const failover = { value: undefined, revision: 60 };
   expect(takeOverOf(run({ failover, config: configKey({}, 41) }))).toMatchObject({
     configRevision: 41,

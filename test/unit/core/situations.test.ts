@@ -20,7 +20,7 @@ const JOBS: readonly Job[] = [
   { kind: 'startPrimary', settings: SETTINGS },
 ];
 
-describe('the plainest observation of each situation', () => {
+describe('the simplest observation of each situation', () => {
   test.each(SITUATIONS.map((situation) => ({ ...situation })))('$mode, $server, $lead', (situation) => {
     const { obs, mem } = observationOf(situation);
     const decision = decide(obs, memory(mem));
@@ -30,7 +30,7 @@ describe('the plainest observation of each situation', () => {
   });
 });
 
-test.each(JOBS)('a primary that leads asks for its lease whatever it does: $kind (known failure 21)', (job) => {
+test.each(JOBS)('a primary renews its lease during any job: $kind (known failure 21)', (job) => {
   for (const situation of SITUATIONS.filter(({ server, lead }) => server === 'primary' && lead === 'held')) {
     const { obs, mem } = observationOf(situation);
     const running = { job, startedMs: NOW_MS, deadlineMs: NOW_MS + 60_000, progress: undefined, cancelled: false };
@@ -38,7 +38,7 @@ test.each(JOBS)('a primary that leads asks for its lease whatever it does: $kind
   }
 });
 
-test('the table has every rule, and no other', () => {
+test('the decision table lists exactly the defined rules', () => {
   const modes = Object.values(DECISION_TABLE).flatMap((servers) => Object.values(servers));
   const listed = new Set([...ANYWHERE, ...modes.flatMap((leads) => Object.values(leads)).flat()]);
   expect([...listed].toSorted()).toEqual(RULES.map(({ id }) => id).toSorted());

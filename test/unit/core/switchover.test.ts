@@ -1,4 +1,4 @@
-// Requests of people to the leader: each rule by its id.
+// How the leader handles switchover and failover requests, rule by rule.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView, FailoverRequest, Member, MemberData } from '../../../src/core/model/cluster.ts';
@@ -66,7 +66,7 @@ function run({ request, cluster, more, mem }: Case) {
   return decide(obs, memory({ ...settled, ...mem }));
 }
 
-test('the leader stops without waiting for what archives slowly (known failure 68)', () => {
+test('the leader stops without waiting for a slow archiver (known failure 68)', () => {
   const { plan } = run({ name: '', request: { leader: 'a', candidate: 'b' }, rule: 'S40' });
   expect(plan.steps).toMatchObject([
     { kind: 'startJob', job: { kind: 'stop', leavesArchiver: true, patience: { totalMs: 3_600_000 } } },
@@ -91,78 +91,83 @@ const voters = (...names: string[]) => ({ sync: { value: syncOf('a', names), rev
 describe('a request to the leader', () => {
   table([
     {
-      name: 'to nobody in particular goes to the most advanced',
+      name: 'without a candidate selects the member with the most WAL',
       request: away,
       more: { postgres: primary({ senders: [sender('b'), sender('c', { flushLsn: at(1000) })] }) },
       rule: 'S37',
       why: 'switchover to b',
     },
     {
-      name: 'and of equals to the one of higher priority',
+      name: 'selects the higher priority at equal positions',
       request: away,
       cluster: tagged({ failover_priority: 2 }),
       rule: 'S37',
       why: 'switchover to c',
     },
     {
-      name: 'never to one that may not lead',
+      name: 'is refused for an ineligible candidate',
       request: { ...away, candidate: 'c' },
       cluster: tagged({ failover_priority: 0 }),
       rule: 'S30',
-      why: 'c may not lead: its failover_priority is 0',
+      why: 'c cannot become the leader: its failover_priority is 0',
     },
     {
-      name: 'nor to one whose watchdog failed',
+      name: 'is refused for a candidate whose watchdog failed',
       request: { ...away, candidate: 'c' },
       more: { peers: new Map([['c', peer({ watchdogFailed: true })]]) },
       rule: 'S30',
       why: 'its watchdog does not work',
     },
     {
-      name: 'away from somebody else is dropped',
+      name: 'is refused if it names another leader',
       request: { leader: 'b', candidate: 'c' },
       rule: 'S30',
       steps: ['writeFailover'],
       why: 'b is not the leader',
     },
-    { name: 'to the leader itself is dropped', request: { candidate: 'a' }, rule: 'S30', why: 'a leads already' },
     {
-      name: 'whose time has long passed is dropped',
+      name: 'is refused if the candidate is the leader',
+      request: { candidate: 'a' },
+      rule: 'S30',
+      why: 'a is already the leader',
+    },
+    {
+      name: 'is refused long after its scheduled time',
       request: { ...away, scheduledAt: '2026-11-23T23:00:00+00:00' },
       mem: { checkpointedFor: undefined },
       rule: 'S30',
       why: 'has passed',
     },
     {
-      name: 'whose time has come is done',
+      name: 'is carried out at its scheduled time',
       request: { ...away, scheduledAt: '2026-11-23T23:59:59+00:00' },
       cluster: { config: configKey() },
       rule: 'S37',
       steps: ['writeFailover'],
     },
     {
-      name: 'of a switchover goes to a synchronous standby only',
+      name: 'for a switchover needs a synchronous standby',
       request: { ...away, candidate: 'c' },
       cluster: voters('b'),
       rule: 'S30',
-      why: 'c is not among the synchronous standbys',
+      why: 'c is not a synchronous standby',
     },
     {
-      name: 'needs as many who could take over as elect one (known failure 30)',
+      name: 'without a candidate needs enough eligible members for an election (known failure 30)',
       request: away,
       cluster: { sync: { value: syncOf('a', ['b', 'c', 'd'], 1), revision: 30 }, ...tagged({ nofailover: true }) },
       rule: 'S30',
       why: 'only b could take over, and 2 are needed to elect one',
     },
     {
-      name: 'with a candidate does not: the others vote for it when they can (known failure 19)',
+      name: 'with a candidate needs no quorum of eligible members (known failure 19)',
       request: { ...away, candidate: 'b' },
       cluster: { sync: { value: syncOf('a', ['b', 'c', 'd'], 1), revision: 30 }, ...tagged({ nofailover: true }) },
       rule: 'S40',
       why: 'switchover to b',
     },
     {
-      name: 'of a failover may go to any member',
+      name: 'for a failover may name any member',
       request: { candidate: 'c' },
       cluster: voters('b'),
       rule: 'S40',
@@ -176,7 +181,7 @@ describe('a request to the leader', () => {
       steps: [],
     },
     {
-      name: 'is refused before PostgreSQL is stopped where that does not come',
+      name: 'is refused before PostgreSQL is stopped if the candidate does not answer',
       request: { ...away, candidate: 'c' },
       more: { peers: new Map([['c', unknown('refused')]]) },
       mem: { switchoverAsked: { revision: 60, sinceMs: NOW_MS - 2_000 } },
@@ -185,7 +190,7 @@ describe('a request to the leader', () => {
       why: 'c did not answer',
     },
     {
-      name: 'to nobody in particular passes over whoever does not answer',
+      name: 'without a candidate skips members that do not answer',
       request: away,
       more: {
         peers: new Map([
@@ -209,7 +214,7 @@ describe('before PostgreSQL is stopped', () => {
     cancelled: false,
   } as const;
 
-  test('the request comes to name who takes over; its time stays, so that it can be taken back', () => {
+  test('the chosen candidate is written to the request, which keeps its schedule so that it can be cancelled', () => {
     const scheduledAt = '2026-11-23T23:59:59+00:00';
     const decision = run({
       name: '',
@@ -222,18 +227,18 @@ describe('before PostgreSQL is stopped', () => {
     ]);
   });
 
-  test('one whose time passes while the checkpoint runs is done all the same', () => {
+  test('a scheduled request does not become stale during the checkpoint', () => {
     const late = { ...request, scheduledAt: '2026-11-23T23:00:00+00:00' };
     expect(run({ name: '', request: late, mem: { checkpointedFor: undefined }, rule: '' }).rule).toBe('S30');
     expect(run({ name: '', request: late, rule: '' }).rule).toBe('S40');
   });
 
-  test('that it stops is told with the decision, and not before', () => {
+  test('the state "stopping" is published with the decision, and not before', () => {
     const stateOf = (mem: Partial<Memory>) => run({ name: '', request, mem, rule: '' }).plan.publish?.state;
     expect([stateOf({ checkpointedFor: undefined }), stateOf({})]).toEqual(['running', 'stopping']);
   });
 
-  test('where there is a before_stop, it is told once PostgreSQL serves nobody any more', () => {
+  test('with a before_stop script, "stopping" is published only once PostgreSQL has stopped serving', () => {
     const self = { ...observation().self, hasBeforeStop: true };
     const handOver = { term: 10, revision: 60, candidate: 'b' };
     const switchover = { ...handOver, shutdownLsn: undefined, stoppedMs: undefined, releasedMs: undefined };
@@ -249,14 +254,14 @@ describe('before PostgreSQL is stopped', () => {
 
   table([
     {
-      name: 'a checkpoint is done while clients are served',
+      name: 'a checkpoint runs while clients are still served',
       request,
       mem: { checkpointedFor: undefined },
       rule: 'S38',
       steps: ['startJob'],
     },
     {
-      name: 'one that runs already is enough',
+      name: 'a running checkpoint is sufficient',
       request,
       more: { job: checkpoint },
       mem: { checkpointedFor: undefined },
@@ -264,26 +269,26 @@ describe('before PostgreSQL is stopped', () => {
       steps: [],
     },
     {
-      name: 'one that was done for another request is not',
+      name: 'a checkpoint for another request is not sufficient',
       request,
       mem: { checkpointedFor: { revision: 59, sinceMs: NOW_MS - 100 } },
       rule: 'S38',
     },
-    { name: 'while it runs the leader leads on', request, more: { job: checkpoint }, rule: 'P10' },
+    { name: 'the leader continues its work during the checkpoint', request, more: { job: checkpoint }, rule: 'P10' },
     {
-      name: 'and does not wait for it without end',
+      name: 'the wait for the checkpoint is limited',
       request,
       more: { job: checkpoint },
       mem: { checkpointedFor: { revision: 60, sinceMs: NOW_MS - 30_000 } },
       rule: 'S40',
       steps: ['cancelJob'],
     },
-    { name: 'then it stops', request, rule: 'S40', steps: ['startJob'] },
+    { name: 'the leader stops after the checkpoint', request, rule: 'S40', steps: ['startJob'] },
   ]);
 });
 
-describe('a switchover that was taken back', () => {
-  const underWay = {
+describe('a switchover whose request was withdrawn', () => {
+  const inProgress = {
     switchover: {
       term: 10,
       revision: 60,
@@ -295,39 +300,39 @@ describe('a switchover that was taken back', () => {
   };
   const job = { ...stopJob };
   table([
-    { name: 'is ended while PostgreSQL serves', more: { job }, mem: underWay, rule: 'S05', steps: ['cancelJob'] },
+    { name: 'is cancelled while PostgreSQL serves', more: { job }, mem: inProgress, rule: 'S05', steps: ['cancelJob'] },
     {
-      name: 'also where another has come in its place',
+      name: 'is cancelled if another request has replaced it',
       request: { ...away, candidate: 'c' },
       cluster: { failover: { value: away, revision: 61 } },
       more: { job },
-      mem: underWay,
+      mem: inProgress,
       rule: 'S05',
     },
     {
-      name: "goes on where nobody asked for it: it is of the leader's own accord",
+      name: 'continues if the leader started it without a request',
       more: { job },
-      mem: { switchover: { ...underWay.switchover, revision: 0 } },
+      mem: { switchover: { ...inProgress.switchover, revision: 0 } },
       rule: 'J20',
     },
-    { name: 'goes on once PostgreSQL is down', more: { job, postgres: down() }, mem: underWay, rule: 'J20' },
+    { name: 'continues once PostgreSQL is down', more: { job, postgres: down() }, mem: inProgress, rule: 'J20' },
     {
-      name: 'goes on while it stands',
+      name: 'continues as long as the request exists',
       request: { ...away, candidate: 'b' },
       more: { job },
-      mem: underWay,
+      mem: inProgress,
       rule: 'J20',
     },
   ]);
 
-  test('leaves a leader whose stop was cancelled too late to start again', () => {
+  test('restarts the leader if the stop was cancelled too late', () => {
     const ended = {
       job: stopJob.job,
       outcome: { kind: 'failed', why: 'cancelled' },
       startedMs: NOW_MS - 10,
       endedMs: NOW_MS,
     } as const;
-    const decision = run({ name: '', rule: '', more: { postgres: down(), ended }, mem: underWay });
+    const decision = run({ name: '', rule: '', more: { postgres: down(), ended }, mem: inProgress });
     expect({ rule: decision.rule, switchover: decision.memory.switchover }).toEqual({
       rule: 'D20',
       switchover: undefined,
@@ -352,28 +357,28 @@ describe('handing over', () => {
   const request = { candidate: 'c' };
   table([
     {
-      name: 'the requested candidate must have everything, not just somebody (known failure 53)',
+      name: 'the requested candidate itself must have all WAL (known failure 53)',
       request,
       more: { postgres: shut, peers: has('b') },
       mem: stopped,
       rule: 'S15',
     },
     {
-      name: 'the WAL switch without the shutdown checkpoint is not everything (known failure 43)',
+      name: 'the WAL switch without the shutdown checkpoint is not enough (known failure 43)',
       request,
       more: { postgres: shut, peers: new Map([['c', peer({ receivedLsn: at(1100) })]]) },
       mem: stopped,
       rule: 'S15',
     },
     {
-      name: 'a position on another timeline says nothing',
+      name: 'a position on another timeline does not count',
       request,
       more: { postgres: shut, peers: new Map([['c', peer({ receivedLsn: at(9000), timeline: 2 })]]) },
       mem: stopped,
       rule: 'S15',
     },
     {
-      name: 'an asynchronous candidate is named in /sync once it has everything',
+      name: 'an asynchronous candidate is added to /sync once it has all WAL',
       request,
       cluster: voters('b'),
       more: { postgres: shut, peers: has('c') },
@@ -382,7 +387,7 @@ describe('handing over', () => {
       steps: ['writeSync'],
     },
     {
-      name: 'and then the key is released',
+      name: 'the leader lock is released once the candidate is in /sync',
       request,
       cluster: voters('c'),
       more: { postgres: shut, peers: has('c') },
@@ -391,7 +396,7 @@ describe('handing over', () => {
       steps: ['releaseKey'],
     },
     {
-      name: 'a synchronous one is named there already',
+      name: 'a synchronous candidate is already in /sync',
       request,
       cluster: voters('b', 'c'),
       more: { postgres: shut, peers: has('b', 'c') },
@@ -399,7 +404,7 @@ describe('handing over', () => {
       rule: 'S10',
     },
     {
-      name: 'a write of /sync that may still land is settled first',
+      name: 'an unanswered write to /sync is settled first',
       request,
       cluster: voters('c'),
       more: { postgres: shut, peers: has('c'), unsettled: new Set(['sync'] as const) },
@@ -410,7 +415,7 @@ describe('handing over', () => {
 
   table([
     {
-      name: 'leadership does not stay while a write that names the heirs may still land',
+      name: 'the switchover is not aborted while a write to /sync may still take effect',
       request,
       cluster: { sync: { value: syncOf('a', ['b', 'c'], 1), revision: 30 } },
       more: { postgres: shut, peers: new Map(), unsettled: new Set(['sync'] as const) },
@@ -419,7 +424,7 @@ describe('handing over', () => {
       steps: ['writeSync'],
     },
     {
-      name: 'where the key is gone and the members carry the lead, none can land',
+      name: 'no write can take effect once the leader key is gone in failsafe mode',
       request,
       cluster: { leader: undefined, sync: { value: syncOf('a', ['b', 'c'], 1), revision: 30 } },
       more: { postgres: shut, peers: new Map(), unsettled: new Set(['sync'] as const) },
@@ -427,7 +432,7 @@ describe('handing over', () => {
       rule: 'S20',
     },
     {
-      name: 'and stays once it is known what came of it',
+      name: 'the switchover is aborted once the outcome of that write is known',
       request,
       cluster: { sync: { value: syncOf('a', ['b', 'c'], 1), revision: 30 } },
       more: { postgres: shut, peers: new Map() },
@@ -439,7 +444,7 @@ describe('handing over', () => {
   test.each([
     [60, ['writeFailover', 'startJob']],
     [61, ['startJob']],
-  ])('leadership that stays answers the request that was tried, and no other: revision %i', (revision, steps) => {
+  ])('an aborted switchover deletes only its own request: revision %i', (revision, steps) => {
     const decision = run({
       name: '',
       rule: '',
@@ -452,17 +457,17 @@ describe('handing over', () => {
   });
 
   test.each([
-    ['lost before it was released', { kind: 'none' }, undefined, false],
-    ['lost after it was released', { kind: 'none' }, NOW_MS - 10, true],
-    ['the next one', held(11), NOW_MS - 10, false],
-    ['the one that is handed over', held(10), undefined, true],
-  ] as const)('what was stopped for one reign means something only in it: %s', (_, lease, releasedMs, stays) => {
+    ['the lease was lost before the release', { kind: 'none' }, undefined, false],
+    ['the lease was lost after the release', { kind: 'none' }, NOW_MS - 10, true],
+    ['the lease belongs to the next term', held(11), NOW_MS - 10, false],
+    ['the lease belongs to the same term', held(10), undefined, true],
+  ] as const)('a switchover is remembered only for its own term: %s', (_, lease, releasedMs, stays) => {
     const mem = memory({ switchover: { ...stopped.switchover, releasedMs } });
     const decision = decide(observation({ postgres: standby(), lease, cluster: view({ leader: undefined }) }), mem);
     expect(decision.memory.switchover !== undefined).toBe(stays);
   });
 
-  test('a crash in a later reign is no hand-over: whoever was the candidate once is not named an heir', () => {
+  test('a crash in a later term is not a switchover, so the former candidate is not added to /sync', () => {
     const decision = run({
       name: '',
       rule: '',
@@ -480,7 +485,7 @@ describe('handing over', () => {
     });
   });
 
-  test('the store goes silent: PostgreSQL does not stay down (known failure 69)', () => {
+  test('PostgreSQL does not stay down if etcd becomes unreachable (known failure 69)', () => {
     const obs = observation({ postgres: shut, cluster: unknown('no answer') });
     const decision = decide(obs, memory({ ...stopped, silentSinceMs: NOW_MS - 3_000 }));
     expect({ rule: decision.rule, steps: decision.plan.steps.map((step) => step.kind) }).toEqual({
@@ -489,7 +494,7 @@ describe('handing over', () => {
     });
   });
 
-  test('no quorum is needed of whoever is known to have everything (known failure 19)', () => {
+  test('members that are known to have all WAL need no quorum (known failure 19)', () => {
     const cluster = { sync: { value: syncOf('a', ['b', 'c'], 1), revision: 30 } };
     const { plan } = run({
       name: '',
@@ -502,7 +507,7 @@ describe('handing over', () => {
     expect(plan.steps).toMatchObject([{ kind: 'writeSync', value: { leader: 'a', voters: ['b', 'c'], quorum: 0 } }]);
   });
 
-  test('whoever has not everything is not named', () => {
+  test('a member without all WAL is not listed in /sync', () => {
     const { plan } = run({
       name: '',
       rule: '',
@@ -514,7 +519,7 @@ describe('handing over', () => {
     expect(plan.steps).toMatchObject([{ value: { voters: ['c'] } }]);
   });
 
-  test('after the release the old leader waits for others only while there is somebody', () => {
+  test('after the release, the old leader waits only while another member could lead', () => {
     const released = { switchover: { ...stopped.switchover, releasedMs: NOW_MS - 100 }, servingTerm: undefined };
     const one = (cluster: Partial<ClusterView>) =>
       run({
@@ -530,18 +535,18 @@ describe('handing over', () => {
   });
 });
 
-test('a leader under another name takes /sync over from its old one (known failure 8)', () => {
+test('a renamed leader takes over /sync from its old name (known failure 8)', () => {
   const cluster = {
     sync: { value: syncOf('old-name', ['b']), revision: 30 },
     config: configKey({ synchronous_mode: true }),
   };
   const { plan } = run({ name: '', rule: '', cluster });
-  // Nobody is a voter of this leader before commits wait for it.
+  // No standby is listed for this leader until commits wait for it.
   const written = { leader: 'a', voters: [], quorum: 0 };
   expect(plan.steps.find((step) => step.kind === 'writeSync')).toMatchObject({ value: written });
 });
 
-describe('the member that a leader hands over to', () => {
+describe('the candidate of a switchover', () => {
   const stopping = (state: MemberData['state']) => [member('a', { state, role: 'primary' }), member('b'), member('c')];
   const patroniStopping = (): readonly Member[] => {
     const { kornak: _, ...data } = memberData({ state: 'stopping', role: 'primary' });
@@ -562,7 +567,7 @@ describe('the member that a leader hands over to', () => {
   };
 
   test.each(['stopping', 'stopped'] as const)(
-    'receives nothing more once the stream of a %s leader has ended',
+    'stops its WAL receiver once the stream from a %s leader has ended',
     (state) => {
       const decision = seenBy('b', { members: stopping(state) });
       expect(decision.rule).toBe('R22');
@@ -573,9 +578,9 @@ describe('the member that a leader hands over to', () => {
   test.each([
     ['while it streams', 'b', { receiverRuns: true }],
     ['while the leader serves', 'b', { members: stopping('running') }],
-    ['from a Patroni leader, which says that it stops before it does', 'b', { members: patroniStopping() }],
-    ['where another is named', 'c', {}],
-  ])('goes on as before %s', (_, me, more) => {
+    ['with a Patroni leader, which announces its stop in advance', 'b', { members: patroniStopping() }],
+    ['if another member is the candidate', 'c', {}],
+  ])('keeps its upstream %s', (_, me, more) => {
     expect(seenBy(me, more).rule).not.toBe('R22');
   });
 });
@@ -586,7 +591,7 @@ describe('while a switchover is prepared', () => {
   const bound = { members: [member('a'), member('b', { kornak: { protocol: 1, can: [], bound: true } })] };
   const ruleOf = (one: Partial<Case>) => run({ name: '', rule: '', request, ...one }).rule;
 
-  test('a checkpoint that outlasts the answer of the candidate has it asked again, not refused', () => {
+  test('the candidate is asked again if its answer expires during the checkpoint', () => {
     const mem = { checkpointedFor: undefined, switchoverAsked: { revision: 60, sinceMs: NOW_MS - 10 } };
     const begun = run({ name: '', rule: 'S38', request, mem });
     const nowMs = NOW_MS + 8_000;
@@ -595,20 +600,20 @@ describe('while a switchover is prepared', () => {
     expect(ruleOf({ mem: begun.memory, more: later })).toBe('S35');
   });
 
-  test('a candidate that falls behind during the checkpoint is judged at its end', () => {
+  test('a candidate that falls behind during the checkpoint is checked when that ends', () => {
     const behind = primary({ senders: [sender('b', { state: 'catchup' })] });
     expect(ruleOf({ more: { postgres: behind, job } })).toMatch(/^P/);
     expect(ruleOf({ more: { postgres: behind } })).toBe('S30');
   });
 
-  test('the leader serves on until a candidate that has just started may lead, and not for ever', () => {
+  test('the leader keeps serving, for a limited time, until a newly started candidate may lead', () => {
     expect(ruleOf({ cluster: bound })).toMatch(/^P/);
     expect(ruleOf({ cluster: bound, mem: { checkpointedFor: { revision: 60, sinceMs: NOW_MS - 61_000 } } })).toBe(
       'S40',
     );
   });
 
-  test('who has just started says so, and takes it back as soon as it may lead', () => {
+  test('a newly started agent publishes that it may not lead yet, until it may', () => {
     const started = observation({
       postgres: standby(),
       cluster: view({ leader: leaderKey('b'), config: configKey({ failsafe_mode: true, kornak: { leader_ttl: 3 } }) }),

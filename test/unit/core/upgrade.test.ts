@@ -20,8 +20,8 @@ const leading = { cluster: view({ leader: leaderKey('a') }), postgres: primary()
 const watched = { ...observation().self, watchdog: { mode: 'automatic', safetyMarginS: 5 } } as const;
 const longTerm = (name: string) => ({ value: { name, timeline: 1, grantedTtlMs: 30_000 }, revision: 10 });
 
-describe('an agent that is asked to make way', () => {
-  test('moves the key that it holds to a lease of ttl, and only then ends', () => {
+describe('an agent that is asked to exit for an upgrade', () => {
+  test('moves its leader key to a lease of ttl before it exits', () => {
     expect(decided({ ...leading, requests }, SERVING).plan.steps).toMatchObject([
       { kind: 'moveKey', takeOver: { revokes: 10, leaderTtlMs: 30_000, sync: undefined } },
     ]);
@@ -31,19 +31,19 @@ describe('an agent that is asked to make way', () => {
     ).toMatchObject([{ kind: 'exit', code: 75 }]);
   });
 
-  test('ends at once beside a standby, and stops nothing', () => {
+  test('exits at once on a standby, and leaves PostgreSQL running', () => {
     const { plan } = decided({ cluster: view({ leader: leaderKey('b') }), postgres: standby(), requests });
     expect(plan.steps).toMatchObject([{ kind: 'exit', code: 75 }]);
   });
 
   test.each([
-    ['the store is silent', { cluster: unknown('silent') }],
-    ['promises carry the lead', { lease: { ...held(), failsafeSinceMs: NOW_MS } }],
+    ['etcd is unreachable', { cluster: unknown('silent') }],
+    ['it leads on failsafe grants', { lease: { ...held(), failsafeSinceMs: NOW_MS } }],
     ['PostgreSQL is down', { postgres: down() }],
-    ['work is under way', { job: runningJob({ kind: 'prePromote' }) }],
-    ['the key could not be moved', { undone: 'moveKey' }],
+    ['a job is running', { job: runningJob({ kind: 'prePromote' }) }],
+    ['the leader key could not be moved', { undone: 'moveKey' }],
     ['a watchdog is armed', { self: watched, watchdog: { kind: 'armed', timeoutS: 2 } }],
-  ] as const)('stays and says so where %s', (_, more) => {
+  ] as const)('refuses with a reason if %s', (_, more) => {
     expect(decided({ ...leading, requests, ...more }, SERVING).plan.steps).toMatchObject([
       { kind: 'answer', ok: false },
     ]);
@@ -51,7 +51,7 @@ describe('an agent that is asked to make way', () => {
 });
 
 describe('the longer lease', () => {
-  test('is given up by the next agent for the usual one', () => {
+  test('is replaced with the usual one by the next agent', () => {
     const cluster = view({ leader: leaderKey('a'), term: longTerm('a') });
     expect(decided({ ...leading, cluster, etcdMinimumLeaseMs: 2_000 }, SERVING).plan.steps).toMatchObject([
       { kind: 'moveKey', takeOver: { revokes: 10, leaderTtlMs: 17_000 } },
@@ -61,7 +61,7 @@ describe('the longer lease', () => {
   test.each([
     [29_000, true],
     [31_000, false],
-  ])('is waited out where its key vanishes: after %i ms, %s', (agoMs, waits) => {
+  ])('is awaited if its key vanishes: after %i ms, %s', (agoMs, waits) => {
     const cluster = view({ term: longTerm('b'), votes: [voteOf('a', 1000, { term: 10 })] });
     const vacancy = { ...RELEASED, previous: undefined, manner: 'vanished', sinceMs: NOW_MS - agoMs } as const;
     expect(decided({ cluster, vacancy, postgres: standby() }, { role: 'replica', isCutOff: true }).rule === 'V50').toBe(

@@ -1,5 +1,5 @@
-// The watchdog device as the core decides about it: armed before writes, disarmed only once nobody is left to write, and what a
-// member may not do without one that is required.
+// Decisions about the watchdog: it is armed before writes are accepted and disarmed only when nothing can write. A
+// member may not lead without a required watchdog.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import { NO_HEALTH } from '../../../src/core/model/health.ts';
@@ -45,7 +45,7 @@ describe('the timeout', () => {
     [{ ttlMs: 30_000, leaseMs: 30_000, isLeaseExplicit: true, safetyMarginS: 5 }, 20],
   ])('%j is %i s', (timings, timeoutS) => {
     expect(watchdogTimeout(timings)).toEqual({ kind: 'fits', timeoutS });
-    // Armed at the latest moment that is allowed, it fires before the lease can be anybody else's.
+    // Even if armed at the last allowed moment, it fires before another member can acquire the lease.
     const resetMs = resetByMs(0, timings.leaseMs, timeoutS * 1000);
     expect(timeoutS * 1000).toBeLessThan(resetMs);
     expect(resetMs).toBeLessThan(timings.leaseMs);
@@ -54,27 +54,27 @@ describe('the timeout', () => {
   test.each([
     [{ ttlMs: 30_000, leaseMs: 2_000, isLeaseExplicit: true, safetyMarginS: 5 }, /too short/],
     [{ ttlMs: 20_000, leaseMs: 6_000, isLeaseExplicit: true, safetyMarginS: 20 }, /leaves nothing/],
-  ])('%j cannot be had', (timings, why) => {
+  ])('%j is impossible', (timings, why) => {
     const made = watchdogTimeout(timings);
     expect(made.kind === 'unfit' && why.test(made.why)).toBe(true);
   });
 });
 
-describe('a member that has taken the key', () => {
+describe('a member that has acquired the leader lock', () => {
   test('arms the watchdog before it promotes', () => {
     const made = decide(seen('automatic', { postgres: standby() }), memory());
     expect([made.rule, made.plan.steps]).toEqual(['W20', [{ kind: 'armWatchdog', timeoutS: 4 }]]);
     expect(decide(seen('automatic', { postgres: standby(), watchdog: armed }), made.memory).rule).toBe('L40');
   });
 
-  test('does without one that is not there, unless it is required', () => {
+  test('continues without a missing watchdog, unless it is required', () => {
     expect(decide(seen('automatic', { postgres: standby(), watchdog: unusable }), memory()).rule).toBe('L40');
     expect(decide(seen('off', { postgres: standby() }), memory()).rule).toBe('L40');
     const made = decide(seen('required', { postgres: standby(), watchdog: unusable }), memory());
     expect([made.rule, kinds(made)]).toEqual(['W30', ['releaseKey']]);
   });
 
-  test('and already serves is stopped at once where the required one fails', () => {
+  test('stops a running primary at once if the required watchdog fails', () => {
     const made = decide(seen('required', { postgres: primary(), watchdog: unusable }), serving);
     expect(made.rule).toBe('W30');
     expect(made.plan.steps).toMatchObject([{ kind: 'startJob', job: { kind: 'stop', mode: 'immediate' } }]);
@@ -96,7 +96,7 @@ describe('a member that has taken the key', () => {
     expect(made.plan.steps).toEqual([{ kind: 'armWatchdog', timeoutS: 15 }]);
   });
 
-  test('leaves a device alone that has made a shorter timeout of it', () => {
+  test('accepts a device that has shortened the timeout', () => {
     const shorter: WatchdogState = { kind: 'armed', timeoutS: 3 };
     const made = decide(
       seen('automatic', { postgres: primary(), watchdog: shorter }),
@@ -109,14 +109,14 @@ describe('a member that has taken the key', () => {
 describe('the watchdog is disarmed', () => {
   const following = view({ leader: leaderKey('b'), members: [member('a'), member('b', { role: 'primary' })] });
 
-  test('once PostgreSQL is gone, and not before the last of its processes is (known failure 2)', () => {
+  test('only after the last PostgreSQL process is gone (known failure 2)', () => {
     const gone = { cluster: following, lease: { kind: 'none' }, watchdog: armed } as const;
     expect(decide(seen('automatic', { ...gone, postgres: down() }), memory()).rule).toBe('W10');
     const left = { ...down(), health: { ...NO_HEALTH, leftovers: 2 } };
     expect(kinds(decide(seen('automatic', { ...gone, postgres: left }), memory()))).not.toContain('disarmWatchdog');
   });
 
-  test('nor is the guard, while a promotion or a start that was called off may yet go through (soak seed 108960)', () => {
+  test('not while a cancelled promotion or start may still complete, and neither is the guard (soak seed 108960)', () => {
     const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: true };
     const promote = { kind: 'promote', term: 10, aboveTimeline: 1, settings } as const;
     const job = { job: promote, startedMs: 0, deadlineMs: Infinity, progress: undefined, cancelled: true };
@@ -133,12 +133,12 @@ describe('the watchdog is disarmed', () => {
     expect(kinds(decide(seen('off', { ...calledOff, job: undefined }), memory()))).toEqual(['disarmGuard']);
   });
 
-  test('not while the lease is held: a leader that restarts keeps it', () => {
+  test('not while the lease is held, even during a restart', () => {
     const made = decide(seen('automatic', { postgres: down(), watchdog: armed }), serving);
     expect(kinds(made)).not.toContain('disarmWatchdog');
   });
 
-  test('for a standby, in pause, and when it is switched off', () => {
+  test('on a standby, in maintenance mode, and when it is turned off', () => {
     const lost = { cluster: following, lease: { kind: 'none' } } as const;
     expect(decide(seen('automatic', { ...lost, postgres: standby(), watchdog: armed }), memory()).rule).toBe('W10');
     const paused = { ...leaderView, config: configKey({ pause: true }) };
@@ -148,7 +148,7 @@ describe('the watchdog is disarmed', () => {
     expect(decide(seen('off', { postgres: primary(), watchdog: armed }), serving).rule).toBe('W10');
   });
 
-  test('before the agent ends', () => {
+  test('before the agent exits', () => {
     const made = decide(
       seen('automatic', {
         postgres: down({ state: 'shut down' }),
@@ -161,14 +161,14 @@ describe('the watchdog is disarmed', () => {
   });
 });
 
-describe('without the watchdog that is required', () => {
-  test('nobody stands for election', () => {
+describe('without a required watchdog', () => {
+  test('a member is not a candidate in an election', () => {
     const nobody = { cluster: view(), lease: { kind: 'none' }, watchdog: unusable } as const;
     const made = decide(seen('required', { ...nobody, postgres: standby() }), memory({ candidateSinceMs: 0 }));
     expect(kinds(made)).not.toContain('takeKey');
   });
 
-  test('nobody makes a cluster', () => {
+  test('a member does not bootstrap a cluster', () => {
     const none = view({ initialize: { value: undefined, revision: 0 }, members: [] });
     const empty = { ...down(), data: { kind: 'empty' } } as const;
     const made = decide(

@@ -3,24 +3,24 @@ import { isNeverLeader } from '../../model/tags.ts';
 import { type Context, tagsOf } from '../context.ts';
 import { betterOff, isWithinLag } from '../server/unfit.ts';
 
-/** Another member could lead in this one's stead now: giving leadership up helps somebody. */
+/** Whether another member could take over now, so that stepping down would help. */
 export function isFailoverPossible(ctx: Context): boolean {
-  if (betterOff(ctx, { kind: 'hung', why: 'it does not serve' }).length > 0) return true;
+  if (betterOff(ctx, { kind: 'hung', why: 'PostgreSQL is not serving' }).length > 0) return true;
   return [...ctx.obs.peers.keys()].some((name) => isClose(ctx, name));
 }
 
-/** What members publish of their positions may be a `loop_wait` old; what they have just answered is not. */
+/** Uses the member's latest answer, because its published position may be a `loop_wait` old. */
 function isClose(ctx: Context, name: string): boolean {
   const { view } = ctx;
   const peer = ctx.obs.peers.get(name);
   const status = peer === undefined ? undefined : known(peer);
-  // Who may follow a synchronous leader is written in /sync, and no position changes it.
+  // With synchronous replication, /sync decides which members may take over, whatever their positions.
   if (view === undefined || status?.receivedLsn === undefined || view.sync.value.leader !== undefined) return false;
   if (isNeverLeader(tagsOf(ctx, name))) return false;
   return isWithinLag(ctx, view, { timeline: status.timeline, lsn: status.receivedLsn });
 }
 
-/** Members worth asking how far they are, by name. */
+/** The other running members, whose positions are worth requesting. */
 export function membersToAsk(ctx: Context): readonly string[] {
   const others = (ctx.view?.members ?? []).filter(({ name, data }) => name !== ctx.me && data.state === 'running');
   return others.map(({ name }) => name);

@@ -3,7 +3,7 @@ import { containsName } from '../../election/union.ts';
 import { isNeverLeader } from '../../model/tags.ts';
 import type { Context } from '../context.ts';
 
-/** Somebody else runs, by what the store shows, and may take the key: worth leaving it to them for a while. */
+/** Whether etcd shows another running member that may acquire the leader lock, so that waiting for it makes sense. */
 export function mayOthersLead({ view, me }: Context): boolean {
   if (view === undefined) return true;
   const union = unionOf(view);

@@ -2,13 +2,14 @@ import { whyNoPrimary } from '../../explain/no-primary.ts';
 import { isSystemId } from '../bootstrap/rules-identity.ts';
 import type { Context, Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
+import { HA_ERRORS } from '../../../errors/ha.ts';
 
 function outageSinceMs({ leader, held, mem }: Context): number | undefined {
   if (leader === undefined) return mem.candidateSinceMs;
   return held === undefined ? undefined : mem.startingSinceMs;
 }
 
-/** Once an outage has outlasted any election, a member that only waits logs a warning with the cause and the way out. */
+/** Once an outage has lasted longer than any election, a member that only waits logs a warning with the cause and the fix. */
 export function withOutageNotice(ctx: Context, ruling: Ruling): Ruling {
   const { view, nowMs } = ctx;
   if (view === undefined || ctx.primary !== undefined || !isSystemId(view.initialize.value)) return ruling;
@@ -16,6 +17,6 @@ export function withOutageNotice(ctx: Context, ruling: Ruling): Ruling {
   if (!isWaiting || nowMs - (outageSinceMs(ctx) ?? nowMs) < LIMITS.outageNoticeMs) return ruling;
   const outage = whyNoPrimary(view);
   if (outage === undefined) return ruling;
-  const why = `${ruling.why}; the cluster has no primary: ${outage.reason}; hint: ${outage.hint}`;
-  return { ...ruling, why, level: 'WARNING' };
+  const problem = HA_ERRORS.clusterWithoutPrimary({ reason: outage.reason, action: outage.hint });
+  return { ...ruling, why: `${ruling.why}; ${problem.message}`, level: 'WARNING', problem };
 }

@@ -5,8 +5,8 @@ import { standbysToAsk } from './rules-crash.ts';
 import { votersToAsk } from '../lease/isolation.ts';
 
 /**
- * Whom to ask now what it is. Answers are to be there before they are needed: from the moment on at which the stream from the
- * leader breaks, and not only once its key is gone.
+ * The members whose status to request now. Requests begin as soon as replication from the leader breaks, so that the
+ * answers are available when the leader key disappears.
  */
 export function peersToAsk(ctx: Context, ruling: Ruling): readonly PeerAddress[] {
   const voters = votersToAsk(ctx);

@@ -2,7 +2,10 @@ import type { FinishedJob } from '../../model/job.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { Evidence, EventDraft } from '../context.ts';
 
-/** How long ago the key was taken, the promotion sent and the server open: all by one clock, and exact however late it is told. */
+/**
+ * Records how long ago the leader lock was acquired, the promotion was requested and the server accepted writes. All
+ * three use one clock, and stay exact if the event is reported late.
+ */
 export function promotedEvent({ outcome, startedMs, endedMs }: FinishedJob, { lease, nowMs }: Observation): EventDraft {
   const { timeline, promotion } = outcome.kind === 'done' ? outcome.facts : {};
   const held: Evidence = lease.kind === 'held' ? { reign: lease.term, keyAgoMs: nowMs - lease.takenMs } : {};
@@ -10,7 +13,7 @@ export function promotedEvent({ outcome, startedMs, endedMs }: FinishedJob, { le
     promotion === undefined ? {} : { sentAgoMs: nowMs - promotion.sentMs, openAgoMs: nowMs - promotion.openMs };
   return {
     kind: 'postgres.promoted',
-    text: 'PostgreSQL left recovery',
+    text: `promoted PostgreSQL to primary${timeline === undefined ? '' : ` on timeline ${timeline}`}`,
     evidence: { tookMs: endedMs - startedMs, ...held, ...(timeline === undefined ? {} : { timeline }), ...sent },
   };
 }

@@ -1,5 +1,5 @@
-// A primary that is gone although nobody stopped it, while commits waited for standbys: one that holds them all can serve sooner
-// than a restart with its recovery.
+// The primary has crashed under synchronous replication. A standby that has every commit can serve sooner than a
+// restart with crash recovery.
 import { unionOf } from '../../election/election.ts';
 import { containsName } from '../../election/union.ts';
 import type { ControlData } from '../../model/local-postgres.ts';
@@ -12,19 +12,20 @@ import { controlOf, memberOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { releaseStep } from '../lease/release.ts';
 import { isStandbyClusterTerm } from '../standby-cluster/remote.ts';
+import { HA_ERRORS } from '../../../errors/ha.ts';
 
 interface Crash {
   readonly held: HeldLease;
   readonly control: ControlData;
   readonly goneMs: number;
-  /** Who hold every acknowledged commit: any `needed` of them elect one that does. */
+  /** The synchronous standbys. Any `needed` of them can elect one that has every acknowledged commit. */
   readonly voters: readonly string[];
   readonly needed: number;
 }
 
-/** With `primary_start_timeout` 0 it is not asked who holds what: rule D20 gives up wherever somebody could lead. */
+/** With `primary_start_timeout` 0, rule D20 applies instead: it releases the leader lock whenever another member could lead. */
 function isWanted({ config, mem }: Context, control: ControlData): boolean {
-  // Whoever was replaced has more than its successor: where it could not be rewound, a restart is cheaper than a new copy.
+  // A replaced primary has WAL that its successor lacks. Without pg_rewind, a restart is cheaper than a new base backup.
   const isRejoinCheap = config.usePgRewind && control.rewindable;
   return (
     config.primaryStartTimeoutMs > 0 &&
@@ -34,7 +35,7 @@ function isWanted({ config, mem }: Context, control: ControlData): boolean {
   );
 }
 
-/** Whether a synchronous standby that could take over is preferred to a recovery here. */
+/** Whether failing over to a synchronous standby is preferred to crash recovery. */
 export function prefersStandby(ctx: Context): boolean {
   const { data } = ctx.obs.postgres;
   const voters = ctx.view?.sync.value.voters ?? [];
@@ -63,13 +64,13 @@ function crashOf(ctx: Context): Crash | undefined {
   return voters.length > quorum ? { ...it, goneMs, voters, needed: quorum + 1 } : undefined;
 }
 
-/** What it has told since the crash; undefined: nothing yet, or nothing at all. */
+/** The member's status, if it has answered since the crash. */
 function reportedSince(ctx: Context, name: string, sinceMs: number): PeerStatus | undefined {
   const answer = ctx.obs.peers.get(name);
   return answer?.kind === 'seen' && answer.atMs >= sinceMs ? answer.value : undefined;
 }
 
-/** It lives, and has little to replay before it serves. */
+/** The standby is running and has little WAL to replay. */
 function isReady(ctx: Context, name: string, { goneMs, control }: Crash): boolean {
   const status = reportedSince(ctx, name, goneMs);
   const { receivedLsn, replayedLsn } = status ?? {};
@@ -78,7 +79,7 @@ function isReady(ctx: Context, name: string, { goneMs, control }: Crash): boolea
   return status.timeline === control.checkpointTimeline && receivedLsn - replayedLsn <= LIMITS.replayAheadBytes;
 }
 
-/** Known to be able to take the key within milliseconds. */
+/** The standby is known to be able to acquire the leader lock within milliseconds. */
 function mayTake(ctx: Context, name: string, crash: Crash): boolean {
   const data = memberOf(ctx, name)?.data;
   const status = reportedSince(ctx, name, crash.goneMs);
@@ -91,20 +92,25 @@ function handOver(ctx: Context): Ruling | undefined {
   if (crash === undefined) return undefined;
   const ready = crash.voters.filter((name) => isReady(ctx, name, crash));
   if (ready.length < crash.needed || !ready.some((name) => mayTake(ctx, name, crash))) return undefined;
-  const names = ready.join(', ');
+  const holders = `${ready.join(', ')} ${ready.length > 1 ? 'have' : 'has'} every acknowledged commit`;
+  const problem = HA_ERRORS.failoverAfterCrash();
   return {
-    why: `PostgreSQL is gone, and ${names} ${ready.length > 1 ? 'hold' : 'holds'} every acknowledged commit: the key is released`,
+    why: `PostgreSQL crashed and ${holders}; releasing the leader lock`,
+    level: 'DEBUG',
     steps: [releaseStep(ctx, crash.held.term, undefined)],
     memory: { standAsideUntilMs: Math.max(ctx.mem.standAsideUntilMs, ctx.nowMs + LIMITS.crashAsideMs) },
     events: [
       {
         kind: 'postgres.crashed',
-        text: 'PostgreSQL is gone although nobody stopped it',
+        text: problem.message,
+        level: 'ERROR',
+        problem,
         evidence: { reign: crash.held.term },
       },
       {
         kind: 'leader.released',
-        text: `${ctx.me} hands over after the crash: ${names} ${ready.length > 1 ? 'hold' : 'holds'} every acknowledged commit`,
+        text: `${ctx.me} is releasing the leader lock after the crash: ${holders}`,
+        level: 'WARNING',
         evidence: { reign: crash.held.term, goneForMs: ctx.nowMs - crash.goneMs },
       },
     ],
@@ -120,7 +126,7 @@ function isAsking(ctx: Context, { goneMs, voters }: Crash): boolean {
   });
 }
 
-/** The synchronous standbys that are to be asked now whether they could take over. */
+/** The synchronous standbys to ask now whether they can take over. */
 export function standbysToAsk(ctx: Context): readonly string[] {
   const crash = crashOf(ctx);
   return crash !== undefined && isAsking(ctx, crash) ? crash.voters : [];
@@ -130,7 +136,8 @@ function askStandbys(ctx: Context): Ruling | undefined {
   const probe = standbysToAsk(ctx);
   if (probe.length === 0) return undefined;
   return {
-    why: `PostgreSQL is gone: ${probe.join(', ')}, whom commits waited for, asked before it is started again`,
+    why: `PostgreSQL crashed; checking whether a synchronous standby (${probe.join(', ')}) can take over`,
+    level: 'DEBUG',
     probe,
     wakeInMs: LIMITS.paceMs,
   };
@@ -138,5 +145,5 @@ function askStandbys(ctx: Context): Ruling | undefined {
 
 export const CRASH_RULES: readonly Rule[] = [
   { id: 'D12', title: 'hand over to a synchronous standby after a crash', match: handOver },
-  { id: 'D13', title: 'ask the synchronous standbys after a crash', match: askStandbys },
+  { id: 'D13', title: 'check the synchronous standbys after a crash', match: askStandbys },
 ];

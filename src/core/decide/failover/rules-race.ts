@@ -18,13 +18,13 @@ import { shortLeaseMs } from '../../settings/leader-lease.ts';
 import { lastLeaseMs } from '../lease/lease-length.ts';
 
 function mayBeAlive({ obs }: Context, { view, suspicion }: Vacant): boolean {
-  // That no WAL arrives is among what a leader is suspected for.
+  // A leader is suspected only if no WAL arrives from it.
   return suspicion === undefined && view.failover.value?.candidate === undefined && obs.vacancy?.manner !== 'released';
 }
 
 /**
- * `primary_race_backoff`: WAL that still arrives tells of a leader that lives and only lost its key. Without such evidence there
- * is nothing to hold back for.
+ * `primary_race_backoff`: if WAL still arrives, the leader is alive and has only lost its lock. Without that evidence
+ * there is no reason to wait.
  */
 function holdBack(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
@@ -36,17 +36,17 @@ function holdBack(ctx: Context): Ruling | undefined {
   return { why: 'wal position moved since last heart beat loop', wakeInMs: LIMITS.paceMs };
 }
 
-/** The contract has these words for it. It pledges all the same: what it holds counts. */
+/** The text is Patroni's. The member still votes, because the WAL that it has matters to the election. */
 function neverLead(ctx: Context): Ruling | undefined {
   if (vacant(ctx) === undefined || !isNeverLeader(ctx.obs.self.tags)) return undefined;
   return { why: 'following a different leader because I am not allowed to promote', wakeInMs: LIMITS.primaryQuietMs };
 }
 
 /**
- * This member followed leaders, and saw the key of the last one go. To have seen the key alone is nothing: it outlives a leader
- * that lost its power with everybody else.
+ * This member has streamed from a leader and saw the last leader key disappear. Having seen the key is not enough: it
+ * outlives a leader that went down in a power failure together with all other members.
  */
-function sawTheEnd(ctx: Context, { view, suspicion }: Vacant): boolean {
+function sawLeaderEnd(ctx: Context, { view, suspicion }: Vacant): boolean {
   if (suspicion !== undefined) return true;
   const previous = ctx.obs.vacancy?.previous;
   return ctx.mem.hasStreamed && previous !== undefined && previous.term >= view.term.revision;
@@ -56,7 +56,7 @@ function isNamed(ctx: Context, view: ClusterView): boolean {
   return view.failover.value?.candidate === ctx.me;
 }
 
-/** It has pledged no more than is here, or is there to lead with it. A pledge alone may have outlived its owner. */
+/** The member's vote is not ahead of this one, or the member is reachable and can lead. A vote alone may outlive its owner. */
 function isAccountedFor({ obs }: Context, { view, standby }: Vacant, name: string): boolean {
   const vote = currentVotes(view).find((each) => each.name === name);
   if (vote === undefined) return false;
@@ -75,12 +75,13 @@ function isWorthAwaiting(ctx: Context, it: Vacant, last: string): boolean {
 }
 
 /**
- * After an outage of everything the first who is back may not be the one who has most. With synchronous replication the pledges
- * tell; without, only who led last surely has everything, and it is waited for as long as a primary may take to start.
+ * After a total outage, the first member to return may not have the most WAL. With synchronous replication the votes
+ * decide. Without it, only the last leader certainly has everything, so the others wait `primary_start_timeout` for it.
  */
 function awaitLastLeader(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
-  if (it === undefined || unionOf(it.view).length > 0 || sawTheEnd(ctx, it) || isNamed(ctx, it.view)) return undefined;
+  if (it === undefined || unionOf(it.view).length > 0 || sawLeaderEnd(ctx, it) || isNamed(ctx, it.view))
+    return undefined;
   const last = it.view.term.value?.name;
   const leftMs = ctx.config.primaryStartTimeoutMs - it.waitedMs;
   if (last === undefined || last === ctx.me || leftMs <= 0) return undefined;
@@ -89,34 +90,36 @@ function awaitLastLeader(ctx: Context): Ruling | undefined {
   const behind = [positionOf(it.standby), ...votes.map((vote) => vote.position)]
     .map((position) => bytesBehind(it.view, position))
     .reduce((least, each) => (each < least ? each : least));
-  const what =
-    behind > 0n ? `it holds at least ${sizeText(behind)}` : 'it may hold WAL behind the position that it last told';
+  const what = behind > 0n ? `it has at least ${sizeText(behind)} of WAL` : 'it may have WAL';
   return {
     why:
-      `waiting for ${last}, which led last: ${what} that nobody here has; for ${Math.ceil(leftMs / 1000)} s more, ` +
-      'unless it comes back or a failover names a candidate',
+      `waiting up to ${Math.ceil(leftMs / 1000)} s for the last leader, ${last}: ${what} that no running member has; ` +
+      'start it, or run "kornakctl failover" to accept the loss',
     wakeInMs: Math.min(leftMs, LIMITS.primaryQuietMs),
   };
 }
 
-/** Whoever is not in /sync may lack acknowledged commits: it leads only where an operator names it, and those who are have not come. */
+/**
+ * A member outside /sync may lack acknowledged commits. It leads only if an operator names it and no synchronous member
+ * takes over.
+ */
 function outsider(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   const union = it === undefined ? [] : unionOf(it.view);
   if (it === undefined || union.length === 0 || containsName(union, ctx.me)) return undefined;
-  const why = `not taking the key: not among the synchronous members ${union.join(', ')}`;
+  const why = `not acquiring the leader lock: this member is not one of the synchronous members (${union.join(', ')})`;
   const isOrdered = isNamed(ctx, it.view) && it.view.failover.value?.leader === undefined;
   if (!isOrdered) return { why, wakeInMs: LIMITS.primaryQuietMs };
   const leftMs = LIMITS.outsiderWaitMs - it.waitedMs;
   if (leftMs > 0)
     return {
-      why: `${why}; they have ${Math.ceil(leftMs / 1000)} s to come before it is done as ordered`,
+      why: `${why}; the manual failover proceeds in ${Math.ceil(leftMs / 1000)} s unless one of them takes over`,
       wakeInMs: LIMITS.primaryQuietMs,
     };
   const mine = currentVotes(it.view).filter((vote) => vote.name === ctx.me);
   return take(ctx, it, {
     counted: mine,
-    why: `ordered by an operator, though commits that only ${union.join(', ')} hold are lost`,
+    why: `manual failover; commits that exist only on ${union.join(', ')} are lost`,
   });
 }
 
@@ -126,7 +129,7 @@ function lagging(ctx: Context): Ruling | undefined {
   const behind = bytesBehind(it.view, positionOf(it.standby));
   if (behind <= BigInt(ctx.config.maximumLagOnFailoverBytes)) return undefined;
   return {
-    why: `${behind} bytes behind the last known position of the leader: more than maximum_lag_on_failover`,
+    why: `not acquiring the leader lock: ${behind} bytes behind the leader's last known position, which exceeds maximum_lag_on_failover`,
     wakeInMs: LIMITS.primaryQuietMs,
   };
 }
@@ -137,24 +140,24 @@ function onOldTimeline(ctx: Context): Ruling | undefined {
   const [own, cluster] = [it.standby.timeline, clusterTimeline(it.view)];
   if (!isOnOldTimeline(ctx.me, it.view, own)) return undefined;
   return {
-    why: `on timeline ${own}, while the cluster is on ${cluster}: check_timeline`,
+    why: `not acquiring the leader lock: on timeline ${own} while the cluster is on timeline ${cluster}, and check_timeline is on`,
     wakeInMs: LIMITS.primaryQuietMs,
   };
 }
 
-/** Answers from before the key went say nothing about who writes now; no answer then is none now. */
+/** An answer from before the leader key disappeared does not show which member is a primary now. A failed request still counts. */
 function answersSince(ctx: Context, sinceMs: number): ReadonlyMap<string, Seen<PeerStatus>> {
   return new Map([...ctx.obs.peers].filter(([, answer]) => answer.kind === 'unknown' || answer.atMs >= sinceMs));
 }
 
-/** Everybody's standing while nobody leads, as this member knows it. */
+/** All members as candidates, as far as this member knows them. */
 function fieldOf(ctx: Context, it: Vacant): readonly Contender[] {
   const { maximumLagOnFailoverBytes: maximumLagBytes, checkTimeline } = ctx.config;
   const self = { name: ctx.me, tags: ctx.obs.self.tags, position: positionOf(it.standby) };
   return contenders({ view: it.view, peers: answersSince(ctx, it.sinceMs), maximumLagBytes, checkTimeline, self });
 }
 
-/** In /failsafe, and not known to the store again after an outage: they could lead, too. */
+/** Members in /failsafe that have not registered in etcd again after an outage. They could lead too. */
 function notBackYet(ctx: Context, it: Vacant): readonly string[] {
   const known = new Set([formerLeader(ctx, it), ...it.view.members.map((member) => member.name)]);
   return [...(failsafeListed(ctx) ?? [])].filter((name) => !known.has(name));
@@ -201,17 +204,17 @@ function resultOf(ctx: Context, it: Vacant): ElectionResult {
   );
 }
 
-/** Who comes back after an outage waits out a deadline first. */
+/** After an outage, a returning candidate must first wait for the last leader's lease to expire. */
 function betterWaitMs(ctx: Context, it: Vacant): number {
   const startWaitMs = unionOf(it.view).length > 0 ? shortLeaseMs(ctx.config) : lastLeaseMs(ctx, it.view);
-  return sawTheEnd(ctx, it) ? LIMITS.betterWaitMs : LIMITS.betterWaitMs + startWaitMs;
+  return sawLeaderEnd(ctx, it) ? LIMITS.betterWaitMs : LIMITS.betterWaitMs + startWaitMs;
 }
 
 function awaitVotes(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   const result = it === undefined ? undefined : resultOf(ctx, it);
   if (result?.kind !== 'wait' || result.for !== 'votes') return undefined;
-  return { why: `not taking the key: ${result.why}`, wakeInMs: LIMITS.paceMs };
+  return { why: `leader election: ${result.why}`, level: 'DEBUG', wakeInMs: LIMITS.paceMs };
 }
 
 function awaitBetter(ctx: Context): Ruling | undefined {
@@ -223,17 +226,17 @@ function awaitBetter(ctx: Context): Ruling | undefined {
   return { why: result.why, memory: { better: since }, wakeInMs: LIMITS.paceMs };
 }
 
-function run(ctx: Context): Ruling | undefined {
+function winElection(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   const result = it === undefined ? undefined : resultOf(ctx, it);
   return it === undefined || result?.kind !== 'take' ? undefined : take(ctx, it, result);
 }
 
-function cannot(ctx: Context): Ruling | undefined {
+function loseElection(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   const result = it === undefined ? undefined : resultOf(ctx, it);
   if (result?.kind !== 'no') return undefined;
-  return { why: `not taking the key: ${result.why}`, wakeInMs: LIMITS.nudgeMs };
+  return { why: `not acquiring the leader lock: ${result.why}`, wakeInMs: LIMITS.nudgeMs };
 }
 
 function take(
@@ -242,16 +245,17 @@ function take(
   { counted, why }: { readonly counted: readonly Vote[]; readonly why: string },
 ): Ruling {
   const takeOver = { ...takeOverOf(ctx, it.view, counted), revokes: it.suspicion?.term };
-  const from = it.suspicion === undefined ? '' : ` of ${it.suspicion.leader}, whose reign is revoked`;
+  const from = it.suspicion === undefined ? '' : ` from ${it.suspicion.leader}`;
   const behind = bytesBehind(it.view, positionOf(it.standby));
-  const loss = behind > 0n ? `; ${sizeText(behind)} behind the last known position of the leader` : '';
+  const loss = behind > 0n ? `; ${sizeText(behind)} behind the leader's last known position` : '';
   return {
-    why: `takes the leader key${from}: ${why}`,
+    why: `acquiring the leader lock${from}: ${why}`,
+    level: 'DEBUG',
     steps: [{ kind: 'takeKey', takeOver }],
     events: [
       {
         kind: 'leader.acquired',
-        text: `${ctx.me} goes for the leader key${from}: ${why}${loss}`,
+        text: `${ctx.me} is acquiring the leader lock${from}: ${why}${loss}`,
         evidence: {
           previous: formerLeader(ctx, it) ?? null,
           manner: it.suspicion === undefined ? (ctx.obs.vacancy?.manner ?? null) : 'revoked',
@@ -267,21 +271,23 @@ function take(
 }
 
 export const BACKOFF_RULES: readonly Rule[] = [
-  { id: 'V05', title: 'hold back while WAL still arrives', match: holdBack },
+  { id: 'V05', title: 'delay the election while WAL still arrives', match: holdBack },
 ];
 
-export const NEVER_LEAD_RULES: readonly Rule[] = [{ id: 'V35', title: 'never lead by its tags', match: neverLead }];
+export const NEVER_LEAD_RULES: readonly Rule[] = [
+  { id: 'V35', title: 'stay a replica because of the nofailover tag', match: neverLead },
+];
 
 export const OUTAGE_RULES: readonly Rule[] = [
-  { id: 'V55', title: 'after an outage, wait for who led last', match: awaitLastLeader },
+  { id: 'V55', title: 'wait for the last leader after a total outage', match: awaitLastLeader },
 ];
 
 export const RACE_RULES: readonly Rule[] = [
-  { id: 'V65', title: 'leave the key to the synchronous members', match: outsider },
-  { id: 'V70', title: 'too far behind to lead', match: lagging },
-  { id: 'V72', title: 'on too old a timeline to lead', match: onOldTimeline },
-  { id: 'V76', title: 'wait for pledges and answers', match: awaitVotes },
-  { id: 'V78', title: 'leave the key to a better candidate', match: awaitBetter },
-  { id: 'V80', title: 'take the key', match: run },
-  { id: 'V85', title: 'not enough to lead', match: cannot },
+  { id: 'V65', title: 'leave the leader lock to the synchronous members', match: outsider },
+  { id: 'V70', title: 'stay a replica: lag exceeds maximum_lag_on_failover', match: lagging },
+  { id: 'V72', title: 'stay a replica: the timeline is outdated', match: onOldTimeline },
+  { id: 'V76', title: 'wait for the votes of other members', match: awaitVotes },
+  { id: 'V78', title: 'wait for a better candidate', match: awaitBetter },
+  { id: 'V80', title: 'acquire the leader lock', match: winElection },
+  { id: 'V85', title: 'stay a replica: too few votes, or another primary is running', match: loseElection },
 ];

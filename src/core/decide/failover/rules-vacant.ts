@@ -18,11 +18,12 @@ import { unguardedLeader } from './unguarded-leader.ts';
 import { positionOf, vacant, type Vacant } from './vacant.ts';
 import { betterOff, storageBarsStart, unfitOf } from '../server/unfit.ts';
 import { lastLeaseMs } from '../lease/lease-length.ts';
+import { HA_ERRORS } from '../../../errors/ha.ts';
 
-/** A lease that nobody had reason to watch may have run out as well; pledges make that no matter. */
-const MANNER = { released: ': released', expired: ': its lease ran out', vanished: '' } as const;
+/** A key that vanished while nothing watched its lease may have expired too. With votes, the cause does not matter. */
+const GONE = { released: 'was released', expired: 'has expired', vanished: 'is gone' } as const;
 
-/** The files must name nobody either: while the store is silent, a standby is started by what they say. */
+/** The configuration must have no upstream either: while etcd is unreachable, a standby is restarted from its files. */
 function isCutOff(ctx: Context, { receiverRuns, upstream }: StandbyStatus): boolean {
   return ctx.mem.isCutOff && !receiverRuns && upstream === undefined;
 }
@@ -30,9 +31,11 @@ function isCutOff(ctx: Context, { receiverRuns, upstream }: StandbyStatus): bool
 function cutOff(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || isCutOff(ctx, it.standby)) return undefined;
-  const whose = it.suspicion === undefined ? 'nobody leads' : `${it.suspicion.leader} gives no sign of life`;
+  const cause =
+    it.suspicion === undefined ? 'the cluster has no leader' : `leader ${it.suspicion.leader} is unresponsive`;
   return {
-    why: `${whose}: the receiver is stopped, so that no commit is acknowledged for a leader that thaws`,
+    why: `${cause}; stopping the WAL receiver so that the old primary cannot get further commits acknowledged`,
+    level: 'DEBUG',
     steps: [startJob(ctx, { kind: 'cutOff', settings: settingsWith(ctx, undefined) }, LIMITS.cutOffMs)],
     events: [it.suspicion === undefined ? goneEvent(ctx) : suspectedEvent(it.suspicion)],
     wakeInMs: LIMITS.paceMs,
@@ -44,15 +47,17 @@ function goneEvent({ obs }: Context): EventDraft {
   const whose = previous === undefined ? '' : ` of ${previous.name}`;
   return {
     kind: 'leader.gone',
-    text: `the leader key${whose} is gone${MANNER[manner ?? 'vanished']}`,
+    text: `the leader lock${whose} ${GONE[manner ?? 'vanished']}; starting a leader election`,
     evidence: { reign: previous?.term ?? null, manner: manner ?? null },
+    level: manner === 'released' ? 'INFO' : 'WARNING',
   };
 }
 
 function suspectedEvent({ leader, term, why, sinceMs, heardMs }: Suspicion): EventDraft {
   return {
     kind: 'leader.suspected',
-    text: why,
+    text: `${why}; starting a leader election`,
+    level: 'WARNING',
     evidence: { leader, reign: term, silentMs: Math.round(sinceMs - heardMs) },
   };
 }
@@ -61,63 +66,60 @@ function learnPosition(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || it.standby.replayedAll) return undefined;
   return {
-    why: 'restarted: how far the WAL reaches is known only when replay has got to its end',
+    why: 'replaying local WAL to find its end position before voting',
+    level: 'DEBUG',
     wakeInMs: LIMITS.paceMs,
   };
 }
 
 /**
- * Everybody who elects takes a member of /sync to hold what it held. The only one that is found out is who led last; without
- * synchronous replication maximum_lag_on_failover judges it like any other.
+ * An election assumes that each member of /sync still has the WAL that it once had. A restored data directory can be
+ * detected only on the last leader. Without synchronous replication, maximum_lag_on_failover applies to it as to any
+ * other member.
  */
-function putBack(ctx: Context): Ruling | undefined {
+function dataRolledBack(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || unionOf(it.view).length === 0 || it.view.failover.value?.candidate === ctx.me)
     return undefined;
   if (!wasPutBack(ctx.me, it.view, positionOf(it.standby))) return undefined;
-  const behind = sizeText(bytesBehind(it.view, positionOf(it.standby)));
-  return {
-    why: `the data here end ${behind} before what this member told of them: they were put back to an earlier state. Start the other synchronous members, or name a candidate with kornakctl failover`,
-    wakeInMs: LIMITS.primaryQuietMs,
-  };
+  const problem = HA_ERRORS.dataRolledBack({ size: sizeText(bytesBehind(it.view, positionOf(it.standby))) });
+  return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
 function vote(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined) return undefined;
   const position = positionOf(it.standby);
-  const standing = currentVotes(it.view).find((item) => item.name === ctx.me);
-  if (standing !== undefined && comparePositions(standing.position, position) === 0 && !ctx.obs.unsettled.has('vote'))
+  const current = currentVotes(it.view).find((item) => item.name === ctx.me);
+  if (current !== undefined && comparePositions(current.position, position) === 0 && !ctx.obs.unsettled.has('vote'))
     return undefined;
   const term = it.view.term.revision;
   return {
-    why: `pledged at ${positionToText(position)}`,
+    why: `leader election: stopped receiving WAL; voting with position ${positionToText(position)}`,
     steps: [{ kind: 'putVote', term, position }],
     memory: { vote: { term, position } },
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** Who holds every acknowledged commit cannot be read: only the last leader surely does. It writes /sync anew once it leads. */
+/** Without a valid /sync, only the last leader certainly has every acknowledged commit. It rewrites /sync once it leads. */
 function unreadableSync(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || !it.view.nonsense.some(({ key }) => key.endsWith('/sync'))) return undefined;
   const last = it.view.term.value?.name;
   if (last === ctx.me) return undefined;
-  return {
-    why: `/sync cannot be read: only ${last ?? 'the last leader'}, who led last, surely holds every commit; start it, or write /sync by hand`,
-    wakeInMs: LIMITS.primaryQuietMs,
-  };
+  const problem = HA_ERRORS.syncKeyUnreadable({ lastLeader: last ?? 'the last leader' });
+  return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-/** How long the leader that went may still be inside its deadline, as far as can be told. */
+/** How much longer the last leader's lease deadline may still run. */
 function deadlineAheadMs(ctx: Context, it: Vacant): number {
   const { vacancy } = ctx.obs;
   if (ledLast(ctx.me, it.view)) return 0;
   const ttlMs = lastLeaseMs(ctx, it.view);
   if (vacancy === undefined) return it.sinceMs + ttlMs - ctx.nowMs;
   const { manner, previous, sinceMs } = vacancy;
-  // Of a later reign than the one that was watched nothing is known, but that it was.
+  // A later term than the watched one has existed, and nothing else is known about it.
   if (previous !== undefined && previous.term < it.view.term.revision) {
     const seenMs = Math.max(ctx.mem.termSeen?.sinceMs ?? ctx.nowMs, sinceMs);
     return seenMs + ttlMs - ctx.nowMs;
@@ -126,20 +128,23 @@ function deadlineAheadMs(ctx: Context, it: Vacant): number {
   return sinceMs + Math.max(previous?.leaseTtlMs ?? 0, ttlMs) - ctx.nowMs;
 }
 
-/** Whoever is not in /sync leads only by order of an operator, and no pledge keeps a leader that thaws from acknowledging then. */
+/**
+ * A member outside /sync leads only by manual failover. Votes then do not stop a frozen leader from acknowledging
+ * commits later.
+ */
 function votesDecide(ctx: Context, view: ClusterView): boolean {
   const union = unionOf(view);
   return union.length > 0 && (containsName(union, ctx.me) || view.failover.value?.candidate !== ctx.me);
 }
 
-/** Asynchronous: the old leader may be inside its deadline as long as its lease could have been running. */
+/** With asynchronous replication, the old leader may accept writes for as long as its lease could have lasted. */
 function waitOutDeadline(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || votesDecide(ctx, it.view)) return undefined;
   const leftMs = deadlineAheadMs(ctx, it);
   if (leftMs <= 0) return undefined;
   return {
-    why: `the leader key vanished unwatched: its holder may still be inside its deadline for ${Math.ceil(leftMs / 1000)} s`,
+    why: `the leader lock disappeared for an unknown reason; waiting ${Math.ceil(leftMs / 1000)} s until the old leader's lease has certainly expired`,
     wakeInMs: Math.min(leftMs, LIMITS.primaryQuietMs),
   };
 }
@@ -147,10 +152,13 @@ function waitOutDeadline(ctx: Context): Ruling | undefined {
 function unknownCluster(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || isSystemId(it.view.initialize.value)) return undefined;
-  return { why: 'nobody leads and /initialize names no cluster', wakeInMs: LIMITS.primaryQuietMs };
+  return {
+    why: 'the cluster has no leader, and /initialize in etcd has no system identifier',
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
 }
 
-/** The candidate that a request names, while it can be expected to take the key. */
+/** The requested candidate, for as long as it can be expected to acquire the leader lock. */
 function namedCandidate(ctx: Context, request: FailoverRequest | undefined, waitedMs: number): string | undefined {
   const name = request?.candidate;
   if (name === undefined || name === ctx.me) return name;
@@ -158,33 +166,36 @@ function namedCandidate(ctx: Context, request: FailoverRequest | undefined, wait
   return able && waitedMs < LIMITS.namedCandidateWaitMs ? name : undefined;
 }
 
-/** Without writes there is no promotion. Little room, or a slow server, is better than nobody once the others have had their time. */
+/** Promotion needs writable storage. A slow or nearly full member is better than no leader, once the others have had their turn. */
 function unfitNow(ctx: Context, waitedMs: number): string | undefined {
   const bars = storageBarsStart(ctx);
-  if (bars !== undefined) return `unable to lead: ${bars.why}`;
+  if (bars !== undefined) return `cannot become the leader: ${bars.why}`;
   const unfit = unfitOf(ctx);
   if (unfit === undefined || waitedMs >= LIMITS.unfitAsideMs) return undefined;
   const [other] = betterOff(ctx, unfit);
-  return other === undefined ? undefined : `${unfit.why}: ${other.name} is better off`;
+  return other === undefined ? undefined : `${unfit.why}; leaving the leader lock to ${other.name}, which is healthier`;
 }
 
-/** Who took the key only to give it back would keep it from everybody else, again and again. */
+/** A member that acquired the leader lock only to release it would repeatedly keep the others from it. */
 function unableNow(ctx: Context, waitedMs: number): string | undefined {
   const { guard } = ctx.obs;
-  if (guard.kind === 'unanswered') return `the guard does not answer, and nobody leads without one: ${guard.why}`;
+  if (guard.kind === 'unanswered') return `cannot become the leader because the guard does not answer: ${guard.why}`;
   const unfit = unfitNow(ctx, waitedMs);
   if (unfit !== undefined) return unfit;
   const lack = watchdogLacks(ctx);
-  if (lack !== undefined) return `the watchdog is required and cannot be used: ${lack}`;
+  if (lack !== undefined) return HA_ERRORS.requiredWatchdogUnusable({ reason: lack }).message;
   const leftMs = ctx.mem.standAsideUntilMs - ctx.nowMs;
-  return leftMs > 0 ? `others first for ${Math.ceil(leftMs / 1000)} s` : undefined;
+  return leftMs > 0 ? `leaving the leader lock to other members for ${Math.ceil(leftMs / 1000)} s` : undefined;
 }
 
-/** In pause a request names who leads; the others only pledge for it. */
+/** In maintenance mode only a requested candidate may lead. The other members only vote. */
 function awaitNamed(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || !ctx.paused || it.view.failover.value?.candidate === ctx.me) return undefined;
-  return { why: 'PAUSE: waiting for the member that a request names', wakeInMs: LIMITS.primaryQuietMs };
+  return {
+    why: 'PAUSE: waiting for the requested candidate to acquire the leader lock',
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
 }
 
 function standAside(ctx: Context): Ruling | undefined {
@@ -196,24 +207,35 @@ function standAside(ctx: Context): Ruling | undefined {
   const request = it.view.failover.value;
   const named = namedCandidate(ctx, request, waitedMs);
   if (named !== undefined && named !== ctx.me)
-    return { why: `${named} is to lead, as asked for`, wakeInMs: LIMITS.paceMs };
+    return {
+      why: `waiting for the requested candidate, ${named}, to acquire the leader lock`,
+      wakeInMs: LIMITS.paceMs,
+    };
   const leaving = request?.leader === ctx.me && waitedMs < LIMITS.switchedAwayMs;
   return leaving && mayOthersLead(ctx)
-    ? { why: 'switched away from this member: others first', wakeInMs: LIMITS.paceMs }
+    ? {
+        why: 'waiting for another member to acquire the leader lock after the switchover',
+        level: 'DEBUG',
+        wakeInMs: LIMITS.paceMs,
+      }
     : undefined;
 }
 
 export const VACANT_RULES: readonly Rule[] = [
   KEEP_GRANT,
-  { id: 'V10', title: 'stop the receiver once nobody leads', match: cutOff },
-  { id: 'V20', title: 'wait until the own position is known', match: learnPosition },
-  { id: 'V25', title: 'vouch for nothing with data that were put back', match: putBack },
-  { id: 'V30', title: 'pledge', match: vote },
-  { id: 'V40', title: 'no leader for a cluster without identity', match: unknownCluster },
-  { id: 'V45', title: 'leave the lead to the last leader while /sync cannot be read', match: unreadableSync },
+  { id: 'V10', title: 'stop the WAL receiver when the cluster has no leader', match: cutOff },
+  { id: 'V20', title: 'replay local WAL before voting', match: learnPosition },
+  { id: 'V25', title: 'do not vote with data that was restored to an earlier state', match: dataRolledBack },
+  { id: 'V30', title: 'vote: publish the final WAL position', match: vote },
+  { id: 'V40', title: 'hold no election without a system identifier', match: unknownCluster },
+  { id: 'V45', title: 'wait for the last leader while /sync is invalid', match: unreadableSync },
   NOT_LISTED,
-  { id: 'V46', title: 'leave the key to whom a request names in pause', match: awaitNamed },
-  { id: 'V48', title: 'no takeover while an unguarded last leader may acknowledge commits', match: unguardedLeader },
-  { id: 'V50', title: 'wait out the deadline of a leader that vanished', match: waitOutDeadline },
-  { id: 'V60', title: 'stand aside for whom a request names, or while unable to lead', match: standAside },
+  { id: 'V46', title: 'wait for the requested candidate in maintenance mode', match: awaitNamed },
+  {
+    id: 'V48',
+    title: 'do not take over while an unguarded last leader may acknowledge commits',
+    match: unguardedLeader,
+  },
+  { id: 'V50', title: 'wait until the lease of a vanished leader has expired', match: waitOutDeadline },
+  { id: 'V60', title: 'leave the leader lock to a requested or healthier member', match: standAside },
 ];

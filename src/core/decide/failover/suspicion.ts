@@ -1,5 +1,5 @@
-// Whether the leader may be taken for dead before its lease has run out (safety.md 4). Never against a leader that lives as far as
-// anything tells: its word, its PostgreSQL, its WAL or its lease.
+// Decides whether the leader may be presumed dead before its lease expires (docs/explain/safety.md). Any sign of life
+// prevents that: a heartbeat, an answer from its PostgreSQL, WAL, or a lease renewal.
 import type { LeaderSigns, LeaseAge } from '../../model/leader-signs.ts';
 import { LEASE_ROUNDING_MS, standingRearm } from '../../model/lease-age.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
@@ -12,8 +12,8 @@ import { boundMs } from '../failsafe/failsafe.ts';
 import { LIMITS } from '../limits.ts';
 import { type Revocable, revocableLeader } from './revocable.ts';
 
-/** Something is done with the leader on purpose, or it serves nobody: what it looks like says nothing about its life. */
-function isAtWork(ctx: Context, { view, data }: Revocable): boolean {
+/** The leader is in a planned operation or is not serving, so its silence does not show that it is dead. */
+function isSilenceExpected(ctx: Context, { view, data }: Revocable): boolean {
   if (data.state !== 'running' || data.role !== 'primary' || data.pause === true) return true;
   if (ctx.obs.leaderSigns?.said === 'stopping' || boundMs(ctx) > 0) return true;
   const request = view.failover.value;
@@ -26,61 +26,61 @@ function isStreaming({ receiver }: StandbyStatus): boolean {
   return receiver?.status === 'streaming';
 }
 
-/** When the last message came to the WAL receiver. */
+/** When the WAL receiver last received a message. */
 function walMs({ nowMs, standby }: Context): number {
   const ageMs = standby?.receiver?.lastMessageAgeMs;
-  // A wall clock that was set back makes messages of the future, which say nothing.
+  // After the wall clock was set back, a message can have a future timestamp. Ignore it.
   return ageMs === undefined || ageMs < 0 ? Number.NEGATIVE_INFINITY : nowMs - ageMs;
 }
 
-/** What the store has just told of the lease, if that was after the last sign of life. */
+/** The lease age that etcd has just reported, if that was after the last sign of life. */
 function leaseSince({ nowMs }: Context, { lease }: LeaderSigns, heardMs: number): LeaseAge | undefined {
   const isFresh = lease !== undefined && lease.askedMs > heardMs && nowMs - lease.askedMs <= LIMITS.leaseReportedMs;
   return isFresh ? lease : undefined;
 }
 
-/** It should have been renewed since, if anybody renewed it: whoever cannot reach the leader alone is told so by this. */
+/** A live leader would have renewed by now. This separates a dead leader from one that only this member cannot reach. */
 function isOverdue(lease: LeaseAge | undefined, renewMs: number): boolean {
   return lease !== undefined && lease.minAgeMs >= renewMs + LIMITS.renewalLateMs;
 }
 
-/** The machine of a leader often takes the leader of the store with it, and an election makes every lease look young. */
-function isLeftAfterElection(lease: LeaseAge | undefined): boolean {
+/** The leader's host often runs the etcd leader too, and an etcd election resets the age of every lease. */
+function isUnrenewedSinceEtcdElection(lease: LeaseAge | undefined): boolean {
   const rearm = standingRearm(lease);
   if (lease === undefined || rearm === undefined) return false;
-  // A leader whose renewal failed in the election has begun the next by then.
+  // A leader whose renewal failed during the etcd election has retried by then.
   const { requestMs, pauseMs } = renewalTry(rearm.grantedMs);
   return lease.askedMs - rearm.sinceMs >= requestMs + pauseMs;
 }
 
-/** Its machine itself says that neither agent nor PostgreSQL is there. */
-function isCutOff({ link, postgres }: LeaderSigns, standby: StandbyStatus): boolean {
+/** The leader's host refuses connections to both the agent and PostgreSQL. */
+function refusesConnections({ link, postgres }: LeaderSigns, standby: StandbyStatus): boolean {
   return link === 'refused' && postgres?.kind === 'refused' && !isStreaming(standby);
 }
 
-/** Its PostgreSQL was asked since then, and did not answer. */
-function isDeaf({ postgres }: LeaderSigns, sinceMs: number): boolean {
+/** The leader's PostgreSQL was probed after that time and did not answer. */
+function isUnresponsive({ postgres }: LeaderSigns, sinceMs: number): boolean {
   return postgres !== undefined && postgres.kind !== 'answers' && postgres.askedMs > sinceMs;
 }
 
 /**
- * A member alone may be the one that is cut off, by something that refuses in the leader's name. Where its pledge is not enough, what
- * another finds for itself decides.
+ * A firewall may refuse connections from this member only. Refusals count at once only if this member's vote is not
+ * enough, so that a second member must reach the same conclusion.
  */
 function countsAtOnce({ view }: Revocable, silentMs: number): boolean {
   return view.sync.value.quorum > 0 && silentMs <= LIMITS.refusedMs;
 }
 
-const REFUSES = 'refuses connections to agent and PostgreSQL';
-const SILENT = 'is silent: no heartbeat, PostgreSQL does not answer';
-const REST = {
-  age: 'no WAL arrives, and its lease is not renewed',
-  election: 'no WAL arrives, and its lease is not renewed since an election in the store',
+const REFUSES = 'refuses connections to its agent and to PostgreSQL';
+const SILENT = 'sends no heartbeat and its PostgreSQL does not answer';
+const EVIDENCE = {
+  age: 'no WAL arrives, and its lease is not being renewed',
+  election: 'no WAL arrives, and its lease has not been renewed since an etcd leader election',
   refusal: 'and no WAL arrives',
 } as const;
 
-function isLong(silentMs: number, isCut: boolean): boolean {
-  return isCut || silentMs >= LIMITS.silentLeaderMs;
+function isLong(silentMs: number, isRefusing: boolean): boolean {
+  return isRefusing || silentMs >= LIMITS.silentLeaderMs;
 }
 
 /**
@@ -99,7 +99,7 @@ function isAbandoned(ctx: Context, signs: LeaderSigns): boolean {
   const heardMs = Math.max(signs.beat?.atMs ?? -Infinity, walMs(ctx));
   const ageMs = leaseSince(ctx, signs, heardMs)?.minAgeMs ?? 0;
   if (signs.link === 'open' || Math.min(ageMs, ctx.nowMs - heardMs) < LIMITS.abandonedMs) return false;
-  return isDeaf(signs, heardMs) && !isOnlyAgentDown(ctx, signs, heardMs);
+  return isUnresponsive(signs, heardMs) && !isOnlyAgentDown(ctx, signs, heardMs);
 }
 
 /** Reasons that hold even during a planned stop, with a failover request pending, or before the first heartbeat. */
@@ -107,8 +107,10 @@ function overridingReason(ctx: Context, { leader }: Revocable): string | undefin
   const signs = ctx.obs.leaderSigns;
   if (signs?.term !== leader.term || boundMs(ctx) > 0) return undefined;
   // Its PostgreSQL may still answer, for example on a stalled disk.
-  if (signs.said === 'resigns') return `${leader.name} is unfit to lead and asks to be replaced`;
-  return isAbandoned(ctx, signs) ? `${leader.name} does not answer and has stopped renewing its lease` : undefined;
+  if (signs.said === 'resigns') return `leader ${leader.name} is unhealthy and has asked to be replaced`;
+  return isAbandoned(ctx, signs)
+    ? `leader ${leader.name} does not answer and has stopped renewing its lease`
+    : undefined;
 }
 
 function overridingSuspicion(ctx: Context, it: Revocable): Suspicion | undefined {
@@ -120,29 +122,38 @@ function overridingSuspicion(ctx: Context, it: Revocable): Suspicion | undefined
   return { leader: name, term, sinceMs: nowMs, heardMs: nowMs, isAtOnce: false, why };
 }
 
-/** Why the leader is taken for dead; undefined: something tells that it may live. */
-function grounds(ctx: Context, it: Revocable, standby: StandbyStatus): Memory['suspicion'] {
+/** The evidence that the leader is dead. Undefined if anything suggests that it may be alive. */
+function newSuspicion(ctx: Context, it: Revocable, standby: StandbyStatus): Memory['suspicion'] {
   const { leader } = it;
   const signs = ctx.obs.leaderSigns;
   if (signs?.term !== leader.term || signs.beat === undefined) return undefined;
   const heardMs = Math.max(signs.beat.atMs, walMs(ctx));
   const silentMs = ctx.nowMs - heardMs;
-  const isCut = isCutOff(signs, standby);
-  if (!isDeaf(signs, heardMs) || !isLong(silentMs, isCut) || isOnlyAgentDown(ctx, signs, heardMs)) return undefined;
-  const by = decidedBy(leaseSince(ctx, signs, heardMs), signs.beat.renewMs, isCut && countsAtOnce(it, silentMs));
+  const isRefusing = refusesConnections(signs, standby);
+  if (!isUnresponsive(signs, heardMs) || !isLong(silentMs, isRefusing) || isOnlyAgentDown(ctx, signs, heardMs))
+    return undefined;
+  const by = decidedBy(leaseSince(ctx, signs, heardMs), signs.beat.renewMs, isRefusing && countsAtOnce(it, silentMs));
   if (by === undefined) return undefined;
-  const why = `${leader.name} ${isCut ? REFUSES : SILENT}, ${REST[by]}; last heard of ${Math.round(silentMs)} ms ago`;
+  const symptom = isRefusing ? REFUSES : SILENT;
+  const why = `leader ${leader.name} ${symptom}, ${EVIDENCE[by]} (last seen ${Math.round(silentMs)} ms ago)`;
   return { leader: leader.name, term: leader.term, sinceMs: ctx.nowMs, heardMs, isAtOnce: by !== 'age', why };
 }
 
-/** What tells that it is not this member alone that is cut off; undefined: nothing does. */
-function decidedBy(lease: LeaseAge | undefined, renewMs: number, isRefused: boolean): keyof typeof REST | undefined {
+/** The evidence that the leader is not merely unreachable from this member, if any. */
+function decidedBy(
+  lease: LeaseAge | undefined,
+  renewMs: number,
+  isRefused: boolean,
+): keyof typeof EVIDENCE | undefined {
   if (isOverdue(lease, renewMs)) return 'age';
-  if (isLeftAfterElection(lease)) return 'election';
+  if (isUnrenewedSinceEtcdElection(lease)) return 'election';
   return isRefused ? 'refusal' : undefined;
 }
 
-/** What the store tells of a lease is up to a second older than it says, unless it was overdue already. */
+/**
+ * etcd rounds lease times to seconds, so a renewal may be up to a second older than it seems. That does not matter once
+ * it was overdue.
+ */
 function isRenewedSince(lease: LeaseAge, { sinceMs, isAtOnce }: Suspicion, renewMs: number): boolean {
   const { askedMs, minAgeMs, rearm } = lease;
   const earliestMs = askedMs - minAgeMs - LEASE_ROUNDING_MS;
@@ -150,31 +161,31 @@ function isRenewedSince(lease: LeaseAge, { sinceMs, isAtOnce }: Suspicion, renew
   return isAtOnce ? earliestMs > sinceMs : askedMs > sinceMs && minAgeMs < renewMs;
 }
 
-/** A sign of life since. */
+/** The leader has shown a sign of life since it was suspected. */
 function isCleared(ctx: Context, suspicion: Suspicion): boolean {
   const signs = ctx.obs.leaderSigns;
   if (signs?.term !== suspicion.term || signs.beat === undefined) return true;
   const { beat, postgres, lease } = signs;
   if (beat.atMs > suspicion.sinceMs || walMs(ctx) > suspicion.sinceMs) return true;
-  // When the suspicion began it did not, so this answer is newer.
+  // PostgreSQL did not answer when the suspicion began, so this answer is newer.
   if (postgres?.kind === 'answers') return true;
   return lease !== undefined && isRenewedSince(lease, suspicion, beat.renewMs);
 }
 
-/** The suspicion as it stands after this observation. */
+/** The suspicion after this observation. */
 export function noteSuspicion(ctx: Context): Memory['suspicion'] {
   const { standby, mem } = ctx;
   const it = revocableLeader(ctx);
   if (it === undefined) return undefined;
   const overriding = overridingSuspicion(ctx, it);
-  if (overriding !== undefined || isAtWork(ctx, it)) return overriding;
+  if (overriding !== undefined || isSilenceExpected(ctx, it)) return overriding;
   const { suspicion } = mem;
   if (suspicion?.term === it.leader.term) return isCleared(ctx, suspicion) ? undefined : suspicion;
   if (standby === undefined || !standby.replayedAll || !mem.hasStreamed) return undefined;
-  return grounds(ctx, it, standby);
+  return newSuspicion(ctx, it, standby);
 }
 
-/** The suspicion against the holder of the key, whose power may be taken away. */
+/** The suspicion against the current leader, whose term may then be revoked. */
 export function suspected({ leader, mem }: Context): Suspicion | undefined {
   return leader !== undefined && mem.suspicion?.term === leader.term ? mem.suspicion : undefined;
 }

@@ -11,6 +11,7 @@ import type { Context, Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { sameUpstream, upstreamOf } from '../replica/upstream.ts';
 import { vacant, type Vacant } from './vacant.ts';
+import { HA_ERRORS } from '../../../errors/ha.ts';
 
 interface Obstacle extends Vacant {
   readonly mark: UnguardedMark;
@@ -58,13 +59,8 @@ export function serverToInspect(ctx: Context): Upstream | undefined {
 }
 
 function refuse({ name }: UnguardedMark, danger: string): Ruling {
-  return {
-    why:
-      `cannot fail over: PostgreSQL on ${name} was left unguarded in maintenance mode and may still accept writes, and ${danger}; ` +
-      `hint: start the agent of ${name}, or make sure that its PostgreSQL is stopped and run "kornakctl failover --candidate NAME"`,
-    level: 'ERROR',
-    wakeInMs: LIMITS.primaryQuietMs,
-  };
+  const problem = HA_ERRORS.unguardedLastLeader({ member: name, danger });
+  return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
 export function unguardedLeader(ctx: Context): Ruling | undefined {

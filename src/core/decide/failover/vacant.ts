@@ -10,38 +10,38 @@ import { suspected } from './suspicion.ts';
 export interface Vacant {
   readonly view: ClusterView;
   readonly standby: StandbyStatus;
-  /** Since when the key has been seen gone, or its holder been suspected. */
+  /** When the leader key was first seen missing, or the leader was first suspected. */
   readonly sinceMs: number;
-  /** The key is still there; the pledges of the voters end the reign that it stands for. */
+  /** Set while the leader key still exists. The votes of the synchronous standbys then end its term. */
   readonly suspicion: Suspicion | undefined;
   readonly waitedMs: number;
 }
 
-/** Nobody leads that lives, and this member runs as a standby of a cluster that the store knows. */
+/** Defined if the cluster has no live leader, etcd is reachable, and this member is running as a standby. */
 export function vacant(ctx: Context): Vacant | undefined {
   const { view, standby } = ctx;
   const suspicion = suspected(ctx);
   if (view === undefined || standby === undefined || ctx.held !== undefined) return undefined;
   if (ctx.leader !== undefined && suspicion === undefined) return undefined;
   const sinceMs = suspicion?.sinceMs ?? ctx.mem.candidateSinceMs ?? ctx.nowMs;
-  const asked = withoutUnbegunRequest(ctx, withoutVoteOf(suspicion?.leader, view));
+  const asked = withoutUnstartedRequest(ctx, withoutVoteOf(suspicion?.leader, view));
   return { view: withoutLossyRequest(ctx, asked, standby), standby, suspicion, sinceMs, waitedMs: ctx.nowMs - sinceMs };
 }
 
-/** Whose reign is to end has no say in it. */
+/** A suspected leader has no vote on its own replacement. */
 function withoutVoteOf(leader: string | undefined, view: ClusterView): ClusterView {
   if (leader === undefined) return view;
   return { ...view, votes: view.votes.filter(({ name }) => name !== leader) };
 }
 
-/** Who led last, as far as this member saw it. */
+/** The last leader that this member saw. */
 export function formerLeader({ obs }: Context, { suspicion }: Vacant): string | undefined {
   return suspicion?.leader ?? obs.vacancy?.previous?.name;
 }
 
 /**
- * A switchover loses nothing: where its leader stopped and told how far its WAL reaches, whom it names must have all of that. The
- * request may have come while the hand-over to another was under way. A failover that people order may lose what they say.
+ * A switchover must lose nothing. If the leader has stopped and published its final position, the candidate must have
+ * reached it: the request may have arrived during a handover to another member. A manual failover may lose data.
  */
 function withoutLossyRequest(ctx: Context, view: ClusterView, standby: StandbyStatus): ClusterView {
   const { value, revision } = view.failover;
@@ -52,10 +52,11 @@ function withoutLossyRequest(ctx: Context, view: ClusterView, standby: StandbySt
 }
 
 /**
- * A switchover that its leader has not carried out has nothing to do with an outage: whom it names would lead with a lag, and the
- * leader, back with more than anybody, would stand aside. Only a candidate who was named for now is taken at people's word.
+ * A switchover request that the leader has not carried out is ignored in an outage. Otherwise a lagging candidate would
+ * be promoted, while the returning leader, which has the most WAL, would stay out of the election. Only an immediate
+ * request that names a candidate applies.
  */
-function withoutUnbegunRequest(ctx: Context, view: ClusterView): ClusterView {
+function withoutUnstartedRequest(ctx: Context, view: ClusterView): ClusterView {
   const { value, revision } = view.failover;
   if (value === undefined || (value.scheduledAt === undefined && value.candidate !== undefined)) return view;
   const isBegun = (scheduledMs(value) ?? 0) <= ctx.obs.wallMs && hasReleased(ctx, view);
@@ -63,8 +64,9 @@ function withoutUnbegunRequest(ctx: Context, view: ClusterView): ClusterView {
 }
 
 /**
- * This member saw the key go, and not in a crash: after a clean shutdown, or in a standby cluster, where a switchover stops nothing.
- * A leader of Patroni tells of no shutdown; but its two keys share a lease, so one does not run out without the other.
+ * This member saw the leader key released: after a clean shutdown, or in a standby cluster, where a switchover stops
+ * nothing. A Patroni leader does not record its shutdown, but its leader key and member key share a lease, so they
+ * would have expired together.
  */
 function hasReleased({ obs, config }: Context, view: ClusterView): boolean {
   const previous = obs.vacancy?.previous;

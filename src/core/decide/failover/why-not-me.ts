@@ -2,7 +2,7 @@ import { compareRanked, precedence } from '../../election/order.ts';
 import { failoverPriority, isNeverLeader } from '../../model/tags.ts';
 import type { Context } from '../context.ts';
 
-/** Why another took the key and not this member, which had pledged, in the words of the contract; undefined: it cannot be told. */
+/** Why another member won the election in which this one voted, in Patroni's words. Undefined if that is not known. */
 export function whyNotMe({ view, leader, mem, obs, me }: Context): string | undefined {
   if (isNeverLeader(obs.self.tags)) return 'following a different leader because I am not allowed to promote';
   const record = view?.term.value;

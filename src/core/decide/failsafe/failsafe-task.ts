@@ -1,9 +1,9 @@
 import type { Task, Leading } from '../leader/leading.ts';
 import { failsafeWanted, sameFailsafe } from './failsafe.ts';
 
-/** A member may lead from the moment on in which it may be in the map: it is asked from then on as well. */
+/** A member may lead as soon as it may be in /failsafe, so the leader must ask it for grants from then on. */
 export function failsafeTask({ ctx, held }: Pick<Leading, 'ctx' | 'held'>): Task | undefined {
-  // Whom the promises that carry the lead do not bind must not come to lead meanwhile.
+  // In failsafe mode, a member that has given no grant must not become eligible to lead.
   if (ctx.view === undefined || held.failsafeSinceMs !== undefined) return undefined;
   const { value: stored, revision } = ctx.view.failsafe;
   const wanted = ctx.config.failsafeMode ? failsafeWanted(ctx, ctx.view) : undefined;
@@ -11,7 +11,10 @@ export function failsafeTask({ ctx, held }: Pick<Leading, 'ctx' | 'held'>): Task
   const isAsWanted = wanted === undefined ? revision === 0 : stored !== undefined && sameFailsafe(stored, wanted);
   if (isAsWanted && isSettled) return undefined;
   return {
-    why: `/failsafe: ${wanted === undefined ? 'deleted' : Object.keys(wanted).join(', ')}`,
+    why:
+      wanted === undefined
+        ? 'deleting the /failsafe key'
+        : `updating the failsafe members: ${Object.keys(wanted).join(', ')}`,
     steps: [{ kind: 'writeFailsafe', term: held.term, value: wanted, revision }],
     memory: { failsafe: { ...ctx.mem.failsafe, asked: { ...ctx.mem.failsafe.asked, ...wanted } } },
   };

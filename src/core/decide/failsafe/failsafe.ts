@@ -1,4 +1,4 @@
-// Failsafe mode (safety.md 3): leading without the store by the leave of every member in /failsafe.
+// Failsafe mode (docs/explain/safety.md): the leader continues without etcd while every member in /failsafe grants it.
 import type { ClusterView, FailsafeMembers } from '../../model/cluster.ts';
 import { changed } from '../../model/changed.ts';
 import type { Memory } from '../../model/memory.ts';
@@ -12,21 +12,21 @@ import { slotContextOf } from '../slots/slot-context.ts';
 import { shortLeaseMs } from '../../settings/leader-lease.ts';
 import { wantedLeaseMs } from '../lease/lease-length.ts';
 
-const NOBODY: FailsafeMembers = {};
+const NO_MEMBERS: FailsafeMembers = {};
 const LONG_GRANTS_WITHIN_MS = 6_000;
 
-/** Of a reign that is carried on: whom the earlier agent wrote into /failsafe is known only once a write of ours is answered. */
+/** For a resumed term. What the previous agent wrote to /failsafe is known only after one of this agent's writes has succeeded. */
 export const UNKNOWN_MAP: Memory['failsafe'] = { stored: undefined, asked: {} };
 
-/** What stands in /failsafe, and what a write of ours that was not answered may still put there. */
+/** The contents of /failsafe, and what an unanswered write may still put there. */
 export function failsafeSeen(mem: Memory, view: ClusterView, obs: Observation): Memory['failsafe'] {
   const stored = view.failsafe.value;
-  if (!obs.unsettled.has('failsafe')) return changed(mem.failsafe, { stored, asked: stored ?? NOBODY });
+  if (!obs.unsettled.has('failsafe')) return changed(mem.failsafe, { stored, asked: stored ?? NO_MEMBERS });
   const isKnown = mem.failsafe.stored !== undefined;
   return changed(mem.failsafe, { stored: isKnown ? stored : undefined, asked: { ...mem.failsafe.asked, ...stored } });
 }
 
-/** Everybody with an API, and the leader itself. */
+/** Every member with a REST API address, including the leader. */
 export function failsafeWanted(ctx: Context, view: ClusterView): FailsafeMembers {
   const others = view.members
     .filter((member) => member.name !== ctx.me)
@@ -40,26 +40,26 @@ export function sameFailsafe(a: FailsafeMembers | undefined, b: FailsafeMembers 
   return ofA.length === Object.keys(b ?? {}).length && ofA.every(([name, url]) => b?.[name] === url);
 }
 
-/** Names that may lead; undefined: everybody. */
+/** The members that may lead. Undefined if all may. */
 export function failsafeListed(ctx: Context): ReadonlySet<string> | undefined {
   const names = Object.keys(ctx.view?.failsafe.value ?? {});
-  // A Patroni leader leaves the map behind when the mode is switched off, and does not go by it any more.
-  const binds = ctx.config.failsafeMode || wasKornaks(ctx);
+  // A Patroni leader leaves the key in place when failsafe mode is turned off, and no longer uses it.
+  const binds = ctx.config.failsafeMode || wasKornakTerm(ctx);
   return names.length === 0 || !binds ? undefined : new Set(names);
 }
 
-/** The last reign seen was one with a record, as only ours have. */
-export function wasKornaks(ctx: Context): boolean {
+/** The last leader seen was a Kornak member: only those write a term record. */
+export function wasKornakTerm(ctx: Context): boolean {
   const previous = ctx.obs.vacancy?.previous;
   return previous === undefined || previous.term <= (ctx.view?.term.revision ?? 0);
 }
 
-/** As all members know it, whatever their own files say: no promise is longer, and none that was lost is waited out for less. */
+/** Ignores local overrides, so that all members agree on it. No grant is longer, and a lost grant is assumed to last this long. */
 function sharedTtlMs({ view, mem, config }: Context): number {
   return shortLeaseMs(view?.config.value ?? mem.lastConfig ?? config);
 }
 
-/** How long this member is still bound by a promise, or may be by one that it could not read back; 0: it is not. */
+/** How much longer this member is bound by a failsafe grant, or by one that it may have given and could not read back. */
 export function boundMs(ctx: Context): number {
   const { grant } = ctx.obs;
   if (grant.kind === 'none') return 0;
@@ -69,7 +69,7 @@ export function boundMs(ctx: Context): number {
   return mayHaveGranted ? Math.max(0, grant.sinceMs + longestMs - ctx.nowMs) : 0;
 }
 
-/** How long an agent that has just started may not lead yet; undefined: its start does not keep it from that. */
+/** How much longer a newly started agent must stay out of elections because of a possible grant. Undefined if it need not. */
 export function boundByStartMs(ctx: Context): number | undefined {
   const leftMs = ctx.obs.grant.kind === 'unread' ? boundMs(ctx) : 0;
   return leftMs > 0 ? leftMs : undefined;
@@ -80,7 +80,7 @@ function slotsOf(ctx: Context): Readonly<Record<string, Lsn>> {
   return statusOfLeader(slotContextOf(ctx), ctx.primary, undefined).slots;
 }
 
-/** PostgreSQL serves in this reign, or did and is being started again. */
+/** PostgreSQL serves in this term, or has served and is being restarted. */
 function servesIn(ctx: Context, held: HeldLease): boolean {
   return ctx.primary !== undefined || ctx.mem.servingTerm === held.term;
 }
@@ -90,17 +90,17 @@ function feedsWatchdog({ obs, nowMs }: Context, held: HeldLease): boolean {
   return obs.watchdog.kind === 'armed' && held.deadlineMs - nowMs < LONG_GRANTS_WITHIN_MS;
 }
 
-/** undefined: nothing but the store may carry the lead. */
+/** The request for failsafe grants. Undefined if only etcd may extend the lease. */
 export function failsafeCall(ctx: Context): FailsafeCall | undefined {
   const { held, mem, config } = ctx;
   const { failsafe } = mem;
   if (held === undefined || !config.failsafeMode || !servesIn(ctx, held)) return undefined;
-  // Where the map does not stand yet, anybody may lead.
+  // Until /failsafe has been written, any member may lead.
   if (failsafe.stored?.[ctx.me] === undefined) return undefined;
   const others = Object.entries(failsafe.asked).filter(([name]) => name !== ctx.me);
   return {
     members: others.map(([name, apiUrl]) => ({ name, apiUrl })),
-    // Who cannot read back what it promised waits for `leader_ttl`; a Patroni member promises its own `ttl`, whatever it is asked.
+    // A member that cannot read back its grant waits for `leader_ttl`. A Patroni member always grants its own `ttl`.
     grantMs: Math.min(held.ttlMs, shortLeaseMs(config), sharedTtlMs(ctx), config.ttlMs),
     ...(feedsWatchdog(ctx, held) && { watchdogGrantMs: Math.min(held.ttlMs, config.ttlMs) }),
     connUrl: ctx.obs.self.connUrl,
@@ -113,8 +113,9 @@ export function failsafeCall(ctx: Context): FailsafeCall | undefined {
 }
 
 /**
- * Only where nobody can lead but by pledges, which leave this primary nothing to acknowledge: a lease that is ended early may look
- * to others as if it had run out, and a Patroni member streams on. And not from a deadline that the next lease would not cover.
+ * Whether the primary may continue after etcd has ended its lease early. To other members that may look like an expiry,
+ * so it is safe only if a takeover needs votes, which stop this primary from acknowledging commits. A Patroni member
+ * does not vote and keeps streaming. The next lease must also cover the current deadline.
  */
 function mayOutliveLease(ctx: Context, held: HeldLease): boolean {
   const { view, me, mem } = ctx;
@@ -122,7 +123,7 @@ function mayOutliveLease(ctx: Context, held: HeldLease): boolean {
   return view.sync.value.voters.every((name) => mem.votingStandbys.includes(name));
 }
 
-/** Of a voter whose member key has gone with its lease counts what that said last. */
+/** The synchronous standbys that can vote. If a member key has expired, its last known value applies. */
 export function votingStandbys({ votingStandbys: before }: Memory, { sync, members }: ClusterView): readonly string[] {
   const now = sync.value.voters.filter((name) => {
     const member = members.find((each) => each.name === name);
@@ -131,29 +132,30 @@ export function votingStandbys({ votingStandbys: before }: Memory, { sync, membe
   return now.length === before.length && now.every((name) => before.includes(name)) ? before : now;
 }
 
-/** Why the key of our own reign must not be created again, once it is gone; undefined: it may. */
+/** Why this member's leader key must not be re-created after it has disappeared. Undefined if it may be. */
 export function whyNotAgain(ctx: Context, held: HeldLease, view: ClusterView): string | undefined {
-  if (view.term.revision !== held.term) return `${view.term.value?.name ?? 'somebody'} has reigned since`;
-  if (view.leader !== undefined && view.leader.name !== ctx.me) return `${view.leader.name} holds the key`;
+  if (view.term.revision !== held.term) return `${view.term.value?.name ?? 'another member'} has been the leader since`;
+  if (view.leader !== undefined && view.leader.name !== ctx.me) return `${view.leader.name} holds the leader lock`;
   const { leader } = view.sync.value;
-  if (view.nonsense.some(({ key }) => key.endsWith('/sync'))) return '/sync cannot be read';
-  if (leader !== undefined && leader !== ctx.me) return `/sync names ${leader}`;
-  if (view.failsafe.value?.[ctx.me] === undefined) return '/failsafe does not name us';
+  if (view.nonsense.some(({ key }) => key.endsWith('/sync'))) return '/sync is invalid';
+  if (leader !== undefined && leader !== ctx.me) return `/sync names ${leader} as the leader`;
+  if (view.failsafe.value?.[ctx.me] === undefined) return 'this member is not in /failsafe';
   return undefined;
 }
 
-/** How a leader is answered that asks for a promise, as far as this cycle can tell. */
+/** The answer to give a leader that requests a failsafe grant, as of this cycle. */
 export function grantVerdict(ctx: Context, steps: Plan['steps']): GrantVerdict {
   if (ctx.obs.lease.kind !== 'none' || ctx.mayWrite) return { kind: 'refuse', status: 500, why: 'Running as a leader' };
-  // An agent that has not heard from the store yet does not know that the mode is off.
+  // An agent that has not reached etcd yet does not know that failsafe mode is off.
   const shared = ctx.view?.config.value ?? ctx.mem.lastConfig;
   if (shared?.failsafeMode === false) return { kind: 'refuse', status: 502, why: 'failsafe_mode is off' };
   const contends = steps.some((step) => step.kind === 'putVote' || step.kind === 'takeKey');
-  if (contends || mayHaveVoted(ctx)) return { kind: 'refuse', status: 503, why: 'a pledge stands, or may stand' };
+  if (contends || mayHaveVoted(ctx))
+    return { kind: 'refuse', status: 503, why: 'this member has voted, or may have voted, in a leader election' };
   return { kind: 'give', grantMs: ctx.config.ttlMs };
 }
 
 function mayHaveVoted(ctx: Context): boolean {
-  const standing = known(ctx.obs.cluster)?.votes.some((vote) => vote.name === ctx.me) ?? false;
-  return standing || ctx.mem.vote !== undefined || ctx.obs.unsettled.has('vote');
+  const hasVote = known(ctx.obs.cluster)?.votes.some((vote) => vote.name === ctx.me) ?? false;
+  return hasVote || ctx.mem.vote !== undefined || ctx.obs.unsettled.has('vote');
 }

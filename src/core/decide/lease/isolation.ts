@@ -11,6 +11,7 @@ import { known } from '../../model/seen.ts';
 import { isSameName } from '../../sync/sync-names.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
+import { HA_ERRORS } from '../../../errors/ha.ts';
 
 function votersOf({ sync, members }: ClusterView, before: Voters): Voters {
   const now = sync.value.voters.map((name) => ({
@@ -81,8 +82,9 @@ export function mayBeReplaced(ctx: Context): boolean {
 function abandonLease(ctx: Context): Ruling | undefined {
   const { config } = ctx;
   if (isolatedForMs(ctx) < config.retryTimeoutMs) return undefined;
-  const why = `etcd and the synchronous standbys have been unreachable for retry_timeout (${config.retryTimeoutMs / 1000} s); another member may be the primary`;
-  return { why, steps: [{ kind: 'abandonLease', why }], wakeInMs: LIMITS.paceMs };
+  const problem = HA_ERRORS.leaderIsolated({ seconds: config.retryTimeoutMs / 1000 });
+  const why = problem.message;
+  return { why, level: 'ERROR', problem, steps: [{ kind: 'abandonLease', why }], wakeInMs: LIMITS.paceMs };
 }
 
 export const ISOLATION_RULE: Rule = {

@@ -4,7 +4,7 @@ import type { Step } from '../../model/plan.ts';
 import type { Context } from '../context.ts';
 import { memberDataNow } from '../member-data.ts';
 
-/** What the member key says with a release: nothing here accepts writes. */
+/** The member key to publish with a release. It shows that this member accepts no writes. */
 function steppedDown(ctx: Context): MemberData {
   const { checkpointAfterPromote: _, ...data } = memberDataNow(ctx);
   return {

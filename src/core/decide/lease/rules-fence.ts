@@ -6,10 +6,11 @@ import { surelyWritesNothing } from './writes-nothing.ts';
 import { LEAD_AGAIN } from '../failsafe/rules-failsafe.ts';
 import { ISOLATION_RULE } from './isolation.ts';
 import { adoptedLeaseMs } from './lease-length.ts';
+import { HA_ERRORS } from '../../../errors/ha.ts';
 
 type ArmedGuard = Extract<GuardView, { kind: 'armed' }>;
 
-/** The guard of this machine names the reign that the store shows under our name: a lease that may be carried on. */
+/** The local guard is armed for the term that etcd shows under this member's name, so its lease can be resumed. */
 function adoptable(ctx: Context): ArmedGuard | undefined {
   const { guard } = ctx.obs;
   if (guard.kind !== 'armed' || ctx.obs.lease.kind !== 'none') return undefined;
@@ -23,13 +24,14 @@ function adopt(ctx: Context): Ruling | undefined {
   if (guard === undefined || !ctx.mayWrite) return undefined;
   const { term, leaseId, deadlineMs } = guard;
   return {
-    why: 'the guard on this machine names the reign that /leader shows: carried on',
+    why: 'the local guard matches the leader lock in etcd; resuming the lease',
+    level: 'DEBUG',
     steps: [{ kind: 'adoptKey', term, leaseId, deadlineMs, ttlMs: adoptedLeaseMs(ctx), unguarded: false }],
     memory: { failsafe: UNKNOWN_MAP },
     events: [
       {
         kind: 'leader.acquired',
-        text: `${ctx.me} carries on its reign after a restart of the agent`,
+        text: `${ctx.me} continues as leader after an agent restart`,
         evidence: { reign: term },
       },
     ],
@@ -37,13 +39,13 @@ function adopt(ctx: Context): Ruling | undefined {
   };
 }
 
-/** The store has not told yet whose the key is; the guard's deadline stands until it has. */
-function waitForStore(ctx: Context): Ruling | undefined {
+/** The guard's deadline applies until etcd shows which member holds the leader lock. */
+function waitForEtcd(ctx: Context): Ruling | undefined {
   const { guard, lease } = ctx.obs;
   if (!ctx.mayWrite || ctx.held !== undefined || ctx.view !== undefined || lease.kind !== 'none') return undefined;
   if (guard.kind !== 'armed' || ctx.nowMs >= guard.deadlineMs) return undefined;
   return {
-    why: 'PostgreSQL runs under the guard of an earlier agent; the store has not answered yet',
+    why: 'PostgreSQL is running under the guard of the previous agent; waiting for etcd',
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -53,29 +55,34 @@ function reasonToFence(ctx: Context): string | undefined {
   if (ctx.held === undefined) {
     const { lease } = ctx.obs;
     return lease.kind === 'lost'
-      ? `the leader lease is lost: ${lease.why}`
-      : 'PostgreSQL may accept writes and no leader lease is held';
+      ? `the leader lease was lost: ${lease.why}`
+      : 'it may accept writes, but this member does not hold the leader lock';
   }
   if (ctx.view === undefined || ctx.view.revision < ctx.held.term) return undefined;
   if (ctx.leader?.term === ctx.held.term) return undefined;
-  return ctx.leader === undefined ? 'the leader key is gone' : `the leader key belongs to ${ctx.leader.name}`;
+  return ctx.leader === undefined ? 'the leader lock is gone' : `${ctx.leader.name} holds the leader lock`;
 }
 
 function fence(ctx: Context): Ruling | undefined {
   const why = reasonToFence(ctx);
   if (why === undefined) return undefined;
+  const problem = HA_ERRORS.primaryFenced({ reason: why });
   return {
-    why,
+    why: problem.message,
+    level: 'DEBUG',
+    problem,
     steps: [{ kind: 'fence', why }],
     memory: { switchover: undefined, fencingSinceMs: ctx.mem.fencingSinceMs ?? ctx.nowMs },
-    // One that does not die is killed again and again, and told of once.
+    // A server that survives is killed repeatedly, but reported only once.
     events:
       ctx.mem.fencingSinceMs !== undefined
         ? []
         : [
             {
               kind: 'postgres.fenced',
-              text: `PostgreSQL killed: ${why}`,
+              text: problem.message,
+              level: 'ERROR',
+              problem,
               evidence: { reign: ctx.obs.lease.kind === 'none' ? null : ctx.obs.lease.term },
             },
           ],
@@ -83,43 +90,52 @@ function fence(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Nothing runs that could write: the lost lease has done its work. */
+/** Once nothing can write, the lost lease is discarded. */
 function forgetLost(ctx: Context): Ruling | undefined {
-  // Sessions that outlive their postmaster go on writing: they are killed first.
+  // Backends that outlive their postmaster can still write, so they must be killed first.
   const { lease } = ctx.obs;
   if (lease.kind !== 'lost' || ctx.mayWrite || !surelyWritesNothing(ctx)) return undefined;
   const { term } = lease;
-  const text = `${ctx.me} has lost the leader lease: ${lease.why}`;
+  const problem = HA_ERRORS.leaderLeaseLost({ member: ctx.me, reason: lease.why });
+  const event = {
+    kind: 'leader.lost',
+    text: problem.message,
+    level: 'ERROR',
+    problem,
+    evidence: { reign: term },
+  } as const;
   return {
-    why: 'PostgreSQL accepts no writes: the lost lease is put away',
+    why: 'PostgreSQL accepts no writes; disarming the guard of the lost lease',
+    level: 'DEBUG',
     steps: [{ kind: 'disarmGuard' }],
     memory: { lossReported: term },
-    // A guard that does not answer is asked again and again.
-    events: ctx.mem.lossReported === term ? [] : [{ kind: 'leader.lost', text, evidence: { reign: term } }],
+    // This rule repeats while the guard does not answer.
+    events: ctx.mem.lossReported === term ? [] : [event],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
 /**
- * Left armed by a release that it did not answer, or by an earlier agent: it would kill a standby for nothing. But the promote
- * signal of an earlier agent may be on its way in that standby, and only its end calls it back.
+ * A guard may be left armed by an unanswered request or by the previous agent, and would kill a standby needlessly. But
+ * that agent may already have requested a promotion, which only killing the standby can cancel.
  */
-function standDown(ctx: Context): Ruling | undefined {
+function disarmUnneededGuard(ctx: Context): Ruling | undefined {
   if (ctx.obs.guard.kind !== 'armed' || ctx.obs.lease.kind !== 'none' || ctx.mayWrite) return undefined;
   const disarm = { kind: 'disarmGuard' } as const;
-  const why = 'the guard is armed although nothing here accepts writes';
+  const why = 'the guard is armed although PostgreSQL accepts no writes';
   const { postmaster, health } = ctx.obs.postgres;
-  if (postmaster === undefined && health.leftovers === 0) return { why, steps: [disarm], wakeInMs: LIMITS.paceMs };
-  const reason = `${why}; an earlier agent may have sent the promote signal`;
-  return { why: reason, steps: [{ kind: 'fence', why: reason }, disarm], wakeInMs: LIMITS.paceMs };
+  if (postmaster === undefined && health.leftovers === 0)
+    return { why: `${why}; disarming it`, steps: [disarm], wakeInMs: LIMITS.paceMs };
+  const reason = `${why}; killing PostgreSQL because the previous agent may have requested a promotion`;
+  return { why: reason, level: 'WARNING', steps: [{ kind: 'fence', why: reason }, disarm], wakeInMs: LIMITS.paceMs };
 }
 
 export const FENCE_RULES: readonly Rule[] = [
-  { id: 'F10', title: 'carry on the reign that the local guard names', match: adopt },
-  { id: 'F20', title: 'wait for the store under the guard of an earlier agent', match: waitForStore },
+  { id: 'F10', title: 'resume the lease that the local guard is armed for', match: adopt },
+  { id: 'F20', title: 'wait for etcd under the guard of the previous agent', match: waitForEtcd },
   LEAD_AGAIN,
   ISOLATION_RULE,
-  { id: 'F30', title: 'kill a server that may write without the lease', match: fence },
-  { id: 'F40', title: 'put away a lost lease once nothing writes', match: forgetLost },
-  { id: 'F50', title: 'let a guard stand down that guards nothing', match: standDown },
+  { id: 'F30', title: 'kill a server that may accept writes without the lease', match: fence },
+  { id: 'F40', title: 'discard a lost lease once nothing can write', match: forgetLost },
+  { id: 'F50', title: 'disarm a guard that is no longer needed', match: disarmUnneededGuard },
 ];

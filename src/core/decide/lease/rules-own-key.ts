@@ -7,22 +7,31 @@ import { LIMITS } from '../limits.ts';
 import { releaseStep } from './release.ts';
 import { leadsStandby } from '../standby-cluster/remote.ts';
 import { surelyWritesNothing } from './writes-nothing.ts';
+import { HA_ERRORS } from '../../../errors/ha.ts';
 
-/** The store shows our name, but no lease of this agent: nobody here writes, so the key is given back for everybody's sake. */
-function giveBack(ctx: Context): Ruling | undefined {
+/** etcd shows this member as leader, but this agent holds no lease and nothing here writes. Releasing lets the election begin. */
+function releaseStaleLock(ctx: Context): Ruling | undefined {
   const { leader, obs } = ctx;
   if (leader === undefined || leader.name !== ctx.me || obs.lease.kind !== 'none' || ctx.mayWrite) return undefined;
   if (!surelyWritesNothing(ctx))
-    return { why: '/leader names us; what is left of PostgreSQL may write yet', wakeInMs: LIMITS.paceMs };
+    return {
+      why: 'waiting for the remaining PostgreSQL processes to exit before releasing a stale leader lock',
+      wakeInMs: LIMITS.paceMs,
+    };
   if (obs.guard.kind === 'unanswered')
-    return { why: `/leader names us; the guard does not answer: ${obs.guard.why}`, wakeInMs: LIMITS.primaryQuietMs };
+    return {
+      why: `cannot release a stale leader lock: the guard does not answer: ${obs.guard.why}`,
+      level: 'WARNING',
+      wakeInMs: LIMITS.primaryQuietMs,
+    };
   return {
-    why: '/leader names us without a lease of ours, and nothing here accepts writes',
+    why: 'etcd shows this member as leader, but it holds no lease and accepts no writes; releasing the leader lock',
+    level: 'DEBUG',
     steps: [releaseStep(ctx, leader.term, undefined)],
     events: [
       {
         kind: 'leader.released',
-        text: `${ctx.me} gives back a key of an earlier life`,
+        text: `${ctx.me} is releasing a stale leader lock from an earlier term`,
         evidence: { reign: leader.term },
       },
     ],
@@ -30,17 +39,17 @@ function giveBack(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A release whose outcome is not known may have been done: whoever leads by now must not meet a primary here. */
+/** A release with an unknown outcome may have succeeded. Another member may lead by now, so this one must not become a primary. */
 function releaseAgain(ctx: Context): Ruling | undefined {
   if (ctx.held === undefined || ctx.mayWrite || !ctx.obs.unsettled.has('release')) return undefined;
   return {
-    why: 'the leader key may have been released: tried again until it is known to be',
+    why: 'the outcome of releasing the leader lock is unknown; retrying',
     steps: [releaseStep(ctx, ctx.held.term, undefined)],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** A standby that holds the key: it is to be promoted, but in a standby cluster. */
+/** A standby that holds the leader lock is promoted, except in a standby cluster. */
 function toPromote(ctx: Context): { readonly held: HeldLease; readonly standby: StandbyStatus } | undefined {
   const { held, standby, config } = ctx;
   if (held === undefined || standby === undefined || config.standbyCluster !== undefined) return undefined;
@@ -51,13 +60,14 @@ function cutOff(ctx: Context): Ruling | undefined {
   const it = toPromote(ctx);
   if (it === undefined || (!it.standby.receiverRuns && it.standby.upstream === undefined)) return undefined;
   return {
-    why: 'the receiver is stopped before the promotion',
+    why: 'stopping the WAL receiver before promotion',
+    level: 'DEBUG',
     steps: [startJob(ctx, { kind: 'cutOff', settings: settingsWith(ctx, undefined) }, LIMITS.cutOffMs)],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** Promoted in this reign already, by an agent that is no more: a second promotion would take a number that nobody claimed. */
+/** A previous agent already promoted the server in this term. A second promotion would use a timeline that is not reserved. */
 function isClaimUsed(ctx: Context): boolean {
   const timeline = claimedTimeline(ctx);
   return timeline !== undefined && ctx.standby !== undefined && ctx.standby.timeline >= timeline;
@@ -67,18 +77,22 @@ function giveUp(ctx: Context): Ruling | undefined {
   const it = toPromote(ctx);
   if (it === undefined) return undefined;
   if (isClaimUsed(ctx)) {
-    const why = 'the timeline claimed with the key is used already: another reign is needed';
+    const why = 'the timeline reserved with the leader lock is already in use; releasing the lock to start a new term';
     return { why, steps: [releaseStep(ctx, it.held.term, undefined)], wakeInMs: LIMITS.paceMs };
   }
   if (ctx.mem.promoteTries < LIMITS.promoteTries) return undefined;
+  const problem = HA_ERRORS.promotionAbandoned({ member: ctx.me, tries: ctx.mem.promoteTries });
   return {
-    why: `promotion failed ${ctx.mem.promoteTries} times`,
+    why: problem.message,
+    level: 'DEBUG',
     steps: [releaseStep(ctx, it.held.term, undefined)],
     memory: { standAsideUntilMs: ctx.nowMs + LIMITS.holdOffMaxMs },
     events: [
       {
         kind: 'leader.released',
-        text: `${ctx.me} gives up leadership: it could not be promoted`,
+        text: problem.message,
+        level: 'ERROR',
+        problem,
         evidence: { tries: ctx.mem.promoteTries },
       },
     ],
@@ -86,26 +100,30 @@ function giveUp(ctx: Context): Ruling | undefined {
   };
 }
 
-/** The first list of the new reign is everybody who could elect somebody else; only afterwards /sync shrinks (F14). */
+/** A new term first waits for every member that could elect another leader. /sync may shrink only afterwards. */
 function firstNames(ctx: Context): string | undefined {
   if (ctx.view === undefined) return undefined;
   const others = unionOf(ctx.view).filter((name) => name.toLowerCase() !== ctx.me.toLowerCase());
   return namesOfNewTerm(others, ctx.view.sync.value.quorum, syncManner(ctx));
 }
 
-/** A refusal ends the reign: others may lead where this member is not let. */
+/** A failed pre_promote ends the term, because the script may allow another member. */
 function giveUpRefused(ctx: Context): Ruling | undefined {
   const { mem } = ctx;
   const held = toPromote(ctx)?.held;
   if (held === undefined || mem.prePromoteRefused !== held.term) return undefined;
+  const problem = HA_ERRORS.promotionVetoed({ member: ctx.me });
   return {
-    why: 'pre_promote refuses the promotion: the leader key is released',
+    why: problem.message,
+    level: 'DEBUG',
     steps: [releaseStep(ctx, held.term, undefined)],
     memory: { standAsideUntilMs: ctx.nowMs + ctx.config.ttlMs },
     events: [
       {
         kind: 'leader.released',
-        text: `${ctx.me} gives up leadership: pre_promote refused`,
+        text: problem.message,
+        level: 'ERROR',
+        problem,
         evidence: { asideMs: ctx.config.ttlMs },
       },
     ],
@@ -113,19 +131,19 @@ function giveUpRefused(ctx: Context): Ruling | undefined {
   };
 }
 
-function askPrePromote(ctx: Context): Ruling | undefined {
+function runPrePromote(ctx: Context): Ruling | undefined {
   const { mem, obs } = ctx;
   const held = toPromote(ctx)?.held;
   if (held === undefined || claimedTimeline(ctx) === undefined) return undefined;
   if (obs.self.hasPrePromote !== true || mem.prePromotedTerm === held.term) return undefined;
   return {
-    why: 'the leader key is held: pre_promote is asked',
+    why: 'acquired the leader lock; running the pre_promote script',
     steps: [startJob(ctx, { kind: 'prePromote' }, LIMITS.prePromoteMs)],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** A long replay is not cut short; where it stands still the lease is withheld, which ends the job. */
+/** A long replay is not interrupted. If it stalls, the lease is no longer renewed, which ends the job. */
 function promoteWithinMs({ standby, config, paused }: Context): number {
   const isLong = standby !== undefined && standby.receivedLsn - standby.replayedLsn > LIMITS.replayAheadBytes;
   return isLong && !paused ? LIMITS.slowWorkMs : Math.max(config.primaryStartTimeoutMs, LIMITS.takeUpMs);
@@ -143,7 +161,7 @@ function promote(ctx: Context): Ruling | undefined {
     settings: settingsWith(ctx, syncNames),
   } as const;
   return {
-    why: `the leader key is held: promoted, on timeline ${timeline} or above`,
+    why: `acquired the leader lock; promoting PostgreSQL (timeline ${timeline} or later)`,
     steps: [startJob(ctx, job, promoteWithinMs(ctx))],
     memory: { ...settingsGiven(ctx), syncNamesSet: syncNames },
     wakeInMs: LIMITS.paceMs,
@@ -154,16 +172,20 @@ function waitToServe(ctx: Context): Ruling | undefined {
   if (ctx.held === undefined || ctx.primary !== undefined || ctx.obs.postgres.postmaster === undefined)
     return undefined;
   if (leadsStandby(ctx)) return undefined;
-  return { why: 'the leader key is held; PostgreSQL does not answer yet', wakeInMs: LIMITS.paceMs };
+  return {
+    why: 'holding the leader lock; waiting for PostgreSQL to accept connections',
+    level: 'DEBUG',
+    wakeInMs: LIMITS.paceMs,
+  };
 }
 
 export const OWN_KEY_RULES: readonly Rule[] = [
-  { id: 'L10', title: 'give back a key of an earlier life', match: giveBack },
-  { id: 'L15', title: 'release again until it is known to be', match: releaseAgain },
-  { id: 'L20', title: 'stop the receiver before promoting', match: cutOff },
-  { id: 'L30', title: 'give up after failed promotions, or with a claim used up', match: giveUp },
-  { id: 'L32', title: 'give up where pre_promote refuses', match: giveUpRefused },
-  { id: 'L35', title: 'ask pre_promote', match: askPrePromote },
+  { id: 'L10', title: 'release a stale leader lock', match: releaseStaleLock },
+  { id: 'L15', title: 'retry a release whose outcome is unknown', match: releaseAgain },
+  { id: 'L20', title: 'stop the WAL receiver before promotion', match: cutOff },
+  { id: 'L30', title: 'release the leader lock if promotion fails or the timeline is in use', match: giveUp },
+  { id: 'L32', title: 'release the leader lock if pre_promote fails', match: giveUpRefused },
+  { id: 'L35', title: 'run pre_promote', match: runPrePromote },
   { id: 'L40', title: 'promote', match: promote },
-  { id: 'L50', title: 'wait for PostgreSQL to serve', match: waitToServe },
+  { id: 'L50', title: 'wait for PostgreSQL to accept connections', match: waitToServe },
 ];

@@ -7,22 +7,24 @@ import { type Context, type Rule, type Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { takeOverAgain } from '../failover/take-over.ts';
 import { unfitOf } from '../server/unfit.ts';
-import { jobHas } from '../../model/job-kinds.ts';
+import { JOB_KINDS, jobHas } from '../../model/job-kinds.ts';
 import { isLeaseOutdated, wantedLeaseMs } from './lease-length.ts';
 
-const LEAVE: Ruling = {
-  why: 'making way for the next agent',
-  steps: [{ kind: 'exit', code: EXIT_UPGRADE, why: 'PostgreSQL is left to the next agent' }],
+const EXIT: Ruling = {
+  why: 'exiting for an agent upgrade',
+  steps: [{ kind: 'exit', code: EXIT_UPGRADE, why: 'PostgreSQL keeps running for the next agent' }],
 };
-const NOT_CALM = 'the leader key cannot be moved to a longer lease now; ask again once PostgreSQL and etcd answer';
+const CANNOT_EXTEND =
+  'the leader lock cannot be moved to a longer lease now; try again when PostgreSQL and etcd are reachable';
 
 function whyBusy({ obs, mem }: Context): string | undefined {
-  if (obs.job !== undefined && !jobHas(obs.job.job, 'background')) return `${obs.job.job.kind} is under way`;
-  return mem.switchover === undefined ? undefined : 'a switchover is under way';
+  if (obs.job !== undefined && !jobHas(obs.job.job, 'background'))
+    return `the agent is ${JOB_KINDS[obs.job.job.kind].activity}`;
+  return mem.switchover === undefined ? undefined : 'a switchover is in progress';
 }
 
-/** The view of a reign in which nothing else goes on; undefined: the key stays on its lease. */
-function calmTerm({ held, view, leader, primary, paused, obs }: Context): ClusterView | undefined {
+/** The cluster view, if the term is stable enough to move the leader key to another lease. */
+function stableView({ held, view, leader, primary, paused, obs }: Context): ClusterView | undefined {
   if (held === undefined || held.unguarded || held.failsafeSinceMs !== undefined) return undefined;
   if (primary === undefined || paused || obs.undone === 'moveKey') return undefined;
   // The move compares /sync, but not /failsafe.
@@ -34,44 +36,53 @@ function moveKey(ctx: Context, view: ClusterView, leaderTtlMs: number): Step {
 }
 
 function refuse(requestId: number, reason: string): Ruling {
-  const text = `the agent stays: ${reason}`;
-  return { why: text, steps: [{ kind: 'answer', requestId, ok: false, text }], wakeInMs: LIMITS.paceMs };
+  const text = `agent upgrade refused: ${reason}`;
+  return {
+    why: text,
+    level: 'DEBUG',
+    steps: [{ kind: 'answer', requestId, ok: false, text }],
+    wakeInMs: LIMITS.paceMs,
+  };
 }
 
-function whyStay(ctx: Context): string | undefined {
+function whyRefuse(ctx: Context): string | undefined {
   const busy = whyBusy(ctx);
-  if (busy !== undefined) return `${busy}; ask again when that is over`;
+  if (busy !== undefined) return `${busy}; try again when that has finished`;
   if (ctx.obs.watchdog.kind === 'armed')
     return 'the watchdog would reset this machine; switch over or pause the cluster first';
   const unfit = ctx.held === undefined ? undefined : unfitOf(ctx);
   return unfit && `${unfit.why}; switch over first`;
 }
 
-function makeWay(ctx: Context): Ruling | undefined {
+function prepareUpgrade(ctx: Context): Ruling | undefined {
   const { obs, held, config } = ctx;
   const request = obs.requests.find(({ kind }) => kind === 'upgrade');
   if (request === undefined) return undefined;
-  const reason = whyStay(ctx);
+  const reason = whyRefuse(ctx);
   if (reason !== undefined) return refuse(request.id, reason);
-  if (held === undefined || held.unguarded) return LEAVE;
-  const view = calmTerm(ctx);
-  if (view === undefined) return refuse(request.id, NOT_CALM);
+  if (held === undefined || held.unguarded) return EXIT;
+  const view = stableView(ctx);
+  if (view === undefined) return refuse(request.id, CANNOT_EXTEND);
   const ttlMs = Math.max(config.ttlMs, wantedLeaseMs(ctx));
-  if (held.ttlMs >= ttlMs) return LEAVE;
+  if (held.ttlMs >= ttlMs) return EXIT;
   return {
-    why: `making way for the next agent: the leader key is moved to a lease of ${ttlMs / 1000} s`,
+    why: `preparing an agent upgrade: moving the leader lock to a lease of ${ttlMs / 1000} s`,
     steps: [moveKey(ctx, view, ttlMs)],
   };
 }
 
 function resizeLease(ctx: Context): Ruling | undefined {
-  const view = isLeaseOutdated(ctx) ? calmTerm(ctx) : undefined;
+  const view = isLeaseOutdated(ctx) ? stableView(ctx) : undefined;
   if (view === undefined || whyBusy(ctx) !== undefined) return undefined;
   const ttlMs = wantedLeaseMs(ctx);
   return { why: `moving the leader lock to a lease of ${ttlMs / 1000} s`, steps: [moveKey(ctx, view, ttlMs)] };
 }
 
-export const MAKE_WAY: Rule = { id: 'X40', title: 'make way for the next agent, under a longer lease', match: makeWay };
+export const MAKE_WAY: Rule = {
+  id: 'X40',
+  title: 'extend the lease and exit for an agent upgrade',
+  match: prepareUpgrade,
+};
 
 export const RESIZE_LEASE: Rule = {
   id: 'P07',

@@ -7,12 +7,13 @@ import { mayBecomePrimary } from './needs-lease.ts';
 import { releaseStep } from './release.ts';
 import { surelyWritesNothing } from './writes-nothing.ts';
 import { leaderLeaseMs } from '../../settings/leader-lease.ts';
+import { HA_ERRORS } from '../../../errors/ha.ts';
 
 function isWanted(ctx: Context): boolean {
   return (ctx.obs.self.watchdog?.mode ?? 'off') !== 'off' && !ctx.paused && !isIdle(ctx);
 }
 
-/** In a standby cluster only what was a primary before needs one, until it is down. */
+/** In a standby cluster only a former primary needs the watchdog, until it has stopped. */
 function isIdle(ctx: Context): boolean {
   return ctx.config.standbyCluster !== undefined && surelyWritesNothing(ctx);
 }
@@ -32,7 +33,7 @@ function timeoutNow(ctx: Context): WatchdogTimeout {
   });
 }
 
-/** Why this member may not lead for want of its watchdog; undefined: it has one, or may do without. */
+/** Why a required watchdog cannot be used. Undefined if it works or is not required. */
 export function watchdogLacks(ctx: Context): string | undefined {
   if (ctx.obs.self.watchdog?.mode !== 'required' || ctx.paused || isIdle(ctx)) return undefined;
   const timeout = timeoutNow(ctx);
@@ -40,7 +41,7 @@ export function watchdogLacks(ctx: Context): string | undefined {
   return ctx.obs.watchdog.kind === 'unusable' ? ctx.obs.watchdog.why : undefined;
 }
 
-/** Not one process of PostgreSQL may be left: clients that still end could be told of commits (known failure 2). */
+/** No process of a primary may remain: a backend that is still exiting could acknowledge a commit. */
 function isQuiet({ obs, held, mayWrite }: Context): boolean {
   const { postmaster, health } = obs.postgres;
   const isStandby = postmaster !== undefined && !mayWrite;
@@ -50,9 +51,9 @@ function isQuiet({ obs, held, mayWrite }: Context): boolean {
 
 function disarm(ctx: Context): Ruling | undefined {
   if (ctx.obs.watchdog.kind !== 'armed' || (isWanted(ctx) && !isQuiet(ctx))) return undefined;
-  const why = !isWanted(ctx) ? 'the watchdog is not wanted now' : 'nothing here accepts writes';
+  const why = isWanted(ctx) ? 'PostgreSQL accepts no writes' : 'it is not needed in this mode';
   return {
-    why: `${why}: the watchdog is disarmed`,
+    why: `disarming the watchdog: ${why}`,
     steps: [{ kind: 'disarmWatchdog' }],
     wakeInMs: LIMITS.primaryQuietMs,
   };
@@ -66,7 +67,7 @@ function arm(ctx: Context): Ruling | undefined {
   if (watchdog.kind === 'armed' && watchdog.timeoutS === timeout.timeoutS) return undefined;
   if (ctx.mem.watchdogSetS === timeout.timeoutS && watchdog.kind === 'armed') return undefined;
   return {
-    why: `the watchdog is armed with ${timeout.timeoutS} s`,
+    why: `arming the watchdog with a timeout of ${timeout.timeoutS} s`,
     steps: [{ kind: 'armWatchdog', timeoutS: timeout.timeoutS }],
     memory: { watchdogSetS: timeout.timeoutS },
     wakeInMs: LIMITS.paceMs,
@@ -77,30 +78,38 @@ function giveUp(ctx: Context): Ruling | undefined {
   const { held, obs } = ctx;
   const lack = watchdogLacks(ctx);
   if (held === undefined || lack === undefined || obs.job !== undefined) return undefined;
-  const why = `the watchdog is required and cannot be used: ${lack}`;
+  const problem = HA_ERRORS.requiredWatchdogUnusable({ reason: lack });
+  const why = problem.message;
   if (ctx.mayWrite) {
     // Only a primary that was already running gets here. The guard fences it until the device is free and can be armed.
     if (obs.watchdog.kind === 'unusable' && obs.watchdog.isBusy === true) return undefined;
     const job = { kind: 'stop', mode: 'immediate', checkpointFirst: false, why } as const;
-    return { why, steps: [startJob(ctx, job, LIMITS.stopMs)], wakeInMs: LIMITS.paceMs };
+    return { why, level: 'ERROR', problem, steps: [startJob(ctx, job, LIMITS.stopMs)], wakeInMs: LIMITS.paceMs };
   }
   return {
     why,
+    level: 'DEBUG',
     steps: [releaseStep(ctx, held.term, undefined)],
     events: [
-      { kind: 'leader.released', text: `${ctx.me} gives up leadership: ${why}`, evidence: { reign: held.term } },
+      {
+        kind: 'leader.released',
+        text: `${ctx.me} is releasing the leader lock: ${why}`,
+        level: 'ERROR',
+        problem,
+        evidence: { reign: held.term },
+      },
     ],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** Asked before everything that a pause leaves as it is: a watchdog that nobody keeps alive would reset the machine. */
+/** Runs before the maintenance mode rules: a watchdog that gets no keepalives would reset the host. */
 export const WATCHDOG_REST_RULES: readonly Rule[] = [
-  { id: 'W10', title: 'disarm the watchdog where nothing writes, or while it is not wanted', match: disarm },
+  { id: 'W10', title: 'disarm the watchdog when it is not needed', match: disarm },
 ];
 
-/** Asked before anything that makes this member a primary. */
+/** Runs before any rule that makes this member a primary. */
 export const WATCHDOG_RULES: readonly Rule[] = [
   { id: 'W20', title: 'arm the watchdog', match: arm },
-  { id: 'W30', title: 'do not lead without a watchdog that is required', match: giveUp },
+  { id: 'W30', title: 'give up leadership if a required watchdog cannot be used', match: giveUp },
 ];

@@ -2,12 +2,12 @@ import type { Observation } from '../../model/observation.ts';
 import type { Context } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 
-/** How many the guard has sent SIGKILL to and still sees. In its first look these are all that it has just killed. */
+/** How many processes the guard has sent SIGKILL and still sees. At first that includes all that it has just killed. */
 export function guardKills({ guard }: Observation): number {
   return guard.kind === 'fired' ? guard.left : 0;
 }
 
-/** How many processes of PostgreSQL have outlived SIGKILL: in state D no signal is taken before the disk answers. 0: none. */
+/** How many PostgreSQL processes have survived SIGKILL. A process in uninterruptible sleep dies only when its I/O completes. */
 export function unfencedCount({ obs, mem, nowMs }: Pick<Context, 'obs' | 'mem' | 'nowMs'>): number {
   const { postgres } = obs;
   const isOverdue = (sinceMs: number | undefined): boolean =>

@@ -3,7 +3,7 @@ import type { Memory } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 
-/** What is to be known of a primary once it cannot be asked any more. */
+/** Remembers the facts about a primary that are needed after it has crashed. */
 export function noteCrash(mem: Memory, { postgres, nowMs }: Observation): Memory {
   const sql = known(postgres.sql);
   return revised(mem, {

@@ -1,5 +1,6 @@
 import type { EventKind } from '../../model/event.ts';
 import type { FinishedJob } from '../../model/job.ts';
+import { JOB_KINDS } from '../../model/job-kinds.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { RoleSeen } from '../../model/memory/server.ts';
 import type { Observation } from '../../model/observation.ts';
@@ -15,8 +16,11 @@ export interface Noted {
   readonly events: readonly EventDraft[];
 }
 
-/** As a fourth try that failed. */
-const RECORD_PACE = 4;
+/** A failure to save diverged WAL backs off like a fourth failed attempt. */
+const RECORD_BACKOFF_TRIES = 4;
+
+/** Jobs whose failure does not take PostgreSQL down or keep it down. */
+const MINOR_JOBS: ReadonlySet<FinishedJob['job']['kind']> = new Set(['follow', 'cutOff', 'prePromote', 'checkpoint']);
 
 type Note = (mem: Memory, ended: FinishedJob, obs: Observation) => Noted;
 
@@ -29,14 +33,20 @@ function event(kind: EventKind, text: string, ended: FinishedJob): EventDraft {
 }
 
 function failed(ended: FinishedJob, kind: EventKind = 'job.failed'): EventDraft {
-  return event(kind, `${ended.job.kind} failed: ${failure(ended) ?? ''}`, ended);
+  const { job, outcome, wasCancelled } = ended;
+  const text = `${JOB_KINDS[job.kind].activity} failed: ${failure(ended) ?? 'it returned no result'}`;
+  return {
+    ...event(kind, text, ended),
+    level: wasCancelled === true || MINOR_JOBS.has(job.kind) ? 'WARNING' : 'ERROR',
+    problem: outcome.kind === 'failed' ? outcome.problem : undefined,
+  };
 }
 
 function retryLater(mem: Memory, ended: FinishedJob, tries: number): Memory {
   return { ...mem, holdOffMs: ended.endedMs + holdOffMs(tries) };
 }
 
-/** What a server receives from now on stands in no record. That nothing parts from the leader stays true. */
+/** A started server may receive WAL that the divergence record does not cover. A verdict of no divergence stays valid. */
 function recordedBefore({ recorded, reclone }: Memory): Memory['recorded'] {
   return recorded?.verdict === 'none' && reclone === undefined ? recorded : undefined;
 }
@@ -54,7 +64,7 @@ function noteStart(before: Memory, ended: FinishedJob): Noted {
   };
 }
 
-/** A server that went down for good counts as a failed start; one that still comes up does not. */
+/** A restart that leaves the server down counts as a failed start. One that is still starting does not. */
 function noteRestart(mem: Memory, ended: FinishedJob, obs: Observation): Noted {
   const requestId = mem.restart?.requestId;
   if (failure(ended) === undefined) {
@@ -74,7 +84,7 @@ function noteRestart(mem: Memory, ended: FinishedJob, obs: Observation): Noted {
 
 function noteClone(mem: Memory, ended: FinishedJob): Noted {
   if (failure(ended) !== undefined) {
-    // One that was ended to begin anew says nothing against its source.
+    // A clone that was cancelled by a reinitialization does not count against its source.
     const cloneTries = mem.cloneTries + (mem.reclone?.cause === 'reinitialize' && ended.wasCancelled === true ? 0 : 1);
     return { memory: retryLater({ ...mem, cloneTries }, ended, cloneTries), events: [failed(ended)] };
   }
@@ -87,7 +97,7 @@ function noteClone(mem: Memory, ended: FinishedJob): Noted {
     recorded: undefined,
     role: 'replica' as RoleSeen,
     startTries: 0,
-    // The time of the copy is not that of its start.
+    // The time spent cloning does not count as startup time.
     startingSinceMs: undefined,
     // A fresh copy looks like a crashed primary, but its WAL ends where the backup says.
     crashRecovered: true,
@@ -100,32 +110,35 @@ function noteClone(mem: Memory, ended: FinishedJob): Noted {
 
 function clonedText({ job }: FinishedJob): string {
   const source = job.kind === 'clone' ? job.from?.member : undefined;
-  return source === undefined ? 'restored from a backup, without a leader' : `cloned from ${source}`;
+  return source === undefined ? 'restored from a backup, without a leader' : `created the replica from ${source}`;
 }
 
 function noteRewind(mem: Memory, ended: FinishedJob): Noted {
   if (ended.outcome.kind === 'failed') {
-    // A source that is away says nothing against a rewind, and could not be cloned either.
+    // An unreachable source does not count as a failed rewind: a clone would fail too.
     const rewindTries = mem.rewindTries + (ended.outcome.wasUnreached === true ? 0 : 1);
     return { memory: retryLater({ ...mem, rewindTries }, ended, rewindTries), events: [failed(ended)] };
   }
-  // One that changed nothing must not be repeated for ever: it counts until the standby streams.
+  // A successful rewind also counts until the standby streams, so that one that changes nothing is not repeated forever.
   const rewindTries = mem.rewindTries + 1;
   const reclone = mem.reclone?.cause === 'refused' ? undefined : mem.reclone;
   const memory = { ...mem, role: 'replica' as RoleSeen, startTries: 0, rewindTries, recorded: undefined, reclone };
   return {
     memory,
-    events: [event('member.rewound', 'rewound to the leader; what was thrown away is recorded', ended)],
+    events: [
+      event('member.rewound', 'pg_rewind completed; run "kornakctl divergence" to see what was discarded', ended),
+    ],
   };
 }
 
-/** Asked again at an easy pace: nothing is given up before it is written down. */
+/** Retried slowly on failure: no WAL is discarded before it has been recorded. */
 function noteRecord(mem: Memory, ended: FinishedJob): Noted {
   const { job, outcome } = ended;
-  // The other cluster may be away for long; what is not known to part from it follows it as soon as it is back.
+  // A remote cluster may be down for a long time. Unless it is known to have diverged, this member follows it as soon
+  // as it is back.
   const isRemote = job.kind === 'recordDivergence' && job.from.remote !== undefined;
   const failedNow = {
-    memory: { ...retryLater(mem, ended, isRemote ? 1 : RECORD_PACE), remoteUnasked: isRemote },
+    memory: { ...retryLater(mem, ended, isRemote ? 1 : RECORD_BACKOFF_TRIES), remoteUnasked: isRemote },
     events: [failed(ended)],
   };
   if (outcome.kind === 'failed' || job.kind !== 'recordDivergence') return failedNow;
@@ -148,7 +161,7 @@ function notePromote(mem: Memory, ended: FinishedJob, obs: Observation): Noted {
   };
 }
 
-/** A reign that pre_promote refuses is given up; others first, for as long as the contract has it. */
+/** If pre_promote fails, the member gives up this term and stays out of the election for `ttl`, as in Patroni. */
 function notePrePromote(mem: Memory, ended: FinishedJob, obs: Observation): Noted {
   const term = obs.lease.kind === 'held' ? obs.lease.term : undefined;
   if (failure(ended) === undefined) return { memory: { ...mem, prePromotedTerm: term }, events: [] };
@@ -157,26 +170,26 @@ function notePrePromote(mem: Memory, ended: FinishedJob, obs: Observation): Note
 
 function noteStop(mem: Memory, ended: FinishedJob): Noted {
   if (ended.outcome.kind === 'failed') {
-    // Where PostgreSQL goes all the same, it is started again under the lease that is still held.
+    // If PostgreSQL stops anyway, it is restarted under the lease that is still held.
     const switchover = mem.switchover?.stoppedMs === undefined ? undefined : mem.switchover;
     return { memory: { ...mem, switchover }, events: [failed(ended)] };
   }
   const { shutdownLsn } = ended.outcome.facts;
   const switchover =
     mem.switchover === undefined ? undefined : { ...mem.switchover, shutdownLsn, stoppedMs: ended.endedMs };
-  const events = mem.role === 'primary' ? [event('postgres.demoted', 'PostgreSQL stopped', ended)] : [];
-  // Made a standby, it writes again only after a promotion.
+  const events = mem.role === 'primary' ? [event('postgres.demoted', 'stopped the primary', ended)] : [];
+  // As a standby, it accepts writes again only after a promotion.
   const isStandbyNow = ended.job.kind === 'stop' && ended.job.asStandby === true;
   const standby = isStandbyNow ? { servingTerm: undefined, role: 'replica' as RoleSeen } : {};
   return { memory: { ...mem, switchover, ...standby }, events };
 }
 
-function noteRest(mem: Memory, ended: FinishedJob): Noted {
+function noteOtherJob(mem: Memory, ended: FinishedJob): Noted {
   if (failure(ended) === undefined) return { memory: { ...mem, holdOffMs: 0 }, events: [] };
   return { memory: retryLater(mem, ended, 1), events: [failed(ended)] };
 }
 
-/** Whatever comes of it, the next one waits longer: a copy stops the server, and one that does not help is not repeated for ever. */
+/** The next copy waits longer whatever the outcome, because each one restarts the server and may not help. */
 function noteCopy(mem: Memory, ended: FinishedJob): Noted {
   const wasLongAgo = ended.startedMs - mem.slots.copyHoldOffMs > LIMITS.copyPauseMaxMs;
   const copies = wasLongAgo ? 1 : mem.slots.copies + 1;
@@ -188,7 +201,7 @@ function noteCopy(mem: Memory, ended: FinishedJob): Noted {
 
 function copiedText({ job }: FinishedJob): string {
   const names = job.kind === 'copySlots' ? job.slots.map(({ name }) => name) : [];
-  return `logical slots copied from the leader: ${names.join(', ')}`;
+  return `copied logical slots from the leader: ${names.join(', ')}`;
 }
 
 function noteCrashRecovery(mem: Memory, ended: FinishedJob): Noted {
@@ -206,14 +219,14 @@ const NOTES: Readonly<Record<FinishedJob['job']['kind'], Note>> = {
   clone: noteClone,
   startPrimary: noteStart,
   startStandby: noteStart,
-  follow: noteRest,
-  cutOff: noteRest,
+  follow: noteOtherJob,
+  cutOff: noteOtherJob,
   promote: notePromote,
   stop: noteStop,
   recoverCrash: noteCrashRecovery,
   recordDivergence: noteRecord,
   rewind: noteRewind,
-  checkpoint: noteRest,
+  checkpoint: noteOtherJob,
   copySlots: noteCopy,
   setAside: (mem, ended) => {
     const { memory, news } = noteSetAside(mem, ended);
@@ -223,7 +236,7 @@ const NOTES: Readonly<Record<FinishedJob['job']['kind'], Note>> = {
   restart: noteRestart,
 };
 
-/** What follows from the end of a job. */
+/** Updates memory and reports events when a job has ended. */
 export function noteEnded(mem: Memory, obs: Observation): Noted {
   const { ended } = obs;
   if (ended === undefined) return { memory: mem, events: [] };

@@ -14,7 +14,7 @@ type HealingFacts = Pick<
   'healing' | 'reclone' | 'recorded' | 'asideRefused' | 'notStreamingSinceMs' | 'progress'
 >;
 
-const WELL: HealingFacts = {
+const HEALTHY: HealingFacts = {
   healing: undefined,
   reclone: undefined,
   recorded: undefined,
@@ -23,19 +23,19 @@ const WELL: HealingFacts = {
   progress: undefined,
 };
 
-/** How a standby gets on. Whoever leads, or follows and replays, is well: what was done about it before counts no more. */
+/** Tracks a standby's progress. A primary, or a standby that streams and replays, is healthy, which resets its repair state. */
 export function noteHealing(before: Memory, obs: Observation): Memory {
   const mem = before.detour !== undefined && isOver(before.detour, obs) ? { ...before, detour: undefined } : before;
   const sql = known(obs.postgres.sql);
-  if (sql?.kind === 'primary') return revised(mem, WELL);
+  if (sql?.kind === 'primary') return revised(mem, HEALTHY);
   const progress = sql === undefined ? mem.progress : progressOf(mem, sql, obs.nowMs);
   if (sql === undefined || !follows(obs)) return revised(mem, { progress, notStreamingSinceMs: sinceMs(mem, obs) });
   const isAsked = mem.reclone?.cause === 'reinitialize';
   if (isReplayStuck(sql, progress, obs.nowMs)) return revised(mem, { progress, notStreamingSinceMs: undefined });
-  return revised(mem, { ...WELL, progress, ...(isAsked ? { reclone: mem.reclone } : {}) });
+  return revised(mem, { ...HEALTHY, progress, ...(isAsked ? { reclone: mem.reclone } : {}) });
 }
 
-/** Measured by where the upstream is now: it may keep no slot for a member that does not name it. */
+/** Compares with the upstream's current position, because the upstream may keep no slot for a member that does not follow it. */
 function isOver({ term, hasFailed }: Detour, { postgres, cluster, self }: Observation): boolean {
   const view = known(cluster);
   if (view === undefined) return false;
@@ -46,7 +46,7 @@ function isOver({ term, hasFailed }: Detour, { postgres, cluster, self }: Observ
   return hasFailed || sql.receivedLsn >= (upstream?.data.xlogLocation ?? LSN_ZERO);
 }
 
-/** It streams; or it is tagged never to, and has got onto the timeline of the leader by the archive. */
+/** The standby streams, or is tagged `nostream` and has reached the leader's timeline through the archive. */
 export function follows({ postgres, self, cluster }: Observation): boolean {
   const sql = known(postgres.sql);
   if (sql?.kind !== 'standby') return false;
@@ -60,8 +60,8 @@ export function follows({ postgres, self, cluster }: Observation): boolean {
 
 function sinceMs(mem: Memory, obs: Observation): number | undefined {
   const leader = known(obs.cluster)?.leader;
-  const followsNobody = leader?.name === obs.self.name && mem.lastConfig?.standbyCluster === undefined;
-  if (leader === undefined || followsNobody) return undefined;
+  const hasNoUpstream = leader?.name === obs.self.name && mem.lastConfig?.standbyCluster === undefined;
+  if (leader === undefined || hasNoUpstream) return undefined;
   return mem.notStreamingSinceMs ?? obs.nowMs;
 }
 
@@ -70,7 +70,7 @@ function progressOf({ progress }: Memory, { receivedLsn, replayedLsn }: StandbyS
   return isSame ? progress : { receivedLsn, replayedLsn, atMs: nowMs };
 }
 
-/** It has WAL that it does not replay, and has replayed nothing for long. */
+/** The standby has received WAL that it has not replayed, and has made no progress for a long time. */
 export function isReplayStuck(
   { receivedLsn, replayedLsn }: StandbyStatus,
   progress: Memory['progress'],
@@ -82,11 +82,11 @@ export function isReplayStuck(
 
 interface AsideNoted {
   readonly memory: Memory;
-  /** What people have not been told yet. */
+  /** The failure, unless it has been reported already. */
   readonly news: string | undefined;
 }
 
-/** Most often only people can help, so the reason is told once, stays in sight, and is tried at an easy pace. */
+/** A failure usually needs an operator, so it is reported once, stays visible in the member key, and is retried slowly. */
 export function noteSetAside(mem: Memory, { outcome, endedMs }: FinishedJob): AsideNoted {
   if (outcome.kind === 'done') return { memory: { ...mem, holdOffMs: 0, asideRefused: undefined }, news: undefined };
   const { why } = outcome;

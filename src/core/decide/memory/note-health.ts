@@ -6,11 +6,13 @@ import type { EventDraft } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { guardKills, unfencedCount } from '../lease/unfenced.ts';
 import { volumeText } from '../server/unfit.ts';
+import { HA_ERRORS } from '../../../errors/ha.ts';
 
-const UNFENCED = 'processes of PostgreSQL outlive SIGKILL: this member is not fenced';
+const UNFENCED = HA_ERRORS.processesSurvivedKill();
+const STILL_DOWN = 'PostgreSQL is not available';
 
-/** Everything that is wrong and has lasted long enough to be told, as stable text. */
-function troubles(obs: Observation, mem: Memory): readonly string[] {
+/** The problems that have lasted long enough to be reported. The texts do not change while a problem lasts. */
+function lastingProblems(obs: Observation, mem: Memory): readonly string[] {
   const { health } = obs.postgres;
   const lasts = (sinceMs: number | undefined): boolean =>
     sinceMs !== undefined && obs.nowMs - sinceMs > LIMITS.troubleReportedMs;
@@ -19,10 +21,10 @@ function troubles(obs: Observation, mem: Memory): readonly string[] {
   const left = unfencedCount({ obs, mem, nowMs: obs.nowMs });
   return [
     ...volumes.map(volumeText),
-    ...(lasts(server.silentSinceMs) ? ['PostgreSQL answers no new connection'] : []),
-    ...(lasts(server.stuckSinceMs) ? ['commits do not reach the WAL'] : []),
-    ...(server.refusal === undefined ? [] : [`PostgreSQL turns new connections away: ${server.refusal}`]),
-    ...(left === 0 ? [] : [UNFENCED]),
+    ...(lasts(server.silentSinceMs) ? ['PostgreSQL does not respond to new connections'] : []),
+    ...(lasts(server.stuckSinceMs) ? ['commits are blocked: WAL is not being flushed'] : []),
+    ...(server.refusal === undefined ? [] : [`PostgreSQL rejects new connections: ${server.refusal}`]),
+    ...(left === 0 ? [] : [UNFENCED.message]),
   ];
 }
 
@@ -30,18 +32,18 @@ function walMoved(obs: Observation, mem: Memory): Memory['walMoved'] {
   const sql = known(obs.postgres.sql);
   if (sql?.kind !== 'primary') return sql === undefined ? mem.walMoved : undefined;
   if (mem.walMoved?.flushLsn === sql.flushLsn) return mem.walMoved;
-  // Where it stands at first sight says nothing about when it got there.
+  // The first position seen does not show when the WAL last advanced.
   return { flushLsn: sql.flushLsn, atMs: mem.walMoved === undefined ? Number.NEGATIVE_INFINITY : obs.nowMs };
 }
 
-function since(isSo: boolean, beforeMs: number | undefined, nowMs: number): number | undefined {
-  return isSo ? (beforeMs ?? nowMs) : undefined;
+function since(isTrue: boolean, beforeMs: number | undefined, nowMs: number): number | undefined {
+  return isTrue ? (beforeMs ?? nowMs) : undefined;
 }
 
 function remember(before: Memory, obs: Observation): Memory {
   const { postmaster, health, sql } = obs.postgres;
   const isLeft = postmaster === undefined && health.leftovers > 0;
-  // Who answers has not been killed.
+  // A server that answers has not been killed.
   const isOver = sql.kind === 'seen' || (postmaster === undefined && !isLeft);
   const { yielding } = before;
   const isAnotherTerm = yielding !== undefined && obs.lease.kind === 'held' && obs.lease.term !== yielding.term;
@@ -56,20 +58,23 @@ function remember(before: Memory, obs: Observation): Memory {
   });
 }
 
-/** Takes what is known of server and storage into memory, and tells people of each change once. */
+/** Records the health of the server and its storage, and reports each change once. */
 export function noteHealth(
   before: Memory,
   obs: Observation,
 ): { readonly memory: Memory; readonly events: readonly EventDraft[] } {
   const mem = remember(before, obs);
-  const told = troubles(obs, mem).join('; ');
-  if (told === mem.healthReported) return { memory: mem, events: [] };
+  const summary = lastingProblems(obs, mem).join('; ');
+  if (summary === mem.healthReported) return { memory: mem, events: [] };
+  // Symptoms also disappear when the server dies. Recovery is reported only once it answers again.
+  if (summary === '' && obs.postgres.sql.kind !== 'seen')
+    return { memory: revised(mem, { healthReported: STILL_DOWN }), events: [] };
   const left = unfencedCount({ obs, mem, nowMs: obs.nowMs });
-  const isNew = left > 0 && !mem.healthReported.includes(UNFENCED);
-  const text = `${obs.self.name}: ${told === '' ? 'storage and server are well again' : told}`;
+  const isNew = left > 0 && !mem.healthReported.includes(UNFENCED.message);
+  const text = `${obs.self.name}: ${summary === '' ? 'PostgreSQL and its storage are healthy again' : summary}`;
   const evidence = { before: mem.healthReported, unfenced: left };
-  return {
-    memory: { ...mem, healthReported: told },
-    events: [{ kind: isNew ? 'postgres.unfenced' : 'health.changed', text, evidence }],
-  };
+  const event: EventDraft = isNew
+    ? { kind: 'postgres.unfenced', text, evidence, level: 'ERROR', problem: UNFENCED }
+    : { kind: 'health.changed', text, evidence, level: summary === '' ? 'INFO' : 'WARNING' };
+  return { memory: { ...mem, healthReported: summary }, events: [event] };
 }

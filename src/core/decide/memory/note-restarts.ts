@@ -5,14 +5,14 @@ import type { Observation, Self } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 import { pendingRestart } from '../../settings/pending-restart.ts';
 
-/** One that was to begin and is not there has not begun. */
+/** A restart that was decided but has no job failed to begin. */
 function restartNow({ restart }: Memory, { job, ended }: Observation): Memory['restart'] {
-  const isAtIt = job?.job.kind === 'restart' || ended?.job.kind === 'restart';
-  if (restart === undefined || restart.outcome !== undefined || isAtIt) return restart;
+  const hasJob = job?.job.kind === 'restart' || ended?.job.kind === 'restart';
+  if (restart === undefined || restart.outcome !== undefined || hasJob) return restart;
   return { ...restart, outcome: { ok: false, text: 'restart failed' } };
 }
 
-/** Of a server that does not answer nothing new is known. */
+/** Keeps the last known value while the server does not answer. */
 function pendingNow(
   { lastConfig, pendingRestart: before }: Memory,
   sql: SqlStatus | undefined,

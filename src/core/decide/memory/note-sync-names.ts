@@ -3,7 +3,7 @@ import type { Memory } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 
-/** Whom commits wait for, as the primary of the lease held now tells; what a former reign had says nothing. */
+/** Remembers synchronous_standby_names as the primary reports it under the current lease. Values from earlier terms are dropped. */
 export function noteSyncNames(mem: Memory, { lease, postgres }: Observation): Memory {
   if (lease.kind !== 'held') return revised(mem, { syncNamesSeen: undefined });
   const sql = known(postgres.sql);

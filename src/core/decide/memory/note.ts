@@ -35,21 +35,24 @@ function loginRefusal(mem: Memory, { loginRefused }: LocalPostgres, answered: bo
   return mem.wasLetIn || answered ? undefined : (loginRefused ?? mem.loginRefused);
 }
 
-/** A plan that ended early may not have come to them. Not without a reason: to be told them again calls on_reload. */
+/**
+ * A plan that ended early may not have applied the settings. They are not applied again needlessly, because that calls
+ * on_reload.
+ */
 function mayLackSettings({ gaveSettings }: Memory, { undone, postgres, job }: Observation): boolean {
   if (postgres.postmaster === undefined && job === undefined) return true;
   return gaveSettings && undone !== undefined && !isSlotStep(undone);
 }
 
-function worksHere({ job, ended }: Observation): boolean {
+function jobStopsServer({ job, ended }: Observation): boolean {
   return jobHas(job?.job, 'serverDown') || jobHas(ended?.job, 'serverDown');
 }
 
 function notePause({ pause }: Memory, obs: Observation): Memory['pause'] {
   const gone = obs.postgres.postmaster === undefined;
-  // What failed is not tried again in a pause: people may be mending that very directory.
+  // A failed job is not retried in maintenance mode: an operator may be repairing the data directory.
   const hasFailed = obs.job === undefined && obs.ended?.outcome.kind === 'failed';
-  return changed(pause, { downByUs: gone && !hasFailed && (pause.downByUs || worksHere(obs)) });
+  return changed(pause, { downByUs: gone && !hasFailed && (pause.downByUs || jobStopsServer(obs)) });
 }
 
 function noteServer(mem: Memory, obs: Observation): Memory {
@@ -85,25 +88,25 @@ function noteReceived({ received }: Memory, { postgres, nowMs }: Observation): M
   return received?.lsn === sql.receivedLsn ? received : { lsn: sql.receivedLsn, movedMs: nowMs };
 }
 
-/** What was stopped for a hand-over of one reign says nothing in the next. Only a release outlives the lease. */
+/** A switchover belongs to one term. It is remembered after the lease only if the leader lock was released. */
 function noteSwitchover({ switchover }: Memory, { lease }: Observation): Memory['switchover'] {
-  const isOfNow = lease.kind === 'held' ? switchover?.term === lease.term : switchover?.releasedMs !== undefined;
-  return isOfNow ? switchover : undefined;
+  const isCurrent = lease.kind === 'held' ? switchover?.term === lease.term : switchover?.releasedMs !== undefined;
+  return isCurrent ? switchover : undefined;
 }
 
-/** A primary that is not demoted yet leads as before. */
+/** A primary that has not been demoted yet is not a standby leader. */
 function standbyLedNow({ lastConfig, standbyLedMs }: Memory, { postgres, nowMs }: Observation): number | undefined {
   const isPrimary = known(postgres.sql)?.kind === 'primary';
   return lastConfig?.standbyCluster === undefined || isPrimary ? standbyLedMs : nowMs;
 }
 
-/** A reign that is not held any more takes its claims with it. */
+/** State that belongs to a term is dropped when its lease is no longer held. */
 function noteLease(mem: Memory, obs: Observation): Memory {
   if (obs.lease.kind === 'held') {
     const { term } = obs.lease;
     const sql = known(obs.postgres.sql);
     const serving = sql?.kind === 'primary' ? term : mem.servingTerm;
-    // The same primary goes on under a key that was created again: there is no promotion to follow up.
+    // The same primary continues under a re-created leader key, so no checkpoint after promotion is needed.
     const goesOn = sql?.kind === 'primary' && mem.servingTerm !== undefined && mem.servingTerm !== term;
     const checkpointed = goesOn && mem.checkpointTerm === mem.servingTerm;
     return revised(mem, {
@@ -126,7 +129,7 @@ function noteLease(mem: Memory, obs: Observation): Memory {
   });
 }
 
-/** Only a leader says whose slots are kept. */
+/** Only the leader decides which members' slots are retained. */
 function membersSeen(mem: Memory, obs: Observation, view: ClusterView): MemberSlotsSeen | undefined {
   if (obs.lease.kind !== 'held') return undefined;
   const ttlMs = (view.config.value ?? mem.lastConfig)?.memberSlotsTtlMs;
@@ -141,16 +144,16 @@ function membersSeen(mem: Memory, obs: Observation, view: ClusterView): MemberSl
   });
 }
 
-/** Copies that did not last under other leaders say little about this one. */
+/** Failed slot copies under earlier leaders say little about the new one, so the delay is capped. */
 function copyHoldOff({ slots, termSeen }: Memory, { nowMs }: Observation, { term }: ClusterView): number {
   const isNewTerm = termSeen?.revision !== term.revision;
   return isNewTerm ? Math.min(slots.copyHoldOffMs, nowMs + LIMITS.copyPauseOfTermMs) : slots.copyHoldOffMs;
 }
 
-/** In a standby cluster logical slots are dropped on purpose: copying them afterwards is no failure that is repeated. */
+/** A standby cluster drops logical slots on purpose, so copying them afterwards does not count as a repeated failure. */
 function slotsNow(mem: Memory, obs: Observation, view: ClusterView): Memory['slots'] {
-  const isOfStandby = view.config.value?.standbyCluster !== undefined;
-  const pace = isOfStandby ? { copies: 0, copyHoldOffMs: 0 } : { copyHoldOffMs: copyHoldOff(mem, obs, view) };
+  const isStandbyCluster = view.config.value?.standbyCluster !== undefined;
+  const pace = isStandbyCluster ? { copies: 0, copyHoldOffMs: 0 } : { copyHoldOffMs: copyHoldOff(mem, obs, view) };
   const hasOriginals = obs.lease.kind === 'held' || known(obs.postgres.sql)?.kind === 'primary';
   const hasCopies = !hasOriginals && (mem.slots.hasCopies || view.config.value?.useSlots === true);
   return changed(mem.slots, { membersSeen: membersSeen(mem, obs, view), hasCopies, ...pace });
@@ -184,7 +187,7 @@ function noteFencing(mem: Memory, obs: Observation): Memory {
   return revised(mem, { watchdogFailed, ...noteIsolation(mem, obs) });
 }
 
-/** Takes the facts of an observation into memory before any rule looks at it. */
+/** Updates memory from an observation before any rule runs. */
 export function note(obs: Observation, before: Memory): Noted {
   const job = noteEnded(before, obs);
   const server = noteCrash(noteSyncNames(noteServer(job.memory, obs), obs), obs);

@@ -1,7 +1,10 @@
 import type { Memory } from '../../model/memory.ts';
 import type { EventDraft, Ruling } from '../context.ts';
 
-/** A release is tried until it is answered. It is told of with the first try, whichever rule makes the next ones. */
+/**
+ * A release of the leader lock is retried until its outcome is known, possibly by another rule. Only the first attempt
+ * is reported.
+ */
 export function releaseReportedOnce(
   mem: Memory,
   ruling: Ruling,

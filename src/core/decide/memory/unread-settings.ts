@@ -6,15 +6,15 @@ import { LIMITS } from '../limits.ts';
 
 type Unread = SyncWatch['unread'];
 
-/** Since when the same process has not read the setting; undefined: all have, or nobody asks. */
+/** Tracks how long the same process has not reloaded the setting. Undefined if all have, or if it does not matter. */
 export function noteUnread(move: SyncMove | undefined, { syncWatch: { unread } }: Memory, nowMs: number): Unread {
   if (move?.isUnread !== true) return undefined;
   const sinceMs = unread?.why === move.why ? unread.sinceMs : nowMs;
   return { why: move.why, sinceMs, isReported: nowMs - sinceMs >= LIMITS.unreadMs };
 }
 
-/** Said once, so that whoever looks why no standby is admitted finds the process that is to blame. */
+/** Reported once, so that an operator can find the process that keeps standbys from becoming synchronous. */
 export function unreadEvents(now: Unread, { syncWatch: { unread } }: Memory): readonly EventDraft[] {
-  const isSaid = now?.isReported !== true || (unread?.isReported === true && unread.why === now.why);
-  return isSaid ? [] : [{ kind: 'sync.blocked', text: now.why }];
+  const isNothingNew = now?.isReported !== true || (unread?.isReported === true && unread.why === now.why);
+  return isNothingNew ? [] : [{ kind: 'sync.blocked', text: now.why }];
 }

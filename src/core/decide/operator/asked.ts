@@ -2,7 +2,7 @@ import type { FailoverRequest } from '../../model/cluster.ts';
 import type { Context, HeldLease } from '../context.ts';
 import { leadsStandby } from '../standby-cluster/remote.ts';
 
-/** A request to hand the leadership over, as the leader sees it. */
+/** A switchover or failover request, as the leader sees it. */
 export interface Asked {
   readonly request: FailoverRequest;
   readonly revision: number;
@@ -15,7 +15,7 @@ export function asked(ctx: Context): Asked | undefined {
   return { request, revision: ctx.view.failover.revision, held: ctx.held };
 }
 
-/** There is something to hand over. */
+/** This member is serving as the primary or the standby leader. */
 export function serves(ctx: Context): boolean {
   return ctx.primary !== undefined || (leadsStandby(ctx) && ctx.standby !== undefined);
 }

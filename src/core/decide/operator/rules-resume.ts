@@ -1,4 +1,4 @@
-// A pause that has ended: the guard is armed before the mark goes, and what the mark kept from others is held anew first.
+// Leaving maintenance mode: the lease is renewed and the guard is armed before the maintenance marker is deleted.
 import { hasPatroniLedBeyond } from '../../election/remembered.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { UNKNOWN_MAP } from '../failsafe/failsafe.ts';
@@ -10,12 +10,12 @@ import { takeOverOf } from '../failover/take-over.ts';
 import { surelyWritesNothing } from '../lease/writes-nothing.ts';
 import { adoptedLeaseMs } from '../lease/lease-length.ts';
 
-/** The mark says that something here may write, and nothing does. */
+/** The marker says that this member may accept writes, and it no longer can. */
 function clearIdle(ctx: Context): Ruling | undefined {
   if (ctx.mark === undefined || !surelyWritesNothing(ctx)) return undefined;
   if (ctx.held?.unguarded === true && (ctx.paused || ctx.config.standbyCluster === undefined)) return undefined;
   return {
-    why: 'nothing here accepts writes: the mark of an unguarded PostgreSQL goes',
+    why: 'PostgreSQL accepts no writes; clearing the maintenance marker',
     steps: [{ kind: 'clearUnguarded', revision: ctx.mark.revision, configRevision: ctx.view?.config.revision ?? 0 }],
     wakeInMs: LIMITS.paceMs,
   };
@@ -23,12 +23,12 @@ function clearIdle(ctx: Context): Ruling | undefined {
 
 function armAgain(ctx: Context): Ruling | undefined {
   if (ctx.paused || ctx.held?.unguarded !== true) return undefined;
-  // What leads a standby cluster, or led it, needs no guard: it is promoted in another reign.
-  const isOfStandby = isStandbyClusterTerm(ctx);
-  if (isOfStandby && surelyWritesNothing(ctx)) return undefined;
-  const over = isOfStandby ? 'PostgreSQL was promoted by hand' : 'the pause is over';
+  // A standby leader needs no guard, because it is promoted only in a new term.
+  const isStandbyTerm = isStandbyClusterTerm(ctx);
+  if (isStandbyTerm && surelyWritesNothing(ctx)) return undefined;
+  const cause = isStandbyTerm ? 'PostgreSQL was promoted by hand' : 'maintenance mode has ended';
   return {
-    why: `${over}: the lease is held anew and the guard armed`,
+    why: `${cause}; renewing the lease and arming the guard`,
     steps: [{ kind: 'armGuard', term: ctx.held.term }],
     wakeInMs: LIMITS.paceMs,
   };
@@ -39,14 +39,15 @@ function clearGuarded(ctx: Context): Ruling | undefined {
   if (ctx.paused || ctx.mark === undefined || ctx.held === undefined || ctx.held.unguarded) return undefined;
   if (guard.kind !== 'armed' || guard.term !== ctx.held.term) return undefined;
   return {
-    why: 'the guard is armed: the mark of an unguarded PostgreSQL goes',
+    why: 'the guard is armed; clearing the maintenance marker',
+    level: 'DEBUG',
     steps: [{ kind: 'clearUnguarded', revision: ctx.mark.revision, configRevision: ctx.view?.config.revision ?? 0 }],
-    events: [{ kind: 'cluster.resumed', text: `${ctx.me} leads under its guard again` }],
+    events: [{ kind: 'cluster.resumed', text: `${ctx.me} continues as leader, and its guard is armed again` }],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** A primary that the pause left without a lease, and that nobody has followed: its mark kept everybody else from the key. */
+/** A primary that lost its lease in maintenance mode and was not replaced, because its marker kept the others from taking over. */
 function returning(ctx: Context): boolean {
   const { view, obs } = ctx;
   if (ctx.paused || view === undefined || ctx.primary === undefined || ctx.mark === undefined) return false;
@@ -60,7 +61,7 @@ function adoptAgain(ctx: Context): Ruling | undefined {
   const { term, leaseId } = leader;
   const ttlMs = adoptedLeaseMs(ctx);
   return {
-    why: 'the pause is over, and the leader key bears our name: carried on, to be guarded again',
+    why: 'maintenance mode has ended and this member holds the leader lock; resuming the lease',
     steps: [{ kind: 'adoptKey', term, leaseId, ttlMs, deadlineMs: ctx.nowMs + ttlMs, unguarded: true }],
     memory: { failsafe: UNKNOWN_MAP },
     wakeInMs: LIMITS.paceMs,
@@ -73,43 +74,48 @@ function takeAgain(ctx: Context): Ruling | undefined {
   const theirs = view.initialize.value;
   if (isSystemId(theirs) && theirs !== localSystemId(ctx)) return undefined;
   return {
-    why: 'the pause is over, and nobody has led since: the leader key is taken under the guard',
+    why: 'maintenance mode has ended and no other member has led since; acquiring the leader lock',
+    level: 'DEBUG',
     steps: [{ kind: 'takeKey', takeOver: { ...takeOverOf(ctx, view), sync: syncOfPrimary(ctx, view) } }],
-    events: [{ kind: 'leader.acquired', text: `${ctx.me} leads on after the pause` }],
+    events: [{ kind: 'leader.acquired', text: `${ctx.me} is acquiring the leader lock again after maintenance mode` }],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** The mark stood when the store was last heard, and only this member takes it away. */
-function awaitStore(ctx: Context): Ruling | undefined {
+/** The marker existed when etcd was last reachable, and only this member deletes it. */
+function waitForEtcd(ctx: Context): Ruling | undefined {
   const { lease, guard, postgres } = ctx.obs;
   if (ctx.paused || ctx.view !== undefined || !ctx.mayWrite || !postgres.pauseNoted) return undefined;
   if (lease.kind !== 'none' || guard.kind === 'armed') return undefined;
-  return { why: 'the store does not answer; a mark there keeps others from the key', wakeInMs: LIMITS.primaryQuietMs };
+  return {
+    why: 'etcd is unreachable; continuing as primary because the maintenance marker prevents a failover',
+    level: 'WARNING',
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
 }
 
-/** Asked of every observation, paused or not, before anything is fenced. */
+/** These run before the fencing rules, in and out of maintenance mode. */
 export const RESUME_RULES: readonly Rule[] = [
-  { id: 'Y05', title: 'clear the mark where nothing writes', match: clearIdle },
-  { id: 'Y85', title: 'arm the guard when a pause ends', match: armAgain },
-  { id: 'Y86', title: 'clear the mark once the guard is armed', match: clearGuarded },
-  { id: 'Y87', title: 'carry on the own reign when a pause ends', match: adoptAgain },
-  { id: 'Y88', title: 'take the key again when a pause ends', match: takeAgain },
-  { id: 'Y89', title: 'wait for the store when a pause ends', match: awaitStore },
+  { id: 'Y05', title: 'clear the maintenance marker when nothing can write', match: clearIdle },
+  { id: 'Y85', title: 'arm the guard when maintenance mode ends', match: armAgain },
+  { id: 'Y86', title: 'clear the maintenance marker once the guard is armed', match: clearGuarded },
+  { id: 'Y87', title: 'resume the lease when maintenance mode ends', match: adoptAgain },
+  { id: 'Y88', title: 'acquire the leader lock again when maintenance mode ends', match: takeAgain },
+  { id: 'Y89', title: 'wait for etcd when maintenance mode ends', match: waitForEtcd },
 ];
 
-/** Not while a primary here is unguarded: then the note says so to an agent that starts while the store is silent. */
+/** The pause file stays while this primary is unguarded, for an agent that starts while etcd is unreachable. */
 function forgetPause(ctx: Context): Ruling | undefined {
   if (ctx.paused || ctx.view === undefined || !ctx.obs.postgres.pauseNoted || ctx.mark !== undefined) return undefined;
-  // A disk that refuses must not keep this member from all else.
+  // A failing disk must not block all other work.
   if (ctx.obs.undone === 'notePause') return undefined;
   return {
-    why: 'the pause is over: its note goes',
+    why: 'maintenance mode has ended; removing its record from the state directory',
     steps: [{ kind: 'notePause', paused: false }],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
 export const FORGET_PAUSE_RULES: readonly Rule[] = [
-  { id: 'Y95', title: 'take away the note of a pause', match: forgetPause },
+  { id: 'Y95', title: 'remove the record of maintenance mode', match: forgetPause },
 ];

@@ -15,13 +15,16 @@ import { chooseSuccessor } from './successor.ts';
 import { unionOf } from '../../election/election.ts';
 import { containsName } from '../../election/union.ts';
 import { namesToRestartWith } from '../../sync/first-names.ts';
+import { HA_ERRORS } from '../../../errors/ha.ts';
 
 function drop(revision: number, why: string): Ruling {
+  const problem = HA_ERRORS.switchoverRefusedByLeader({ reason: why });
   return {
-    why: `switchover refused: ${why}`,
+    why: problem.message,
+    level: 'DEBUG',
     steps: [{ kind: 'writeFailover', value: undefined, revision }],
     memory: { switchover: undefined },
-    events: [{ kind: 'switchover.refused', text: `switchover refused: ${why}` }],
+    events: [{ kind: 'switchover.refused', text: problem.message, level: 'WARNING', problem }],
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -33,20 +36,19 @@ function refuse(ctx: Context): Ruling | undefined {
   return why === undefined ? undefined : drop(it.revision, why);
 }
 
-/** What the request itself has against it. */
+/** Why the request itself is invalid. */
 function wrongRequest(ctx: Context, request: FailoverRequest): string | undefined {
   if (request.leader !== undefined && request.leader !== ctx.me) return `${request.leader} is not the leader`;
-  return request.candidate === ctx.me ? `${ctx.me} leads already` : undefined;
+  return request.candidate === ctx.me ? `${ctx.me} is already the leader` : undefined;
 }
 
-/** Why what is asked for cannot be done; undefined: it can, or it is not time yet. */
+/** Why the request cannot be carried out. Undefined if it can, or is not due yet. */
 function objection(ctx: Context, { request, revision }: Asked): string | undefined {
   const wrong = wrongRequest(ctx, request);
   if (wrong !== undefined) return wrong;
   const when = dueOf(ctx, request);
-  if (when !== 'now') return when === 'stale' ? `its time ${request.scheduledAt} has passed` : undefined;
-  if (ctx.paused && request.candidate === undefined)
-    return 'in a paused state it is possible only to a specific candidate';
+  if (when !== 'now') return when === 'stale' ? `its scheduled time, ${request.scheduledAt}, has passed` : undefined;
+  if (ctx.paused && request.candidate === undefined) return 'a candidate must be named in maintenance mode';
   const successor = chooseSuccessor(ctx, request);
   if (successor.kind !== 'ask') return successor.kind === 'refused' ? successor.why : undefined;
   const { switchoverAsked } = ctx.mem;
@@ -55,8 +57,8 @@ function objection(ctx: Context, { request, revision }: Asked): string | undefin
   return successor.why;
 }
 
-/** A member that streams and whose agent is dead could not take over. */
-function askBefore(ctx: Context): Ruling | undefined {
+/** A streaming member whose agent is down could not take over. */
+function checkCandidates(ctx: Context): Ruling | undefined {
   const it = asked(ctx);
   if (it === undefined || !serves(ctx) || isPreparing(ctx, it) || dueOf(ctx, it.request) !== 'now') return undefined;
   const successor = chooseSuccessor(ctx, it.request);
@@ -64,7 +66,8 @@ function askBefore(ctx: Context): Ruling | undefined {
   const { revision } = it;
   const { switchoverAsked } = ctx.mem;
   return {
-    why: `switchover: ${successor.names.join(', ')} asked before PostgreSQL is stopped`,
+    why: `switchover: checking ${successor.names.join(', ')} before stopping PostgreSQL`,
+    level: 'DEBUG',
     probe: successor.names,
     ...(switchoverAsked?.revision === revision
       ? {}
@@ -78,12 +81,13 @@ function begin(ctx: Context): Ruling | undefined {
   if (it === undefined || isPreparing(ctx, it)) return undefined;
   if (ctx.obs.job !== undefined)
     return {
-      why: 'switchover: the running work is ended first',
-      steps: [{ kind: 'cancelJob', why: 'a switchover begins' }],
+      why: 'switchover: cancelling the running job first',
+      steps: [{ kind: 'cancelJob', why: 'a switchover is starting' }],
       wakeInMs: LIMITS.paceMs,
     };
   return {
-    why: `switchover to ${it.name}: PostgreSQL is stopped`,
+    why: `switchover to ${it.name}: stopping PostgreSQL`,
+    level: 'DEBUG',
     steps: [
       plannedStop(ctx, {
         kind: 'stop',
@@ -106,7 +110,7 @@ function begin(ctx: Context): Ruling | undefined {
     events: [
       {
         kind: 'switchover.started',
-        text: `switchover from ${ctx.me} to ${it.name}`,
+        text: `starting a switchover from ${ctx.me} to ${it.name}`,
         evidence: { candidate: it.name },
       },
     ],
@@ -119,7 +123,7 @@ interface Stopped {
   readonly switchover: Switchover & { readonly stoppedMs: number };
 }
 
-/** PostgreSQL is down for a switchover, and the key is still ours. */
+/** PostgreSQL is stopped for a switchover, and this member still holds the leader lock. */
 function stoppedForSwitchover(ctx: Context): Stopped | undefined {
   const { switchover } = ctx.mem;
   if (ctx.held === undefined || switchover?.stoppedMs === undefined) return undefined;
@@ -132,7 +136,7 @@ function receivedBy(ctx: Context, { candidate, shutdownLsn }: Switchover): Lsn |
   return shutdownLsn === undefined ? undefined : receivedBeyond(ctx, candidate, shutdownLsn);
 }
 
-/** What a member has received, if that is beyond the shutdown checkpoint: then it has everything that was ever written here. */
+/** A member's received position, if it is beyond the shutdown checkpoint. The member then has all of this server's WAL. */
 function receivedBeyond(ctx: Context, name: string, shutdownLsn: Lsn): Lsn | undefined {
   const answer = ctx.obs.peers.get(name);
   const status = answer === undefined ? undefined : known(answer);
@@ -142,17 +146,17 @@ function receivedBeyond(ctx: Context, name: string, shutdownLsn: Lsn): Lsn | und
   return isOurLine && received !== undefined && received > shutdownLsn ? received : undefined;
 }
 
-/** Everybody who is to be known to have everything: those are /sync when the key goes. */
-function heirs(ctx: Context, candidate: string): readonly string[] {
+/** The members to check for the shutdown checkpoint. Those that have it form /sync when the leader lock is released. */
+function possibleSuccessors(ctx: Context, candidate: string): readonly string[] {
   const union = ctx.view === undefined ? [] : unionOf(ctx.view);
   return [...new Set([candidate, ...union])].filter((name) => name !== ctx.me).toSorted();
 }
 
 /**
- * Before the key goes, /sync names those who have the shutdown checkpoint, and nobody else: each of them can take over alone, be
- * it that an operator chose one who was not synchronous, or that a quorum was needed until now.
+ * Before the leader lock is released, /sync lists exactly the members that have the shutdown checkpoint. Each of them
+ * can then take over alone, even if it was not synchronous or a quorum was needed until now.
  */
-function nameHeirs(ctx: Context): Ruling | undefined {
+function listSuccessors(ctx: Context): Ruling | undefined {
   const it = stoppedForSwitchover(ctx);
   const { view } = ctx;
   if (it === undefined || view === undefined || it.switchover.releasedMs !== undefined) return undefined;
@@ -162,15 +166,17 @@ function nameHeirs(ctx: Context): Ruling | undefined {
     return undefined;
   const isGood = value.leader === ctx.me && value.quorum === 0 && containsName(value.voters, candidate);
   if (isGood && !ctx.obs.unsettled.has('sync')) return undefined;
-  const voters = heirs(ctx, candidate).filter((name) => receivedBeyond(ctx, name, shutdownLsn) !== undefined);
+  const voters = possibleSuccessors(ctx, candidate).filter(
+    (name) => receivedBeyond(ctx, name, shutdownLsn) !== undefined,
+  );
   return {
-    why: `${voters.join(', ')} has everything: named in /sync before the key is released`,
+    why: `switchover: listing the members that have all WAL (${voters.join(', ')}) in /sync`,
     steps: [{ kind: 'writeSync', term: it.held.term, value: { leader: ctx.me, voters, quorum: 0 }, revision }],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** The shutdown checkpoint is on the candidate: nothing can be lost by letting go. */
+/** The candidate has the shutdown checkpoint, so releasing the leader lock loses nothing. */
 function handOver(ctx: Context): Ruling | undefined {
   const it = stoppedForSwitchover(ctx);
   if (it === undefined) return undefined;
@@ -179,13 +185,14 @@ function handOver(ctx: Context): Ruling | undefined {
   if (it.switchover.releasedMs !== undefined) return releaseAgain(ctx, it);
   if (received === undefined || shutdownLsn === undefined) return undefined;
   return {
-    why: `${candidate} has received the shutdown checkpoint at ${lsnToText(shutdownLsn)}: the key is released`,
+    why: `${candidate} has received the shutdown checkpoint at ${lsnToText(shutdownLsn)}; releasing the leader lock`,
+    level: 'DEBUG',
     steps: [releaseStep(ctx, it.held.term, shutdownLsn)],
     memory: { switchover: { ...it.switchover, releasedMs: ctx.nowMs } },
     events: [
       {
         kind: 'leader.released',
-        text: `${ctx.me} hands over to ${candidate}`,
+        text: `${ctx.me} is releasing the leader lock: ${candidate} has received all WAL and can take over`,
         evidence: { shutdownLsn: lsnToText(shutdownLsn), receivedLsn: lsnToText(received) },
       },
     ],
@@ -193,10 +200,13 @@ function handOver(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A release whose outcome is not known may have been done: whoever leads now must not meet this PostgreSQL as a primary. */
+/**
+ * A release with an unknown outcome may have succeeded. Another member may lead by now, so PostgreSQL must not restart
+ * as primary.
+ */
 function releaseAgain(ctx: Context, { held, switchover }: Stopped): Ruling {
   return {
-    why: `the key is released to ${switchover.candidate}: tried again until it is known to be`,
+    why: `switchover to ${switchover.candidate}: the outcome of releasing the leader lock is unknown; retrying`,
     steps: [releaseStep(ctx, held.term, switchover.shutdownLsn)],
     wakeInMs: LIMITS.paceMs,
   };
@@ -210,30 +220,31 @@ function askCandidate(ctx: Context): Ruling | undefined {
     return undefined;
   return {
     why: `waiting for ${candidate} to receive the shutdown checkpoint`,
-    probe: heirs(ctx, candidate),
+    level: 'DEBUG',
+    probe: possibleSuccessors(ctx, candidate),
     wakeInMs: LIMITS.paceMs,
   };
 }
 
 /**
- * Who was to be named as an heir has everything only as long as PostgreSQL stays down: no write that says so may land once
- * commits are acknowledged again.
+ * The members listed by S08 have all WAL only while PostgreSQL stays down. An unanswered write of that list must not
+ * take effect after commits have resumed.
  */
 function settleSync(ctx: Context): Ruling | undefined {
   const it = stoppedForSwitchover(ctx);
   const sync = ctx.view?.sync;
   if (it === undefined || sync?.value.leader === undefined || !ctx.obs.unsettled.has('sync')) return undefined;
-  // With the key of this reign gone, none of its writes lands any more.
+  // Once this term's leader key is gone, none of its writes can succeed.
   if (ctx.leader?.term !== it.held.term) return undefined;
   return {
-    why: 'a write of /sync that names the heirs may still land: written as it stands before leadership stays',
+    why: 'switchover: an unanswered write to /sync may still take effect; rewriting /sync before restarting as primary',
     steps: [{ kind: 'writeSync', term: it.held.term, value: sync.value, revision: sync.revision }],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** The candidate did not get everything: leadership stays here. */
-function takeBack(ctx: Context): Ruling | undefined {
+/** The candidate did not receive all WAL, so this member remains the leader. */
+function abortSwitchover(ctx: Context): Ruling | undefined {
   const { held, mem, view } = ctx;
   if (
     held === undefined ||
@@ -245,36 +256,38 @@ function takeBack(ctx: Context): Ruling | undefined {
     return undefined;
   const sync = view.sync.value;
   const syncNames = sync.leader === ctx.me ? namesToRestartWith(sync, mem.syncNamesSet, syncManner(ctx)) : undefined;
-  const why = `${mem.switchover.candidate} did not receive the shutdown checkpoint: leadership stays`;
+  const problem = HA_ERRORS.switchoverAborted({ candidate: mem.switchover.candidate });
   return {
-    why,
+    why: problem.message,
+    level: 'DEBUG',
     steps: [
-      // A hand-over of the leader's own accord has no request to answer, and a request that came meanwhile is another.
+      // A handover that the leader started itself has no request to delete, and a newer request must be kept.
       ...(mem.switchover.revision === 0 || mem.switchover.revision !== view.failover.revision
         ? []
         : [{ kind: 'writeFailover', value: undefined, revision: view.failover.revision } as const]),
       startJob(ctx, { kind: 'startPrimary', settings: settingsWith(ctx, syncNames), isPlanned: true }, LIMITS.takeUpMs),
     ],
     memory: { switchover: undefined, syncNamesSet: syncNames, ...settingsGiven(ctx) },
-    events: [{ kind: 'switchover.refused', text: why }],
+    events: [{ kind: 'switchover.refused', text: problem.message, level: 'WARNING', problem }],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** Taken back while PostgreSQL still serves: nothing has happened yet. */
+/** The request was withdrawn while PostgreSQL is still serving, so nothing has to be undone. */
 function cancelled(ctx: Context): Ruling | undefined {
   const { switchover } = ctx.mem;
   const { job } = ctx.obs;
   if (switchover === undefined || switchover.stoppedMs !== undefined || ctx.view === undefined) return undefined;
-  // A hand-over of the leader's own accord has no request that could be taken back.
+  // A handover that the leader started itself has no request to withdraw.
   if (switchover.revision === 0) return undefined;
   if (job?.job.kind !== 'stop' || job.cancelled || ctx.primary === undefined || ctx.held === undefined)
     return undefined;
   const { value, revision } = ctx.view.failover;
   if (value !== undefined && revision === switchover.revision) return undefined;
-  const why = `the switchover to ${switchover.candidate} was taken back before PostgreSQL was stopped`;
+  const why = `the switchover to ${switchover.candidate} was cancelled before PostgreSQL stopped`;
   return {
     why,
+    level: 'DEBUG',
     steps: [{ kind: 'cancelJob', why }],
     memory: { switchover: undefined },
     events: [{ kind: 'switchover.cancelled', text: why, evidence: { candidate: switchover.candidate } }],
@@ -282,18 +295,18 @@ function cancelled(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Asked before the rule that waits for running work: the work is what is to be ended. */
+/** Runs before the rule that waits for a running job, because it cancels that job. */
 export const CANCEL_SWITCHOVER_RULES: readonly Rule[] = [
-  { id: 'S05', title: 'end a switchover that was taken back', match: cancelled },
+  { id: 'S05', title: 'cancel a switchover whose request was withdrawn', match: cancelled },
 ];
 
 export const SWITCHOVER_RULES: readonly Rule[] = [
-  { id: 'S08', title: 'name in /sync who has everything', match: nameHeirs },
-  { id: 'S10', title: 'hand over once the candidate has everything', match: handOver },
-  { id: 'S15', title: 'ask the candidate whether it has everything', match: askCandidate },
-  { id: 'S18', title: 'let no write of /sync land late before leadership stays', match: settleSync },
-  { id: 'S20', title: 'take leadership back from a switchover that failed', match: takeBack },
-  { id: 'S30', title: 'refuse a switchover that cannot be done', match: refuse },
-  { id: 'S35', title: 'ask the candidates before PostgreSQL is stopped', match: askBefore },
-  { id: 'S40', title: 'begin a switchover: stop PostgreSQL', match: begin },
+  { id: 'S08', title: 'list the members that have all WAL in /sync', match: listSuccessors },
+  { id: 'S10', title: 'release the leader lock once the candidate has all WAL', match: handOver },
+  { id: 'S15', title: 'wait for the candidate to receive all WAL', match: askCandidate },
+  { id: 'S18', title: 'settle an unanswered write to /sync before aborting', match: settleSync },
+  { id: 'S20', title: 'abort the switchover and restart as primary', match: abortSwitchover },
+  { id: 'S30', title: 'refuse an impossible switchover', match: refuse },
+  { id: 'S35', title: 'check the candidates before stopping PostgreSQL', match: checkCandidates },
+  { id: 'S40', title: 'start a switchover: stop PostgreSQL', match: begin },
 ];

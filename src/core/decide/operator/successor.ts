@@ -9,19 +9,19 @@ import { type Context, memberOf, tagsOf } from '../context.ts';
 
 export type Successor =
   | { readonly kind: 'found'; readonly name: string }
-  /** They could take over, and have not said yet that they are there, or lag at this moment. `why`: should it stay so. */
+  /** These members could take over, but have not answered yet or are lagging. `why` is the refusal if that does not change. */
   | { readonly kind: 'ask'; readonly names: readonly string[]; readonly why: string }
   | { readonly kind: 'refused'; readonly why: string };
 
-/** To whom the leadership can go without a loss: the named candidate, or the first of those who can. */
+/** The member that can take over without data loss: the requested candidate, or else the best eligible one. */
 export function chooseSuccessor(ctx: Context, request: FailoverRequest): Successor {
   const named = request.candidate;
   const bar = named === undefined ? undefined : barOf(ctx, request, named);
   if (bar !== undefined) return { kind: 'refused', why: `${named} ${bar}` };
   const names = named === undefined ? candidatesOf(ctx, request) : [named];
-  if (names.length === 0) return { kind: 'refused', why: 'no member streams that may lead' };
+  if (names.length === 0) return { kind: 'refused', why: 'no streaming replica is eligible to become the leader' };
   const quorum = ctx.view?.sync.value.quorum ?? 0;
-  // One who is asked for by name is waited for; of several, whoever wins needs the votes of the others.
+  // The others wait for a named candidate. Without one, the winner needs the votes of the other candidates.
   if (named === undefined && names.length - 1 < quorum)
     return {
       kind: 'refused',
@@ -43,7 +43,7 @@ function candidatesOf(ctx: Context, request: FailoverRequest): readonly string[]
   return ranked.toSorted(compareRanked).map(({ name }) => name);
 }
 
-/** Why a member cannot take over; undefined: it can, as far as is seen from here. */
+/** Why a member cannot take over. Undefined if this leader sees no obstacle. */
 function barOf(ctx: Context, request: FailoverRequest, name: string): string | undefined {
   return ownBar(ctx, name) ?? syncBar(ctx, request, name) ?? streamBar(ctx, name);
 }
@@ -52,26 +52,24 @@ function ownBar(ctx: Context, name: string): string | undefined {
   const member = memberOf(ctx, name);
   if (member === undefined) return 'is not a member';
   const unfit = member.data.kornak?.unfit;
-  if (unfit !== undefined) return `says that it is not fit to lead: ${unfit}`;
+  if (unfit !== undefined) return `reports that it is unfit to lead: ${unfit}`;
   const never = neverLeaderBecause(tagsOf(ctx, name));
-  if (never !== undefined) return `may not lead: ${never}`;
-  return watchdogFailed(ctx, name) ? 'may not lead: its watchdog does not work' : undefined;
+  if (never !== undefined) return `cannot become the leader: ${never}`;
+  return watchdogFailed(ctx, name) ? 'cannot become the leader: its watchdog does not work' : undefined;
 }
 
-/** A failover may go to any member: it has everything before the key is released, or the leadership stays. */
+/** A manual failover may name any member: it gets all WAL before the leader lock is released, or the handover is aborted. */
 function syncBar(ctx: Context, request: FailoverRequest, name: string): string | undefined {
   const { leader, voters } = ctx.view?.sync.value ?? { leader: undefined, voters: [] };
   const isOrdered = request.leader === undefined && request.candidate === name;
-  return leader === undefined || isOrdered || containsName(voters, name)
-    ? undefined
-    : 'is not among the synchronous standbys';
+  return leader === undefined || isOrdered || containsName(voters, name) ? undefined : 'is not a synchronous standby';
 }
 
 function sendersOf({ primary, standby }: Context): readonly Sender[] {
   return (primary ?? standby)?.senders ?? [];
 }
 
-/** undefined: it does not stream from here. */
+/** Undefined if the member does not stream from this one. */
 function lagBytes(ctx: Context, name: string): bigint | undefined {
   const sender = sendersOf(ctx).find((each) => each.name === name);
   const reached = ctx.primary?.flushLsn ?? ctx.standby?.receivedLsn;
@@ -80,15 +78,15 @@ function lagBytes(ctx: Context, name: string): bigint | undefined {
 }
 
 function streamBar(ctx: Context, name: string): string | undefined {
-  return lagBytes(ctx, name) === undefined ? 'does not stream from here' : undefined;
+  return lagBytes(ctx, name) === undefined ? 'is not streaming from the leader' : undefined;
 }
 
-/** No bar at first sight: a busy server writes that much within milliseconds. */
+/** Lag is not an immediate reason to refuse: a busy server writes that much within milliseconds. */
 function lagOf(ctx: Context, name: string): string | undefined {
   const lag = lagBytes(ctx, name) ?? 0n;
   return lag <= BigInt(ctx.config.maximumLagOnFailoverBytes)
     ? undefined
-    : `${name} is ${lag} bytes behind: more than maximum_lag_on_failover`;
+    : `${name} is ${lag} bytes behind, which exceeds maximum_lag_on_failover`;
 }
 
 function watchdogFailed(ctx: Context, name: string): boolean {

@@ -6,14 +6,14 @@ import {
   type StoredEvent,
 } from '../../../../src/core/explain/failover-chain.ts';
 
-type Told = Partial<StoredEvent> & Pick<StoredEvent, 'kind' | 'member' | 'wallMs'>;
+type Recorded = Partial<StoredEvent> & Pick<StoredEvent, 'kind' | 'member' | 'wallMs'>;
 
-function told(events: readonly Told[]): readonly StoredEvent[] {
+function recorded(events: readonly Recorded[]): readonly StoredEvent[] {
   return events.map((event) => ({ wallAt: '', rule: 'X', text: event.kind, evidence: {}, ...event }));
 }
 
-/** As three members told of a node that died: its lease ran out, c went for the key too, b got it and was promoted. */
-const NODE_DEATH = told([
+/** The events of three members after a host died: its lease expired, b and c tried to acquire the lock, and b was promoted. */
+const NODE_DEATH = recorded([
   { kind: 'leader.acquired', member: 'a', wallMs: 1_000, rule: 'B40', evidence: { previous: null } },
   { kind: 'member.following', member: 'b', wallMs: 2_000 },
   { kind: 'leader.gone', member: 'c', wallMs: 100_003, rule: 'V10', text: 'c: the leader key of a is gone' },
@@ -23,7 +23,7 @@ const NODE_DEATH = told([
     member: 'b',
     wallMs: 100_160,
     rule: 'V80',
-    text: 'b goes for the leader key: it holds most',
+    text: 'b is acquiring the leader lock',
     evidence: { previous: 'a', manner: 'expired', vacantMs: 155, timeline: 2 },
   },
   { kind: 'leader.acquired', member: 'c', wallMs: 100_170, rule: 'V80', evidence: { previous: 'a', vacantMs: 168 } },
@@ -42,7 +42,7 @@ const briefly = (links: readonly Link[]): readonly unknown[] =>
   links.map(({ name, member, rule, wallMs, afterMs }) => [name, member, rule, wallMs, afterMs]);
 
 describe('the chain of a failover', () => {
-  test('of a node that died has each link by the clock of the new leader', () => {
+  test('times each link by the new leader’s clock after a host failure', () => {
     const change = lastRoleChange(NODE_DEATH, 'b');
     if (change === undefined) throw new Error('no change found');
     expect(change.story.map(({ kind }) => kind)).toEqual([
@@ -63,15 +63,15 @@ describe('the chain of a failover', () => {
     expect(chain.longest).toEqual({ from: 'key gone', to: 'key taken', ms: 165 });
   });
 
-  test('goes by who got the key, not by who tried last', () => {
+  test('follows the member that acquired the lock, not the last one that tried', () => {
     expect(lastRoleChange(NODE_DEATH)?.taken.member).toBe('c');
     expect(lastRoleChange(NODE_DEATH, 'b')?.taken.member).toBe('b');
     expect(lastRoleChange(NODE_DEATH, 'nobody known')?.taken.member).toBe('c');
   });
 
-  test('of a switchover begins with what the old leader did', () => {
+  test('begins with the old leader’s event in a switchover', () => {
     const change = lastRoleChange(
-      told([
+      recorded([
         ...NODE_DEATH,
         { kind: 'switchover.started', member: 'b', wallMs: 200_000, rule: 'S20' },
         { kind: 'postgres.demoted', member: 'b', wallMs: 200_150 },
@@ -95,13 +95,13 @@ describe('the chain of a failover', () => {
   test('is not a switchover if the switchover was refused and the leader then crashed', () => {
     const kinds = ['switchover.started', 'switchover.refused', 'postgres.crashed', 'leader.released'];
     const before = kinds.map((kind, at) => ({ kind, member: 'a', wallMs: at }));
-    const change = lastRoleChange(told([...before, { kind: 'leader.acquired', member: 'b', wallMs: 9 }]), 'b');
+    const change = lastRoleChange(recorded([...before, { kind: 'leader.acquired', member: 'b', wallMs: 9 }]), 'b');
     expect(change && failoverChain(change)).toMatchObject({ previous: 'a', isSwitchover: false });
   });
 
-  test('of a leader that voters took for dead has when they did', () => {
+  test('includes the time at which the standbys suspected the leader', () => {
     const change = lastRoleChange(
-      told([
+      recorded([
         { kind: 'leader.suspected', member: 'b', wallMs: 300_690, rule: 'V10' },
         { kind: 'leader.suspected', member: 'c', wallMs: 300_700, rule: 'V10' },
         {
@@ -121,7 +121,7 @@ describe('the chain of a failover', () => {
     ]);
   });
 
-  test('of a first leader, or of one that is not promoted yet, ends with what is known', () => {
+  test('ends with the last known link for a first leader, or one that is not promoted yet', () => {
     const first = lastRoleChange(NODE_DEATH.slice(0, 2), 'a');
     const chain = first && failoverChain(first);
     expect(briefly(chain?.links ?? [])).toEqual([['key taken', 'a', 'B40', 1_000, undefined]]);
