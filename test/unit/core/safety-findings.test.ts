@@ -1,4 +1,4 @@
-// Interleavings in which an earlier form of the protocol lost commits (docs/explain/safety-findings.md), decision by decision.
+// Interleavings in which an earlier form of the protocol lost commits (test/tables/safety-findings.md), decision by decision.
 import { expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';

@@ -37,7 +37,7 @@ function has(file: string, name: string): boolean {
   return ["'", '"', '`'].some((quote) => source.includes(`${quote}${name}${quote}`));
 }
 
-const DOCUMENTS = ['docs/explain/scenarios.md', 'docs/explain/known-failures.md', 'docs/explain/safety-findings.md'];
+const DOCUMENTS = ['test/tables/scenarios.md', 'test/tables/known-failures.md', 'test/tables/safety-findings.md'];
 const NAMED = DOCUMENTS.flatMap((file) => rowsOf(file).flatMap((cells) => testsIn(cells.at(-1) ?? '')));
 
 test('what is not in a file is found to be missing', () => {
@@ -58,25 +58,25 @@ describe('each has its row, with a test or the reason why there is none', () => 
     const expected = Object.entries(SCENARIOS).flatMap(([letter, count]) =>
       Array.from({ length: count }, (_, index) => `${letter}${index + 1}`),
     );
-    expect(ids('docs/explain/scenarios.md').filter((id) => /^[A-Z]\d+$/.test(id))).toEqual(expected);
-    expect(answered('docs/explain/scenarios.md')).toBe(true);
+    expect(ids('test/tables/scenarios.md').filter((id) => /^[A-Z]\d+$/.test(id))).toEqual(expected);
+    expect(answered('test/tables/scenarios.md')).toBe(true);
   });
 
   test('every known failure', () => {
     const expected = Array.from({ length: FAILURES }, (_, index) => `${index + 1}`);
-    expect(ids('docs/explain/known-failures.md')).toEqual(expected);
-    expect(answered('docs/explain/known-failures.md')).toBe(true);
+    expect(ids('test/tables/known-failures.md')).toEqual(expected);
+    expect(answered('test/tables/known-failures.md')).toBe(true);
   });
 
   test('every finding', () => {
-    const rows = rowsOf('docs/explain/safety-findings.md');
+    const rows = rowsOf('test/tables/safety-findings.md');
     const expected = Array.from({ length: FINDINGS }, (_, index) => `F${index + 1}`);
     expect(rows.map(([id]) => id).filter((id) => /^F\d+$/.test(id ?? ''))).toEqual(expected);
-    expect(answered('docs/explain/safety-findings.md')).toBe(true);
+    expect(answered('test/tables/safety-findings.md')).toBe(true);
   });
 
   test('every mutant, and no other', () => {
-    const text = rowsOf('docs/explain/safety-findings.md').flat().join('|');
+    const text = rowsOf('test/tables/safety-findings.md').flat().join('|');
     const named = [...text.matchAll(/`([a-z][a-z-]+)`(?!:)/g)].map(([, name = '']) => name);
     expect([...new Set(named)].toSorted()).toEqual(MUTANTS.map(({ name }) => name).toSorted());
   });
@@ -88,7 +88,7 @@ describe('the rules that are taken away in the sources', () => {
   >[];
 
   test('are all that have no mutant', () => {
-    const rules = rowsOf('docs/explain/safety-findings.md').filter(([id = '']) => !/^F\d+$/.test(id));
+    const rules = rowsOf('test/tables/safety-findings.md').filter(([id = '']) => !/^F\d+$/.test(id));
     const without = rules.filter(([, mutant = '']) => !mutant.startsWith('`')).map(([rule]) => rule);
     expect(new Set(removals.map(({ rule }) => rule))).toEqual(new Set(without));
   });
@@ -99,7 +99,7 @@ describe('the rules that are taken away in the sources', () => {
   });
 });
 
-test.each(rowsOf('docs/explain/scenarios.md').filter(([first]) => first?.startsWith('`')))(
+test.each(rowsOf('test/tables/scenarios.md').filter(([first]) => first?.startsWith('`')))(
   'the text %s is looked for by its test',
   (text = '', cell = '') => {
     const source = testsIn(cell)
