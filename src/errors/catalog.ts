@@ -9,6 +9,7 @@ import { HA_ERRORS } from './ha.ts';
 import { POSTGRES_ERRORS } from './postgres.ts';
 import type { ErrorTemplate } from './problem.ts';
 import { REPLICATION_ERRORS } from './replication.ts';
+import { RUNTIME_ERRORS } from './runtime.ts';
 
 export interface ErrorArea {
   readonly title: string;
@@ -24,7 +25,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'REST API', prefix: 'KN4', errors: API_ERRORS },
   { title: 'PostgreSQL and its data directory', prefix: 'KN5', errors: POSTGRES_ERRORS },
   { title: 'etcd', prefix: 'KN6', errors: ETCD_ERRORS },
-  { title: 'Leadership, failover and replication', prefix: 'KN7', errors: HA_ERRORS },
+  { title: 'Leadership, failover and replication', prefix: 'KN7', errors: { ...HA_ERRORS, ...RUNTIME_ERRORS } },
   { title: 'Bootstrap, replication and repair', prefix: 'KN8', errors: REPLICATION_ERRORS },
   { title: 'The demo', prefix: 'KN9', errors: DEMO_ERRORS },
 ];

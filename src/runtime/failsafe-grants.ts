@@ -2,6 +2,8 @@
 // and is confirmed to the leader only once it is durable on disk.
 import type { GrantView } from '../core/model/observation.ts';
 import type { GrantVerdict } from '../core/model/plan.ts';
+import type { Problem } from '../errors/problem.ts';
+import { RUNTIME_ERRORS } from '../errors/runtime.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { ForgetRequest, GrantRequest } from '../ports/peers.ts';
 import type { GrantFile, GrantGiven, GrantsRead, ActiveGrant } from '../ports/grants.ts';
@@ -19,7 +21,7 @@ export interface FailsafeGrantsOptions {
   readonly clock: Clock;
   readonly name: string;
   readonly scope: string;
-  readonly onTrouble: (text: string) => void;
+  readonly onTrouble: (problem: Problem) => void;
   /** A grant began or ended. */
   readonly onChange: (reason: string) => void;
 }
@@ -40,9 +42,9 @@ export class FailsafeGrants {
   private verdict: GrantVerdict = { kind: 'refuse', status: 503, why: 'the agent has just started' };
   private unreadSinceMs: number | undefined;
   /** The slot positions from the last request. They are not persisted. */
-  private told: { readonly leader: string; readonly slots: GrantRequest['slots'] } | undefined;
+  private lastSlots: { readonly leader: string; readonly slots: GrantRequest['slots'] } | undefined;
   /** The grant file exists, which proves that this member has not voted since it was written. */
-  private isKept = false;
+  private hasFile = false;
   private writing: Promise<string | undefined> = Promise.resolve(undefined);
   /** The last file operation in the queue, until it starts. */
   private next: { readonly what: FileWork; readonly done: Promise<string | undefined> } | undefined;
@@ -54,13 +56,16 @@ export class FailsafeGrants {
   /** Must complete before the first decision. Returns true if the previous agent certainly left no vote behind. */
   async load(): Promise<boolean> {
     const { clock, file } = this.options;
-    const late: Promise<GrantsRead> = pause(clock, DISK_MS).then(() => ({ kind: 'unreadable', why: 'no answer' }));
+    const late: Promise<GrantsRead> = pause(clock, DISK_MS).then(() => ({
+      kind: 'unreadable',
+      why: 'the disk does not answer',
+    }));
     const found = await Promise.race([file.read(), late]);
     const nowMs = clock.bootMs();
-    this.isKept = found.kind === 'read';
+    this.hasFile = found.kind === 'read';
     if (found.kind !== 'read') {
       this.unreadSinceMs = nowMs;
-      if (found.kind === 'unreadable') this.options.onTrouble(`promises could not be read back: ${found.why}`);
+      if (found.kind === 'unreadable') this.options.onTrouble(RUNTIME_ERRORS.grantsUnreadable({ detail: found.why }));
       return false;
     }
     // The boot clock restarts at a reboot. No grant lasts longer than its length, counted from now.
@@ -79,7 +84,7 @@ export class FailsafeGrants {
     const last = [...this.grants.values()].toSorted((a, b) => endOf(b) - endOf(a))[0];
     if (last !== undefined && endOf(last) > nowMs) {
       const { leader, connUrl, receivedMs } = last;
-      const slots = this.told?.leader === leader ? this.told.slots : {};
+      const slots = this.lastSlots?.leader === leader ? this.lastSlots.slots : {};
       return { kind: 'given', leader, connUrl, sinceMs: receivedMs, untilMs: endOf(last), slots };
     }
     return this.unreadSinceMs === undefined ? { kind: 'none' } : { kind: 'unread', sinceMs: this.unreadSinceMs };
@@ -98,23 +103,27 @@ export class FailsafeGrants {
     const refusal = this.misdirected(request) ?? this.outOfBounds(request.name, lengthMs);
     if (refusal !== undefined) return refusal;
     this.enter(request, receivedMs, lengthMs);
-    this.told = { leader: request.name, slots: request.slots };
-    const failure = await this.keep();
-    return failure === undefined ? { kind: 'accepted' } : refused(500, `the promise could not be kept: ${failure}`);
+    this.lastSlots = { leader: request.name, slots: request.slots };
+    const failure = await this.save();
+    return failure === undefined
+      ? { kind: 'accepted' }
+      : refused(500, RUNTIME_ERRORS.grantNotSaved({ detail: failure }).message);
   }
 
-  private misdirected({ name: asker, own }: GrantRequest): GrantGiven | undefined {
+  private misdirected({ name: leaderName, own }: GrantRequest): GrantGiven | undefined {
     const { name, scope } = this.options;
-    if (asker === name) return refused(400, 'this member does not ask itself');
+    if (leaderName === name) return refused(400, 'a member cannot request a failsafe grant from itself');
     if (own === undefined || (own.to === name && own.scope === scope)) return undefined;
     return refused(400, `this is ${name} of ${scope}, not ${own.to} of ${own.scope}`);
   }
 
-  private outOfBounds(asker: string, lengthMs: number): GrantGiven | undefined {
+  private outOfBounds(leaderName: string, lengthMs: number): GrantGiven | undefined {
     if (!(lengthMs > 0 && lengthMs <= GRANT_MS_MAX)) return refused(400, 'promise_ms is out of range');
-    if (this.grants.has(asker)) return undefined;
-    if (this.grants.size >= LEADERS_MAX) this.dropOver();
-    return this.grants.size < LEADERS_MAX ? undefined : refused(503, 'too many leaders have asked');
+    if (this.grants.has(leaderName)) return undefined;
+    if (this.grants.size >= LEADERS_MAX) this.dropExpired();
+    return this.grants.size < LEADERS_MAX
+      ? undefined
+      : refused(503, 'too many leaders have requested a failsafe grant');
   }
 
   /** A shorter grant must not replace an earlier one that ends later. */
@@ -123,7 +132,7 @@ export class FailsafeGrants {
     const asked = own && { term: own.term, number: own.number };
     const boundMs = before === undefined ? receivedMs : endOf(before);
     if (boundMs <= receivedMs + lengthMs) this.grants.set(name, { leader: name, connUrl, asked, receivedMs, lengthMs });
-    if (boundMs <= receivedMs) this.options.onChange(`promised ${name} not to lead`);
+    if (boundMs <= receivedMs) this.options.onChange(`gave a failsafe grant to ${name}`);
   }
 
   /** Cancels only a grant of the same term with a number up to `upTo`, because the request may have been delayed. */
@@ -133,36 +142,36 @@ export class FailsafeGrants {
     if (grant.asked.term !== term || grant.asked.number > upTo) return;
     this.grants.delete(name);
     // The file must not be written while a vote may be in flight. An outdated file only makes this member wait longer.
-    if (this.verdict.kind === 'give') void this.keep();
-    this.options.onChange(`${name} leads through the store again`);
+    if (this.verdict.kind === 'give') void this.save();
+    this.options.onChange(`${name} cancelled its failsafe grant`);
   }
 
   /** Removes the grant file before a vote, because the file would claim that there is none. Resolves with the reason if that fails. */
   clear(): Promise<string | undefined> {
-    return this.inTurn('remove', async () => {
-      if (!this.isKept) return undefined;
+    return this.enqueue('remove', async () => {
+      if (!this.hasFile) return undefined;
       const failure = await this.options.file.remove();
-      this.isKept = failure !== undefined;
+      this.hasFile = failure !== undefined;
       return failure;
     });
   }
 
-  private dropOver(): void {
+  private dropExpired(): void {
     const nowMs = this.options.clock.bootMs();
     for (const [name, grant] of this.grants) if (endOf(grant) <= nowMs) this.grants.delete(name);
   }
 
-  private async keep(): Promise<string | undefined> {
-    const failure = await this.inTurn('write', () => {
-      this.isKept = true;
+  private async save(): Promise<string | undefined> {
+    const failure = await this.enqueue('write', () => {
+      this.hasFile = true;
       return this.options.file.write([...this.grants.values()]);
     });
-    if (failure !== undefined) this.options.onTrouble(`a promise could not be written: ${failure}`);
+    if (failure !== undefined) this.options.onTrouble(RUNTIME_ERRORS.grantNotSaved({ detail: failure }));
     return failure;
   }
 
   /** Runs file operations one at a time, so that the last one wins. Callers share a queued operation of the same kind. */
-  private inTurn(what: FileWork, work: () => Promise<string | undefined>): Promise<string | undefined> {
+  private enqueue(what: FileWork, work: () => Promise<string | undefined>): Promise<string | undefined> {
     if (this.next?.what !== what) {
       const done = this.writing.then(() => {
         if (this.next?.done === done) this.next = undefined;

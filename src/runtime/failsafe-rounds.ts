@@ -2,6 +2,8 @@
 // them agree, and its grants count from the time the requests were sent.
 import type { Lsn } from '../core/model/lsn.ts';
 import type { FailsafeCall, FailsafePeer } from '../core/model/plan.ts';
+import type { Problem } from '../errors/problem.ts';
+import { RUNTIME_ERRORS } from '../errors/runtime.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { Peers } from '../ports/peers.ts';
 
@@ -15,7 +17,7 @@ export interface RoundsOptions {
   readonly term: () => number | undefined;
   /** All members granted the requests sent at `sentAtMs`. */
   readonly onGranted: (sentAtMs: number, call: FailsafeCall, isStill: () => boolean) => Promise<void>;
-  readonly onTrouble: (text: string) => void;
+  readonly onTrouble: (problem: Problem) => void;
 }
 
 /** The members that were asked during one etcd outage. Their grants are cancelled afterwards. */
@@ -31,7 +33,7 @@ export class FailsafeRounds {
   private readonly options: RoundsOptions;
   private running = false;
   /** Counts outages, so that answers from an earlier one are ignored. */
-  private stretch = 0;
+  private outage = 0;
   private number = 0;
   private asking = false;
   private failures = 0;
@@ -65,7 +67,7 @@ export class FailsafeRounds {
   /** After this, no outstanding grant extends the deadline. */
   end(): Asked | undefined {
     const term = this.options.term();
-    this.stretch += 1;
+    this.outage += 1;
     this.running = false;
     this.asking = false;
     this.failures = 0;
@@ -89,17 +91,17 @@ export class FailsafeRounds {
     const term = this.options.term();
     if (!this.running || this.asking) return;
     if (call === undefined || term === undefined) return this.again(100);
-    const { stretch } = this;
+    const { outage } = this;
     this.asking = true;
     const sentAtMs = clock.bootMs();
     const refusals = await this.ask(call, term);
-    if (stretch !== this.stretch) return;
+    if (outage !== this.outage) return;
     const names = new Set(call.members.map((member) => member.name));
     // A member that was added to /failsafe meanwhile has not been asked.
     const isStill = (): boolean =>
-      stretch === this.stretch && (this.options.call()?.members.every((member) => names.has(member.name)) ?? false);
+      outage === this.outage && (this.options.call()?.members.every((member) => names.has(member.name)) ?? false);
     if (refusals.length === 0) await onGranted(sentAtMs, call, isStill);
-    if (stretch !== this.stretch) return;
+    if (outage !== this.outage) return;
     this.asking = false;
     this.note(refusals);
     const pauseMs = refusals.length === 0 ? call.grantMs / 6 : call.grantMs / 30;
@@ -131,7 +133,7 @@ export class FailsafeRounds {
 
   private note(refusals: readonly string[]): void {
     if (refusals.length > 0 && this.failures === 0)
-      this.options.onTrouble(`not every member in /failsafe lets us lead on: ${refusals.join('; ')}`);
+      this.options.onTrouble(RUNTIME_ERRORS.grantsMissing({ detail: refusals.join('; ') }));
     this.failures = refusals.length > 0 ? this.failures + 1 : 0;
   }
 }

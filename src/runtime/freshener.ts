@@ -1,14 +1,14 @@
 import type { Snapshot } from '../core/model/snapshot.ts';
 import type { Clock } from '../ports/clock.ts';
 
-export interface FreshenerParts {
+export interface SnapshotRefresherParts {
   readonly clock: Clock;
   readonly wake: (reason: string) => void;
 }
 
 /** Gets a newer snapshot for API clients without letting them set the pace of the loop. */
-export class Freshener {
-  private readonly parts: FreshenerParts;
+export class SnapshotRefresher {
+  private readonly parts: SnapshotRefresherParts;
   private last: Snapshot | undefined;
   /** When the loop was last woken for a client, and when a request last changed something. */
   private wokenMs = Number.NEGATIVE_INFINITY;
@@ -17,7 +17,7 @@ export class Freshener {
   private newer: Promise<void> = Promise.resolve();
   private settle: () => void = () => undefined;
 
-  constructor(parts: FreshenerParts) {
+  constructor(parts: SnapshotRefresherParts) {
     this.parts = parts;
   }
 
@@ -30,7 +30,7 @@ export class Freshener {
     const seenMs = this.last?.observation.nowMs ?? Number.NEGATIVE_INFINITY;
     if (seenMs >= Math.max(nowMs - maxAgeMs, this.changedMs)) return this.last;
     // Wake the loop at most once per `maxAgeMs`. If it was too busy to answer in time, later callers do not wait either.
-    if (nowMs - this.wokenMs >= maxAgeMs) this.wake('asked how things are', budgetMs);
+    if (nowMs - this.wokenMs >= maxAgeMs) this.wake('status requested', budgetMs);
     await this.newer;
     return this.last;
   }

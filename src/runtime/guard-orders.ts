@@ -30,13 +30,13 @@ export class GuardOrders {
   }
 
   /** Runs `work` after all earlier work has finished or failed. */
-  inTurn(work: () => Promise<string | undefined>): Promise<string | undefined> {
+  enqueue(work: () => Promise<string | undefined>): Promise<string | undefined> {
     const done = this.last.then(work);
     this.last = done.catch(() => undefined);
     return done;
   }
 
-  /** Call it inside `inTurn`. */
+  /** Call it inside `enqueue`. */
   async arm({ term, leaseId, deadlineMs }: Enforced): Promise<string | undefined> {
     const order = { postmaster: this.options.postmaster(), term, leaseId, deadlineMs };
     const answer = await this.options.guard.arm(order, BUDGETS.guardOrder);
@@ -44,15 +44,15 @@ export class GuardOrders {
       this.unsureUntilMs = Math.max(this.unsureUntilMs, deadlineMs);
       return `the guard does not answer: ${answer.why}`;
     }
-    if (answer.state.kind !== 'armed') return `the guard is not armed but ${answer.state.kind}`;
-    return answer.state.order.deadlineMs === deadlineMs ? undefined : 'the guard enforces another deadline';
+    if (answer.state.kind !== 'armed') return `the guard is not armed (state: ${answer.state.kind})`;
+    return answer.state.order.deadlineMs === deadlineMs ? undefined : 'the guard enforces a different deadline';
   }
 
-  /** Call it inside `inTurn`, like `arm`. */
+  /** Call it inside `enqueue`, like `arm`. */
   async disarm(): Promise<string | undefined> {
     const answer = await this.options.guard.disarm(BUDGETS.guard);
     if (answer.kind === 'unanswered') return `the guard does not answer: ${answer.why}`;
-    return answer.state.kind === 'armed' ? 'the guard stays armed' : undefined;
+    return answer.state.kind === 'armed' ? 'the guard is still armed' : undefined;
   }
 
   /** Whether no earlier order can still change the deadline. */

@@ -18,8 +18,8 @@ export class HeartbeatSender {
   private readonly clock: Clock;
   private readonly leading: () => Leading | undefined;
   private readonly listeners = new Set<Listener>();
-  private said: Plan['heartbeat'] = 'leads';
-  private told: Beat['state'] | undefined;
+  private decided: Plan['heartbeat'] = 'leads';
+  private lastSent: Beat['state'] | undefined;
   private cancelTimer: CancelTimer | undefined;
 
   /** `leading` returns undefined if no lease is held. */
@@ -33,30 +33,30 @@ export class HeartbeatSender {
     const beat = this.beat();
     if (beat === undefined) return undefined;
     // Send a pending change to the existing listeners first, so that all listeners have received the same state.
-    if (this.listeners.size > 0 && beat.state !== this.told) this.tell();
+    if (this.listeners.size > 0 && beat.state !== this.lastSent) this.broadcast();
     this.listeners.add(listener);
-    this.told = beat.state;
+    this.lastSent = beat.state;
     listener(beat);
     if (this.cancelTimer === undefined) this.beatLater();
     return () => {
       this.listeners.delete(listener);
-      if (this.listeners.size === 0) this.rest();
+      if (this.listeners.size === 0) this.stopTimer();
     };
   }
 
   /** Sets the state from the current decision. A change is sent immediately. */
   say(state: Plan['heartbeat']): void {
-    this.said = state;
-    if (this.listeners.size > 0 && this.beat()?.state !== this.told) this.tell();
+    this.decided = state;
+    if (this.listeners.size > 0 && this.beat()?.state !== this.lastSent) this.broadcast();
   }
 
   stop(): void {
     for (const listener of this.listeners) listener(undefined);
     this.listeners.clear();
-    this.rest();
+    this.stopTimer();
   }
 
-  private rest(): void {
+  private stopTimer(): void {
     this.cancelTimer?.();
     this.cancelTimer = undefined;
   }
@@ -66,12 +66,12 @@ export class HeartbeatSender {
     if (leading === undefined) return undefined;
     const { term, renewMs, isRenewed } = leading;
     // A planned stop is still reported as one while the loop is too busy with it to produce a fresh verdict.
-    return { term, renewMs, state: isRenewed || this.said !== 'leads' ? this.said : 'withheld' };
+    return { term, renewMs, state: isRenewed || this.decided !== 'leads' ? this.decided : 'withheld' };
   }
 
-  private tell(): void {
+  private broadcast(): void {
     const beat = this.beat();
-    this.told = beat?.state;
+    this.lastSent = beat?.state;
     if (beat === undefined) this.stop();
     else for (const listener of this.listeners) listener(beat);
   }
@@ -79,7 +79,7 @@ export class HeartbeatSender {
   private beatLater(): void {
     this.cancelTimer = this.clock.after(BEAT_MS, () => {
       this.cancelTimer = undefined;
-      this.tell();
+      this.broadcast();
       if (this.listeners.size > 0) this.beatLater();
     });
   }

@@ -1,6 +1,9 @@
 // Runs long operations on PostgreSQL, one at a time. Each job has a deadline, can be cancelled, and reports its progress and
 // result.
 import type { FinishedJob, Job, JobOutcome, JobProgress, RunningJob } from '../core/model/job.ts';
+import type { Problem } from '../errors/problem.ts';
+import { RUNTIME_ERRORS } from '../errors/runtime.ts';
+import { JOB_KINDS } from '../core/model/job-kinds.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { JobControl, Postgres } from '../ports/postgres.ts';
 
@@ -16,7 +19,7 @@ export interface JobRunnerOptions {
   readonly confirm: (term: number) => Promise<boolean>;
   /** Called when a job ends. */
   readonly onChange: (reason: string) => void;
-  readonly onOverrun: (why: string) => void;
+  readonly onOverrun: (problem: Problem) => void;
   /** Whether the disk is unresponsive. A job that waits for it cannot end until it responds. */
   readonly isStalled: () => boolean;
 }
@@ -73,7 +76,7 @@ export class JobRunner {
       if (this.work !== work) return;
       if (this.options.isStalled()) this.watchOverrun(work);
       else if (!isLastChance) this.watchOverrun(work, true);
-      else this.options.onOverrun(`the job ${work.running.job.kind} does not end although it was cancelled`);
+      else this.options.onOverrun(RUNTIME_ERRORS.jobStuck({ activity: JOB_KINDS[work.running.job.kind].activity }));
     });
   }
 
@@ -88,7 +91,7 @@ export class JobRunner {
     this.work = undefined;
     const wasCancelled = work.running.cancelled;
     this.finished = { job, outcome, startedMs, endedMs: clock.bootMs(), ...(wasCancelled ? { wasCancelled } : {}) };
-    this.options.onChange(`the job ${job.kind} ended`);
+    this.options.onChange(`job ended: ${JOB_KINDS[job.kind].activity}`);
   }
 
   private controlOf(work: Work): JobControl {

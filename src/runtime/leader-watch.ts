@@ -23,8 +23,8 @@ const ASK_MS = 100;
 const URGENT_MS = 10_000;
 const PATIENT_ASK_MS = 1_000;
 /** If the leader keeps its lease but sends no heartbeat for this long, this member probably cannot reach it. */
-const CLOSED_MS = 60_000;
-const CLOSED_ASK_MS = 10_000;
+const UNREACHABLE_MS = 60_000;
+const UNREACHABLE_ASK_MS = 10_000;
 
 export interface LeaderWatchParts {
   readonly peers: Pick<Peers, 'heartbeat' | 'probePostgres'>;
@@ -116,7 +116,7 @@ class TermWatch {
     this.failures += 1;
     this.later('link', this.failures < RELINKS_QUICK ? RELINK_MS : RELINK_SLOW_MS, () => this.connect());
     if (this.beat !== undefined || this.failures >= FIRST_BEAT_TRIES) this.suspectBeats();
-    if (isNews && how === 'refused') this.parts.wake('the heartbeat of the leader broke off');
+    if (isNews && how === 'refused') this.parts.wake('the leader heartbeat was interrupted');
   }
 
   private noteBeat({ term, state, renewMs }: Beat): void {
@@ -127,17 +127,17 @@ class TermWatch {
     const isNews = state !== this.said;
     this.said = state;
     if (state !== 'leads') {
-      if (isNews) this.parts.wake(`the leader says: ${state}`);
+      if (isNews) this.parts.wake(`the leader heartbeat reports: ${state}`);
       return;
     }
     this.beat = { atMs: this.parts.clock.bootMs(), renewMs };
     const wasOverdue = this.overdueMs !== undefined;
-    this.calm();
+    this.stopProbing();
     this.later('overdue', OVERDUE_MS, () => this.suspectBeats());
-    if (wasOverdue) this.parts.wake('the heartbeat of the leader is back');
+    if (wasOverdue) this.parts.wake('the leader heartbeat resumed');
   }
 
-  private calm(): void {
+  private stopProbing(): void {
     this.overdueMs = undefined;
     for (const what of ['postgres', 'lease'] as const) {
       this.timers.get(what)?.();
@@ -160,7 +160,7 @@ class TermWatch {
   private pauseMs(sinceMs: number): number {
     const overdueMs = this.parts.clock.bootMs() - sinceMs;
     if (overdueMs < URGENT_MS) return ASK_MS;
-    return overdueMs < CLOSED_MS ? PATIENT_ASK_MS : CLOSED_ASK_MS;
+    return overdueMs < UNREACHABLE_MS ? PATIENT_ASK_MS : UNREACHABLE_ASK_MS;
   }
 
   private async askPostgres(sinceMs: number): Promise<void> {
@@ -169,7 +169,7 @@ class TermWatch {
     if (!this.isStill(sinceMs)) return;
     this.postgres = { kind, askedMs };
     if (kind === 'answers') this.postgresAnsweredMs = askedMs;
-    this.parts.wake('the PostgreSQL of a silent leader was asked');
+    this.parts.wake('probed PostgreSQL on the unresponsive leader');
     this.later('postgres', this.pauseMs(sinceMs), () => void this.askPostgres(sinceMs));
   }
 
@@ -184,7 +184,7 @@ class TermWatch {
       const before = this.lease;
       this.lease = leaseAgeAfter(before, { askedMs, answeredMs, grantedMs, remainingMs });
       // If the lease was not renewed in the last second, any further answer may be enough for a decision.
-      if (isUnrenewed(this.lease) || isUnrenewed(before)) wake('the store was asked for the lease of a silent leader');
+      if (isUnrenewed(this.lease) || isUnrenewed(before)) wake('checked the lease of the unresponsive leader');
     }
     this.later('lease', this.pauseMs(sinceMs), () => void this.askLease(sinceMs));
   }

@@ -2,13 +2,17 @@
 // deadline counts only after the guard has confirmed that it enforces it. Loss of the lease is reported immediately.
 import type { LeaseState } from '../core/model/observation.ts';
 import type { FailsafeCall, LeaseVerdict } from '../core/model/plan.ts';
+import { ETCD_ERRORS } from '../errors/etcd.ts';
+import type { Problem } from '../errors/problem.ts';
+import { RUNTIME_ERRORS } from '../errors/runtime.ts';
 import type { CancelTimer } from '../ports/clock.ts';
 import type { LeaseId, Store } from '../ports/store.ts';
 import type { Peers } from '../ports/peers.ts';
 import { BUDGETS } from './budgets.ts';
 import { FailsafeRounds } from './failsafe-rounds.ts';
 import { GuardOrders, type GuardOrdersOptions } from './guard-orders.ts';
-import { deadlineMs, renewalPace, requestTimeoutMs } from './lease-times.ts';
+import { deadlineMs, renewalPace } from './lease-times.ts';
+import { type Held, RenewalPolicy } from './renewal-policy.ts';
 import type { Leading } from './heartbeat-sender.ts';
 import { isOwnKey, type OwnKey, readOwnKey } from './own-key.ts';
 
@@ -19,10 +23,10 @@ export interface LeaseKeeperOptions extends GuardOrdersOptions {
   readonly scope: string;
   readonly peers: Peers;
   /** From this moment on, PostgreSQL must not accept writes. */
-  readonly onLost: (why: string) => void;
+  readonly onLost: (problem: Problem) => void;
   /** Requests a decision: the key is gone, or failsafe mode began or ended. */
   readonly onChange: (reason: string) => void;
-  readonly onTrouble: (text: string) => void;
+  readonly onTrouble: (problem: Problem) => void;
   /** Is notified of every renewal, and may require an earlier deadline. */
   readonly watchdog?: {
     readonly renewed: (sentAtMs: number, ttlMs: number) => void;
@@ -40,7 +44,6 @@ export interface NewTerm {
   readonly unguarded: boolean;
 }
 
-type Held = Extract<LeaseState, { kind: 'held' }>;
 type Renewal = 'renewed' | 'again' | 'over';
 
 export class LeaseKeeper {
@@ -49,10 +52,10 @@ export class LeaseKeeper {
   private lost: Extract<LeaseState, { kind: 'lost' }> | undefined;
   /** Increases whenever a lease is acquired or released, so that responses for an earlier lease are ignored. */
   private epoch = 0;
-  private verdict: { readonly said: LeaseVerdict; readonly atMs: number } | undefined;
+  private readonly policy: RenewalPolicy;
   private readonly rounds: FailsafeRounds;
   private readonly orders: GuardOrders;
-  private cancelPatience: CancelTimer | undefined;
+  private cancelFailsafeTimer: CancelTimer | undefined;
   /** When the next renewal is due, and when the last one began. */
   private dueMs = 0;
   private begunMs = 0;
@@ -65,6 +68,7 @@ export class LeaseKeeper {
   constructor(options: LeaseKeeperOptions) {
     this.options = options;
     const { peers, clock, name, scope, onTrouble } = options;
+    this.policy = new RenewalPolicy(clock);
     this.orders = new GuardOrders(options);
     this.rounds = new FailsafeRounds({
       peers,
@@ -73,8 +77,8 @@ export class LeaseKeeper {
       scope,
       onTrouble,
       term: () => this.held?.term,
-      call: () => this.failsafe(),
-      onGranted: (sentAtMs, call, isStill) => this.carry(sentAtMs, call, isStill),
+      call: () => this.policy.failsafe(this.held),
+      onGranted: (sentAtMs, call, isStill) => this.extendByGrants(sentAtMs, call, isStill),
     });
   }
 
@@ -100,7 +104,7 @@ export class LeaseKeeper {
     const asked = this.rounds.end();
     const refusal = await this.arm(held);
     if (refusal !== undefined) return refusal;
-    if (clock.bootMs() >= held.deadlineMs) return 'the lease is all but over';
+    if (clock.bootMs() >= held.deadlineMs) return 'the lease deadline has already passed';
     if (asked !== undefined && this.orders.areSettled()) this.rounds.forget(asked);
     this.hold(held, start.sentAtMs + renewalPace(start.ttlMs).intervalMs);
     this.options.watchdog?.renewed(start.sentAtMs, start.ttlMs);
@@ -125,7 +129,7 @@ export class LeaseKeeper {
    * may end. Returns the reason for a failure.
    */
   async suspend(next: Pick<NewTerm, 'leaseId' | 'sentAtMs' | 'ttlMs'>): Promise<string | undefined> {
-    if (this.held === undefined || this.rounds.isRunning()) return 'the lead does not rest on the store';
+    if (this.held === undefined || this.rounds.isRunning()) return 'the lease is not held, or etcd is not renewing it';
     const untilMs = Math.min(this.held.deadlineMs, this.deadline(next.sentAtMs, next.ttlMs));
     const held = { ...this.held, deadlineMs: untilMs, ttlMs: Math.min(this.held.ttlMs, next.ttlMs) };
     this.isSuspended = true;
@@ -141,7 +145,7 @@ export class LeaseKeeper {
 
   /** Disarms the guard once the maintenance marker exists. The lease is still renewed. Returns the reason for a failure. */
   standDown(): Promise<string | undefined> {
-    return this.orders.inTurn(async () => {
+    return this.orders.enqueue(async () => {
       const refusal = await this.orders.disarm();
       if (refusal !== undefined) return refusal;
       if (this.held !== undefined) this.hold({ ...this.held, failsafeSinceMs: undefined, unguarded: true }, this.dueMs);
@@ -152,33 +156,32 @@ export class LeaseKeeper {
   /** Renews the lease and arms the guard again after maintenance mode. Returns the reason for a failure. */
   async guardAgain(term: number): Promise<string | undefined> {
     const { held, epoch } = this;
-    if (held?.term !== term) return 'no lease of that reign is held';
+    if (held?.term !== term) return 'no lease is held for that term';
     if (!held.unguarded) return undefined;
     const { store } = this.options;
     const { intervalMs } = renewalPace(held.ttlMs);
     const requestMs = Math.min(held.ttlMs / 6, BUDGETS.lease);
     const lease = await store.keepAlive(held.leaseId, { budgetMs: requestMs });
-    if (lease.kind !== 'alive') return 'the store did not renew the lease';
+    if (lease.kind !== 'alive') return 'could not renew the lease in etcd';
     const outcome = await readOwnKey(store, this.ownKey(held), requestMs);
-    if (!isOwnKey(outcome, this.ownKey(held))) return 'the store did not show the leader key as ours';
+    if (!isOwnKey(outcome, this.ownKey(held))) return 'could not verify the leader key in etcd';
     const { sentAtMs } = lease;
     const ttlMs = Math.min(lease.ttlMs, held.ttlMs);
     const guarded: Held = { ...held, ttlMs, deadlineMs: this.deadline(sentAtMs, ttlMs), unguarded: false };
-    const refusal = await this.orders.inTurn(() => this.orders.arm(guarded));
-    if (refusal !== undefined || epoch !== this.epoch) return refusal ?? 'the lease is another meanwhile';
+    const refusal = await this.orders.enqueue(() => this.orders.arm(guarded));
+    if (refusal !== undefined || epoch !== this.epoch) return refusal ?? 'the lease has changed meanwhile';
     this.hold(guarded, sentAtMs + intervalMs);
     return undefined;
   }
 
   /** Sets the core's verdict on renewing. If the loop hangs, the verdict becomes too old and renewals stop. */
   judge(verdict: LeaseVerdict, atMs: number): void {
-    const before = this.verdict?.said.kind;
-    this.verdict = { said: verdict, atMs };
-    if (verdict.kind === 'withhold' && before === 'renew' && this.held !== undefined)
-      this.options.onTrouble(`the leader lease is not renewed: ${verdict.why}`);
+    const wasAllowed = this.policy.update(verdict, atMs);
+    if (verdict.kind === 'withhold' && wasAllowed && this.held !== undefined)
+      this.options.onTrouble(RUNTIME_ERRORS.renewalWithheld({ reason: verdict.why }));
     if (verdict.kind !== 'renew' || this.held === undefined) return;
     // A shorter interval counts from the latest renewal. Missed renewals are not made up.
-    this.dueMs = Math.min(this.dueMs, this.begunMs + this.intervalMs(this.held));
+    this.dueMs = Math.min(this.dueMs, this.begunMs + this.policy.intervalMs(this.held));
     this.schedule();
   }
 
@@ -230,7 +233,7 @@ export class LeaseKeeper {
 
   private clear(): void {
     this.rounds.end();
-    this.cancelPatience?.();
+    this.cancelFailsafeTimer?.();
     this.epoch += 1;
     this.held = undefined;
     this.failures = 0;
@@ -240,8 +243,9 @@ export class LeaseKeeper {
   }
 
   /** Ends the lease now. Unless it was unguarded, PostgreSQL is fenced. */
-  lose(why: string): void {
+  lose(problem: Problem): void {
     if (this.held === undefined) return;
+    const why = problem.message;
     const { term, unguarded } = this.held;
     this.clear();
     // In maintenance mode the deadline is not enforced, so losing the lease does not fence.
@@ -250,12 +254,12 @@ export class LeaseKeeper {
       return;
     }
     this.lost = { kind: 'lost', term, why };
-    this.options.onLost(why);
+    this.options.onLost(problem);
   }
 
   private checkDeadline(): void {
     if (this.held !== undefined && this.options.clock.bootMs() >= this.held.deadlineMs)
-      this.lose('the deadline of the leader lease passed');
+      this.lose(RUNTIME_ERRORS.deadlinePassed());
   }
 
   private watchDeadline(held: Held): void {
@@ -281,51 +285,30 @@ export class LeaseKeeper {
   leading(): Leading | undefined {
     this.checkDeadline();
     const { held } = this;
-    return held && { term: held.term, renewMs: this.intervalMs(held), isRenewed: this.mayRenew(held) };
-  }
-
-  private intervalMs({ ttlMs }: Held): number {
-    const { intervalMs } = renewalPace(ttlMs);
-    return this.verdict?.said.kind === 'renew'
-      ? Math.min(intervalMs, this.verdict.said.everyMs ?? intervalMs)
-      : intervalMs;
-  }
-
-  private requestMs({ ttlMs, deadlineMs: untilMs, failingSinceMs }: Held): number {
-    const nowMs = this.options.clock.bootMs();
-    return requestTimeoutMs(ttlMs, nowMs - (failingSinceMs ?? nowMs), untilMs - nowMs, this.isFrequent());
-  }
-
-  private isFrequent(): boolean {
-    return this.verdict?.said.kind === 'renew' && this.verdict.said.everyMs !== undefined;
-  }
-
-  private mayRenew(held: Held): boolean {
-    if (this.verdict?.said.kind !== 'renew') return false;
-    return this.options.clock.bootMs() - this.verdict.atMs <= renewalPace(held.ttlMs).verdictAgeMaxMs;
+    return held && { term: held.term, renewMs: this.policy.intervalMs(held), isRenewed: this.policy.mayRenew(held) };
   }
 
   private async renew(): Promise<void> {
     this.checkDeadline();
     const { held, epoch } = this;
     // If renewing is not allowed, nothing is scheduled. The next verdict does that, and meanwhile the deadline approaches.
-    if (held === undefined || this.renewing || !this.mayRenew(held)) return;
+    if (held === undefined || this.renewing || !this.policy.mayRenew(held)) return;
     this.renewing = true;
-    const { pauseMs } = renewalPace(held.ttlMs, this.isFrequent());
-    const requestMs = this.requestMs(held);
+    const pauseMs = this.policy.pauseMs(held);
+    const requestMs = this.policy.requestMs(held);
     this.begunMs = this.options.clock.bootMs();
-    this.dueMs = this.begunMs + this.intervalMs(held);
-    this.cancelPatience?.();
-    this.cancelPatience = this.options.clock.after(requestMs, () => this.askMembers());
+    this.dueMs = this.begunMs + this.policy.intervalMs(held);
+    this.cancelFailsafeTimer?.();
+    this.cancelFailsafeTimer = this.options.clock.after(requestMs, () => this.askMembers());
     // An exception here must not prevent the deadline from being enforced.
-    const came = await this.tryRenewal(held, epoch).catch((error: unknown) =>
-      this.failed(`renewing: ${String(error)}`),
+    const result = await this.tryRenewal(held, epoch).catch((error: unknown) =>
+      this.failed(RUNTIME_ERRORS.internalError({ component: 'the lease renewal', detail: String(error) })),
     );
     if (epoch !== this.epoch) return;
-    this.cancelPatience();
+    this.cancelFailsafeTimer();
     this.renewing = false;
-    this.failures = came === 'again' ? this.failures + 1 : 0;
-    if (came === 'again') this.dueMs = this.options.clock.bootMs() + pauseMs;
+    this.failures = result === 'again' ? this.failures + 1 : 0;
+    if (result === 'again') this.dueMs = this.options.clock.bootMs() + pauseMs;
     this.checkDeadline();
     this.schedule();
   }
@@ -335,18 +318,18 @@ export class LeaseKeeper {
    * request.
    */
   private async tryRenewal(held: Held, epoch: number): Promise<Renewal> {
-    const requestMs = this.requestMs(held);
+    const requestMs = this.policy.requestMs(held);
     const lease = await this.options.store.keepAlive(held.leaseId, { budgetMs: requestMs });
     if (epoch !== this.epoch) return 'over';
-    if (lease.kind === 'unanswered') return this.silent(`the store did not renew the lease: ${lease.why}`);
+    if (lease.kind === 'unanswered') return this.silent(ETCD_ERRORS.renewalFailed({ detail: lease.why }));
     if (lease.kind === 'gone') return this.leaseGone();
     const outcome = await readOwnKey(this.options.store, this.ownKey(held), requestMs);
     if (epoch !== this.epoch) return 'over';
     if (outcome.kind === 'notDone' || outcome.kind === 'unknown')
-      return this.silent(`the store did not show the leader key: ${outcome.why}`);
+      return this.silent(ETCD_ERRORS.leaderKeyUnverified({ detail: outcome.why }));
     if (!isOwnKey(outcome, this.ownKey(held)))
       return this.notOurs(outcome.kind === 'refused' || outcome.kind === 'done' ? outcome.reads[0]?.value : undefined);
-    if (!this.mayRenew(held)) return 'again';
+    if (!this.policy.mayRenew(held)) return 'again';
     // A successor waits for the recorded length, even if etcd grants more by now.
     return this.extend(held, epoch, { ttlMs: Math.min(lease.ttlMs, held.ttlMs), sentAtMs: lease.sentAtMs });
   }
@@ -367,30 +350,24 @@ export class LeaseKeeper {
     if (epoch !== this.epoch) return 'over';
     this.checkDeadline();
     if (epoch !== this.epoch) return 'over';
-    if (refusal !== undefined) return this.failed(refusal);
+    if (refusal !== undefined) return this.failed(RUNTIME_ERRORS.deadlineNotExtended({ detail: refusal }));
     this.held = next;
     this.watchDeadline(next);
     this.options.watchdog?.renewed(lease.sentAtMs, lease.ttlMs);
     if (asked !== undefined && this.orders.areSettled()) this.rounds.forget(asked);
-    if (isInFailsafe) this.options.onChange('the lead is carried by the store again');
+    if (isInFailsafe) this.options.onChange('failsafe mode ended');
     return 'renewed';
   }
 
-  /** The failsafe request that the core currently allows. */
-  private failsafe(): FailsafeCall | undefined {
-    if (this.held === undefined || this.held.unguarded || !this.mayRenew(this.held)) return undefined;
-    return this.verdict?.said.kind === 'renew' ? this.verdict.said.failsafe : undefined;
-  }
-
   private askMembers(): void {
-    if (this.failsafe() !== undefined) this.rounds.begin();
+    if (this.policy.failsafe(this.held) !== undefined) this.rounds.begin();
   }
 
   /** Extends the deadline after all members gave a grant. It counts from when the requests were sent. */
-  private async carry(sentAtMs: number, call: FailsafeCall, isStill: () => boolean): Promise<void> {
+  private async extendByGrants(sentAtMs: number, call: FailsafeCall, isStill: () => boolean): Promise<void> {
     const { epoch } = this;
     const { grantMs, watchdogGrantMs = grantMs } = call;
-    const refusal = await this.orders.inTurn(async () => {
+    const refusal = await this.orders.enqueue(async () => {
       const { held } = this;
       if (held === undefined || epoch !== this.epoch || !isStill()) return undefined;
       const failsafeSinceMs = held.failsafeSinceMs ?? this.options.clock.bootMs();
@@ -401,12 +378,12 @@ export class LeaseKeeper {
       if (why === undefined && epoch === this.epoch && isStill()) {
         this.held = next;
         this.watchDeadline(next);
-        if (held.failsafeSinceMs === undefined) this.options.onChange('the members carry the lead without the store');
+        if (held.failsafeSinceMs === undefined) this.options.onChange('failsafe mode began');
         this.options.watchdog?.renewed(sentAtMs, watchdogGrantMs);
       }
       return why;
     });
-    if (refusal !== undefined) this.failed(refusal);
+    if (refusal !== undefined) this.failed(RUNTIME_ERRORS.deadlineNotExtended({ detail: refusal }));
   }
 
   private deadline(sentAtMs: number, ttlMs: number, watchdogTtlMs = ttlMs): number {
@@ -417,51 +394,52 @@ export class LeaseKeeper {
   }
 
   private arm(held: Held): Promise<string | undefined> {
-    const isStoodDown = (): boolean => this.held?.term === held.term && this.held.unguarded;
-    return this.orders.inTurn(async () => (held.unguarded || isStoodDown() ? undefined : await this.orders.arm(held)));
+    const isUnguarded = (): boolean => this.held?.term === held.term && this.held.unguarded;
+    return this.orders.enqueue(async () => (held.unguarded || isUnguarded() ? undefined : await this.orders.arm(held)));
   }
 
   private ownKey({ leaseId, term }: Held): OwnKey {
     return { key: this.options.leaderKey, name: this.options.name, leaseId, term };
   }
 
-  private failed(text: string): Renewal {
-    if (this.failures === 0) this.options.onTrouble(text);
+  private failed(problem: Problem): Renewal {
+    if (this.failures === 0) this.options.onTrouble(problem);
     return 'again';
   }
 
-  private silent(text: string): Renewal {
+  private silent(problem: Problem): Renewal {
     if (this.held !== undefined) this.held = { ...this.held, failingSinceMs: this.held.failingSinceMs ?? this.begunMs };
     this.askMembers();
-    return this.failed(text);
+    return this.failed(problem);
   }
 
   /** etcd can expire a lease that was renewed in time (docs/adr/0023). Until the deadline, the core may re-create the key. */
   private leaseGone(): Renewal {
-    const why = 'the store ended the leader lease';
-    const call = this.failsafe();
-    if (this.held === undefined || call?.mayLeadAgain !== true || !call.mayOutliveLease) return this.gone(why);
+    const problem = RUNTIME_ERRORS.leaseExpired();
+    const call = this.policy.failsafe(this.held);
+    if (this.held === undefined || call?.mayLeadAgain !== true || !call.mayOutliveLease) return this.gone(problem);
     this.held = { ...this.held, isEnded: true };
-    this.options.onChange(why);
-    return this.silent(why);
+    this.options.onChange(problem.message);
+    return this.silent(problem);
   }
 
   /** No other member holds the key. If every member has given a failsafe grant, the core may re-create it. */
-  private gone(why: string): Renewal {
-    const isBridged = this.held?.failsafeSinceMs !== undefined && this.failsafe()?.mayLeadAgain === true;
-    if (!isBridged) return this.ended(why);
-    this.options.onChange(why);
-    return this.failed(`${why}; the members carry the lead`);
+  private gone(problem: Problem): Renewal {
+    const isCoveredByGrants =
+      this.held?.failsafeSinceMs !== undefined && this.policy.failsafe(this.held)?.mayLeadAgain === true;
+    if (!isCoveredByGrants) return this.ended(problem);
+    this.options.onChange(problem.message);
+    return this.failed(RUNTIME_ERRORS.keyMissingInFailsafe({ cause: problem.message }));
   }
 
   /** A key with this member's name may be the one that is being re-created right now. */
   private notOurs(holder: string | undefined): Renewal {
-    const why = 'the leader key is not ours any more';
-    return holder === undefined || holder === this.options.name ? this.gone(why) : this.ended(why);
+    const problem = RUNTIME_ERRORS.leaderKeyChanged();
+    return holder === undefined || holder === this.options.name ? this.gone(problem) : this.ended(problem);
   }
 
-  private ended(why: string): Renewal {
-    this.lose(why);
+  private ended(problem: Problem): Renewal {
+    this.lose(problem);
     return 'over';
   }
 }

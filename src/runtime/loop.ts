@@ -4,6 +4,8 @@ import type { Memory } from '../core/model/memory.ts';
 import type { Observation } from '../core/model/observation.ts';
 import type { Decision, StepKind } from '../core/model/plan.ts';
 import type { CycleTiming } from '../core/model/snapshot.ts';
+import { problemFields } from '../errors/problem.ts';
+import { RUNTIME_ERRORS } from '../errors/runtime.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
 import { backOffMs } from './back-off.ts';
@@ -51,7 +53,7 @@ export class Loop {
   private woken = false;
   private failures = 0;
   /** Rate limit: the time at which the cycles so far would have finished at the sustained rate. */
-  private paidUntilMs = Number.NEGATIVE_INFINITY;
+  private rateLimitUntilMs = Number.NEGATIVE_INFINITY;
   private cancelTimer: CancelTimer | undefined;
   private timerMs = Number.POSITIVE_INFINITY;
 
@@ -72,14 +74,14 @@ export class Loop {
 
   wake(reason: string): void {
     if (!this.running) return;
-    this.parts.log.log('DEBUG', `woken: ${reason}`);
+    this.parts.log.log('DEBUG', `waking the HA loop: ${reason}`);
     if (this.inCycle) this.woken = true;
     else this.runAt(this.parts.clock.bootMs());
   }
 
   private runAt(atMs: number): void {
     if (!this.running) return;
-    const dueMs = Math.max(atMs, this.paidUntilMs - (CYCLES_AT_ONCE - 1) * CYCLE_GAP_MS);
+    const dueMs = Math.max(atMs, this.rateLimitUntilMs - (CYCLES_AT_ONCE - 1) * CYCLE_GAP_MS);
     if (dueMs >= this.timerMs) return;
     this.cancelTimer?.();
     this.timerMs = dueMs;
@@ -95,7 +97,7 @@ export class Loop {
     this.inCycle = true;
     this.woken = false;
     const beganMs = this.parts.clock.bootMs();
-    this.paidUntilMs = Math.max(this.paidUntilMs, beganMs) + CYCLE_GAP_MS;
+    this.rateLimitUntilMs = Math.max(this.rateLimitUntilMs, beganMs) + CYCLE_GAP_MS;
     let decision: Decision | undefined;
     try {
       const observation = await this.parts.observe();
@@ -116,7 +118,10 @@ export class Loop {
     const nowMs = this.parts.clock.bootMs();
     this.failures = undone === undefined ? 0 : this.failures + 1;
     if (undone !== undefined)
-      this.parts.log.log('DEBUG', `not done: ${undone.step.kind}: ${undone.why}`, { failures: this.failures });
+      this.parts.log.log('DEBUG', `step not completed: ${undone.why}`, {
+        step: undone.step.kind,
+        failures: this.failures,
+      });
     if (this.woken) return nowMs;
     if (undone !== undefined) return nowMs + backOffMs(this.failures, RETRY_FIRST_MS, RETRY_MAX_MS);
     if (plan.steps.some((step) => !QUIET_STEPS.has(step.kind))) return nowMs;
@@ -128,7 +133,13 @@ export class Loop {
     const why = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.stop();
     const steps = decision?.plan.steps.map((step) => step.kind).join(', ');
-    this.parts.log.log('ERROR', `an invariant broke: ${why}`, { rule: decision?.rule, steps, why: decision?.why });
+    const problem = RUNTIME_ERRORS.internalError({ component: 'the HA loop', detail: why });
+    this.parts.log.log('ERROR', problem.message, {
+      rule: decision?.rule,
+      steps,
+      why: decision?.why,
+      ...problemFields(problem),
+    });
     this.parts.onBroken(why);
   }
 }

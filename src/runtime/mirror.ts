@@ -3,6 +3,8 @@
 import { isInJournal } from '../core/layout/journal.ts';
 import type { ClusterView } from '../core/model/cluster.ts';
 import { seen, type Seen, unknown } from '../core/model/seen.ts';
+import { ETCD_ERRORS } from '../errors/etcd.ts';
+import type { Problem } from '../errors/problem.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { KeyValue, Revision, Store, Watch, WatchEvent } from '../ports/store.ts';
 import { backOffMs } from './back-off.ts';
@@ -24,7 +26,7 @@ export interface MirrorOptions {
   readonly onChanges: (changes: readonly KeyChange[]) => void;
   /** The view became unknown, or known again. */
   readonly onContact: (reason: string) => void;
-  readonly onTrouble: (text: string) => void;
+  readonly onTrouble: (problem: Problem) => void;
 }
 
 export class Mirror {
@@ -35,11 +37,12 @@ export class Mirror {
   private revision: Revision = 0;
   private currentMs = 0;
   /** Why the keys are currently unknown; undefined if they are known. */
-  private missing: string | undefined = 'the store has not answered yet';
+  private missing: string | undefined = 'etcd has not answered yet';
   private decoded: ClusterView | undefined;
   private watch: Watch | undefined;
   private watchSinceMs = 0;
   private failures = 0;
+  private isOutageReported = false;
   private running = false;
   private cancelRetry: CancelTimer | undefined;
 
@@ -83,7 +86,7 @@ export class Mirror {
   learn(key: string, keyValue: KeyValue | undefined, revision: Revision): void {
     this.currentMs = this.options.clock.bootMs();
     const change = this.learnKey(key, keyValue, revision);
-    if (change !== undefined) this.took([change], revision);
+    if (change !== undefined) this.applyChanges([change], revision);
   }
 
   /** Returns the change, unless the key belongs to a journal. */
@@ -106,29 +109,27 @@ export class Mirror {
     if (answer.kind === 'unanswered') {
       this.failures += 1;
       this.rangeLater();
-      this.lose(`the store does not answer: ${answer.why}`);
+      this.lose(answer.why);
       return;
     }
     // The read is linearizable, so known keys can be newer than the answer only if etcd was restored or replaced.
     const state = answer.keyValues.filter(({ key }) => !this.isJournalKey(key));
     const journal = answer.keyValues.filter(({ key }) => this.isJournalKey(key));
-    const isAnother =
+    const isReplaced =
       answer.revision < knownRevision || this.keys.contradicts(state) || this.journal.contradicts(journal);
-    const update = isAnother ? 'replaceAll' : 'learnAll';
+    const update = isReplaced ? 'replaceAll' : 'learnAll';
     const changes = this.keys[update](state, answer.revision);
     this.journal[update](journal, answer.revision);
     this.listedJournal = undefined;
-    if (isAnother) this.revision = answer.revision;
+    if (isReplaced) this.revision = answer.revision;
     const wasMissing = this.missing !== undefined;
     this.missing = undefined;
+    this.isOutageReported = false;
     this.currentMs = Math.max(this.currentMs, askedMs);
     this.watchFrom(answer.revision);
-    this.took(changes, answer.revision);
-    if (wasMissing) this.options.onContact('the store answers');
-    if (isAnother)
-      this.options.onTrouble(
-        `the store is not the one that was known up to revision ${knownRevision}: it was restored or replaced`,
-      );
+    this.applyChanges(changes, answer.revision);
+    if (wasMissing) this.options.onContact('etcd is reachable');
+    if (isReplaced) this.options.onTrouble(ETCD_ERRORS.restored({ revision: knownRevision }));
   }
 
   private watchFrom(revision: Revision): void {
@@ -159,7 +160,7 @@ export class Mirror {
     }
     this.keys.completeUpTo(revision);
     this.journal.completeUpTo(revision);
-    this.took(changes, revision);
+    this.applyChanges(changes, revision);
   }
 
   private watchEnded(): void {
@@ -177,13 +178,15 @@ export class Mirror {
     });
   }
 
-  private lose(why: string): void {
+  private lose(detail: string): void {
     const wasMissing = this.missing !== undefined;
-    this.missing = why;
-    if (!wasMissing) this.options.onContact('the store does not answer');
+    this.missing = `etcd is unreachable: ${detail}`;
+    if (!this.isOutageReported) this.options.onTrouble(ETCD_ERRORS.cannotRead({ detail }));
+    this.isOutageReported = true;
+    if (!wasMissing) this.options.onContact('etcd is unreachable');
   }
 
-  private took(changes: readonly KeyChange[], revision: Revision): void {
+  private applyChanges(changes: readonly KeyChange[], revision: Revision): void {
     this.revision = Math.max(this.revision, revision);
     if (changes.length === 0) return;
     this.decoded = undefined;

@@ -18,7 +18,7 @@ import type { Postgres } from '../ports/postgres.ts';
 import type { GrantGiven } from '../ports/grants.ts';
 import type { TxnOutcome } from '../ports/store.ts';
 import { BUDGETS } from './budgets.ts';
-import { Freshener } from './freshener.ts';
+import { SnapshotRefresher } from './freshener.ts';
 import type { Mirror } from './mirror.ts';
 import type { FailsafeGrants } from './failsafe-grants.ts';
 import type { HeartbeatSender } from './heartbeat-sender.ts';
@@ -60,22 +60,22 @@ function changedConfig(kind: 'patch' | 'replace', before: JsonObject | undefined
 
 export class OperatorRequests implements RuntimeApi {
   private readonly parts: OperatorRequestsParts;
-  private readonly freshener: Freshener;
+  private readonly refresher: SnapshotRefresher;
   private readonly listeners = new Set<(snapshot: Snapshot) => void>();
   /** By request id: called once the core has accepted that bootstrap request. */
   private readonly onAccepted = new Map<number, () => void>();
 
   constructor(parts: OperatorRequestsParts) {
     this.parts = parts;
-    this.freshener = new Freshener(parts);
+    this.refresher = new SnapshotRefresher(parts);
   }
 
   snapshot(): Snapshot | undefined {
-    return this.freshener.snapshot();
+    return this.refresher.snapshot();
   }
 
   fresh(maxAgeMs: number, budgetMs: number): Promise<Snapshot | undefined> {
-    return this.freshener.fresh(maxAgeMs, budgetMs);
+    return this.refresher.fresh(maxAgeMs, budgetMs);
   }
 
   onSnapshot(listener: (snapshot: Snapshot) => void): () => void {
@@ -91,7 +91,7 @@ export class OperatorRequests implements RuntimeApi {
 
   /** Called by the loop with the result of each cycle. */
   show(snapshot: Snapshot, acceptedRequest: number | undefined): void {
-    this.freshener.take(snapshot);
+    this.refresher.take(snapshot);
     for (const listener of this.listeners) listener(snapshot);
     if (acceptedRequest !== undefined) this.onAccepted.get(acceptedRequest)?.();
   }
@@ -101,7 +101,7 @@ export class OperatorRequests implements RuntimeApi {
     readonly value: JsonObject;
   }): Promise<RequestOutcome<JsonObject>> {
     const view = this.view();
-    if (view === undefined) return { kind: 'notDone', why: 'the store does not answer' };
+    if (view === undefined) return { kind: 'notDone', why: 'etcd is unreachable' };
     const { raw, revision } = view.config;
     if (change.kind === 'patch' && raw === undefined)
       return { kind: 'absent', why: 'there is no dynamic configuration to patch' };
@@ -118,7 +118,7 @@ export class OperatorRequests implements RuntimeApi {
 
   async writeFailover(request: FailoverRequest | undefined): Promise<RequestOutcome<null>> {
     const cluster = this.snapshot()?.observation.cluster;
-    if (cluster?.kind !== 'seen') return { kind: 'notDone', why: 'the store does not answer' };
+    if (cluster?.kind !== 'seen') return { kind: 'notDone', why: 'etcd is unreachable' };
     const outcome = await this.write(
       this.parts.keys.failover,
       cluster.value.failover.revision,
@@ -129,7 +129,7 @@ export class OperatorRequests implements RuntimeApi {
 
   bootstrap(): Promise<RequestOutcome<string>> {
     const { clock, requests, wake } = this.parts;
-    if (requests.has('bootstrap')) return Promise.resolve({ kind: 'notDone', why: 'a bootstrap is under way already' });
+    if (requests.has('bootstrap')) return Promise.resolve({ kind: 'notDone', why: 'a bootstrap is already running' });
     return new Promise((resolve) => {
       const id = requests.add({ kind: 'bootstrap' }, ({ ok, text }) => {
         this.onAccepted.delete(id);
@@ -140,9 +140,10 @@ export class OperatorRequests implements RuntimeApi {
         resolve({ kind: 'done', value: 'the bootstrap has begun' });
       });
       clock.after(ACCEPT_MS, () => {
-        if (this.onAccepted.delete(id)) resolve({ kind: 'unknown', why: 'the agent has not taken note of it in time' });
+        if (this.onAccepted.delete(id))
+          resolve({ kind: 'unknown', why: 'the agent did not accept the request in time' });
       });
-      wake('a bootstrap is asked for');
+      wake('bootstrap requested');
     });
   }
 
@@ -171,13 +172,13 @@ export class OperatorRequests implements RuntimeApi {
     return new Promise((resolve) => {
       const cancel = clock.after(budgetMs, () => {
         requests.drop(id);
-        resolve({ kind: 'unknown', why: `${asked.kind}: no outcome within ${Math.round(budgetMs / 1000)} seconds` });
+        resolve({ kind: 'unknown', why: `the request did not finish within ${Math.round(budgetMs / 1000)} seconds` });
       });
       const id = requests.add(asked, ({ ok, text }) => {
         cancel();
         resolve(ok ? { kind: 'done', value: text } : { kind: 'notDone', why: text });
       });
-      wake(`${asked.kind} is asked for`);
+      wake(`${asked.kind} requested`);
     });
   }
 
@@ -212,7 +213,7 @@ export class OperatorRequests implements RuntimeApi {
       [{ kind: 'put', key, value }],
       OPERATOR_WRITE_MS,
     );
-    this.freshener.noteChange(`${key} written by request`, SHOW_MS);
+    this.refresher.noteChange(`${key} written by request`, SHOW_MS);
     return outcome;
   }
 }

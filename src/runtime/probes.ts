@@ -16,7 +16,7 @@ interface Asked {
 /** Requests other members' status in parallel and in the background, so that an unresponsive member delays nothing. */
 export class Probes {
   private readonly parts: { readonly peers: Peers; readonly clock: Clock; readonly wake: (reason: string) => void };
-  private readonly underWay = new Set<string>();
+  private readonly inFlight = new Set<string>();
   private readonly answers = new Map<string, Asked>();
 
   constructor(parts: Probes['parts']) {
@@ -32,16 +32,16 @@ export class Probes {
 
   /** Skips members that already have a request in flight. */
   ask(members: readonly PeerAddress[]): void {
-    for (const member of members) if (!this.underWay.has(member.name)) void this.askOne(member);
+    for (const member of members) if (!this.inFlight.has(member.name)) void this.askOne(member);
   }
 
   private async askOne({ name, apiUrl }: PeerAddress): Promise<void> {
     const { peers, clock, wake } = this.parts;
     const askedMs = clock.bootMs();
-    this.underWay.add(name);
+    this.inFlight.add(name);
     const answer = await peers.probe(apiUrl, BUDGETS.probe).catch((error: unknown) => unknown(String(error)));
-    this.underWay.delete(name);
+    this.inFlight.delete(name);
     this.answers.set(name, { askedMs, answer });
-    wake(`${name} was asked what it is`);
+    wake(`probed the status of ${name}`);
   }
 }

@@ -1,5 +1,8 @@
 // Maintains this member's key in etcd on its own lease, which votes share. The key is written only when its value or its lease
 // changes, and at most a few times a second.
+import { ETCD_ERRORS } from '../errors/etcd.ts';
+import type { Problem } from '../errors/problem.ts';
+import { RUNTIME_ERRORS } from '../errors/runtime.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { LeaseId, Store } from '../ports/store.ts';
 import { BUDGETS } from './budgets.ts';
@@ -21,7 +24,7 @@ export interface PublisherOptions {
   readonly clock: Clock;
   readonly memberKey: string;
   readonly ttlMs: () => number;
-  readonly onTrouble: (text: string) => void;
+  readonly onTrouble: (problem: Problem) => void;
 }
 
 interface MemberLease {
@@ -40,7 +43,7 @@ export class Publisher {
   private working: Promise<void> | undefined;
   private putting: Promise<unknown> | undefined;
   /** Rate limit: the time at which the writes so far would have finished at the sustained rate. */
-  private paidUntilMs = Number.NEGATIVE_INFINITY;
+  private rateLimitUntilMs = Number.NEGATIVE_INFINITY;
   private stopped = false;
   private cancelRenewal: CancelTimer | undefined;
 
@@ -62,7 +65,7 @@ export class Publisher {
   }
 
   /** Publishes the last value before the agent exits, and waits briefly for the write. */
-  async lastWord(value: string | undefined): Promise<void> {
+  async publishFinal(value: string | undefined): Promise<void> {
     this.publish(value);
     if (this.working !== undefined) await Promise.race([this.working, pause(this.options.clock, BUDGETS.write)]);
   }
@@ -94,13 +97,13 @@ export class Publisher {
   private async work(): Promise<void> {
     let refusals = 0;
     while (this.isDue() && refusals < REFUSALS_MAX) {
-      const waitMs = this.paidUntilMs - (PUTS_AT_ONCE - 1) * PUT_GAP_MS - this.options.clock.bootMs();
+      const waitMs = this.rateLimitUntilMs - (PUTS_AT_ONCE - 1) * PUT_GAP_MS - this.options.clock.bootMs();
       if (waitMs > 0) await pause(this.options.clock, waitMs);
       const putting = this.put();
       this.putting = putting;
-      const came = await putting;
-      refusals = came === 'refused' ? refusals + 1 : 0;
-      if (came === 'failed') await pause(this.options.clock, RETRY_MS);
+      const result = await putting;
+      refusals = result === 'refused' ? refusals + 1 : 0;
+      if (result === 'failed') await pause(this.options.clock, RETRY_MS);
     }
     this.working = undefined;
   }
@@ -110,7 +113,7 @@ export class Publisher {
     if (lease === undefined) return 'failed';
     const write = this.write(undefined, lease.leaseId);
     if (write === undefined || !this.isDue()) return 'done';
-    this.paidUntilMs = Math.max(this.paidUntilMs, this.options.clock.bootMs()) + PUT_GAP_MS;
+    this.rateLimitUntilMs = Math.max(this.rateLimitUntilMs, this.options.clock.bootMs()) + PUT_GAP_MS;
     const { memberKey, mirror, transactor } = this.options;
     const revision = mirror.get(memberKey)?.modRevision ?? 0;
     const outcome = await transactor.commit([{ target: 'mod', key: memberKey, revision }], [write]);
@@ -147,7 +150,7 @@ export class Publisher {
     if (lease === undefined) return;
     const { clock, store, onTrouble } = this.options;
     if (clock.bootMs() - this.heardMs > lease.ttlMs) {
-      onTrouble('the member lease is not renewed: the loop is silent');
+      onTrouble(RUNTIME_ERRORS.loopStalled());
       this.renewLater(lease.ttlMs / 3);
       return;
     }
@@ -155,7 +158,7 @@ export class Publisher {
     if (this.lease !== lease || this.stopped) return;
     if (answer.kind === 'gone') {
       this.lease = undefined;
-      onTrouble('the store ended the member lease; a new one is asked for');
+      onTrouble(ETCD_ERRORS.memberLeaseExpired());
       if (this.isDue()) this.working ??= this.work();
       return;
     }

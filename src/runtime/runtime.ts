@@ -10,6 +10,7 @@ import type { Decision, StepKind } from '../core/model/plan.ts';
 import { known } from '../core/model/seen.ts';
 import type { CycleTiming, Snapshot } from '../core/model/snapshot.ts';
 import type { Keys } from '../core/layout/keys.ts';
+import { type Problem, problemFields } from '../errors/problem.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
 import { OperatorRequests } from './operator-requests.ts';
 import type { StepContext } from './execute/step-context.ts';
@@ -62,7 +63,7 @@ class Agent implements Runtime {
   private postmaster: PostmasterId | undefined;
   private isStalled = false;
   private undone: Undone | undefined;
-  private said: { readonly data: MemberData; readonly text: string } | undefined;
+  private memberValue: { readonly data: MemberData; readonly text: string } | undefined;
   private cycle = 0;
   private lastLogged: LastLogged | undefined;
   private lastCluster: Snapshot['lastCluster'];
@@ -75,8 +76,8 @@ class Agent implements Runtime {
     const wake = (reason: string): void => {
       this.wake(reason);
     };
-    const broken = (why: string): void => {
-      this.exit(EXIT_BROKEN, why);
+    const broken = (problem: Problem): void => {
+      this.exit(EXIT_BROKEN, problem.message, problem);
     };
     this.parts = wire(ports, options, {
       wake,
@@ -90,12 +91,12 @@ class Agent implements Runtime {
         this.exit(code, why);
       },
     };
-    const warn = (text: string): void => {
-      ports.log.log('WARNING', text);
+    const warn = (problem: Problem): void => {
+      ports.log.log('WARNING', problem.message, problemFields(problem));
     };
     this.reporter = new ErrorReporter(warn, options.reviewConfig);
     this.runtimeApi = new OperatorRequests({ ...this.parts, wake, reload: () => options.onReload?.() });
-    this.loop = this.makeLoop(broken);
+    this.loop = this.makeLoop();
   }
 
   start(): void {
@@ -123,39 +124,41 @@ class Agent implements Runtime {
     return new Promise((resolve) => {
       this.onExited.push(resolve);
       if (!this.parts.requests.has('shutdown')) this.parts.requests.add({ kind: 'shutdown' }, () => undefined);
-      this.wake('asked to shut down');
+      this.wake('shutdown requested');
     });
   }
 
   requestUpgrade(): void {
     const { requests, log } = this.parts;
     if (!requests.has('upgrade')) requests.add({ kind: 'upgrade' }, ({ text }) => log.log('WARNING', text));
-    this.wake('asked to make way');
+    this.wake('upgrade requested');
   }
 
-  private makeLoop(onBroken: (why: string) => void): Loop {
+  private makeLoop(): Loop {
     const { clock, log } = this.parts;
     return new Loop(
       {
         clock,
         log,
         decide: this.options.decide,
-        observe: () => this.look(),
+        observe: () => this.observe(),
         onDecision: (observation, decision) => {
-          this.takeNote(observation, decision);
+          this.applyDecision(observation, decision);
         },
-        execute: (decision) => this.obey(decision),
+        execute: (decision) => this.executePlan(decision),
         onCycle: (observation, decision, timing) => {
           this.show(observation, decision, timing);
         },
         quietMs: () => this.quietMs(),
-        onBroken,
+        onBroken: (why) => {
+          this.exit(EXIT_BROKEN, why);
+        },
       },
       initialMemory(clock.bootMs()),
     );
   }
 
-  private async look(): Promise<Observation> {
+  private async observe(): Promise<Observation> {
     const observation = await observe(this.parts, this.undone?.step.kind);
     this.postmaster = observation.postgres.postmaster;
     const volumes = known(observation.postgres.health.storage) ?? [];
@@ -164,9 +167,9 @@ class Agent implements Runtime {
   }
 
   /** Applies and logs the parts of a decision that must take effect before its first step. */
-  private takeNote(observation: Observation, decision: Decision): void {
+  private applyDecision(observation: Observation, decision: Decision): void {
     const { callbacks, history, jobs, keeper, leaderWatch, log, grants, heartbeat } = this.parts;
-    this.reporter.look(observation.cluster);
+    this.reporter.check(observation.cluster);
     keeper.judge(decision.plan.verdict, observation.nowMs);
     grants.judge(decision.plan.grant);
     // Announce a planned stop before replicas can notice it.
@@ -180,24 +183,24 @@ class Agent implements Runtime {
     for (const { level, text, fields } of lines) log.log(level, text, fields);
   }
 
-  private async obey({ plan }: Decision): Promise<Undone | undefined> {
+  private async executePlan({ plan }: Decision): Promise<Undone | undefined> {
     const { publisher, probes, inspector } = this.parts;
     probes.ask(plan.probe);
     inspector.ask(plan.inspect);
-    const said = plan.publish && this.spelled(plan.publish);
-    if (plan.steps.some((step) => step.kind === 'exit')) await publisher.lastWord(said);
+    const memberValue = plan.publish && this.encode(plan.publish);
+    if (plan.steps.some((step) => step.kind === 'exit')) await publisher.publishFinal(memberValue);
     // Publish before the steps run, unless one of them uses the member key itself.
     const isFirst = !plan.steps.some((step) => WRITES_MEMBER.has(step.kind));
-    if (isFirst) publisher.publish(said);
+    if (isFirst) publisher.publish(memberValue);
     this.undone = await execute(plan.steps, this.context);
-    if (!isFirst && !this.exited) publisher.publish(said);
+    if (!isFirst && !this.exited) publisher.publish(memberValue);
     return this.undone;
   }
 
   /** Caches the encoding. The core returns the same object while the data is unchanged. */
-  private spelled(data: MemberData): string {
-    if (this.said?.data !== data) this.said = { data, text: encodeMember(data) };
-    return this.said.text;
+  private encode(data: MemberData): string {
+    if (this.memberValue?.data !== data) this.memberValue = { data, text: encodeMember(data) };
+    return this.memberValue.text;
   }
 
   private show(observation: Observation, decision: Decision, timing: CycleTiming): void {
@@ -237,7 +240,7 @@ class Agent implements Runtime {
     return lease.kind === 'held' ? Math.min(loopWaitMs, renewalPace(lease.ttlMs).verdictAgeMaxMs / 2) : loopWaitMs;
   }
 
-  private exit(code: number, why: string): void {
+  private exit(code: number, why: string, problem?: Problem): void {
     if (this.exited) return;
     this.exited = true;
     const { history, keeper, leaderWatch, log, mirror, publisher, heartbeat, vacancy } = this.parts;
@@ -245,7 +248,11 @@ class Agent implements Runtime {
     for (const part of [mirror, vacancy, publisher, history, leaderWatch, heartbeat]) part.stop();
     // Leave the guard unchanged. If it is armed, it fences unless another agent adopts the lease in time.
     keeper.release();
-    log.log(code === 0 || code === EXIT_UPGRADE ? 'INFO' : 'ERROR', `exit ${code}: ${why}`);
+    log.log(
+      code === 0 || code === EXIT_UPGRADE ? 'INFO' : 'ERROR',
+      `exit ${code}: ${why}`,
+      problem && problemFields(problem),
+    );
     this.options.onExit(code, why);
     for (const resolve of this.onExited) resolve();
   }

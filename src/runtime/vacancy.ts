@@ -52,12 +52,12 @@ interface Gone {
   readonly isReleased: boolean;
 }
 
-interface MemberStanding {
+interface MemberSummary {
   readonly state: unknown;
   readonly isKornak: boolean;
 }
 
-function standingOf(member: KeyValue | undefined): MemberStanding | undefined {
+function summaryOf(member: KeyValue | undefined): MemberSummary | undefined {
   if (member === undefined) return undefined;
   try {
     const data: unknown = JSON.parse(member.value);
@@ -158,7 +158,7 @@ export class VacancyWatch {
   private ttlOfLeaderMs(): number {
     const { leaderTtlMs, ttlMs } = this.options.ttls();
     if (this.lastPoll !== undefined) return this.lastPoll.grantedMs;
-    const member = this.leader && standingOf(this.options.get(this.options.memberKey(this.leader.name)));
+    const member = this.leader && summaryOf(this.options.get(this.options.memberKey(this.leader.name)));
     return member?.isKornak === true ? leaderTtlMs : Math.max(leaderTtlMs, ttlMs);
   }
 
@@ -174,7 +174,7 @@ export class VacancyWatch {
     const member = this.options.get(this.options.memberKey(previous.name));
     if (member === undefined) return false;
     if (member.modRevision === revision) return true;
-    return member.modRevision > previous.term && standingOf(member)?.state === 'stopped';
+    return member.modRevision > previous.term && summaryOf(member)?.state === 'stopped';
   }
 
   private shouldBeOver(nowMs: number): boolean {
@@ -225,6 +225,6 @@ export class VacancyWatch {
   private noteLeaseEnd(): void {
     this.leaseEnded = true;
     this.ranOut = this.seemedOver || this.shouldBeOver(this.options.clock.bootMs());
-    if (this.ranOut && this.gone !== undefined) this.options.onChange('the leader lease ran out');
+    if (this.ranOut && this.gone !== undefined) this.options.onChange('the leader lease expired');
   }
 }

@@ -2,13 +2,15 @@
 // another member can become leader. Feeding therefore depends on this process running, not on each renewal being punctual.
 import type { WatchdogState } from '../core/model/watchdog.ts';
 import { RESET_AFTER_DEADLINE_MS, resetByMs } from '../core/settings/watchdog-timeout.ts';
+import type { Problem } from '../errors/problem.ts';
+import { RUNTIME_ERRORS } from '../errors/runtime.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { Watchdog } from '../ports/watchdog.ts';
 
 export interface WatchdogFeederParts {
   readonly watchdog: Watchdog;
   readonly clock: Clock;
-  readonly onTrouble: (text: string) => void;
+  readonly onTrouble: (problem: Problem) => void;
 }
 
 export class WatchdogFeeder {
@@ -71,13 +73,14 @@ export class WatchdogFeeder {
     const leftMs = this.feedableForMs(state.timeoutS);
     if (leftMs < 0) return;
     this.fedMs = clock.bootMs();
-    this.tell(watchdog.keepAlive());
+    this.reportFailure(watchdog.keepAlive());
     // Feed once more at the last allowed moment, in case no renewal follows.
     if (leftMs > 1) this.cancelLast = clock.after(leftMs - 1, () => this.feed());
   }
 
-  private tell(trouble: string | undefined): void {
-    if (trouble !== undefined && !this.isInTrouble) this.parts.onTrouble(`the watchdog was not kept alive: ${trouble}`);
+  private reportFailure(trouble: string | undefined): void {
+    if (trouble !== undefined && !this.isInTrouble)
+      this.parts.onTrouble(RUNTIME_ERRORS.watchdogKeepaliveFailed({ detail: trouble }));
     this.isInTrouble = trouble !== undefined;
   }
 }

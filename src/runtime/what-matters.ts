@@ -6,7 +6,7 @@ const POSITIONS = /"(?:xlog_location|receive_lsn|replay_lsn|wal_free_mib)": ?\d+
 
 export interface WatchedKeys {
   /** Any change to these keys may affect a decision. */
-  readonly whole: ReadonlySet<string>;
+  readonly exact: ReadonlySet<string>;
   readonly memberPrefix: string;
   /** Votes and maintenance markers: every change counts. */
   readonly ownPrefixes: readonly string[];
@@ -14,22 +14,22 @@ export interface WatchedKeys {
   readonly ownMember: string;
 }
 
-function standing(member: KeyValue | undefined): string | undefined {
+function withoutPositions(member: KeyValue | undefined): string | undefined {
   return member?.value.replace(POSITIONS, '');
 }
 
 function matters(change: KeyChange, keys: WatchedKeys): boolean {
   const { key, before, after } = change;
-  if (keys.whole.has(key)) return true;
+  if (keys.exact.has(key)) return true;
   if (keys.ownPrefixes.some((prefix) => key.startsWith(prefix))) return true;
   if (!key.startsWith(keys.memberPrefix) || key === keys.ownMember) return false;
-  return standing(before) !== standing(after);
+  return withoutPositions(before) !== withoutPositions(after);
 }
 
 /** Describes the first change that requires a new decision, as the reason for waking the loop. */
 export function reasonToWake(changes: readonly KeyChange[], keys: WatchedKeys): string | undefined {
   const change = changes.find((one) => matters(one, keys));
   if (change === undefined) return undefined;
-  const what = change.after === undefined ? 'gone' : change.before === undefined ? 'new' : 'changed';
+  const what = change.after === undefined ? 'deleted' : change.before === undefined ? 'created' : 'changed';
   return `${change.key} ${what}`;
 }

@@ -36,6 +36,7 @@ import { WatchdogFeeder } from './watchdog-feeder.ts';
 import { reasonToWake } from './what-matters.ts';
 import { MinimumLease } from './minimum-lease.ts';
 import { shortLeaseMs } from '../core/settings/leader-lease.ts';
+import { type Problem, problemFields } from '../errors/problem.ts';
 
 export interface RuntimePorts {
   readonly store: Store;
@@ -53,7 +54,7 @@ export interface RuntimePorts {
 /** Callbacks from the components to the runtime. */
 export interface Hooks {
   readonly wake: (reason: string) => void;
-  readonly broken: (why: string) => void;
+  readonly broken: (problem: Problem) => void;
   /** As last seen. */
   readonly postmaster: () => PostmasterId | undefined;
   /** The disk was unresponsive in the last observation. */
@@ -90,8 +91,8 @@ export function wire(ports: RuntimePorts, options: { readonly self: Self; readon
   const { clock, postgres, peers } = ports;
   const contact = noteContact(ports.store, clock);
   const { store } = contact;
-  const trouble = (text: string): void => {
-    ports.log.log('WARNING', text);
+  const trouble = (problem: Problem): void => {
+    ports.log.log('WARNING', problem.message, problemFields(problem));
   };
   const mirror = new Mirror({
     store,
@@ -166,7 +167,7 @@ interface KeeperParts {
   readonly options: { readonly self: Self; readonly keys: Keys };
   readonly hooks: Hooks;
   readonly feeder: WatchdogFeeder;
-  readonly trouble: (text: string) => void;
+  readonly trouble: (problem: Problem) => void;
 }
 
 function makeKeeper({ ports, store, options, hooks, trouble, feeder }: KeeperParts, fence: () => Fence): LeaseKeeper {
@@ -180,10 +181,10 @@ function makeKeeper({ ports, store, options, hooks, trouble, feeder }: KeeperPar
     peers: ports.peers,
     onChange: hooks.wake,
     postmaster: hooks.postmaster,
-    onLost: (why) => {
-      ports.log.log('ERROR', `the leader lease is lost: ${why}`);
+    onLost: (problem) => {
+      ports.log.log('ERROR', `lost the leader lease: ${problem.message}`, problemFields(problem));
       fence().onLeaseLost();
-      hooks.wake('the leader lease is lost');
+      hooks.wake('the leader lease was lost');
     },
     onTrouble: trouble,
     watchdog: feeder,
@@ -232,7 +233,7 @@ function takeChanges(changes: readonly KeyChange[], parts: Parts, wake: (reason:
   parts.vacancy.noteChanges(changes);
   if (changes.some(({ key }) => key === keys.leader)) parts.keeper.checkNow();
   const reason = reasonToWake(changes, {
-    whole: new Set([
+    exact: new Set([
       keys.leader,
       keys.config,
       keys.initialize,

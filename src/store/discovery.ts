@@ -32,8 +32,8 @@ export async function srvEndpoints(question: SrvQuestion): Promise<readonly stri
     .filter(isEndpoint)
     .slice(0, ENDPOINTS_MAX);
   if (!service.includes('-server')) return urls;
-  const told = await Promise.all(urls.map((url) => askPeerPort(url, question)));
-  return told.find((endpoints) => endpoints.length > 0) ?? [];
+  const discovered = await Promise.all(urls.map((url) => askPeerPort(url, question)));
+  return discovered.find((endpoints) => endpoints.length > 0) ?? [];
 }
 
 /** etcd's peer port also lists the members' client URLs. */

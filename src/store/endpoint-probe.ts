@@ -16,14 +16,14 @@ export interface ProbeTimes {
   readonly everyMs: number;
 }
 
-export interface Question {
+export interface Check {
   readonly answeredAtMs: () => number;
   /** Resolves with the problem, or with undefined if the endpoint is healthy. */
   readonly ask: (nowMs: number) => Promise<string | undefined>;
 }
 
 /** Checks that the etcd process is running and reachable. */
-export function isItAlive(gateway: Gateway): Question {
+export function livenessCheck(gateway: Gateway): Check {
   return {
     answeredAtMs: () => gateway.line.heardAtMs,
     ask: async (nowMs) => {
@@ -34,7 +34,7 @@ export function isItAlive(gateway: Gateway): Question {
 }
 
 /** Checks that the member still receives changes. One with a stalled disk answers other requests and still reports a leader. */
-export function isItCurrent(gateway: Gateway, key: string, clock: Clock): Question {
+export function freshnessCheck(gateway: Gateway, key: string, clock: Clock): Check {
   const body = { key: prefixRange(key).key, count_only: true };
   const ask = async (endMs: number): Promise<string | undefined> => {
     const reply = await gateway.call('/kv/range', body, endMs);
@@ -42,7 +42,7 @@ export function isItCurrent(gateway: Gateway, key: string, clock: Clock): Questi
       gateway.currentAtMs = clock.bootMs();
       return undefined;
     }
-    if (clock.bootMs() + AGAIN_MS >= endMs) return `it does not keep up with the others: ${reply.why}`;
+    if (clock.bootMs() + AGAIN_MS >= endMs) return `it is not in sync with the etcd cluster: ${reply.why}`;
     // During an election it answers immediately that it has no leader, so retry.
     await new Promise<void>((resolve) => clock.after(AGAIN_MS, resolve));
     return ask(endMs);
@@ -52,7 +52,7 @@ export function isItCurrent(gateway: Gateway, key: string, clock: Clock): Questi
 
 export class EndpointProbe {
   readonly #gateway: Gateway;
-  readonly #question: Question;
+  readonly #check: Check;
   readonly #times: ProbeTimes;
   readonly #onSilent: (why: string) => void;
   readonly #stopListening: () => void;
@@ -60,9 +60,9 @@ export class EndpointProbe {
   #isAsking = false;
   #isOver = false;
 
-  constructor(gateway: Gateway, question: Question, times: ProbeTimes, onSilent: (why: string) => void) {
+  constructor(gateway: Gateway, check: Check, times: ProbeTimes, onSilent: (why: string) => void) {
     this.#gateway = gateway;
-    this.#question = question;
+    this.#check = check;
     this.#times = times;
     this.#onSilent = onSilent;
     this.#stopListening = gateway.line.whenInTrouble(() => void this.#ask());
@@ -77,13 +77,13 @@ export class EndpointProbe {
 
   #schedule(): void {
     const { clock, everyMs } = this.#times;
-    const dueMs = this.#question.answeredAtMs() + everyMs - clock.bootMs();
+    const dueMs = this.#check.answeredAtMs() + everyMs - clock.bootMs();
     this.#cancelTimer = clock.after(Math.min(Math.max(dueMs, 1), everyMs), () => this.#whenDue());
   }
 
   #whenDue(): void {
     const { clock, everyMs } = this.#times;
-    if (clock.bootMs() - this.#question.answeredAtMs() < everyMs) return this.#schedule();
+    if (clock.bootMs() - this.#check.answeredAtMs() < everyMs) return this.#schedule();
     void this.#ask();
   }
 
@@ -91,7 +91,7 @@ export class EndpointProbe {
     if (this.#isAsking || this.#isOver) return;
     this.#isAsking = true;
     this.#cancelTimer();
-    const why = await this.#question.ask(this.#times.clock.bootMs());
+    const why = await this.#check.ask(this.#times.clock.bootMs());
     this.#isAsking = false;
     if (this.#isOver) return;
     if (why === undefined) return this.#schedule();

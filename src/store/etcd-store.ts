@@ -60,7 +60,7 @@ export class EtcdStore implements Store {
     this.#options = options;
     this.logInAs(options);
     const [first, ...others] = options.endpoints.map((endpoint) => this.#gatewayTo(endpoint));
-    if (first === undefined) throw new Error('no etcd endpoint is given');
+    if (first === undefined) throw new Error('no etcd endpoint is configured');
     this.#gateways = [first, ...others];
     this.#rotation = new Rotation([first, ...others], options.clock);
   }
@@ -248,14 +248,14 @@ export class EtcdStore implements Store {
     const header = headerFrom(body['header']);
     const value = header && decode(body);
     if (header === undefined || value === undefined) {
-      return { kind: 'next', sent: true, why: 'an answer that cannot be understood' };
+      return { kind: 'next', sent: true, why: 'invalid response' };
     }
     const nowMs = this.#options.clock.bootMs();
     if (call.mayRepeat && this.#terms.isStale(header, nowMs)) {
       return {
         kind: 'next',
         sent: true,
-        why: `on the wrong side of a partition (raft term ${header.raftTerm} is over)`,
+        why: `partitioned from the etcd cluster (raft term ${header.raftTerm} is outdated)`,
       };
     }
     if (call.isLinearizable) {

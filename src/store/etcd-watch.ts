@@ -2,7 +2,7 @@
 // may have been lost or the endpoint hangs, the watch ends and its owner reads all keys again.
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { Revision, Watch, WatchEvent, WatchSink } from '../ports/store.ts';
-import { EndpointProbe, isItAlive, isItCurrent } from './endpoint-probe.ts';
+import { EndpointProbe, livenessCheck, freshnessCheck } from './endpoint-probe.ts';
 import type { Gateway } from './gateway.ts';
 import type { Rotation } from './rotation.ts';
 import { revisionOf, type WatchMessage } from './watch-message.ts';
@@ -94,10 +94,10 @@ export class EtcdWatch implements Watch {
     // Schedule the first probe as if the endpoint had just answered.
     gateway.currentAtMs = clock.bootMs();
     this.#probes = [
-      new EndpointProbe(gateway, isItAlive(gateway), { clock, everyMs: probeEveryMs }, onSilent),
+      new EndpointProbe(gateway, livenessCheck(gateway), { clock, everyMs: probeEveryMs }, onSilent),
       new EndpointProbe(
         gateway,
-        isItCurrent(gateway, this.#prefix, clock),
+        freshnessCheck(gateway, this.#prefix, clock),
         { clock, everyMs: 2 * probeEveryMs },
         onSilent,
       ),

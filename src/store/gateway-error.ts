@@ -25,10 +25,10 @@ export function gatewayErrorFrom(body: JsonRecord): GatewayError | undefined {
  * unimplemented, unauthenticated: with these codes the request had no effect and never will (with one exception, see
  * `isQuotaExceeded`). After any other (unavailable, deadline exceeded, unknown …), a write may have been applied or may still be.
  */
-const codesOfNothingDone: ReadonlySet<number> = new Set([3, 5, 6, 7, 8, 9, 11, 12, 16]);
+const codesWithoutEffect: ReadonlySet<number> = new Set([3, 5, 6, 7, 8, 9, 11, 12, 16]);
 
-export function saysNothingDone(error: GatewayError): boolean {
-  return error.code !== undefined && codesOfNothingDone.has(error.code);
+export function provesNoEffect(error: GatewayError): boolean {
+  return error.code !== undefined && codesWithoutEffect.has(error.code);
 }
 
 /** A new token may help: the old one expired, or authentication was changed or enabled. */
@@ -62,5 +62,5 @@ function codeFrom(value: unknown): number | undefined {
 }
 
 function messageFrom(value: unknown): string {
-  return typeof value === 'string' && value !== '' ? value : 'an error without a text';
+  return typeof value === 'string' && value !== '' ? value : 'error without a message';
 }

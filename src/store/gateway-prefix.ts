@@ -11,8 +11,8 @@ export function gatewayPrefix(versionBody: string): PrefixFound {
   const [major, minor] = [Number(parts?.[1]), Number(parts?.[2])];
   if (parts === null || major > 3 || (major === 3 && minor >= 4)) return { kind: 'ok', prefix: '/v3' };
   if (major < 3)
-    return { kind: 'tooOld', why: `the etcd cluster is of version ${major}.${minor}, at least 3.1 is needed` };
+    return { kind: 'tooOld', why: `the etcd cluster has version ${major}.${minor}; at least 3.1 is required` };
   // A cluster that is still forming reports 3.0. Its members agree on their version within seconds.
-  if (minor === 0) return { kind: 'tooOld', why: 'the etcd cluster is of version 3.0 or still starting' };
+  if (minor === 0) return { kind: 'tooOld', why: 'the etcd cluster has version 3.0 or is still starting' };
   return { kind: 'ok', prefix: minor === 3 ? '/v3beta' : '/v3alpha' };
 }

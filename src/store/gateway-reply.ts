@@ -1,5 +1,5 @@
 // Interprets one HTTP exchange with the gateway.
-import { gatewayErrorFrom, saysNothingDone } from './gateway-error.ts';
+import { gatewayErrorFrom, provesNoEffect } from './gateway-error.ts';
 import type { Exchange } from './http-line.ts';
 import { recordFromText } from './json-record.ts';
 import type { JsonRecord } from '../core/model/json-record.ts';
@@ -16,10 +16,10 @@ export function replyFrom(exchange: Exchange): Reply {
   const { status, body: text, sentAtMs } = exchange;
   const body = recordFromText(text);
   if (body === undefined)
-    return { kind: 'failed', sent: true, why: `HTTP ${status} and no JSON object: ${text.slice(0, 120)}` };
+    return { kind: 'failed', sent: true, why: `HTTP ${status} without a JSON object: ${text.slice(0, 120)}` };
   const error = gatewayErrorFrom(body);
   if (error !== undefined) {
-    if (saysNothingDone(error)) return { kind: 'rejected', why: error.message };
+    if (provesNoEffect(error)) return { kind: 'rejected', why: error.message };
     return { kind: 'failed', sent: true, why: error.message };
   }
   if (status !== 200) return { kind: 'failed', sent: true, why: `HTTP ${status}: ${text.slice(0, 120)}` };

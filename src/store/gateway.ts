@@ -2,7 +2,7 @@
 import { gatewayPrefix } from './gateway-prefix.ts';
 import { isAuthOff, wantsNewToken } from './gateway-error.ts';
 import { replyFrom, type Reply } from './gateway-reply.ts';
-import type { Ears, Outgoing, Request } from './http-request.ts';
+import type { ResponseHandlers, Outgoing, Request } from './http-request.ts';
 import type { Exchange, HttpLine } from './http-line.ts';
 import type { JsonRecord } from '../core/model/json-record.ts';
 import type { Login } from './login.ts';
@@ -33,10 +33,15 @@ export class Gateway {
   }
 
   /** Opens a stream, or returns the failure. */
-  async stream(path: string, body: JsonRecord, deadlineMs: number, ears: Ears): Promise<Request | Failure> {
+  async stream(
+    path: string,
+    body: JsonRecord,
+    deadlineMs: number,
+    handlers: ResponseHandlers,
+  ): Promise<Request | Failure> {
     const obstacle = await this.#prepare(deadlineMs);
     if (obstacle !== undefined) return { ...obstacle, why: this.#login.withoutSecrets(obstacle.why) };
-    return this.line.stream(this.#outgoing(path, body), ears);
+    return this.line.stream(this.#outgoing(path, body), handlers);
   }
 
   /** The cheapest request. It does not involve raft, and proves that the process is running and reachable. */
@@ -95,7 +100,7 @@ export class Gateway {
     const token = reply.body['token'];
     // The token is sent in a header, so it must be printable ASCII.
     if (typeof token !== 'string' || !/^[\x21-\x7e]+$/.test(token))
-      return { kind: 'failed', sent: false, why: 'login: no token in the answer' };
+      return { kind: 'failed', sent: false, why: 'login: no token in the response' };
     this.#login.remember(token);
     return undefined;
   }

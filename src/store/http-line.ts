@@ -3,7 +3,7 @@ import http, { type Agent, type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import type { Clock } from '../ports/clock.ts';
 import type { TlsFiles } from './etcd-options.ts';
-import { reasonOf, sendRequest, type Ears, type Outgoing, type Request } from './http-request.ts';
+import { reasonOf, sendRequest, type ResponseHandlers, type Outgoing, type Request } from './http-request.ts';
 import { readTls, tlsStamp } from './tls-material.ts';
 
 export type Exchange =
@@ -62,7 +62,7 @@ export class HttpLine {
         if (isOver) return;
         isOver = true;
         cancel();
-        if (exchange.kind !== 'answered') this.doubt();
+        if (exchange.kind !== 'answered') this.noteFailure();
         resolve(exchange);
       };
       const fail = (why: string) => {
@@ -85,13 +85,13 @@ export class HttpLine {
   }
 
   /** For a streaming response. The caller handles timeouts. */
-  stream(outgoing: Outgoing, ears: Ears): Request {
+  stream(outgoing: Outgoing, handlers: ResponseHandlers): Request {
     const agent = this.#currentAgent();
     if (typeof agent === 'string') {
-      const cancel = this.#clock.after(0, () => ears.onFailure(agent));
+      const cancel = this.#clock.after(0, () => handlers.onFailure(agent));
       return { sentAtMs: undefined, abort: cancel };
     }
-    return sendRequest({ url: this.#url, agent, clock: this.#clock }, outgoing, ears);
+    return sendRequest({ url: this.#url, agent, clock: this.#clock }, outgoing, handlers);
   }
 
   close(): void {
@@ -116,7 +116,7 @@ export class HttpLine {
   }
 
   /** Called when a request has failed or is overdue. */
-  doubt(): void {
+  noteFailure(): void {
     const current = this.#agent;
     // The idle connections are probably broken too. Close them, so that the next try does not wait on one.
     for (const sockets of Object.values(current?.agent.freeSockets ?? {}))
@@ -132,7 +132,7 @@ function collect(answer: IncomingMessage, onBreak: (why: string) => void, onBody
   answer.on('data', (chunk: Buffer) => {
     bytes += chunk.length;
     chunks.push(chunk);
-    if (bytes > ANSWER_BYTES_MAX) onBreak(`an answer of more than ${ANSWER_BYTES_MAX} bytes`);
+    if (bytes > ANSWER_BYTES_MAX) onBreak(`response larger than ${ANSWER_BYTES_MAX} bytes`);
   });
   answer.on('end', () => onBody(Buffer.concat(chunks).toString('utf8')));
   answer.on('error', (error) => onBreak(reasonOf(error)));

@@ -13,7 +13,7 @@ export interface Outgoing {
 }
 
 /** Exactly one of these is called, once. Neither is called after abort(). */
-export interface Ears {
+export interface ResponseHandlers {
   onAnswer(answer: IncomingMessage, sentAtMs: number): void;
   onFailure(why: string): void;
 }
@@ -30,8 +30,8 @@ export interface Route {
   readonly clock: Clock;
 }
 
-export function sendRequest(route: Route, outgoing: Outgoing, ears: Ears): Request {
-  return new HttpRequest(route, outgoing, ears);
+export function sendRequest(route: Route, outgoing: Outgoing, handlers: ResponseHandlers): Request {
+  return new HttpRequest(route, outgoing, handlers);
 }
 
 /** Lets the kernel detect a dead host on an idle connection. */
@@ -42,7 +42,7 @@ class HttpRequest implements Request {
   #isOver = false;
   readonly #request: ClientRequest;
 
-  constructor(route: Route, outgoing: Outgoing, ears: Ears) {
+  constructor(route: Route, outgoing: Outgoing, handlers: ResponseHandlers) {
     const { protocol, hostname, port } = route.url;
     const secure = protocol === 'https:';
     const { method, path, headers } = outgoing;
@@ -61,11 +61,11 @@ class HttpRequest implements Request {
       else socket.once(secure ? 'secureConnect' : 'connect', write);
     });
     request.on('response', (answer) => {
-      if (this.#finish()) ears.onAnswer(answer, this.#sentAtMs ?? route.clock.bootMs());
+      if (this.#finish()) handlers.onAnswer(answer, this.#sentAtMs ?? route.clock.bootMs());
       else answer.destroy();
     });
     request.on('error', (error) => {
-      if (this.#finish()) ears.onFailure(reasonOf(error));
+      if (this.#finish()) handlers.onFailure(reasonOf(error));
     });
   }
 
@@ -89,10 +89,10 @@ class HttpRequest implements Request {
 /** Readable texts for Node's error codes. */
 const reasons: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
-  ECONNRESET: 'connection closed by the other side',
-  EPIPE: 'connection closed by the other side',
+  ECONNRESET: 'connection closed by the server',
+  EPIPE: 'connection closed by the server',
   ENOTFOUND: 'unknown host name',
-  EAI_AGAIN: 'host name cannot be looked up now',
+  EAI_AGAIN: 'temporary failure in name resolution',
   EHOSTUNREACH: 'no route to host',
   ENETUNREACH: 'no route to network',
   ETIMEDOUT: 'connection timed out',

@@ -20,7 +20,7 @@ export interface Spending {
 
 type Attempt<T> = (gateway: Gateway, deadlineMs: number) => Promise<Try<T>>;
 
-interface Course<T> extends Spending {
+interface CallState<T> extends Spending {
   readonly startedMs: number;
   readonly endMs: number;
   sent: boolean;
@@ -70,7 +70,7 @@ export class Rotation {
 
   async spend<T>(spending: Spending, attempt: Attempt<T>): Promise<Ending<T>> {
     const startedMs = this.#clock.bootMs();
-    const course: Course<T> = {
+    const state: CallState<T> = {
       ...spending,
       startedMs,
       endMs: startedMs + spending.budgetMs,
@@ -83,57 +83,62 @@ export class Rotation {
       // A single endpoint gets a second try, because a new connection may work where the old one failed.
       let triesLeft = order.length === 1 && round === 0 && spending.mayRepeat ? 2 : order.length;
       for (const gateway of order) {
-        const ending = await this.#spendShare(course, gateway, triesLeft, attempt);
+        const ending = await this.#spendShare(state, gateway, triesLeft, attempt);
         if (ending !== undefined) return ending;
         triesLeft -= 1;
       }
-      const leftMs = course.endMs - this.#clock.bootMs();
+      const leftMs = state.endMs - this.#clock.bootMs();
       if (leftMs < LEFT_MS_MIN) break;
-      const late = await this.#orLate(course, Math.min(PAUSE_MS_FIRST * 2 ** round, PAUSE_MS_MAX, leftMs / 2));
+      const late = await this.#orLate(state, Math.min(PAUSE_MS_FIRST * 2 ** round, PAUSE_MS_MAX, leftMs / 2));
       if (late?.kind === 'final') return late;
     }
-    return this.#spent(course);
+    return this.#spent(state);
   }
 
   /** Returns undefined if another try may follow. */
   async #spendShare<T>(
-    course: Course<T>,
+    state: CallState<T>,
     gateway: Gateway,
     triesLeft: number,
     attempt: Attempt<T>,
   ): Promise<Ending<T> | undefined> {
     const nowMs = this.#clock.bootMs();
-    if (nowMs >= course.endMs || this.#isClosed) return this.#spent(course);
-    const shareMs = shareOf(course.endMs - nowMs, triesLeft);
-    const tried = course.mayRepeat
-      ? await this.#tryBeside(course, gateway, shareMs, attempt(gateway, course.endMs))
+    if (nowMs >= state.endMs || this.#isClosed) return this.#spent(state);
+    const shareMs = shareOf(state.endMs - nowMs, triesLeft);
+    const tried = state.mayRepeat
+      ? await this.#tryConcurrently(state, gateway, shareMs, attempt(gateway, state.endMs))
       : await attempt(gateway, nowMs + shareMs);
     if (tried.kind === 'final') return tried;
     this.moveFrom(gateway);
-    course.failures.set(gateway.name, tried.why);
-    course.sent ||= tried.sent;
-    return course.sent && !course.mayRepeat ? this.#spent(course) : undefined;
+    state.failures.set(gateway.name, tried.why);
+    state.sent ||= tried.sent;
+    return state.sent && !state.mayRepeat ? this.#spent(state) : undefined;
   }
 
   /**
    * A try that outlasts its share keeps running alongside the later tries. On an overloaded machine every endpoint is slow, and the
    * first try is the first to be answered.
    */
-  async #tryBeside<T>(course: Course<T>, gateway: Gateway, shareMs: number, trying: Promise<Try<T>>): Promise<Try<T>> {
-    const tried = await this.#orLate(course, shareMs, trying);
+  async #tryConcurrently<T>(
+    state: CallState<T>,
+    gateway: Gateway,
+    shareMs: number,
+    trying: Promise<Try<T>>,
+  ): Promise<Try<T>> {
+    const tried = await this.#orLate(state, shareMs, trying);
     if (tried !== undefined) return tried;
-    gateway.line.doubt();
-    course.late.push(finalOf(trying));
+    gateway.line.noteFailure();
+    state.late.push(finalOf(trying));
     return { kind: 'next', sent: true, why: `no answer within ${Math.round(shareMs)} ms` };
   }
 
   /** Returns undefined on timeout. */
-  async #orLate<T>(course: Course<T>, waitMs: number, ...trying: Promise<Try<T>>[]): Promise<Try<T> | undefined> {
+  async #orLate<T>(state: CallState<T>, waitMs: number, ...trying: Promise<Try<T>>[]): Promise<Try<T> | undefined> {
     let cancel: CancelTimer = () => undefined;
     const over = new Promise<undefined>((resolve) => {
       cancel = this.#clock.after(waitMs, () => resolve(undefined));
     });
-    return Promise.race([...course.late, ...trying, over]).finally(cancel);
+    return Promise.race([...state.late, ...trying, over]).finally(cancel);
   }
 
   close(): void {
@@ -144,12 +149,12 @@ export class Rotation {
     return [...this.#gateways.slice(this.#preferredIndex), ...this.#gateways.slice(0, this.#preferredIndex)];
   }
 
-  #spent({ sent, failures, startedMs }: Course<unknown>): Ending<never> {
+  #spent({ sent, failures, startedMs }: CallState<unknown>): Ending<never> {
     const parts = [...failures].map(([name, why]) => `${name}: ${why}`);
     const tookMs = Math.round(this.#clock.bootMs() - startedMs);
     const why = this.#isClosed
-      ? 'this store was closed'
-      : `${parts.join('; ') || 'no time for a try'} (${tookMs} ms in all)`;
+      ? 'the etcd client was closed'
+      : `${parts.join('; ') || 'timed out before the first attempt'} (after ${tookMs} ms)`;
     return { kind: 'spent', sent, why };
   }
 }

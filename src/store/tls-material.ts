@@ -13,7 +13,7 @@ export function readTls(files: TlsFiles | undefined): TlsMaterial {
     return { kind: 'ok', context: createSecureContext(files && contentsOf(files)), stamp };
   } catch (error) {
     const reason = error instanceof Error ? error.message : 'unknown error';
-    return { kind: 'unusable', why: `certificate, key or authority cannot be used: ${reason}` };
+    return { kind: 'unusable', why: `cannot load the TLS certificate, key or CA: ${reason}` };
   }
 }
 

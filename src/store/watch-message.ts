@@ -17,13 +17,12 @@ export type WatchMessage =
 
 export function watchMessageFrom(line: string): WatchMessage {
   const body = recordFromText(line);
-  if (body === undefined)
-    return { kind: 'broken', why: `a watch message that is no JSON object: ${line.slice(0, 120)}` };
+  if (body === undefined) return { kind: 'broken', why: `watch message is not a JSON object: ${line.slice(0, 120)}` };
   const error = gatewayErrorFrom(body);
   if (error !== undefined) return { kind: 'broken', why: error.message };
   const result = body['result'];
   const header = isRecord(result) ? headerFrom(result['header']) : undefined;
-  if (!isRecord(result) || header === undefined) return { kind: 'broken', why: 'a watch message without a header' };
+  if (!isRecord(result) || header === undefined) return { kind: 'broken', why: 'watch message has no header' };
   return cancellationFrom(result) ?? contentFrom(result, header);
 }
 
@@ -40,7 +39,7 @@ function contentFrom(result: JsonRecord, header: Header): WatchMessage {
   const events: WatchEvent[] = [];
   for (const value of listFrom(result['events']) ?? [undefined]) {
     const event = eventFrom(value);
-    if (event === undefined) return { kind: 'broken', why: 'a watch event that cannot be understood' };
+    if (event === undefined) return { kind: 'broken', why: 'invalid watch event' };
     events.push(event);
   }
   // The header's revision may be ahead of events that come with the next message: only events count.

@@ -32,7 +32,9 @@ export class WatchStream {
     this.#gateway = gateway;
     this.#clock = clock;
     this.#onMessage = onMessage;
-    this.#cancelDeadline = clock.after(CREATED_MS_MAX, () => this.#break(`no watch within ${CREATED_MS_MAX} ms`));
+    this.#cancelDeadline = clock.after(CREATED_MS_MAX, () =>
+      this.#break(`watch not confirmed within ${CREATED_MS_MAX} ms`),
+    );
     void this.#open(watch);
   }
 
@@ -60,9 +62,11 @@ export class WatchStream {
       this.#gateway.line.heard();
       text += chunk;
       if (answer.statusCode === 200) text = this.#takeLines(text);
-      if (text.length > ANSWER_BYTES_MAX) this.#break('a watch message without an end');
+      if (text.length > ANSWER_BYTES_MAX) this.#break('watch message is too large');
     });
-    answer.on('end', () => this.#break(text === '' ? 'the watch was ended' : whyRefused(answer.statusCode ?? 0, text)));
+    answer.on('end', () =>
+      this.#break(text === '' ? 'the server ended the watch' : whyRefused(answer.statusCode ?? 0, text)),
+    );
     answer.on('error', (error) => this.#break(reasonOf(error)));
   }
 
@@ -93,5 +97,5 @@ export class WatchStream {
 
 function whyRefused(status: number, text: string): string {
   const reply = replyFrom({ kind: 'answered', status, body: text, sentAtMs: 0 });
-  return reply.kind === 'ok' ? 'the watch ended within a message' : reply.why;
+  return reply.kind === 'ok' ? 'the watch ended in the middle of a message' : reply.why;
 }

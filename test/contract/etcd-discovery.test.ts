@@ -1,4 +1,4 @@
-// Members of a real etcd that no configuration lists, found by its own word and by a name server on the loopback address.
+// Discovers members of a real etcd that are not configured, from its member list and from a DNS server on loopback.
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
@@ -24,7 +24,7 @@ afterAll(async () => {
 const labels = (name: string): Buffer =>
   Buffer.concat([...name.split('.'), ''].map((label) => Buffer.from([label.length, ...Buffer.from(label)])));
 
-/** Has one SRV record, of a port of localhost, for each of these services. */
+/** Resolves with a DNS server that has one SRV record, for a port on localhost, for each of these services. */
 async function lookedUp(ports: Readonly<Record<string, number>>, suffix?: string): Promise<readonly string[]> {
   const socket = createSocket('udp4', (query, from) => {
     const question = query.subarray(12, query.indexOf(0, 12) + 5);
@@ -44,13 +44,13 @@ async function lookedUp(ports: Readonly<Record<string, number>>, suffix?: string
   return srvEndpoints({ domain: 'db.test', suffix, clock, servers: [`127.0.0.1:${socket.address().port}`] });
 }
 
-test('the first service that has records counts, with TLS where its name says so', async () => {
+test('the first service that has records is used, with TLS if its name says so', async () => {
   expect(await lookedUp({ '_etcd-client': 1, _etcd: 2 })).toEqual(['http://localhost:1']);
   expect(await lookedUp({ '_etcd-client': 1, '_etcd-ssl-pg': 3 }, 'pg')).toEqual(['https://localhost:3']);
   expect(await lookedUp({})).toEqual([]);
 });
 
-test('a record of where members speak to each other leads to where they serve', async () => {
+test('an SRV record for the peer port leads to the client URLs', async () => {
   const [member] = (await store.members(budget)) as readonly { readonly peerURLs: readonly string[] }[];
   const found = await lookedUp({ '_etcd-server': Number(new URL(member?.peerURLs[0] ?? '').port) });
   expect(found.toSorted()).toEqual(etcd.endpoints.toSorted());

@@ -1,4 +1,4 @@
-// What a store of three real etcd members must survive that one member, or a simulated store, cannot show.
+// Failures that need three real etcd members, and that a single member or the simulation cannot show.
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { EtcdStore } from '../../src/store/etcd-store.ts';
 import { startEtcd, type EtcdCluster, type EtcdMember } from '../support/etcd-cluster.ts';
@@ -28,7 +28,7 @@ describe('three members', () => {
   });
   const clientOf = (endpoints: readonly string[], probeEveryMs = 500) =>
     new EtcdStore({ endpoints, clock: realClock, probeEveryMs });
-  /** The member that a new client turns to first. */
+  /** The member that a new client tries first. */
   const preferred = (): EtcdMember => cluster.members[0] ?? missing();
   const timed = async <T>(call: Promise<T>) => {
     const startedMs = realClock.bootMs();
@@ -55,7 +55,7 @@ describe('three members', () => {
     expect(kinds).toEqual(['ok', 'done', 'alive', 'alive', 'alive']);
   });
 
-  it('freeze of one: a write on it is unknown before the budget is spent, the next goes elsewhere', async () => {
+  it('one frozen member: a write to it is unknown before the timeout, and the next write uses another member', async () => {
     preferred().freeze();
     const { answer, tookMs } = await timed(store.txn(putTxn(`${prefix}k`, '1'), shortBudget));
     expect(expectKind(answer, 'unknown').why).toContain(preferred().endpoint);
@@ -63,7 +63,7 @@ describe('three members', () => {
     expect((await store.txn(putTxn(`${prefix}k`, '2'), budget)).kind).toBe('done');
   });
 
-  it('a write that may be on its way is not sent again', async () => {
+  it('a write that may be in flight is not sent again', async () => {
     preferred().freeze();
     expectKind(await store.txn(putTxn(`${prefix}k`, '1'), shortBudget), 'unknown');
     await cluster.heal();
@@ -72,15 +72,15 @@ describe('three members', () => {
     expect(read?.createRevision).toBe(read?.modRevision);
   });
 
-  it('kill of one: a write that could not be sent goes to another', async () => {
+  it('one killed member: a write that could not be sent uses another member', async () => {
     await preferred().kill();
     const outcome = await store.txn(putTxn(`${prefix}k`, '1'), budget);
-    // The member killed may have led the others: then one write may get lost in their election.
+    // The killed member may have been the raft leader. One write can then be lost in the election.
     if (outcome.kind === 'unknown') expect((await store.txn(putTxn(`${prefix}k`, '2'), budget)).kind).toBe('done');
     else expect(outcome.kind).toBe('done');
   });
 
-  it('all frozen: nothing is answered, in time', async () => {
+  it('all frozen: calls end unanswered within their timeout', async () => {
     for (const member of cluster.members) member.freeze();
     const calls = await timed(
       Promise.all([
@@ -93,7 +93,7 @@ describe('three members', () => {
     expect(calls.tookMs).toBeLessThanOrEqual(shortBudget.budgetMs + latenessMs);
   });
 
-  it('all killed: certainly not done, in time', async () => {
+  it('all killed: a write ends as not done within its timeout', async () => {
     await Promise.all(cluster.members.map((member) => member.kill()));
     const calls = await timed(
       Promise.all([store.range(prefix, shortBudget), store.txn(putTxn(prefix, ''), shortBudget)]),
@@ -102,7 +102,7 @@ describe('three members', () => {
     expect(calls.tookMs).toBeLessThanOrEqual(shortBudget.budgetMs + latenessMs);
   });
 
-  it('a lease shows its whole grant after an election, and less after a renewal', async () => {
+  it('a lease shows its full TTL after an election, and less after a renewal', async () => {
     const { leaseId } = expectKind(await store.grantLease(60_000, budget), 'alive');
     const remainingMs = async (): Promise<number> => {
       const answer = await store.leaseRemaining(leaseId, { budgetMs: 250 });
@@ -111,7 +111,7 @@ describe('three members', () => {
     expect(await remainingMs()).toBeLessThan(60_000);
     await Promise.all(cluster.members.map((member) => member.kill()));
     for (const member of cluster.members) member.start();
-    // It shows for a second, so it is asked with little patience.
+    // The full TTL is visible for only a second, so the timeout is short.
     await eventually('the lease is given a new life', async () => (await remainingMs()) === 60_000);
     expectKind(await store.keepAlive(leaseId, budget), 'alive');
     expect(expectKind(await store.leaseRemaining(leaseId, budget), 'alive').remainingMs).toBeLessThan(60_000);
@@ -123,7 +123,7 @@ describe('three members', () => {
     expectKind(await lonely.range(prefix, budget), 'ok');
     const others = cluster.members.filter((member) => member !== last);
     for (const member of others) member.freeze();
-    // A signal is on its way for a moment, in which a quorum still answers.
+    // The signal takes a moment to arrive, during which a quorum still answers.
     for (const { endpoint } of others) {
       const client = clientOf([endpoint]);
       await eventually(
@@ -153,7 +153,7 @@ describe('three members', () => {
     await eventually('the new watch lives', () => sink.changes.length === 2);
   });
 
-  it('a watch on a member that is killed goes on elsewhere, and misses nothing', async () => {
+  it('a watch on a killed member resumes on another and misses nothing', async () => {
     const start = expectKind(await store.range(prefix, budget), 'ok').revision;
     const writer = clientOf(cluster.endpoints.toReversed());
     const sink = recordingSink();
@@ -161,7 +161,7 @@ describe('three members', () => {
     const values: string[] = [];
     for (let index = 0; index < 60; index += 1) {
       if (index === 20) await preferred().kill();
-      // One that got lost in an election may still come, so it gets a key of its own.
+      // A write that was lost in an election may still be applied, so each write has its own key.
       const outcome = await writer.txn(putTxn(`${prefix}${index}`, ''), budget);
       if (outcome.kind === 'done') values.push(`put ${prefix}${index} `);
     }

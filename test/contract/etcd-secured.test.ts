@@ -29,7 +29,7 @@ describe('etcd with users', () => {
     await ask('user/add', { name: 'root', password: 'root' });
     await ask('role/add', { name: 'root' });
     await ask('user/grant', { user: 'root', role: 'root' });
-    await ask('user/add', { name: 'kornak', password: 'geheim' });
+    await ask('user/add', { name: 'kornak', password: 's3cret' });
     await ask('role/add', { name: 'owner' });
     await ask('role/grant', { name: 'owner', perm: { permType: 'READWRITE', ...below } });
     await ask('user/grant', { user: 'kornak', role: 'owner' });
@@ -38,9 +38,9 @@ describe('etcd with users', () => {
   afterAll(() => cluster.stop());
   const clientOf = (login: Partial<EtcdOptions>) =>
     new EtcdStore({ endpoints: cluster.endpoints, clock: realClock, ...login });
-  const known = { username: 'kornak', password: 'geheim' };
+  const known = { username: 'kornak', password: 's3cret' };
 
-  it('serves who logs in, within what is granted', async () => {
+  it('an authenticated user has access within its permissions', async () => {
     const store = clientOf(known);
     expectKind(await store.txn(putTxn('/mine/k', '1'), budget), 'done');
     expect(expectKind(await store.txn(putTxn('/other/k', '1'), budget), 'notDone').why).toContain('permission denied');
@@ -49,18 +49,18 @@ describe('etcd with users', () => {
   });
 
   it.each([
-    ['nobody', {}],
-    ['a wrong password', { ...known, password: 'falsch' }],
-  ])('refuses %s at once, and nothing is done', async (_, login) => {
+    ['an anonymous client', {}],
+    ['a wrong password', { ...known, password: 'wr0ng' }],
+  ])('refuses %s immediately, without effect', async (_, login) => {
     const store = clientOf(login);
     const startedMs = realClock.bootMs();
     const outcome = expectKind(await store.txn(putTxn('/mine/k', '2'), budget), 'notDone');
-    expect(outcome.why).not.toContain('falsch');
+    expect(outcome.why).not.toContain('wr0ng');
     expect(realClock.bootMs() - startedMs).toBeLessThan(budget.budgetMs / 2);
     store.close();
   });
 
-  it('is let in once it is given the right password', async () => {
+  it('a client can log in once it gets the right password', async () => {
     const store = clientOf({ ...known, password: 'an old one' });
     expect((await store.range('/mine/', budget)).kind).toBe('unanswered');
     store.logInAs(known);
@@ -68,7 +68,7 @@ describe('etcd with users', () => {
     store.close();
   });
 
-  it('goes on when a restart of etcd has voided its token, calls and watches alike', async () => {
+  it('calls and watches recover after an etcd restart invalidates the token', async () => {
     const store = clientOf(known);
     const start = expectKind(await store.range('/mine/', budget), 'ok').revision;
     const sink = recordingSink();
@@ -105,7 +105,7 @@ describe('etcd with certificates', () => {
   const clientTls = () => ({ ca: certificates.ca, cert: certificates.clientCert, key: certificates.clientKey });
   const clientOf = (tls: EtcdOptions['tls']) => new EtcdStore({ endpoints: cluster.endpoints, clock: realClock, tls });
 
-  it('serves who shows a certificate', async () => {
+  it('accepts a client with a certificate', async () => {
     const store = clientOf(clientTls());
     expectKind(await store.txn(putTxn('/k', '1'), budget), 'done');
     const sink = recordingSink();
@@ -114,19 +114,19 @@ describe('etcd with certificates', () => {
     store.close();
   });
 
-  it('is not believed when its authority is unknown: certainly not done', async () => {
+  it('a write to a server with an unknown CA is certainly not done', async () => {
     const store = clientOf({ ca: undefined, cert: certificates.clientCert, key: certificates.clientKey });
     expect((await store.txn(putTxn('/k', '2'), shortBudget)).kind).toBe('notDone');
     store.close();
   });
 
-  it('serves nobody without a certificate', async () => {
+  it('refuses a client without a certificate', async () => {
     const store = clientOf({ ca: certificates.ca, cert: undefined, key: undefined });
     expect((await store.range('/k', shortBudget)).kind).toBe('unanswered');
     store.close();
   });
 
-  it('is served again once a certificate that could not be read is in its place', async () => {
+  it('a client recovers once an unreadable certificate is replaced', async () => {
     const broken = { ...clientTls(), cert: `${certificates.clientCert}.new`, key: undefined };
     const store = clientOf(broken);
     expect(expectKind(await store.txn(putTxn('/k', '3'), shortBudget), 'notDone').why).toContain('ENOENT');

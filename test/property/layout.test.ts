@@ -34,7 +34,7 @@ const NAMES = [
 ];
 
 const count = fc.nat();
-/** Beyond, a number would leave none for those who come after. */
+/** Higher timelines are ignored, because they would leave no numbers for later ones. */
 const timeline = fc.integer({ min: 0, max: 0x3fff_ffff });
 const position = fc.bigInt({ min: 0n, max: BigInt(Number.MAX_SAFE_INTEGER) }).map((value) => lsn(value));
 const name = fc.string({ minLength: 1 }).filter((text) => !/[,\s]/.test(text));
@@ -46,7 +46,7 @@ const text = fc.oneof(
 );
 const optional = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined });
 
-test('whatever stands in the store, it is read without an exception, and only what is there counts', () => {
+test('any content of etcd is decoded without an exception, and only existing keys are reported', () => {
   const stored = fc.uniqueArray(fc.record({ name: fc.constantFrom(...NAMES), value: text, modRevision: count }), {
     selector: (one) => one.name,
   });
@@ -59,8 +59,8 @@ test('whatever stands in the store, it is read without an exception, and only wh
         leaseId: undefined,
       }));
       const view = decodeCluster(keyValues, 1, KEYS);
-      const told = new Set(view.nonsense.map(({ key }) => key));
-      expect(keyValues.filter(({ key }) => told.has(key))).toHaveLength(told.size);
+      const reported = new Set(view.nonsense.map(({ key }) => key));
+      expect(keyValues.filter(({ key }) => reported.has(key))).toHaveLength(reported.size);
       expect(view.leader === undefined).toBe(!keyValues.some(({ key }) => key === KEYS.leader));
       expect(decodeCluster(keyValues.toReversed(), 1, KEYS)).toEqual(view);
     }),
@@ -68,7 +68,7 @@ test('whatever stands in the store, it is read without an exception, and only wh
   );
 });
 
-test('values come back as they were written', () => {
+test('values survive encoding and decoding', () => {
   const sync = fc.record({ leader: name, voters: fc.uniqueArray(name), quorum: count });
   const entry = fc.record({
     timeline,
@@ -95,7 +95,7 @@ test('values come back as they were written', () => {
   );
 });
 
-test('member data and requests come back as they were written', () => {
+test('member data and failover requests survive encoding and decoding', () => {
   const data = fc.record(
     {
       connUrl: optional(name),
@@ -121,7 +121,7 @@ test('member data and requests come back as they were written', () => {
   );
 });
 
-test('both ways of writing JSON say the same, in ASCII', () => {
+test('compact and spaced JSON have the same content, and compact JSON is ASCII', () => {
   fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 5 }), (value) => {
       const written = compactJson(value);
@@ -133,7 +133,7 @@ test('both ways of writing JSON say the same, in ASCII', () => {
   );
 });
 
-test('a slot name is one that PostgreSQL takes, and its own slot name', () => {
+test('a slot name is valid in PostgreSQL, and converting it again changes nothing', () => {
   fc.assert(
     fc.property(fc.string({ minLength: 1, unit: 'binary' }), (member) => {
       const slot = slotNameOf(member);

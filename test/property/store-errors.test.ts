@@ -1,4 +1,4 @@
-// Whatever error etcd answers with, it is no refusal: only a comparison that fails may end a reign at once.
+// An error from etcd never counts as a refusal. Only a failed comparison may end a term immediately.
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { FailsafeCall } from '../../src/core/model/plan.ts';
@@ -76,11 +76,11 @@ test('no error of etcd demotes in failsafe mode while all peers accept (known fa
   );
 });
 
-/** What etcd says with these it says at once, and means it: nothing was done. Of a lease, too, it is no proof that it is gone. */
+/** etcd returns these codes immediately, and the request had no effect. They do not prove that a lease is gone. */
 const FINAL_CODES = [3, 5, 6, 7, 8, 9, 11, 12, 16];
 const SHAPES = ['call', 'stream', 'etcd 3.6'];
 
-test('no error is a refusal, whatever it says and however it is said (known failure 15)', async () => {
+test('no error counts as a refusal, whatever its text and format (known failure 15)', async () => {
   for (const shape of SHAPES)
     for (const code of FINAL_CODES)
       for (const message of MESSAGES) await answersTo({ status: 400, body: bodyOf(shape, code, message) });
@@ -95,7 +95,7 @@ async function answersTo(error: typeof now): Promise<readonly [LeaseAnswer, TxnO
   return [lease, key];
 }
 
-/** What a leader comes to within a minute of nothing but these answers. */
+/** The lease losses of a leader that gets only these answers for a minute. */
 async function lossesUnder(lease: LeaseAnswer, key: TxnOutcome): Promise<readonly string[]> {
   const clock = new FakeClock();
   const fake = new FakeStore(clock);
@@ -111,7 +111,7 @@ async function lossesUnder(lease: LeaseAnswer, key: TxnOutcome): Promise<readonl
     scope: 'test',
     peers: new FakePeers(),
     postmaster: () => undefined,
-    onLost: (why) => losses.push(why),
+    onLost: ({ code }) => losses.push(code),
     onChange: () => undefined,
     onTrouble: () => undefined,
   });

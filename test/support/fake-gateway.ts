@@ -1,4 +1,4 @@
-// An HTTP server that says whatever a test wants in place of etcd's gateway.
+// A fake etcd gateway: an HTTP server whose responses the test controls.
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
@@ -13,9 +13,9 @@ export type Respond = (asked: Asked, response: ServerResponse) => void;
 export interface FakeGateway {
   readonly endpoint: string;
   readonly asked: readonly Asked[];
-  /** Of the paths asked for since the start, GET /version not counted. */
+  /** The paths requested so far, except GET /version. */
   readonly paths: readonly string[];
-  /** Ends all connections as they are. */
+  /** Destroys all connections. */
   cut(): void;
   close(): Promise<void>;
 }

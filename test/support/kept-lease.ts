@@ -3,7 +3,7 @@ import { FakeClock, FakeGuard, FakePeers, FakeStore } from './runtime-ports.ts';
 
 export const LEADER_KEY = '/service/test/leader';
 
-/** A lease keeper on ports that the test commands, and what it told. */
+/** A lease keeper on fake ports, with the losses and changes that it reported. */
 export interface KeptLease {
   readonly clock: FakeClock;
   readonly store: FakeStore;
@@ -31,13 +31,13 @@ export function keptLease(): KeptLease {
     peers,
     onChange: (reason) => changes.push(reason),
     postmaster: () => undefined,
-    onLost: (why) => losses.push(why),
+    onLost: ({ code }) => losses.push(code),
     onTrouble: () => undefined,
   });
   return { clock, store, guard, peers, keeper, losses, changes };
 }
 
-/** The leader key as it stands once `ada` has taken it under a lease of her own. */
+/** Writes the leader key for `ada` with a new lease. */
 export async function takeKey(store: FakeStore, ttlMs: number): Promise<NewTerm> {
   const lease = await store.grantLease(ttlMs);
   if (lease.kind !== 'alive') throw new Error('no lease');

@@ -1,4 +1,4 @@
-// In-memory ports for the runtime's tests: time stands still unless a test moves it, and the store can be told to misbehave.
+// In-memory ports for the runtime's tests. Time advances only when a test advances it, and etcd failures can be injected.
 import type { CancelTimer, Clock } from '../../src/ports/clock.ts';
 import type { Guard, GuardAnswer, GuardOrder, GuardState } from '../../src/ports/guard.ts';
 import type { Log } from '../../src/ports/log.ts';
@@ -23,7 +23,7 @@ import type {
   WatchSink,
 } from '../../src/ports/store.ts';
 
-/** Promises in a row between two looks. */
+/** The longest chain of promises that `settle` waits for. */
 const HOPS = 60;
 
 export async function settle(): Promise<void> {
@@ -55,7 +55,7 @@ export class FakeClock implements Clock {
     };
   }
 
-  /** Lets everything happen that is due within `ms`, in order. */
+  /** Fires all timers that are due within `ms`, in order. */
   async advance(ms: number): Promise<void> {
     const untilMs = this.nowMs + ms;
     await settle();
@@ -75,7 +75,7 @@ export type Trouble = 'lost answer, done' | 'lost answer, not done' | 'no answer
 
 const SILENT: Unanswered = { kind: 'unanswered', why: 'no answer in time' };
 
-/** A store that keeps etcd's promises, but for the answers that a test takes away. */
+/** Behaves like etcd, except for the answers that a test makes it lose. */
 export class FakeStore implements Store {
   readonly keys = new Map<string, KeyValue>();
   readonly leases = new Map<string, { ttlMs: number; untilMs: number }>();
@@ -257,7 +257,7 @@ export class FakeLog implements Log {
   }
 }
 
-/** Members that promise what they are asked for, unless a test has them refuse or stay silent. */
+/** Members that accept every grant request, unless a test makes them refuse or stay silent. */
 export class FakePeers implements Peers {
   readonly asked: { readonly apiUrl: string; readonly request: GrantRequest; readonly budgetMs: number }[] = [];
   readonly forgotten: ForgetRequest[] = [];
@@ -277,9 +277,9 @@ export class FakePeers implements Peers {
     return Promise.resolve();
   }
 
-  /** Streams that were asked for, with whether they were closed since. */
+  /** The requested streams, and whether each has been closed. */
   readonly streams: { readonly apiUrl: string; readonly sink: BeatSink; isClosed: boolean }[] = [];
-  /** What the PostgreSQL that is asked does, and after which time. */
+  /** The result of probing PostgreSQL. */
   postgres: () => Promise<PostgresSign> = () => Promise.resolve('answers');
   readonly postgresAsked: Upstream[] = [];
 
@@ -299,7 +299,7 @@ export class FakePeers implements Peers {
   }
 }
 
-/** What a test puts in `found` is read back; `trouble` keeps it from being written or removed. */
+/** `read` returns `found`. Setting `trouble` makes writes and removals fail. */
 export class FakeGrantFile implements GrantFile {
   found: GrantsRead = { kind: 'absent' };
   trouble: string | undefined;
@@ -323,7 +323,7 @@ export class FakeGrantFile implements GrantFile {
   }
 }
 
-/** Ada, who tells of herself nothing but what must be told. */
+/** A member with a minimal configuration. */
 export const ADA: Self = {
   name: 'ada',
   scope: 'test',

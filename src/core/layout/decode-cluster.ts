@@ -59,7 +59,7 @@ export function decodeCluster(keyValues: readonly StoredKey[], revision: number,
 
 /** Decodes only `/sync`, with the same result as `decodeCluster`. */
 export function syncStateOf(stored: StoredKey | undefined): SyncState {
-  return stored === undefined ? NO_SYNC : meaningOf(stored, decodeSync).value;
+  return stored === undefined ? NO_SYNC : decodeCached(stored, decodeSync).value;
 }
 
 /** The holder of the leader key, with empty data if it has no member key. Undefined if the cluster has no leader. */
@@ -80,33 +80,33 @@ function textAt({ stored }: Reading, key: string): Keyed<string | undefined> {
   return { value: found?.value, revision: found?.modRevision ?? 0 };
 }
 
-interface Meaning<T> {
+interface KeyFormat<T> {
   readonly absent: T;
   readonly decode: (text: string) => Decoded<T>;
 }
 
 /** Returns the key's revision even if its value is invalid, so that a conditional write can replace it. */
-function valueAt<T>(reading: Reading, key: string, meaning: Meaning<T>): Keyed<T> {
+function valueAt<T>(reading: Reading, key: string, format: KeyFormat<T>): Keyed<T> {
   const found = reading.stored.get(key);
-  if (found === undefined) return { value: meaning.absent, revision: 0 };
-  return { value: understood(reading, found, meaning.decode), revision: found.modRevision };
+  if (found === undefined) return { value: format.absent, revision: 0 };
+  return { value: decodeOrReport(reading, found, format.decode), revision: found.modRevision };
 }
 
 /** Caches decoded values, because most keys are unchanged since the last decoding. */
-const meanings = new WeakMap<StoredKey, Decoded<unknown>>();
+const decodedValues = new WeakMap<StoredKey, Decoded<unknown>>();
 
-function meaningOf<T>(stored: StoredKey, decode: (text: string) => Decoded<T>): Decoded<T> {
+function decodeCached<T>(stored: StoredKey, decode: (text: string) => Decoded<T>): Decoded<T> {
   // A key has one decoder, so what is kept for it is of that decoder's type.
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion
-  const kept = meanings.get(stored) as Decoded<T> | undefined;
+  const kept = decodedValues.get(stored) as Decoded<T> | undefined;
   if (kept !== undefined) return kept;
   const decoded = decode(stored.value);
-  meanings.set(stored, decoded);
+  decodedValues.set(stored, decoded);
   return decoded;
 }
 
-function understood<T>({ nonsense }: Reading, stored: StoredKey, decode: (text: string) => Decoded<T>): T {
-  const { value, why } = meaningOf(stored, decode);
+function decodeOrReport<T>({ nonsense }: Reading, stored: StoredKey, decode: (text: string) => Decoded<T>): T {
+  const { value, why } = decodeCached(stored, decode);
   if (why !== undefined) nonsense.push({ key: stored.key, why });
   return value;
 }
@@ -129,7 +129,7 @@ function leaderFrom(stored: StoredKey | undefined): LeaderKey | undefined {
 function membersFrom(reading: Reading, keys: Keys): readonly Member[] {
   return below(reading, keys.members).map(({ name, stored }) => ({
     name,
-    data: understood(reading, stored, decodeMember),
+    data: decodeOrReport(reading, stored, decodeMember),
     leaseId: stored.leaseId,
     modRevision: stored.modRevision,
   }));
@@ -137,7 +137,7 @@ function membersFrom(reading: Reading, keys: Keys): readonly Member[] {
 
 function votesFrom(reading: Reading, keys: Keys): readonly Vote[] {
   return below(reading, keys.votes).flatMap(({ name, stored }) => {
-    const vote = understood(reading, stored, decodeVote);
+    const vote = decodeOrReport(reading, stored, decodeVote);
     return vote === undefined ? [] : [{ name, ...vote, revision: stored.modRevision }];
   });
 }
@@ -145,7 +145,7 @@ function votesFrom(reading: Reading, keys: Keys): readonly Vote[] {
 function marksFrom(reading: Reading, keys: Keys): readonly UnguardedMark[] {
   return below(reading, keys.unguardedMarks).map(({ name, stored }) => ({
     name,
-    ...understood(reading, stored, decodeUnguarded),
+    ...decodeOrReport(reading, stored, decodeUnguarded),
     revision: stored.modRevision,
   }));
 }
@@ -155,16 +155,16 @@ function statusFrom(reading: Reading, keys: Keys): ClusterView['status'] {
   return valueAt(reading, key, { absent: NO_STATUS, decode: decodeStatus }).value;
 }
 
-type ConfigMeaning = Pick<ConfigKey, 'value' | 'raw'>;
+type DecodedConfig = Pick<ConfigKey, 'value' | 'raw'>;
 
-const NO_CONFIG: ConfigMeaning = { value: undefined, raw: undefined };
+const NO_CONFIG: DecodedConfig = { value: undefined, raw: undefined };
 
 function configFrom(reading: Reading, keys: Keys): ConfigKey {
   const { value, revision } = valueAt(reading, keys.config, { absent: NO_CONFIG, decode: decodeConfig });
   return { ...value, revision };
 }
 
-function decodeConfig(text: string): Decoded<ConfigMeaning> {
+function decodeConfig(text: string): Decoded<DecodedConfig> {
   const raw = recordFromJson(text);
   if (raw === undefined) return { value: NO_CONFIG, why: 'not a JSON object' };
   const { config, problems } = decodeDynamicConfig(raw);

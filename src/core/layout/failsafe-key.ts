@@ -10,7 +10,7 @@ export function decodeFailsafe(text: string): Decoded<FailsafeMembers | undefine
   for (const [name, url] of Object.entries(record)) {
     // Reject the entire map: omitting one member would let the others lead without it, and keeping an invalid URL would let none.
     if (typeof url !== 'string' || !/^https?:\/\//.test(url))
-      return { value: undefined, why: `${name} has no address` };
+      return { value: undefined, why: `${name} has no valid API URL` };
     members.push([name, url]);
   }
   return { value: Object.fromEntries(members) };

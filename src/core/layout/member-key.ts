@@ -108,22 +108,22 @@ function jsonMap(record: JsonRecord, name: string): Tags | undefined {
 
 const UNFIT: readonly UnfitKind[] = ['hung', 'stalled', 'readOnly', 'full', 'failing'];
 
-function kornakFields(told: KornakCapabilities | undefined): Readonly<Record<string, unknown>> | undefined {
-  if (told === undefined) return undefined;
-  const { protocol, can, unfit, walFreeMiB, unfenced, synchronousCommit, healing, catalogXmins } = told;
+function kornakFields(capabilities: KornakCapabilities | undefined): Readonly<Record<string, unknown>> | undefined {
+  if (capabilities === undefined) return undefined;
+  const { protocol, can, unfit, walFreeMiB, unfenced, synchronousCommit, healing, catalogXmins } = capabilities;
   return {
     protocol,
     can,
     unfit,
     wal_free_mib: walFreeMiB,
     unfenced,
-    bound: told.bound,
-    resigned: told.resigned,
+    bound: capabilities.bound,
+    resigned: capabilities.resigned,
     synchronous_commit: synchronousCommit,
     healing,
     catalog_xmin: catalogXmins,
-    failover_slots: told.failoverSlots,
-    settings: told.settings && settingsFields(told.settings),
+    failover_slots: capabilities.failoverSlots,
+    settings: capabilities.settings && settingsFields(capabilities.settings),
   };
 }
 

@@ -10,7 +10,7 @@ export function decodeTerm(text: string): Decoded<TermRecord | undefined> {
   const record = recordFromJson(text);
   const name = record && textField(record, 'name');
   const timeline = record && timelineFrom(fieldOf(record, 'timeline'));
-  if (name === undefined || timeline === undefined) return { value: undefined, why: 'no reign record' };
+  if (name === undefined || timeline === undefined) return { value: undefined, why: 'not a valid term record' };
   const from = positionIn(record);
   const priority = record && numberIn(record, 'priority');
   const lease = record && {
@@ -53,7 +53,7 @@ export function decodeLast(text: string): Decoded<LastPosition | undefined> {
   const timeline = record && timelineFrom(fieldOf(record, 'timeline'));
   const lsn = record && lsnField(record, 'lsn');
   if (record === undefined || name === undefined || term === undefined || timeline === undefined || lsn === undefined)
-    return { value: undefined, why: 'no last position' };
+    return { value: undefined, why: 'not a valid WAL position record' };
   return { value: { name, term, timeline, lsn, final: fieldOf(record, 'final') === true } };
 }
 
@@ -67,7 +67,8 @@ export function decodeVote(text: string): Decoded<Pick<Vote, 'term' | 'position'
   const term = record && countField(record, 'reign');
   const timeline = record && timelineFrom(fieldOf(record, 'timeline'));
   const lsn = record && lsnField(record, 'lsn');
-  if (term === undefined || timeline === undefined || lsn === undefined) return { value: undefined, why: 'no pledge' };
+  if (term === undefined || timeline === undefined || lsn === undefined)
+    return { value: undefined, why: 'not a valid vote' };
   return { value: { term, position: { timeline, lsn } } };
 }
 
@@ -81,7 +82,7 @@ export function decodeUnguarded(text: string): Decoded<Pick<UnguardedMark, 'term
   const term = record && countField(record, 'reign');
   const connUrl = record && textField(record, 'conn_url');
   return term === undefined
-    ? { value: { term: 0 }, why: 'no mark of an unguarded PostgreSQL' }
+    ? { value: { term: 0 }, why: 'not a valid maintenance marker' }
     : { value: { term, ...(connUrl === undefined ? {} : { connUrl }) } };
 }
 

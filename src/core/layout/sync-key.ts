@@ -12,10 +12,10 @@ export function decodeSync(text: string): Decoded<SyncState> {
   // Without a leader it lists no standbys. This is the initial state after synchronous mode is enabled.
   if (leader === undefined) return { value: NO_SYNC };
   const names = fieldOf(record, 'sync_standby') ?? '';
-  if (typeof names !== 'string') return { value: NO_SYNC, why: 'sync_standby is not a text' };
+  if (typeof names !== 'string') return { value: NO_SYNC, why: 'sync_standby is not a string' };
   const quorum = countField(record, 'quorum');
   if (quorum === undefined && (fieldOf(record, 'quorum') ?? null) !== null)
-    return { value: NO_SYNC, why: 'quorum is not a count' };
+    return { value: NO_SYNC, why: 'quorum is not a non-negative integer' };
   const voters = names.split(',').map((name) => name.trim());
   return { value: { leader, voters: voters.filter((name) => name !== ''), quorum: quorum ?? 0 } };
 }

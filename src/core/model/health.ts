@@ -49,7 +49,7 @@ export const NO_SERVER_HEALTH: ServerHealth = {
 };
 
 /** The state before the first health check. */
-export const NO_HEALTH: LocalHealth = { server: NO_SERVER_HEALTH, storage: unknown('not looked yet'), leftovers: 0 };
+export const NO_HEALTH: LocalHealth = { server: NO_SERVER_HEALTH, storage: unknown('not checked yet'), leftovers: 0 };
 
 /** Why a PostgreSQL server cannot serve as primary, as published to the other members. */
 export type UnfitKind = 'hung' | 'stalled' | 'readOnly' | 'full' | 'failing';

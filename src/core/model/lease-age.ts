@@ -22,14 +22,14 @@ export interface LeaseAgeSeen extends LeaseAge {
  */
 export function leaseAgeAfter(before: LeaseAgeSeen | undefined, answer: LeaseAnswerSeen): LeaseAgeSeen {
   const { askedMs, answeredMs, grantedMs, remainingMs } = answer;
-  const told = Math.max(0, grantedMs - remainingMs - LEASE_ROUNDING_MS);
+  const reportedAgeMs = Math.max(0, grantedMs - remainingMs - LEASE_ROUNDING_MS);
   const isUnbroken =
     before !== undefined &&
     before.minAgeMs >= LEASE_ROUNDING_MS &&
-    told > 0 &&
+    reportedAgeMs > 0 &&
     askedMs - before.answeredMs <= GAP_MS_MAX;
   const grown = isUnbroken ? before.minAgeMs + Math.max(0, askedMs - before.answeredMs) : 0;
-  return { askedMs, answeredMs, minAgeMs: Math.max(told, grown), rearm: rearmAfter(before, answer) };
+  return { askedMs, answeredMs, minAgeMs: Math.max(reportedAgeMs, grown), rearm: rearmAfter(before, answer) };
 }
 
 /** A new etcd leader resets each lease to its TTL plus an election timeout. After a renewal, etcd reports less than the full TTL. */

@@ -77,9 +77,9 @@ export const writeHistory: Perform<'writeHistory'> = ({ term, entries, revision 
 
 export const refreshHistory: Perform<'refreshHistory'> = async ({ term }, context) => {
   const view = known(context.mirror.view());
-  if (view === undefined) return notDone('the history in the store is not known');
+  if (view === undefined) return notDone('cannot read /history from etcd');
   const rows = await context.postgres.timelineHistory(BUDGETS.observe);
-  if (rows.length === 0) return notDone('the history file was not read');
+  if (rows.length === 0) return notDone('could not read the timeline history file');
   const entries = mergeHistory(rows, {
     known: view.history.value ?? [],
     newLeader: context.self.name,

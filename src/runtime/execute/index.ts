@@ -85,7 +85,7 @@ export interface Undone {
 export async function execute(steps: readonly Step[], context: StepContext): Promise<Undone | undefined> {
   const decidedMs = context.clock.bootMs();
   for (const step of steps) {
-    if (context.clock.bootMs() - decidedMs > BUDGETS.steps) return { step, why: 'the steps before it took too long' };
+    if (context.clock.bootMs() - decidedMs > BUDGETS.steps) return { step, why: 'the earlier steps took too long' };
     const outcome = await perform(step.kind, step, context);
     if (outcome.kind === 'notDone') return { step, why: outcome.why };
   }

@@ -1,6 +1,7 @@
 import { known } from '../../core/model/seen.ts';
 import { encodeMember } from '../../core/layout/member-key.ts';
 import { encodeStatus, NO_STATUS } from '../../core/layout/status-key.ts';
+import { RUNTIME_ERRORS } from '../../errors/runtime.ts';
 import { BUDGETS } from '../budgets.ts';
 import { pause } from '../pause.ts';
 import type { Write } from '../transactor.ts';
@@ -25,7 +26,7 @@ export const releaseKey: Perform<'releaseKey'> = async (step, context) => {
   await publisher.idle();
   const memberLease = await publisher.memberLease();
   const member = memberLease === undefined ? undefined : publisher.write(encodeMember(step.member), memberLease);
-  if (member === undefined) return notDone('there is no lease to say on that PostgreSQL is down');
+  if (member === undefined) return notDone('cannot publish that PostgreSQL is down: there is no member lease');
   // With PostgreSQL down, failsafe mode no longer applies. Deleting /failsafe lets members that it does not list become leader.
   const gone = [keys.leader, keys.failsafe].map((key): Write => ({ kind: 'delete', key }));
   const writes: readonly Write[] = [...statusOf(step, context), member, ...gone];
@@ -46,8 +47,8 @@ export const releaseKey: Perform<'releaseKey'> = async (step, context) => {
 
 function statusOf({ optime, timeline, term }: StepOf<'releaseKey'>, context: StepContext): readonly Write[] {
   if (optime === undefined) return [];
-  const told = known(context.mirror.view())?.status ?? NO_STATUS;
-  const status: Write = { kind: 'put', key: context.keys.status, value: encodeStatus(optime, told) };
+  const published = known(context.mirror.view())?.status ?? NO_STATUS;
+  const status: Write = { kind: 'put', key: context.keys.status, value: encodeStatus(optime, published) };
   return timeline === undefined
     ? [status]
     : [status, lastPosition({ term, timeline, lsn: optime, final: true }, context)];
@@ -59,7 +60,7 @@ function isStillOurs(term: number, { keys, mirror, self }: StepContext): boolean
 }
 
 export const abandonLease: Perform<'abandonLease'> = ({ why }, { keeper }) => {
-  keeper.lose(why);
+  keeper.lose(RUNTIME_ERRORS.leaseAbandoned({ reason: why }));
   return Promise.resolve(DONE);
 };
 
@@ -67,7 +68,7 @@ export const disarmGuard: Perform<'disarmGuard'> = async (_step, { guard, keeper
   const answer = await guard.disarm(BUDGETS.guard);
   if (answer.kind === 'unanswered') return notDone(`the guard does not answer: ${answer.why}`);
   keeper.forgetLost();
-  return answer.state.kind === 'armed' ? notDone('the guard stays armed') : DONE;
+  return answer.state.kind === 'armed' ? notDone('the guard is still armed') : DONE;
 };
 
 export const fence: Perform<'fence'> = async (_step, context): Promise<StepOutcome> => {

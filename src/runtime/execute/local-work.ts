@@ -31,7 +31,7 @@ export const resumeReplay: Perform<'resumeReplay'> = async (_step, { postgres })
 export const startJob: Perform<'startJob'> = ({ job, deadlineMs }, { fence, jobs }) => {
   const started = jobs.start(job, deadlineMs);
   fence.noteStarted();
-  return Promise.resolve(started ? DONE : notDone('another job is under way'));
+  return Promise.resolve(started ? DONE : notDone('another job is running'));
 };
 
 export const cancelJob: Perform<'cancelJob'> = (_step, { jobs }) => {

@@ -5,7 +5,7 @@ import { DONE, type StepContext, notDone, type StepOutcome } from './step-contex
 export function fromTxn(outcome: TxnOutcome): StepOutcome {
   if (outcome.kind === 'unknown') return notDone(`outcome unknown: ${outcome.why}`);
   if (outcome.kind === 'notDone') return notDone(outcome.why);
-  return outcome.kind === 'done' ? DONE : notDone('the store has moved on');
+  return outcome.kind === 'done' ? DONE : notDone('etcd has changed since the decision');
 }
 
 /** Compares that this member holds the leader key in the given term. */

@@ -15,7 +15,7 @@ import { fromTxn, leaderIsOurs } from './store-outcome.ts';
 
 const ASK_AGAIN_MS = 200;
 const RECREATE_SETTLE_MS = 3_000;
-const NO_LEASE = notDone('the store granted no lease for the leader key');
+const NO_LEASE = notDone('etcd granted no lease for the leader key');
 
 type Granted = Extract<LeaseAnswer, { kind: 'alive' }>;
 
@@ -46,7 +46,7 @@ async function putKey(takeOver: TakeOver, lease: Granted, context: StepContext):
   const deadMs = context.clock.bootMs() + settleWithinMs(takeOver, lease);
   if (context.grants.isBound()) {
     await revoke(lease.leaseId, 0, context);
-    return notDone('a promise not to lead runs');
+    return notDone('a failsafe grant is in effect');
   }
   const writes = writesOf(takeOver, lease, context);
   const commit = () => context.transactor.commit(comparesOf(takeOver, context), writes, budgetOf(takeOver));
@@ -56,7 +56,7 @@ async function putKey(takeOver: TakeOver, lease: Granted, context: StepContext):
     // Send it again; at most one copy is applied. A move applied after the read below would be deleted with its lease, leaving no
     // leader key.
     if (takeOver.goesOn === true && takeOver.revokes !== undefined) await commit();
-    const term = await findOut(lease.leaseId, deadMs, context);
+    const term = await readOwnTerm(lease.leaseId, deadMs, context);
     if (term !== undefined) return termBegins(takeOver, term, lease, context);
   }
   // Once the lease is revoked, a transaction that is still in flight fails. A refused one is never applied.
@@ -101,7 +101,7 @@ function writesOf(takeOver: TakeOver, { leaseId, ttlMs }: Granted, context: Step
     { kind: 'put', key: keys.term, value: encodeTerm(termRecord(takeOver, self.name, ttlMs)) },
   ];
   if (takeOver.sync !== undefined) writes.push({ kind: 'put', key: keys.sync, value: encodeSync(takeOver.sync) });
-  if (takeOver.goesOn !== true && fulfils(context))
+  if (takeOver.goesOn !== true && fulfillsRequest(context))
     writes.push({ kind: 'put', key: keys.failover, value: encodeFailover(undefined) });
   writes.push({ kind: 'delete', key: keys.vote(self.name) });
   return writes;
@@ -116,7 +116,7 @@ function termRecord(
 }
 
 /** Whether this member becoming leader fulfills the /failover request. The transaction compares that the request is unchanged. */
-function fulfils({ mirror, self }: StepContext): boolean {
+function fulfillsRequest({ mirror, self }: StepContext): boolean {
   const request = known(mirror.view())?.failover.value;
   return request !== undefined && (request.candidate === undefined || request.candidate === self.name);
 }
@@ -138,12 +138,12 @@ async function termBegins(
   });
   if (refusal === undefined) return DONE;
   // PostgreSQL is running as primary: keep the key until it is fenced, and leave the guard armed.
-  if (takeOver.goesOn === true) return notDone(`the reign cannot go on: ${refusal}`);
+  if (takeOver.goesOn === true) return notDone(`cannot continue as leader: ${refusal}`);
   await context.transactor.commit(leaderIsOurs(context, term), [{ kind: 'delete', key: context.keys.leader }]);
   await revoke(lease.leaseId, 0, context);
   // The guard may have accepted the order without answering, and would then kill a standby at the deadline.
   await context.guard.disarm(BUDGETS.guard);
-  return notDone(`the key is given back: ${refusal}`);
+  return notDone(`released the leader lock: ${refusal}`);
 }
 
 function isOurs(key: KeyValue | undefined, leaseId: LeaseId, { self }: StepContext): boolean {
@@ -151,7 +151,7 @@ function isOurs(key: KeyValue | undefined, leaseId: LeaseId, { self }: StepConte
 }
 
 /** Returns the term if the key is ours. Returns undefined if it is not, or if it could not be read before `deadMs`. */
-async function findOut(leaseId: LeaseId, deadMs: number, context: StepContext): Promise<number | undefined> {
+async function readOwnTerm(leaseId: LeaseId, deadMs: number, context: StepContext): Promise<number | undefined> {
   while (context.clock.bootMs() < deadMs) {
     const reads = await context.transactor.read([context.keys.leader], BUDGETS.write);
     const key = reads?.[0];

@@ -9,11 +9,11 @@ export const putVote: Perform<'putVote'> = async ({ term, position }, context) =
   const { keys, mirror, grants, publisher, self, transactor } = context;
   await publisher.idle();
   const leaseId = await publisher.memberLease();
-  if (leaseId === undefined) return notDone('there is no lease for the pledge to stand on');
+  if (leaseId === undefined) return notDone('cannot vote: there is no member lease');
   const kept = await grants.clear();
-  if (kept !== undefined) return notDone(`the record of promises cannot be removed: ${kept}`);
+  if (kept !== undefined) return notDone(`cannot remove the failsafe grant file: ${kept}`);
   // This member may have given a failsafe grant since the decision.
-  if (grants.isBound()) return notDone('a promise not to pledge runs');
+  if (grants.isBound()) return notDone('a failsafe grant is in effect');
   const member = keys.member(self.name);
   const revision = mirror.get(member)?.modRevision ?? 0;
   const outcome = await transactor.commit(
@@ -29,7 +29,7 @@ export const withdrawVote: Perform<'withdrawVote'> = async ({ term }, context) =
   await publisher.idle();
   const leaseId = await publisher.memberLease();
   const member = leaseId === undefined ? undefined : publisher.write(undefined, leaseId);
-  if (member === undefined) return notDone('there is no lease to write the member key on');
+  if (member === undefined) return notDone('cannot withdraw the vote: there is no member lease');
   const outcome = await transactor.commit(
     [{ target: 'mod', key: keys.leader, revision: term }],
     [{ kind: 'delete', key: keys.vote(self.name) }, member],

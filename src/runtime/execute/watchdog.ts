@@ -3,7 +3,7 @@ import { DONE, notDone, type Perform } from './step-context.ts';
 export const armWatchdog: Perform<'armWatchdog'> = async ({ timeoutS }, { feeder, keeper }) => {
   if (!feeder.mayArm(timeoutS)) {
     keeper.checkNow();
-    return notDone('the lease is to be renewed first');
+    return notDone('the lease must be renewed first');
   }
   const state = await feeder.arm(timeoutS);
   if (state.kind !== 'armed') return notDone(state.kind === 'unusable' ? state.why : 'the watchdog was not armed');

@@ -6,7 +6,7 @@ import { fromTxn, leaderIsOurs } from './store-outcome.ts';
 export const writeFailsafe: Perform<'writeFailsafe'> = async ({ term, revision, value }, context) => {
   const { keeper, keys, transactor, unsettled } = context;
   // The write was decided before failsafe mode began. It could allow a member that has given no grant to become leader.
-  if (keeper.isAskingMembers()) return notDone('the store does not carry the lead now');
+  if (keeper.isAskingMembers()) return notDone('failsafe grants are being requested');
   const key = keys.failsafe;
   const compares = [...leaderIsOurs(context, term), { target: 'mod', key, revision } as const];
   const write =

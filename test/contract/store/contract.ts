@@ -1,4 +1,4 @@
-// The contract of the store port: one suite, run on real etcd and on the simulated store.
+// The contract of the `Store` port: one suite that runs on real etcd and on the simulated one.
 import { afterAll, beforeAll, describe } from 'vitest';
 import type { StoreHarness } from './harness.ts';
 import { keyContract } from './keys.ts';
@@ -15,7 +15,7 @@ export function storeContract(name: string, makeHarness: () => Promise<StoreHarn
     });
     afterAll(() => current?.dispose());
     const harness = () => {
-      if (current === undefined) throw new Error('the store under test did not start');
+      if (current === undefined) throw new Error('the server under test did not start');
       return current;
     };
     keyContract(harness);

@@ -1,29 +1,29 @@
-// What the contract of the store port needs from a store under test, real or simulated.
+// What the contract tests need from a real or simulated `Store`.
 import type { Store, Txn, TxnOutcome, WatchEvent, WatchSink, LeaseId } from '../../../src/ports/store.ts';
 
 export interface StoreHarness {
-  /** A client of its own on the same data, with no connection yet. */
+  /** A new client for the same data, with no connection yet. */
   client(): Store;
   bootMs(): number;
-  /** Waits for an answer; on virtual time, lets that pass until there is one. */
+  /** Waits for an answer, advancing virtual time if necessary. */
   answer<T>(call: Promise<T>): Promise<T>;
-  /** Lets time pass until the condition holds; fails with `what` after a time that is long for the store under test. */
+  /** Waits until the condition holds. Fails with `what` after a generous timeout. */
   until(what: string, condition: () => boolean): Promise<void>;
   elapse(ms: number): Promise<void>;
   /** Drops the history before the current revision. */
   compact(): Promise<void>;
-  /** From now on the store takes requests and answers none. */
+  /** From now on, the server accepts requests but never answers. */
   freeze(): Promise<void>;
-  /** From now on nothing can be sent to it. */
+  /** From now on, the server refuses connections. */
   shutDown(): Promise<void>;
-  /** Ends both, with all data kept; returns when it serves. */
+  /** Ends a freeze or shutdown, keeping all data. Resolves when the server answers again. */
   heal(): Promise<void>;
   /** How much later than its budget a call may be answered: 0 on virtual time. */
   readonly latenessMsMax: number;
   dispose(): Promise<void>;
 }
 
-/** Prefixes of different tests must not meet, since they share one store. */
+/** Tests share one server, so each needs its own prefix. */
 let prefixCount = 0;
 export function freshPrefix(): string {
   prefixCount += 1;
@@ -43,7 +43,7 @@ export function readTxn(key: string): Txn {
 /** The variants of A that may be of kind K, also where several kinds share one variant. */
 type OfKind<A extends { readonly kind: string }, K> = A extends unknown ? (K extends A['kind'] ? A : never) : never;
 
-/** The same outcome, of which the test is sure that it is an answer. */
+/** Asserts that the outcome is done or refused. */
 export function answered(outcome: TxnOutcome): OfKind<TxnOutcome, 'done'> {
   return outcome.kind === 'refused' ? outcome : expectKind(outcome, 'done');
 }

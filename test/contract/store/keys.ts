@@ -12,11 +12,11 @@ export function keyContract(harness: () => StoreHarness): void {
   };
 
   describe('keys', () => {
-    it('finds nothing below a prefix that is not used', async () => {
+    it('finds nothing under an unused prefix', async () => {
       expect((await ask(freshPrefix())).keyValues).toEqual([]);
     });
 
-    it('keeps what was put, with its revisions, in the order of keys', async () => {
+    it('returns values with their revisions, sorted by key', async () => {
       const prefix = freshPrefix();
       const second = await put(`${prefix}b`, 'first');
       const first = await put(`${prefix}a`, 'other');
@@ -41,7 +41,7 @@ export function keyContract(harness: () => StoreHarness): void {
       expect(found.revision).toBeGreaterThanOrEqual(changed.revision);
     });
 
-    it('takes a prefix for a prefix, not for a name', async () => {
+    it('a range matches exactly the keys that start with the prefix', async () => {
       const prefix = freshPrefix();
       const keys = ['a', 'a/', 'a/1', 'a/\u{10ffff}', 'a0', 'a\u007f', 'b', 'b/1'].map((end) => prefix + end);
       for (const key of keys) await put(key, '');
@@ -54,7 +54,7 @@ export function keyContract(harness: () => StoreHarness): void {
       expect(await below('')).toHaveLength(keys.length);
     });
 
-    it('reads the whole store with the empty prefix', async () => {
+    it('the empty prefix reads all keys', async () => {
       const prefix = freshPrefix();
       await put(`${prefix}x`, '1');
       expect((await ask('')).keyValues.map(({ key }) => key)).toContain(`${prefix}x`);
@@ -66,13 +66,13 @@ export function keyContract(harness: () => StoreHarness): void {
       ['many scripts', 'žluť 漢字 🐘 \u{10ffff}'],
       ['what looks like JSON', '{"error":"no","code":5}'],
       ['a megabyte', 'x'.repeat(1_000_000)],
-    ])('gives back %s as it was', async (_, value) => {
+    ])('returns %s unchanged', async (_, value) => {
       const key = `${freshPrefix()}odd 🐘\n"key"`;
       await put(key, value);
       expect((await ask(key)).keyValues.map((found) => [found.key, found.value === value])).toEqual([[key, true]]);
     });
 
-    it('counts the creation of a deleted key anew', async () => {
+    it('a re-created key gets a new creation revision', async () => {
       const h = harness();
       const key = `${freshPrefix()}k`;
       await put(key, '1');
@@ -83,7 +83,7 @@ export function keyContract(harness: () => StoreHarness): void {
       expect(read.reads[0]?.createRevision).toBe(again.revision);
     });
 
-    it('deletes below a prefix, and beside it nothing', async () => {
+    it('deletes only the keys under a prefix', async () => {
       const h = harness();
       const prefix = freshPrefix();
       for (const end of ['a', 'a/1', 'a/2', 'a0']) await put(prefix + end, '');

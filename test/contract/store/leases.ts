@@ -17,7 +17,7 @@ export function leaseContract(harness: () => StoreHarness): void {
   };
 
   describe('leases', () => {
-    it('are granted for at least the time asked for, counted from the sending', async () => {
+    it('are granted for at least the requested time, counted from the request', async () => {
       const h = harness();
       const beforeMs = h.bootMs();
       const lease = await grant(2_500);
@@ -26,11 +26,11 @@ export function leaseContract(harness: () => StoreHarness): void {
       expect(lease.sentAtMs).toBeLessThanOrEqual(h.bootMs());
     });
 
-    it('have names of their own', async () => {
+    it('have unique ids', async () => {
       expect((await grant(30_000)).leaseId).not.toBe((await grant(30_000)).leaseId);
     });
 
-    it('take their keys with them when they run out, and a watch shows it', async () => {
+    it('delete their keys when they expire, which a watch reports', async () => {
       const h = harness();
       const prefix = freshPrefix();
       const store = h.client();
@@ -46,7 +46,7 @@ export function leaseContract(harness: () => StoreHarness): void {
       expect(await h.answer(store.leaseRemaining(lease.leaseId, budget))).toEqual({ kind: 'gone' });
     });
 
-    it('live on as long as they are kept alive', async () => {
+    it('do not expire while they are kept alive', async () => {
       const h = harness();
       const key = `${freshPrefix()}k`;
       const store = h.client();
@@ -61,7 +61,7 @@ export function leaseContract(harness: () => StoreHarness): void {
       expect(read.reads[0]?.leaseId).toBe(lease.leaseId);
     });
 
-    it('tell how long they have left', async () => {
+    it('report their remaining time', async () => {
       const h = harness();
       const lease = await grant(30_000);
       const left = expectKind(await h.answer(h.client().leaseRemaining(lease.leaseId, budget)), 'alive');
@@ -70,13 +70,13 @@ export function leaseContract(harness: () => StoreHarness): void {
       expect(left.remainingMs).toBeLessThanOrEqual(lease.ttlMs);
     });
 
-    it('that never were are gone', async () => {
+    it('that never existed are reported as gone', async () => {
       const h = harness();
       expect(await h.answer(h.client().keepAlive('4242', budget))).toEqual({ kind: 'gone' });
       expect(await h.answer(h.client().leaseRemaining('4242', budget))).toEqual({ kind: 'gone' });
     });
 
-    it('take their keys with them when revoked, however often', async () => {
+    it('delete their keys when revoked, and can be revoked twice', async () => {
       const h = harness();
       const prefix = freshPrefix();
       const store = h.client();

@@ -1,5 +1,5 @@
-// A copy of all keys below a prefix, kept as the port tells its users to: range, watch after that revision, and when
-// the watch ends, the same again. It remembers what the watch may never do.
+// A copy of all keys under a prefix, maintained as the port prescribes: read the range, watch after its revision, and repeat when
+// the watch ends. It records any violation of the watch's guarantees.
 import type { Revision, Store, Watch, WatchEvent } from '../../../src/ports/store.ts';
 
 export class Mirror {
@@ -21,7 +21,7 @@ export class Mirror {
   }
 
   start(): void {
-    void this.#readAnew();
+    void this.#readAgain();
   }
 
   stop(): void {
@@ -29,7 +29,7 @@ export class Mirror {
     this.#watch?.close();
   }
 
-  async #readAnew(): Promise<void> {
+  async #readAgain(): Promise<void> {
     while (!this.#isStopped) {
       const found = await this.#store.range(this.#prefix, { budgetMs: 1_000 });
       if (found.kind !== 'ok') continue;
@@ -46,7 +46,7 @@ export class Mirror {
     if (this.#isStopped) return;
     this.#watch = this.#store.watch(this.#prefix, this.#revision, {
       onEvents: (events, revision) => this.#apply(events, revision),
-      onEnd: () => void this.#readAnew(),
+      onEnd: () => void this.#readAgain(),
     });
   }
 

@@ -11,7 +11,7 @@ export function outageContract(harness: () => StoreHarness): void {
   });
   afterEach(() => harness().heal());
 
-  /** All calls at once, and how long the slowest took. */
+  /** Makes all calls in parallel, and returns how long the slowest took. */
   const callAll = async () => {
     const h = harness();
     const store = h.client();
@@ -46,7 +46,7 @@ export function outageContract(harness: () => StoreHarness): void {
       expect(tookMs).toBeLessThanOrEqual(shortBudget.budgetMs + h.latenessMsMax);
     });
 
-    it('frozen: a write that was sent is unknown; once back it has happened or not, never twice', async () => {
+    it('frozen: a write that was sent is unknown, and is applied at most once', async () => {
       const h = harness();
       const store = h.client();
       const start = answered(await h.answer(store.txn(putTxn(`${prefix}n`, '0'), budget))).revision;
@@ -64,7 +64,7 @@ export function outageContract(harness: () => StoreHarness): void {
       const store = h.client();
       expectKind(await h.answer(store.range(prefix, budget)), 'ok');
       await h.shutDown();
-      // Until then a connection that is about to break may still take the write.
+      // Until then, a connection that is about to break may still accept the write.
       await h.elapse(100);
       const outcome = await h.answer(store.txn(putTxn(`${prefix}n`, '1'), shortBudget));
       expect(expectKind(outcome, 'notDone').why).not.toBe('');
@@ -84,7 +84,7 @@ export function outageContract(harness: () => StoreHarness): void {
     });
 
     it.each(['freeze', 'shutDown'] as const)(
-      '%s: who ranges and watches anew misses nothing and sees nothing twice',
+      '%s: reading and watching again misses nothing and repeats nothing',
       async (outage) => {
         const h = harness();
         const writer = h.client();

@@ -36,7 +36,7 @@ export function txnContract(harness: () => StoreHarness): void {
       expect(await holds({ target: 'mod', key, revision: 0 })).toBe(false);
     });
 
-    it('value: a key that does not exist has none, not even the empty one', async () => {
+    it('value: a missing key matches no value, not even the empty one', async () => {
       const key = `${prefix}k`;
       expect(await holds({ target: 'value', key, value: '' })).toBe(false);
       await txn(putTxn(key, 'ž'));
@@ -44,7 +44,7 @@ export function txnContract(harness: () => StoreHarness): void {
       expect(await holds({ target: 'value', key, value: 'z' })).toBe(false);
     });
 
-    it('lease: that of the last put', async () => {
+    it('lease: the last put counts', async () => {
       const h = harness();
       const lease = expectKind(await h.answer(h.client().grantLease(30_000, budget)), 'alive');
       const key = `${prefix}k`;
@@ -55,7 +55,7 @@ export function txnContract(harness: () => StoreHarness): void {
       expect(await holds({ target: 'lease', key, leaseId: lease.leaseId })).toBe(false);
     });
 
-    it('all of several must hold', async () => {
+    it('all comparisons must hold', async () => {
       await txn(putTxn(`${prefix}a`, '1'));
       const compares: readonly Compare[] = [
         { target: 'value', key: `${prefix}a`, value: '1' },
@@ -83,7 +83,7 @@ export function txnContract(harness: () => StoreHarness): void {
       expect(found.keyValues.map(({ modRevision }) => modRevision)).toEqual([outcome.revision, outcome.revision]);
     });
 
-    it('changes nothing when refused, and reads what the other branch wants', async () => {
+    it('changes nothing when refused, and runs the reads of the failure branch', async () => {
       await txn(putTxn(`${prefix}a`, 'kept'));
       const outcome = await txn({
         compares: [{ target: 'create', key: `${prefix}a`, revision: 0 }],
@@ -115,7 +115,7 @@ export function txnContract(harness: () => StoreHarness): void {
       expect(expectKind(outcome, 'done').reads).toEqual([]);
     });
 
-    it('lets one of many who want the same key have it', async () => {
+    it('exactly one of many competing clients creates the key', async () => {
       const h = harness();
       const claims = Array.from({ length: 10 }, (_, index) =>
         h.client().txn(
@@ -146,7 +146,7 @@ export function txnContract(harness: () => StoreHarness): void {
       expect(answered(await txn(readTxn(`${prefix}a`))).reads).toEqual([undefined]);
     });
 
-    it('names the time at which it was sent', async () => {
+    it('reports the time at which it was sent', async () => {
       const h = harness();
       const beforeMs = h.bootMs();
       const outcome = answered(await txn(putTxn(`${prefix}a`, '')));

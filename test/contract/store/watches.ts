@@ -12,7 +12,7 @@ export function watchContract(harness: () => StoreHarness): void {
   };
 
   describe('watches', () => {
-    it('show every change after the revision asked for, in order, once', async () => {
+    it('deliver every change after the requested revision, in order, once', async () => {
       const h = harness();
       const before = await put(`${prefix}before`, '');
       for (let index = 0; index < 20; index += 1) await put(`${prefix}${index % 3}`, String(index));
@@ -46,7 +46,7 @@ export function watchContract(harness: () => StoreHarness): void {
       expect(sink.revisions).toEqual([revision]);
     });
 
-    it('show nothing from beside their prefix', async () => {
+    it('deliver nothing from outside their prefix', async () => {
       const h = harness();
       const start = await put(`${prefix}a/1`, '');
       const sink = recordingSink();
@@ -59,7 +59,7 @@ export function watchContract(harness: () => StoreHarness): void {
       expect(sink.changes).toEqual([`put ${prefix}a/2 below`]);
     });
 
-    it('say nothing after close', async () => {
+    it('deliver nothing after close', async () => {
       const h = harness();
       const start = await put(`${prefix}a`, '');
       const sink = recordingSink();
@@ -78,7 +78,7 @@ export function watchContract(harness: () => StoreHarness): void {
       expect([...sink.ends, ...other.ends]).toEqual([]);
     });
 
-    it('end when the revision asked for is compacted away', async () => {
+    it('end when the requested revision has been compacted', async () => {
       const h = harness();
       const start = await put(`${prefix}a`, '1');
       await put(`${prefix}a`, '2');

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { epochMsOf } from '../../../src/core/model/timestamp.ts';
 
 test.each(['2030-01-31T00:00Z', '2028-02-29 12:30:15.5+02', '2030-12-31T23:59:59-0330', '1969-12-31T23:00Z'])(
-  '%s is the moment that it is for everybody else',
+  '%s is parsed like Date.parse',
   (text) => {
     const iso = text.replace(/([+-]\d\d)$/, '$1:00').replace(/([+-]\d\d)(\d\d)$/, '$1:$2');
     expect(epochMsOf(text)).toBe(Date.parse(iso));
@@ -22,6 +22,6 @@ test.each([
   'tomorrow',
   '',
   '2030-01-01T00:00Z; drop',
-])('%j is no moment', (text) => {
+])('%j is not a valid time', (text) => {
   expect(epochMsOf(text)).toBeUndefined();
 });

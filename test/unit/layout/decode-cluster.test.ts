@@ -17,7 +17,7 @@ function view(values: Readonly<Record<string, string>>) {
   return decodeCluster(stored(values), 100, KEYS);
 }
 
-test('an empty store is a cluster without anything', () => {
+test('no keys decode to an empty cluster', () => {
   expect(view({})).toEqual({
     revision: 100,
     initialize: { value: undefined, revision: 0 },
@@ -72,7 +72,7 @@ test('everything is read with its revision', () => {
   expect(read.nonsense).toEqual([]);
 });
 
-test('nonsense counts as absent, keeps its revision, and is told', () => {
+test('an invalid value counts as absent, keeps its revision, and is reported', () => {
   const read = view({
     initialize: 'nonsense',
     config: '[]',
@@ -103,24 +103,24 @@ test('nonsense counts as absent, keeps its revision, and is told', () => {
   ]);
 });
 
-test('a configuration that is not fit for use is told, and kept for people to repair', () => {
+test('an invalid configuration is reported, and kept so that an operator can fix it', () => {
   const { config, nonsense } = view({ config: '{"postgresql":{"parameters":[]}}' });
   expect(config).toEqual({ value: undefined, raw: { postgresql: { parameters: [] } }, revision: 10 });
   expect(nonsense).toHaveLength(1);
 });
 
-test('status stands above the position that old versions write', () => {
+test('/status takes precedence over the position that old versions write', () => {
   expect(view({ 'optime/leader': '7' }).status.optime).toBe(7n);
   expect(view({ 'optime/leader': '7', status: '{"optime":8}' }).status.optime).toBe(8n);
   expect(view({ 'optime/leader': '7', status: 'x' }).status.optime).toBeUndefined();
 });
 
-test('a leader without a member key is a member of whom nothing is known', () => {
+test('a leader without a member key has empty member data', () => {
   expect(leaderMember(view({}))).toBeUndefined();
   expect(leaderMember(view({ leader: 'a', 'members/a': '{"state":"running"}' }))?.data.state).toBe('running');
   expect(leaderMember(view({ leader: 'a' }))).toMatchObject({ name: 'a', data: { state: 'unknown' }, leaseId: '77' });
 });
 
-test('an empty initialize is a bootstrap under way, not an absent key', () => {
+test('an empty /initialize is a bootstrap in progress, not an absent key', () => {
   expect(view({ initialize: '' }).initialize).toEqual({ value: '', revision: 10 });
 });

@@ -11,7 +11,7 @@ test.each([
   expect(keysFor(namespace, scope).prefix).toBe(prefix);
 });
 
-test('keys are where the contract has them', () => {
+test('keys have their released names', () => {
   const keys = keysFor('service', 'batman');
   expect(keys.leader).toBe('/service/batman/leader');
   expect(keys.member('a')).toBe('/service/batman/members/a');

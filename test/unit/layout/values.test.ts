@@ -34,7 +34,7 @@ test.each([
   { a: 'x', b: 'y', same: false },
   { a: '1', b: undefined, same: false },
   { a: undefined, b: undefined, same: true },
-])('$a and $b say the same: $same', ({ a, b, same }) => {
+])('$a and $b have the same content: $same', ({ a, b, same }) => {
   expect(contentEquals(a, b)).toBe(same);
 });
 
@@ -43,7 +43,7 @@ const PRIMARY =
 const REPLICA =
   '{"conn_url":"postgres://127.0.0.1:35432/postgres","api_url":"http://127.0.0.1:38010/patroni","state":"running","role":"replica","version":"4.1.4","tags":{"clonefrom":true,"replicatefrom":"postgresql1"},"xlog_location":67108960,"replay_lsn":67108960,"receive_lsn":67108960,"replication_state":"streaming","timeline":1}';
 
-test.each([PRIMARY, REPLICA])('the member data of the contract survive decoding and encoding', (text) => {
+test.each([PRIMARY, REPLICA])("Patroni's member data survives decoding and encoding", (text) => {
   const { value, why } = decodeMember(text);
   expect(why).toBeUndefined();
   expect(contentEquals(encodeMember(value), text)).toBe(true);
@@ -70,7 +70,7 @@ const UNKNOWN = { connUrl: undefined, apiUrl: undefined, state: 'unknown', role:
 test.each([
   { name: 'master is primary', text: '{"role":"master"}', data: { ...UNKNOWN, role: 'primary' } },
   {
-    name: 'a legacy URL carries the address of the API',
+    name: 'a legacy URL contains the address of the API',
     text: 'postgres://u@h:5433/db?application_name=http%3A%2F%2Fh%3A8008%2Fpatroni&x=1',
     data: { ...UNKNOWN, connUrl: 'postgres://u@h:5433/db', apiUrl: 'http://h:8008/patroni' },
   },
@@ -80,21 +80,21 @@ test.each([
     data: { ...UNKNOWN, connUrl: 'postgres://h' },
   },
   {
-    name: 'conn_kwargs stand for conn_url',
+    name: 'conn_kwargs replace conn_url',
     text: '{"conn_kwargs":{"host":"::1"}}',
     data: { ...UNKNOWN, connUrl: 'postgres://[::1]:5432/postgres' },
   },
   {
-    name: 'an inexact position is none',
+    name: 'an inexact position is ignored',
     text: '{"xlog_location":1e300,"replay_lsn":-1,"timeline":1.5}',
     data: UNKNOWN,
   },
   {
-    name: 'a position may be a text',
+    name: 'a position may be a string',
     text: '{"xlog_location":"18446744073709551615"}',
     data: { ...UNKNOWN, xlogLocation: 18446744073709551615n },
   },
-  { name: 'one beyond 64 bits is none', text: '{"xlog_location":"18446744073709551616"}', data: UNKNOWN },
+  { name: 'a position beyond 64 bits is ignored', text: '{"xlog_location":"18446744073709551616"}', data: UNKNOWN },
   { name: 'wrong types count as absent', text: '{"state":1,"role":[],"tags":[],"pause":"true"}', data: UNKNOWN },
   {
     name: 'capabilities',
@@ -110,7 +110,7 @@ test.each([
   expect(decodeMember(text)).toEqual({ value: data });
 });
 
-test.each(['', 'x', '[]', '1', 'null', '"a"', '{'])('member data "%s" mean nothing', (text) => {
+test.each(['', 'x', '[]', '1', 'null', '"a"', '{'])('member data "%s" is invalid', (text) => {
   expect(decodeMember(text)).toEqual({ value: UNKNOWN, why: 'not a JSON object' });
 });
 
@@ -131,7 +131,7 @@ test.each([
 });
 
 test.each(['', '[]', '{"leader":"a","sync_standby":5}', '{"leader":"a","quorum":-1}'])(
-  'sync "%s" means nothing',
+  'sync "%s" is invalid',
   (text) => {
     const { value, why } = decodeSync(text);
     expect(value).toEqual(NOBODY);
@@ -162,7 +162,7 @@ test.each([
   expect(decodeFailover(text)).toEqual({ value });
 });
 
-test.each(['', 'x', '[1]', '3', '{"a":'])('failover "%s" means nothing', (text) => {
+test.each(['', 'x', '[1]', '3', '{"a":'])('failover "%s" is invalid', (text) => {
   expect(decodeFailover(text).value).toBeUndefined();
   expect(decodeFailover(text).why).toBeTypeOf('string');
 });
@@ -188,13 +188,10 @@ test('history keeps short rows as they are', () => {
   expect(decodeHistory('[]')).toEqual({ value: [] });
 });
 
-test.each(['', '{}', '[1]', '[[1]]', '[["1",2,"x"]]', '[[1,2,"x"],[1,-2,"y"]]'])(
-  'history "%s" means nothing',
-  (text) => {
-    expect(decodeHistory(text).value).toBeUndefined();
-    expect(decodeHistory(text).why).toBeTypeOf('string');
-  },
-);
+test.each(['', '{}', '[1]', '[[1]]', '[["1",2,"x"]]', '[[1,2,"x"],[1,-2,"y"]]'])('history "%s" is invalid', (text) => {
+  expect(decodeHistory(text).value).toBeUndefined();
+  expect(decodeHistory(text).why).toBeTypeOf('string');
+});
 
 test.each([
   {
@@ -208,7 +205,7 @@ test.each([
   expect(decodeStatus(text)).toEqual({ value });
 });
 
-test('status leaves out slots while there is none', () => {
+test('status omits empty slots', () => {
   expect(encodeStatus(lsn(5), { slots: {}, retainSlots: [] })).toBe('{"optime":5}');
   expect(encodeStatus(lsn(5), { slots: { a: lsn(4) }, retainSlots: ['b', 'a'] })).toBe(
     '{"optime":5,"slots":{"a":4},"retain_slots":["a","b"]}',
@@ -216,7 +213,7 @@ test('status leaves out slots while there is none', () => {
   expect(decodeStatus('x').why).toBeTypeOf('string');
 });
 
-test('own keys come back as they were written', () => {
+test("Kornak's own keys survive encoding and decoding", () => {
   const vote = { term: 7, position: { timeline: 2, lsn: lsn(99) } };
   expect(decodeVote(encodeVote(vote.term, vote.position))).toEqual({ value: vote });
   expect(decodeTerm(encodeTerm({ name: 'a', timeline: 3 }))).toEqual({ value: { name: 'a', timeline: 3 } });

@@ -43,7 +43,7 @@ test('tries again when etcd does not answer', async () => {
   expect(guard.current.order.deadlineMs).toBeGreaterThan(order.deadlineMs);
 });
 
-test('counts on no more than the recorded length', async () => {
+test('never counts on more than the recorded lease length', async () => {
   store.write(keys.term, '{"name":"ada","timeline":1,"upgrade_ttl_ms":3000}');
   await renewal.start();
   expect(guard.current.order.deadlineMs).toBe(deadlineMs(clock.nowMs, 3_000));
@@ -56,8 +56,8 @@ test.each([
   ['the lease has expired', () => store.leases.clear()],
   ['the deadline has passed', () => clock.advance(2_000)],
   ['the guard is disarmed', () => guard.disarm()],
-])('extends nothing when %s', async (_, spoil) => {
-  await spoil();
+])('extends nothing when %s', async (_, injectFault) => {
+  await injectFault();
   const before = guard.current;
   await renewal.start();
   await clock.advance(1_000);

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { RUNTIME_ERRORS } from '../../../src/errors/runtime.ts';
 import type { GrantRequest } from '../../../src/ports/peers.ts';
 import type { GrantGiven } from '../../../src/ports/grants.ts';
 import { FailsafeGrants } from '../../../src/runtime/failsafe-grants.ts';
@@ -10,7 +11,7 @@ let clock: FakeClock;
 let file: FakeGrantFile;
 let changes: string[];
 
-function aBook(): FailsafeGrants {
+function newGrants(): FailsafeGrants {
   return new FailsafeGrants({
     file,
     clock,
@@ -22,10 +23,10 @@ function aBook(): FailsafeGrants {
 }
 
 async function opened(): Promise<FailsafeGrants> {
-  const book = aBook();
-  await book.load();
-  book.judge(GIVE);
-  return book;
+  const grants = newGrants();
+  await grants.load();
+  grants.judge(GIVE);
+  return grants;
 }
 
 function request(
@@ -44,63 +45,63 @@ beforeEach(() => {
   changes = [];
 });
 
-test('a promise binds for its length from its receipt', async () => {
-  const book = await opened();
-  expect(await book.give(request())).toEqual({ kind: 'accepted' });
-  expect(book.isBound()).toBe(true);
-  expect(book.view()).toMatchObject({ kind: 'given', leader: 'ada', untilMs: clock.nowMs + 3_000 });
+test('a grant is binding for its length, counted from its receipt', async () => {
+  const grants = await opened();
+  expect(await grants.give(request())).toEqual({ kind: 'accepted' });
+  expect(grants.isBound()).toBe(true);
+  expect(grants.view()).toMatchObject({ kind: 'given', leader: 'ada', untilMs: clock.nowMs + 3_000 });
   await clock.advance(3_000);
-  expect(book.isBound()).toBe(false);
-  expect(changes).toEqual(['promised ada not to lead']);
+  expect(grants.isBound()).toBe(false);
+  expect(changes).toEqual(['gave a failsafe grant to ada']);
 });
 
-test('it binds before it is on disk, and is told only afterwards', async () => {
-  const book = await opened();
+test('a grant is binding before it is on disk, and is confirmed only afterwards', async () => {
+  const grants = await opened();
   let written: () => void = () => undefined;
   file.slow = new Promise((resolve) => {
     written = resolve;
   });
-  const told: GrantGiven[] = [];
+  const reported: GrantGiven[] = [];
   const asking = async (): Promise<void> => {
-    told.push(await book.give(request()));
+    reported.push(await grants.give(request()));
   };
   const asked = asking();
   await settle();
-  expect(book.isBound()).toBe(true);
-  expect(told).toEqual([]);
+  expect(grants.isBound()).toBe(true);
+  expect(reported).toEqual([]);
   written();
   await asked;
-  expect(told).toEqual([{ kind: 'accepted' }]);
+  expect(reported).toEqual([{ kind: 'accepted' }]);
   expect(file.found).toMatchObject({ kind: 'read', grants: [{ leader: 'ada', lengthMs: 3_000 }] });
 });
 
-test('what could not be kept is not promised', async () => {
-  const book = await opened();
+test('a grant that cannot be saved is refused', async () => {
+  const grants = await opened();
   file.trouble = 'no space left on device';
-  expect(await book.give(request())).toEqual({
+  expect(await grants.give(request())).toEqual({
     kind: 'refused',
     status: 500,
-    why: 'the promise could not be kept: no space left on device',
+    why: RUNTIME_ERRORS.grantNotSaved({ detail: 'no space left on device' }).message,
   });
 });
 
-test('a disk that does not answer keeps nobody waiting for ever, and gets no second write of a kind to wait for', async () => {
-  const book = await opened();
+test('an unresponsive disk makes requests time out, and queued writes are merged', async () => {
+  const grants = await opened();
   let answer: () => void = () => undefined;
   file.slow = new Promise((resolve) => {
     answer = resolve;
   });
   const writes = vi.spyOn(file, 'write');
-  const first = book.give(request());
+  const first = grants.give(request());
   await settle();
-  const asked = [first, ...[2, 3, 4].map((number) => book.give(request({ number })))];
-  const voting = book.clear();
+  const asked = [first, ...[2, 3, 4].map((number) => grants.give(request({ number })))];
+  const voting = grants.clear();
   await clock.advance(2_000);
   expect(await Promise.all(asked)).toEqual(
     asked.map(() => ({
       kind: 'refused',
       status: 500,
-      why: 'the promise could not be kept: the disk does not answer',
+      why: RUNTIME_ERRORS.grantNotSaved({ detail: 'the disk does not answer' }).message,
     })),
   );
   expect(await voting).toBe('the disk does not answer');
@@ -110,138 +111,138 @@ test('a disk that does not answer keeps nobody waiting for ever, and gets no sec
   expect(file.found).toEqual({ kind: 'absent' });
 });
 
-test("a Patroni leader's request lasts as long as our own `ttl`, and cannot be taken back", async () => {
-  const book = await opened();
-  await book.give({ ...request(), own: undefined });
-  expect(book.view()).toMatchObject({ untilMs: clock.nowMs + 30_000 });
-  book.forget(FORGET);
-  expect(book.isBound()).toBe(true);
+test('a grant to a Patroni leader lasts for the local `ttl` and cannot be cancelled', async () => {
+  const grants = await opened();
+  await grants.give({ ...request(), own: undefined });
+  expect(grants.view()).toMatchObject({ untilMs: clock.nowMs + 30_000 });
+  grants.forget(FORGET);
+  expect(grants.isBound()).toBe(true);
 });
 
-test('a shorter one does not cut short what was promised before', async () => {
-  const book = await opened();
-  await book.give(request({ grantMs: 20_000 }));
+test('a shorter grant does not shorten an earlier one', async () => {
+  const grants = await opened();
+  await grants.give(request({ grantMs: 20_000 }));
   const untilMs = clock.nowMs + 20_000;
   await clock.advance(1_000);
-  await book.give(request({ grantMs: 3_000, number: 2 }));
-  expect(book.view()).toMatchObject({ untilMs });
+  await grants.give(request({ grantMs: 3_000, number: 2 }));
+  expect(grants.view()).toMatchObject({ untilMs });
 });
 
-test("the core's word is final", async () => {
-  const book = await opened();
-  book.judge({ kind: 'refuse', status: 503, why: 'a pledge stands, or may stand' });
-  expect(await book.give(request())).toMatchObject({ kind: 'refused', status: 503 });
-  expect(book.isBound()).toBe(false);
+test("a request is refused if the core's verdict refuses it", async () => {
+  const grants = await opened();
+  grants.judge({ kind: 'refuse', status: 503, why: 'this member may have voted' });
+  expect(await grants.give(request())).toMatchObject({ kind: 'refused', status: 503 });
+  expect(grants.isBound()).toBe(false);
 });
 
-test('nothing is promised before the first decision', async () => {
-  const book = aBook();
-  await book.load();
-  expect(await book.give(request())).toMatchObject({ kind: 'refused', status: 503 });
+test('no grant is given before the first decision', async () => {
+  const grants = newGrants();
+  await grants.load();
+  expect(await grants.give(request())).toMatchObject({ kind: 'refused', status: 503 });
 });
 
 test.each([
   ['another member', request({ to: 'cyd' })],
   ['another cluster', { ...request(), own: { scope: 'x', to: 'bob', grantMs: 1, term: 1, number: 1 } }],
   ['itself', request({ name: 'bob' })],
-  ['no time at all', request({ grantMs: 0 })],
-  ['for ever', request({ grantMs: 1e12 })],
+  ['zero time', request({ grantMs: 0 })],
+  ['an unlimited time', request({ grantMs: 1e12 })],
 ])('a request for %s is refused', async (_, asked) => {
-  const book = await opened();
-  expect(await book.give(asked)).toMatchObject({ kind: 'refused', status: 400 });
+  const grants = await opened();
+  expect(await grants.give(asked)).toMatchObject({ kind: 'refused', status: 400 });
 });
 
-test('leaders that ask are bounded', async () => {
-  const book = await opened();
-  for (let count = 0; count < 16; count += 1) await book.give(request({ name: `m${count}` }));
-  expect(await book.give(request({ name: 'one more' }))).toMatchObject({ kind: 'refused', status: 503 });
+test('the number of leaders with a grant is limited', async () => {
+  const grants = await opened();
+  for (let count = 0; count < 16; count += 1) await grants.give(request({ name: `m${count}` }));
+  expect(await grants.give(request({ name: 'one more' }))).toMatchObject({ kind: 'refused', status: 503 });
   await clock.advance(3_000);
-  expect(await book.give(request({ name: 'one more' }))).toEqual({ kind: 'accepted' });
+  expect(await grants.give(request({ name: 'one more' }))).toEqual({ kind: 'accepted' });
 });
 
-describe('forgetting', () => {
-  test('ends the promise', async () => {
-    const book = await opened();
-    await book.give(request({ number: 9 }));
-    book.forget(FORGET);
+describe('cancelling a grant', () => {
+  test('ends the grant', async () => {
+    const grants = await opened();
+    await grants.give(request({ number: 9 }));
+    grants.forget(FORGET);
     await settle();
-    expect(book.isBound()).toBe(false);
+    expect(grants.isBound()).toBe(false);
     expect(file.found).toEqual({ kind: 'read', grants: [] });
   });
 
   test.each([
-    ['was asked for later than what is taken back', request({ number: 10 }), FORGET],
-    ['is of another reign', request({ term: 8 }), FORGET],
+    ['was requested after the cancelled ones', request({ number: 10 }), FORGET],
+    ['belongs to another term', request({ term: 8 }), FORGET],
     ['was given to another leader', request({ name: 'cyd' }), FORGET],
     ['is meant for another member', request(), { ...FORGET, to: 'cyd' }],
-  ])('keeps a promise that %s', async (_, asked, forget) => {
-    const book = await opened();
-    await book.give(asked);
-    book.forget(forget);
-    expect(book.isBound()).toBe(true);
+  ])('keeps a grant that %s', async (_, asked, forget) => {
+    const grants = await opened();
+    await grants.give(asked);
+    grants.forget(forget);
+    expect(grants.isBound()).toBe(true);
   });
 });
 
-describe('after a start', () => {
+describe('after the agent restarts', () => {
   const grant = { leader: 'ada', connUrl: undefined, asked: undefined, receivedMs: 999_000, lengthMs: 3_000 };
 
-  test('a promise binds on, and no pledge can have been made since', async () => {
+  test('a stored grant is still binding, and proves that no vote was cast since', async () => {
     file.found = { kind: 'read', grants: [grant] };
-    const book = aBook();
-    expect(await book.load()).toBe(true);
-    expect(book.view()).toMatchObject({ kind: 'given', untilMs: 1_002_000 });
+    const grants = newGrants();
+    expect(await grants.load()).toBe(true);
+    expect(grants.view()).toMatchObject({ kind: 'given', untilMs: 1_002_000 });
   });
 
-  test('of the machine, whose clock begins anew, it binds for its length at the most', async () => {
+  test('after a reboot, a stored grant is binding for at most its length', async () => {
     file.found = { kind: 'read', grants: [{ ...grant, receivedMs: 9e9 }] };
-    const book = aBook();
-    await book.load();
-    expect(book.view()).toMatchObject({ kind: 'given', untilMs: clock.nowMs + 3_000 });
+    const grants = newGrants();
+    await grants.load();
+    expect(grants.view()).toMatchObject({ kind: 'given', untilMs: clock.nowMs + 3_000 });
   });
 
   test.each([
     ['absent', { kind: 'absent' } as const],
     ['unreadable', { kind: 'unreadable', why: 'input/output error' } as const],
-  ])('with a file that is %s there may be one', async (_, found) => {
+  ])('a grant may exist if the file is %s', async (_, found) => {
     file.found = found;
-    const book = aBook();
-    expect(await book.load()).toBe(false);
-    expect(book.view()).toEqual({ kind: 'unread', sinceMs: clock.nowMs });
+    const grants = newGrants();
+    expect(await grants.load()).toBe(false);
+    expect(grants.view()).toEqual({ kind: 'unread', sinceMs: clock.nowMs });
   });
 
-  test('a disk that does not answer counts as unreadable', async () => {
+  test('an unresponsive disk counts as an unreadable file', async () => {
     file.read = () => new Promise(() => undefined);
-    const book = aBook();
-    const loading = book.load();
+    const grants = newGrants();
+    const loading = grants.load();
     await clock.advance(2_000);
     expect(await loading).toBe(false);
   });
 });
 
-describe('before a pledge', () => {
-  test('the record goes, as it says that none was made', async () => {
-    const book = await opened();
-    await book.give(request());
+describe('before a vote', () => {
+  test('the grant file is removed', async () => {
+    const grants = await opened();
+    await grants.give(request());
     await clock.advance(3_000);
-    book.judge({ kind: 'refuse', status: 503, why: 'a pledge stands, or may stand' });
-    expect(await book.clear()).toBeUndefined();
+    grants.judge({ kind: 'refuse', status: 503, why: 'this member may have voted' });
+    expect(await grants.clear()).toBeUndefined();
     expect(file.found).toEqual({ kind: 'absent' });
-    book.forget(FORGET);
+    grants.forget(FORGET);
     await settle();
     expect(file.found).toEqual({ kind: 'absent' });
   });
 
-  test('the reason is told where it cannot', async () => {
-    const book = await opened();
-    await book.give(request());
+  test('a failure to remove the file returns the reason', async () => {
+    const grants = await opened();
+    await grants.give(request());
     file.trouble = 'read-only file system';
-    expect(await book.clear()).toBe('read-only file system');
+    expect(await grants.clear()).toBe('read-only file system');
   });
 
-  test('a promise that runs is not forgotten', async () => {
-    const book = await opened();
-    await book.give(request());
-    await book.clear();
-    expect(book.isBound()).toBe(true);
+  test('an active grant stays binding', async () => {
+    const grants = await opened();
+    await grants.give(request());
+    await grants.clear();
+    expect(grants.isBound()).toBe(true);
   });
 });

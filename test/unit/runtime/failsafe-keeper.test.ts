@@ -1,6 +1,7 @@
-// The lease keeper while the store does not answer: what moves the deadline, what ends it, and in which order it is handed back.
+// The lease keeper while etcd is unreachable: what extends the deadline, what ends the lease, and how failsafe mode ends.
 import { beforeEach, expect, test } from 'vitest';
 import type { FailsafeCall, LeaseVerdict } from '../../../src/core/model/plan.ts';
+import { RUNTIME_ERRORS } from '../../../src/errors/runtime.ts';
 import type { GrantAnswer } from '../../../src/ports/peers.ts';
 import type { TxnOutcome } from '../../../src/ports/store.ts';
 import type { LeaseKeeper } from '../../../src/runtime/lease-keeper.ts';
@@ -42,7 +43,7 @@ beforeEach(async () => {
   await keeper.begin(await takeKey(store, TTL_MS));
 });
 
-/** Time goes by, with a loop that decides the same again and again. */
+/** Advances time while the loop repeats the same verdict. */
 async function live(ms: number, verdict: LeaseVerdict = { kind: 'renew', failsafe: CALL }): Promise<void> {
   for (let leftMs = ms; leftMs > 0; leftMs -= 100) {
     keeper.judge(verdict, clock.nowMs);
@@ -64,12 +65,12 @@ function armedUntilMs(): number | undefined {
   return guard.current.kind === 'armed' ? guard.current.order.deadlineMs : undefined;
 }
 
-test('nobody is asked while the store answers', async () => {
+test('no grants are requested while etcd answers', async () => {
   await live(10_000);
   expect(peers.asked).toEqual([]);
 });
 
-test('F24: the lead outlasts a store that is away for a minute, while every member promises', async () => {
+test('F24: the leader survives a one-minute etcd outage while every member gives grants', async () => {
   await live(1_500);
   isStoreUp = false;
   await live(60_000);
@@ -77,10 +78,10 @@ test('F24: the lead outlasts a store that is away for a minute, while every memb
   expect(isInFailsafe()).toBe(true);
   expect(armedUntilMs()).toBe(heldUntilMs());
   expect(new Set(peers.asked.map(({ apiUrl }) => apiUrl))).toEqual(new Set(['http://bob', 'http://cyd']));
-  expect(changes).toEqual(['the members carry the lead without the store']);
+  expect(changes).toEqual(['failsafe mode began']);
 });
 
-test('each is asked as whom it is, for how long, in which reign, and in rising numbers', async () => {
+test('each request has the recipient, the length, the term and an increasing number', async () => {
   isStoreUp = false;
   await live(3_000);
   const toBob = peers.asked.filter(({ apiUrl }) => apiUrl === 'http://bob').map(({ request }) => request);
@@ -90,7 +91,7 @@ test('each is asked as whom it is, for how long, in which reign, and in rising n
   expect(new Set(numbers).size).toBe(numbers.length);
 });
 
-test('the deadline counts from the sending of the questions, however late the last answer comes', async () => {
+test('the deadline counts from when the requests were sent, even if the answers are late', async () => {
   isStoreUp = false;
   peers.answer = () =>
     new Promise<GrantAnswer>((resolve) => {
@@ -110,36 +111,36 @@ test('the deadline counts from the sending of the questions, however late the la
 test.each<[string, (apiUrl: string) => Promise<GrantAnswer>]>([
   ['refuses', (url) => Promise.resolve(url === 'http://cyd' ? { kind: 'refused', why: '500' } : { kind: 'accepted' })],
   ['is silent', (url) => (url === 'http://cyd' ? new Promise(() => undefined) : Promise.resolve({ kind: 'accepted' }))],
-])('one member that %s is enough: the deadline passes', async (_, answer) => {
+])('the deadline passes if one member %s', async (_, answer) => {
   peers.answer = answer;
   isStoreUp = false;
   await live(4_000);
-  expect(losses).toEqual(['the deadline of the leader lease passed']);
+  expect(losses).toEqual([RUNTIME_ERRORS.deadlinePassed.code]);
 });
 
-test('without leave of the core nobody is asked', async () => {
+test('no grants are requested unless the core allows it', async () => {
   isStoreUp = false;
   await live(4_000, { kind: 'renew' });
   expect(peers.asked).toEqual([]);
   expect(losses).toHaveLength(1);
 });
 
-test('a verdict that withholds the lease ends it under promises as well', async () => {
+test('a verdict that withholds the lease also ends it in failsafe mode', async () => {
   isStoreUp = false;
   await live(5_000);
   expect(isInFailsafe()).toBe(true);
   await live(3_000, { kind: 'withhold', why: 'hung' });
-  expect(losses).toEqual(['the deadline of the leader lease passed']);
+  expect(losses).toEqual([RUNTIME_ERRORS.deadlinePassed.code]);
 });
 
-test('who is alone in the map asks nobody and leads on', async () => {
+test('a leader that is alone in /failsafe continues without any grants', async () => {
   isStoreUp = false;
   await live(20_000, { kind: 'renew', failsafe: { ...CALL, members: [] } });
   expect(losses).toEqual([]);
   expect(isInFailsafe()).toBe(true);
 });
 
-test('a member that /failsafe has come to name since was not asked: nothing is extended', async () => {
+test('the deadline is not extended if /failsafe gained a member that was not asked', async () => {
   isStoreUp = false;
   const answers: ((answer: GrantAnswer) => void)[] = [];
   peers.answer = () => new Promise((resolve) => answers.push(resolve));
@@ -152,7 +153,7 @@ test('a member that /failsafe has come to name since was not asked: nothing is e
   expect(heldUntilMs()).toBe(before);
 });
 
-test('back at the store, the guard is told the deadline of the lease before anybody is told to forget', async () => {
+test('when etcd returns, the guard gets the lease deadline before any grant is cancelled', async () => {
   isStoreUp = false;
   await live(1_400);
   expect(isInFailsafe()).toBe(true);
@@ -173,10 +174,10 @@ test('back at the store, the guard is told the deadline of the lease before anyb
     expect(armedMs).toBe(heldMs);
     expect(armedMs).toBeGreaterThanOrEqual(deadlineMs(backMs, TTL_MS));
   }
-  expect(changes.at(-1)).toBe('the lead is carried by the store again');
+  expect(changes.at(-1)).toBe('failsafe mode ended');
 });
 
-test('a guard that may still get an order that rests on promises keeps them from being forgotten', async () => {
+test('grants are not cancelled while an order based on them may still reach the guard', async () => {
   isStoreUp = false;
   await live(1_200);
   guard.answers = false;
@@ -189,7 +190,7 @@ test('a guard that may still get an order that rests on promises keeps them from
   expect(peers.forgotten).toEqual([]);
 });
 
-test('the lease is gone when the store is back: held on while promises run, for the key to be created again', async () => {
+test('if the lease expired during the outage, the leader continues on grants until the key is re-created', async () => {
   isStoreUp = false;
   await live(5_000);
   store.leases.clear();
@@ -197,53 +198,53 @@ test('the lease is gone when the store is back: held on while promises run, for 
   isStoreUp = true;
   await live(3_000);
   expect(losses).toEqual([]);
-  expect(changes).toContain('the store ended the leader lease');
+  expect(changes).toContain(RUNTIME_ERRORS.leaseExpired().message);
 });
 
-test('the lease is ended early and a member does not promise: held until its deadline, and no longer', async () => {
-  peers.answer = () => Promise.resolve({ kind: 'refused', why: 'a pledge stands' });
+test('if the lease expires early and a member refuses a grant, it is held exactly until its deadline', async () => {
+  peers.answer = () => Promise.resolve({ kind: 'refused', why: 'this member has voted' });
   await live(500);
   const deadline = heldUntilMs();
   store.leases.clear();
   await live(600);
   expect(keeper.state()).toMatchObject({ kind: 'held', isEnded: true, deadlineMs: deadline });
   await live(1_300);
-  expect(losses).toEqual(['the deadline of the leader lease passed']);
+  expect(losses).toEqual([RUNTIME_ERRORS.deadlinePassed.code]);
 });
 
-test('the lease is ended early where it must not be outlived: fenced at once', async () => {
+test('if the lease expires early and must not be outlived, PostgreSQL is fenced immediately', async () => {
   store.leases.clear();
   await live(1_100, { kind: 'renew', failsafe: { ...CALL, mayOutliveLease: false } });
-  expect(losses).toEqual(['the store ended the leader lease']);
+  expect(losses).toEqual([RUNTIME_ERRORS.leaseExpired.code]);
 });
 
-test('the key is deleted and nothing carries the lead: fenced at once (a refusal of the store is no silence)', async () => {
+test('if the key is deleted outside failsafe mode, PostgreSQL is fenced immediately', async () => {
   await live(500);
   store.erase(LEADER_KEY);
   await live(600);
-  expect(losses).toEqual(['the leader key is not ours any more']);
+  expect(losses).toEqual([RUNTIME_ERRORS.leaderKeyChanged.code]);
   expect(peers.asked).toEqual([]);
 });
 
-test('the core does not let the key be created again: fenced at once', async () => {
+test('if the core does not allow re-creating the key, PostgreSQL is fenced immediately', async () => {
   isStoreUp = false;
   await live(5_000);
   store.leases.clear();
   isStoreUp = true;
   await live(300, { kind: 'renew', failsafe: { ...CALL, mayLeadAgain: false } });
-  expect(losses).toEqual(['the store ended the leader lease']);
+  expect(losses).toEqual([RUNTIME_ERRORS.leaseExpired.code]);
 });
 
-test("the key is somebody else's when the store is back: fenced at once, whoever has promised what", async () => {
+test('if another member holds the key when etcd returns, PostgreSQL is fenced despite the grants', async () => {
   isStoreUp = false;
   await live(5_000);
   store.write(LEADER_KEY, 'bob');
   isStoreUp = true;
   await live(300);
-  expect(losses).toEqual(['the leader key is not ours any more']);
+  expect(losses).toEqual([RUNTIME_ERRORS.leaderKeyChanged.code]);
 });
 
-test('a new reign takes over from the promises and lets them be forgotten', async () => {
+test('a new term ends failsafe mode and cancels the grants', async () => {
   isStoreUp = false;
   await live(5_000);
   store.leases.clear();

@@ -1,4 +1,4 @@
-// What a promise, or questions to the members, keep from being done although it was decided.
+// Steps that were decided but must not run because of a failsafe grant, or because grants are being requested.
 import { beforeEach, expect, test } from 'vitest';
 import type { TakeOver } from '../../../src/core/model/plan.ts';
 import { lsn } from '../../../src/core/model/lsn.ts';
@@ -69,20 +69,22 @@ async function doing(step: Parameters<typeof execute>[0][number]): Promise<Undon
   return ending;
 }
 
-test('a promise that came after the decision keeps the key from being taken', async () => {
+test('a grant given after the decision prevents acquiring the leader lock', async () => {
   await context.grants.give(REQUEST);
-  expect(await doing({ kind: 'takeKey', takeOver: takeOver() })).toMatchObject({ why: 'a promise not to lead runs' });
+  expect(await doing({ kind: 'takeKey', takeOver: takeOver() })).toMatchObject({
+    why: 'a failsafe grant is in effect',
+  });
   expect(store.keys.has(keys.leader)).toBe(false);
 });
 
-test('and a pledge from being made', async () => {
+test('a grant given after the decision prevents a vote', async () => {
   await context.grants.give(REQUEST);
   const vote = { kind: 'putVote', term: 1, position: { timeline: 1, lsn: lsn(1) } } as const;
-  expect(await doing(vote)).toMatchObject({ why: 'a promise not to pledge runs' });
+  expect(await doing(vote)).toMatchObject({ why: 'a failsafe grant is in effect' });
   expect(store.keys.has(keys.vote('a'))).toBe(false);
 });
 
-test('a pledge is made only once the record is gone that says that there is none', async () => {
+test('a vote is cast only after the grant file is removed', async () => {
   await context.grants.give({ ...REQUEST, own: { scope: 'demo', to: 'a', grantMs: 10, term: 1, number: 1 } });
   await clock.advance(20);
   const vote = { kind: 'putVote', term: 1, position: { timeline: 1, lsn: lsn(1) } } as const;
@@ -100,7 +102,7 @@ async function lead(): Promise<number> {
   return store.keys.get(keys.leader)?.modRevision ?? 0;
 }
 
-test('/failsafe is written under the reign, and an unknown outcome is noted until a write was answered', async () => {
+test('a write of /failsafe compares the term, and an unknown outcome stays unsettled until a write succeeds', async () => {
   const term = await lead();
   const write = { kind: 'writeFailsafe', term, value: { a: 'http://a' }, revision: 0 } as const;
   store.writeTroubles.push('lost answer, not done');
@@ -115,13 +117,13 @@ test('/failsafe is written under the reign, and an unknown outcome is noted unti
   expect(store.keys.has(keys.failsafe)).toBe(false);
 });
 
-test('an agent that carries on a reign takes writes of the earlier one to be on their way', async () => {
+test('an agent that adopts a term assumes that its predecessor has writes in flight', async () => {
   const adopt = { kind: 'adoptKey', term: 7, leaseId: 'x', ttlMs: 3_000, deadlineMs: clock.nowMs + 2_000 } as const;
   await execute([{ ...adopt, unguarded: false }], context);
   expect([...context.unsettled.all()]).toEqual(expect.arrayContaining(['sync', 'failsafe']));
 });
 
-test('/failsafe is left alone while members are being asked', async () => {
+test('/failsafe is not written while grants are being requested', async () => {
   const term = await lead();
   const members = [{ name: 'b', apiUrl: 'http://b' }];
   const failsafe = {
@@ -139,23 +141,23 @@ test('/failsafe is left alone while members are being asked', async () => {
   expect(context.keeper.isAskingMembers()).toBe(true);
   const write = { kind: 'writeFailsafe', term, value: { a: 'http://a' }, revision: 0 } as const;
   const ending = execute([write], context);
-  expect(await ending).toMatchObject({ why: 'the store does not carry the lead now' });
+  expect(await ending).toMatchObject({ why: 'failsafe grants are being requested' });
 });
 
-test('a reign that goes on leaves a request to switch over alone, and keeps guard and key where the guard is silent', async () => {
+test("continuing a term keeps a switchover request, and keeps the key and the guard's order if the guard does not answer", async () => {
   const term = await lead();
   store.write(keys.failover, '{"leader":"a"}');
   store.erase(keys.leader);
   guard.answers = false;
   const armed = guard.current;
   const over = takeOver({ termRevision: term, goesOn: true });
-  expect((await doing({ kind: 'takeKey', takeOver: over }))?.why).toContain('the reign cannot go on');
+  expect((await doing({ kind: 'takeKey', takeOver: over }))?.why).toContain('cannot continue as leader');
   expect(store.keys.get(keys.leader)?.value).toBe('a');
   expect(store.keys.get(keys.failover)?.value).toBe('{"leader":"a"}');
   expect(guard.current).toEqual(armed);
 });
 
-test('a kill that takes its time is not begun again by the next cycle (known failure 25)', async () => {
+test('a slow kill is not started again by the next cycle (known failure 25)', async () => {
   let end: () => void = () => undefined;
   kills = 0;
   killing = new Promise((resolve) => {

@@ -1,14 +1,15 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { Snapshot } from '../../../src/core/model/snapshot.ts';
-import { Freshener } from '../../../src/runtime/freshener.ts';
+import { SnapshotRefresher } from '../../../src/runtime/freshener.ts';
 import { ErrorReporter } from '../../../src/runtime/error-reporter.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
+import { ETCD_ERRORS } from '../../../src/errors/etcd.ts';
 import { config, observation, view } from '../../support/core-builders.ts';
 import { FakeClock } from '../../support/runtime-ports.ts';
 
 let clock: FakeClock;
 let wakes: string[];
-let freshener: Freshener;
+let refresher: SnapshotRefresher;
 /** How long a cycle takes; undefined: the loop hangs. */
 let cycleMs: number | undefined;
 let cycle: number;
@@ -33,31 +34,31 @@ beforeEach(() => {
   wakes = [];
   cycleMs = 20;
   cycle = 0;
-  freshener = new Freshener({
+  refresher = new SnapshotRefresher({
     clock,
     wake: (reason) => {
       wakes.push(reason);
-      if (cycleMs !== undefined) clock.after(cycleMs, () => freshener.take(snapshot()));
+      if (cycleMs !== undefined) clock.after(cycleMs, () => refresher.take(snapshot()));
     },
   });
-  freshener.take(snapshot());
+  refresher.take(snapshot());
 });
 
-/** The cycle of the snapshot that was answered with, and how long that took. */
+/** Returns the cycle of the snapshot in the answer, and how long the answer took. */
 async function asked(): Promise<readonly [number | undefined, number]> {
   const fromMs = clock.nowMs;
-  const answer = freshener.fresh(1_000, 200).then((found) => [found?.cycle, clock.nowMs - fromMs] as const);
+  const answer = refresher.fresh(1_000, 200).then((found) => [found?.cycle, clock.nowMs - fromMs] as const);
   await clock.advance(500);
   return answer;
 }
 
-test('a young snapshot is answered with at once', async () => {
+test('a recent snapshot is returned immediately', async () => {
   await clock.advance(999);
   expect((await asked())[0]).toBe(1);
   expect(wakes).toEqual([]);
 });
 
-test('an old one wakes the loop, and the next snapshot is the answer', async () => {
+test('an old snapshot wakes the loop, and the next one is returned', async () => {
   await clock.advance(1_001);
   const [answered, tookMs] = await asked();
   expect(answered).toBe(2);
@@ -65,7 +66,7 @@ test('an old one wakes the loop, and the next snapshot is the answer', async () 
   expect(wakes).toHaveLength(1);
 });
 
-test('a loop that does not come round in time is answered for by what there is, and not waited for again', async () => {
+test('if the loop is too slow, the last snapshot is returned and later callers do not wait', async () => {
   cycleMs = undefined;
   await clock.advance(2_000);
   expect((await asked())[1]).toBeGreaterThanOrEqual(199);
@@ -76,13 +77,13 @@ test('a loop that does not come round in time is answered for by what there is, 
 });
 
 test.each([20, 700, undefined])(
-  '2,000 requests a second are one wake a second, with cycles of %s ms',
+  '2,000 requests a second wake the loop once a second, with cycles of %s ms',
   async (takesMs) => {
     cycleMs = takesMs;
     await clock.advance(5_000);
     for (let ms = 0; ms < 3_000; ms += 1) {
-      void freshener.fresh(1_000, 200);
-      void freshener.fresh(1_000, 200);
+      void refresher.fresh(1_000, 200);
+      void refresher.fresh(1_000, 200);
       await clock.advance(1);
     }
     expect(wakes.length).toBeLessThanOrEqual(3);
@@ -90,43 +91,45 @@ test.each([20, 700, undefined])(
   },
 );
 
-test('a snapshot of a cycle that had looked before it was asked is not what is waited for', async () => {
+test('a snapshot observed before the request does not end the wait', async () => {
   await clock.advance(1_500);
   const older = { ...snapshot(), cycle: 99 };
   await clock.advance(1_500);
-  const answer = freshener.fresh(1_000, 200);
-  freshener.take(older);
+  const answer = refresher.fresh(1_000, 200);
+  refresher.take(older);
   await clock.advance(30);
   expect((await answer)?.cycle).not.toBe(99);
 });
 
-test('before the first cycle has ended there is nothing to answer with', async () => {
-  const young = new Freshener({ clock, wake: () => undefined });
+test('there is no snapshot before the first cycle has ended', async () => {
+  const young = new SnapshotRefresher({ clock, wake: () => undefined });
   const answer = young.fresh(1_000, 200);
   await clock.advance(200);
   expect(await answer).toBeUndefined();
 });
 
-test('what a request has changed is in the next answer, however young the last one', async () => {
+test('a change made by a request is in the next snapshot, however recent the last one is', async () => {
   await clock.advance(10);
-  freshener.noteChange('written', 200);
+  refresher.noteChange('written', 200);
   expect((await asked())[0]).toBe(2);
   expect(wakes).toEqual(['written']);
 });
 
-test('a key that cannot be understood is told of once, and again when it changes', () => {
-  const told: string[] = [];
-  const reporter = new ErrorReporter((text) => told.push(text));
+test('an invalid key is reported once, and again after it changes', () => {
+  const reported: string[] = [];
+  const reporter = new ErrorReporter(({ message }) => reported.push(message));
   const broken = seen(view({ nonsense: [{ key: '/service/x/config', why: 'ttl: soon' }] }), 0);
-  for (const cluster of [broken, broken, unknown('silent'), broken, seen(view(), 0), broken]) reporter.look(cluster);
-  expect(told).toEqual(Array(2).fill('/service/x/config cannot be used: ttl: soon'));
+  for (const cluster of [broken, broken, unknown('silent'), broken, seen(view(), 0), broken]) reporter.check(cluster);
+  expect(reported).toEqual(
+    Array(2).fill(ETCD_ERRORS.invalidKey({ key: '/service/x/config', detail: 'ttl: soon' }).message),
+  );
 });
 
-test('what there is to say about a configuration is told once, and again when it has changed', () => {
-  const told: string[] = [];
+test('a warning about the configuration is reported once, and new ones after it changes', () => {
+  const reported: string[] = [];
   let reviews = 0;
   const reporter = new ErrorReporter(
-    (text) => told.push(text),
+    ({ message }) => reported.push(message),
     (document) => {
       reviews += 1;
       return Object.keys(document);
@@ -140,7 +143,7 @@ test('what there is to say about a configuration is told once, and again when it
     configured({ x: 1, y: 1 }, 6),
     configured({}, 7),
   ])
-    reporter.look(cluster);
-  expect(told).toEqual(['/config: x', '/config: y']);
+    reporter.check(cluster);
+  expect(reported).toEqual(['/config: x', '/config: y']);
   expect(reviews).toBe(3);
 });

@@ -6,50 +6,50 @@ import { FakeClock } from '../../support/runtime-ports.ts';
 let clock: FakeClock;
 let leading: Leading | undefined;
 let heartbeat: HeartbeatSender;
-let told: (Beat | undefined)[];
+let reported: (Beat | undefined)[];
 const listener = (beat: Beat | undefined): void => {
-  told.push(beat);
+  reported.push(beat);
 };
 
 beforeEach(() => {
   clock = new FakeClock();
   leading = { term: 7, renewMs: 1_000, isRenewed: true };
   heartbeat = new HeartbeatSender(clock, () => leading);
-  told = [];
+  reported = [];
 });
 
-const states = (): readonly (string | undefined)[] => told.map((beat) => beat?.state);
+const states = (): readonly (string | undefined)[] => reported.map((beat) => beat?.state);
 
-test('whoever listens is told at once, and then four times a second', async () => {
+test('a listener gets a beat immediately, and then four a second', async () => {
   heartbeat.listen(listener);
-  expect(told).toEqual([{ term: 7, renewMs: 1_000, state: 'leads' }]);
+  expect(reported).toEqual([{ term: 7, renewMs: 1_000, state: 'leads' }]);
   await clock.advance(1_000);
   expect(states()).toEqual(['leads', 'leads', 'leads', 'leads', 'leads']);
 });
 
-test('nobody can listen to a member that holds no lease', () => {
+test('a member without a lease has no heartbeat', () => {
   leading = undefined;
   expect(heartbeat.listen(listener)).toBeUndefined();
-  expect(told).toEqual([]);
+  expect(reported).toEqual([]);
 });
 
-test('a stop on purpose is told at once, and once', async () => {
+test('a planned stop is sent immediately, and only once', async () => {
   heartbeat.listen(listener);
   await clock.advance(250);
-  told = [];
+  reported = [];
   heartbeat.say('stopping');
   heartbeat.say('stopping');
   expect(states()).toEqual(['stopping']);
 });
 
-test('a lease that is not renewed for now is not told as one that leads', async () => {
+test('a lease that is not being renewed is reported as withheld', async () => {
   heartbeat.listen(listener);
   leading = { term: 7, renewMs: 1_000, isRenewed: false };
   await clock.advance(250);
   expect(states()).toEqual(['leads', 'withheld']);
 });
 
-test('F27: a stop on purpose stays one while the lease is not renewed', async () => {
+test('F27: a planned stop is still reported while the lease is not renewed', async () => {
   heartbeat.listen(listener);
   heartbeat.say('stopping');
   leading = { term: 7, renewMs: 1_000, isRenewed: false };
@@ -57,18 +57,18 @@ test('F27: a stop on purpose stays one while the lease is not renewed', async ()
   expect(states()).toEqual(['leads', 'stopping', 'stopping']);
 });
 
-test('F27: a stop on purpose is told at once also to who came after an earlier one', () => {
+test('F27: a planned stop is sent immediately to a listener that connected after an earlier stop', () => {
   const stop = heartbeat.listen(listener);
   heartbeat.say('stopping');
   stop?.();
   heartbeat.say('leads');
-  told = [];
+  reported = [];
   heartbeat.listen(listener);
   heartbeat.say('stopping');
   expect(states()).toEqual(['leads', 'stopping']);
 });
 
-test('what has changed is told at once to everybody, though somebody else has just come and knows it', () => {
+test('a change is sent to existing listeners when a new listener connects', () => {
   heartbeat.listen(listener);
   leading = { term: 7, renewMs: 1_000, isRenewed: false };
   heartbeat.listen(() => undefined);
@@ -83,7 +83,7 @@ test('the stream ends with the lease', async () => {
   expect(states()).toEqual(['leads', undefined]);
 });
 
-test('who has stopped listening is told nothing, and without listeners nothing is done', async () => {
+test('a listener that unsubscribed gets no more beats', async () => {
   const stop = heartbeat.listen(listener);
   stop?.();
   await clock.advance(1_000);
@@ -92,7 +92,7 @@ test('who has stopped listening is told nothing, and without listeners nothing i
   expect(states()).toEqual(['leads', 'leads']);
 });
 
-test('the end of the agent ends every stream', () => {
+test('stopping the agent ends every stream', () => {
   heartbeat.listen(listener);
   heartbeat.stop();
   expect(states()).toEqual(['leads', undefined]);

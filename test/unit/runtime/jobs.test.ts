@@ -6,6 +6,7 @@ import { Fence } from '../../../src/runtime/fence.ts';
 import { JobRunner } from '../../../src/runtime/jobs.ts';
 import { postgres as server, primaryStatus, standby } from '../../support/core-builders.ts';
 import { seen } from '../../../src/core/model/seen.ts';
+import { RUNTIME_ERRORS } from '../../../src/errors/runtime.ts';
 import { idlePostgres } from '../../support/idle-ports.ts';
 import { FakeClock, settle } from '../../support/runtime-ports.ts';
 
@@ -50,12 +51,12 @@ beforeEach(() => {
     clock,
     confirm: (term) => Promise.resolve(confirmed && term === 7),
     onChange: (reason) => changes.push(reason),
-    onOverrun: (why) => overruns.push(why),
+    onOverrun: ({ code }) => overruns.push(code),
     isStalled: () => isStalled,
   });
 });
 
-test('one job at a time, and the next only once the end of the last is noted', async () => {
+test('one job runs at a time, and the next starts only after the last result is noted', async () => {
   expect(jobs.start(checkpoint, clock.nowMs + 1_000)).toBe(true);
   expect(jobs.start(checkpoint, clock.nowMs + 1_000)).toBe(false);
   end(done);
@@ -68,7 +69,7 @@ test('one job at a time, and the next only once the end of the last is noted', a
   expect(jobs.start(checkpoint, clock.nowMs + 1_000)).toBe(true);
 });
 
-test('the job that ended is there to be observed, with its outcome and its times', async () => {
+test('a finished job reports its outcome and its times', async () => {
   const startedMs = clock.nowMs;
   jobs.start(checkpoint, clock.nowMs + 5_000);
   await clock.advance(1_500);
@@ -82,7 +83,7 @@ test('the job that ended is there to be observed, with its outcome and its times
   });
 });
 
-test('a cancelled job is told, and so is one that asks too late', () => {
+test('a cancelled job is notified, even if it subscribes late', () => {
   jobs.start(checkpoint, clock.nowMs + 1_000);
   const heard: string[] = [];
   control?.onCancel(() => heard.push('at once'));
@@ -103,12 +104,12 @@ test('past its deadline a job is cancelled', async () => {
   expect(control?.isCancelled()).toBe(true);
 });
 
-test('a job that does not end although it was cancelled is a broken invariant, after a last chance (seed 112090)', async () => {
+test('a job that does not end after its cancellation is reported as stuck, after a grace period (seed 112090)', async () => {
   jobs.start(checkpoint, clock.nowMs + 1_000);
   await clock.advance(65_000);
   expect(overruns).toEqual([]);
   await clock.advance(1_001);
-  expect(overruns).toHaveLength(1);
+  expect(overruns).toEqual([RUNTIME_ERRORS.jobStuck.code]);
 });
 
 test('progress is part of the running job', () => {
@@ -117,7 +118,7 @@ test('progress is part of the running job', () => {
   expect(jobs.running()).toMatchObject({ progress: { text: 'half', percent: 50 } });
 });
 
-test('a promotion asks for proof of the reign it was planned in', async () => {
+test('a promotion requires confirmation of the term it was planned in', async () => {
   jobs.start(promote, clock.nowMs + 1_000);
   expect(await control?.mayPromote()).toBe(true);
   confirmed = false;
@@ -161,7 +162,7 @@ test('a lost lease kills a standby that is being promoted, and cancels the promo
   expect(control?.isCancelled()).toBe(true);
 });
 
-test('a look that was begun during a promotion proves nothing about its end', async () => {
+test('an observation that began during a promotion does not prevent fencing', async () => {
   const fence = new Fence(postgres, jobs);
   jobs.start(promote, clock.nowMs + 1_000);
   const before = jobs.running();
@@ -172,12 +173,12 @@ test('a look that was begun during a promotion proves nothing about its end', as
   expect(kills).toBe(1);
 });
 
-test('before anything was seen, a lost lease kills', () => {
+test('a lost lease kills PostgreSQL before the first observation', () => {
   new Fence(postgres, jobs).onLeaseLost();
   expect(kills).toBe(1);
 });
 
-test('a job that hangs in a disk that does not answer is waited for as long as that lasts', async () => {
+test('a job is not reported as stuck while the disk is unresponsive', async () => {
   isStalled = true;
   jobs.start({ kind: 'checkpoint' }, clock.nowMs + 1_000);
   jobs.cancel();
@@ -186,5 +187,5 @@ test('a job that hangs in a disk that does not answer is waited for as long as t
   isStalled = false;
   await clock.advance(61_000);
   await clock.advance(5_000);
-  expect(overruns).toHaveLength(1);
+  expect(overruns).toEqual([RUNTIME_ERRORS.jobStuck.code]);
 });

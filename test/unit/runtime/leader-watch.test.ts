@@ -42,7 +42,7 @@ function sink() {
   return stream.sink;
 }
 
-/** Beats as they should come, for so long. */
+/** Sends regular beats for this long. */
 async function beating(ms: number, beat: Beat = BEAT): Promise<void> {
   for (let done = 0; done < ms; done += 250) {
     sink().onBeat(beat);
@@ -50,13 +50,13 @@ async function beating(ms: number, beat: Beat = BEAT): Promise<void> {
   }
 }
 
-test('while beats come nothing else is asked and nobody is woken', async () => {
+test('while beats arrive, nothing is probed and the loop is not woken', async () => {
   await beating(5_000);
   expect({ asked: peers.postgresAsked, leaseAsked, woken }).toEqual({ asked: [], leaseAsked: [], woken: [] });
   expect(watch.signs()).toMatchObject({ term: 7, link: 'open', said: 'leads', beat: { renewMs: 1_000 } });
 });
 
-test('a beat overdue by 50 ms has PostgreSQL and the lease asked for', async () => {
+test('a beat that is 50 ms overdue triggers probes of PostgreSQL and the lease', async () => {
   sink().onBeat(BEAT);
   const heardMs = clock.nowMs;
   await clock.advance(299);
@@ -71,7 +71,7 @@ test('a beat overdue by 50 ms has PostgreSQL and the lease asked for', async () 
   expect(woken).not.toEqual([]);
 });
 
-test('both again and again while it lasts, ten times a second at most, and seldom when nothing comes of it', async () => {
+test('probes repeat at most ten times a second, and slow down over time', async () => {
   sink().onBeat(BEAT);
   await clock.advance(10_300);
   const urgent = leaseAsked.length;
@@ -94,27 +94,27 @@ test('the age of a lease that is not renewed grows with each answer', async () =
 });
 
 test.each([
-  { name: 'that was just renewed wakes nobody', remainingMs: 2_000, wakes: false },
-  { name: 'that is not renewed wakes', remainingMs: 1_000, wakes: true },
-  { name: 'that an election has made young again wakes', remainingMs: 3_000, wakes: true },
+  { name: 'that was just renewed does not wake the loop', remainingMs: 2_000, wakes: false },
+  { name: 'that is not renewed wakes the loop', remainingMs: 1_000, wakes: true },
+  { name: 'that an election has reset wakes the loop', remainingMs: 3_000, wakes: true },
 ])('a lease $name', async ({ remainingMs, wakes }) => {
   sink().onBeat(BEAT);
   remaining = { kind: 'alive', remainingMs, grantedMs: 3_000, sentAtMs: 0 };
   await clock.advance(300);
-  expect(woken.includes('the store was asked for the lease of a silent leader')).toBe(wakes);
+  expect(woken.includes('checked the lease of the unresponsive leader')).toBe(wakes);
 });
 
-test('a beat that comes after all ends the questions', async () => {
+test('a late beat stops the probes', async () => {
   sink().onBeat(BEAT);
   await clock.advance(500);
   sink().onBeat(BEAT);
-  expect(woken.at(-1)).toBe('the heartbeat of the leader is back');
+  expect(woken.at(-1)).toBe('the leader heartbeat resumed');
   const asked = leaseAsked.length;
   await beating(2_000);
   expect(leaseAsked.length).toBe(asked);
 });
 
-test('what was asked before a beat came back says nothing afterwards', async () => {
+test('the result of a probe is ignored once the heartbeat has resumed', async () => {
   let answer: (sign: PostgresSign) => void = () => undefined;
   peers.postgres = () => new Promise((resolve) => (answer = resolve));
   sink().onBeat(BEAT);
@@ -125,17 +125,17 @@ test('what was asked before a beat came back says nothing afterwards', async () 
   expect(watch.signs()?.postgres).toBeUndefined();
 });
 
-test('a stream that breaks off wakes at once, and another is begun', async () => {
+test('a broken stream wakes the loop immediately and is reopened', async () => {
   await beating(1_000);
   sink().onEnd('refused', 'connection reset');
-  expect(woken).toEqual(['the heartbeat of the leader broke off']);
+  expect(woken).toEqual(['the leader heartbeat was interrupted']);
   expect(watch.signs()?.link).toBe('refused');
   expect(peers.postgresAsked).toHaveLength(1);
   await clock.advance(250);
   expect(peers.streams).toHaveLength(2);
 });
 
-test('a stream on which nothing comes for a second is begun anew', async () => {
+test('a stream that is silent for a second is reopened', async () => {
   sink().onBeat(BEAT);
   await clock.advance(1_000);
   expect(peers.streams[0]?.isClosed).toBe(true);
@@ -144,7 +144,7 @@ test('a stream on which nothing comes for a second is begun anew', async () => {
   expect(peers.streams).toHaveLength(2);
 });
 
-test('a member that never tells anything is asked less often after ten seconds', async () => {
+test('a leader without a heartbeat is contacted less often after ten seconds', async () => {
   for (let tries = 0; tries < 60; tries += 1) {
     sink().onEnd('silent', 'answered with 401');
     await clock.advance(250);
@@ -163,16 +163,16 @@ test('a leader that has never sent a heartbeat is probed after the third try', a
   expect(leaseAsked).not.toEqual([]);
 });
 
-test('beats of another reign, and those that do not say that it leads, are none', async () => {
+test('beats of another term, or with a state other than `leads`, are not signs of life', async () => {
   sink().onBeat({ ...BEAT, term: 6 });
   expect(watch.signs()).toMatchObject({ beat: undefined, said: undefined });
   sink().onBeat({ ...BEAT, state: 'stopping' });
   expect(watch.signs()).toMatchObject({ beat: undefined, said: 'stopping' });
-  expect(woken).toEqual(['the leader says: stopping']);
+  expect(woken).toEqual(['the leader heartbeat reports: stopping']);
   await clock.advance(100);
 });
 
-test('another reign is another watch, and the old one hears nothing more', async () => {
+test('a new term starts a new watch, and beats on the old stream are ignored', async () => {
   const old = sink();
   old.onBeat(BEAT);
   watch.watch({ ...LEADER, term: 9, leaseId: 'lease-9' });
@@ -183,7 +183,7 @@ test('another reign is another watch, and the old one hears nothing more', async
   expect(leaseAsked).toEqual([]);
 });
 
-test('the same leader is not listened to twice, and nobody when nobody is to be watched', () => {
+test('the same leader is watched only once, and undefined stops the watch', () => {
   watch.watch({ ...LEADER });
   expect(peers.streams).toHaveLength(1);
   watch.watch(undefined);

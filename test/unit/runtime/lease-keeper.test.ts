@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
+import { RUNTIME_ERRORS } from '../../../src/errors/runtime.ts';
 import type { LeaseKeeper, NewTerm } from '../../../src/runtime/lease-keeper.ts';
 import { deadlineMs } from '../../../src/runtime/lease-times.ts';
 import { keptLease, LEADER_KEY, takeKey } from '../../support/kept-lease.ts';
@@ -36,17 +37,17 @@ function heldUntilMs(): number | undefined {
   return state.kind === 'held' ? state.deadlineMs : undefined;
 }
 
-test('the deadline counts from the sending, and the margin is a sixth of the life and the time to kill', () => {
+test('the deadline counts from the request, less a sixth of the lease and the time for a kill', () => {
   expect(deadlineMs(1_000, 6_000)).toBe(1_000 + 6_000 - 1_000 - 200);
 });
 
-test('a new reign is held once the guard enforces its deadline', async () => {
+test('a new term is held once the guard enforces its deadline', async () => {
   const { sentAtMs } = await lead();
   expect(heldUntilMs()).toBe(deadlineMs(sentAtMs, TTL_MS));
   expect(armedUntilMs()).toBe(heldUntilMs());
 });
 
-test('while the key is moved to a shorter lease the guard enforces that one, under an order that nobody can adopt', async () => {
+test('while the key moves to a shorter lease, the guard enforces that lease with an order that cannot be adopted', async () => {
   const { term, leaseId } = await lead();
   const next = { leaseId: 'next', sentAtMs: clock.nowMs, ttlMs: 3_000 };
   expect(await keeper.suspend(next)).toBeUndefined();
@@ -61,7 +62,7 @@ test('while the key is moved to a shorter lease the guard enforces that one, und
   expect(losses).toEqual([]);
 });
 
-test('a guard that is silent prevents a new reign', async () => {
+test('a guard that does not answer prevents a new term', async () => {
   guard.answers = false;
   expect(await keeper.begin({ term: 2, leaseId: 'x', ttlMs: TTL_MS, sentAtMs: clock.nowMs, unguarded: false })).toMatch(
     /guard/,
@@ -69,7 +70,7 @@ test('a guard that is silent prevents a new reign', async () => {
   expect(keeper.state().kind).toBe('none');
 });
 
-test('a renewal moves the deadline from the sending of the keepalive, however late its answers come', async () => {
+test('a renewal counts from when the keepalive was sent, even if the answers are late', async () => {
   await lead();
   say('renew');
   store.delayMs = 300;
@@ -81,7 +82,7 @@ test('a renewal moves the deadline from the sending of the keepalive, however la
   expect(armedUntilMs()).toBe(heldUntilMs());
 });
 
-test('a leader that may be revoked renews at the pace that the core asks for, from the next renewal on', async () => {
+test('the renewal interval that the core requests applies from the next renewal', async () => {
   await lead();
   const judge = (everyMs: number | undefined): void =>
     keeper.judge(everyMs === undefined ? { kind: 'renew' } : { kind: 'renew', everyMs }, clock.nowMs);
@@ -102,14 +103,14 @@ test('a leader that may be revoked renews at the pace that the core asks for, fr
   expect(store.keepAlives).toBe(6);
 });
 
-test('that pace holds from the first renewal of a reign on', async () => {
+test('the requested interval applies to the first renewal of a term', async () => {
   await lead();
   keeper.judge({ kind: 'renew', everyMs: 1_000 }, clock.nowMs);
   await clock.advance(1_000);
   expect(store.keepAlives).toBe(1);
 });
 
-test('what the heartbeat may say goes by the verdict and its age, and ends with the lease', async () => {
+test('the heartbeat state follows the verdict, and ends with the lease', async () => {
   expect(keeper.leading()).toBeUndefined();
   await lead();
   expect(keeper.leading()?.isRenewed).toBe(false);
@@ -143,22 +144,22 @@ test('a silent guard blocks the renewal, and the deadline passes', async () => {
     say('renew');
     await clock.advance(900);
   }
-  expect(losses).toEqual(['the deadline of the leader lease passed']);
+  expect(losses).toEqual([RUNTIME_ERRORS.deadlinePassed.code]);
   expect(clock.nowMs).toBeGreaterThan(deadlineMs(sentAtMs, TTL_MS));
   expect(keeper.state().kind).toBe('lost');
 });
 
-test("a key that is another's fences at once", async () => {
+test('fences immediately if another member holds the key', async () => {
   await lead();
   say('renew');
   store.write(LEADER_KEY, 'bob');
   keeper.checkNow();
   await clock.advance(0);
-  expect(losses).toEqual(['the leader key is not ours any more']);
+  expect(losses).toEqual([RUNTIME_ERRORS.leaderKeyChanged.code]);
   expect(keeper.state()).toMatchObject({ kind: 'lost' });
 });
 
-test('our own name under another lease is another reign', async () => {
+test('a rewritten key with our own name is a different term', async () => {
   const { leaseId } = await lead();
   say('renew');
   store.write(LEADER_KEY, 'ada', leaseId);
@@ -167,15 +168,15 @@ test('our own name under another lease is another reign', async () => {
   expect(losses).toHaveLength(1);
 });
 
-test('a lease that the store ended fences at once', async () => {
+test('fences immediately if etcd has expired the lease', async () => {
   const { leaseId } = await lead();
   say('renew');
   store.leases.delete(leaseId);
   await clock.advance(2_000);
-  expect(losses).toEqual(['the store ended the leader lease']);
+  expect(losses).toEqual([RUNTIME_ERRORS.leaseExpired.code]);
 });
 
-test('without the word of the core nothing is renewed', async () => {
+test('nothing is renewed while the core withholds the lease', async () => {
   await lead();
   say('withhold');
   await clock.advance(4_700);
@@ -184,16 +185,16 @@ test('without the word of the core nothing is renewed', async () => {
   expect(losses).toHaveLength(1);
 });
 
-test('a loop that hangs withholds the lease by the age of its last word', async () => {
+test('renewals stop when the verdict of a hung loop becomes too old', async () => {
   await lead();
   say('renew');
   await clock.advance(20_000);
-  // The word was young enough for the renewals at 2 s and 4 s, not for the one at 6 s.
+  // The verdict was recent enough for the renewals at 2 s and 4 s, but not for the one at 6 s.
   expect(store.keepAlives).toBe(2);
-  expect(losses).toEqual(['the deadline of the leader lease passed']);
+  expect(losses).toEqual([RUNTIME_ERRORS.deadlinePassed.code]);
 });
 
-test('a loop that a starved machine keeps busy for seconds does not', async () => {
+test('renewals continue if an overloaded machine delays the loop for seconds', async () => {
   const start = await takeKey(store, 3_000);
   expect(await keeper.begin(start)).toBeUndefined();
   for (let cycle = 0; cycle < 3; cycle += 1) {
@@ -203,7 +204,7 @@ test('a loop that a starved machine keeps busy for seconds does not', async () =
   expect(losses).toEqual([]);
 });
 
-test('an answer that comes after the deadline saves nothing', async () => {
+test('an answer after the deadline does not save the lease', async () => {
   await lead();
   say('renew');
   store.delayMs = 3_000;
@@ -212,7 +213,7 @@ test('an answer that comes after the deadline saves nothing', async () => {
   expect(keeper.state().kind).toBe('lost');
 });
 
-test('many words in a row do not push a retry away', async () => {
+test('frequent verdicts do not postpone a retry', async () => {
   await lead();
   store.keepAliveTroubles.push('no answer');
   for (let round = 0; round < 50; round += 1) {
@@ -222,7 +223,7 @@ test('many words in a row do not push a retry away', async () => {
   expect(store.keepAlives).toBe(2);
 });
 
-test('what is let go of is neither renewed nor lost', async () => {
+test('a released lease is neither renewed nor reported as lost', async () => {
   await lead();
   say('renew');
   keeper.release();
@@ -232,14 +233,14 @@ test('what is let go of is neither renewed nor lost', async () => {
   expect(keeper.state().kind).toBe('none');
 });
 
-test('an adopted lease is renewed as soon as the core says so', async () => {
+test('an adopted lease is renewed as soon as the core allows it', async () => {
   keeper.adopt({ ...(await takeKey(store, TTL_MS)), deadlineMs: clock.nowMs + 1_000 });
   say('renew');
   await clock.advance(0);
   expect(heldUntilMs()).toBe(deadlineMs(clock.nowMs, TTL_MS));
 });
 
-test('one that is shorter than the setting says waits for no answer beyond its deadline', async () => {
+test('a request for an adopted lease does not wait beyond its deadline', async () => {
   const start = await takeKey(store, 3_000);
   keeper.adopt({ ...start, ttlMs: 60_000, deadlineMs: clock.nowMs + 300 });
   const budgets: number[] = [];
@@ -275,36 +276,36 @@ test('a renewal that reports a longer lease than was recorded does not move the 
   expect(armedUntilMs()).toBe(deadlineMs(clock.nowMs, TTL_MS));
 });
 
-test.each<{ name: string; spoil: () => void; confirmed: boolean }>([
-  { name: 'all is well', spoil: () => undefined, confirmed: true },
-  { name: 'the key was taken', spoil: () => store.write(LEADER_KEY, 'bob'), confirmed: false },
-  { name: 'the store is silent', spoil: () => store.readTroubles.push('no answer'), confirmed: false },
-  { name: 'the guard is silent', spoil: () => (guard.answers = false), confirmed: false },
-  { name: 'the guard is not armed', spoil: () => (guard.current = { kind: 'disarmed' }), confirmed: false },
-  { name: 'the deadline passed', spoil: () => (clock.nowMs += TTL_MS), confirmed: false },
-])('leadership is confirmed or not: $name', async ({ spoil, confirmed }) => {
+test.each<{ name: string; injectFault: () => void; confirmed: boolean }>([
+  { name: 'everything is healthy', injectFault: () => undefined, confirmed: true },
+  { name: 'the key was taken', injectFault: () => store.write(LEADER_KEY, 'bob'), confirmed: false },
+  { name: 'etcd does not answer', injectFault: () => store.readTroubles.push('no answer'), confirmed: false },
+  { name: 'the guard is silent', injectFault: () => (guard.answers = false), confirmed: false },
+  { name: 'the guard is not armed', injectFault: () => (guard.current = { kind: 'disarmed' }), confirmed: false },
+  { name: 'the deadline passed', injectFault: () => (clock.nowMs += TTL_MS), confirmed: false },
+])('leadership is confirmed or not: $name', async ({ injectFault, confirmed }) => {
   const { term } = await lead();
-  spoil();
+  injectFault();
   expect(await keeper.confirm(term)).toBe(confirmed);
 });
 
-test('leadership of another reign is not confirmed', async () => {
+test('leadership in another term is not confirmed', async () => {
   const { term } = await lead();
   expect(await keeper.confirm(term + 1)).toBe(false);
 });
 
 test('an exception in a renewal does not keep the deadline from passing (known failure 75)', async () => {
   await lead();
-  store.keepAlive = () => Promise.reject(new Error('nobody foresaw this'));
+  store.keepAlive = () => Promise.reject(new Error('unexpected'));
   for (let round = 0; round < 8; round += 1) {
     say('renew');
     await clock.advance(900);
   }
-  expect(losses).toEqual(['the deadline of the leader lease passed']);
+  expect(losses).toEqual([RUNTIME_ERRORS.deadlinePassed.code]);
   expect(keeper.state().kind).toBe('lost');
 });
 
-test('a lease whose guard stood down is renewed on, and its end takes nothing but the lease', async () => {
+test('with the guard disarmed, the lease is still renewed and losing it does not fence', async () => {
   const { term } = await lead();
   expect(await keeper.standDown()).toBeUndefined();
   expect(guard.current.kind).toBe('disarmed');
@@ -320,7 +321,7 @@ test('a lease whose guard stood down is renewed on, and its end takes nothing bu
   expect(changes).toHaveLength(1);
 });
 
-test('a guard that does not say that it stood down leaves the lease guarded', async () => {
+test('the lease stays guarded if the guard does not confirm that it is disarmed', async () => {
   await lead();
   guard.answers = false;
   expect(await keeper.standDown()).toMatch(/guard/);
@@ -330,7 +331,7 @@ test('a guard that does not say that it stood down leaves the lease guarded', as
   expect(losses).toHaveLength(1);
 });
 
-test('the guard is armed again only with a lease that was held anew', async () => {
+test('the guard is armed again only after a renewal', async () => {
   const { term } = await lead();
   await keeper.standDown();
   await clock.advance(1_500);
@@ -340,11 +341,11 @@ test('the guard is armed again only with a lease that was held anew', async () =
   expect(keeper.state()).toMatchObject({ kind: 'held', term, unguarded: false });
 });
 
-test('an unguarded lease whose key is another’s is not armed again, and nothing is fenced for it', async () => {
+test('if another member holds the key of an unguarded lease, the guard is not armed and nothing is fenced', async () => {
   const { term } = await lead();
   await keeper.standDown();
   store.write(LEADER_KEY, 'bob', 'other');
-  expect(await keeper.guardAgain(term)).toMatch(/as ours/);
+  expect(await keeper.guardAgain(term)).toMatch(/leader key/);
   expect(guard.current.kind).toBe('disarmed');
   say('renew');
   await clock.advance(2_100);

@@ -16,7 +16,7 @@ let steps: readonly Step[];
 let undone: Undone | undefined;
 let broken: string[];
 let stepMs: number;
-let spoil: (() => void) | undefined;
+let injectFault: (() => void) | undefined;
 let loop: Loop;
 
 function decision(): Decision {
@@ -47,7 +47,7 @@ beforeEach(() => {
   undone = undefined;
   broken = [];
   stepMs = 0;
-  spoil = undefined;
+  injectFault = undefined;
   loop = new Loop(
     {
       clock,
@@ -56,7 +56,7 @@ beforeEach(() => {
       observe: () => Promise.resolve<Observation>(observation()),
       onDecision: () => {
         cycles += 1;
-        spoil?.();
+        injectFault?.();
       },
       execute: () =>
         new Promise((resolve) => {
@@ -80,7 +80,7 @@ test('without events the next cycle comes when the plan says', async () => {
   expect(cycles).toBe(2);
 });
 
-test('events without end make twenty cycles a second, and some more at first', async () => {
+test('continuous events cause twenty cycles a second, after an initial burst', async () => {
   loop.start();
   for (let round = 0; round < 1_000; round += 1) {
     loop.wake('an event');
@@ -96,7 +96,7 @@ test('events without end make twenty cycles a second, and some more at first', a
   expect(cycles).toBeLessThanOrEqual(101);
 });
 
-test('events of one moment make one cycle', async () => {
+test('simultaneous events cause one cycle', async () => {
   loop.start();
   await clock.advance(1);
   cycles = 0;
@@ -105,7 +105,7 @@ test('events of one moment make one cycle', async () => {
   expect(cycles).toBe(1);
 });
 
-test('after a quiet time each of a chain of events is looked at without a gap', async () => {
+test('after a quiet period, each event of a burst gets a cycle without delay', async () => {
   loop.start();
   await clock.advance(1_000);
   cycles = 0;
@@ -116,7 +116,7 @@ test('after a quiet time each of a chain of events is looked at without a gap', 
   expect(cycles).toBe(8);
 });
 
-test('an event during a cycle is looked at right after it, once', async () => {
+test('events during a cycle cause one more cycle right after it', async () => {
   stepMs = 500;
   loop.start();
   await clock.advance(100);
@@ -127,7 +127,7 @@ test('an event during a cycle is looked at right after it, once', async () => {
   expect(cycles).toBe(2);
 });
 
-test('what changes something is looked at again at once', async () => {
+test('a step that changes something causes another cycle immediately', async () => {
   stepMs = 30;
   steps = [{ kind: 'raceInitialize' }];
   loop.start();
@@ -137,7 +137,7 @@ test('what changes something is looked at again at once', async () => {
   expect(cycles).toBe(2);
 });
 
-test('what was not done is tried again with growing pauses', async () => {
+test('a failed step is retried with growing pauses', async () => {
   steps = [{ kind: 'raceInitialize' }];
   undone = { step: { kind: 'raceInitialize' }, why: 'refused' };
   loop.start();
@@ -146,15 +146,15 @@ test('what was not done is tried again with growing pauses', async () => {
   expect(cycles).toBeLessThan(15);
 });
 
-test('a broken invariant, such as an exception in a cycle, ends the loop and is told (known weakness W26)', async () => {
-  spoil = () => {
+test('an exception in a cycle stops the loop and is logged (known weakness W26)', async () => {
+  injectFault = () => {
     throw new Error('two leaders');
   };
   loop.start();
   await clock.advance(60_000);
   expect(cycles).toBe(1);
   expect(broken[0]).toMatch(/two leaders/);
-  expect(log.lines[0]).toMatch(/an invariant broke/);
+  expect(log.lines[0]).toMatch(/^ERROR: .*two leaders/);
 });
 
 test('a stopped loop is not woken', async () => {

@@ -2,6 +2,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { decodeCluster } from '../../../src/core/layout/decode-cluster.ts';
 import { keysBelow } from '../../../src/core/layout/keys.ts';
 import { known } from '../../../src/core/model/seen.ts';
+import { ETCD_ERRORS } from '../../../src/errors/etcd.ts';
 import { KeyMap } from '../../../src/runtime/key-map.ts';
 import { Mirror } from '../../../src/runtime/mirror.ts';
 import { Transactor } from '../../../src/runtime/transactor.ts';
@@ -29,13 +30,13 @@ beforeEach(() => {
     decode: (keyValues, revision) => decodeCluster(keyValues, revision, keys),
     onChanges: (changes) => changed.push(...changes.map(({ key }) => key)),
     onContact: (reason) => contact.push(reason),
-    onTrouble: (text) => troubles.push(text),
+    onTrouble: ({ code }) => troubles.push(code),
   });
 });
 
 const leader = (): string | undefined => known(mirror.view())?.leader?.name;
 
-test('nothing is known before the store has answered', async () => {
+test('the view is unknown before etcd has answered', async () => {
   expect(mirror.view().kind).toBe('unknown');
   store.write(keys.leader, 'ada');
   mirror.start();
@@ -43,7 +44,7 @@ test('nothing is known before the store has answered', async () => {
   expect(leader()).toBe('ada');
 });
 
-test('changes arrive through the watch, with the time at which they were learnt', async () => {
+test('changes arrive through the watch, with the time of their arrival', async () => {
   mirror.start();
   await clock.advance(700);
   store.write(keys.leader, 'ada');
@@ -53,7 +54,7 @@ test('changes arrive through the watch, with the time at which they were learnt'
   expect(leader()).toBeUndefined();
 });
 
-test('the end of a watch is answered by a range at once, and the view stays known meanwhile', async () => {
+test('when a watch ends, the keys are read again immediately and the view stays known', async () => {
   mirror.start();
   await clock.advance(2_000);
   store.endWatches();
@@ -61,7 +62,7 @@ test('the end of a watch is answered by a range at once, and the view stays know
   expect(mirror.view().kind).toBe('seen');
   await clock.advance(0);
   expect(leader()).toBe('ada');
-  expect(contact).toEqual(['the store answers']);
+  expect(contact).toEqual(['etcd is reachable']);
 });
 
 test('a range that fails makes the view unknown, until one succeeds', async () => {
@@ -73,10 +74,11 @@ test('a range that fails makes the view unknown, until one succeeds', async () =
   expect(mirror.view()).toMatchObject({ kind: 'unknown' });
   await clock.advance(1_000);
   expect(mirror.view().kind).toBe('seen');
-  expect(contact).toEqual(['the store answers', 'the store does not answer', 'the store answers']);
+  expect(contact).toEqual(['etcd is reachable', 'etcd is unreachable', 'etcd is reachable']);
+  expect(troubles).toEqual([ETCD_ERRORS.cannotRead.code]);
 });
 
-test('watches that end again and again are not renewed without a pause', async () => {
+test('watches that keep ending are reopened with a back-off', async () => {
   let ranges = 0;
   const range = store.range.bind(store);
   store.range = (prefix) => {
@@ -95,7 +97,7 @@ test('watches that end again and again are not renewed without a pause', async (
   expect(ranges).toBeLessThan(16);
 });
 
-test('an own write is seen at once, and an older event does not undo it', async () => {
+test("the agent's own write is visible immediately, and an older event does not undo it", async () => {
   mirror.start();
   await clock.advance(0);
   const [sink] = [...store.sinks];
@@ -109,7 +111,7 @@ test('an own write is seen at once, and an older event does not undo it', async 
   expect(leader()).toBe('ada');
 });
 
-test('an own deletion is not undone by an older put', async () => {
+test("the agent's own deletion is not undone by an older put", async () => {
   store.write(keys.leader, 'bob');
   mirror.start();
   await clock.advance(0);
@@ -122,7 +124,7 @@ test('an own deletion is not undone by an older put', async () => {
   expect(leader()).toBeUndefined();
 });
 
-test('a refusal brings what was compared (known failure 55)', async () => {
+test('a refused transaction updates the compared keys (known failure 55)', async () => {
   mirror.start();
   await clock.advance(0);
   store.sinks.clear();
@@ -133,7 +135,7 @@ test('a refusal brings what was compared (known failure 55)', async () => {
   expect(known(mirror.view())?.sync).toMatchObject({ value: { leader: 'bob' }, revision: store.revision });
 });
 
-test('a store that was restored from a backup is believed, although its revisions begin anew', async () => {
+test('accepts an etcd that was restored from a backup and has lower revisions', async () => {
   store.revision = 5_000;
   store.write(keys.leader, 'ada');
   store.write(keys.failover, '{"leader":"ada"}');
@@ -148,14 +150,12 @@ test('a store that was restored from a backup is believed, although its revision
   expect(leader()).toBe('bob');
   expect(known(mirror.view())).toMatchObject({ revision: 71, failover: { value: undefined, revision: 0 } });
   expect(changed.toSorted()).toEqual([keys.failover, keys.leader]);
-  expect(troubles).toEqual([
-    'the store is not the one that was known up to revision 5002: it was restored or replaced',
-  ]);
+  expect(troubles).toEqual([ETCD_ERRORS.restored.code]);
   store.write(keys.leader, 'cyd');
   expect(leader()).toBe('cyd');
 });
 
-test('also where its revisions have passed those known before anybody looked', async () => {
+test('detects a restored etcd whose revisions have already passed the known ones', async () => {
   store.revision = 5_000;
   store.write(keys.leader, 'ada');
   mirror.start();
@@ -170,12 +170,10 @@ test('also where its revisions have passed those known before anybody looked', a
   sink?.onEnd('broken', 'cut');
   await clock.advance(0);
   expect(leader()).toBe('bob');
-  expect(troubles).toEqual([
-    'the store is not the one that was known up to revision 5001: it was restored or replaced',
-  ]);
+  expect(troubles).toEqual([ETCD_ERRORS.restored.code]);
 });
 
-test('an own write that a range does not show yet is no sign of that', async () => {
+test('a write that a range read does not show yet is not mistaken for a restore', async () => {
   store.write(keys.leader, 'ada');
   mirror.start();
   await clock.advance(2_000);
@@ -193,7 +191,7 @@ test('an own write that a range does not show yet is no sign of that', async () 
   expect(troubles).toEqual([]);
 });
 
-test('after it was stopped nothing changes any more', async () => {
+test('a stopped mirror no longer changes', async () => {
   mirror.start();
   await clock.advance(0);
   mirror.stop();
@@ -202,7 +200,7 @@ test('after it was stopped nothing changes any more', async () => {
   expect(leader()).toBeUndefined();
 });
 
-test('an answer that is older than a deletion already passed by does not bring the key back', () => {
+test('an answer that is older than a known deletion does not restore the key', () => {
   const map = new KeyMap();
   const keyValue = { key: 'k', value: 'v', createRevision: 3, modRevision: 3, leaseId: undefined };
   map.learnAll([keyValue], 5);
@@ -212,7 +210,7 @@ test('an answer that is older than a deletion already passed by does not bring t
   expect(map.get('k')).toBeUndefined();
 });
 
-test('what was learnt after a range was asked survives its answer', () => {
+test('an update that is newer than a range read survives it', () => {
   const map = new KeyMap();
   const keyValue = { key: 'k', value: 'v', createRevision: 12, modRevision: 12, leaseId: undefined };
   map.learn('k', keyValue, 12);

@@ -43,7 +43,7 @@ beforeEach(async () => {
   await clock.advance(0);
 });
 
-/** Cycles of the loop, each of which says the same. */
+/** Runs cycles that all publish the same value. */
 async function cycles(value: string | undefined, count: number, everyMs: number): Promise<void> {
   for (let round = 0; round < count; round += 1) {
     publisher.publish(value);
@@ -59,7 +59,7 @@ test('the member key is written once, on a lease of its own, which is renewed', 
   expect(store.keys.get(MEMBER)).toMatchObject({ value: '{"state":"running"}', leaseId: 'lease-1' });
 });
 
-test('what changes faster than it may be written is merged', async () => {
+test('changes that exceed the rate limit are merged', async () => {
   for (let round = 0; round < 100; round += 1) {
     publisher.publish(`{"n":${round}}`);
     await clock.advance(10);
@@ -69,7 +69,7 @@ test('what changes faster than it may be written is merged', async () => {
   expect(store.keys.get(MEMBER)?.value).toBe('{"n":99}');
 });
 
-test('what a change of roles has a member say is not held up by what it said just before', async () => {
+test('the updates of a role change are not delayed by the rate limit', async () => {
   await cycles('{}', 1, 1_000);
   const before = store.txns.length;
   for (const role of ['replica', 'promoted', 'primary']) {
@@ -80,7 +80,7 @@ test('what a change of roles has a member say is not held up by what it said jus
   expect(store.txns.length - before).toBe(3);
 });
 
-test('a lease that is gone is replaced, and the key with it', async () => {
+test('an expired lease is replaced, and the key is written again', async () => {
   await cycles('{}', 1, 1_000);
   await store.revokeLease('lease-1');
   await cycles('{}', 5, 5_000);
@@ -102,28 +102,28 @@ test('a key deleted by hand is written again', async () => {
   expect(store.keys.has(MEMBER)).toBe(true);
 });
 
-test('what an earlier life left is written over', async () => {
+test('the key of a previous agent is overwritten', async () => {
   mirror.stop();
   store.write(MEMBER, '{"state":"crashed"}');
   await cycles('{}', 1, 1_000);
   expect(store.keys.get(MEMBER)?.value).toBe('{}');
 });
 
-test('a store that does not answer is asked again', async () => {
+test('an unanswered write is retried', async () => {
   store.writeTroubles.push('lost answer, not done', 'lost answer, not done');
   await cycles('{}', 10, 1_000);
   expect(store.keys.get(MEMBER)?.value).toBe('{}');
 });
 
-test('a loop that is silent lets the member lease run out', async () => {
+test('the member lease expires if the loop hangs', async () => {
   await cycles('{}', 1, 1_000);
   await clock.advance(200_000);
   expect(store.keepAlives).toBeLessThanOrEqual(3);
 });
 
-test('the last word is written before the agent goes', async () => {
+test('the final value is written before the agent exits', async () => {
   await cycles('{}', 1, 10);
-  const said = publisher.lastWord('{"state":"stopped"}');
+  const said = publisher.publishFinal('{"state":"stopped"}');
   await clock.advance(2_000);
   await said;
   expect(store.keys.get(MEMBER)?.value).toBe('{"state":"stopped"}');

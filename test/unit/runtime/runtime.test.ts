@@ -116,7 +116,7 @@ beforeEach(() => {
 
 const last = (): Observation | undefined => seenNow.at(-1);
 
-test('the first cycles come to a snapshot, and the member key says what the core said', async () => {
+test('the first cycles produce a snapshot and publish the member data', async () => {
   await clock.advance(500);
   expect(runtime.runtimeApi.snapshot()).toMatchObject({ rule: 'Z90', why: 'nothing to do' });
   expect(store.keys.get(keys.member('ada'))?.value).toContain('"stopped"');
@@ -130,7 +130,7 @@ test('a decision is logged again, once, when its level changes', async () => {
   expect(log.lines).toEqual(['INFO: nothing to do', 'ERROR: nothing to do']);
 });
 
-test('what was seen is told before what is done about it has ended', async () => {
+test('member data is published without waiting for the steps', async () => {
   let apply: (outcome: JobOutcome) => void = () => undefined;
   applied = new Promise((resolve) => {
     apply = resolve;
@@ -150,7 +150,7 @@ test('what was seen is told before what is done about it has ended', async () =>
   expect(seenNow).toHaveLength(2);
 });
 
-test('a change of the store wakes at once', async () => {
+test('a change in etcd wakes the loop immediately', async () => {
   await clock.advance(2_000);
   const before = seenNow.length;
   store.write(keys.leader, 'bob');
@@ -159,7 +159,7 @@ test('a change of the store wakes at once', async () => {
   expect(last()?.cluster).toMatchObject({ kind: 'seen', value: { leader: { name: 'bob' } } });
 });
 
-test('a shutdown is a request until the plan says exit; then nothing happens any more', async () => {
+test('a shutdown stays a request until the plan exits, and then the loop stops', async () => {
   await clock.advance(100);
   steps = ({ requests }) => (requests.length > 0 ? [{ kind: 'exit', code: 0, why: 'asked to shut down' }] : []);
   const over = runtime.requestShutdown();
@@ -181,7 +181,7 @@ test('a core that throws ends the agent with 70, and the lease is not renewed an
   expect(exits).toMatchObject([{ code: 70 }]);
 });
 
-test('a leader has its say more often than its word gets old', async () => {
+test('a leader decides often enough to keep its verdict valid', async () => {
   await clock.advance(1_000);
   verdict = { kind: 'renew' };
   steps = ({ lease, cluster }) =>
@@ -221,7 +221,7 @@ test('a leader has its say more often than its word gets old', async () => {
   expect(last()?.lease).toMatchObject({ kind: 'lost' });
 });
 
-test('peers are asked beside the cycle, and their answers say something for a few seconds only', async () => {
+test('peers are probed in the background, and their answers expire after a few seconds', async () => {
   await clock.advance(500);
   probed = () => [{ name: 'bob', apiUrl: 'http://bob' }];
   runtime.wake('test');
@@ -232,7 +232,7 @@ test('peers are asked beside the cycle, and their answers say something for a fe
   expect(last()?.peers.size).toBe(0);
 });
 
-test('a configuration is patched, and nothing is written where nothing changes', async () => {
+test('a patch updates the configuration, and one that changes nothing is not written', async () => {
   await clock.advance(500);
   const patched = await runtime.runtimeApi.changeConfig({ kind: 'patch', value: { ttl: 40, loop_wait: null } });
   expect(patched).toEqual({ kind: 'done', value: { ttl: 40 } });
@@ -242,7 +242,7 @@ test('a configuration is patched, and nothing is written where nothing changes',
   expect(store.revision).toBe(revision);
 });
 
-test('a configuration that members could not use is refused with the place and the reason, and nothing is written', async () => {
+test('an invalid configuration is refused with the setting and the reason, and is not written', async () => {
   await clock.advance(500);
   const { revision } = store;
   const change = {
@@ -261,14 +261,14 @@ test('a configuration that members could not use is refused with the place and t
   expect(store.revision).toBe(revision);
 });
 
-test('a patch of what somebody else has changed meanwhile is a conflict', async () => {
+test('a patch after a concurrent change is a conflict', async () => {
   await clock.advance(500);
   store.sinks.clear();
   store.write(keys.config, '{"ttl":50}');
   expect(await runtime.runtimeApi.changeConfig({ kind: 'patch', value: { ttl: 40 } })).toEqual({ kind: 'conflict' });
 });
 
-test('a configuration that is not there cannot be patched, but replaced', async () => {
+test('a missing configuration can be replaced but not patched', async () => {
   store.erase(keys.config);
   await clock.advance(500);
   expect(await runtime.runtimeApi.changeConfig({ kind: 'patch', value: { ttl: 40 } })).toMatchObject({
@@ -279,12 +279,12 @@ test('a configuration that is not there cannot be patched, but replaced', async 
   });
 });
 
-test('a configuration with a value that cannot be used is warned of once, patched like any other, and what was in force stays so', async () => {
+test('an invalid configuration in etcd is logged once and can be patched, while the last valid one stays in effect', async () => {
   await clock.advance(500);
   store.write(keys.config, '{"ttl":"soon","kept":1}');
   await clock.advance(30_000);
   const warnings = log.lines.filter((line) => line.startsWith('WARNING'));
-  expect(warnings).toEqual([`WARNING: ${keys.config} cannot be used: ttl: soon: must be a whole number of seconds`]);
+  expect(warnings).toEqual([expect.stringContaining(`${keys.config}: ttl: soon`)]);
   expect(runtime.runtimeApi.snapshot()?.config.raw).toEqual({ loop_wait: 10 });
   const patched = await runtime.runtimeApi.changeConfig({ kind: 'patch', value: { ttl: 40 } });
   expect(patched).toEqual({ kind: 'done', value: { ttl: 40, kept: 1 } });
@@ -292,14 +292,14 @@ test('a configuration with a value that cannot be used is warned of once, patche
   expect(runtime.runtimeApi.snapshot()?.config.ttlMs).toBe(40_000);
 });
 
-test('a standby cluster that names nobody to follow, in the store, keeps the last good configuration', async () => {
+test('a standby_cluster without a source keeps the last valid configuration in effect', async () => {
   await clock.advance(500);
   store.write(keys.config, '{"ttl":40,"standby_cluster":{"hots":"x"}}');
   await clock.advance(500);
   expect(runtime.runtimeApi.snapshot()?.config.raw).toEqual({ loop_wait: 10 });
 });
 
-test('a snapshot keeps the last configuration and the last reading while the store is silent', async () => {
+test('a snapshot keeps the last configuration and view while etcd is unreachable', async () => {
   store.write(keys.config, '{"pause":true}');
   store.write(keys.leader, 'bob');
   await clock.advance(500);
@@ -313,7 +313,7 @@ test('a snapshot keeps the last configuration and the last reading while the sto
   expect(snapshot?.lastCluster?.atMs).toBeLessThan(clock.nowMs - 4_000);
 });
 
-test('who asks for a fresh answer gets one of this moment, and the loop turns for it once', async () => {
+test('concurrent requests for a fresh snapshot share one cycle', async () => {
   await clock.advance(5_000);
   const cycles = seenNow.length;
   const answers = Array.from({ length: 50 }, () => runtime.runtimeApi.fresh(1_000, 200));
@@ -322,13 +322,13 @@ test('who asks for a fresh answer gets one of this moment, and the loop turns fo
   expect(seenNow).toHaveLength(cycles + 1);
 });
 
-test('a request for a failover is written once, as the snapshot had it', async () => {
+test('a failover request is written with the revision from the snapshot', async () => {
   await clock.advance(500);
   expect(await runtime.runtimeApi.writeFailover({ candidate: 'bob' })).toEqual({ kind: 'done', value: null });
   expect(store.keys.get(keys.failover)?.value).toBe('{"member":"bob"}');
 });
 
-test('a bootstrap is done once the core has taken it on', async () => {
+test('a bootstrap request succeeds once the core has accepted it', async () => {
   await clock.advance(500);
   memoryChange = ({ requests }) => ({ bootstrapRequest: requests[0]?.id });
   const asked = runtime.runtimeApi.bootstrap();
@@ -346,18 +346,18 @@ test('a bootstrap is refused with the reason', async () => {
   expect(await asked).toEqual({ kind: 'notDone', why: 'the cluster exists' });
 });
 
-test('requests that the core does not answer are given up in time, and do not pile up', async () => {
+test('unanswered requests time out, and their number is limited', async () => {
   await clock.advance(500);
   const asked = Array.from({ length: 40 }, () => runtime.runtimeApi.reinitialize({ force: false, fromLeader: false }));
   expect(await asked.at(-1)).toEqual({ kind: 'notDone', why: '32 requests already in progress' });
   await clock.advance(500);
   expect(last()?.requests).toHaveLength(32);
   await clock.advance(10_000);
-  expect(await asked[0]).toEqual({ kind: 'unknown', why: 'reinitialize: no outcome within 10 seconds' });
+  expect(await asked[0]).toEqual({ kind: 'unknown', why: 'the request did not finish within 10 seconds' });
   expect(last()?.requests).toEqual([]);
 });
 
-test('what was not done is told to the core', async () => {
+test('a failed step is reported to the core', async () => {
   await clock.advance(500);
   const asked = seenNow.length;
   steps = () => (seenNow.length === asked + 1 ? [{ kind: 'setInitialize', systemId: '1', revision: 99 }] : []);
@@ -366,7 +366,7 @@ test('what was not done is told to the core', async () => {
   expect(seenNow[asked + 1]?.undone).toBe('setInitialize');
 });
 
-test('a job that ends while PostgreSQL is looked at runs on for that look: what was seen may be from before its end', async () => {
+test('a job that ends during an observation is still reported as running in that observation', async () => {
   steps = () => [{ kind: 'startJob', job: { kind: 'checkpoint' }, deadlineMs: clock.nowMs + 60_000 }];
   await clock.advance(500);
   steps = () => [];

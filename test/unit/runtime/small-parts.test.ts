@@ -13,11 +13,11 @@ test.each([
   '2026-11-24T03:17:05.12+05:30',
   '2026-03-01T00:00:00-08:00',
   '2100-12-31T12:00:00+00:00',
-])('wall time %s is read as everybody does', (at) => {
+])('wall time %s is parsed like Date.parse', (at) => {
   expect(epochMsFromIso(at)).toBe(Date.parse(at));
 });
 
-test('what is no wall time is a mistake', () => {
+test('an invalid wall time throws', () => {
   expect(() => epochMsFromIso('yesterday')).toThrow(/not a wall time/);
 });
 
@@ -29,7 +29,7 @@ test('pauses double from the first to the largest', () => {
 
 const keys = keysBelow('/service/test/');
 const watched = {
-  whole: new Set([keys.leader, keys.sync]),
+  exact: new Set([keys.leader, keys.sync]),
   memberPrefix: keys.members,
   ownPrefixes: [keys.votes],
   ownMember: keys.member('ada'),
@@ -42,13 +42,13 @@ function woken(key: string, before: string | undefined, after: string | undefine
 }
 
 test.each<{ name: string; key: string; before?: string; after?: string; wakes: boolean }>([
-  { name: 'the leader key goes', key: keys.leader, before: 'bob', wakes: true },
+  { name: 'the leader key is deleted', key: keys.leader, before: 'bob', wakes: true },
   { name: 'the leader key is replaced', key: keys.leader, before: 'bob', after: 'bob', wakes: true },
   { name: '/sync changes', key: keys.sync, before: '{}', after: '{"a":1}', wakes: true },
-  { name: 'a position is told', key: keys.status, before: '1', after: '2', wakes: false },
-  { name: 'a pledge comes', key: keys.vote('bob'), after: '{}', wakes: true },
-  { name: 'a member comes', key: keys.member('bob'), after: '{}', wakes: true },
-  { name: 'a member goes', key: keys.member('bob'), before: '{}', wakes: true },
+  { name: 'a position is published', key: keys.status, before: '1', after: '2', wakes: false },
+  { name: 'a vote is cast', key: keys.vote('bob'), after: '{}', wakes: true },
+  { name: 'a member joins', key: keys.member('bob'), after: '{}', wakes: true },
+  { name: 'a member leaves', key: keys.member('bob'), before: '{}', wakes: true },
   {
     name: 'a member changes its state',
     key: keys.member('bob'),
@@ -57,13 +57,13 @@ test.each<{ name: string; key: string; before?: string; after?: string; wakes: b
     wakes: true,
   },
   {
-    name: 'a member moves on',
+    name: 'a WAL position advances',
     key: keys.member('bob'),
     before: '{"state":"running","xlog_location":1,"replay_lsn":1}',
     after: '{"state":"running","xlog_location":2,"replay_lsn":2}',
     wakes: false,
   },
-  { name: 'a member turns to nonsense', key: keys.member('bob'), before: '{}', after: '{', wakes: true },
+  { name: 'a member key becomes invalid', key: keys.member('bob'), before: '{}', after: '{', wakes: true },
   { name: 'our own key', key: keys.member('ada'), before: '{}', after: '{"state":"running"}', wakes: false },
   { name: 'a key that we do not know', key: `${keys.prefix}other`, after: '1', wakes: false },
 ])('$name: wakes $wakes', ({ key, before, after, wakes }) => {
@@ -72,7 +72,7 @@ test.each<{ name: string; key: string; before?: string; after?: string; wakes: b
 
 const row = (timeline: number, position: number) => ({ timeline, lsn: lsn(position), reason: 'no recovery target' });
 
-test('the history keeps who began a timeline and when, as long as the row is the same', () => {
+test('the history keeps the leader and time of an unchanged row', () => {
   const known = [
     { ...row(1, 100), at: 'then', newLeader: 'ada' },
     { ...row(2, 150), at: 'later', newLeader: 'bob' },

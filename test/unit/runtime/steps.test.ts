@@ -58,7 +58,7 @@ beforeEach(async () => {
 
 const takeOver = (more: Partial<TakeOver> = {}): TakeOver => takeOverNow(store, keys, more);
 
-/** The step's end, with as much time as it takes. */
+/** Runs the step to completion, advancing time as needed. */
 async function take(over: TakeOver = takeOver()): Promise<Undone | undefined> {
   const ending = execute([{ kind: 'takeKey', takeOver: over }], context);
   for (let round = 0; round < 20; round += 1) await clock.advance(100);
@@ -67,7 +67,7 @@ async function take(over: TakeOver = takeOver()): Promise<Undone | undefined> {
 
 const leader = (): string | undefined => store.keys.get(keys.leader)?.value;
 
-test('the key, the reign record and the claim are one write, under the guard', async () => {
+test('the leader key and the term record are written in one transaction, and the guard is armed', async () => {
   expect(await take()).toBeUndefined();
   expect(leader()).toBe('ada');
   expect(store.keys.get(keys.term)).toMatchObject({
@@ -79,7 +79,7 @@ test('the key, the reign record and the claim are one write, under the guard', a
   expect(context.mirror.get(keys.leader)?.value).toBe('ada');
 });
 
-test('/sync is written with it, and our own pledge goes', async () => {
+test("the same transaction writes /sync and deletes this member's vote", async () => {
   store.write(keys.vote('ada'), '{}');
   await take(takeOver({ sync: { leader: 'ada', voters: ['bob'], quorum: 0 } }));
   expect(store.keys.get(keys.sync)?.value).toBe('{"leader":"ada","quorum":0,"sync_standby":"bob"}');
@@ -87,24 +87,24 @@ test('/sync is written with it, and our own pledge goes', async () => {
 });
 
 test.each<{ name: string; key: string; value: string }>([
-  { name: 'somebody leads', key: keys.leader, value: 'bob' },
+  { name: 'another member is the leader', key: keys.leader, value: 'bob' },
   { name: 'another has led in between (known failure 52)', key: keys.term, value: '{}' },
-  { name: 'the last leader told a later position', key: keys.last, value: '{}' },
+  { name: 'the last leader published a later position', key: keys.last, value: '{}' },
   { name: '/sync has changed', key: keys.sync, value: '{}' },
   { name: 'the configuration has changed', key: keys.config, value: '{"pause":true}' },
-  { name: 'a request has come', key: keys.failover, value: '{"leader":"bob"}' },
+  { name: 'a switchover was requested', key: keys.failover, value: '{"leader":"bob"}' },
   { name: '/initialize has changed', key: keys.initialize, value: '1' },
 ])('refused, because $name', async ({ key, value }) => {
   const over = takeOver();
   store.write(key, value);
-  expect(await take(over)).toMatchObject({ why: 'the store has moved on' });
+  expect(await take(over)).toMatchObject({ why: 'etcd has changed since the decision' });
   expect(context.keeper.state().kind).toBe('none');
   expect(guard.current.kind).toBe('disarmed');
   // Only the member's own lease is left.
   expect(store.leases.size).toBe(1);
 });
 
-test('F17: a reign that is revoked: its key is replaced where it is the very one, and the lease under it does not matter', async () => {
+test('F17: a takeover replaces the key of exactly the revoked term, whatever its lease', async () => {
   const lease = await store.grantLease(6_000);
   store.write(keys.leader, 'bob', lease.kind === 'alive' ? lease.leaseId : undefined);
   const revokes = store.keys.get(keys.leader)?.modRevision;
@@ -115,40 +115,40 @@ test('F17: a reign that is revoked: its key is replaced where it is the very one
 });
 
 test.each<{ name: string; change: () => void }>([
-  { name: 'that member reigns anew', change: () => store.write(keys.leader, 'bob') },
-  { name: 'another leads', change: () => store.write(keys.leader, 'cyd') },
+  { name: 'that member has started a new term', change: () => store.write(keys.leader, 'bob') },
+  { name: 'another member is the leader', change: () => store.write(keys.leader, 'cyd') },
   { name: 'its key is gone', change: () => store.keys.delete(keys.leader) },
   { name: 'the configuration has changed', change: () => store.write(keys.config, '{"pause":true}') },
-  { name: 'a switchover has come', change: () => store.write(keys.failover, '{"leader":"bob"}') },
+  { name: 'a switchover was requested', change: () => store.write(keys.failover, '{"leader":"bob"}') },
   { name: '/sync has changed', change: () => store.write(keys.sync, '{}') },
-])('a reign is not revoked, because $name', async ({ change }) => {
+])('a term is not revoked, because $name', async ({ change }) => {
   store.write(keys.leader, 'bob');
   const over = takeOver({ revokes: store.keys.get(keys.leader)?.modRevision });
   change();
-  expect(await take(over)).toMatchObject({ why: 'the store has moved on' });
+  expect(await take(over)).toMatchObject({ why: 'etcd has changed since the decision' });
   expect(context.keeper.state().kind).toBe('none');
 });
 
-test('refused, because a pledge that was counted is gone', async () => {
+test('refused, because a counted vote is gone', async () => {
   const vote = { name: 'bob', term: 3, position: { timeline: 1, lsn: lsn(1) }, revision: 99 };
   expect(await take(takeOver({ votes: [vote] }))).toBeDefined();
   expect(leader()).toBeUndefined();
 });
 
-test('an unknown outcome that was done is read, and held', async () => {
+test('after an unknown outcome, a read finds the key acquired and the lease is held', async () => {
   store.writeTroubles.push('lost answer, done');
   expect(await take()).toBeUndefined();
   expect(context.keeper.state()).toMatchObject({ kind: 'held', term: store.keys.get(keys.leader)?.modRevision });
 });
 
-test('an unknown outcome that was done is held even if the first reading goes unanswered', async () => {
+test('after an unknown outcome, the lease is held even if the first reads are unanswered', async () => {
   store.writeTroubles.push('lost answer, done');
   store.readTroubles.push('no answer', 'no answer');
   expect(await take()).toBeUndefined();
   expect(context.keeper.state().kind).toBe('held');
 });
 
-test('an unknown outcome that was not done can never be done later: its lease is revoked', async () => {
+test('after an unknown outcome that was not applied, the lease is revoked so that it never can be', async () => {
   store.writeTroubles.push('lost answer, not done');
   expect((await take())?.why).toMatch(/unknown/);
   expect(leader()).toBeUndefined();
@@ -172,7 +172,7 @@ test.each(['lost answer, done', 'lost answer, not done'] as const)(
   },
 );
 
-test('a mark is not cleared once the cluster was paused again', async () => {
+test('a maintenance marker is not cleared after the cluster was paused again', async () => {
   const configRevision = store.keys.get(keys.config)?.modRevision ?? 0;
   store.write(keys.unguarded('ada'), '{"reign":1}');
   const { revision } = store;
@@ -181,7 +181,7 @@ test('a mark is not cleared once the cluster was paused again', async () => {
   expect(store.keys.has(keys.unguarded('ada'))).toBe(true);
 });
 
-test('a guard that does not answer has the key given back at once', async () => {
+test('the key is released immediately if the guard does not answer', async () => {
   guard.answers = false;
   expect((await take())?.why).toMatch(/guard/);
   expect(leader()).toBeUndefined();
@@ -199,7 +199,7 @@ test.each([
   expect(store.keys.get(keys.failover)?.value).toBe(left);
 });
 
-test('a release shows the stop and the deletion in one write, and nobody holds anything', async () => {
+test('a release publishes the stop and deletes the key in one write, then gives up the lease', async () => {
   await take();
   const term = store.keys.get(keys.leader)?.modRevision ?? 0;
   const member = memberData({ state: 'stopped', role: 'demoted' });
@@ -215,7 +215,7 @@ test('a release shows the stop and the deletion in one write, and nobody holds a
   expect(store.leases.size).toBe(1);
 });
 
-test('a release lets members lead that came too late for /failsafe', async () => {
+test('a release deletes /failsafe, so that members it does not list can become leader', async () => {
   await take();
   store.write(keys.failsafe, '{"ada":"http://ada:8008/patroni"}');
   const term = store.keys.get(keys.leader)?.modRevision ?? 0;
@@ -224,7 +224,7 @@ test('a release lets members lead that came too late for /failsafe', async () =>
   expect(store.keys.get(keys.failsafe)).toBeUndefined();
 });
 
-test("a release of a key that is another's by now changes nothing in the store", async () => {
+test('a release does not delete a key that another member now holds', async () => {
   await take();
   const term = store.keys.get(keys.leader)?.modRevision ?? 0;
   store.write(keys.leader, 'bob');
@@ -259,7 +259,7 @@ test('a write of /sync whose answer is lost stays unsettled until one is answere
   expect(context.unsettled.all().has('sync')).toBe(false);
 });
 
-test('/sync is not written under another reign', async () => {
+test('/sync is not written in another term', async () => {
   await take();
   const term = store.keys.get(keys.leader)?.modRevision ?? 0;
   const value = { leader: 'ada', voters: [], quorum: 0 };
@@ -267,7 +267,7 @@ test('/sync is not written under another reign', async () => {
   expect(store.keys.has(keys.sync)).toBe(false);
 });
 
-test('a /sync that has moved since it was read is not overwritten, and nothing is lowered after it (known failure 42)', async () => {
+test('a /sync that changed since it was read is not overwritten, and later steps do not run (known failure 42)', async () => {
   await take();
   const term = store.keys.get(keys.leader)?.modRevision ?? 0;
   const value = { leader: 'ada', voters: ['bob'], quorum: 0 };
@@ -285,7 +285,7 @@ function termOf(name: string): number {
   return store.keys.get(keys.leader)?.modRevision ?? 0;
 }
 
-test('a pledge is not withdrawn for a leader that has been replaced on the strength of it (soak seed 104778)', async () => {
+test('a vote is not withdrawn for a leader that the vote has already replaced (soak seed 104778)', async () => {
   const term = termOf('bob');
   await execute([{ kind: 'putVote', term, position: { timeline: 1, lsn: lsn(9) } }], context);
   termOf('cyd');
@@ -293,7 +293,7 @@ test('a pledge is not withdrawn for a leader that has been replaced on the stren
   expect(store.keys.has(keys.vote('ada'))).toBe(true);
 });
 
-test('a pledge put whose answer was lost cannot land after its withdrawal', async () => {
+test('a vote whose answer was lost cannot be applied after its withdrawal', async () => {
   const vote = { kind: 'putVote', term: 3, position: { timeline: 1, lsn: lsn(9) } } as const;
   store.writeTroubles.push('lost answer, not done');
   expect(await execute([vote], context)).toBeDefined();
@@ -306,14 +306,14 @@ test('a pledge put whose answer was lost cannot land after its withdrawal', asyn
   expect(store.keys.has(keys.vote('ada'))).toBe(false);
 });
 
-test('a withdrawal without an answer is no withdrawal', async () => {
+test('an unanswered withdrawal stays unsettled', async () => {
   await execute([{ kind: 'putVote', term: 3, position: { timeline: 1, lsn: lsn(9) } }], context);
   store.writeTroubles.push('lost answer, done');
   expect(await execute([{ kind: 'withdrawVote', term: termOf('bob') }], context)).toBeDefined();
   expect(context.unsettled.all().has('vote')).toBe(true);
 });
 
-test('the history is told anew in each reign, with who began the last timeline', async () => {
+test('the history is refreshed with the member that started the last timeline', async () => {
   await take();
   const term = store.keys.get(keys.leader)?.modRevision ?? 0;
   expect(await execute([{ kind: 'refreshHistory', term }], context)).toBeUndefined();
@@ -321,7 +321,7 @@ test('the history is told anew in each reign, with who began the last timeline',
   expect(store.keys.get(keys.history)?.value).toBe(JSON.stringify([row]));
 });
 
-test('the first step that is not done ends the list', async () => {
+test('the first failed step ends the list', async () => {
   const undone = await execute(
     [
       { kind: 'setInitialize', systemId: '1', revision: 77 },
@@ -333,7 +333,7 @@ test('the first step that is not done ends the list', async () => {
   expect(store.keys.get(keys.config)?.value).toBe('{}');
 });
 
-test('the mark of an unguarded PostgreSQL lands only under the reign and the configuration it was decided from', async () => {
+test('the maintenance marker is written only if the term and the configuration are unchanged', async () => {
   const mark = {
     kind: 'markUnguarded',
     systemId: '7',
@@ -345,26 +345,26 @@ test('the mark of an unguarded PostgreSQL lands only under the reign and the con
     '{"reign":0,"system_id":"7","conn_url":"postgres://ada:5432/postgres"}',
   );
   store.write(keys.config, '{"pause":false}');
-  expect(await execute([mark], context)).toMatchObject({ why: 'the store has moved on' });
+  expect(await execute([mark], context)).toMatchObject({ why: 'etcd has changed since the decision' });
   store.write(keys.term, '{}');
   const again = { ...mark, configRevision: store.keys.get(keys.config)?.modRevision ?? 0 };
-  expect(await execute([again], context)).toMatchObject({ why: 'the store has moved on' });
+  expect(await execute([again], context)).toMatchObject({ why: 'etcd has changed since the decision' });
 });
 
-test('the guard stands down only after the mark', async () => {
+test('the guard is disarmed only after the maintenance marker is written', async () => {
   await take();
   const refused = { kind: 'markUnguarded', systemId: '7', termRevision: 1, configRevision: 0 } as const;
   expect(await execute([refused, { kind: 'standDown' }], context)).toMatchObject({ step: { kind: 'markUnguarded' } });
   expect(guard.current.kind).toBe('armed');
 });
 
-test('a take-over is refused when the last leader has marked itself meanwhile', async () => {
+test('a takeover is refused if the previous leader has written a maintenance marker meanwhile', async () => {
   const over = takeOver({ lastLeaderMark: { name: 'bob', revision: 0 } });
   store.write(keys.unguarded('bob'), '{"reign":1}');
-  expect(await take(over)).toMatchObject({ why: 'the store has moved on' });
+  expect(await take(over)).toMatchObject({ why: 'etcd has changed since the decision' });
 });
 
-test('a take-over in pause leaves the guard alone', async () => {
+test('a takeover in maintenance mode does not arm the guard', async () => {
   expect(await take(takeOver({ unguarded: true }))).toBeUndefined();
   expect(guard.current.kind).toBe('disarmed');
   expect(context.keeper.state()).toMatchObject({ kind: 'held', unguarded: true });
@@ -372,10 +372,10 @@ test('a take-over in pause leaves the guard alone', async () => {
 
 test('a standby writes /sync only in the term of the leader that it saw', async () => {
   const value = { leader: 'bob', voters: [], quorum: 0 };
-  const earlier = reignOf('bob');
-  const write = { kind: 'writeSync', leader: 'bob', reign: reignOf('bob'), value, revision: 0 } as const;
-  expect(await execute([{ ...write, reign: earlier }], hands)).toBeDefined();
+  const earlier = termOf('bob');
+  const write = { kind: 'writeSync', leader: 'bob', term: termOf('bob'), value, revision: 0 } as const;
+  expect(await execute([{ ...write, term: earlier }], context)).toBeDefined();
   expect(store.keys.has(keys.sync)).toBe(false);
-  expect(await execute([write], hands)).toBeUndefined();
+  expect(await execute([write], context)).toBeUndefined();
   expect(store.keys.get(keys.sync)?.value).toContain('bob');
 });

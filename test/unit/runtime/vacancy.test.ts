@@ -33,7 +33,7 @@ beforeEach(() => {
   });
 });
 
-/** The watch of the store, as the mirror passes it on. */
+/** Delivers changes as the mirror does. */
 function see(...changed: readonly string[]): void {
   const changes = changed.map((key) => map.learn(key, store.keys.get(key), store.revision));
   watch.noteChanges(changes.filter((change) => change !== undefined));
@@ -50,7 +50,7 @@ async function ada(): Promise<string> {
   return lease.leaseId;
 }
 
-/** The store ends leases that have run out, and the keys on them. */
+/** Expires the lease and deletes its key, as etcd does. */
 async function expire(leaseId: string): Promise<void> {
   const endMs = store.leases.get(leaseId)?.untilMs ?? 0;
   await clock.advance(endMs + 300 - clock.nowMs);
@@ -59,12 +59,12 @@ async function expire(leaseId: string): Promise<void> {
   see(keys.leader);
 }
 
-test('there is no vacancy while somebody holds the key', async () => {
+test('there is no vacancy while a member holds the key', async () => {
   await ada();
   expect(watch.vacancy()).toBeUndefined();
 });
 
-test('a member that never saw a leader knows nothing of one', () => {
+test('there is no previous leader if the member has never seen one', () => {
   expect(watch.vacancy()).toEqual({ sinceMs: clock.nowMs, previous: undefined, manner: 'vanished' });
 });
 
@@ -84,7 +84,7 @@ test('released: the member key was written together with the deletion', async ()
   expect(watch.vacancy()).toMatchObject({ manner: 'released', previous: { name: 'ada', leaseTtlMs: TTL_MS } });
 });
 
-test('released: what the member key says afterwards changes nothing', async () => {
+test('released: later changes to the member key do not matter', async () => {
   await ada();
   store.apply(
     {
@@ -102,7 +102,7 @@ test('released: what the member key says afterwards changes nothing', async () =
   expect(watch.vacancy()?.manner).toBe('released');
 });
 
-test('released: the former leader says that it is stopped, also if it says so afterwards', async () => {
+test('released: the former leader reports that it is stopped, even after the deletion', async () => {
   await ada();
   store.erase(keys.leader);
   see(keys.leader);
@@ -112,7 +112,7 @@ test('released: the former leader says that it is stopped, also if it says so af
   expect(watch.vacancy()?.manner).toBe('released');
 });
 
-test('what a member said before it led says nothing of how it went', async () => {
+test('a state published before the term does not count as a release', async () => {
   store.write(keys.member('ada'), '{"state":"stopped","kornak":{}}');
   see(keys.member('ada'));
   store.write(keys.leader, 'ada');
@@ -130,7 +130,7 @@ test('vanished: a range finds neither the leader key nor its member key', async 
   expect(watch.vacancy()).toMatchObject({ manner: 'vanished', previous: { name: 'ada' } });
 });
 
-test('expired: the lease was watched running out, and the store says that it is gone', async () => {
+test('expired: the lease was seen running out, and etcd reports that it is gone', async () => {
   const leaseId = await ada();
   await expire(leaseId);
   await clock.advance(0);
@@ -138,7 +138,7 @@ test('expired: the lease was watched running out, and the store says that it is 
   expect(woken).toHaveLength(1);
 });
 
-test('vanished: the key was deleted by hand and its lease lives', async () => {
+test('vanished: the key was deleted manually and its lease is alive', async () => {
   await ada();
   await clock.advance(2_500);
   store.erase(keys.leader);
@@ -147,7 +147,7 @@ test('vanished: the key was deleted by hand and its lease lives', async () => {
   expect(watch.vacancy()?.manner).toBe('vanished');
 });
 
-test('vanished: the store ended the lease before its time', async () => {
+test('vanished: etcd expired the lease early', async () => {
   const leaseId = await ada();
   await clock.advance(2_500);
   store.leases.delete(leaseId);
@@ -189,7 +189,7 @@ test('a standby without its stream polls every half second', async () => {
   expect(polls).toBeGreaterThanOrEqual(3);
 });
 
-test('in synchronous mode nobody polls', async () => {
+test('the lease is not polled in synchronous mode', async () => {
   synchronous = true;
   let polls = 0;
   store.leaseRemaining = () => {
@@ -201,7 +201,7 @@ test('in synchronous mode nobody polls', async () => {
   expect(polls).toBe(0);
 });
 
-test('a leader of Patroni holds a member lease, and is waited for as long', () => {
+test('a Patroni leader is assumed to have the length of a member lease', () => {
   store.write(keys.member('ada'), '{"state":"running"}');
   see(keys.member('ada'));
   store.write(keys.leader, 'ada');

@@ -1,13 +1,14 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { WatchdogState } from '../../../src/core/model/watchdog.ts';
 import { resetByMs } from '../../../src/core/settings/watchdog-timeout.ts';
+import { RUNTIME_ERRORS } from '../../../src/errors/runtime.ts';
 import type { Watchdog } from '../../../src/ports/watchdog.ts';
 import { WatchdogFeeder } from '../../../src/runtime/watchdog-feeder.ts';
 import { FakeClock } from '../../support/runtime-ports.ts';
 
 const TTL_MS = 6_000;
 
-/** Keeps the times at which it was kept alive. */
+/** Records the times of keepalives. */
 class FakeDevice implements Watchdog {
   timeoutS: number | undefined;
   readonly fedAtMs: number[] = [];
@@ -51,7 +52,7 @@ beforeEach(() => {
   clock = new FakeClock();
   device = new FakeDevice(clock);
   troubles = [];
-  feeder = new WatchdogFeeder({ watchdog: device, clock, onTrouble: (text) => troubles.push(text) });
+  feeder = new WatchdogFeeder({ watchdog: device, clock, onTrouble: ({ code }) => troubles.push(code) });
 });
 
 test('is not armed before a lease outlasts it', async () => {
@@ -72,7 +73,7 @@ test('every renewal keeps it alive', async () => {
   }
 });
 
-test('without renewals it is kept alive as long as the lease allows and fires before anybody else can lead', async () => {
+test('without renewals it is fed as long as the lease allows, and fires before another member can lead', async () => {
   const sentAtMs = clock.nowMs;
   feeder.renewed(sentAtMs, TTL_MS);
   await feeder.arm(4);
@@ -88,7 +89,7 @@ test('an answer that comes too late does not keep it alive', async () => {
   await feeder.arm(4);
   const fed = device.fedAtMs.length;
   await clock.advance(900);
-  // Sent long ago, answered now: a keepalive would put the reset off beyond the lease.
+  // A late answer: a keepalive now would postpone the reset beyond the lease.
   feeder.renewed(sentAtMs - 1_000, TTL_MS);
   expect(device.fedAtMs.length).toBe(fed);
 });
@@ -103,10 +104,10 @@ test('it asks for an earlier deadline only while it is armed', async () => {
   expect(feeder.capMs(0, TTL_MS)).toBe(Number.POSITIVE_INFINITY);
 });
 
-test('a device that takes no keepalive is told of once', async () => {
+test('a failing keepalive is reported once', async () => {
   device.trouble = 'EIO';
   feeder.renewed(clock.nowMs, TTL_MS);
   await feeder.arm(4);
   feeder.renewed(clock.nowMs + 100, TTL_MS);
-  expect(troubles).toEqual(['the watchdog was not kept alive: EIO']);
+  expect(troubles).toEqual([RUNTIME_ERRORS.watchdogKeepaliveFailed.code]);
 });

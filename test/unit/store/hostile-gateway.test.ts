@@ -6,12 +6,12 @@ import { freePorts } from '../../support/free-ports.ts';
 import { realClock } from '../../support/real-clock.ts';
 
 const budget = { budgetMs: 1_000 };
-/** For what is not answered however long one waits. */
+/** For requests that are never answered. */
 const shortBudget = { budgetMs: 250 };
 const write = { compares: [], success: [{ kind: 'put', key: 'k', value: 'v' }] } as const;
 const read = { compares: [], success: [{ kind: 'read', key: 'k' }] } as const;
 
-describe.concurrent('a gateway that answers nonsense', () => {
+describe.concurrent('a gateway that sends invalid responses', () => {
   const gateways: FakeGateway[] = [];
   const stores: EtcdStore[] = [];
   afterAll(async () => {
@@ -45,13 +45,16 @@ describe.concurrent('a gateway that answers nonsense', () => {
       (response) => response.writeHead(200, { 'content-length': '500' }).write('{"header":', () => response.destroy()),
     ],
     ['a closed connection', (response) => response.destroy()],
-    ['a header that is a text', (response) => json(response, 200, { header: 'x', succeeded: true })],
-    ['a revision that is no number', (response) => json(response, 200, { header: { ...header, revision: 'NaN' } })],
+    ['a header that is a string', (response) => json(response, 200, { header: 'x', succeeded: true })],
+    ['a revision that is not a number', (response) => json(response, 200, { header: { ...header, revision: 'NaN' } })],
     [
-      'a revision beyond counting',
+      'a revision that is too large',
       (response) => json(response, 200, { header: { ...header, revision: '99999999999999999999' } }),
     ],
-    ['keys that are no list', (response) => json(response, 200, { header, kvs: 'x', succeeded: 'yes', responses: {} })],
+    [
+      'keys that are not a list',
+      (response) => json(response, 200, { header, kvs: 'x', succeeded: 'yes', responses: {} }),
+    ],
     ['a key without revisions', (response) => json(response, 200, { header, succeeded: 1, kvs: [{ key: 'aw==' }] })],
     ['a key that is null', (response) => json(response, 200, { header, succeeded: true, kvs: [null] })],
     [
@@ -59,7 +62,7 @@ describe.concurrent('a gateway that answers nonsense', () => {
       (response) => json(response, 200, { header, succeeded: true, kvs: [{}], responses: [] }),
     ],
     [
-      'a store without a leader (known failure 5)',
+      'etcd without a leader (known failure 5)',
       (response) => json(response, 503, { error: 'etcdserver: no leader', message: 'etcdserver: no leader', code: 14 }),
     ],
     ['a timeout', (response) => json(response, 500, { error: 'context deadline exceeded', code: 2 })],
@@ -68,14 +71,14 @@ describe.concurrent('a gateway that answers nonsense', () => {
       (response) => json(response, 200, { error: { grpc_code: 14, http_code: 503, message: 'no leader' } }),
     ],
     ['an error without a code', (response) => json(response, 400, { error: 'oops' })],
-    ['nothing, ever', () => undefined],
+    ['no response', () => undefined],
     ['a slow drip', (response) => drip(response)],
   ];
 
   it.each(nonsense)('%s: a read is unanswered, a write unknown and sent once', async (_, respond) => {
     const gateway = await answering((__, response) => respond(response));
     const store = storeOn([gateway.endpoint]);
-    // On a busy machine too it must get as far as sending.
+    // Long enough for a busy machine to send the request.
     const outcome = await store.txn(write, { budgetMs: 3_000 });
     expect(outcome).toMatchObject({ kind: 'unknown', why: textWith(gateway.endpoint) });
     expect(gateway.paths).toEqual(['/v3/kv/txn']);
@@ -101,7 +104,7 @@ describe.concurrent('a gateway that answers nonsense', () => {
     expect(outcome).toMatchObject({ kind: 'unknown', why: textWith('space exceeded') });
   });
 
-  it('a lease of another number is not taken for ours', async () => {
+  it('an answer about another lease ID is ignored', async () => {
     const gateway = await answering((_, response) =>
       json(response, 200, { result: { header, ID: '8' }, header, ID: '8', TTL: '-1' }),
     );
@@ -110,7 +113,7 @@ describe.concurrent('a gateway that answers nonsense', () => {
     expect((await store.leaseRemaining('7', shortBudget)).kind).toBe('unanswered');
   });
 
-  it('a missing page is not a missing lease', async () => {
+  it('HTTP 404 does not mean that the lease is gone', async () => {
     const gateway = await answering((_, response) =>
       json(response, 404, { code: 5, message: 'Not Found', details: [] }),
     );
@@ -160,7 +163,7 @@ describe.concurrent('a gateway that answers nonsense', () => {
     });
   });
 
-  it('an answer of a raft term that is over is not believed (known failure 20)', async () => {
+  it('an answer from an outdated raft term is rejected (known failure 20)', async () => {
     const old = await answering((_, response) =>
       json(response, 200, { result: { header: { ...header, raft_term: '2' }, ID: '7', TTL: '9' } }),
     );
@@ -170,14 +173,14 @@ describe.concurrent('a gateway that answers nonsense', () => {
     expect((await store.range('k', budget)).kind).toBe('ok');
     isUp = false;
     const kept = await store.keepAlive('7', shortBudget);
-    expect(kept).toMatchObject({ kind: 'unanswered', why: textWith('wrong side of a partition') });
+    expect(kept).toMatchObject({ kind: 'unanswered', why: textWith('partitioned') });
   });
 
-  it('logs in, again when the token has expired, and tells no secret', async () => {
+  it('logs in, renews an expired token, and reveals no secret', async () => {
     let token = 'token-0';
     const gateway = await answering(({ path, body, headers }, response) => {
       if (path === '/v3/auth/authenticate') {
-        if (!body.includes('geheim'))
+        if (!body.includes('s3cret'))
           return json(response, 400, { error: 'authentication failed, invalid user ID or password', code: 3 });
         return json(response, 200, { header, token });
       }
@@ -185,38 +188,38 @@ describe.concurrent('a gateway that answers nonsense', () => {
         return json(response, 401, { error: 'etcdserver: invalid auth token', code: 16 });
       return json(response, 200, { header, succeeded: true, responses: [{}] });
     });
-    const store = storeOn([gateway.endpoint], { username: 'kornak', password: 'geheim' });
+    const store = storeOn([gateway.endpoint], { username: 'kornak', password: 's3cret' });
     expect((await store.txn(write, budget)).kind).toBe('done');
     token = 'token-1';
     expect((await store.txn(write, budget)).kind).toBe('done');
     const [login, txn] = ['/v3/auth/authenticate', '/v3/kv/txn'];
     expect(gateway.paths).toEqual([login, txn, txn, login, txn]);
-    const wrong = await storeOn([gateway.endpoint], { username: 'kornak', password: 'falsch' }).txn(write, budget);
+    const wrong = await storeOn([gateway.endpoint], { username: 'kornak', password: 'wr0ng' }).txn(write, budget);
     expect(wrong).toMatchObject({ kind: 'notDone', why: textWith('login as kornak') });
-    expect(JSON.stringify(wrong)).not.toContain('falsch');
+    expect(JSON.stringify(wrong)).not.toContain('wr0ng');
   });
 
-  it('goes on without a token where authentication is off', async () => {
+  it('continues without a token if authentication is disabled', async () => {
     const gateway = await answering(({ path }, response) => {
       if (path === '/v3/auth/authenticate')
         return json(response, 412, { error: 'etcdserver: authentication is not enabled', code: 9 });
       return json(response, 200, { header, succeeded: true, responses: [{}] });
     });
-    const store = storeOn([gateway.endpoint], { username: 'kornak', password: 'geheim' });
+    const store = storeOn([gateway.endpoint], { username: 'kornak', password: 's3cret' });
     expect((await store.txn(write, budget)).kind).toBe('done');
     expect((await store.txn(write, budget)).kind).toBe('done');
     expect(gateway.paths.filter((path) => path.includes('auth'))).toHaveLength(1);
   });
 
   it('hides a password that an answer echoes', async () => {
-    const gateway = await answering((_, response) => response.writeHead(500).end('your password is geheim'));
-    const store = storeOn([gateway.endpoint], { username: 'kornak', password: 'geheim' });
+    const gateway = await answering((_, response) => response.writeHead(500).end('your password is s3cret'));
+    const store = storeOn([gateway.endpoint], { username: 'kornak', password: 's3cret' });
     const outcome = await store.txn(write, shortBudget);
     expect(JSON.stringify(outcome)).toContain('your password is ***');
   });
 });
 
-/** Vitest's own is typed as any. */
+/** Wraps `expect.stringContaining`, which is typed as any. */
 function textWith(part: string): unknown {
   return expect.stringContaining(part);
 }

@@ -45,7 +45,7 @@ describe.concurrent('a watch on a gateway that misbehaves', () => {
   };
   const startOf = ({ body }: { readonly body: string }) => /"start_revision":"(\d+)"/.exec(body)?.[1];
 
-  it('resumes after the last change delivered, not after what a header says', async () => {
+  it('resumes after the last delivered change, not after the revision in a header', async () => {
     const starts: (string | undefined)[] = [];
     const { gateway, sink } = await watching((asked, response) => {
       starts.push(startOf(asked));
@@ -61,7 +61,7 @@ describe.concurrent('a watch on a gateway that misbehaves', () => {
     expect(sink.ends).toEqual([]);
   });
 
-  it('turns to the next endpoint when the first does not confirm', async () => {
+  it('tries the next endpoint if the first does not confirm the watch', async () => {
     const mute = await fakeGateway((_, response) => response.writeHead(200).flushHeaders());
     const good = await fakeGateway((_, response) => say(response, created, putOf(11)));
     gateways.push(mute, good);
@@ -74,7 +74,7 @@ describe.concurrent('a watch on a gateway that misbehaves', () => {
     expect(sink.ends).toEqual([]);
   });
 
-  it('delivers nothing twice that is sent twice', async () => {
+  it('delivers a repeated event only once', async () => {
     const { sink } = await watching((_, response) =>
       say(response, created, putOf(11), putOf(11), putOf(10), putOf(12)),
     );
@@ -82,7 +82,7 @@ describe.concurrent('a watch on a gateway that misbehaves', () => {
     expect(sink.seen).toEqual([11, 11, 12, 12]);
   });
 
-  it('understands messages however they are cut', async () => {
+  it('parses messages that are split across chunks', async () => {
     const { sink } = await watching((_, response) => {
       const text = [created, putOf(11), putOf(12)].map((message) => `${JSON.stringify(message)}\n`).join('');
       void (async () => {
@@ -98,11 +98,7 @@ describe.concurrent('a watch on a gateway that misbehaves', () => {
   it.each<[string, Respond, string]>([
     ['garbage', (_, response) => say(response, created, 'garbage'), 'broken'],
     ['a message without a header', (_, response) => say(response, { result: {} }), 'broken'],
-    [
-      'an event that cannot be understood',
-      (_, response) => say(response, created, { result: { header, events: [{}] } }),
-      'broken',
-    ],
+    ['an invalid event', (_, response) => say(response, created, { result: { header, events: [{}] } }), 'broken'],
     [
       'the error of a stream',
       (_, response) => say(response, { error: { grpc_code: 14, message: 'no leader' } }),
@@ -121,7 +117,7 @@ describe.concurrent('a watch on a gateway that misbehaves', () => {
     ],
     ['an end', (_, response) => response.end(), 'broken'],
     [
-      'a store before the revision asked for',
+      'a server that is behind the requested revision',
       (_, response) => say(response, { result: { header: { ...header, revision: '9' }, created: true } }),
       'broken',
     ],
@@ -138,7 +134,7 @@ describe.concurrent('a watch on a gateway that misbehaves', () => {
     expect(sink.seen).toEqual([]);
   });
 
-  it('goes on through an election of etcd’s', async () => {
+  it('survives an etcd election', async () => {
     let reads = 0;
     const { sink } = await watching((asked, response) => {
       if (asked.path.endsWith('/watch')) say(response, created);
@@ -149,7 +145,7 @@ describe.concurrent('a watch on a gateway that misbehaves', () => {
     expect(sink.ends).toEqual([]);
   });
 
-  it('asks a quiet endpoint for a sign of life, and only a quiet one', async () => {
+  it('probes an endpoint only while it is quiet', async () => {
     const { gateway, store } = await watching((asked, response) => {
       if (asked.path.endsWith('/watch')) say(response, created);
       else json(response, 200, { header });

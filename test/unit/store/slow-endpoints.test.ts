@@ -1,4 +1,4 @@
-// On a starved machine every endpoint takes longer than its share of a call: what comes within the whole time counts all the same.
+// On an overloaded machine, every endpoint takes longer than its share of a call. An answer within the total timeout still counts.
 import { afterAll, expect, test } from 'vitest';
 import { EtcdStore } from '../../../src/store/etcd-store.ts';
 import { type FakeGateway, fakeGateway, header, json } from '../../support/fake-gateway.ts';
@@ -30,7 +30,7 @@ async function answeringAfter(...delaysMs: readonly (number | undefined)[]): Pro
   return store;
 }
 
-test('the first answer is taken, and counts from when it was asked for', async () => {
+test('the first answer is used, and counts from when its request was sent', async () => {
   const store = await answeringAfter(500, undefined, undefined);
   const startedMs = realClock.bootMs();
   const answer = await store.keepAlive('7', { budgetMs: BUDGET_MS });
@@ -38,12 +38,12 @@ test('the first answer is taken, and counts from when it was asked for', async (
   expect(answer.kind === 'alive' && answer.sentAtMs - startedMs).toBeLessThan(290);
 });
 
-test('an endpoint that never answers leaves the others their time', async () => {
+test('an endpoint that never answers leaves time for the others', async () => {
   const store = await answeringAfter(undefined, 400, undefined);
   expect(await store.keepAlive('7', { budgetMs: BUDGET_MS })).toMatchObject({ kind: 'alive' });
 });
 
-test('nobody who answers is still nobody', async () => {
+test('the call is unanswered if no endpoint answers', async () => {
   const store = await answeringAfter(undefined, undefined, undefined);
   const answer = await store.keepAlive('7', { budgetMs: BUDGET_MS });
   expect(answer).toMatchObject({ kind: 'unanswered' });
