@@ -19,11 +19,18 @@ export function readTls(files: TlsFiles | undefined): TlsMaterial {
 
 /** Changes when one of the files does. */
 export function tlsStamp(files: TlsFiles | undefined): string {
-  const stamps = [files?.ca, files?.cert, files?.key].map((path) => {
-    const stat = path === undefined ? undefined : statSync(path, { throwIfNoEntry: false });
-    return stat === undefined ? '-' : `${stat.mtimeMs}/${stat.ino}`;
-  });
-  return stamps.join(' ');
+  return [files?.ca, files?.cert, files?.key].map(fileStamp).join(' ');
+}
+
+/** Never throws, because it runs in timer and socket callbacks. `readTls` reports why a file cannot be read. */
+function fileStamp(path: string | undefined): string {
+  if (path === undefined) return '-';
+  try {
+    const { mtimeMs, ino } = statSync(path);
+    return `${mtimeMs}/${ino}`;
+  } catch {
+    return '-';
+  }
 }
 
 function contentsOf({ ca, defaultCa, cert, key = cert }: TlsFiles): SecureContextOptions {
