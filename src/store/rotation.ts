@@ -110,7 +110,8 @@ export class Rotation {
       : await attempt(gateway, nowMs + shareMs);
     if (tried.kind === 'final') return tried;
     this.moveFrom(gateway);
-    state.failures.set(gateway.name, tried.why);
+    // A try with almost no time left only times out, which must not hide the cause of an earlier failure.
+    if (shareMs >= LEFT_MS_MIN || !state.failures.has(gateway.name)) state.failures.set(gateway.name, tried.why);
     state.sent ||= tried.sent;
     return state.sent && !state.mayRepeat ? this.#spent(state) : undefined;
   }
