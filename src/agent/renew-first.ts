@@ -8,7 +8,7 @@ import { keysBelow } from '../core/layout/keys.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Store } from '../ports/store.ts';
 import { postmasterAtWork } from '../postgres/control/find-postmaster.ts';
-import { EarlyRenewal } from '../runtime/early-renewal.ts';
+import { EarlyRenewal } from '../runtime/lease/early-renewal.ts';
 import { GuardClient } from './guard/guard-client.ts';
 import { stateDirOf } from './prepare.ts';
 import { canonicalPath, lockDataDir } from './state-dir.ts';

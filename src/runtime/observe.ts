@@ -6,19 +6,19 @@ import type { Postgres } from '../ports/postgres.ts';
 import type { Random } from '../ports/random.ts';
 import type { Watchdog } from '../ports/watchdog.ts';
 import { BUDGETS } from './budgets.ts';
-import type { Fence } from './fence.ts';
-import type { Inspector } from './inspector.ts';
+import type { Fence } from './lease/fence.ts';
+import type { Inspector } from './peers/inspector.ts';
 import type { JobRunner } from './jobs.ts';
-import type { LeaderWatch } from './leader-watch.ts';
-import type { LeaseKeeper } from './lease-keeper.ts';
-import type { Mirror } from './mirror.ts';
-import type { Probes } from './probes.ts';
-import type { FailsafeGrants } from './failsafe-grants.ts';
-import type { Requests } from './requests.ts';
-import type { Unsettled } from './unsettled.ts';
-import type { VacancyWatch } from './vacancy.ts';
+import type { LeaderWatch } from './peers/leader-watch.ts';
+import type { LeaseKeeper } from './lease/lease-keeper.ts';
+import type { Mirror } from './cluster/mirror.ts';
+import type { Probes } from './peers/probes.ts';
+import type { FailsafeGrants } from './lease/failsafe-grants.ts';
+import type { Requests } from './operator/requests.ts';
+import type { Unsettled } from './cluster/unsettled.ts';
+import type { VacancyWatch } from './cluster/vacancy.ts';
 import { epochMsFromIso } from './wall-time.ts';
-import type { MinimumLease } from './minimum-lease.ts';
+import type { MinimumLease } from './lease/minimum-lease.ts';
 
 /** The sources of an observation. */
 export interface Sources {

@@ -12,13 +12,13 @@ import type { CycleTiming, Snapshot } from '../core/model/snapshot.ts';
 import type { Keys } from '../core/layout/keys.ts';
 import { type Problem, problemFields } from '../errors/problem.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
-import { OperatorRequests } from './operator-requests.ts';
+import { OperatorRequests } from './operator/operator-requests.ts';
 import type { StepContext } from './execute/step-context.ts';
 import { execute, type Undone } from './execute/index.ts';
-import { renewalPace } from './lease-times.ts';
+import { renewalPace } from './lease/lease-times.ts';
 import { type Decide, Loop } from './loop.ts';
 import { observe } from './observe.ts';
-import { type ReviewConfig, ErrorReporter } from './error-reporter.ts';
+import { type ReviewConfig, ErrorReporter } from './cluster/error-reporter.ts';
 import { type Parts, type RuntimePorts, wire } from './wiring.ts';
 import { decisionLines, type LastLogged } from './decision-log.ts';
 

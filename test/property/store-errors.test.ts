@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { FailsafeCall } from '../../src/core/model/plan.ts';
 import type { LeaseAnswer, TxnOutcome } from '../../src/ports/store.ts';
-import { LeaseKeeper } from '../../src/runtime/lease-keeper.ts';
+import { LeaseKeeper } from '../../src/runtime/lease/lease-keeper.ts';
 import { EtcdStore } from '../../src/store/etcd-store.ts';
 import { fakeGateway, type FakeGateway } from '../support/fake-gateway.ts';
 import { realClock } from '../support/real-clock.ts';

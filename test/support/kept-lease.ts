@@ -1,4 +1,4 @@
-import { LeaseKeeper, type NewTerm } from '../../src/runtime/lease-keeper.ts';
+import { LeaseKeeper, type NewTerm } from '../../src/runtime/lease/lease-keeper.ts';
 import { FakeClock, FakeGuard, FakePeers, FakeStore } from './runtime-ports.ts';
 
 export const LEADER_KEY = '/service/test/leader';

@@ -6,7 +6,7 @@ import { encodeStatus } from '../../core/layout/status-key.ts';
 import { known } from '../../core/model/seen.ts';
 import type { Compare } from '../../ports/store.ts';
 import { BUDGETS } from '../budgets.ts';
-import type { Write } from '../transactor.ts';
+import type { Write } from '../cluster/transactor.ts';
 import { lastPosition } from './last-position.ts';
 import { type StepContext, notDone, type Perform, type StepOutcome } from './step-context.ts';
 import { mergeHistory } from './merge-history.ts';

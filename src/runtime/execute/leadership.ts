@@ -4,7 +4,7 @@ import { encodeStatus, NO_STATUS } from '../../core/layout/status-key.ts';
 import { RUNTIME_ERRORS } from '../../errors/runtime.ts';
 import { BUDGETS } from '../budgets.ts';
 import { pause } from '../pause.ts';
-import type { Write } from '../transactor.ts';
+import type { Write } from '../cluster/transactor.ts';
 import { DONE, type StepContext, notDone, type Perform, type StepOf, type StepOutcome } from './step-context.ts';
 import { lastPosition } from './last-position.ts';
 import { fromTxn, leaderIsOurs } from './store-outcome.ts';

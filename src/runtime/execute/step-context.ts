@@ -6,16 +6,16 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Guard } from '../../ports/guard.ts';
 import type { Postgres } from '../../ports/postgres.ts';
 import type { Store } from '../../ports/store.ts';
-import type { Fence } from '../fence.ts';
+import type { Fence } from '../lease/fence.ts';
 import type { JobRunner } from '../jobs.ts';
-import type { LeaseKeeper } from '../lease-keeper.ts';
-import type { Mirror } from '../mirror.ts';
-import type { FailsafeGrants } from '../failsafe-grants.ts';
-import type { Publisher } from '../publish.ts';
-import type { Requests } from '../requests.ts';
-import type { Transactor } from '../transactor.ts';
-import type { WatchdogFeeder } from '../watchdog-feeder.ts';
-import type { Unsettled } from '../unsettled.ts';
+import type { LeaseKeeper } from '../lease/lease-keeper.ts';
+import type { Mirror } from '../cluster/mirror.ts';
+import type { FailsafeGrants } from '../lease/failsafe-grants.ts';
+import type { Publisher } from '../cluster/publish.ts';
+import type { Requests } from '../operator/requests.ts';
+import type { Transactor } from '../cluster/transactor.ts';
+import type { WatchdogFeeder } from '../lease/watchdog-feeder.ts';
+import type { Unsettled } from '../cluster/unsettled.ts';
 
 /** The components that steps use. */
 export interface StepContext {

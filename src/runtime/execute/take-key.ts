@@ -9,7 +9,7 @@ import { encodeSync } from '../../core/layout/sync-key.ts';
 import type { Compare, KeyValue, LeaseAnswer, LeaseId } from '../../ports/store.ts';
 import { BUDGETS } from '../budgets.ts';
 import { pause } from '../pause.ts';
-import type { Write } from '../transactor.ts';
+import type { Write } from '../cluster/transactor.ts';
 import { DONE, type StepContext, notDone, type Perform, type StepOutcome } from './step-context.ts';
 import { fromTxn, leaderIsOurs } from './store-outcome.ts';
 

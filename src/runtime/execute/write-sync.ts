@@ -1,7 +1,7 @@
 import { encodeSync } from '../../core/layout/sync-key.ts';
 import { type StepContext, type Perform, type StepOutcome } from './step-context.ts';
 import { fromTxn, leaderIsOurs } from './store-outcome.ts';
-import type { Write } from '../transactor.ts';
+import type { Write } from '../cluster/transactor.ts';
 
 interface SyncWrite {
   readonly leader?: string | undefined;

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import { keysBelow } from '../../../src/core/layout/keys.ts';
-import { EarlyRenewal } from '../../../src/runtime/early-renewal.ts';
-import { deadlineMs } from '../../../src/runtime/lease-times.ts';
+import { EarlyRenewal } from '../../../src/runtime/lease/early-renewal.ts';
+import { deadlineMs } from '../../../src/runtime/lease/lease-times.ts';
 import { takeKey } from '../../support/kept-lease.ts';
 import { FakeClock, FakeGuard, FakeStore } from '../../support/runtime-ports.ts';
 

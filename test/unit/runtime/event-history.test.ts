@@ -3,9 +3,9 @@ import { decodeCluster } from '../../../src/core/layout/decode-cluster.ts';
 import { journalEntries, RETAINED_BYTES } from '../../../src/core/layout/journal.ts';
 import { keysBelow } from '../../../src/core/layout/keys.ts';
 import type { ClusterEvent } from '../../../src/core/model/event.ts';
-import { EventHistory } from '../../../src/runtime/event-history.ts';
-import { Mirror } from '../../../src/runtime/mirror.ts';
-import { Transactor } from '../../../src/runtime/transactor.ts';
+import { EventHistory } from '../../../src/runtime/cluster/event-history.ts';
+import { Mirror } from '../../../src/runtime/cluster/mirror.ts';
+import { Transactor } from '../../../src/runtime/cluster/transactor.ts';
 import { FakeClock, FakeStore } from '../../support/runtime-ports.ts';
 
 const keys = keysBelow('/service/test/');

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { RUNTIME_ERRORS } from '../../../src/errors/runtime.ts';
 import type { GrantRequest } from '../../../src/ports/peers.ts';
 import type { GrantGiven } from '../../../src/ports/grants.ts';
-import { FailsafeGrants } from '../../../src/runtime/failsafe-grants.ts';
+import { FailsafeGrants } from '../../../src/runtime/lease/failsafe-grants.ts';
 import { FakeClock, FakeGrantFile, settle } from '../../support/runtime-ports.ts';
 
 const GIVE = { kind: 'give', grantMs: 30_000 } as const;

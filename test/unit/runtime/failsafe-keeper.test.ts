@@ -4,8 +4,8 @@ import type { FailsafeCall, LeaseVerdict } from '../../../src/core/model/plan.ts
 import { RUNTIME_ERRORS } from '../../../src/errors/runtime.ts';
 import type { GrantAnswer } from '../../../src/ports/peers.ts';
 import type { TxnOutcome } from '../../../src/ports/store.ts';
-import type { LeaseKeeper } from '../../../src/runtime/lease-keeper.ts';
-import { deadlineMs } from '../../../src/runtime/lease-times.ts';
+import type { LeaseKeeper } from '../../../src/runtime/lease/lease-keeper.ts';
+import { deadlineMs } from '../../../src/runtime/lease/lease-times.ts';
 import { keptLease, LEADER_KEY, takeKey } from '../../support/kept-lease.ts';
 import { type FakeClock, type FakeGuard, type FakePeers, type FakeStore, settle } from '../../support/runtime-ports.ts';
 

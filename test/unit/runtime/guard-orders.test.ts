@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Guard, GuardAnswer, GuardOrder } from '../../../src/ports/guard.ts';
-import { GuardOrders } from '../../../src/runtime/guard-orders.ts';
+import { GuardOrders } from '../../../src/runtime/lease/guard-orders.ts';
 import { realClock } from '../../support/real-clock.ts';
 
 const ORDER = { term: 7, leaseId: 'lease', deadlineMs: 0 };

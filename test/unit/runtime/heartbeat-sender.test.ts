@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { Beat } from '../../../src/core/model/leader-signs.ts';
-import { type Leading, HeartbeatSender } from '../../../src/runtime/heartbeat-sender.ts';
+import { type Leading, HeartbeatSender } from '../../../src/runtime/peers/heartbeat-sender.ts';
 import { FakeClock } from '../../support/runtime-ports.ts';
 
 let clock: FakeClock;

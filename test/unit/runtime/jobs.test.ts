@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from 'vitest';
 import type { Job, JobOutcome } from '../../../src/core/model/job.ts';
 import type { LocalPostgres } from '../../../src/core/model/local-postgres.ts';
 import type { JobControl, Postgres } from '../../../src/ports/postgres.ts';
-import { Fence } from '../../../src/runtime/fence.ts';
+import { Fence } from '../../../src/runtime/lease/fence.ts';
 import { JobRunner } from '../../../src/runtime/jobs.ts';
 import { postgres as server, primaryStatus, standby } from '../../support/core-builders.ts';
 import { seen } from '../../../src/core/model/seen.ts';

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { Beat, LeaderToWatch, PostgresSign } from '../../../src/core/model/leader-signs.ts';
 import type { LeaseRemaining } from '../../../src/ports/store.ts';
-import { LeaderWatch } from '../../../src/runtime/leader-watch.ts';
+import { LeaderWatch } from '../../../src/runtime/peers/leader-watch.ts';
 import { FakeClock, FakePeers } from '../../support/runtime-ports.ts';
 
 const LEADER: LeaderToWatch = {

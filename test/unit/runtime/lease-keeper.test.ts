@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import { RUNTIME_ERRORS } from '../../../src/errors/runtime.ts';
-import type { LeaseKeeper, NewTerm } from '../../../src/runtime/lease-keeper.ts';
-import { deadlineMs } from '../../../src/runtime/lease-times.ts';
+import type { LeaseKeeper, NewTerm } from '../../../src/runtime/lease/lease-keeper.ts';
+import { deadlineMs } from '../../../src/runtime/lease/lease-times.ts';
 import { keptLease, LEADER_KEY, takeKey } from '../../support/kept-lease.ts';
 import type { FakeClock, FakeGuard, FakeStore } from '../../support/runtime-ports.ts';
 

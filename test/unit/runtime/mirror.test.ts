@@ -3,9 +3,9 @@ import { decodeCluster } from '../../../src/core/layout/decode-cluster.ts';
 import { keysBelow } from '../../../src/core/layout/keys.ts';
 import { known } from '../../../src/core/model/seen.ts';
 import { ETCD_ERRORS } from '../../../src/errors/etcd.ts';
-import { KeyMap } from '../../../src/runtime/key-map.ts';
-import { Mirror } from '../../../src/runtime/mirror.ts';
-import { Transactor } from '../../../src/runtime/transactor.ts';
+import { KeyMap } from '../../../src/runtime/cluster/key-map.ts';
+import { Mirror } from '../../../src/runtime/cluster/mirror.ts';
+import { Transactor } from '../../../src/runtime/cluster/transactor.ts';
 import { FakeClock, FakeStore } from '../../support/runtime-ports.ts';
 
 const keys = keysBelow('/service/test/');

@@ -1,9 +1,9 @@
 import { beforeEach, expect, test } from 'vitest';
 import { decodeCluster } from '../../../src/core/layout/decode-cluster.ts';
 import { keysBelow } from '../../../src/core/layout/keys.ts';
-import { Mirror } from '../../../src/runtime/mirror.ts';
-import { Publisher } from '../../../src/runtime/publish.ts';
-import { Transactor } from '../../../src/runtime/transactor.ts';
+import { Mirror } from '../../../src/runtime/cluster/mirror.ts';
+import { Publisher } from '../../../src/runtime/cluster/publish.ts';
+import { Transactor } from '../../../src/runtime/cluster/transactor.ts';
 import { FakeClock, FakeStore } from '../../support/runtime-ports.ts';
 
 const keys = keysBelow('/service/test/');

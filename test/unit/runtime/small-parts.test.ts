@@ -4,7 +4,7 @@ import { lsn } from '../../../src/core/model/lsn.ts';
 import { backOffMs } from '../../../src/runtime/back-off.ts';
 import { mergeHistory } from '../../../src/runtime/execute/merge-history.ts';
 import { epochMsFromIso } from '../../../src/runtime/wall-time.ts';
-import { reasonToWake } from '../../../src/runtime/what-matters.ts';
+import { reasonToWake } from '../../../src/runtime/cluster/wake-reasons.ts';
 
 test.each([
   '1970-01-01T00:00:00.000+00:00',

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import { keysBelow } from '../../../src/core/layout/keys.ts';
-import { KeyMap } from '../../../src/runtime/key-map.ts';
-import { VacancyWatch } from '../../../src/runtime/vacancy.ts';
+import { KeyMap } from '../../../src/runtime/cluster/key-map.ts';
+import { VacancyWatch } from '../../../src/runtime/cluster/vacancy.ts';
 import { FakeClock, FakeStore } from '../../support/runtime-ports.ts';
 
 const keys = keysBelow('/service/test/');

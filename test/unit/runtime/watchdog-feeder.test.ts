@@ -3,7 +3,7 @@ import type { WatchdogState } from '../../../src/core/model/watchdog.ts';
 import { resetByMs } from '../../../src/core/settings/watchdog-timeout.ts';
 import { RUNTIME_ERRORS } from '../../../src/errors/runtime.ts';
 import type { Watchdog } from '../../../src/ports/watchdog.ts';
-import { WatchdogFeeder } from '../../../src/runtime/watchdog-feeder.ts';
+import { WatchdogFeeder } from '../../../src/runtime/lease/watchdog-feeder.ts';
 import { FakeClock } from '../../support/runtime-ports.ts';
 
 const TTL_MS = 6_000;

@@ -1,9 +1,9 @@
-import type { PeerStatus } from '../core/model/observation.ts';
-import type { PeerAddress } from '../core/model/plan.ts';
-import { type Seen, unknown } from '../core/model/seen.ts';
-import type { Clock } from '../ports/clock.ts';
-import type { Peers } from '../ports/peers.ts';
-import { BUDGETS } from './budgets.ts';
+import type { PeerStatus } from '../../core/model/observation.ts';
+import type { PeerAddress } from '../../core/model/plan.ts';
+import { type Seen, unknown } from '../../core/model/seen.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Peers } from '../../ports/peers.ts';
+import { BUDGETS } from '../budgets.ts';
 
 /** Older answers are ignored. */
 const KEPT_MS = 5_000;

@@ -1,13 +1,13 @@
 // Failsafe grants that this member gives to a leader that cannot reach etcd. A grant is binding from the moment it is requested,
 // and is confirmed to the leader only once it is durable on disk.
-import type { GrantView } from '../core/model/observation.ts';
-import type { GrantVerdict } from '../core/model/plan.ts';
-import type { Problem } from '../errors/problem.ts';
-import { RUNTIME_ERRORS } from '../errors/runtime.ts';
-import type { CancelTimer, Clock } from '../ports/clock.ts';
-import type { ForgetRequest, GrantRequest } from '../ports/peers.ts';
-import type { GrantFile, GrantGiven, GrantsRead, ActiveGrant } from '../ports/grants.ts';
-import { pause } from './pause.ts';
+import type { GrantView } from '../../core/model/observation.ts';
+import type { GrantVerdict } from '../../core/model/plan.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { RUNTIME_ERRORS } from '../../errors/runtime.ts';
+import type { CancelTimer, Clock } from '../../ports/clock.ts';
+import type { ForgetRequest, GrantRequest } from '../../ports/peers.ts';
+import type { GrantFile, GrantGiven, GrantsRead, ActiveGrant } from '../../ports/grants.ts';
+import { pause } from '../pause.ts';
 
 /** How long a caller waits for the state directory. The file operation itself continues until the disk responds. */
 const DISK_MS = 2_000;

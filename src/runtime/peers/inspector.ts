@@ -1,8 +1,8 @@
-import type { Inspection } from '../core/model/inspection.ts';
-import type { Upstream } from '../core/model/local-postgres.ts';
-import type { Clock } from '../ports/clock.ts';
-import type { Postgres } from '../ports/postgres.ts';
-import { BUDGETS } from './budgets.ts';
+import type { Inspection } from '../../core/model/inspection.ts';
+import type { Upstream } from '../../core/model/local-postgres.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Postgres } from '../../ports/postgres.ts';
+import { BUDGETS } from '../budgets.ts';
 
 const EVERY_MS = 1_000;
 

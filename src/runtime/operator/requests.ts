@@ -1,4 +1,4 @@
-import type { Asked, OperatorRequest } from '../core/model/observation.ts';
+import type { Asked, OperatorRequest } from '../../core/model/observation.ts';
 
 export interface RequestAnswer {
   readonly ok: boolean;

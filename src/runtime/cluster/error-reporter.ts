@@ -1,7 +1,7 @@
-import type { ClusterView } from '../core/model/cluster.ts';
-import type { Seen } from '../core/model/seen.ts';
-import { ETCD_ERRORS } from '../errors/etcd.ts';
-import type { Problem } from '../errors/problem.ts';
+import type { ClusterView } from '../../core/model/cluster.ts';
+import type { Seen } from '../../core/model/seen.ts';
+import { ETCD_ERRORS } from '../../errors/etcd.ts';
+import type { Problem } from '../../errors/problem.ts';
 
 /** Returns warnings about a dynamic configuration that is in use. */
 export type ReviewConfig = (document: Readonly<Record<string, unknown>>) => readonly string[];

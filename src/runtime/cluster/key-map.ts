@@ -1,4 +1,4 @@
-import type { KeyValue, Revision } from '../ports/store.ts';
+import type { KeyValue, Revision } from '../../ports/store.ts';
 
 export interface KeyChange {
   readonly key: string;

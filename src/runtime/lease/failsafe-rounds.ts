@@ -1,11 +1,11 @@
 // While etcd does not answer lease renewals, repeatedly asks every member in /failsafe for a grant. A round counts only if all of
 // them agree, and its grants count from the time the requests were sent.
-import type { Lsn } from '../core/model/lsn.ts';
-import type { FailsafeCall, FailsafePeer } from '../core/model/plan.ts';
-import type { Problem } from '../errors/problem.ts';
-import { RUNTIME_ERRORS } from '../errors/runtime.ts';
-import type { CancelTimer, Clock } from '../ports/clock.ts';
-import type { Peers } from '../ports/peers.ts';
+import type { Lsn } from '../../core/model/lsn.ts';
+import type { FailsafeCall, FailsafePeer } from '../../core/model/plan.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { RUNTIME_ERRORS } from '../../errors/runtime.ts';
+import type { CancelTimer, Clock } from '../../ports/clock.ts';
+import type { Peers } from '../../ports/peers.ts';
 
 export interface RoundsOptions {
   readonly peers: Peers;

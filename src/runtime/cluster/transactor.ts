@@ -1,5 +1,5 @@
-import type { Compare, KeyValue, LeaseId, Op, Store, TxnOutcome } from '../ports/store.ts';
-import { BUDGETS } from './budgets.ts';
+import type { Compare, KeyValue, LeaseId, Op, Store, TxnOutcome } from '../../ports/store.ts';
+import { BUDGETS } from '../budgets.ts';
 import type { Mirror } from './mirror.ts';
 
 export type Write = Extract<Op, { kind: 'put' | 'delete' }>;

@@ -1,9 +1,9 @@
-import type { JobOutcome, RunningJob } from '../core/model/job.ts';
-import type { LocalPostgres } from '../core/model/local-postgres.ts';
-import type { Postgres } from '../ports/postgres.ts';
-import { BUDGETS } from './budgets.ts';
-import type { JobRunner } from './jobs.ts';
-import { jobHas } from '../core/model/job-kinds.ts';
+import type { JobOutcome, RunningJob } from '../../core/model/job.ts';
+import type { LocalPostgres } from '../../core/model/local-postgres.ts';
+import type { Postgres } from '../../ports/postgres.ts';
+import { BUDGETS } from '../budgets.ts';
+import type { JobRunner } from '../jobs.ts';
+import { jobHas } from '../../core/model/job-kinds.ts';
 
 function opensForWrites(job: RunningJob | undefined): boolean {
   return jobHas(job?.job, 'opensForWrites');

@@ -1,11 +1,11 @@
 // Feeds the watchdog, but never beyond the leader lease: a keepalive is sent only if the postponed reset would still happen before
 // another member can become leader. Feeding therefore depends on this process running, not on each renewal being punctual.
-import type { WatchdogState } from '../core/model/watchdog.ts';
-import { RESET_AFTER_DEADLINE_MS, resetByMs } from '../core/settings/watchdog-timeout.ts';
-import type { Problem } from '../errors/problem.ts';
-import { RUNTIME_ERRORS } from '../errors/runtime.ts';
-import type { CancelTimer, Clock } from '../ports/clock.ts';
-import type { Watchdog } from '../ports/watchdog.ts';
+import type { WatchdogState } from '../../core/model/watchdog.ts';
+import { RESET_AFTER_DEADLINE_MS, resetByMs } from '../../core/settings/watchdog-timeout.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { RUNTIME_ERRORS } from '../../errors/runtime.ts';
+import type { CancelTimer, Clock } from '../../ports/clock.ts';
+import type { Watchdog } from '../../ports/watchdog.ts';
 
 export interface WatchdogFeederParts {
   readonly watchdog: Watchdog;

@@ -1,4 +1,4 @@
-import type { KeyValue } from '../ports/store.ts';
+import type { KeyValue } from '../../ports/store.ts';
 import type { KeyChange } from './key-map.ts';
 
 /** Fields of a member key that change constantly and affect no decision. */

@@ -1,9 +1,9 @@
 // Sends orders to the guard one at a time, so that the last one sent is the one in effect.
-import type { PostmasterId } from '../core/model/local-postgres.ts';
-import type { Clock } from '../ports/clock.ts';
-import type { Guard } from '../ports/guard.ts';
-import type { LeaseId } from '../ports/store.ts';
-import { BUDGETS } from './budgets.ts';
+import type { PostmasterId } from '../../core/model/local-postgres.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Guard } from '../../ports/guard.ts';
+import type { LeaseId } from '../../ports/store.ts';
+import { BUDGETS } from '../budgets.ts';
 
 export interface GuardOrdersOptions {
   readonly guard: Guard;

@@ -1,4 +1,4 @@
-import { type RenewalTry, renewalTry } from '../core/model/renewal-try.ts';
+import { type RenewalTry, renewalTry } from '../../core/model/renewal-try.ts';
 
 /** The time from the decision to kill until no PostgreSQL process runs. */
 const KILL_MS = 200;

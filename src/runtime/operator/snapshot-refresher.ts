@@ -1,5 +1,5 @@
-import type { Snapshot } from '../core/model/snapshot.ts';
-import type { Clock } from '../ports/clock.ts';
+import type { Snapshot } from '../../core/model/snapshot.ts';
+import type { Clock } from '../../ports/clock.ts';
 
 export interface SnapshotRefresherParts {
   readonly clock: Clock;

@@ -1,7 +1,7 @@
 // The leader's heartbeat: reports its state several times a second, and immediately when it changes. It is idle without listeners.
-import type { Beat } from '../core/model/leader-signs.ts';
-import type { Plan } from '../core/model/plan.ts';
-import type { CancelTimer, Clock } from '../ports/clock.ts';
+import type { Beat } from '../../core/model/leader-signs.ts';
+import type { Plan } from '../../core/model/plan.ts';
+import type { CancelTimer, Clock } from '../../ports/clock.ts';
 
 const BEAT_MS = 250;
 

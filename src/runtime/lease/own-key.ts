@@ -1,4 +1,4 @@
-import type { LeaseId, Store, TxnOutcome } from '../ports/store.ts';
+import type { LeaseId, Store, TxnOutcome } from '../../ports/store.ts';
 
 /** The expected state of the leader key while this member holds it. */
 export interface OwnKey {

@@ -1,11 +1,11 @@
 // Listens to the leader's heartbeat. While it is overdue, probes the leader's PostgreSQL and reads the age of its lease from etcd.
 // This only collects observations; the core decides what they mean.
-import type { Beat, LeaderSigns, LeaderToWatch, LinkState } from '../core/model/leader-signs.ts';
-import { type LeaseAgeSeen, leaseAgeAfter, standingRearm } from '../core/model/lease-age.ts';
-import type { CancelTimer, Clock } from '../ports/clock.ts';
-import type { Peers } from '../ports/peers.ts';
-import type { Store } from '../ports/store.ts';
-import { BUDGETS } from './budgets.ts';
+import type { Beat, LeaderSigns, LeaderToWatch, LinkState } from '../../core/model/leader-signs.ts';
+import { type LeaseAgeSeen, leaseAgeAfter, standingRearm } from '../../core/model/lease-age.ts';
+import type { CancelTimer, Clock } from '../../ports/clock.ts';
+import type { Peers } from '../../ports/peers.ts';
+import type { Store } from '../../ports/store.ts';
+import { BUDGETS } from '../budgets.ts';
 
 /** Beats come every 250 ms. */
 const OVERDUE_MS = 300;

@@ -1,7 +1,7 @@
 // Determines why the leader key disappeared: its holder released it, its lease was seen to expire, or the cause is unknown.
-import type { Vacancy } from '../core/model/observation.ts';
-import type { CancelTimer, Clock } from '../ports/clock.ts';
-import type { KeyValue, LeaseId, Revision, Store } from '../ports/store.ts';
+import type { Vacancy } from '../../core/model/observation.ts';
+import type { CancelTimer, Clock } from '../../ports/clock.ts';
+import type { KeyValue, LeaseId, Revision, Store } from '../../ports/store.ts';
 import type { KeyChange } from './key-map.ts';
 
 const POLL_BUDGET_MS = 500;

@@ -1,14 +1,14 @@
 // A restarted agent inherits a lease that is already running out. This keeps it alive while the agent checks its configuration and
 // its host. It only extends what the local guard already enforces, with the same proof as a regular renewal.
-import type { Keys } from '../core/layout/keys.ts';
-import { decodeTerm } from '../core/layout/own-keys.ts';
-import type { Clock } from '../ports/clock.ts';
-import type { Guard, GuardOrder } from '../ports/guard.ts';
-import type { Store } from '../ports/store.ts';
-import { BUDGETS } from './budgets.ts';
+import type { Keys } from '../../core/layout/keys.ts';
+import { decodeTerm } from '../../core/layout/own-keys.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Guard, GuardOrder } from '../../ports/guard.ts';
+import type { Store } from '../../ports/store.ts';
+import { BUDGETS } from '../budgets.ts';
 import { deadlineMs } from './lease-times.ts';
 import { isOwnKey, readOwnKey } from './own-key.ts';
-import { pause } from './pause.ts';
+import { pause } from '../pause.ts';
 
 /** Nothing checks the health of PostgreSQL meanwhile, so a start that hangs must not keep the lease forever. */
 const RENEWING_MS_MAX = 30_000;

@@ -1,19 +1,19 @@
 // Holds the leader lease and renews it on its own timer, for as long as the core's last verdict allows that and is recent. A new
 // deadline counts only after the guard has confirmed that it enforces it. Loss of the lease is reported immediately.
-import type { LeaseState } from '../core/model/observation.ts';
-import type { FailsafeCall, LeaseVerdict } from '../core/model/plan.ts';
-import { ETCD_ERRORS } from '../errors/etcd.ts';
-import type { Problem } from '../errors/problem.ts';
-import { RUNTIME_ERRORS } from '../errors/runtime.ts';
-import type { CancelTimer } from '../ports/clock.ts';
-import type { LeaseId, Store } from '../ports/store.ts';
-import type { Peers } from '../ports/peers.ts';
-import { BUDGETS } from './budgets.ts';
+import type { LeaseState } from '../../core/model/observation.ts';
+import type { FailsafeCall, LeaseVerdict } from '../../core/model/plan.ts';
+import { ETCD_ERRORS } from '../../errors/etcd.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { RUNTIME_ERRORS } from '../../errors/runtime.ts';
+import type { CancelTimer } from '../../ports/clock.ts';
+import type { LeaseId, Store } from '../../ports/store.ts';
+import type { Peers } from '../../ports/peers.ts';
+import { BUDGETS } from '../budgets.ts';
 import { FailsafeRounds } from './failsafe-rounds.ts';
 import { GuardOrders, type GuardOrdersOptions } from './guard-orders.ts';
 import { deadlineMs, renewalPace } from './lease-times.ts';
 import { type Held, RenewalPolicy } from './renewal-policy.ts';
-import type { Leading } from './heartbeat-sender.ts';
+import type { Leading } from '../peers/heartbeat-sender.ts';
 import { isOwnKey, type OwnKey, readOwnKey } from './own-key.ts';
 
 export interface LeaseKeeperOptions extends GuardOrdersOptions {

@@ -1,14 +1,14 @@
 // Keeps a local copy of the cluster's keys with a range read followed by a watch, repeated for as long as the agent runs. The
 // agent's own writes are visible immediately, and an older value never replaces a newer one.
-import { isInJournal } from '../core/layout/journal.ts';
-import type { ClusterView } from '../core/model/cluster.ts';
-import { seen, type Seen, unknown } from '../core/model/seen.ts';
-import { ETCD_ERRORS } from '../errors/etcd.ts';
-import type { Problem } from '../errors/problem.ts';
-import type { CancelTimer, Clock } from '../ports/clock.ts';
-import type { KeyValue, Revision, Store, Watch, WatchEvent } from '../ports/store.ts';
-import { backOffMs } from './back-off.ts';
-import { BUDGETS } from './budgets.ts';
+import { isInJournal } from '../../core/layout/journal.ts';
+import type { ClusterView } from '../../core/model/cluster.ts';
+import { seen, type Seen, unknown } from '../../core/model/seen.ts';
+import { ETCD_ERRORS } from '../../errors/etcd.ts';
+import type { Problem } from '../../errors/problem.ts';
+import type { CancelTimer, Clock } from '../../ports/clock.ts';
+import type { KeyValue, Revision, Store, Watch, WatchEvent } from '../../ports/store.ts';
+import { backOffMs } from '../back-off.ts';
+import { BUDGETS } from '../budgets.ts';
 import { type KeyChange, KeyMap } from './key-map.ts';
 
 const BACK_OFF_FIRST_MS = 100;

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { Snapshot } from '../../../src/core/model/snapshot.ts';
-import { SnapshotRefresher } from '../../../src/runtime/freshener.ts';
-import { ErrorReporter } from '../../../src/runtime/error-reporter.ts';
+import { SnapshotRefresher } from '../../../src/runtime/operator/snapshot-refresher.ts';
+import { ErrorReporter } from '../../../src/runtime/cluster/error-reporter.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
 import { ETCD_ERRORS } from '../../../src/errors/etcd.ts';
 import { config, observation, view } from '../../support/core-builders.ts';

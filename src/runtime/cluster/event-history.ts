@@ -1,9 +1,9 @@
 // Keeps this member's recent events in memory, and appends them to the cluster's journal in etcd on a best-effort basis.
-import { type Batch, expiredKeys, RETAINED_BYTES, takeBatch } from '../core/layout/journal.ts';
-import type { ClusterEvent } from '../core/model/event.ts';
-import type { Clock } from '../ports/clock.ts';
+import { type Batch, expiredKeys, RETAINED_BYTES, takeBatch } from '../../core/layout/journal.ts';
+import type { ClusterEvent } from '../../core/model/event.ts';
+import type { Clock } from '../../ports/clock.ts';
 import type { Mirror } from './mirror.ts';
-import { pause } from './pause.ts';
+import { pause } from '../pause.ts';
 import type { Transactor } from './transactor.ts';
 
 const RECENT_MAX = 200;

@@ -1,5 +1,5 @@
-import type { Clock } from '../ports/clock.ts';
-import type { Store } from '../ports/store.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Store } from '../../ports/store.ts';
 
 export interface StoreContact {
   /** A wrapper that records the time of every answer. */

@@ -1,8 +1,8 @@
 // etcd does not publish its election timeout, but it grants no lease shorter than 1.5 times that. Asking for a one-second lease
 // therefore reveals how long an election can take. The lease holds no key and expires without creating a revision.
-import type { Clock } from '../ports/clock.ts';
-import type { Store } from '../ports/store.ts';
-import { BUDGETS } from './budgets.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Store } from '../../ports/store.ts';
+import { BUDGETS } from '../budgets.ts';
 
 const PROBE_TTL_MS = 1_000;
 const RETRY_MS = 5_000;

@@ -1,7 +1,7 @@
 // Whether and how often the leader lease may be renewed, according to the core's last verdict.
-import type { LeaseState } from '../core/model/observation.ts';
-import type { FailsafeCall, LeaseVerdict } from '../core/model/plan.ts';
-import type { Clock } from '../ports/clock.ts';
+import type { LeaseState } from '../../core/model/observation.ts';
+import type { FailsafeCall, LeaseVerdict } from '../../core/model/plan.ts';
+import type { Clock } from '../../ports/clock.ts';
 import { renewalPace, requestTimeoutMs } from './lease-times.ts';
 
 export type Held = Extract<LeaseState, { kind: 'held' }>;

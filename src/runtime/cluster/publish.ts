@@ -1,13 +1,13 @@
 // Maintains this member's key in etcd on its own lease, which votes share. The key is written only when its value or its lease
 // changes, and at most a few times a second.
-import { ETCD_ERRORS } from '../errors/etcd.ts';
-import type { Problem } from '../errors/problem.ts';
-import { RUNTIME_ERRORS } from '../errors/runtime.ts';
-import type { CancelTimer, Clock } from '../ports/clock.ts';
-import type { LeaseId, Store } from '../ports/store.ts';
-import { BUDGETS } from './budgets.ts';
+import { ETCD_ERRORS } from '../../errors/etcd.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { RUNTIME_ERRORS } from '../../errors/runtime.ts';
+import type { CancelTimer, Clock } from '../../ports/clock.ts';
+import type { LeaseId, Store } from '../../ports/store.ts';
+import { BUDGETS } from '../budgets.ts';
 import type { Mirror } from './mirror.ts';
-import { pause } from './pause.ts';
+import { pause } from '../pause.ts';
 import type { Transactor, Write } from './transactor.ts';
 
 const PUT_GAP_MS = 250;
