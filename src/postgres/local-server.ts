@@ -8,8 +8,10 @@ import type { RemoteServer } from '../core/model/inspection.ts';
 import type { LocalPostgres, PostmasterId, SqlStatus, Upstream } from '../core/model/local-postgres.ts';
 import { type Lsn, lsnFromText } from '../core/model/lsn.ts';
 import { type Seen, seen, unknown } from '../core/model/seen.ts';
+import { POSTGRES_ERRORS } from '../errors/postgres.ts';
 import type { JobControl, Postgres } from '../ports/postgres.ts';
 import { type BinariesFound, findBinaries } from './control/binaries.ts';
+import { failureText, outcomeOf, problemOf, withHint } from './problems.ts';
 import { CatchUpWatch } from './status/catch-up-watch.ts';
 import { ConfigurationFiles } from './conf/configuration-files.ts';
 import { DataDirectoryReader } from './data/data-directory.ts';
@@ -18,7 +20,7 @@ import { Disks } from './disk/disks.ts';
 import type { DirectoryFacts } from './disk/protocol.ts';
 import { discardRecord, readRecords } from './rewind/divergence-archive.ts';
 import { historyFromText, historyTimelines, PLACEHOLDER, readHistory } from './wal/history-file.ts';
-import { JobFailure, outcomeOf, reasonOf } from './job-failure.ts';
+import { JobFailure, reasonOf } from './job-failure.ts';
 import { reload } from './jobs/reload.ts';
 import { runJob } from './jobs/run-job.ts';
 import { isLoginRefusal, loginRefusal } from './sql/login-refusal.ts';
@@ -54,7 +56,7 @@ const LOOK_MS = 1_000;
 const RECORDS_MS = 5_000;
 const DISCARD_MS = 600_000;
 const SIGNAL_MS = 500;
-const LATE = 'the file system does not answer';
+const UNRESPONSIVE = POSTGRES_ERRORS.fileSystemUnresponsive();
 const DONE: JobOutcome = { kind: 'done', facts: {} };
 
 /** The PostgreSQL beside this agent. */
@@ -94,8 +96,8 @@ export class LocalServer implements Postgres {
 
   constructor(options: PostgresOptions) {
     this.#options = options;
-    this.#postmaster = new Postmaster(options, () => this.#tell('the postmaster ended'));
-    this.#receivers = new ReceiverWatch(options.clock, () => this.#tell('the WAL receiver ended'));
+    this.#postmaster = new Postmaster(options, () => this.#tell('the postmaster exited'));
+    this.#receivers = new ReceiverWatch(options.clock, () => this.#tell('the WAL receiver exited'));
     const onLost = (): void => this.#tell('the connection to the server was lost');
     this.#reader = new StatusReader(options.dataDir, localPlace(options), this.#receivers, onLost);
     this.#catchUp = new CatchUpWatch(options.clock, this.#reader, () => this.#tell('a standby caught up'));
@@ -106,7 +108,7 @@ export class LocalServer implements Postgres {
     );
     this.#stalls = new StallWatch(options);
     this.#refused = new RefusedReceiver(options.clock);
-    this.#logicalSlots = new LogicalSlotTender(options, () => this.#tell('logical slots were tended'));
+    this.#logicalSlots = new LogicalSlotTender(options, () => this.#tell('logical slots were updated'));
     const isWatched = options.diskProgram !== undefined;
     const postmasterNow = (): PostmasterId | undefined => this.#postmaster.find();
     this.#probe = isWatched ? new ServerProbe(options.clock, localPlace(options), postmasterNow) : undefined;
@@ -164,7 +166,7 @@ export class LocalServer implements Postgres {
     this.#isBootstrapping = job.kind === 'bootstrap';
     const outcome = await outcomeOf(async () => {
       const binaries = await this.#foundBinaries(deadline);
-      if (binaries.kind === 'missing') throw new JobFailure(binaries.why);
+      if (binaries.kind === 'missing') throw new JobFailure(binaries.problem);
       const context = {
         options: this.#options,
         binaries: binaries.binaries,
@@ -184,16 +186,16 @@ export class LocalServer implements Postgres {
     if (outcome.kind === 'done' && jobHas(job, 'replacesData')) await this.#trouble.forget(deadlineIn(clock, LOOK_MS));
     // That the old data did not start says nothing of the new ones.
     if (outcome.kind === 'done' && job.kind === 'clone') this.#lastError = undefined;
-    if (jobHas(job, 'startsServer')) this.#lastError = outcome.kind === 'failed' ? outcome.why : undefined;
+    if (jobHas(job, 'startsServer')) this.#lastError = outcome.kind === 'failed' ? failureText(outcome) : undefined;
     return outcome;
   }
 
   applySettings(settings: ServerSettings, budgetMs: number): Promise<JobOutcome> {
     return this.#briefly(budgetMs, async (deadline) => {
       const written = this.#configuration.write({ settings, role: { kind: 'keep' } });
-      if ((await this.#writes.run(() => written, deadline)) === undefined) throw new JobFailure(LATE);
+      if ((await this.#writes.run(() => written, deadline)) === undefined) throw new JobFailure(UNRESPONSIVE);
       // A reload that comes late would put in force what is not decided any more.
-      if (isOver(deadline)) throw new JobFailure(LATE);
+      if (isOver(deadline)) throw new JobFailure(UNRESPONSIVE);
       const postmaster = this.#postmaster.find();
       if (postmaster !== undefined) reload(postmaster);
     });
@@ -231,12 +233,11 @@ export class LocalServer implements Postgres {
     return this.#briefly(budgetMs, async (deadline) => {
       const { dataDir } = this.#options;
       if (!(await killServer(dataDir, this.#postmaster.find(), deadline))) {
-        throw new JobFailure(
-          `processes of PostgreSQL in ${dataDir} do not end, not even by SIGKILL; is its disk stuck?`,
-        );
+        throw new JobFailure(POSTGRES_ERRORS.survivesKill({ dataDir }));
       }
       const left = await this.#writes.run(() => this.#leaveSignal(), deadlineIn(this.#options.clock, SIGNAL_MS));
-      if (left === undefined) this.#options.note?.(`no standby.signal in ${dataDir} yet: ${LATE}`);
+      if (left === undefined)
+        this.#options.note?.(`could not create standby.signal in ${dataDir} yet: ${UNRESPONSIVE.message}`, 'WARNING');
     });
   }
 
@@ -279,12 +280,16 @@ export class LocalServer implements Postgres {
   async divergences(budgetMs = RECORDS_MS): Promise<readonly DivergenceRecord[]> {
     const deadline = deadlineIn(this.#options.clock, budgetMs);
     const read = await this.#records.run(() => readRecords(this.#options), deadline);
-    if (read === undefined) throw new Error(`${this.#options.stateDir} did not answer in time`);
+    if (read === undefined) throw new JobFailure(UNRESPONSIVE);
     return read.value;
   }
 
   async reinitializeObstacle(): Promise<string | undefined> {
-    const check = () => assertCanSetAside(this.#options).then(() => undefined, reasonOf);
+    const check = () =>
+      assertCanSetAside(this.#options).then(
+        () => undefined,
+        (error: unknown) => withHint(problemOf(error)),
+      );
     return (await this.#records.run(check, deadlineIn(this.#options.clock, LOOK_MS)))?.value;
   }
 
@@ -292,7 +297,8 @@ export class LocalServer implements Postgres {
   async discardDivergence(id: string): Promise<DivergenceRecord | undefined> {
     const deadline = deadlineIn(this.#options.clock, DISCARD_MS);
     const discarded = await this.#discards.run(() => discardRecord(this.#options, id), deadline);
-    if (discarded === undefined) throw new Error(`it is not done after ${DISCARD_MS / 60_000} minutes; it goes on`);
+    if (discarded === undefined)
+      throw new JobFailure(POSTGRES_ERRORS.discardTimedOut({ minutes: DISCARD_MS / 60_000 }));
     return discarded.value;
   }
 
@@ -335,7 +341,7 @@ export class LocalServer implements Postgres {
     this.#hasTidied = true;
     const { dataDir, note } = this.#options;
     for (const what of await endLeftOvers(dataDir, deadline))
-      note?.(`ended ${what}, which an earlier agent had started on ${dataDir}`);
+      note?.(`killed ${what}, which a previous agent had started on ${dataDir}`, 'WARNING');
   }
 
   #health(postmaster: PostmasterId | undefined): LocalHealth {
@@ -375,7 +381,7 @@ export class LocalServer implements Postgres {
       const read = async () => facts && (await this.#directory.read(facts, dir, freshWithinMs, deadline));
       const found = (await this.#reads.run(read, deadline))?.value;
       if (found !== undefined) this.#lastData = found;
-      return this.#lastData ?? { kind: 'unreadable', why: LATE };
+      return this.#lastData ?? { kind: 'unreadable', why: UNRESPONSIVE.message };
     } catch (error) {
       return { kind: 'unreadable', why: reasonOf(error) };
     }
@@ -384,16 +390,16 @@ export class LocalServer implements Postgres {
   async #sql(postmaster: PostmasterId | undefined, deadline: Deadline): Promise<Seen<SqlStatus>> {
     this.#loginRefused = undefined;
     this.#takesNobody = false;
-    if (postmaster === undefined) return unknown('PostgreSQL does not run');
+    if (postmaster === undefined) return unknown('PostgreSQL is not running');
     if (this.#isBootstrapping) return unknown('the cluster is being initialized');
     try {
       // Who is behind is told apart by files of pg_wal.
       const answer = await this.#asks.run(() => this.#reader.read(postmaster, deadline), deadline);
       if (answer !== undefined) this.#probe?.noteAnswer();
-      return answer === undefined ? unknown(LATE) : seen(answer.value, this.#options.clock.bootMs());
+      return answer === undefined ? unknown(UNRESPONSIVE.message) : seen(answer.value, this.#options.clock.bootMs());
     } catch (error) {
       this.#takesNobody = cannotConnectNow(error);
-      if (isLoginRefusal(error)) this.#loginRefused = loginRefusal(this.#options, reasonOf(error));
+      if (isLoginRefusal(error)) this.#loginRefused = withHint(loginRefusal(this.#options, reasonOf(error)));
       return unknown(reasonOf(error));
     }
   }

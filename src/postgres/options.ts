@@ -1,6 +1,7 @@
 import type { Redacted } from '../core/model/redacted.ts';
 import type { BootstrapMethod, ReplicaMethod } from '../core/model/user-programs.ts';
 import type { RoleSettings } from '../core/settings/role-settings.ts';
+import type { LogLevel } from '../ports/log.ts';
 import type { SystemAccount } from '../system/as-account.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { ServedAddress } from './control/served-address.ts';
@@ -91,7 +92,7 @@ export interface PostgresOptions {
   /** Path of the disk helper's main.js; undefined: the agent itself touches the disks, and nobody watches over them. */
   readonly diskProgram?: string | undefined;
   /** What is said to people beside the outcomes: a killed orphan, a receiver that had to be ended twice. */
-  readonly note?: ((text: string) => void) | undefined;
+  readonly note?: ((text: string, level?: LogLevel) => void) | undefined;
 }
 
 export type ConfigLocation = Pick<PostgresOptions, 'dataDir' | 'configDir' | 'configBaseName'>;

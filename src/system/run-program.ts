@@ -134,7 +134,7 @@ function signalGroup(child: Child, signal: NodeJS.Signals): void {
 export function programFailure(name: string, result: ProgramResult): string {
   const said = lastLines(result.stderr === '' ? result.stdout : result.stderr, 8);
   if (result.kind === 'notStarted') return `${name} could not be started: ${said}`;
-  if (result.kind === 'timedOut') return `${name} did not end in time and was ended; it had said: ${said}`;
+  if (result.kind === 'timedOut') return `${name} timed out and was killed; its last output was: ${said}`;
   if (result.kind === 'cancelled') return `${name} was cancelled`;
   return `${name} failed (exit code ${result.code ?? 'none'}): ${said}`;
 }
@@ -151,4 +151,5 @@ export async function askProgram(run: ProgramRun): Promise<string | undefined> {
 }
 
 /** The remedy for a program of the user's that SIGKILL does not end. */
-export const UNKILLABLE = 'It hangs on a disk, or runs as another user (sudo): mend that disk, or end it by hand';
+export const UNKILLABLE =
+  'It is waiting for storage or runs as another user (sudo); check the disk, or kill it by hand';

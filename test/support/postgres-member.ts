@@ -7,6 +7,7 @@ import { Client } from 'pg';
 import type { FollowTarget, Job, JobFacts, JobOutcome, JobProgress, ServerSettings } from '../../src/core/model/job.ts';
 import type { LocalPostgres, PrimaryStatus, StandbyStatus } from '../../src/core/model/local-postgres.ts';
 import { Redacted } from '../../src/core/model/redacted.ts';
+import type { Problem } from '../../src/errors/problem.ts';
 import { processesIn } from '../../src/lab/process/processes.ts';
 import { LocalServer } from '../../src/postgres/local-server.ts';
 import type { PostgresOptions } from '../../src/postgres/options.ts';
@@ -146,10 +147,17 @@ export class PostgresMember {
     return outcome.facts;
   }
 
-  async failure(job: Job, options: RunOptions = {}): Promise<string> {
+  /** Runs a job that must fail, and returns its message. */
+  async failure(job: Job): Promise<string> {
+    return (await this.problem(job)).message;
+  }
+
+  /** Runs a job that must fail. */
+  async problem(job: Job, options: RunOptions = {}): Promise<Problem> {
     const outcome = await this.run(job, options);
-    if (outcome.kind === 'done') throw new Error(`${job.kind} was done`);
-    return outcome.why;
+    if (outcome.kind === 'done') throw new Error(`${job.kind} succeeded`);
+    if (outcome.problem === undefined) throw new Error(`${job.kind} failed without an error code: ${outcome.why}`);
+    return outcome.problem;
   }
 
   asTarget(slot: string | undefined): FollowTarget {

@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Job, JobFacts } from '../../core/model/job.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { endFilling, runFilling } from '../clone/copy-programs.ts';
 import { walDirectory } from '../clone/clone-tablespaces.ts';
 import { releaseKeptData } from '../clone/set-aside.ts';
@@ -27,7 +28,7 @@ export async function bootstrap(context: JobContext, job: Bootstrap): Promise<Jo
   await endFilling(context);
   await releaseKeptData(context);
   if (!(await isEmptyDirectory(options.dataDir))) {
-    throw new JobFailure(`${options.dataDir} is not empty; a new cluster needs an empty data directory`);
+    throw new JobFailure(POSTGRES_ERRORS.dataDirectoryNotEmpty({ dataDir: options.dataDir }));
   }
   await markUnfinished(options, 'bootstrap');
   try {
@@ -72,7 +73,7 @@ async function initdb(context: JobContext): Promise<void> {
     const result = await runFilling(context, { program: tool(context, 'initdb'), args });
     if (result.kind === 'exited' && result.code === 0) return;
     throw new JobFailure(
-      `${programFailure('initdb', result)}\nCheck bootstrap.initdb and the permissions of ${options.dataDir}.`,
+      POSTGRES_ERRORS.initdbFailed({ detail: programFailure('initdb', result), dataDir: options.dataDir }),
     );
   } finally {
     await rm(passwordFile, { force: true });

@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { Login } from '../options.ts';
 import { lastLines, programFailure, runProgram } from '../../system/run-program.ts';
@@ -49,11 +49,17 @@ export async function createRoles(context: JobContext, which: 'superuser' | 'all
     runAs: options.runAs,
     deadline,
   });
-  if (result.kind !== 'exited' || result.code !== 0) throw new JobFailure(programFailure('postgres --single', result));
+  if (result.kind !== 'exited' || result.code !== 0)
+    throw new JobFailure(
+      POSTGRES_ERRORS.rolesNotCreated({
+        dataDir: options.dataDir,
+        detail: programFailure('postgres --single', result),
+      }),
+    );
   const errors = result.stderr.split('\n').filter((line) => /\b(ERROR|FATAL|PANIC):/.test(line));
   if (errors.length > 0)
     throw new JobFailure(
-      `the roles could not be created in ${join(options.dataDir)}: ${lastLines(errors.join('\n'), 3)}`,
+      POSTGRES_ERRORS.rolesNotCreated({ dataDir: options.dataDir, detail: lastLines(errors.join('\n'), 3) }),
     );
 }
 

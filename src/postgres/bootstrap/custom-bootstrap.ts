@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { ServerSettings } from '../../core/model/job.ts';
 import type { BootstrapMethod } from '../../core/model/user-programs.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { runFilling, syncCopy } from '../clone/copy-programs.ts';
 import { JobFailure } from '../job-failure.ts';
 import { recoveryFiles } from '../conf/pending-restore.ts';
@@ -26,13 +27,13 @@ export async function customBootstrap(
   await leaveDataDirectoryToProgram(options);
   await runMethod(context, method);
   if (!(await exists(join(options.dataDir, 'global/pg_control'))))
-    throw new JobFailure(`bootstrap method ${method.name} ended well, yet ${options.dataDir} holds no cluster`);
+    throw new JobFailure(POSTGRES_ERRORS.methodLeftNoCluster({ method: method.name, dataDir: options.dataDir }));
   await prepareFilledDirectory(options);
   const failure = await syncCopy(context);
   if (failure !== undefined) throw new JobFailure(failure);
   // Read first, because writing the member's configuration removes all recovery settings.
   const plan = planRecovery(method, await recoveryFiles(options));
-  for (const text of plan.notes) options.note?.(text);
+  for (const text of plan.notes) options.note?.(text, plan.ignoresTarget ? 'WARNING' : 'INFO');
   await recover(context, plan, settings);
 }
 
@@ -44,14 +45,19 @@ async function runMethod(context: JobContext, { name, words, extras, withParams 
   const all = [...args, ...standard, ...extras];
   const result = await runFilling(context, { program, args: all });
   if (result.kind !== 'exited' || result.code !== 0)
-    throw new JobFailure(programFailure(`bootstrap method ${name}`, result));
+    throw new JobFailure(
+      POSTGRES_ERRORS.bootstrapMethodFailed({
+        method: name,
+        detail: programFailure(`bootstrap method ${name}`, result),
+      }),
+    );
 }
 
 /** Recovers with the member's settings, on a server that no client can reach. */
 async function recover(context: JobContext, plan: RecoveryPlan, settings: ServerSettings): Promise<void> {
   const { options, directory, binaries, deadline } = context;
   const control = await directory.control(binaries.dir, 0, deadline);
-  if (typeof control === 'string') throw new JobFailure(control);
+  if (typeof control === 'string') throw new JobFailure(POSTGRES_ERRORS.controlFileUnreadable({ detail: control }));
   const written = await context.configuration.write({
     settings,
     role: { kind: 'primary' },
@@ -71,7 +77,7 @@ async function recover(context: JobContext, plan: RecoveryPlan, settings: Server
   const args = [`--config-file=${confPath}`, ...written.commandLine, ...isolatingArguments(context, hbaPath)];
   context.progress('recovering the new cluster');
   try {
-    await serverApart(context, { args, endedMeans: 'the new cluster did not come out of recovery' });
+    await serverApart(context, { args, notReady: POSTGRES_ERRORS.bootstrapRecoveryFailed });
   } finally {
     for (const path of [confPath, hbaPath]) await removeFile(path);
   }

@@ -1,5 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { WrittenConfiguration } from '../conf/configuration-files.ts';
 import { loginConninfo } from '../sql/conninfo.ts';
 import { JobFailure } from '../job-failure.ts';
@@ -19,9 +20,7 @@ export async function postBootstrap(
   const args = [`--config-file=${written.confPath}`, ...written.commandLine, '--synchronous_standby_names='];
   context.progress('starting the new cluster for post_bootstrap');
   await makeServerDirectories(context.options, written.directories, context.deadline);
-  await serverApart(context, { args, endedMeans: 'the new cluster did not start for post_bootstrap' }, () =>
-    run(context, words),
-  );
+  await serverApart(context, { args, notReady: POSTGRES_ERRORS.bootstrapStartFailed }, () => run(context, words));
 }
 
 async function run(context: JobContext, words: readonly string[]): Promise<void> {
@@ -49,7 +48,7 @@ async function run(context: JobContext, words: readonly string[]): Promise<void>
       deadline,
     });
     if (result.kind === 'exited' && result.code === 0) return;
-    throw new JobFailure(programFailure('post_bootstrap', result));
+    throw new JobFailure(POSTGRES_ERRORS.postBootstrapFailed({ detail: programFailure('post_bootstrap', result) }));
   } finally {
     await rm(passwordFile, { force: true });
   }

@@ -1,5 +1,6 @@
 import type { BootstrapMethod } from '../../core/model/user-programs.ts';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import {
   describeSetting,
   isStopPoint,
@@ -16,6 +17,7 @@ export interface RecoveryPlan {
   readonly settings: ReadonlyMap<string, string>;
   /** For the log: which target applies, and which do not. */
   readonly notes: readonly string[];
+  readonly ignoresTarget: boolean;
 }
 
 type Method = Pick<BootstrapMethod, 'name' | 'keepsRecoveryConf' | 'recoveryConf'>;
@@ -36,7 +38,7 @@ export function planRecovery(method: Method, files: RecoveryFiles): RecoveryPlan
   const used = signal === undefined ? [] : merged;
   const stops = used.filter(isStopPoint);
   if (stops.length > 1)
-    throw new JobFailure(`two recovery targets are set: ${stops.map(describeSetting).join(' and ')}. Remove one`);
+    throw new JobFailure(POSTGRES_ERRORS.twoRecoveryTargets({ targets: stops.map(describeSetting).join(' and ') }));
   const ignored = found.filter((setting) => isTarget(setting) && !used.includes(setting));
   // PostgreSQL refuses to reset one kind of target after another is set, so only the one in use is written.
   const settings = new Map(used.map(({ name, value }) => [name, value]));
@@ -46,7 +48,7 @@ export function planRecovery(method: Method, files: RecoveryFiles): RecoveryPlan
     ...used.filter(isTarget).map((target) => `recovering to ${describeSetting(target)}`),
     ...ignored.map((target) => `ignoring the recovery target ${describeSetting(target)}`),
   ];
-  return { signal, settings, notes };
+  return { signal, settings, notes, ignoresTarget: ignored.length > 0 };
 }
 
 function merge(method: Method, found: readonly FileSetting[]): readonly FileSetting[] {

@@ -21,7 +21,7 @@ const ASK_MS = 5_000;
 export async function noteTablespaces(context: JobContext, from: FollowTarget): Promise<void> {
   const { options, deadline } = context;
   const tablespaces = await tablespacesAt(options, from, deadline).catch((error: unknown) => {
-    options.note?.(`tablespaces of ${from.member} are not known: ${reasonOf(error)}`);
+    options.note?.(`could not list the tablespaces of ${from.member}: ${reasonOf(error)}`, 'WARNING');
     return [];
   });
   const wal = walDirectory(options.basebackupOptions);

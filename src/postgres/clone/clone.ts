@@ -1,6 +1,9 @@
 import { readdir, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FollowTarget, Job, JobFacts } from '../../core/model/job.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { withHint } from '../problems.ts';
 import {
   disclaimTablespace,
   emptyDirectory,
@@ -29,7 +32,7 @@ import {
   prepareFilledDirectory,
 } from '../data/prepare-directory.ts';
 import { releaseKeptData } from './set-aside.ts';
-import { accessRemedy } from '../sql/access-remedy.ts';
+import { accessProblem } from '../sql/access-problem.ts';
 import { assertNotCancelled, assertStopped, type JobContext, tool } from '../jobs/job-context.ts';
 import { type ToolLogin, withToolLogin } from '../sql/tool-login.ts';
 
@@ -45,7 +48,7 @@ export async function clone(context: JobContext, job: Clone): Promise<JobFacts> 
   assertStopped(context);
   await endFilling(context);
   if (!(await isEmptyDirectory(options.dataDir)) && (await keptData(options)) === undefined) {
-    throw new JobFailure(`${options.dataDir} is not empty; set aside what it holds before it is cloned anew`);
+    throw new JobFailure(POSTGRES_ERRORS.dataDirectoryNotEmpty({ dataDir: options.dataDir }));
   }
   // The data directory is cleared first, and whoever did that may have died before the rest.
   if ((await unfinishedWork(options)) === 'clone') await emptyTablespaces(options);
@@ -71,23 +74,24 @@ export async function clone(context: JobContext, job: Clone): Promise<JobFacts> 
 async function copy(context: JobContext, job: Clone): Promise<void> {
   const { options } = context;
   const { from } = job;
-  const failures: string[] = [];
+  const failures: Problem[] = [];
   for (const method of methodsFor(options, job)) {
     await prepareFor(context, method, from);
     const failure =
       method !== 'basebackup'
         ? await copyByMethod(context, from, method)
         : from === undefined
-          ? 'pg_basebackup needs a member to copy from'
+          ? POSTGRES_ERRORS.noMethodWithoutLeader()
           : await copyByBasebackup(context, from);
     if (failure === undefined) return;
     failures.push(failure);
     if (isOver(context.deadline)) break;
-    options.note?.(failure);
+    options.note?.(withHint(failure), 'WARNING');
   }
   if ((await keptData(options)) === undefined) await clearUnfinished(options);
-  if (failures.length === 0) failures.push('no way of create_replica_methods needs no leader (no_leader)');
-  throw new JobFailure(failures.join('\n'));
+  if (failures.length > 1)
+    throw new JobFailure(POSTGRES_ERRORS.allMethodsFailed({ detail: failures.map(withHint).join('\n') }));
+  throw new JobFailure(failures[0] ?? POSTGRES_ERRORS.noMethodWithoutLeader());
 }
 
 async function prepareFor(
@@ -116,13 +120,11 @@ function methodsFor(options: PostgresOptions, { from, byBasebackup, methods }: C
 function methodNamed(options: PostgresOptions, name: string): 'basebackup' | ReplicaMethod {
   const method = name === 'basebackup' ? name : options.replicaMethod?.(name);
   if (method !== undefined) return method;
-  throw new JobFailure(
-    `standby_cluster.create_replica_methods names ${name}; describe it as postgresql.${name} in the local file`,
-  );
+  throw new JobFailure(POSTGRES_ERRORS.methodUndefined({ method: name }));
 }
 
 /** undefined: it worked. What it left is removed: the directory was empty before. */
-async function copyByBasebackup(context: JobContext, from: FollowTarget): Promise<string | undefined> {
+async function copyByBasebackup(context: JobContext, from: FollowTarget): Promise<Problem | undefined> {
   for (let attempt = 1; ; attempt += 1) {
     const before = await entriesIfPresent(context.options.dataDir);
     const result = await basebackup(context, from);
@@ -130,8 +132,8 @@ async function copyByBasebackup(context: JobContext, from: FollowTarget): Promis
     const filled = filledDirectory(result.stderr);
     if (filled !== undefined) await disclaimTablespace(context.options, filled);
     await takeBack(context, before);
-    if (attempt === ATTEMPTS || isOver(context.deadline)) return failureText(context, from, result);
-    context.progress(`trying again: ${programFailure('pg_basebackup', result)}`);
+    if (attempt === ATTEMPTS || isOver(context.deadline)) return basebackupProblem(context, from, result);
+    context.progress(`retrying: ${programFailure('pg_basebackup', result)}`);
     await pause(BETWEEN_ATTEMPTS_MS, context.deadline);
     await markUnfinished(context.options, 'clone');
   }
@@ -141,7 +143,7 @@ async function copyByMethod(
   context: JobContext,
   from: FollowTarget | undefined,
   method: ReplicaMethod,
-): Promise<string | undefined> {
+): Promise<Problem | undefined> {
   const { options } = context;
   const { name, words, extras, withParams } = method;
   const [program = '', ...args] = words;
@@ -150,7 +152,7 @@ async function copyByMethod(
     const all = [...args, ...extras, ...(withParams ? own : [])];
     return runFilling(context, { program, args: all, env });
   };
-  context.progress(`copying from ${from?.member ?? 'a backup'} by ${name}`);
+  context.progress(`copying from ${from?.member ?? 'a backup'} with ${name}`);
   const pairs = { dbname: options.database };
   const before = await entriesIfPresent(options.dataDir);
   const result = await (from === undefined
@@ -167,10 +169,14 @@ async function methodFailure(
   options: PostgresOptions,
   name: string,
   result: ProgramResult,
-): Promise<string | undefined> {
-  if (result.kind !== 'exited' || result.code !== 0) return programFailure(`create_replica_methods: ${name}`, result);
+): Promise<Problem | undefined> {
+  if (result.kind !== 'exited' || result.code !== 0)
+    return POSTGRES_ERRORS.replicaMethodFailed({
+      method: name,
+      detail: programFailure(`create_replica_methods: ${name}`, result),
+    });
   const hasCluster = await exists(join(options.dataDir, 'global/pg_control'));
-  return hasCluster ? undefined : `${name} ended well, yet ${options.dataDir} holds no cluster`;
+  return hasCluster ? undefined : POSTGRES_ERRORS.methodLeftNoCluster({ method: name, dataDir: options.dataDir });
 }
 
 async function entriesIfPresent(path: string): Promise<readonly string[] | undefined> {
@@ -227,12 +233,13 @@ function filledDirectory(stderr: string): string | undefined {
   return /directory "(.+)" exists but is not empty/.exec(stderr)?.[1];
 }
 
-function failureText(context: JobContext, from: FollowTarget, result: ProgramResult): string {
+function basebackupProblem({ options }: JobContext, from: FollowTarget, result: ProgramResult): Problem {
   const { host, port } = from.upstream;
-  const what = programFailure(`pg_basebackup from ${from.member} (${host}:${port})`, result);
-  const filled = filledDirectory(result.stderr);
-  if (filled === context.options.dataDir) return `${what}; move what it holds elsewhere, hidden files too`;
-  if (filled !== undefined)
-    return `${what}; move what ${filled} holds to another place: the copy needs it for a tablespace or the WAL`;
-  return `${what}${accessRemedy(result.stderr, context.options.replication, 'replication')}`;
+  const detail = programFailure(`pg_basebackup from ${from.member} (${host}:${port})`, result);
+  const path = filledDirectory(result.stderr);
+  if (path !== undefined) return POSTGRES_ERRORS.cloneDirectoryNotEmpty({ detail, path });
+  return (
+    accessProblem(result.stderr, detail, options.replication, 'replication') ??
+    POSTGRES_ERRORS.basebackupFailed({ detail })
+  );
 }

@@ -1,4 +1,6 @@
 // Programs that fill the data directory: they may be anybody's, outlive the agent, and leave their work in memory.
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
+import type { Problem } from '../../errors/problem.ts';
 import { deadlineIn, poll } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import { type JobContext, tool } from '../jobs/job-context.ts';
@@ -39,9 +41,8 @@ export async function endFilling({ options, deadline }: JobContext): Promise<voi
   // Work that was cancelled, or is late, is cleared away all the same.
   const hasEnded = await poll(isQuiet, LOOK_AGAIN_MS, deadlineIn(deadline.clock, END_MS));
   const pids = [...ended].join(', ');
-  if (hasEnded === undefined)
-    throw new JobFailure(`programs that fill ${dataDir} (pid ${pids}) do not end by SIGKILL; is its disk stuck?`);
-  if (ended.size > 0) options.note?.(`ended programs that still filled ${dataDir} (pid ${pids})`);
+  if (hasEnded === undefined) throw new JobFailure(POSTGRES_ERRORS.writersSurviveKill({ dataDir, pids }));
+  if (ended.size > 0) options.note?.(`killed programs that were still writing to ${dataDir} (pid ${pids})`, 'WARNING');
 }
 
 /** Environment of pg_basebackup and pg_rewind: their output is parsed, and PGPASSWORD would override the password file. */
@@ -51,9 +52,11 @@ export function copyToolEnvironment(login: Readonly<Record<string, string>>): No
 }
 
 /** Puts a copy on disk, with its tablespaces and its WAL: `cp`, `tar` and `rsync` do not. Returns why that failed. */
-export async function syncCopy(context: JobContext): Promise<string | undefined> {
-  context.progress('writing the copy to disk');
+export async function syncCopy(context: JobContext): Promise<Problem | undefined> {
+  context.progress('flushing the copy to disk');
   const args = ['--sync-only', `--pgdata=${context.options.dataDir}`];
   const result = await runFilling(context, { program: tool(context, 'initdb'), args, env: { LC_ALL: 'C' } });
-  return result.kind === 'exited' && result.code === 0 ? undefined : programFailure('initdb --sync-only', result);
+  return result.kind === 'exited' && result.code === 0
+    ? undefined
+    : POSTGRES_ERRORS.syncFailed({ detail: programFailure('initdb --sync-only', result) });
 }

@@ -1,4 +1,5 @@
 import type { FollowTarget } from '../../core/model/job.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import { type SqlConnection, withConnection } from '../sql/sql-connection.ts';
@@ -26,17 +27,17 @@ export async function readyRemote(context: JobContext, from: FollowTarget): Prom
       failures.push(`${each}:${port}: ${reasonOf(error)}`);
     }
   }
-  throw new JobFailure(`no source to rewind to: ${failures.join('; ')}`);
+  throw new JobFailure(POSTGRES_ERRORS.noRewindSource({ detail: failures.join('; ') }));
 }
 
 async function ready(sql: SqlConnection, deadline: Deadline): Promise<void> {
   if (await isReady(sql, deadline)) return;
   await sql.query('CHECKPOINT', deadline);
-  if (!(await isReady(sql, deadline))) throw new JobFailure('its last checkpoint is of an earlier timeline');
+  if (!(await isReady(sql, deadline))) throw new JobFailure(POSTGRES_ERRORS.sourceNotCheckpointed());
 }
 
 async function isReady(sql: SqlConnection, deadline: Deadline): Promise<boolean> {
   const row = (await sql.query(STATE, deadline))[0];
-  if (row?.['recovering'] !== 'false') throw new JobFailure('it is a standby itself');
+  if (row?.['recovering'] !== 'false') throw new JobFailure(POSTGRES_ERRORS.sourceIsStandby());
   return row['timeline'] === row['checkpointed'];
 }

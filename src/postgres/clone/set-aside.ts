@@ -2,6 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
 import type { Job, JobFacts } from '../../core/model/job.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { emptyTablespaces, forgetTablespaces } from './clone-tablespaces.ts';
 import { endFilling } from './copy-programs.ts';
 import { isEmptyDirectory } from '../data/data-directory.ts';
@@ -57,14 +58,14 @@ async function removeIfSaved(context: JobContext, job: SetAside): Promise<void> 
   // An older record describes other data.
   const isLatest = record?.id === (await readRecords(options)).at(-1)?.id;
   if (!isLatest || !isExpendable(record)) {
-    options.note?.(`not deleting ${dataDir}: its diverged WAL has not been saved in full`);
+    options.note?.(`not deleting ${dataDir}: its diverged WAL has not been saved in full`, 'WARNING');
     return;
   }
   context.progress(`deleting the contents of ${dataDir}`);
   const { data, links } = await planFor(options, dataDir, job.work);
   const how = 'delete';
   await finish(options, { data: { ...data, how }, links: links.map((link) => ({ ...link, how })) });
-  options.note?.(`deleted the contents of ${dataDir}, as remove_data_directory_on_* allows`);
+  options.note?.(`deleted the contents of ${dataDir}, as remove_data_directory_on_* allows`, 'WARNING');
 }
 
 /** Sets aside files that were left in place for a keep_data method, because another method needs an empty directory. */
@@ -111,7 +112,8 @@ async function moveAside(context: JobContext, what: KeptData, dataDir: string): 
   context.progress(`setting ${dataDir} aside`);
   await moveAll(context, plan, record);
   await finish(options, plan);
-  if (deleted.length > 0) options.note?.(`deleted the contents of ${deleted.join(', ')}: they could not be kept`);
+  if (deleted.length > 0)
+    options.note?.(`deleted the contents of ${deleted.join(', ')}: they could not be moved aside`, 'WARNING');
 }
 
 async function finish(options: PostgresOptions, plan: Plan): Promise<void> {
@@ -120,7 +122,7 @@ async function finish(options: PostgresOptions, plan: Plan): Promise<void> {
   for (const part of [...plan.links, plan.data]) await finishRelocation(part);
   for (const { from } of plan.links) await ensureDirectory(from, options.runAs);
   if (plan.data.how !== 'delete')
-    options.note?.(`${plan.data.from} was moved to ${plan.data.to}; remove it when nothing in it is needed any more`);
+    options.note?.(`${plan.data.from} was moved to ${plan.data.to}; remove it when it is no longer needed`);
 }
 
 async function planFor(options: PostgresOptions, dataDir: string, work: KeptData['work']): Promise<Plan> {
@@ -164,9 +166,7 @@ async function moveAll(
     await beginRelocation(context, data, undo);
   } catch (error) {
     for (const revert of undo.toReversed()) await revert();
-    throw new JobFailure(
-      `${data.from} could not be moved to ${data.to}: ${reasonOf(error)}. Correct that, or move its contents elsewhere`,
-    );
+    throw new JobFailure(POSTGRES_ERRORS.moveFailed({ from: data.from, to: data.to, detail: reasonOf(error) }));
   }
 }
 
@@ -179,11 +179,11 @@ function isExpendable(record: DivergenceRecord | undefined): boolean {
 }
 
 function noRoom(options: PostgresOptions, paths: readonly string[], record: DivergenceRecord | undefined): JobFailure {
-  const discard =
-    record === undefined ? '' : `, or allow deleting them with "kornakctl divergence discard" (id ${record.id})`;
+  const values = { path: paths[0] ?? options.dataDir, stateDir: options.stateDir };
   return new JobFailure(
-    `cannot set aside ${paths[0]}: it is a mount point or its parent is not writable, and its contents are too ` +
-      `large to copy to ${options.stateDir}. They may be the only copy, so nothing was deleted. Move them elsewhere${discard}`,
+    record === undefined
+      ? POSTGRES_ERRORS.noRoomToKeep(values)
+      : POSTGRES_ERRORS.noRoomToKeepDiverged({ ...values, id: record.id }),
   );
 }
 
@@ -205,10 +205,7 @@ async function earlierCopies(options: PostgresOptions, dataDir: string) {
 async function assertBelowLimit(options: PostgresOptions, dataDir: string): Promise<void> {
   const { others } = await earlierCopies(options, dataDir);
   if (others.length < SET_ASIDE_MAX) return;
-  throw new JobFailure(
-    `${others.length} data directories were moved aside already: ${others.join(', ')}. ` +
-      'Discard those that nobody needs: kornakctl divergence list, kornakctl divergence discard; or remove them by hand',
-  );
+  throw new JobFailure(POSTGRES_ERRORS.tooManySetAside({ count: others.length, paths: others.join(', ') }));
 }
 
 /** The divergence record that describes these data. Discarding it deletes them, so no other record may name them. */

@@ -2,6 +2,7 @@
 import { readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { isServerProgram } from '../../core/model/server-program.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { fileTime } from '../../system/file-time.ts';
 import { allProcesses, executable, workingDirectory } from '../../system/process-table.ts';
 import { ensureDirectory, readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
@@ -58,13 +59,10 @@ async function looksLikeTablespace(path: string): Promise<boolean> {
 async function moveAway(context: JobContext, path: string): Promise<void> {
   const { options } = context;
   const user = await runningClusterUsing(path);
-  if (user !== undefined)
-    throw new JobFailure(`${path} is in use by the server in ${user}. Give each server its own directory`);
+  if (user !== undefined) throw new JobFailure(POSTGRES_ERRORS.directoryInUse({ path, dataDir: user }));
   const plan = await planRelocation(options, path, `.stale-${fileTime(options.clock.wallAt())}`);
   if (plan.how === 'delete')
-    throw new JobFailure(
-      `${path} holds files of an earlier cluster, which are too large to keep in ${options.stateDir}. Move or delete them`,
-    );
+    throw new JobFailure(POSTGRES_ERRORS.staleFilesTooLarge({ path, stateDir: options.stateDir }));
   await beginRelocation(context, plan, []);
   await finishRelocation(plan);
   await ensureDirectory(path, options.runAs);

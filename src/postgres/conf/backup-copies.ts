@@ -12,7 +12,7 @@ export async function saveBackupCopies(options: PostgresOptions): Promise<void> 
       const text = await readIfPresent(from);
       if (text !== undefined && text !== (await readIfPresent(to))) await copyOwned(from, to, options.runAs);
     } catch (error) {
-      options.note?.(`no copy of ${from} as ${to}: ${reasonOf(error)}`);
+      options.note?.(`could not copy ${from} to ${to}: ${reasonOf(error)}`, 'WARNING');
     }
   }
 }

@@ -23,7 +23,8 @@ export async function prepareBaseConf(options: PostgresOptions): Promise<void> {
     if (await isHandWritten(path)) return copyOwned(path, basePath, runAs);
   }
   options.note?.(
-    `there is no ${basePath}, and nothing to make it of: what kornak does not set is PostgreSQL's default`,
+    `${basePath} is missing and has no backup; parameters that Kornak does not set use PostgreSQL's defaults`,
+    'WARNING',
   );
   await writeFileIfChanged({ path: basePath, mode: 0o600, owner: runAs }, '# Settings beneath those of kornak.\n');
 }

@@ -12,5 +12,5 @@ export async function keepReplaced(options: PostgresOptions, path: string): Prom
   await ensureDirectory(directory, options.runAs);
   const copy = join(directory, `${basename(path)}.${fileTime(options.clock.wallAt())}`);
   await copyOwned(path, copy, options.runAs);
-  options.note?.(`${path} is replaced by the configured lines; it is kept as ${copy}`);
+  options.note?.(`replacing ${path} with the configured contents; the old file is kept as ${copy}`);
 }

@@ -1,5 +1,6 @@
 import { lstat, readdir, rename, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { sizeUpTo } from '../data/relocate.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { JobContext } from '../jobs/job-context.ts';
@@ -28,7 +29,7 @@ export async function saveOwnFiles(context: JobContext): Promise<void> {
   const kept: string[] = [];
   for (const path of paths) {
     if ((await sizeUpTo([path], BYTES_MAX)) <= BYTES_MAX) kept.push(path);
-    else note?.(`${path} is too large for a configuration: the rewind makes it like its source's`);
+    else note?.(`${path} is too large to preserve; pg_rewind will replace or remove it`, 'WARNING');
   }
   await copy(context, kept, partial);
   await rename(partial, placeOf(context));
@@ -74,5 +75,6 @@ async function run(
 ): Promise<void> {
   if (paths.length === 0) return;
   const result = await runProgram({ program, args: [...args, '--', ...paths], runAs: undefined, deadline });
-  if (result.kind !== 'exited' || result.code !== 0) throw new JobFailure(programFailure(program, result));
+  if (result.kind !== 'exited' || result.code !== 0)
+    throw new JobFailure(POSTGRES_ERRORS.copyFailed({ detail: programFailure(program, result) }));
 }

@@ -1,6 +1,7 @@
 // Recovery settings that a restore program or an operator left in the data directory.
 import { join } from 'node:path';
 import { isRecoveryParameter } from '../../core/settings/recovery-parameters.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { exists, removeFile } from '../../system/write-file.ts';
 import { JobFailure } from '../job-failure.ts';
 import { type ConfigLocation, confPathOf, type PostgresOptions } from '../options.ts';
@@ -53,8 +54,11 @@ export async function assertNoPendingRestore(where: ConfigLocation): Promise<voi
   const target = candidates.findLast(isStopPoint) ?? candidates.findLast(isTarget);
   if (target === undefined) return;
   throw new JobFailure(
-    `${where.dataDir} has ${signal} and a recovery target (${describeSetting(target)}); Kornak would replay past it. ` +
-      'Finish the recovery with pg_ctl first, or restore with a custom bootstrap method. To replay all WAL, remove the setting',
+    POSTGRES_ERRORS.pendingRestore({
+      dataDir: where.dataDir,
+      signal: signal ?? 'recovery.signal',
+      target: describeSetting(target),
+    }),
   );
 }
 
@@ -66,16 +70,13 @@ export async function assertRecoverable(where: ConfigLocation): Promise<void> {
 }
 
 export function legacyFileFailure(path: string): JobFailure {
-  return new JobFailure(
-    `${path} exists, and PostgreSQL 12 and later refuse to start with it. Remove the file. ` +
-      'Recovery settings that you still need belong in a recovery_conf section, or in postgresql.auto.conf beside recovery.signal',
-  );
+  return new JobFailure(POSTGRES_ERRORS.legacyRecoveryConf({ path }));
 }
 
 /** A new replica follows its leader, whatever the method that copied it asked for. */
 export async function dropRecoveryTarget(options: PostgresOptions): Promise<void> {
   const { settings } = await recoveryFiles(options);
   for (const target of [...inEffect(settings).values()].filter(isTarget))
-    options.note?.(`ignoring ${describeSetting(target)}: a replica replays all WAL of its leader`);
+    options.note?.(`ignoring ${describeSetting(target)}: a replica replays all WAL of its leader`, 'WARNING');
   await removeFile(join(options.dataDir, 'recovery.signal'));
 }

@@ -1,8 +1,11 @@
 import { accessSync, constants, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
+import type { Problem } from '../../errors/problem.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import { type PostgresOptions, programIn } from '../options.ts';
 import { askProgram } from '../../system/run-program.ts';
+import { withHint } from '../problems.ts';
 
 /** What the adapter calls, with the Debian package that brings it (`N`: the major version). */
 const TOOLS: Readonly<Record<string, string>> = {
@@ -21,7 +24,8 @@ export interface Binaries {
 }
 
 export type BinariesFound =
-  { readonly kind: 'found'; readonly binaries: Binaries } | { readonly kind: 'missing'; readonly why: string };
+  | { readonly kind: 'found'; readonly binaries: Binaries }
+  | { readonly kind: 'missing'; readonly why: string; readonly problem: Problem };
 
 /** Finds PostgreSQL's programs: where the configuration says, else the newest that Debian or PGDG installed, else in PATH. */
 export async function findBinaries(
@@ -30,17 +34,13 @@ export async function findBinaries(
 ): Promise<BinariesFound> {
   const configured = options.binDir;
   const dir = configured !== undefined && configured !== '' ? configured : binDirCandidates().find(hasServer);
-  if (dir === undefined) {
-    return missing(
-      "no PostgreSQL server was found; install it (Debian, Ubuntu: 'apt-get install postgresql') or set postgresql.bin_dir",
-    );
-  }
+  if (dir === undefined) return missing(POSTGRES_ERRORS.notInstalled());
   const absent = Object.keys(TOOLS).filter((tool) => !isExecutable(programIn(dir, tool, options)));
   const program = programIn(dir, 'postgres', options);
   const version = await askProgram({ program, args: ['--version'], runAs: undefined, deadline });
   const majorVersion = majorVersionFromText(version ?? '');
-  if (absent.length > 0) return missing(absentText(dir, absent, majorVersion));
-  if (majorVersion === undefined) return missing(`${dir}/postgres does not tell its version; is it PostgreSQL?`);
+  if (absent.length > 0) return missing(programsMissing(dir, absent, majorVersion));
+  if (majorVersion === undefined) return missing(POSTGRES_ERRORS.versionUnknown({ dir }));
   return { kind: 'found', binaries: { dir, majorVersion } };
 }
 
@@ -50,13 +50,13 @@ export function majorVersionFromText(text: string): number | undefined {
   return match?.[1] === undefined ? undefined : Number(match[1]);
 }
 
-function missing(why: string): BinariesFound {
-  return { kind: 'missing', why };
+function missing(problem: Problem): BinariesFound {
+  return { kind: 'missing', why: withHint(problem), problem };
 }
 
-function absentText(dir: string, absent: readonly string[], majorVersion: number | undefined): string {
+function programsMissing(dir: string, absent: readonly string[], majorVersion: number | undefined): Problem {
   const packages = new Set(absent.map((tool) => (TOOLS[tool] ?? '').replace('N', String(majorVersion ?? 15))));
-  return `${dir} lacks ${absent.join(', ')}; Debian and Ubuntu have them in ${[...packages].join(' and ')}; or correct postgresql.bin_dir`;
+  return POSTGRES_ERRORS.programsMissing({ dir, programs: absent.join(', '), packages: [...packages].join(' and ') });
 }
 
 function binDirCandidates(): readonly string[] {

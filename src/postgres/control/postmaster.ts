@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { serverEnvironment } from './server-environment.ts';
 import { asAccount } from '../../system/as-account.ts';
 import { livePostmaster, pidFrom, postmasterAtWork } from './find-postmaster.ts';
@@ -76,15 +77,16 @@ export class Postmaster {
   async start(program: string, args: readonly string[], cancelled: AbortSignal): Promise<StartedServer> {
     const logPath = await serverLogPath(this.#options);
     const logOffset = await prepareServerLog(logPath);
-    if (cancelled.aborted) throw new JobFailure('cancelled');
+    if (cancelled.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelled());
     const stalePid = pidFrom(await readIfPresent(join(this.#options.dataDir, 'postmaster.pid')));
     const log = await open(logPath, 'a', 0o600);
     try {
-      if (cancelled.aborted) throw new JobFailure('cancelled');
+      if (cancelled.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelled());
       const child = this.#spawn(program, args, log.fd, stalePid);
       const pid = await startedPid(child);
       const found = readProcess(pid);
-      if (found === undefined) throw new JobFailure(`${program} ended at once`);
+      if (found === undefined)
+        throw new JobFailure(POSTGRES_ERRORS.cannotSpawn({ detail: `${program} exited immediately` }));
       const postmaster = { pid, startTicks: found.startTicks };
       this.#current = postmaster;
       child.on('exit', () => this.#gone(postmaster));
@@ -125,7 +127,7 @@ export class Postmaster {
 
 function startedPid(child: ChildProcess): Promise<number> {
   return new Promise((resolve, reject) => {
-    child.once('error', (error) => reject(new JobFailure(`PostgreSQL could not be started: ${error.message}`)));
+    child.once('error', (error) => reject(new JobFailure(POSTGRES_ERRORS.cannotSpawn({ detail: error.message }))));
     child.once('spawn', () => resolve(child.pid ?? 0));
   });
 }

@@ -8,7 +8,7 @@ export function assertServedBy(connection: SqlConnection, postmaster: Postmaster
   if (backendPid !== undefined && readProcess(backendPid)?.parentPid === postmaster.pid) return;
   connection.destroy();
   throw new SqlFailure(
-    'another PostgreSQL than this one answers at its address; stop it or change postgresql.listen',
+    "another PostgreSQL server answers at this member's address; stop it or change postgresql.listen",
     undefined,
   );
 }

@@ -1,4 +1,6 @@
 import { join } from 'node:path';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
+import type { ErrorDefinition } from '../../errors/problem.ts';
 import { atMost, deadlineIn, poll } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import { killServer, signal } from './kill-server.ts';
@@ -18,13 +20,13 @@ export interface Apart {
   /** Arguments after the data directory. */
   readonly args: readonly string[];
   /** What it means where the server ends by itself. */
-  readonly endedMeans: string;
+  readonly notReady: ErrorDefinition<'log'>;
 }
 
 /** Starts the server of a cluster that is being made, does the work once it is ready, and shuts it down cleanly whatever comes of that. */
 export async function serverApart(
   context: JobContext,
-  { args, endedMeans }: Apart,
+  { args, notReady }: Apart,
   work: () => Promise<void> = () => Promise.resolve(),
 ): Promise<void> {
   const { options, deadline } = context;
@@ -36,7 +38,7 @@ export async function serverApart(
   };
   try {
     if ((await poll(look, LOOK_EVERY_MS, deadline)) !== 'ready')
-      throw new JobFailure(`${endedMeans}. ${await startupLog(options.dataDir, started)}`);
+      throw new JobFailure(notReady({ log: await startupLog(options.dataDir, started) }));
     await work();
   } finally {
     await shutDown(context, started);
@@ -54,5 +56,5 @@ async function shutDown(context: JobContext, { postmaster }: StartedServer): Pro
   // A slow archive does not fail the bootstrap: the next start archives the rest.
   const isClean = await isOnlyArchiving(context, postmaster);
   if ((await killServer(options.dataDir, postmaster, own)) && isClean) return;
-  throw new JobFailure(`the server of the new cluster did not shut down within ${STOP_MS / 1000} s and was killed`);
+  throw new JobFailure(POSTGRES_ERRORS.bootstrapShutdownTimedOut({ seconds: STOP_MS / 1000 }));
 }

@@ -1,5 +1,6 @@
 import { basename, join } from 'node:path';
 import { isServerProgram } from '../../core/model/server-program.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { isLoginRefusal, loginRefusal } from '../sql/login-refusal.ts';
 import { saveBackupCopies } from '../conf/backup-copies.ts';
 import type { WrittenConfiguration } from '../conf/configuration-files.ts';
@@ -41,16 +42,15 @@ export async function startServer(context: JobContext, written: WrittenConfigura
     const refusal = await connectionRefusal(context, started);
     if (refusal === undefined) break;
     if (!isAlive(started.postmaster)) throw await startFailure(context, started);
-    if (refusal.isFinal) throw new JobFailure(refusal.why);
-    if (isOver(context.deadline))
-      throw new JobFailure(`PostgreSQL still starts and accepts no connections: ${refusal.why}`);
+    if (refusal.isFinal) throw new JobFailure(loginRefusal(context.options, refusal.why));
+    if (isOver(context.deadline)) throw new JobFailure(POSTGRES_ERRORS.stillStarting({ detail: refusal.why }));
     if (refusal.isRecovering) context.progress('recovering');
     await untilOpen(context, started);
   }
   await assertGuardable(context, started);
   await saveBackupCopies(context.options);
   await rememberLinkedDirectories(context.options).catch((error: unknown) =>
-    context.options.note?.(`could not record the WAL and tablespace directories: ${reasonOf(error)}`),
+    context.options.note?.(`could not record the WAL and tablespace directories: ${reasonOf(error)}`, 'WARNING'),
   );
 }
 
@@ -59,10 +59,7 @@ async function assertGuardable({ options, deadline }: JobContext, { postmaster }
   const program = executable(postmaster.pid);
   if (program === undefined || isServerProgram(basename(program))) return;
   await killServer(options.dataDir, postmaster, deadline);
-  throw new JobFailure(
-    `the server's program is ${program}, and was ended: the guard knows only one with postgres in its name. ` +
-      'Rename the program itself, not a link to it, or name another in postgresql.bin_dir and bin_name',
-  );
+  throw new JobFailure(POSTGRES_ERRORS.unguardableProgram({ program }));
 }
 
 /** Its own word for being open comes sooner than connections that are tried could tell, and fills no log. */
@@ -97,20 +94,19 @@ async function connectionRefusal(context: JobContext, started: StartedServer): P
     return undefined;
   } catch (error) {
     const code = error instanceof SqlFailure ? error.code : undefined;
-    const isFinal = isLoginRefusal(error);
-    const why = isFinal ? loginRefusal(context.options, reasonOf(error)) : reasonOf(error);
-    return { why, isFinal, isRecovering: code === '57P03' };
+    return { why: reasonOf(error), isFinal: isLoginRefusal(error), isRecovering: code === '57P03' };
   }
 }
 
 async function startFailure(context: JobContext, started: StartedServer): Promise<JobFailure> {
-  const said = await startupLog(context.options.dataDir, started);
+  const log = await startupLog(context.options.dataDir, started);
   const { listenAddresses, port } = context.options;
-  const inUse = /could not bind|already in use/i.test(said);
-  const remedy = inUse
-    ? ` Another server listens on ${listenAddresses}:${port}; stop it or change postgresql.listen.`
-    : '';
-  return new JobFailure(`PostgreSQL did not start.${remedy} ${said}`);
+  const isInUse = /could not bind|already in use/i.test(log);
+  return new JobFailure(
+    isInUse
+      ? POSTGRES_ERRORS.addressInUse({ address: `${listenAddresses}:${port}`, log })
+      : POSTGRES_ERRORS.exitedAtStart({ log }),
+  );
 }
 
 /** What a killed postmaster left behind would hold its shared memory and keep a new one from starting. */
@@ -118,9 +114,7 @@ async function endOrphans(context: JobContext): Promise<void> {
   const { options, deadline } = context;
   const areGone = (): true | undefined => (serverProcesses(options.dataDir, undefined).length === 0 ? true : undefined);
   if ((await poll(areGone, LOOK_EVERY_MS, atMost(deadline, ORPHANS_END_MS))) === true) return;
-  options.note?.(`ended processes that a dead PostgreSQL left in ${options.dataDir}`);
+  options.note?.(`killing processes that an exited postmaster left in ${options.dataDir}`, 'WARNING');
   if (await killServer(options.dataDir, undefined, atMost(deadline, remainingMs(deadline) / 2))) return;
-  throw new JobFailure(
-    `processes of a former PostgreSQL in ${options.dataDir} do not end, not even by SIGKILL; is its disk stuck?`,
-  );
+  throw new JobFailure(POSTGRES_ERRORS.survivesKill({ dataDir: options.dataDir }));
 }

@@ -37,7 +37,7 @@ export async function readControlData(
   if (result.kind !== 'exited' || result.code !== 0) {
     return `${program} could not read ${dataDir}: ${lastLines(result.stderr, 3)}`;
   }
-  return controlDataFromText(result.stdout) ?? `${program} says nothing about ${dataDir} that is understood here`;
+  return controlDataFromText(result.stdout) ?? `could not parse the output of ${program} for ${dataDir}`;
 }
 
 export function controlDataFromText(text: string): ControlFile | undefined {

@@ -96,5 +96,5 @@ export async function directoryVersion(dataDir: string): Promise<number | undefi
 function describe(dataDir: string, entries: readonly string[]): string {
   const some = entries.slice(0, ENTRIES_SHOWN).join(', ');
   const more = entries.length > ENTRIES_SHOWN ? ' and more' : '';
-  return `${dataDir} holds ${some}${more}, yet no cluster of PostgreSQL; empty it or name another directory`;
+  return `${dataDir} contains ${some}${more}, but no PostgreSQL cluster; empty it or change postgresql.data_dir`;
 }

@@ -1,6 +1,7 @@
 // Empties a directory while keeping its contents, wherever the layout of the disks allows.
 import { access, constants, lstat, readdir, rename, rm, rmdir, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import { mountInTheWay, mountOf, mountPoints } from '../../system/mount-points.ts';
 import { programFailure, runProgram } from '../../system/run-program.ts';
@@ -47,9 +48,7 @@ export async function planRelocation(options: PostgresOptions, from: string, suf
 export async function assertNoMountInside(path: string): Promise<void> {
   const inside = (await mountPoints()).find((mount) => mount.startsWith(`${path}/`));
   if (inside === undefined) return;
-  throw new JobFailure(
-    `cannot empty ${path}: ${inside} is a mount point inside it. Mount that volume elsewhere and replace it with a symbolic link`,
-  );
+  throw new JobFailure(POSTGRES_ERRORS.mountInside({ path, mount: inside }));
 }
 
 /** The step that can be undone: afterwards the contents are at `to`, unless they are to be deleted. */
@@ -60,7 +59,7 @@ export async function beginRelocation(
 ): Promise<void> {
   if (how === 'delete') return;
   if (how === 'rename') return renameUndoably(from, to, undo);
-  if (await exists(to)) throw new JobFailure(`${to} already exists`);
+  if (await exists(to)) throw new JobFailure(POSTGRES_ERRORS.destinationExists({ path: to }));
   await ensureDirectory(to, options.runAs);
   const entries = await entriesOf(from);
   if (how === 'move') {
@@ -71,7 +70,8 @@ export async function beginRelocation(
   undo.push(() => rm(to, { recursive: true, force: true }));
   const args = ['--archive', `--target-directory=${to}`, '--', ...entries];
   const result = await runProgram({ program: 'cp', args, runAs: undefined, deadline });
-  if (result.kind !== 'exited' || result.code !== 0) throw new JobFailure(programFailure('cp', result));
+  if (result.kind !== 'exited' || result.code !== 0)
+    throw new JobFailure(POSTGRES_ERRORS.copyFailed({ detail: programFailure('cp', result) }));
   await syncAll(to);
   await syncDirectory(dirname(to));
 }

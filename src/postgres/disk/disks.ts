@@ -38,7 +38,7 @@ export class Disks {
   }
 
   health(): Seen<readonly VolumeHealth[]> {
-    return this.#watch?.health() ?? unknown('nobody watches the disks');
+    return this.#watch?.health() ?? unknown('disk monitoring is disabled');
   }
 
   close(): void {

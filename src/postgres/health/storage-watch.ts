@@ -45,7 +45,7 @@ export class StorageWatch {
 
   health(): Seen<readonly VolumeHealth[]> {
     const nowMs = this.#clock.bootMs();
-    if (nowMs - this.#helper.heardMs > SLOW_MS) return unknown('the disk helper does not run');
+    if (nowMs - this.#helper.heardMs > SLOW_MS) return unknown('the disk helper is not running');
     const all = [...this.#volumes.values()].map((volume) => this.#healthOf(volume, nowMs));
     return seen(
       all.filter((one) => one !== undefined),

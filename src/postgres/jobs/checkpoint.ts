@@ -1,4 +1,5 @@
 import type { JobFacts } from '../../core/model/job.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { atMost, type Deadline, poll } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import { literal, type Sql, SqlConnection, SqlFailure } from '../sql/sql-connection.ts';
@@ -47,7 +48,7 @@ async function checkpointWithoutLogin(sql: Sql, deadline: Deadline): Promise<voi
     return undefined;
   };
   if ((await poll(isDone, LOOK_EVERY_MS, deadline)) !== true)
-    throw new JobFailure('the checkpoint did not finish in time');
+    throw new JobFailure(POSTGRES_ERRORS.checkpointTimedOut());
 }
 
 async function request(sql: Sql, deadline: Deadline): Promise<void> {

@@ -1,5 +1,6 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { isOver, pause } from '../../system/deadline.ts';
 import { childrenOf } from '../../system/process-table.ts';
 import { JobFailure } from '../job-failure.ts';
@@ -25,12 +26,12 @@ export async function cutOff(context: JobContext, job: CutOff): Promise<JobFacts
   if (context.binaries.majorVersion < RELOADABLE_SINCE && (await notInEffect(context, wanted)).length > 0)
     return follow(context, { kind: 'follow', follow: undefined, settings: job.settings });
   const postmaster = runningPostmaster(context);
-  context.progress('cutting the receiver off');
+  context.progress('stopping the WAL receiver');
   await context.configuration.write({ settings: job.settings, role: { kind: 'standby', follow: undefined } });
   reload(postmaster);
   await waitInEffect(context, wanted);
   if (!(await startupHasRead(postmaster, context.deadline)))
-    throw new JobFailure('the startup process did not read the new upstream in time; it may ask for a receiver yet');
+    throw new JobFailure(POSTGRES_ERRORS.startupUnresponsive());
   await endReceivers(context, postmaster);
   // The postmaster answers only once it has forked all that it was asked for, and what was forked is seen from then on.
   await waitForPostmaster(context);
@@ -58,8 +59,7 @@ async function endReceivers({ deadline }: JobContext, postmaster: PostmasterId):
     for (const { pid } of receivers) signal(pid, 'SIGTERM');
     const left = [...receivers, ...nameless].map(({ pid }) => pid);
     if (left.length === 0) return;
-    if (isOver(deadline))
-      throw new JobFailure(`the WAL receiver (pid ${left.join(', ')}) did not end when asked; it may still stream`);
+    if (isOver(deadline)) throw new JobFailure(POSTGRES_ERRORS.receiverDidNotStop({ pids: left.join(', ') }));
     await pause(LOOK_EVERY_MS, deadline);
   }
 }

@@ -1,4 +1,5 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { JobFailure } from '../job-failure.ts';
 import { putStandbySignal } from '../conf/signal-files.ts';
 import { exists } from '../../system/write-file.ts';
@@ -16,9 +17,9 @@ export async function follow(context: JobContext, job: Follow): Promise<JobFacts
   const { options } = context;
   const postmaster = runningPostmaster(context);
   if (!(await exists(`${options.dataDir}/standby.signal`))) {
-    throw new JobFailure(`${options.dataDir} is no standby: it has no standby.signal; stop it and start it as one`);
+    throw new JobFailure(POSTGRES_ERRORS.notStandby({ dataDir: options.dataDir }));
   }
-  const target = job.follow === undefined ? 'nobody' : job.follow.member;
+  const target = job.follow === undefined ? 'no upstream' : job.follow.member;
   context.progress(`following ${target}`);
   if (context.binaries.majorVersion < RELOADABLE_SINCE) {
     await stop(context, { kind: 'stop', mode: 'fast', checkpointFirst: false, why: `to follow ${target}` });

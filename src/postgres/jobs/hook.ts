@@ -15,7 +15,6 @@ export async function runHook(
   const limit = atMost(deadline, timeoutMs);
   const running = runProgram({ program, args, inherits: true, runAs: undefined, deadline: limit });
   const result = (await within(running, limit)) ?? (await within(running, deadlineIn(deadline.clock, END_MS)));
-  if (result === undefined)
-    return `${name} did not end in time and could not be ended; it is not waited for any more. ${UNKILLABLE}`;
+  if (result === undefined) return `${name} timed out and could not be killed; continuing without it. ${UNKILLABLE}`;
   return result.kind === 'exited' && result.code === 0 ? undefined : programFailure(name, result);
 }

@@ -1,4 +1,5 @@
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { Binaries } from '../control/binaries.ts';
 import type { ConfigurationFiles } from '../conf/configuration-files.ts';
 import type { DataDirectoryReader } from '../data/data-directory.ts';
@@ -28,16 +29,16 @@ export function tool(context: JobContext, name: string): string {
 
 export function runningPostmaster(context: JobContext): PostmasterId {
   const found = context.postmaster.find();
-  if (found === undefined) throw new JobFailure(`PostgreSQL does not run in ${context.options.dataDir}`);
+  if (found === undefined) throw new JobFailure(POSTGRES_ERRORS.notRunning({ dataDir: context.options.dataDir }));
   return found;
 }
 
 export function assertStopped(context: JobContext): void {
   const found = context.postmaster.find();
   if (found === undefined) return;
-  throw new JobFailure(`PostgreSQL runs in ${context.options.dataDir} (pid ${found.pid}); it must be stopped first`);
+  throw new JobFailure(POSTGRES_ERRORS.stillRunning({ dataDir: context.options.dataDir, pid: found.pid }));
 }
 
 export function assertNotCancelled(context: JobContext): void {
-  if (context.deadline.signal.aborted) throw new JobFailure('cancelled');
+  if (context.deadline.signal.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelled());
 }

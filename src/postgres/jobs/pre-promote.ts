@@ -1,4 +1,5 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { JobFailure } from '../job-failure.ts';
 import { runHook } from './hook.ts';
 import type { JobContext } from './job-context.ts';
@@ -9,6 +10,6 @@ export async function prePromote(context: JobContext, _job: Extract<Job, { kind:
   if (options.prePromote === undefined) return {};
   context.progress('pre_promote');
   const why = await runHook('pre_promote', options.prePromote, deadline);
-  if (why !== undefined) throw new JobFailure(why);
+  if (why !== undefined) throw new JobFailure(POSTGRES_ERRORS.prePromoteFailed({ detail: why }));
   return {};
 }

@@ -1,10 +1,12 @@
 import { join } from 'node:path';
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { WrittenConfiguration } from '../conf/configuration-files.ts';
 import { deadlineIn, isOver, poll, within } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import { killServer, signal } from '../control/kill-server.ts';
+import { withHint } from '../problems.ts';
 import { putPlaceholders, removeIdlePlaceholders } from '../wal/placeholders.ts';
 import { isAlive } from '../../system/process-table.ts';
 import { receiverProcesses } from '../status/receiver-process.ts';
@@ -26,8 +28,7 @@ const KILL_MS = 1_000;
 export async function promote(context: JobContext, job: Promote): Promise<JobFacts> {
   const { options, deadline } = context;
   const postmaster = runningPostmaster(context);
-  if (receiverProcesses(postmaster).length > 0)
-    throw new JobFailure('a WAL receiver runs; cut it off before promoting');
+  if (receiverProcesses(postmaster).length > 0) throw new JobFailure(POSTGRES_ERRORS.receiverRunning());
   const request = { isOut: false };
   try {
     const { hasRemoteArchive } = await putInEffect(context, postmaster, job);
@@ -66,8 +67,7 @@ async function putInEffect(
   const isOurs = settings.managesSync || syncNames !== '';
   const names = isOurs ? { synchronous_standby_names: syncNames } : {};
   await waitInEffect(context, { ...upstreamSettings(context, undefined), ...names });
-  if (receiverProcesses(postmaster).length > 0)
-    throw new JobFailure('a WAL receiver still runs; cut it off before promoting');
+  if (receiverProcesses(postmaster).length > 0) throw new JobFailure(POSTGRES_ERRORS.receiverRunning());
   if (syncNames !== '') await waitForCheckpointer(context, postmaster);
   return written;
 }
@@ -80,10 +80,10 @@ async function takeBack(context: JobContext, postmaster: PostmasterId, isOut: bo
   const { options, deadline } = context;
   const { dataDir } = options;
   if (isOut) {
-    options.note?.('a promotion that did not end in time is ended with the server');
+    options.note?.('killing PostgreSQL because the promotion did not complete', 'WARNING');
     // Whatever is left has SIGKILL waiting for it, and runs no further than out of the call in which it hangs.
     if (!(await killServer(dataDir, postmaster, deadlineIn(deadline.clock, KILL_MS))))
-      options.note?.(`processes of PostgreSQL in ${dataDir} do not end, not even by SIGKILL; is its disk stuck?`);
+      options.note?.(withHint(POSTGRES_ERRORS.survivesKill({ dataDir })), 'ERROR');
     await putStandbySignal(options);
   }
   await removeFile(join(dataDir, 'promote'));
@@ -105,12 +105,12 @@ async function waitForCheckpointer(context: JobContext, postmaster: PostmasterId
     return undefined;
   };
   if ((await poll(isProven, LOOK_EVERY_MS, deadline)) === true) return;
-  throw new JobFailure('the checkpointer has not read the new synchronous_standby_names: a checkpoint still runs');
+  throw new JobFailure(POSTGRES_ERRORS.checkpointerBusy());
 }
 
 async function heldTimeline(context: JobContext, postmaster: PostmasterId): Promise<number> {
   const held = await context.reader.held(postmaster, context.deadline);
-  if (held === undefined) throw new JobFailure('PostgreSQL is a primary already');
+  if (held === undefined) throw new JobFailure(POSTGRES_ERRORS.alreadyPrimary());
   return held.timeline;
 }
 
@@ -127,13 +127,13 @@ async function sendPromotion(
   const path = join(options.dataDir, 'promote');
   assertNotCancelled(context);
   if (!(await mayPromoteInTime(context))) {
-    throw new JobFailure('leadership could not be confirmed right before promoting; not promoted');
+    throw new JobFailure(POSTGRES_ERRORS.leadershipUnconfirmed());
   }
   request.isOut = true;
   await touch(path);
   assertNotCancelled(context);
   if (!isAlive(postmaster) || !signal(postmaster.pid, 'SIGUSR1'))
-    throw new JobFailure('PostgreSQL ended right before it was to be promoted');
+    throw new JobFailure(POSTGRES_ERRORS.notRunning({ dataDir: options.dataDir }));
   context.progress('promoting');
   return context.deadline.clock.bootMs();
 }
@@ -153,8 +153,8 @@ async function waitUntilPrimary(context: JobContext, postmaster: PostmasterId, a
       throw error;
     });
   const file = await poll(ask, LOOK_EVERY_MS, deadline);
-  if (file === undefined) throw new JobFailure('the promotion was sent, but PostgreSQL is still in recovery');
+  if (file === undefined) throw new JobFailure(POSTGRES_ERRORS.promotionTimedOut());
   const timeline = Number.parseInt(file.slice(0, 8), 16);
   if (timeline > above) return timeline;
-  throw new JobFailure(`PostgreSQL promoted to timeline ${timeline}, which is not above ${above}; it must not serve`);
+  throw new JobFailure(POSTGRES_ERRORS.promotedToOldTimeline({ timeline, above }));
 }

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { JobFacts } from '../../core/model/job.ts';
 import { WAL_KEEP_SIZE_SINCE } from '../../core/settings/server-parameters.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { archiveReady } from '../wal/archive-ready.ts';
 import { assertRecoverable } from '../conf/pending-restore.ts';
 import { prepareFilledDirectory } from '../data/prepare-directory.ts';
@@ -19,9 +20,7 @@ export async function recoverCrash(context: JobContext): Promise<JobFacts> {
   const { options, deadline } = context;
   assertStopped(context);
   if (await exists(join(options.dataDir, 'backup_label'))) {
-    throw new JobFailure(
-      `${options.dataDir} holds a backup_label: it is a copy that was never started, not a crashed server`,
-    );
+    throw new JobFailure(POSTGRES_ERRORS.unstartedBackup({ dataDir: options.dataDir }));
   }
   await assertRecoverable(options);
   await prepareFilledDirectory(options);
@@ -43,7 +42,9 @@ export async function recoverCrash(context: JobContext): Promise<JobFacts> {
     const all = ['--single', '-D', options.dataDir, ...args, 'template1'];
     const result = await runProgram({ program, args: all, inherits: true, runAs: options.runAs, deadline });
     if (result.kind !== 'exited' || result.code !== 0)
-      throw new JobFailure(programFailure('postgres --single', result));
+      throw new JobFailure(
+        POSTGRES_ERRORS.crashRecoveryFailed({ detail: programFailure('postgres --single', result) }),
+      );
   } finally {
     // Whatever comes next, it must not come up as a primary unless a job says so.
     await putStandbySignal(options);

@@ -1,5 +1,6 @@
 import type { FollowTarget } from '../../core/model/job.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { poll } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import { signal } from '../control/kill-server.ts';
@@ -11,7 +12,7 @@ import { type JobContext, runningPostmaster } from './job-context.ts';
 const LOOK_EVERY_MS = 3;
 
 export function reload(postmaster: PostmasterId): void {
-  if (!signal(postmaster.pid, 'SIGHUP')) throw new JobFailure('PostgreSQL ended before it could be reloaded');
+  if (!signal(postmaster.pid, 'SIGHUP')) throw new JobFailure(POSTGRES_ERRORS.exitedBeforeReload());
 }
 
 /** The names of those settings that the server runs with another value of. */
@@ -31,16 +32,13 @@ export async function waitInEffect(context: JobContext, wanted: Readonly<Record<
   };
   if ((await poll(isInEffect, LOOK_EVERY_MS, context.deadline)) === true) return waitForPostmaster(context);
   const { stateDir, dataDir } = context.options;
-  throw new JobFailure(
-    `after a reload the server still runs with another ${wrong.join(', ')}; ` +
-      `see ${stateDir}/postgres.log for an error in a configuration file, and ${dataDir}/postgresql.auto.conf for ALTER SYSTEM`,
-  );
+  throw new JobFailure(POSTGRES_ERRORS.reloadIneffective({ names: wrong.join(', '), stateDir, dataDir }));
 }
 
 /** Waits until the postmaster has handled every signal sent to it so far. */
 export async function waitForPostmaster(context: JobContext): Promise<void> {
   if (await postmasterHasCaughtUp(runningPostmaster(context), localPlace(context.options), context.deadline)) return;
-  throw new JobFailure('the postmaster did not respond in time after a reload');
+  throw new JobFailure(POSTGRES_ERRORS.postmasterUnresponsive());
 }
 
 export function upstreamSettings(

@@ -1,4 +1,5 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { JobFailure } from '../job-failure.ts';
 import { assertRecoverable } from '../conf/pending-restore.ts';
 import { removeIdlePlaceholders } from '../wal/placeholders.ts';
@@ -32,7 +33,7 @@ export async function startStandby(context: JobContext, job: StartStandby): Prom
   await putStandbySignal(options);
   await removeIdlePlaceholders(options.dataDir);
   const control = await directory.control(binaries.dir, 0, deadline);
-  if (typeof control === 'string') throw new JobFailure(control);
+  if (typeof control === 'string') throw new JobFailure(POSTGRES_ERRORS.controlFileUnreadable({ detail: control }));
   const written = await context.configuration.write({
     settings: job.settings,
     role: { kind: 'standby', follow: job.keepUpstream === true ? await context.configuration.upstream() : job.follow },
@@ -46,7 +47,5 @@ async function assertStartable(context: JobContext): Promise<void> {
   assertStopped(context);
   const work = await unfinishedWork(context.options);
   if (work === undefined) return assertRecoverable(context.options);
-  throw new JobFailure(
-    `${context.options.dataDir} was left by an interrupted ${work} and must not be started; set it aside first`,
-  );
+  throw new JobFailure(POSTGRES_ERRORS.interruptedWork({ dataDir: context.options.dataDir, work }));
 }

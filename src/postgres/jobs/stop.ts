@@ -1,5 +1,6 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { CheckpointWork } from '../status/checkpoint-work.ts';
 import { atMost, type Deadline, deadlineIn, isOver, poll, remainingMs } from '../../system/deadline.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
@@ -30,7 +31,7 @@ export async function stop(context: JobContext, job: Stop): Promise<JobFacts> {
   if (postmaster !== undefined) {
     const serving = { ...context, deadline: atMost(context.deadline, job.patience?.idleMs ?? Infinity) };
     if (job.checkpointFirst) await checkpointWhileServing(serving);
-    if (context.deadline.signal.aborted) throw new JobFailure('cancelled before PostgreSQL was stopped');
+    if (context.deadline.signal.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelled());
     await beforeStop(serving);
     await shutDown(context, postmaster, job);
   }
@@ -66,7 +67,7 @@ async function checkpointWhileServing(context: JobContext): Promise<void> {
     await requestCheckpoint(context, atMost(context.deadline, remainingMs(context.deadline) / 2));
   } catch (error) {
     // It only shortens the shutdown, which has one of its own.
-    context.options.note?.(`no checkpoint before stopping: ${reasonOf(error)}`);
+    context.options.note?.(`the checkpoint before the shutdown failed: ${reasonOf(error)}`, 'WARNING');
   }
 }
 
@@ -76,7 +77,8 @@ async function beforeStop(context: JobContext): Promise<void> {
   if (options.beforeStop === undefined) return;
   context.progress('before_stop');
   const why = await runHook('before_stop', options.beforeStop, atMost(deadline, remainingMs(deadline) / 2));
-  options.note?.(why === undefined ? 'before_stop is done' : `${why}; PostgreSQL is stopped all the same`);
+  if (why === undefined) options.note?.('before_stop succeeded');
+  else options.note?.(`${why}; stopping PostgreSQL anyway`, 'WARNING');
   assertNotCancelled(context);
 }
 
@@ -84,13 +86,11 @@ async function waitOrKill(context: JobContext, postmaster: PostmasterId, job: St
   const { deadline, options } = context;
   const patient = atMost(deadline, Math.max(remainingMs(deadline) - KILL_MS, remainingMs(deadline) / 2));
   if (await endsOrIsLeft(context, postmaster, job, atMost(patient, job.patience?.totalMs ?? Infinity))) return;
-  if (deadline.signal.aborted) throw new JobFailure('cancelled while PostgreSQL was stopping; it goes on stopping');
-  context.progress('ending PostgreSQL by force');
-  options.note?.(`PostgreSQL in ${options.dataDir} did not stop in time; ended by SIGKILL`);
+  if (deadline.signal.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelledDuringShutdown());
+  context.progress('killing PostgreSQL');
+  options.note?.(`PostgreSQL in ${options.dataDir} did not stop in time; sending SIGKILL`, 'WARNING');
   if (await killServer(options.dataDir, postmaster, deadlineIn(deadline.clock, KILL_MS))) return;
-  throw new JobFailure(
-    `PostgreSQL in ${options.dataDir} (pid ${postmaster.pid}) does not end, not even by SIGKILL; is its disk stuck?`,
-  );
+  throw new JobFailure(POSTGRES_ERRORS.survivesKill({ dataDir: options.dataDir }));
 }
 
 /** False: neither, when the time was over. */
@@ -106,7 +106,7 @@ async function endsOrIsLeft(
     if ((await poll(hasEnded, LOOK_EVERY_MS, atMost(patient, ARCHIVER_EVERY_MS))) === true) return true;
     wakeStartup(postmaster);
     if (job.leavesArchiver !== true || !(await isOnlyArchiving(context, postmaster))) continue;
-    context.options.note?.('PostgreSQL is shut down, and still archives WAL: it is left to that');
+    context.options.note?.('PostgreSQL has shut down; its archiver continues in the background');
     context.postmaster.leave(postmaster);
     return true;
   }

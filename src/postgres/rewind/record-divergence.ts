@@ -7,6 +7,7 @@ import type { FollowTarget, Job, JobFacts } from '../../core/model/job.ts';
 import type { ControlData } from '../../core/model/local-postgres.ts';
 import { LSN_ZERO, type Lsn, lsnToText, maxLsn } from '../../core/model/lsn.ts';
 import { type Divergence, judgeDivergence, type LeaderLine, localEndOf } from '../../core/recovery/divergence.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { archiveDir, newId, readRecords, removePartialCopies, walDirOf, writeRecord } from './divergence-archive.ts';
 import { atMost } from '../../system/deadline.ts';
 import { historyFileName, historyFromText, readHistory } from '../wal/history-file.ts';
@@ -46,13 +47,17 @@ interface Upstream extends LeaderLine {
 export async function recordDivergence(context: JobContext, job: RecordDivergence): Promise<JobFacts> {
   const { options, directory, binaries, deadline } = context;
   assertStopped(context);
-  context.progress('recording what is given up');
+  context.progress('recording the diverged WAL');
   const file = await directory.control(binaries.dir, 0, deadline);
-  if (typeof file === 'string') throw new JobFailure(file);
+  if (typeof file === 'string') throw new JobFailure(POSTGRES_ERRORS.controlFileUnreadable({ detail: file }));
   const upstream = await upstreamHistory(context, job.from);
   if (upstream.systemId !== file.control.systemId)
     throw new JobFailure(
-      `${job.from.member} is of another cluster: its system identifier is ${upstream.systemId}, here it is ${file.control.systemId}`,
+      POSTGRES_ERRORS.foreignUpstream({
+        member: job.from.member,
+        theirs: upstream.systemId,
+        ours: file.control.systemId,
+      }),
     );
   const local = await localHistory(options.dataDir, file.control);
   const isTwice = job.from.remote === undefined && isNumberTaken(file.control, upstream);
@@ -73,7 +78,7 @@ function isNumberTaken(control: ControlData, upstream: Upstream): boolean {
 
 async function verdictByWal(context: JobContext, control: ControlData, from: FollowTarget): Promise<Divergence> {
   if (await sharesEnd(context, control, from)) return { kind: 'none' };
-  const why = `its end is not in the leader's WAL, though both are timeline ${control.checkpointTimeline}`;
+  const why = `the local shutdown checkpoint is not in the leader's WAL, although both are on timeline ${control.checkpointTimeline}`;
   return { kind: 'diverged', why, forkLsn: undefined };
 }
 
@@ -90,7 +95,7 @@ function verdictOf(control: ControlData, upstream: Upstream): Divergence {
   if (end !== undefined) return judgeDivergence(end, upstream);
   return control.checkpointTimeline === upstream.timeline
     ? { kind: 'none' }
-    : { kind: 'diverged', why: 'it ended without shutting down', forkLsn: undefined };
+    : { kind: 'diverged', why: 'PostgreSQL was not shut down cleanly', forkLsn: undefined };
 }
 
 /** Two clusters may have used one number for different timelines: then their histories part although the numbers do not. */
@@ -99,7 +104,7 @@ function sameNumbers(verdict: Divergence, local: readonly HistoryEntry[], upstre
   const own = local.at(-1)?.timeline;
   const fork = forkOf(local, upstream);
   if (fork === undefined || fork.timeline === own) return verdict;
-  const why = `timeline ${own} began elsewhere than the other's of that number`;
+  const why = `timeline ${own} began at a different position here than on the upstream`;
   return { kind: 'diverged', why, forkLsn: fork.lsn };
 }
 
@@ -113,7 +118,7 @@ async function upstreamHistory(context: JobContext, from: FollowTarget): Promise
       failures.push(reasonOf(error));
     }
   }
-  throw new JobFailure(failures.join('; '));
+  throw new JobFailure(POSTGRES_ERRORS.historyUnavailable({ member: from.member, detail: failures.join('; ') }));
 }
 
 async function historyAt({ options, deadline }: JobContext, upstream: FollowTarget['upstream']): Promise<Upstream> {
@@ -203,8 +208,10 @@ async function newRecord(context: JobContext, job: RecordDivergence, found: Foun
     state: copy.isTooLarge && job.hold ? 'held' : 'recorded',
   };
   await writeRecord(options, record);
-  const where = fork === undefined ? 'no common point' : `${lsnToText(fork.lsn)} on timeline ${fork.timeline}`;
-  if (isDiverged) options.note?.(`own WAL after ${where} is not the leader's: divergence ${id} tells what is in it`);
+  const where =
+    fork === undefined ? 'with no common ancestor' : `at ${lsnToText(fork.lsn)} on timeline ${fork.timeline}`;
+  if (isDiverged)
+    options.note?.(`the local WAL diverged from the leader ${where}; recorded as divergence ${id}`, 'WARNING');
   return record;
 }
 
@@ -245,10 +252,10 @@ async function keepWal(
   const { bavail, bsize } = await statfs(options.stateDir);
   const most = Math.min(KEPT_BYTES_MAX, bavail * bsize * KEPT_SHARE_MAX);
   const missing = wanted.length - there.length;
-  const notes = missing === 0 ? [] : [`${missing} of its ${wanted.length} segments are not in pg_wal any more`];
+  const notes = missing === 0 ? [] : [`${missing} of ${wanted.length} WAL segments are no longer in pg_wal`];
   if (there.length === 0) return { ...NO_COPY, notes };
   if (bytes > most) {
-    const text = `its ${there.length} segments are not kept: ${bytes} bytes, and ${Math.floor(most)} may be used`;
+    const text = `${there.length} WAL segments were not saved: they need ${bytes} bytes, and the limit is ${Math.floor(most)}`;
     return { kept: null, isTooLarge: true, notes: [...notes, text] };
   }
   const directory = walDirOf(options, id);
@@ -303,7 +310,7 @@ async function summaryOf(
     if (note !== undefined) notes.push(note);
   }
   const all = summary.relations();
-  if (all.length > RELATIONS_MAX) notes.push(`${all.length - RELATIONS_MAX} more relations are touched`);
+  if (all.length > RELATIONS_MAX) notes.push(`${all.length - RELATIONS_MAX} more relations were modified`);
   const leader = { ...from.upstream, database: options.database, login: rewindLogin(context) };
   return {
     transactions: summary.records === 0 ? null : { committed: summary.committed, aborted: summary.aborted },

@@ -1,4 +1,5 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { readyRemote } from '../clone/remote-source.ts';
 import { archiveReady, fetchFromArchive, serverSetting } from '../wal/archive-ready.ts';
 import { copyToolEnvironment, runFilling } from '../clone/copy-programs.ts';
@@ -11,7 +12,7 @@ import { forgetOwnFiles, restoreOwnFiles, saveOwnFiles } from '../conf/own-files
 import { type ProgramResult, programFailure } from '../../system/run-program.ts';
 import { putStandbySignal } from '../conf/signal-files.ts';
 import { clearUnfinished, markUnfinished } from '../data/unfinished-mark.ts';
-import { accessRemedy } from '../sql/access-remedy.ts';
+import { accessProblem } from '../sql/access-problem.ts';
 import { sessionOptions } from '../sql/session-settings.ts';
 import { assertStopped, type JobContext, tool } from '../jobs/job-context.ts';
 import { rewindLogin } from './rewind-login.ts';
@@ -30,10 +31,9 @@ const AWAY =
 export async function rewind(context: JobContext, job: Rewind): Promise<JobFacts> {
   const { options } = context;
   assertStopped(context);
-  if (!options.usePgRewind)
-    throw new JobFailure('pg_rewind is not allowed here; set postgresql.use_pg_rewind, or clone anew');
+  if (!options.usePgRewind) throw new JobFailure(POSTGRES_ERRORS.rewindDisabled());
   if ((await readRecord(options, job.record)) === undefined)
-    throw new JobFailure(`divergence ${job.record} is not recorded; nothing is rewound before it is`);
+    throw new JobFailure(POSTGRES_ERRORS.divergenceNotRecorded({ id: job.record }));
   if (job.from.remote !== undefined) await readyRemote(context, job.from);
   await assertNoPendingRestore(options);
   await prepareFilledDirectory(options);
@@ -79,10 +79,11 @@ async function runRewind(context: JobContext, job: Rewind, { dsn, env }: ToolLog
     await clearUnfinished(options);
     await forgetOwnFiles(context);
   }
-  const what = programFailure(`pg_rewind to ${member} (${upstream.host}:${upstream.port})`, result);
-  if (AWAY.test(result.stderr)) throw new Unreached(what);
+  const detail = programFailure(`pg_rewind to ${member} (${upstream.host}:${upstream.port})`, result);
+  if (AWAY.test(result.stderr)) throw new Unreached(POSTGRES_ERRORS.rewindSourceUnreachable({ detail }));
+  const section = options.rewind === undefined ? 'superuser' : 'rewind';
   throw new JobFailure(
-    `${what}${accessRemedy(result.stderr, login, options.rewind === undefined ? 'superuser' : 'rewind')}`,
+    accessProblem(result.stderr, detail, login, section) ?? POSTGRES_ERRORS.rewindFailed({ detail }),
   );
 }
 

@@ -71,10 +71,12 @@ export async function summarize(
     onStdout: (chunk) => summary.take(chunk),
   });
   summary.take('\n');
-  if (result.kind === 'timedOut') return `timeline ${timeline}: there was no time to read all of it`;
+  if (result.kind === 'timedOut') return `timeline ${timeline}: pg_waldump timed out, so the summary is incomplete`;
   if (result.kind !== 'exited') return `timeline ${timeline}: pg_waldump did not run: ${result.stderr.trim()}`;
   const isEnd = result.code === 0 || summary.records > 0;
-  return isEnd ? undefined : `timeline ${timeline}: pg_waldump cannot read it: ${result.stderr.trim().slice(0, 300)}`;
+  return isEnd
+    ? undefined
+    : `timeline ${timeline}: pg_waldump could not read the WAL: ${result.stderr.trim().slice(0, 300)}`;
 }
 
 /** As the record lists it, where no name could be found. */

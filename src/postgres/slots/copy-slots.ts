@@ -2,6 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import type { LogicalSlotCopy } from '../../core/model/logical-slot.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { JobFailure } from '../job-failure.ts';
 import { putSlotFile, type SlotState } from './slot-files.ts';
 import { literal, type SqlConnection, withConnection } from '../sql/sql-connection.ts';
@@ -31,7 +32,7 @@ interface Copies {
 export async function copySlots(context: JobContext, job: CopySlots): Promise<JobFacts> {
   context.progress(`reading the logical slots ${namesOf(job.slots)} from ${job.from.member}`);
   const { states, flaws } = await readCopies(context, job, await roomForSlots(context, job));
-  if (states.length === 0) throw new JobFailure(flaws.join('; '));
+  if (states.length === 0) throw new JobFailure(POSTGRES_ERRORS.slotsNotCopied({ detail: flaws.join('; ') }));
   assertNotCancelled(context);
   await stop(context, {
     kind: 'stop',
@@ -41,7 +42,10 @@ export async function copySlots(context: JobContext, job: CopySlots): Promise<Jo
   });
   for (const state of states) await putSlotFile(context.options, state);
   const facts = await startStandby(context, { kind: 'startStandby', follow: job.follow, settings: job.settings });
-  if (flaws.length > 0) throw new JobFailure([`copied: ${namesOf(states)}`, ...flaws].join('; '));
+  if (flaws.length > 0)
+    throw new JobFailure(
+      POSTGRES_ERRORS.slotsNotCopied({ detail: [`copied: ${namesOf(states)}`, ...flaws].join('; ') }),
+    );
   return facts;
 }
 
@@ -87,11 +91,13 @@ async function assertSource(context: JobContext, member: string, sql: SqlConnect
     'SELECT pg_is_in_recovery() AS standby, system_identifier::text AS id FROM pg_control_system()',
     deadline,
   );
-  if (row?.['standby'] !== false) throw new JobFailure(`${member} does not lead any more: its slots are not copied`);
+  if (row?.['standby'] !== false) throw new JobFailure(POSTGRES_ERRORS.slotSourceNotPrimary({ member }));
   const own = await directory.control(binaries.dir, 0, deadline);
-  if (typeof own === 'string') throw new JobFailure(own);
+  if (typeof own === 'string') throw new JobFailure(POSTGRES_ERRORS.controlFileUnreadable({ detail: own }));
   if (row['id'] !== own.control.systemId)
-    throw new JobFailure(`${member} belongs to another cluster: its slots are not copied`);
+    throw new JobFailure(
+      POSTGRES_ERRORS.foreignUpstream({ member, theirs: String(row['id']), ours: own.control.systemId }),
+    );
 }
 
 /** One that is defined otherwise than it should be would have to be thrown away and copied again for ever. */
@@ -107,12 +113,12 @@ async function readCopy({ options, deadline }: JobContext, slot: LogicalSlotCopy
   if (row['plugin'] !== plugin || row['database'] !== database) {
     const found = `${String(row['plugin'])} in ${String(row['database'])}`;
     return {
-      flaw: `the leader's slot ${name} is for ${found}, the configuration says ${plugin} in ${database}; it is not copied`,
+      flaw: `the leader's slot ${name} is for ${found}, but is configured for ${plugin} in ${database}`,
     };
   }
   const state = { name, bytes: Buffer.from(textOf(row['state']), 'base64') };
   if (await hasWal(options.dataDir, textOf(row['segment']))) return { state };
-  const flaw = `the WAL that the slot ${name} begins with is not here; it is copied anew once its consumer has moved the leader's on`;
+  const flaw = `the slot ${name} needs WAL that this member does not have; it will be copied again once its consumer has advanced it on the leader`;
   // Without any copy a promotion would make the slot anew, and its consumer would miss changes without an error.
   return slot.isThere ? { flaw } : { state, flaw };
 }

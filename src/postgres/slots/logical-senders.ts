@@ -44,7 +44,7 @@ export function endLogicalSenders(
   };
   let callOff = options.clock.after(delayMs, () => {
     for (const { slot } of senders.filter(isAlive))
-      options.note?.(`the consumer of the logical slot ${slot} held up the shutdown, and is disconnected`);
+      options.note?.(`disconnecting the consumer of logical slot ${slot}, which is delaying the shutdown`, 'WARNING');
     insist();
   });
   return () => callOff();

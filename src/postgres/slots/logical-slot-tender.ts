@@ -117,7 +117,7 @@ export class LogicalSlotTender {
     const why = reasonOf(error);
     const isBroken = error instanceof SqlFailure && work.to !== undefined && BROKEN_CODES.has(error.code);
     if (isBroken) this.#broken = { ...this.#broken, [work.name]: why };
-    const what = work.to === undefined ? 'was not created' : 'was not advanced';
-    this.#options.note?.(`the logical slot ${work.name} ${what}: ${why}`);
+    const action = work.to === undefined ? 'create' : 'advance';
+    this.#options.note?.(`could not ${action} logical slot ${work.name}: ${why}`, 'WARNING');
   }
 }

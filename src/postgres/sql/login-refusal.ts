@@ -1,3 +1,5 @@
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
+import type { Problem } from '../../errors/problem.ts';
 import type { PostgresOptions } from '../options.ts';
 import { SqlFailure } from './sql-connection.ts';
 
@@ -6,9 +8,6 @@ export function isLoginRefusal(error: unknown): boolean {
   return error instanceof SqlFailure && error.code !== undefined && /^(28|3D)/.test(error.code);
 }
 
-export function loginRefusal({ superuser, localHost, port }: PostgresOptions, reason: string): string {
-  return (
-    `PostgreSQL runs, but does not let user "${superuser.username}" in at ${localHost}:${port}: ${reason}; ` +
-    'correct postgresql.authentication.superuser or pg_hba'
-  );
+export function loginRefusal({ superuser, localHost, port }: PostgresOptions, detail: string): Problem {
+  return POSTGRES_ERRORS.superuserRefused({ user: superuser.username, address: `${localHost}:${port}`, detail });
 }

@@ -153,7 +153,7 @@ export class SqlConnection {
         reject(new SqlFailure(why, undefined));
       };
       const onAbort = (): void => onLate(`${what} was cancelled`);
-      const cancelTimer = deadline.clock.after(budgetMs, () => onLate(`no answer to ${what} within ${budgetMs} ms`));
+      const cancelTimer = deadline.clock.after(budgetMs, () => onLate(`${what} timed out after ${budgetMs} ms`));
       const settle = (): void => {
         cancelTimer();
         deadline.signal.removeEventListener('abort', onAbort);
@@ -212,7 +212,7 @@ async function passwordFor(
   const { username } = login;
   const databases = replication === 'true' ? ['replication', database] : [database];
   const read = await passwordReads.run(() => defaultPassword({ host, port, databases, username }), deadline);
-  if (read === undefined) throw new SqlFailure('the password file was not read in time', undefined);
+  if (read === undefined) throw new SqlFailure('timed out reading the password file', undefined);
   if (read.value.password !== undefined) return read.value.password;
   // The code is that of a wrong password, because the remedy is the same.
   throw new SqlFailure(
@@ -225,9 +225,9 @@ async function tlsInTime({ host, login }: SqlPlace, deadline: Deadline): Promise
   const read = await certificateReads
     .run(() => tlsOptions(host, login), deadline)
     .catch((error: unknown) => {
-      throw new SqlFailure(`the files for TLS cannot be read: ${reasonOf(error)}`, codeOf(error));
+      throw new SqlFailure(`could not read the TLS files: ${reasonOf(error)}`, codeOf(error));
     });
-  if (read === undefined) throw new SqlFailure('the files for TLS were not read in time', undefined);
+  if (read === undefined) throw new SqlFailure('timed out reading the TLS files', undefined);
   return read.value;
 }
 

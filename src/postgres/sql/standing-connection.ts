@@ -80,9 +80,7 @@ export class StandingConnection {
     const answer = await within(session.turns.run(run, deadline), deadline);
     if (answer !== undefined) return answer.value;
     session.isLate ||= isRunning;
-    const why = deadline.signal.aborted
-      ? 'a statement was cancelled'
-      : `no answer to a statement within ${budgetMs} ms`;
+    const why = deadline.signal.aborted ? 'a statement was cancelled' : `a statement timed out after ${budgetMs} ms`;
     throw new SqlFailure(why, undefined);
   }
 

@@ -83,7 +83,7 @@ export class StatusReader {
 
   async #answer(postmaster: PostmasterId, deadline: Deadline): Promise<StatusAnswer> {
     const text = await this.sql(postmaster).value({ name: 'status', text: STATUS_QUERY }, 'status', deadline);
-    if (text === undefined) throw new SqlFailure('an empty answer', undefined);
+    if (text === undefined) throw new SqlFailure('the status query returned no row', undefined);
     return statusAnswerFromText(text);
   }
 

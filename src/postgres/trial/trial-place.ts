@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { Binaries } from '../control/binaries.ts';
 import { atMost, type Deadline } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
@@ -49,7 +50,7 @@ export async function askPostgres(
     deadline: atMost(deadline, ANSWER_MS),
   });
   if (result.code === 0 || result.code === 1) return result;
-  throw new JobFailure(programFailure('postgres -C', result));
+  throw new JobFailure(POSTGRES_ERRORS.trialFailed({ detail: programFailure('postgres -C', result) }));
 }
 
 /** undefined: it does not tell. */

@@ -54,14 +54,14 @@ export async function tryStart(
   if (isHarmless(place, catalogue, wanted, former))
     return [
       verdict('postgres -C', await unread(place, await putConf(place, wanted))),
-      { means: 'scratch start', outcome: 'skipped', text: 'no start depends on what is changed' },
+      { means: 'scratch start', outcome: 'skipped', text: 'the changed settings cannot prevent a start' },
     ];
   const lines: TrialLine[] = [];
   for (const [index, check] of (await checksOf(place, catalogue, wanted)).entries()) {
     const line = await check();
     const before = line.outcome === 'refused' ? await (await checksOf(place, catalogue, former))[index]?.() : undefined;
     if (before?.text === line.text)
-      lines.push({ ...line, outcome: 'skipped', text: `it fails with the settings in use too: ${line.text}` });
+      lines.push({ ...line, outcome: 'skipped', text: `the current settings fail in the same way: ${line.text}` });
     else if (line.outcome === 'refused') return [...lines, line];
     else lines.push(line);
   }
@@ -115,14 +115,14 @@ async function scratchStart(
   if (small.outcome !== 'passed') return small;
   return {
     outcome: 'skipped',
-    text: `${sizeText(BigInt(bytes))} of memory cannot be spared; with small buffers and tables it starts`,
+    text: `${sizeText(BigInt(bytes))} of memory cannot be spared for a test; PostgreSQL starts with smaller memory settings`,
   };
 }
 
 function aboveMemory(what: string, bytes: number): string | undefined {
   const { all } = memoryBytes();
   return bytes > all
-    ? `${what}: ${sizeText(BigInt(bytes))} is more than the ${sizeText(BigInt(all))} of memory here`
+    ? `${what}: ${sizeText(BigInt(bytes))} is more than the ${sizeText(BigInt(all))} of memory on this host`
     : undefined;
 }
 

@@ -17,7 +17,7 @@ export async function withTrialPlace<T>(
 ): Promise<T> {
   const deadline = deadlineIn(options.clock, TRIAL_MS);
   const found = await findBinaries(options, deadline);
-  if (found.kind === 'missing') throw new JobFailure(found.why);
+  if (found.kind === 'missing') throw new JobFailure(found.problem);
   const place = { dir, options, binaries: found.binaries, deadline };
   const remove = (): Promise<void> => rm(dir, { recursive: true, force: true, maxRetries: 3 });
   // Of an agent that died at it.

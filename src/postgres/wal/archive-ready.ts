@@ -31,7 +31,10 @@ export async function archiveReady(context: JobContext): Promise<void> {
     context.progress(`archiving ${name}`, Math.floor((100 * index) / ready.length));
     const failure = await archiveOne({ ...context, deadline: limit }, command, name);
     if (failure !== undefined) {
-      options.note?.(`${ready.length - index} segments of WAL from ${name} on are not archived: ${failure}`);
+      options.note?.(
+        `could not archive ${ready.length - index} WAL segments, starting with ${name}: ${failure}`,
+        'WARNING',
+      );
       return;
     }
     await rename(join(statusDir, `${name}.ready`), join(statusDir, `${name}.done`));
@@ -52,8 +55,9 @@ export async function archiveEnd(context: JobContext, at: WalPosition): Promise<
   const name = segmentName(at.timeline, at.lsn, bytes);
   context.progress(`archiving ${name}`);
   const failure = await archiveOne(context, command, name);
-  const text = failure === undefined ? 'is archived' : `is not archived: ${failure}`;
-  context.options.note?.(`the segment with the shutdown checkpoint, ${name}, ${text}`);
+  const segment = `WAL segment ${name}, which holds the shutdown checkpoint`;
+  if (failure === undefined) context.options.note?.(`archived ${segment}`);
+  else context.options.note?.(`could not archive ${segment}: ${failure}`, 'WARNING');
 }
 
 async function archiveOne(context: JobContext, command: string, name: string): Promise<string | undefined> {
@@ -75,9 +79,8 @@ async function runShell({ options, deadline }: JobContext, text: string): Promis
     deadline: atMost(deadline, ONE_SEGMENT_MS),
   });
   if (result.kind === 'exited' && result.code === 0) return undefined;
-  return result.kind === 'exited'
-    ? `the command ended with ${result.code ?? 'a signal'}`
-    : `the command ${result.kind}`;
+  if (result.kind === 'exited') return `the command failed (exit code ${result.code ?? 'none'})`;
+  return `the command ${{ notStarted: 'could not be started', timedOut: 'timed out', cancelled: 'was cancelled' }[result.kind]}`;
 }
 
 /** Fetches one file from the archive into pg_wal. False: the archive does not have it, or there is none. */

@@ -1,5 +1,6 @@
 import type { Job } from '../../core/model/job.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { atMost, type Deadline, deadlineIn, poll, remainingMs } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { JobContext } from '../jobs/job-context.ts';
@@ -45,21 +46,21 @@ export async function endArchiving(context: JobContext, job: Job): Promise<void>
   const left = context.postmaster.left();
   if (left === undefined) return;
   const { options, deadline } = context;
-  context.progress('waiting until the PostgreSQL that was stopped has archived its WAL');
+  context.progress('waiting until the stopped PostgreSQL has archived its WAL');
   await awaitOrKill(options, left, atMost(deadline, Math.min(patienceMs(job), remainingMs(deadline) / 2)));
 }
 
 /** Before the agent ends: nobody else would know that such a server only archives, nor end it. */
 export async function endArchivingAtExit(options: PostgresOptions, left: PostmasterId | undefined): Promise<void> {
   if (left === undefined) return;
-  options.note?.('waiting until the PostgreSQL that was stopped has archived its WAL');
+  options.note?.('waiting until the stopped PostgreSQL has archived its WAL');
   await awaitOrKill(options, left, deadlineIn(options.clock, ARCHIVING_MS));
 }
 
 async function awaitOrKill(options: PostgresOptions, left: PostmasterId, patient: Deadline): Promise<void> {
   if ((await poll(() => (isAlive(left) ? undefined : true), LOOK_EVERY_MS, patient)) === true) return;
-  if (patient.signal.aborted) throw new JobFailure('cancelled');
-  options.note?.(`PostgreSQL in ${options.dataDir} did not end archiving in time; ended by SIGKILL`);
+  if (patient.signal.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelled());
+  options.note?.(`PostgreSQL in ${options.dataDir} did not finish archiving in time; sending SIGKILL`, 'WARNING');
   if (await killServer(options.dataDir, left, deadlineIn(patient.clock, KILL_MS))) return;
-  throw new JobFailure(`the archiver in ${options.dataDir} does not end, not even by SIGKILL; is its disk stuck?`);
+  throw new JobFailure(POSTGRES_ERRORS.survivesKill({ dataDir: options.dataDir }));
 }

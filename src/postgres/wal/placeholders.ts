@@ -1,5 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { historyFileName, historyTimelines, PLACEHOLDER, readHistory } from './history-file.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
@@ -14,12 +15,11 @@ const NUMBERS_MAX = 10_000;
  */
 export async function putPlaceholders(options: PostgresOptions, current: number, above: number): Promise<void> {
   if (above - current > NUMBERS_MAX) {
-    throw new JobFailure(`timeline ${above} is too far from the current ${current}: more than ${NUMBERS_MAX} numbers`);
+    throw new JobFailure(POSTGRES_ERRORS.timelineTooFar({ above, current, limit: NUMBERS_MAX }));
   }
   const present = new Set(await historyTimelines(options.dataDir));
   const used = Math.max(...present);
-  if (used > above)
-    throw new JobFailure(`timeline ${above + 1}, which the leader key claims, is used: ${used} has begun here`);
+  if (used > above) throw new JobFailure(POSTGRES_ERRORS.timelineInUse({ timeline: above + 1, used }));
   for (let timeline = current + 1; timeline <= above; timeline += 1) {
     if (present.has(timeline)) continue;
     const path = join(options.dataDir, 'pg_wal', historyFileName(timeline));

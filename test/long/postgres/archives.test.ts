@@ -2,6 +2,7 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ServerSettings } from '../../../src/core/model/job.ts';
+import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 
@@ -66,7 +67,7 @@ test('a promotion for which that archive takes too long is tried again with it',
   writeFileSync(slow, '');
   await archived('CREATE TABLE late AS SELECT 1 AS n');
   const promote = { kind: 'promote', term: 2, aboveTimeline: 1, settings: SETTINGS } as const;
-  expect(await member.failure(promote, { withinMs: 2_000 })).toContain('still in recovery');
+  expect((await member.problem(promote, { withinMs: 2_000 })).code).toBe(POSTGRES_ERRORS.promotionTimedOut.code);
   rmSync(slow);
   await member.done({ kind: 'startStandby', follow: undefined, settings: SETTINGS });
   await member.done(promote);

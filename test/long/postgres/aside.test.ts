@@ -15,6 +15,7 @@ import {
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { removeAside } from '../../../src/postgres/data/linked-directories.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
@@ -138,8 +139,8 @@ describe('data that are put aside', () => {
     await clear();
     mkdirSync(taken);
     writeFileSync(join(taken, 'not ours'), '');
-    const why = await other.failure({ kind: 'setAside', work: 'diverged' });
-    expect(why).toContain('could not be moved');
+    const { code } = await other.problem({ kind: 'setAside', work: 'diverged' });
+    expect(code).toBe(POSTGRES_ERRORS.moveFailed.code);
     expect(readdirSync(space)[0]).toMatch(/^PG_15_/);
     expect(readdirSync(spaces).filter((name) => name.includes('2030'))).toEqual([]);
     expect((await b.observe()).data.kind).toBe('cluster');
@@ -184,8 +185,9 @@ describe('data that are put aside', () => {
 
   test('what was in the directory of a tablespace before is kept, and named', async () => {
     writeFileSync(join(space, 'precious'), 'kept');
-    const why = await b.failure(copy());
-    expect(why).toContain(`move what ${space} holds to another place`);
+    const { code, hint } = await b.problem(copy());
+    expect(code).toBe(POSTGRES_ERRORS.cloneDirectoryNotEmpty.code);
+    expect(hint).toContain(space);
     expect(readdirSync(space)).toEqual(['precious']);
     expect((await b.observe()).data).toEqual({ kind: 'empty' });
     rmSync(join(space, 'precious'));
@@ -218,13 +220,14 @@ describe('data that are put aside', () => {
       writeFileSync(large, '');
       truncateSync(large, 1024 ** 3);
       const before = readdirSync(m.options.dataDir).toSorted();
-      const why = await m.failure({ kind: 'setAside', work: 'diverged' });
-      expect(why).toContain(`cannot set aside ${m.options.dataDir}: it is a mount point`);
+      const { code, message } = await m.problem({ kind: 'setAside', work: 'diverged' });
+      expect(code).toBe(POSTGRES_ERRORS.noRoomToKeep.code);
+      expect(message).toContain(m.options.dataDir);
       expect(readdirSync(m.options.dataDir).toSorted()).toEqual(before);
       expect(readdirSync(space)[0]).toMatch(/^PG_15_/);
       // What an interrupted copy left goes in place.
       writeFileSync(join(m.options.stateDir, 'unfinished'), 'rewind\n');
-      expect(await m.failure({ kind: 'setAside', work: 'rewind' })).toContain('is a mount point');
+      expect((await m.problem({ kind: 'setAside', work: 'rewind' })).code).toBe(POSTGRES_ERRORS.noRoomToKeep.code);
       writeFileSync(join(m.options.stateDir, 'unfinished'), 'clone\n');
       writeFileSync(join(m.options.stateDir, 'clone-tablespaces'), space);
       await m.done({ kind: 'setAside', work: 'clone' });

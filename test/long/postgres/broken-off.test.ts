@@ -4,6 +4,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync
 import { join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Job } from '../../../src/core/model/job.ts';
+import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { title } from '../../../src/system/process-table.ts';
 import { LoopDisk, loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
@@ -70,7 +71,7 @@ describe('a program of the user’s that fills the data directory', () => {
     const member = await clonedBy('failing', script);
     const dataDir = bench.directory('failing/data');
     writeFileSync(join(dataDir, '.mine'), '');
-    const pid = Number(/pid (\d+)/.exec(await member.failure(BY_METHOD))?.[1]);
+    const pid = Number(/pid (\d+)/.exec((await member.problem(BY_METHOD)).message)?.[1]);
     expect(pid).toBeGreaterThan(1);
     expect.soft(title(pid)).toBe('');
     expect(readdirSync(dataDir)).toEqual(['.mine']);
@@ -137,7 +138,9 @@ describe.skipIf(refused !== undefined)(`on disks of their own (${refused ?? 'loo
     cpSync(source ?? '', own ?? '');
     await stateDisk.fill();
     const from = a.asTarget(undefined);
-    expect(await diverged.failure({ kind: 'rewind', from, settings: SETTINGS, record })).toContain('No space left');
+    const { code, message } = await diverged.problem({ kind: 'rewind', from, settings: SETTINGS, record });
+    expect(code).toBe(POSTGRES_ERRORS.copyFailed.code);
+    expect(message).toContain('No space left');
     stateDisk.unfill();
     execFileSync('chown', ['postgres:', source ?? '']);
     await diverged.done({ kind: 'setAside', work: 'diverged' });

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { isAlive } from '../../../src/system/process-table.ts';
 import { receiverProcesses } from '../../../src/postgres/status/receiver-process.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
@@ -33,7 +34,7 @@ describe('cutting the receiver off', () => {
     b.changes.length = 0;
     await b.done(cutOff);
     expect(await receivers()).toEqual([]);
-    await eventually('the end is told', () => b.changes.includes('the WAL receiver ended'));
+    await eventually('the end is told', () => b.changes.includes('the WAL receiver exited'));
     await a.sql('INSERT INTO t VALUES (0)');
     await sleep(1_200); // Longer than wal_retrieve_retry_interval: it would be back by now.
     expect(await receivers()).toEqual([]);
@@ -135,7 +136,7 @@ describe('cutting the receiver off', () => {
     if (startup === undefined) throw new Error('no startup process');
     process.kill(startup, 'SIGSTOP');
     try {
-      expect(await b.failure(cutOff, { withinMs: 800 })).toContain('the startup process did not read');
+      expect((await b.problem(cutOff, { withinMs: 800 })).code).toBe(POSTGRES_ERRORS.startupUnresponsive.code);
       expect(await receivers()).toHaveLength(1);
     } finally {
       process.kill(startup, 'SIGCONT');
@@ -150,7 +151,9 @@ describe('cutting the receiver off', () => {
     if (receiver === undefined) throw new Error('no receiver');
     process.kill(receiver.pid, 'SIGSTOP');
     try {
-      expect(await b.failure(cutOff, { withinMs: 800 })).toContain(`pid ${receiver.pid}`);
+      expect(await b.problem(cutOff, { withinMs: 800 })).toEqual(
+        POSTGRES_ERRORS.receiverDidNotStop({ pids: receiver.pid }),
+      );
     } finally {
       process.kill(receiver.pid, 'SIGCONT');
     }

@@ -47,7 +47,7 @@ test('what a server said that goes during the look is not told as its answer', a
     const look = await looking;
     expect(look.data.kind).toBe('cluster');
     expect(look.postmaster).toBeUndefined();
-    expect(look.sql).toEqual(unknown('PostgreSQL does not run'));
+    expect(look.sql).toEqual(unknown('PostgreSQL is not running'));
   } finally {
     server.close();
   }

@@ -69,7 +69,7 @@ describe('one server, then a copy of it', () => {
     expect((await b.observe()).postmaster).toBeDefined();
     b.changes.length = 0;
     await b.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
-    await eventually('the end is told', () => b.changes.includes('the postmaster ended'));
+    await eventually('the end is told', () => b.changes.includes('the postmaster exited'));
     expect((await b.observe()).data).toMatchObject({ kind: 'cluster', control: { state: 'shut down in recovery' } });
   });
 

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { PLACEHOLDER } from '../../../src/postgres/wal/history-file.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually, sleep } from '../../support/real-clock.ts';
@@ -23,7 +24,7 @@ describe('promotion', () => {
   afterAll(() => bench.close());
 
   test('a standby whose receiver runs is not promoted', async () => {
-    expect(await b.failure(promote(1))).toContain('receiver runs');
+    expect((await b.problem(promote(1))).code).toBe(POSTGRES_ERRORS.receiverRunning.code);
     expect((await b.standbyStatus()).receiver?.status).toBe('streaming');
   });
 
@@ -40,8 +41,8 @@ describe('promotion', () => {
   });
 
   test('without leadership nothing happens, now or later', async () => {
-    const why = await b.failure(promote(4), { mayPromote: () => Promise.resolve(false) });
-    expect(why).toContain('not promoted');
+    const { code } = await b.problem(promote(4), { mayPromote: () => Promise.resolve(false) });
+    expect(code).toBe(POSTGRES_ERRORS.leadershipUnconfirmed.code);
     expect(existsSync(join(b.options.dataDir, 'promote'))).toBe(false);
     expect(readdirSync(join(b.options.dataDir, 'pg_wal')).filter((name) => name.endsWith('.history'))).toEqual([]);
     expect((await b.standbyStatus()).kind).toBe('standby');
@@ -49,7 +50,8 @@ describe('promotion', () => {
 
   test('an answer that does not come counts as no', async () => {
     const never = new Promise<boolean>(() => {});
-    expect(await b.failure(promote(1), { mayPromote: () => never, withinMs: 1_500 })).toContain('not promoted');
+    const { code } = await b.problem(promote(1), { mayPromote: () => never, withinMs: 1_500 });
+    expect(code).toBe(POSTGRES_ERRORS.leadershipUnconfirmed.code);
     expect((await b.standbyStatus()).kind).toBe('standby');
   });
 
@@ -84,7 +86,7 @@ describe('promotion', () => {
 
   test('a number that has begun here is not promoted to again, nor past', async () => {
     await c.done({ kind: 'cutOff', settings: SETTINGS });
-    expect(await c.failure(promote(4))).toContain('timeline 5, which the leader key claims, is used');
+    expect(await c.problem(promote(4))).toEqual(POSTGRES_ERRORS.timelineInUse({ timeline: 5, used: 5 }));
     expect((await c.standbyStatus()).kind).toBe('standby');
   });
 
@@ -115,8 +117,8 @@ describe('a promotion that does not end in time', () => {
     const b = await bench.standby('b', a);
     await b.done({ kind: 'cutOff', settings: SETTINGS });
     const settings = { ...SETTINGS, parameters: { ...SETTINGS.parameters, recovery_end_command: 'sleep 4' } };
-    const why = await b.failure({ kind: 'promote', term: 7, aboveTimeline: 1, settings }, { withinMs: 2_500 });
-    expect(why).toContain('still in recovery');
+    const { code } = await b.problem({ kind: 'promote', term: 7, aboveTimeline: 1, settings }, { withinMs: 2_500 });
+    expect(code).toBe(POSTGRES_ERRORS.promotionTimedOut.code);
     await sleep(3_000);
     expect((await b.observe()).postmaster).toBeUndefined();
     await b.done({ kind: 'startStandby', follow: undefined, settings: SETTINGS });
@@ -129,7 +131,7 @@ describe('a promotion that does not end in time', () => {
     const [{ pid } = {}] = await c.sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'");
     const mayPromote = (): Promise<boolean> => Promise.resolve(process.kill(Number(pid), 'SIGSTOP'));
     const job = { kind: 'promote', term: 7, aboveTimeline: 1, settings: SETTINGS } as const;
-    expect(await c.failure(job, { mayPromote, withinMs: 2_500 })).toContain('still in recovery');
+    expect((await c.problem(job, { mayPromote, withinMs: 2_500 })).code).toBe(POSTGRES_ERRORS.promotionTimedOut.code);
     expect((await c.observe()).postmaster).toBeUndefined();
     expect(existsSync(join(c.options.dataDir, 'promote'))).toBe(false);
   });

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ServerSettings } from '../../../src/core/model/job.ts';
 import type { ReplicaMethod } from '../../../src/core/model/user-programs.ts';
+import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
@@ -94,7 +95,10 @@ describe('a restore', () => {
       { kind: 'startPrimary', settings: SETTINGS },
       { kind: 'recoverCrash' },
     ] as const)
-      expect(await member.failure(job)).toContain("recovery_target_name = 'intact'");
+      expect(await member.problem(job)).toMatchObject({
+        code: POSTGRES_ERRORS.pendingRestore.code,
+        message: expect.stringContaining("recovery_target_name = 'intact'") as string,
+      });
     expect(await member.server.applySettings(SETTINGS, 5_000)).toMatchObject({ kind: 'failed' });
     expect(readdirSync(dataDirOf('by-hand')).filter((name) => name.endsWith('.signal'))).toEqual(['recovery.signal']);
   });
@@ -162,7 +166,10 @@ describe('directory layouts', () => {
     const member = await bench.member('lost', options);
     await member.done(clone());
     await stream(member);
-    expect(await (await bench.member('rival', options)).failure(clone())).toContain(`${wal} is in use`);
+    const rival = await bench.member('rival', options);
+    expect(await rival.problem(clone())).toEqual(
+      POSTGRES_ERRORS.directoryInUse({ path: wal, dataDir: dataDirOf('lost') }),
+    );
     await member.done(STOP);
     rmSync(dataDirOf('lost'), { recursive: true });
     await member.done(clone());
@@ -174,7 +181,7 @@ describe('directory layouts', () => {
     await member.done(clone());
     expect(await member.server.reinitializeObstacle()).toBeUndefined();
     for (const day of [1, 2, 3]) mkdirSync(`${dataDirOf('crowded')}.diverged-2030-01-0${day}T000000`);
-    expect(await member.server.reinitializeObstacle()).toContain('kornakctl divergence discard');
+    expect(await member.server.reinitializeObstacle()).toContain(POSTGRES_ERRORS.tooManySetAside.code);
   });
 
   describe.skipIf(loopDisksRefused() !== undefined)('on new volumes that belong to root', () => {
@@ -267,6 +274,8 @@ test('a failed start quotes the file of the logging collector', async () => {
   await member.done(clone());
   await member.observe();
   const settings = withParameters({ logging_collector: 'on', log_destination: 'csvlog' });
-  expect(await member.failure({ kind: 'startPrimary', settings })).toContain('could not locate a valid checkpoint');
+  const { code, message } = await member.problem({ kind: 'startPrimary', settings });
+  expect(code).toBe(POSTGRES_ERRORS.exitedAtStart.code);
+  expect(message).toContain('could not locate a valid checkpoint');
   expect((await member.observe()).trouble?.kind).toBe('broken');
 });

@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Job } from '../../../src/core/model/job.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
+import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { TcpProxy } from '../../../src/lab/network/tcp-proxy.ts';
+import { withHint } from '../../../src/postgres/problems.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 
@@ -54,12 +56,13 @@ describe('a former primary comes back', () => {
   afterAll(() => bench.close());
 
   test('a rewind needs a clean shutdown, and says so without harm', async () => {
-    const unrecorded = await a.failure({ kind: 'rewind', from: b.asTarget('a'), settings: SETTINGS, record: 'none' });
-    expect(unrecorded).toContain('nothing is rewound before it is');
+    const unrecorded = await a.problem({ kind: 'rewind', from: b.asTarget('a'), settings: SETTINGS, record: 'none' });
+    expect(unrecorded.code).toBe(POSTGRES_ERRORS.divergenceNotRecorded.code);
     const { recorded } = await a.done(recording(b));
     const record = recorded?.id ?? '';
-    const why = await a.failure({ kind: 'rewind', from: b.asTarget('a'), settings: SETTINGS, record });
-    expect(why).toContain('must be shut down cleanly');
+    const { code, message } = await a.problem({ kind: 'rewind', from: b.asTarget('a'), settings: SETTINGS, record });
+    expect(code).toBe(POSTGRES_ERRORS.rewindFailed.code);
+    expect(message).toContain('must be shut down cleanly');
     expect((await a.observe()).data.kind).toBe('cluster');
   });
 
@@ -132,13 +135,15 @@ describe('a former primary comes back', () => {
     const breaking = await TcpProxy.to(b.options.port, { breakAfterBytes: 1_500_000 });
     const from = { ...b.asTarget('a'), upstream: { host: '127.0.0.1', port: breaking.port } };
     const rewinding: Job = { kind: 'rewind', from, settings: SETTINGS, record: recorded?.id ?? '' };
-    const why = await a.failure(rewinding);
+    const { message } = await a.problem(rewinding);
     breaking.close();
-    expect(why).toContain('pg_rewind to b');
+    expect(message).toContain('pg_rewind to b');
     expect(breaking.isBroken).toBe(true);
     a.restartAgent();
     expect((await a.observe()).data).toEqual({ kind: 'unfinished', work: 'rewind' });
-    expect(await a.failure({ kind: 'startPrimary', settings: SETTINGS })).toContain('interrupted rewind');
+    expect(await a.problem({ kind: 'startPrimary', settings: SETTINGS })).toEqual(
+      POSTGRES_ERRORS.interruptedWork({ dataDir: a.options.dataDir, work: 'rewind' }),
+    );
     await a.done({ kind: 'setAside', work: 'rewind' });
     expect((await a.observe()).data).toEqual({ kind: 'empty' });
     const aside = readdirSync(join(a.options.dataDir, '..')).filter((name) => name.startsWith('data.rewind-'));
@@ -159,8 +164,9 @@ describe('a former primary comes back', () => {
     const other = await bench.member('other', {
       replication: { username: 'replicator', password: new Redacted('wrong') },
     });
-    const why = await other.failure({ kind: 'clone', from: b.asTarget(undefined), settings: SETTINGS });
-    expect(why).toContain('postgresql.authentication.replication');
+    const { code, hint } = await other.problem({ kind: 'clone', from: b.asTarget(undefined), settings: SETTINGS });
+    expect(code).toBe(POSTGRES_ERRORS.wrongPassword.code);
+    expect(hint).toContain('postgresql.authentication.replication');
     expect((await other.observe()).data).toEqual({ kind: 'empty' });
   });
 
@@ -169,26 +175,27 @@ describe('a former primary comes back', () => {
     mkdirSync(other.options.dataDir, { mode: 0o700 });
     writeFileSync(join(other.options.dataDir, '.mine'), 'kept');
     if (bench.account !== undefined) chownSync(other.options.dataDir, bench.account.uid, bench.account.gid);
-    const why = await other.failure({ kind: 'clone', from: b.asTarget(undefined), settings: SETTINGS });
-    expect(why).toContain('not empty');
+    const { code } = await other.problem({ kind: 'clone', from: b.asTarget(undefined), settings: SETTINGS });
+    expect(code).toBe(POSTGRES_ERRORS.cloneDirectoryNotEmpty.code);
     expect(readFileSync(join(other.options.dataDir, '.mine'), 'utf8')).toBe('kept');
     expect((await other.observe()).data).toEqual({ kind: 'empty' });
   });
 
   test('a clone into a directory that holds something is refused', async () => {
-    expect(await b.failure({ kind: 'clone', from: a.asTarget(undefined), settings: SETTINGS })).toContain('runs in');
+    const clone = { kind: 'clone', from: a.asTarget(undefined), settings: SETTINGS } as const;
+    expect((await b.problem(clone)).code).toBe(POSTGRES_ERRORS.stillRunning.code);
     await b.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
-    expect(await b.failure({ kind: 'clone', from: a.asTarget(undefined), settings: SETTINGS })).toContain('not empty');
+    expect((await b.problem(clone)).code).toBe(POSTGRES_ERRORS.dataDirectoryNotEmpty.code);
     await b.done({ kind: 'startPrimary', settings: SETTINGS });
   });
 
   test('a port in use is named with what the log says', async () => {
     const rival = await bench.member('rival', { port: b.options.port });
     await rival.done({ kind: 'bootstrap', settings: SETTINGS });
-    const why = await rival.failure({ kind: 'startPrimary', settings: SETTINGS }, { withinMs: 5_000 });
-    expect(why).toContain('postgresql.listen');
-    expect(why).toContain('Address already in use');
-    expect((await rival.observe()).lastError).toBe(why);
+    const problem = await rival.problem({ kind: 'startPrimary', settings: SETTINGS }, { withinMs: 5_000 });
+    expect(problem.code).toBe(POSTGRES_ERRORS.addressInUse.code);
+    expect(problem.message).toContain('Address already in use');
+    expect((await rival.observe()).lastError).toBe(withHint(problem));
     // A new copy has not failed to start.
     await rival.done({ kind: 'setAside', work: 'diverged' });
     await rival.done({ kind: 'clone', from: b.asTarget(undefined), settings: SETTINGS });
@@ -201,8 +208,8 @@ describe('a former primary comes back', () => {
       ...b.options,
       superuser: { username: 'postgres', password: new Redacted('wrong') },
     });
-    const why = await stranger.failure({ kind: 'startPrimary', settings: SETTINGS });
-    expect(why).toContain('postgresql.authentication.superuser');
+    const { code } = await stranger.problem({ kind: 'startPrimary', settings: SETTINGS });
+    expect(code).toBe(POSTGRES_ERRORS.superuserRefused.code);
     const seen = await stranger.observe();
     expect(seen.postmaster).toBeDefined();
     expect(seen.starting).toBe(false);

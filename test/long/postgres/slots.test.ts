@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Job, ServerSettings } from '../../../src/core/model/job.ts';
 import { lsnToText } from '../../../src/core/model/lsn.ts';
 import type { Slot } from '../../../src/core/model/local-postgres.ts';
+import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 
@@ -62,7 +63,7 @@ describe('slots', () => {
   test('a slot that is defined otherwise is not copied, and the standby runs on (known failure 65)', async () => {
     const started = (await b.standbyStatus()).startedAt;
     const job = { ...copying(), slots: [{ ...DECO, plugin: 'pgoutput', isThere: false }] } as Job;
-    expect(await b.failure(job)).toContain("the leader's slot deco is for test_decoding in postgres");
+    expect((await b.problem(job)).message).toContain("the leader's slot deco is for test_decoding in postgres");
     expect((await b.standbyStatus()).startedAt).toBe(started);
   });
 
@@ -129,7 +130,7 @@ describe('slots', () => {
   test('and is not copied again before the leader’s begins with WAL that is here', async () => {
     const started = (await b.standbyStatus()).startedAt;
     const job: Job = { ...copying(), slots: [{ ...DECO, isThere: true }] };
-    expect(await b.failure(job)).toContain('the WAL that the slot deco begins with is not here');
+    expect((await b.problem(job)).message).toContain('the slot deco needs WAL');
     expect((await b.standbyStatus()).startedAt).toBe(started);
   });
 });
@@ -160,18 +161,22 @@ describe('slots that cannot all be copied', () => {
   afterAll(() => bench.close());
 
   test('one that cannot be keeps no other from it', async () => {
-    expect(await b.failure(copying('absent', 'one'))).toBe('copied: one; the leader has no logical slot absent yet');
+    expect(await b.problem(copying('absent', 'one'))).toEqual(
+      POSTGRES_ERRORS.slotsNotCopied({ detail: 'copied: one; the leader has no logical slot absent yet' }),
+    );
     expect(await slotOf(b, 'one')).toMatchObject({ kind: 'logical' });
   });
 
   test('a first copy that lacks its WAL is made, and told at once', async () => {
-    expect(await b.failure(copying('early'))).toContain('the WAL that the slot early begins with is not here');
+    expect((await b.problem(copying('early'))).message).toContain('the slot early needs WAL');
     expect(await slotOf(b, 'early')).toMatchObject({ kind: 'logical' });
   });
 
   test('no more are copied than the standby can start with', async () => {
     for (const name of ['x', 'y']) await b.server.createSlot(name, 3_000);
-    expect(await b.failure(copying('two', 'three'))).toContain('copied: two; there is no room for the slot three');
+    expect((await b.problem(copying('two', 'three'))).message).toContain(
+      'copied: two; there is no room for the slot three',
+    );
     await b.streams();
   });
 });

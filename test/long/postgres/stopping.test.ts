@@ -2,6 +2,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { chownSync, copyFileSync, existsSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { processesIn } from '../../../src/lab/process/processes.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import { endArchivingAtExit } from '../../../src/postgres/wal/last-archiving.ts';
@@ -46,7 +47,7 @@ describe('ending a server', () => {
     const seen = await a.observe();
     expect(seen.postmaster).toBeUndefined();
     expect(seen.data).toMatchObject({ kind: 'cluster', standbySignal: true, control: { state: 'in production' } });
-    expect(a.changes).toContain('the postmaster ended');
+    expect(a.changes).toContain('the postmaster exited');
   });
 
   test('crash recovery in single-user mode makes a clean shutdown of it', async () => {
@@ -131,7 +132,9 @@ describe('ending a server', () => {
     symlinkSync('engine', join(dir, 'bin/postgres'));
     const renamed = await bench.member('by-link', { binDir: join(dir, 'bin') });
     await renamed.done({ kind: 'bootstrap', settings: SETTINGS });
-    expect(await renamed.failure({ kind: 'startPrimary', settings: SETTINGS })).toContain('postgres in its name');
+    expect((await renamed.problem({ kind: 'startPrimary', settings: SETTINGS })).code).toBe(
+      POSTGRES_ERRORS.unguardableProgram.code,
+    );
     expect(processesIn(renamed.options.dataDir)).toEqual([]);
   });
 

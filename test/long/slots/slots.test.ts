@@ -222,7 +222,7 @@ describe('slots and tags', () => {
     );
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     expect(stdout).toContain('Successfully switched over to "n1"');
-    expect(await n0.log()).toContain('still archives WAL: it is left to that');
+    expect(await n0.log()).toContain('its archiver continues in the background');
     await rm(join(archive, 'slow'));
     await until('n0 follows n1', async () => (await upstreamOf(n0)) === String(n1.port), 90_000);
     await keeps(n0, ['deco', 'n1', 'n2', 'n3', 'perm', ...ignored], 90_000);

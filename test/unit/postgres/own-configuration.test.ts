@@ -60,7 +60,7 @@ test('a generated postgresql.conf never includes itself, though the file beneath
   rmSync(join(home, 'data/postgresql.base.conf'));
   await write();
   expect(textOf('data/postgresql.base.conf')).not.toContain('include');
-  expect(notes.join()).toContain('nothing to make it of');
+  expect(notes.join()).toContain('postgresql.base.conf is missing');
 });
 
 test('a copy without any configuration gets one instead of being thrown away', async () => {
@@ -90,7 +90,7 @@ test('a pg_hba.conf of people is kept before the configured lines replace it, on
   expect(kept).toEqual([expect.stringMatching(/^pg_hba\.conf\.\d{4}-\d\d-\d\dT\d{6}$/)]);
   expect(textOf(`state/replaced/${kept[0] ?? ''}`)).toContain('the old application');
   expect(textOf('data/pg_hba.conf')).toContain('local all all peer');
-  expect(notes.join()).toContain('it is kept as');
+  expect(notes.join()).toContain('the old file is kept as');
 });
 
 test('what an agent that died had begun to write is in nobody’s way', async () => {

@@ -72,7 +72,7 @@ test('a program that does not end is ended with its children', async () => {
   const run = { program: '/bin/sh', args: ['-c', 'echo begun >&2; sleep 60 & sleep 60'], runAs: undefined, deadline };
   const result = await runProgram(run);
   expect(result).toMatchObject({ kind: 'timedOut', stderr: 'begun\n' });
-  expect(programFailure('sh', result)).toContain('did not end in time');
+  expect(programFailure('sh', result)).toContain('timed out');
 });
 
 test('also with one that ignores the request and holds no pipe', async () => {
@@ -97,7 +97,7 @@ test('a hook that no signal reaches is not waited for', async () => {
     if (group !== undefined) process.kill(group, 'SIGKILL');
   });
   const hook = { words: ['sleep', '60'], timeoutMs: 50 };
-  expect(await runHook('pre_promote', hook, deadlineIn(realClock, 60_000))).toContain('could not be ended');
+  expect(await runHook('pre_promote', hook, deadlineIn(realClock, 60_000))).toContain('could not be killed');
 });
 
 test('a program that leaves something in the background has ended, and that runs on', async () => {

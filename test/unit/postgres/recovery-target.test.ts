@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { planRecovery } from '../../../src/postgres/bootstrap/recovery-plan.ts';
 import { assertRecoverable, recoveryFiles } from '../../../src/postgres/conf/pending-restore.ts';
 
@@ -36,7 +37,10 @@ describe('starting a directory that was restored by hand', () => {
       },
     ],
   ])('is refused with a target %s', async (_, files) => {
-    await expect(assertRecoverable(dataDirWith(files))).rejects.toThrow(/recovery target \(recovery_target_\w+ = /);
+    await expect(assertRecoverable(dataDirWith(files))).rejects.toHaveProperty(
+      'problem.code',
+      POSTGRES_ERRORS.pendingRestore.code,
+    );
   });
 
   test.each<[string, Files]>([
@@ -48,7 +52,10 @@ describe('starting a directory that was restored by hand', () => {
   });
 
   test('is refused with a recovery.conf', async () => {
-    await expect(assertRecoverable(dataDirWith({ 'recovery.conf': '' }))).rejects.toThrow('recovery.conf exists');
+    await expect(assertRecoverable(dataDirWith({ 'recovery.conf': '' }))).rejects.toHaveProperty(
+      'problem.code',
+      POSTGRES_ERRORS.legacyRecoveryConf.code,
+    );
   });
 });
 
@@ -78,7 +85,10 @@ describe('a custom bootstrap', () => {
   });
 
   test('refuses two kinds of target when both are to be kept', async () => {
-    await expect(plan(RESTORED, true, { recovery_target_xid: '7' })).rejects.toThrow('two recovery targets');
+    await expect(plan(RESTORED, true, { recovery_target_xid: '7' })).rejects.toHaveProperty(
+      'problem.code',
+      POSTGRES_ERRORS.twoRecoveryTargets.code,
+    );
   });
 
   test('makes a primary of a copied standby', async () => {
@@ -88,6 +98,9 @@ describe('a custom bootstrap', () => {
   });
 
   test('refuses a target in recovery.conf', async () => {
-    await expect(plan({ 'recovery.conf': TARGET }, false)).rejects.toThrow('recovery.conf exists');
+    await expect(plan({ 'recovery.conf': TARGET }, false)).rejects.toHaveProperty(
+      'problem.code',
+      POSTGRES_ERRORS.legacyRecoveryConf.code,
+    );
   });
 });
