@@ -21,7 +21,7 @@ export const REPLICATION_ERRORS = {
   dataDirectoryNotEmpty: defineError({
     code: 'KN8004',
     message: 'the data directory is not empty and contains no PostgreSQL cluster: {detail}',
-    hint: 'check postgresql.data_dir, or move the files elsewhere',
+    hint: 'check postgresql.data_dir; once the cluster has a leader, "kornakctl reinit" moves the files aside',
   }),
   dataDirectoryHasCluster: defineError({
     code: 'KN8005',
@@ -31,7 +31,7 @@ export const REPLICATION_ERRORS = {
   dataDirectoryUnreadable: defineError({
     code: 'KN8006',
     message: 'cannot read the data directory: {detail}',
-    hint: 'check the disk, and that the directory belongs to the user that runs the agent',
+    hint: 'check the disk, and that the directory belongs to the agent\'s user; "kornakctl reinit" replaces it from the leader',
   }),
   bootstrapFailed: defineError({
     code: 'KN8007',
@@ -51,7 +51,7 @@ export const REPLICATION_ERRORS = {
   systemIdMismatch: defineError({
     code: 'KN8010',
     message:
-      'system ID mismatch: the data directory belongs to another cluster ({local}); cluster {scope} has {expected}',
+      'system ID mismatch: the data directory belongs to another cluster; its system identifier is {local}, but cluster {scope} has {expected}',
     hint: 'give this member an empty data directory, or set scope to the cluster that the data belongs to',
   }),
   leaderHasNoData: defineError({

@@ -1,6 +1,6 @@
-// The planner of synchronous replication, driven through random lives of a cluster against a naive model of who holds what: every
-// interruption, settings that are in force here and not there, writes that land late, agents that forget. After every step any
-// quorum of /sync must include a holder of every acknowledged commit.
+// Runs the synchronous replication planner through random cluster histories, against a simple model of which member has
+// which commits. The histories include interruptions, settings that only some processes have loaded, late writes and
+// agent restarts. After every step, each quorum of /sync must include a member that has every acknowledged commit.
 import { describe, expect, test } from 'vitest';
 import type { SyncState } from '../../src/core/model/cluster.ts';
 import type { Sender } from '../../src/core/model/local-postgres.ts';
@@ -19,7 +19,7 @@ const LIVES = cases(200);
 const STEPS = 120;
 const REST = 60;
 
-/** The same few settings come again and again. */
+/** Cached, because the same few settings recur. */
 const PARSED = new Map<string, SyncNames>();
 
 function namesIn(text: string): SyncNames {
@@ -39,7 +39,7 @@ class World {
   readonly log: SyncMove[] = [];
   sync: SyncState = { leader: undefined, voters: [], quorum: 0 };
   revision = 1;
-  /** Settings that some process of the server still goes by; the last is what SHOW tells. */
+  /** Settings that some server process still uses. The last one is what SHOW returns. */
   settings: string[] = [''];
   lateOne = 0;
   written = 0;
@@ -60,7 +60,7 @@ class World {
     return this.settings.at(-1) ?? '';
   }
 
-  /** Who still goes by a former setting: a walsender, if one streams, or the checkpointer. */
+  /** The process that still uses an earlier setting: a walsender, if one is streaming, or the checkpointer. */
   get late(): string | undefined {
     if (this.settings.length === 1) return undefined;
     const streaming = OTHERS.filter((name) => this.standbys.get(name)?.isConnected === true);
@@ -98,7 +98,7 @@ class World {
     });
   }
 
-  /** Commits as many as any setting that is still in use lets through. */
+  /** Acknowledges as many commits as any setting still in use allows. */
   commit(): void {
     this.written += this.chance.integer(1, 3);
     for (const each of this.standbys.values())
@@ -114,7 +114,7 @@ class World {
     }
   }
 
-  /** Whether the agent learns that it was done. */
+  /** Whether the agent learns that the write succeeded. */
   write(value: SyncState, isSmooth: boolean): boolean {
     const { chance } = this;
     if (!isSmooth && chance.happens(0.08)) {
@@ -167,7 +167,7 @@ class World {
     }
   }
 
-  /** Who could elect, and lacks an acknowledged commit; undefined: nobody can. */
+  /** A quorum that lacks an acknowledged commit; undefined if there is none. */
   lacking(): string | undefined {
     if (this.sync.leader === undefined) return undefined;
     const without = this.sync.voters.filter((name) => (this.standbys.get(name)?.held ?? 0) < this.acknowledged);
@@ -182,7 +182,7 @@ class World {
     return lines.join('\n');
   }
 
-  /** Nothing troubles it any more. */
+  /** Runs without further faults. */
   calm(): void {
     this.land();
     this.settings = [this.text];
@@ -236,8 +236,8 @@ function atRest(world: World, seed: number): string | undefined {
     : `life ${seed} rests at ${JSON.stringify(world.sync)} with ${world.text}, ${connected.join(' ')} connected, ${world.mode} ${world.count}`;
 }
 
-describe(`${LIVES} lives of a leader`, () => {
-  test('acknowledged commits stay electable after every step, and the target is reached', () => {
+describe(`${LIVES} random histories of a leader`, () => {
+  test('every quorum has all acknowledged commits after each step, and the target is reached', () => {
     const wrong = Array.from({ length: LIVES }, (_, seed) => live(seed + 1)).filter((text) => text !== undefined);
     expect(wrong.slice(0, 3)).toEqual([]);
   });

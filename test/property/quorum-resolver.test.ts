@@ -1,8 +1,8 @@
-// The quorum resolver against a naive model: all sets that may acknowledge a commit and all that may elect a leader are counted
-// out, and each two of them must meet, in the state it starts from and after each of its moves.
+// Checks the quorum resolver by brute force. Every set that can acknowledge a commit must overlap every set that can
+// elect a leader, in the initial state and after each operation.
 import { expect, test } from 'vitest';
 import { resolveQuorum } from '../../src/core/sync/quorum-resolver.ts';
-import { keepsTogether, type QuorumOp, type QuorumState } from '../../src/core/sync/quorum-state.ts';
+import { hasOverlap, type QuorumOp, type QuorumState } from '../../src/core/sync/quorum-state.ts';
 import { Chance } from '../../src/sim/time/chance.ts';
 import { cases } from './runs.ts';
 
@@ -17,7 +17,7 @@ const sizeOf = (mask: number): number => NAMES.filter((_, at) => (mask & (1 << a
 const MASKS = Array.from({ length: 1 << NAMES.length }, (_, mask) => ({ mask, size: sizeOf(mask) }));
 const CACHE = new Map<number, readonly number[]>();
 
-/** Every set of that many of these. */
+/** All subsets of the given size. */
 function choices(from: number, size: number): readonly number[] {
   const key = from * 8 + size;
   const known =
@@ -28,7 +28,7 @@ function choices(from: number, size: number): readonly number[] {
 
 type Standing = Pick<QuorumState, 'leader' | 'quorum' | 'voters' | 'count' | 'names'>;
 
-/** Nobody can be elected without somebody who has every acknowledged commit. The primary has them all. */
+/** Every electing set includes a member that has every acknowledged commit. The primary has them all. */
 function isSafe({ leader, quorum, voters, count, names }: Standing): boolean {
   if (voters.size === 0) return true;
   const me = maskOf([ME]);
@@ -76,7 +76,7 @@ function shown(state: QuorumState): string {
   return JSON.stringify({ ...state, voters: [...state.voters], names: [...state.names], active: [...state.active] });
 }
 
-/** Goes from a safe state to where nothing moves any more; says what was wrong on the way. */
+/** Runs from a safe state until nothing changes, and returns any violation on the way. */
 function walk(start: QuorumState): string | undefined {
   let state = start;
   for (let round = 0; round < ROUNDS; round += 1) {
@@ -84,9 +84,9 @@ function walk(start: QuorumState): string | undefined {
     for (const op of ops) {
       state = apply(state, op);
       if (!isSafe(state)) return `${shown(start)} comes apart at ${shown(state)}`;
-      if (!keepsTogether(state)) return `${shown(start)} breaks S5 at ${shown(state)}`;
+      if (!hasOverlap(state)) return `${shown(start)} breaks S5 at ${shown(state)}`;
     }
-    // By the next look whoever is there has caught up.
+    // By the next cycle, every connected standby has caught up.
     const confirmed = [...state.names].filter((name) => state.active.has(name)).length;
     if (ops.length === 0 && !restart && state.confirmed === confirmed) return undone(start, state);
     state = { ...state, confirmed };
@@ -115,7 +115,7 @@ test(`from ${STATES} states every move is safe, and the target is reached`, () =
   const wrong: string[] = [];
   for (let tried = 0; tried < STATES && wrong.length < 5;) {
     const state = randomState(chance);
-    if (!keepsTogether(state)) continue;
+    if (!hasOverlap(state)) continue;
     tried += 1;
     const problem = isSafe(state) ? walk(state) : `S5 is not what the naive model says: ${shown(state)}`;
     if (problem !== undefined) wrong.push(problem);

@@ -11,14 +11,14 @@ export const syncMember = (name: string, more: Partial<SyncMember> = {}): SyncMe
   ...more,
 });
 
-/** b and c stream; commits wait by `names`, and the walsenders of `acknowledging` know it. */
+/** b and c are streaming. The setting is `names`, and the walsenders of `acknowledging` have loaded it. */
 export const streaming = (names: string, ...acknowledging: string[]): SyncInput['primary'] =>
   primaryStatus({
     senders: ['b', 'c'].map((name) => sender(name, { syncPriority: acknowledging.includes(name) ? 1 : 0 })),
     sync: { names, synchronousCommit: 'on', checkpointerIdleSinceReload: true },
   });
 
-/** `who` stream; commits wait by `names`, which is in force. */
+/** The standbys in `who` are streaming, and the setting `names` is in effect. */
 export function waiting(names: string, ...who: string[]): SyncInput['primary'] {
   const listed = parseSyncNames(names).names;
   return primaryStatus({

@@ -1,9 +1,9 @@
 /** The methods of repairing a replica, from the cheapest to the most expensive. */
-export type Rung = 'stream' | 'archive' | 'rewind' | 'clone';
+export type RepairStage = 'stream' | 'archive' | 'rewind' | 'clone';
 
 /** The repair in progress on a member that is not replicating. */
 export interface Healing {
-  readonly rung: Rung;
+  readonly rung: RepairStage;
   /** Tries of this method, including the current one. */
   readonly tries: number;
   /** One sentence for the operator, including the fix if it needs manual action. */

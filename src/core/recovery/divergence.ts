@@ -3,17 +3,17 @@ import type { ControlData } from '../model/local-postgres.ts';
 import type { Lsn, WalPosition } from '../model/lsn.ts';
 import { lsnToText } from '../model/lsn.ts';
 
-/** How far this member's data reach, and whether that end is a clean shutdown of a primary. */
+/** Where the local WAL ends, and whether it ends with a primary's clean shutdown. */
 export interface LocalEnd {
   readonly position: WalPosition;
   readonly cleanPrimary: boolean;
-  /** Of a clean primary: behind its last record, the shutdown checkpoint that begins at `position`; undefined: unknown. */
+  /** For a cleanly stopped primary: the end of the shutdown checkpoint record that starts at `position`, if known. */
   readonly checkpointEnd?: Lsn | undefined;
 }
 
 export interface LeaderLine {
   readonly timeline: number;
-  /** Which timelines the leader's came from, and where each ended. */
+  /** The ancestors of the leader's timeline, and where each one ended. */
   readonly history: readonly HistoryEntry[];
 }
 
@@ -25,8 +25,8 @@ export type Divergence =
 const CRASHED = new Set<string>(['starting up', 'shutting down', 'in crash recovery', 'in production']);
 
 /**
- * It stopped without a shutdown checkpoint: where its WAL ends is known only after crash recovery. So did a primary that was
- * then started as a standby and never came up: nothing tells yet how far it must recover.
+ * The server stopped without a shutdown checkpoint, so only crash recovery can find the end of its WAL. This includes a
+ * crashed primary that was started as a standby and never became consistent.
  */
 export function isCrashed(control: ControlData): boolean {
   if (CRASHED.has(control.state)) return true;
@@ -37,7 +37,7 @@ function hasRecoveryEnd({ minRecoveryEndLsn, minRecoveryEndTimeline }: ControlDa
   return minRecoveryEndLsn !== 0n && minRecoveryEndTimeline !== 0;
 }
 
-/** End of a stopped cluster's data by pg_control; undefined where only crash recovery can tell. */
+/** The end of a stopped cluster's WAL according to pg_control; undefined if it needs crash recovery. */
 export function localEndOf(control: ControlData): LocalEnd | undefined {
   if (isCrashed(control)) return undefined;
   const checkpoint = { timeline: control.checkpointTimeline, lsn: control.checkpointLsn };
@@ -47,33 +47,34 @@ export function localEndOf(control: ControlData): LocalEnd | undefined {
   return { position: hasRecoveryEnd(control) ? recovered : checkpoint, cleanPrimary: false };
 }
 
-/** Whether the local data have WAL that the leader's line does not have (contract: ha.md 3.3). */
+/** Whether the local data has WAL that is not in the leader's history. Follows Patroni's rules for pg_rewind. */
 export function judgeDivergence(local: LocalEnd, leader: LeaderLine): Divergence {
   const { timeline } = local.position;
-  if (timeline === leader.timeline) return judgeSameNumber(local);
+  if (timeline === leader.timeline) return judgeSameTimeline(local);
   if (timeline > leader.timeline)
-    return diverged(`timeline ${timeline} is newer than the leader's ${leader.timeline}`, undefined);
+    return diverged(`local timeline ${timeline} is newer than the leader's timeline ${leader.timeline}`, undefined);
   const { history } = leader;
   const fork = history.find((entry) => entry.timeline === timeline);
   if (fork !== undefined) return judgeAtFork(local, fork);
   const [oldest] = history;
   if (oldest === undefined)
     return { kind: 'unknown', why: `the history of timeline ${leader.timeline} is not known yet` };
-  // max_timelines_history cuts off the oldest rows: what is older than they are tells nothing.
+  // `max_timelines_history` removes the oldest entries, so nothing is known about timelines before them.
   if (oldest.timeline > timeline)
     return { kind: 'unknown', why: `the history of timeline ${leader.timeline} does not reach back to ${timeline}` };
-  return diverged(`timeline ${timeline} is no ancestor of the leader's ${leader.timeline}`, undefined);
+  return diverged(`timeline ${timeline} is not an ancestor of the leader's timeline ${leader.timeline}`, undefined);
 }
 
 /**
- * A standby is on the leader's timeline because it follows. A primary got there by itself: its directory is a copy of the leader's,
- * or the number was taken twice, by a promotion by hand and by a reign that did not know of it. Only the WAL itself tells.
+ * A standby is on the leader's timeline because it replicates. A former primary got there on its own: either its
+ * directory is a copy of the leader's, or a manual promotion and a later term used the same timeline ID. Only the WAL
+ * itself shows which.
  */
-function judgeSameNumber({ position, cleanPrimary }: LocalEnd): Divergence {
+function judgeSameTimeline({ position, cleanPrimary }: LocalEnd): Divergence {
   if (!cleanPrimary) return { kind: 'none' };
   return {
     kind: 'unknown',
-    why: `it was a primary on timeline ${position.timeline}, which is the leader's number too`,
+    why: `this member was a primary on timeline ${position.timeline}, which the leader also uses`,
   };
 }
 
@@ -81,13 +82,13 @@ function judgeAtFork(local: LocalEnd, fork: HistoryEntry): Divergence {
   const { timeline, lsn } = local.position;
   const left = `but the leader left timeline ${timeline} at ${lsnToText(fork.lsn)}`;
   if (!local.cleanPrimary) {
-    return lsn > fork.lsn ? diverged(`reaches ${lsnToText(lsn)}, ${left}`, fork.lsn) : { kind: 'none' };
+    return lsn > fork.lsn ? diverged(`local WAL ends at ${lsnToText(lsn)}, ${left}`, fork.lsn) : { kind: 'none' };
   }
-  // A shutdown checkpoint that starts at the fork, or is not the last that was taken over, is a record the leader does not have.
-  if (lsn >= fork.lsn) return diverged(`shut down at ${lsnToText(lsn)}, ${left}`, fork.lsn);
+  // The leader lacks a shutdown checkpoint that starts at or after the fork, or that does not end exactly at the fork.
+  if (lsn >= fork.lsn) return diverged(`this member shut down at ${lsnToText(lsn)}, ${left}`, fork.lsn);
   if (local.checkpointEnd === fork.lsn) return { kind: 'none' };
   const end = local.checkpointEnd === undefined ? 'an unknown position' : lsnToText(local.checkpointEnd);
-  return diverged(`its shutdown checkpoint ends at ${end}, ${left}`, fork.lsn);
+  return diverged(`the local shutdown checkpoint ends at ${end}, ${left}`, fork.lsn);
 }
 
 function diverged(why: string, forkLsn: Lsn | undefined): Divergence {

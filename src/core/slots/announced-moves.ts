@@ -3,22 +3,22 @@ import type { Slot } from '../model/local-postgres.ts';
 import type { Lsn } from '../model/lsn.ts';
 import type { Step } from '../model/plan.ts';
 
-/** What is known while the store is silent: the slots that are there, and how far they may be moved, by what others say. */
+/** What is known while etcd is unreachable: the local slots, and the positions that other members report for them. */
 export interface AnnouncedSlots {
   readonly actual: readonly Slot[];
   readonly positions: Readonly<Record<string, Lsn>>;
-  /** Nothing is moved beyond what is replayed here, or written on a primary. */
+  /** No slot is advanced beyond the replay position, or the flush position on a primary. */
   readonly reachedLsn: Lsn;
   readonly broken: Readonly<Record<string, string>>;
 }
 
-/** Slots are only moved on: whether one is wanted, the store would have to say. */
+/** Only advances slots. Creating or dropping one would need etcd. */
 export function announcedMoves({ actual, positions, reachedLsn, broken }: AnnouncedSlots): readonly Step[] {
   const physical: Record<string, Lsn> = {};
   const logical: LogicalSlotWork[] = [];
   for (const slot of actual.filter((each) => !each.active && each.isLost !== true && each.isFailover !== true)) {
-    const told = positions[slot.name];
-    const to = told === undefined || told < reachedLsn ? told : reachedLsn;
+    const published = positions[slot.name];
+    const to = published === undefined || published < reachedLsn ? published : reachedLsn;
     if (to === undefined || !isAhead(to, slot)) continue;
     if (slot.kind === 'physical') physical[slot.name] = to;
     else logical.push(...decodingOf(slot, to, broken));

@@ -1,25 +1,25 @@
 import { slotNameOf } from '../layout/slot-name.ts';
 import { isNostream, type Topology } from '../topology/whom-to-follow.ts';
 
-/** When the leader last saw each member whose slot is kept, by slot name; of one reign. */
+/** When the leader last saw each member whose slot it keeps, by slot name. Valid for one term. */
 export interface MemberSlotsSeen {
   readonly term: number;
   readonly atMs: Readonly<Record<string, number>>;
 }
 
-export interface SightOfMembers {
+export interface MemberObservation {
   readonly term: number;
   readonly nowMs: number;
   readonly ttlMs: number;
   readonly topology: Topology;
-  /** As the last leader told them; this reign begins with them. */
+  /** The slots that the previous leader retained. A new term starts with these. */
   readonly retained: readonly string[];
-  /** The store could not be read before, so nobody could be seen: nobody's time is up for that. */
+  /** etcd was unreachable until now, so no member could be seen. That time does not count toward the TTL. */
   readonly wasSilent: boolean;
 }
 
-/** A reign begins with everybody's full time; who is there has it again, and whose time is up is forgotten. */
-export function memberSlotsSeen(before: MemberSlotsSeen | undefined, sight: SightOfMembers): MemberSlotsSeen {
+/** A new term gives every slot its full TTL. A present member renews its TTL, and expired slots are forgotten. */
+export function memberSlotsSeen(before: MemberSlotsSeen | undefined, sight: MemberObservation): MemberSlotsSeen {
   const { nowMs, term, topology, ttlMs } = sight;
   const known = before?.term === term ? before.atMs : Object.fromEntries(sight.retained.map((name) => [name, nowMs]));
   const atMs: Record<string, number> = {};

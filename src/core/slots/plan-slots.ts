@@ -5,7 +5,7 @@ import type { Step } from '../model/plan.ts';
 import type { SlotMatcher } from '../settings/slot-settings.ts';
 import type { WantedSlot, WantedSlots } from './wanted-slots.ts';
 
-/** A standby or the primary, with what its slots are to become. */
+/** The actual and the wanted slots of a standby or the primary. */
 export interface SlotInput {
   readonly wanted: WantedSlots;
   readonly actual: readonly Slot[];
@@ -13,23 +13,23 @@ export interface SlotInput {
   readonly isPrimary: boolean;
   /** A standby with `sync_replication_slots` on. */
   readonly syncsSlots?: boolean;
-  /** Nothing is dropped: while paused, or while nobody serves as the leader. */
+  /** Drop nothing: the cluster is paused, or no leader is running. */
   readonly keepsAll: boolean;
-  /** Unknown slots are dropped if they bear one of these names; undefined: all of them, since slots are ours to manage. */
+  /** The names of unwanted slots that may be dropped; undefined if Kornak manages slots and may drop any. */
   readonly droppable: ReadonlySet<string> | undefined;
-  /** No slot may be moved beyond what is replayed here, or written on a primary. */
+  /** No slot is advanced beyond the replay position, or the flush position on a primary. */
   readonly reachedLsn: Lsn;
-  /** Logical slots that only a new copy mends. */
+  /** Logical slots that only a new copy can fix. */
   readonly broken: Readonly<Record<string, string>>;
 }
 
 export interface SlotPlan {
   readonly steps: readonly Step[];
-  /** What is done, for people; empty where slots only move. */
+  /** A description for the log; empty if slots are only advanced. */
   readonly why: string;
 }
 
-/** What is to be done so that the slots become those that are wanted; undefined: they are. */
+/** The steps that turn the actual slots into the wanted ones; undefined if they already match. */
 export function planSlots(input: SlotInput): SlotPlan | undefined {
   const there = new Map(input.actual.map((slot) => [slot.name, slot]));
   const drops = input.keepsAll ? [] : input.actual.filter((slot) => reasonToDrop(input, slot) !== undefined);
@@ -53,23 +53,23 @@ function wording(
 ): string {
   const made = [...creates, ...logical.filter((work) => work.to === undefined)].map(({ name }) => name);
   return [
-    ...drops.map((slot) => `slot ${slot.name} dropped: ${reasonToDrop(input, slot) ?? ''}`),
-    ...(made.length === 0 ? [] : [`slots made: ${made.join(', ')}`]),
+    ...drops.map((slot) => `dropping replication slot ${slot.name}: ${reasonToDrop(input, slot) ?? ''}`),
+    ...(made.length === 0 ? [] : [`creating replication slots: ${made.join(', ')}`]),
   ].join('; ');
 }
 
-/** Why a slot must go; undefined: it may stay, or cannot be dropped now because somebody uses it. */
+/** Why a slot must be dropped; undefined if it may stay or is in use. */
 export function reasonToDrop(input: SlotInput, slot: Slot): string | undefined {
   if (slot.active) return undefined;
   if (slot.isFailover === true) {
-    // After a switchover the server refuses to keep one in step that it did not make itself.
+    // After a switchover, PostgreSQL refuses to synchronize a slot that its own slot sync did not create.
     const isStale = !input.isPrimary && slot.kind === 'logical' && slot.isSynced === false;
-    return isStale ? 'a failover slot of an earlier reign, which is not kept in step here' : undefined;
+    return isStale ? 'it is a failover slot from an earlier term, which PostgreSQL cannot synchronize' : undefined;
   }
   if (isIgnored(slot, input.ignored)) return undefined;
   const wanted = input.wanted.slots.get(slot.name);
-  if (wanted === undefined) return input.droppable?.has(slot.name) === false ? undefined : 'nobody needs it';
-  if (slot.kind !== wanted.kind) return `it is ${slot.kind}`;
+  if (wanted === undefined) return input.droppable?.has(slot.name) === false ? undefined : 'it is no longer needed';
+  if (slot.kind !== wanted.kind) return `it is ${slot.kind} but should be ${wanted.kind}`;
   return wanted.kind === 'physical' ? reasonToRemake(slot, wanted) : reasonToRedefine(input, slot, wanted);
 }
 
@@ -85,18 +85,19 @@ function reasonToRedefine(
 ): string | undefined {
   if (isSyncedByServer(input, wanted)) return 'PostgreSQL synchronizes this failover slot itself';
   const isOther = plugin !== wanted.plugin || database !== wanted.database;
-  if (isOther) return `it is for ${plugin ?? 'no plugin'} in ${database ?? 'no database'}`;
-  // On a standby a new copy takes its place.
-  return isLost === true && input.isPrimary ? 'its WAL is gone' : undefined;
+  if (isOther)
+    return `its plugin (${plugin ?? 'none'}) or database (${database ?? 'none'}) differs from the configuration`;
+  // On a standby, a new copy replaces it.
+  return isLost === true && input.isPrimary ? 'its WAL has been removed' : undefined;
 }
 
 function reasonToRemake(slot: Slot, wanted: WantedSlot): string | undefined {
-  if (slot.isLost === true) return 'its WAL is gone';
-  if (slot.restartLsn === undefined) return 'it keeps no WAL';
-  return slot.hasXmin === true && !wanted.isExpectedActive ? 'it holds back vacuum and nobody uses it' : undefined;
+  if (slot.isLost === true) return 'its WAL has been removed';
+  if (slot.restartLsn === undefined) return 'it reserves no WAL';
+  return slot.hasXmin === true && !wanted.isExpectedActive ? 'it is unused and holds back vacuum' : undefined;
 }
 
-/** All attributes that a matcher gives are the slot's. */
+/** A matcher applies if every attribute that it specifies matches the slot. */
 export function isIgnored(slot: Slot, ignored: readonly SlotMatcher[]): boolean {
   const fits = (given: string | undefined, has: string | undefined): boolean => given === undefined || given === has;
   return ignored.some(
@@ -109,7 +110,10 @@ function least(a: Lsn, b: Lsn): Lsn {
   return a < b ? a : b;
 }
 
-/** Slots that nobody connects to here follow what the leader tells, so that they do not keep WAL for ever. */
+/**
+ * Slots with no local consumer are advanced to the leader's published positions, so that they do not retain WAL
+ * forever.
+ */
 function movesOf(
   { wanted, reachedLsn }: SlotInput,
   there: ReadonlyMap<string, Slot>,
@@ -146,7 +150,7 @@ function decodableFrom({ broken }: SlotInput, wanted: LogicalSlot, slot: Slot | 
   return isIt && broken[slot.name] === undefined ? slot.confirmedFlushLsn : undefined;
 }
 
-/** Logical slots that a standby should have and lacks, or has in a state that only a new copy mends. */
+/** Logical slots that a standby lacks, or that only a new copy can fix. */
 export function slotsToCopy(input: SlotInput): readonly WantedSlot[] {
   if (input.isPrimary) return [];
   const there = new Map(input.actual.map((slot) => [slot.name, slot]));

@@ -1,24 +1,27 @@
 import type { MemberSlotsSeen } from './member-slots-seen.ts';
 import type { SlotReadiness } from './slot-readiness.ts';
 
-/** What is remembered of slots between cycles. Times are of the boot clock. */
+/** Slot state that is kept between cycles. Times are on the boot clock. */
 export interface SlotMemory {
-  /** undefined: not leading. */
+  /** undefined unless this member is the leader. */
   readonly membersSeen: MemberSlotsSeen | undefined;
-  /** When slots were last made, dropped or moved: what fails is not tried again at once. */
+  /** When slots were last created, dropped or advanced. A failed step is not retried immediately. */
   readonly triedMs: number;
-  /** When logical slots were last tended. */
+  /** When logical slots were last created or advanced. */
   readonly tendedMs: number;
-  /** Since when logical slots have waited to be copied from the leader; undefined: none does. */
+  /** Since when logical slots have been waiting to be copied from the leader; undefined if none is waiting. */
   readonly copyWantedMs: number | undefined;
-  /** Copies made or tried not long ago: each next one waits longer. */
+  /** The number of recent copy attempts. Each one increases the delay before the next. */
   readonly copies: number;
   readonly copyHoldOffMs: number;
-  /** It has followed with `use_slots` on and has neither led nor been a primary since: its permanent slots are copies. */
+  /**
+   * The permanent slots are copies: this member was a replica with `use_slots` on, and has not been leader or primary
+   * since.
+   */
   readonly hasCopies: boolean;
-  /** Contradictions that people have been told of. */
+  /** The conflicts that were last reported. */
   readonly clashesReported: string;
-  /** Of a standby's copies; undefined: there are none. */
+  /** The readiness of a standby's copied slots; undefined if it has none. */
   readonly readiness: SlotReadiness | undefined;
 }
 

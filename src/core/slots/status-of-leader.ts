@@ -5,21 +5,21 @@ import type { Lsn } from '../model/lsn.ts';
 import type { MemberSlotsSeen } from './member-slots-seen.ts';
 import { keepsAllMemberSlots, type SlotContext } from './wanted-slots.ts';
 
-/** What the leader tells in /status: from its slots' positions the others move theirs. */
+/** The leader's /status. The other members advance their slots to these positions. */
 export function statusOfLeader(
-  scene: SlotContext,
+  context: SlotContext,
   leader: { readonly flushLsn: Lsn; readonly slots: readonly Slot[] },
   seen: MemberSlotsSeen | undefined,
 ): ClusterStatus & { readonly optime: Lsn } {
-  const permanent = scene.settings.permanentSlots;
-  const reportsAll = keepsAllMemberSlots(scene);
+  const permanent = context.settings.permanentSlots;
+  const reportsAll = keepsAllMemberSlots(context);
   const slots: Record<string, Lsn> = {};
   for (const slot of leader.slots) {
     const at = slot.kind === 'logical' ? slot.confirmedFlushLsn : slot.restartLsn;
     const isReported = reportsAll || Object.hasOwn(permanent, slot.name);
     if (at !== undefined && slot.isFailover !== true && isReported) slots[slot.name] = at;
   }
-  const own = slotNameOf(scene.me);
+  const own = slotNameOf(context.me);
   if (reportsAll || Object.hasOwn(permanent, own)) slots[own] = leader.flushLsn;
   const retainSlots = reportsAll ? retained(seen, permanent) : [];
   return { optime: leader.flushLsn, slots, retainSlots };

@@ -6,13 +6,13 @@ import type { PermanentSlot } from '../settings/slot-settings.ts';
 import { circles, isNostream, tagsOf, type Topology, whomToFollow } from '../topology/whom-to-follow.ts';
 import { type FeedbackContext, mayHoldLogical } from './needs-feedback.ts';
 
-/** Slots can be advanced from version 11 on, so only then other members than the upstream keep them. */
+/** Slots can be advanced since PostgreSQL 11. Before that, only a member's upstream keeps its slot. */
 const ADVANCES_SINCE = 110_000;
 
-/** Everything that says which slots a member keeps. */
+/** The inputs that determine which slots a member keeps. */
 export interface SlotContext extends FeedbackContext {
   readonly status: ClusterStatus;
-  /** Slots of members that were here a moment ago: they are expected back, as after an outage of the store. */
+  /** Slots of members that disappeared recently and are expected back, for example after an etcd outage. */
   readonly recentlyGone: ReadonlySet<string>;
   /** `server_version_num`. */
   readonly serverVersion: number;
@@ -20,9 +20,9 @@ export interface SlotContext extends FeedbackContext {
 
 interface Wanted {
   readonly name: string;
-  /** Its member connects here, given who follows whom; or it is a permanent one, on the leader. */
+  /** The slot's member streams from this server, or it is a permanent slot on the leader. */
   readonly isExpectedActive: boolean;
-  /** How far it may be moved, as the leader tells it. */
+  /** The position that it may be advanced to, as published by the leader. */
   readonly position: Lsn | undefined;
 }
 
@@ -38,79 +38,79 @@ export type WantedSlot =
 
 export interface WantedSlots {
   readonly slots: ReadonlyMap<string, WantedSlot>;
-  /** What the configuration or the names contradict themselves in, for people. */
+  /** Conflicts in the configuration or in member names, as messages for the operator. */
   readonly clashes: readonly string[];
 }
 
-/** Whether every member keeps the slots of all others, so that whoever is promoted has them. */
+/** Whether every member keeps slots for all others, so that they exist after any promotion. */
 export function keepsAllMemberSlots({ settings, serverVersion }: SlotContext): boolean {
   return settings.memberSlotsTtlMs > 0 && serverVersion >= ADVANCES_SINCE;
 }
 
-/** Which slots this member should have (spec: ha.md 5.4). */
-export function wantedSlots(scene: SlotContext): WantedSlots {
-  const { settings, topology } = scene;
+/** The slots that this member should have, by the same rules as Patroni. */
+export function wantedSlots(context: SlotContext): WantedSlots {
+  const { settings, topology } = context;
   if (!settings.useSlots) return { slots: new Map(), clashes: [] };
-  const clashes = [...nameClashes(topology.members), ...circleClashes(topology)];
+  const clashes = [...nameClashes(topology.members), ...cycleClashes(topology)];
   const slots = new Map<string, WantedSlot>();
   for (const member of topology.members) {
-    if (isKept(scene, member)) slots.set(slotNameOf(member.name), memberSlot(scene, member));
+    if (isKept(context, member)) slots.set(slotNameOf(member.name), memberSlot(context, member));
   }
-  for (const name of retained(scene)) if (!slots.has(name)) slots.set(name, absentMemberSlot(scene, name));
+  for (const name of retained(context)) if (!slots.has(name)) slots.set(name, absentMemberSlot(context, name));
   for (const [name, slot] of Object.entries(settings.permanentSlots)) {
-    const clash = addPermanent(scene, slots, name, slot);
+    const clash = addPermanent(context, slots, name, slot);
     if (clash !== undefined) clashes.push(clash);
   }
   return { slots, clashes };
 }
 
-function isKept(scene: SlotContext, member: Member): boolean {
-  const { me, topology } = scene;
+function isKept(context: SlotContext, member: Member): boolean {
+  const { me, topology } = context;
   if (member.name === me || isNostream(topology, member.name)) return false;
   if (slotNameOf(member.name) === slotNameOf(me)) return false;
   const streamsFromMe = whomToFollow(topology, member.name) === me;
-  if (!keepsAllMemberSlots(scene) || isKeptAway(scene))
-    return streamsFromMe || (topology.leader !== me && isTiedTo(scene, member));
+  if (!keepsAllMemberSlots(context) || isNeverPromoted(context))
+    return streamsFromMe || (topology.leader !== me && isTiedTo(context, member));
   return true;
 }
 
-/** It would stream from here, were the upstream on the leader's timeline already. */
+/** The member would stream from this one if this one were already on the leader's timeline. */
 function isTiedTo({ me, topology }: SlotContext, member: Member): boolean {
   return member.name !== topology.leader && tagsOf(topology, member.name)['replicatefrom'] === me;
 }
 
-/** Tagged never to lead, so nobody will look for slots here who does not stream from here. */
-function isKeptAway({ me, topology }: SlotContext): boolean {
+/** A member that can never be promoted needs slots only for its own cascading replicas. */
+function isNeverPromoted({ me, topology }: SlotContext): boolean {
   return topology.leader !== me && isNeverLeader(tagsOf(topology, me));
 }
 
-function retained(scene: SlotContext): readonly string[] {
-  if (!keepsAllMemberSlots(scene) || isKeptAway(scene)) return [];
+function retained(context: SlotContext): readonly string[] {
+  if (!keepsAllMemberSlots(context) || isNeverPromoted(context)) return [];
   const nostream = new Set(
-    scene.topology.members
-      .filter((member) => isNostream(scene.topology, member.name))
+    context.topology.members
+      .filter((member) => isNostream(context.topology, member.name))
       .map((member) => slotNameOf(member.name)),
   );
-  return scene.status.retainSlots.filter((name) => name !== slotNameOf(scene.me) && !nostream.has(name));
+  return context.status.retainSlots.filter((name) => name !== slotNameOf(context.me) && !nostream.has(name));
 }
 
-function memberSlot(scene: SlotContext, member: Member): WantedSlot {
+function memberSlot(context: SlotContext, member: Member): WantedSlot {
   const name = slotNameOf(member.name);
   return {
     kind: 'physical',
     name,
-    isExpectedActive: whomToFollow(scene.topology, member.name) === scene.me,
-    position: memberPosition(scene, member),
+    isExpectedActive: whomToFollow(context.topology, member.name) === context.me,
+    position: memberPosition(context, member),
   };
 }
 
-/** Of who does not stream from the leader, and where the leader tells no slots of members, the member itself knows best. */
+/** A member's own position also counts if it cascades, or if the leader is too old to publish member slots. */
 function memberPosition({ status, topology }: SlotContext, member: Member): Lsn | undefined {
-  const told = status.slots[slotNameOf(member.name)];
+  const published = status.slots[slotNameOf(member.name)];
   const leaderReports = isSinceVersion4(topology.members.find(({ name }) => name === topology.leader)?.data.version);
   const cascades = typeof tagsOf(topology, member.name)['replicatefrom'] === 'string';
   const own = cascades || !leaderReports ? member.data.xlogLocation : undefined;
-  return told === undefined || own === undefined ? (told ?? own) : maxLsn(told, own);
+  return published === undefined || own === undefined ? (published ?? own) : maxLsn(published, own);
 }
 
 function isSinceVersion4(version: string | undefined): boolean {
@@ -121,26 +121,26 @@ function absentMemberSlot({ status, recentlyGone }: SlotContext, name: string): 
   return { kind: 'physical', name, isExpectedActive: recentlyGone.has(name), position: status.slots[name] };
 }
 
-/** Adds a permanent slot where it belongs; tells why it cannot be had, if its name is taken. */
+/** Adds a permanent slot if this member should keep it. Returns a message if its name is taken. */
 function addPermanent(
-  scene: SlotContext,
+  context: SlotContext,
   slots: Map<string, WantedSlot>,
   name: string,
   slot: PermanentSlot,
 ): string | undefined {
-  const { me, topology, status } = scene;
+  const { me, topology, status } = context;
   const position = status.slots[name];
   if (slot.kind === 'physical') {
-    if (name === slotNameOf(me) || !isPhysicalKept(scene, slot.clusterType)) return undefined;
+    if (name === slotNameOf(me) || !isPhysicalKept(context, slot.clusterType)) return undefined;
     const owner = topology.members.find((member) => slotNameOf(member.name) === name);
-    const ofNobody = { kind: 'physical', name, isExpectedActive: topology.leader === me, position } as const;
-    slots.set(name, slots.get(name) ?? (owner === undefined ? ofNobody : memberSlot(scene, owner)));
+    const unowned = { kind: 'physical', name, isExpectedActive: topology.leader === me, position } as const;
+    slots.set(name, slots.get(name) ?? (owner === undefined ? unowned : memberSlot(context, owner)));
     return undefined;
   }
   if (topology.members.some((member) => slotNameOf(member.name) === name) || slots.has(name))
-    return `the permanent logical slot ${name} is named like the slot of a member; it is left out`;
-  if (!isLogicalKept(scene)) return undefined;
-  slots.set(name, { ...slot, name, isExpectedActive: topology.leader === me, position, ...asFailover(scene, name) });
+    return `ignoring permanent logical slot ${name}: a member's slot has the same name; rename the slot`;
+  if (!isLogicalKept(context)) return undefined;
+  slots.set(name, { ...slot, name, isExpectedActive: topology.leader === me, position, ...asFailover(context, name) });
   return undefined;
 }
 
@@ -151,14 +151,16 @@ function asFailover({ topology }: SlotContext, slot: string): { isFailover?: tru
   return position === undefined ? {} : { isFailover: true, position };
 }
 
-function isPhysicalKept(scene: SlotContext, clusterType: 'primary' | 'standby' | undefined): boolean {
-  const isOfThisCluster = clusterType === undefined || (clusterType === 'standby') === scene.isStandbyCluster;
-  const isElsewhere = scene.serverVersion < ADVANCES_SINCE && scene.topology.leader !== scene.me;
-  return isOfThisCluster && !isElsewhere && !isKeptAway(scene);
+function isPhysicalKept(context: SlotContext, clusterType: 'primary' | 'standby' | undefined): boolean {
+  const isOfThisCluster = clusterType === undefined || (clusterType === 'standby') === context.isStandbyCluster;
+  const isElsewhere = context.serverVersion < ADVANCES_SINCE && context.topology.leader !== context.me;
+  return isOfThisCluster && !isElsewhere && !isNeverPromoted(context);
 }
 
-function isLogicalKept(scene: SlotContext): boolean {
-  return scene.serverVersion >= ADVANCES_SINCE && !scene.isStandbyCluster && mayHoldLogical(scene.topology, scene.me);
+function isLogicalKept(context: SlotContext): boolean {
+  return (
+    context.serverVersion >= ADVANCES_SINCE && !context.isStandbyCluster && mayHoldLogical(context.topology, context.me)
+  );
 }
 
 function nameClashes(members: readonly Member[]): string[] {
@@ -170,11 +172,11 @@ function nameClashes(members: readonly Member[]): string[] {
   }
   return [...namesOf]
     .filter(([, names]) => names.length > 1)
-    .map(([slot, names]) => `the members ${names.join(', ')} share the slot name ${slot}; rename one`);
+    .map(([slot, names]) => `members ${names.join(', ')} share the slot name ${slot}; rename one of them`);
 }
 
-function circleClashes(topology: Topology): string[] {
+function cycleClashes(topology: Topology): string[] {
   const names = circles(topology);
   if (names.length === 0) return [];
-  return [`replicatefrom of ${names.join(', ')} goes round in a circle; they follow the leader`];
+  return [`the replicatefrom tags of ${names.join(', ')} form a cycle; these members follow the leader instead`];
 }

@@ -1,4 +1,4 @@
-import { mayWaitFor, safeSync } from './footing.ts';
+import { mayWaitFor, safeSync } from './sync-snapshot.ts';
 import { markMove } from './in-effect.ts';
 import { resolveQuorum } from './quorum-resolver.ts';
 import type { QuorumOp, QuorumState } from './quorum-state.ts';
@@ -7,17 +7,17 @@ import type { SyncMove, SyncContext } from './sync-move.ts';
 import { formatAnyOf } from './sync-names.ts';
 import type { SyncState } from '../model/cluster.ts';
 
-/** Everybody who acknowledges; who may not lead only while there are not enough others. */
+/** All standbys that acknowledge commits. Those tagged `nofailover` are included only if there are too few others. */
 function electorate({ input, active, nofailover }: SyncContext): readonly string[] {
   const able = active.filter((name) => !nofailover.has(name));
   const unable = active.filter((name) => nofailover.has(name));
   return [...able, ...unable.slice(0, Math.max(0, input.count - able.length))];
 }
 
-function stateOf(scene: SyncContext): QuorumState {
-  const { input, footing } = scene;
-  const { me, sync, names, holders } = footing;
-  const active = new Set(electorate(scene));
+function stateOf(context: SyncContext): QuorumState {
+  const { input, snapshot } = context;
+  const { me, sync, names, holders } = snapshot;
+  const active = new Set(electorate(context));
   return {
     me,
     leader: sync.leader,
@@ -42,54 +42,55 @@ function isSameSync(a: SyncState, b: SyncState): boolean {
 
 type Steps = Pick<SyncMove, 'writeSync' | 'setNames' | 'mark'> & { readonly wait?: string };
 
-/** What can be done of the resolver's moves now: up to the first change of the setting, each only as far as it is safe. */
-function firstSteps(scene: SyncContext, ops: readonly QuorumOp[]): Steps {
-  let sync: SyncState = scene.footing.sync;
+/** The resolver's operations that are safe to apply now, up to the first change of the setting. */
+function firstSteps(context: SyncContext, ops: readonly QuorumOp[]): Steps {
+  let sync: SyncState = context.snapshot.sync;
   for (const op of ops) {
     if (op.kind === 'voters') {
-      sync = safeSync({ voters: [...op.voters], quorum: op.quorum }, scene.footing) ?? sync;
+      sync = safeSync({ voters: [...op.voters], quorum: op.quorum }, context.snapshot) ?? sync;
       continue;
     }
     const names = [...op.names];
-    const setting = settingMove(scene, { names, count: op.count }, formatAnyOf(names, op.count));
-    const written = isSameSync(sync, scene.footing.sync) ? {} : { writeSync: sync };
+    const setting = settingMove(context, { names, count: op.count }, formatAnyOf(names, op.count));
+    const written = isSameSync(sync, context.snapshot.sync) ? {} : { writeSync: sync };
     if (setting.wait !== undefined) return { ...written, wait: setting.wait };
-    const isSafe = mayWaitFor(op.count, names, sync, scene.footing.me);
+    const isSafe = mayWaitFor(op.count, names, sync, context.snapshot.me);
     if (setting.now !== undefined && isSafe) return { ...written, ...setting.now };
     return written;
   }
-  return isSameSync(sync, scene.footing.sync) ? {} : { writeSync: sync };
+  return isSameSync(sync, context.snapshot.sync) ? {} : { writeSync: sync };
 }
 
-/** The setting names the right ones in priority's way: it is written anew. */
-function asAny(scene: SyncContext): SyncMove | undefined {
-  const { names } = scene.footing;
+/** The setting lists the right standbys in priority syntax, so it is rewritten with ANY. */
+function asAny(context: SyncContext): SyncMove | undefined {
+  const { names } = context.snapshot;
   if (names.method !== 'first' || names.names.length === 0 || !names.readable) return undefined;
-  const { now } = settingMove(scene, names, formatAnyOf(names.names, names.count));
-  return now === undefined ? undefined : { why: 'commits are to wait for any of the voters', ...now };
+  const { now } = settingMove(context, names, formatAnyOf(names.names, names.count));
+  return now === undefined ? undefined : { why: 'converting synchronous_standby_names to quorum syntax', ...now };
 }
 
-/** Names nobody that could be waited for, and commits wait all the same: strict mode's placeholder, or what cannot be read. */
-function isLeftover({ input, footing, active }: SyncContext): boolean {
-  return active.length === 0 && footing.names.names.length === 0 && input.primary.sync.names !== '';
+/** Commits wait although the setting lists no standby: it holds strict mode's placeholder, or cannot be parsed. */
+function isLeftover({ input, snapshot, active }: SyncContext): boolean {
+  return active.length === 0 && snapshot.names.names.length === 0 && input.primary.sync.names !== '';
 }
 
 function why(steps: Steps): string {
   const { writeSync, setNames } = steps;
-  if (setNames !== undefined) return `commits are to wait for ${setNames ?? 'nobody'}`;
-  return writeSync === undefined ? (steps.wait ?? '') : 'every acknowledged commit stays electable';
+  if (setNames !== undefined) return `setting synchronous_standby_names to ${setNames ?? 'none'}`;
+  return writeSync === undefined ? (steps.wait ?? '') : 'every quorum has all acknowledged commits';
 }
 
-/** Quorum mode: commits wait for any `count` of all standbys, and whoever has the votes of the quorum may lead. */
-export function planQuorum(scene: SyncContext): SyncMove | undefined {
-  const { ops, restart, warning } = resolveQuorum(stateOf(scene));
-  const steps = firstSteps(scene, ops);
+/** Quorum mode: commits wait for any `count` of the standbys, and a member needs a quorum of votes to be promoted. */
+export function planQuorum(context: SyncContext): SyncMove | undefined {
+  const { ops, restart, warning } = resolveQuorum(stateOf(context));
+  const steps = firstSteps(context, ops);
   const { wait, ...done } = steps;
   if (done.writeSync !== undefined || done.setNames !== undefined) return { why: warning ?? why(steps), ...done };
   if (wait !== undefined) return { why: wait };
-  const mark = markMove(scene);
+  const mark = markMove(context);
   if (mark !== undefined) return mark;
-  if (isLeftover(scene)) return { why: 'nobody is there to be waited for', setNames: null, mark: null };
-  if (restart || ops.length > 0) return { why: 'waiting for the standbys to pass the mark' };
-  return asAny(scene);
+  if (isLeftover(context))
+    return { why: 'no standby is available; clearing synchronous_standby_names', setNames: null, mark: null };
+  if (restart || ops.length > 0) return { why: 'waiting for the standbys to catch up' };
+  return asAny(context);
 }

@@ -1,5 +1,5 @@
 import type { SyncState } from '../model/cluster.ts';
-import type { Footing } from './footing.ts';
+import type { SyncSnapshot } from './sync-snapshot.ts';
 import { planPriority } from './plan-priority.ts';
 import { planQuorum } from './plan-quorum.ts';
 import { acknowledgingStandbys, type Standby, withinLag } from './standbys.ts';
@@ -9,32 +9,38 @@ import { isSameName, parseSyncNames } from './sync-names.ts';
 
 function switchOff(input: SyncInput): SyncMove | undefined {
   const { names } = input.primary.sync;
-  // One that says nothing would keep everybody but the last leader from leading.
+  // Even an empty /sync is deleted, because it would prevent every member but the last leader from being promoted.
   if (input.sync.value.leader !== undefined || input.sync.revision !== 0) {
-    return { why: 'synchronous replication is switched off', deleteSync: true, setNames: null, mark: null };
+    return { why: 'disabling synchronous replication', deleteSync: true, setNames: null, mark: null };
   }
   if (names !== '' && names === input.lastSet)
-    return { why: 'nobody needs to be waited for', setNames: null, mark: null };
+    return { why: 'synchronous mode is off; clearing synchronous_standby_names', setNames: null, mark: null };
   return undefined;
 }
 
-/** /sync is not ours to rest on yet: an unknown write is settled by writing, and a new reign begins with nobody. */
+/**
+ * Makes /sync reliable first. A write with an unknown outcome is settled by writing again, and a new term starts with
+ * no voters.
+ */
 function takeCharge({ me, sync, mode, unsettled }: SyncInput): SyncMove | undefined {
   const { leader } = sync.value;
   if (leader === undefined || (leader !== me && mode === 'on')) {
     const writeSync = { leader: me, voters: [], quorum: 0 };
-    return { why: 'synchronous replication is switched on', writeSync, mark: null };
+    return { why: 'enabling synchronous replication', writeSync, mark: null };
   }
   if (!unsettled || leader !== me) return undefined;
-  return { why: 'an earlier write of /sync may still land: written again as it stands', writeSync: sync.value };
+  return {
+    why: 'rewriting /sync unchanged, because the outcome of an earlier write is unknown',
+    writeSync: sync.value,
+  };
 }
 
-/** As its member spells it. */
+/** The name as the member itself spells it. */
 function spelled(name: string, input: SyncInput): string {
   return [input.me, ...input.members.map((member) => member.name)].find((each) => isSameName(each, name)) ?? name;
 }
 
-function footingOf(input: SyncInput, leader: string, standbys: readonly Standby[]): Footing {
+function snapshotOf(input: SyncInput, leader: string, standbys: readonly Standby[]): SyncSnapshot {
   const { primary, mark } = input;
   const names = parseSyncNames(primary.sync.names);
   const { voters, quorum }: SyncState = input.sync.value;
@@ -48,35 +54,36 @@ function footingOf(input: SyncInput, leader: string, standbys: readonly Standby[
   };
 }
 
-function sceneOf(input: SyncInput, leader: string): SyncContext {
+function contextOf(input: SyncInput, leader: string): SyncContext {
   const holding = acknowledgingStandbys({ ...input, voters: input.sync.value.voters });
-  const footing = footingOf(input, leader, holding);
-  // Whoever lags too far is not waited for, and holds what it holds all the same.
+  const snapshot = snapshotOf(input, leader, holding);
+  // A standby that lags too much is not waited for, but still counts for the commits that it has.
   const there = withinLag(holding, input).map(({ name }) => name);
-  const expected = footing.sync.voters.filter(
+  const expected = snapshot.sync.voters.filter(
     (name) =>
       input.expected.has(name) &&
       !input.stalled.has(name) &&
-      footing.names.names.includes(name) &&
+      snapshot.names.names.includes(name) &&
       !holding.some((each) => each.name === name),
   );
   return {
     input,
-    footing,
+    snapshot,
     active: [...there, ...expected],
     nofailover: new Set(input.members.filter(({ nofailover }) => nofailover).map(({ name }) => name)),
   };
 }
 
 /**
- * The next move by the rules of safety.md, "What /sync rests on": raise what commits wait for first, then /sync; lower /sync
- * first. Pure and stateless but for the mark, so an interruption at any point is just the next input.
+ * The next safe change (docs/explain/safety.md). To add a standby, change `synchronous_standby_names` first and then
+ * /sync. To remove one, change /sync first. The only state is the mark, so the sequence can be interrupted at any
+ * point.
  */
 export function planSync(input: SyncInput): SyncMove | undefined {
   if (input.mode === 'off') return switchOff(input);
   const first = takeCharge(input);
   const { leader } = input.sync.value;
   if (first !== undefined || leader === undefined) return first;
-  const scene = sceneOf(input, leader);
-  return strictHold(scene) ?? (input.mode === 'quorum' ? planQuorum(scene) : planPriority(scene));
+  const context = contextOf(input, leader);
+  return strictHold(context) ?? (input.mode === 'quorum' ? planQuorum(context) : planPriority(context));
 }

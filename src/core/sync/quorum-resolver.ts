@@ -3,21 +3,21 @@ import {
   isSame,
   isStrictlyWithin,
   isWithin,
-  keepsTogether,
+  hasOverlap,
   minus,
   type QuorumOp,
   type QuorumState,
-  type Standing,
+  type OverlapState,
   union,
 } from './quorum-state.ts';
 import { universalPath } from './universal-path.ts';
 
 export interface QuorumMoves {
-  /** In the order in which they are to be made; each alone leaves every acknowledged commit electable. */
+  /** In execution order. After each one, every election quorum still has every acknowledged commit. */
   readonly ops: readonly QuorumOp[];
-  /** Nobody has caught up yet: look again at PostgreSQL. */
+  /** No standby has caught up yet. Query PostgreSQL again. */
   readonly restart: boolean;
-  /** `/sync` and the setting did not belong together. */
+  /** Set if /sync and the setting were inconsistent. */
   readonly warning?: string;
 }
 
@@ -26,11 +26,11 @@ const first = (names: ReadonlySet<string>, count: number): Set<string> =>
 const last = (names: ReadonlySet<string>, count: number): Set<string> =>
   new Set([...names].toSorted().toReversed().slice(0, count));
 
-/** The table of the contract has no move for this state. */
+/** Patroni's algorithm has no transition for this state. */
 class NoMove extends Error {}
-/** The run ends here and begins anew with what PostgreSQL then says. */
+/** Ends this run. The next one starts from PostgreSQL's new state. */
 class Restart extends Error {}
-/** One for all: none of them has a place to tell. */
+/** A shared instance, because the stack trace is never used. */
 const RESTART = new Restart();
 
 class Resolver {
@@ -61,10 +61,10 @@ class Resolver {
   resolve(): void {
     if (this.leader !== this.me) {
       this.becomeLeader();
-      // One look's time for the others to connect.
+      // Give the other members one cycle to connect.
       if (common(this.names, this.active).size === 0) return;
-    } else if (!keepsTogether(this.standing())) {
-      this.warning = 'what commits wait for and /sync do not belong together';
+    } else if (!hasOverlap(this.overlapState())) {
+      this.warning = 'synchronous_standby_names and /sync are inconsistent';
       this.setVoters(this.names.size - this.count, this.names);
     }
     const reachable = common(this.names, this.active).size;
@@ -78,12 +78,12 @@ class Resolver {
     this.followWanted();
   }
 
-  private standing(): Standing {
+  private overlapState(): OverlapState {
     const { me, leader, quorum, voters, count, names } = this;
     return { me, leader, quorum, voters, count, names };
   }
 
-  /** Phase 0: the voters of the last leader are those of this one, with the last leader among them. */
+  /** Phase 0: the new leader inherits the previous leader's voters, and adds the previous leader to them. */
   private becomeLeader(): void {
     const voters = union(minus(this.voters, new Set([this.me])), new Set([this.leader]));
     if (this.names.size === 0) this.setNames(voters.size - this.quorum, voters);
@@ -96,9 +96,9 @@ class Resolver {
   /** Phase 1a: interrupted with more voters than names. */
   private endWithMoreVoters(): void {
     const dropped = minus(minus(this.voters, this.names), this.active);
-    const isWhole = isWithin(this.names, this.active);
+    const isComplete = isWithin(this.names, this.active);
     if (dropped.size > 0)
-      this.setVoters(this.voters.size - dropped.size - this.count, minus(this.voters, dropped), isWhole);
+      this.setVoters(this.voters.size - dropped.size - this.count, minus(this.voters, dropped), isComplete);
     this.setNames(this.count, union(this.names, common(this.voters, this.active)));
   }
 
@@ -114,7 +114,7 @@ class Resolver {
     if (names.size < this.names.size) this.setNames(Math.min(this.count, names.size), names);
   }
 
-  /** Phase 1c: voters and names are the same; one of the two numbers is greater than it need be. */
+  /** Phase 1c: voters and names are the same, but the quorum or the count is larger than necessary. */
   private useMargin(): void {
     const { voters, names, count, wanted, confirmed } = this;
     const all = union(voters, names).size;
@@ -126,7 +126,7 @@ class Resolver {
     }
   }
 
-  /** Phase 2: names that do not answer any more. */
+  /** Phase 2: remove standbys that are no longer active. */
   private dropGone(): void {
     let gone = minus(this.names, this.active);
     if (gone.size === 0) return;
@@ -151,7 +151,7 @@ class Resolver {
     this.setNames(count, names);
   }
 
-  /** Phase 3: standbys that are not among the names yet. */
+  /** Phase 3: add standbys that are not in the setting yet. */
   private takeNew(): void {
     let fresh = minus(this.active, this.names);
     if (fresh.size === 0) return;
@@ -187,7 +187,7 @@ class Resolver {
   private setVoters(wantedQuorum: number, wantedVoters: ReadonlySet<string>, isAdjusted = true): void {
     let [quorum, voters] = [wantedQuorum, wantedVoters];
     if (quorum < 0 || (quorum > 0 && quorum >= voters.size)) throw new NoMove(`quorum ${quorum} of ${voters.size}`);
-    // Nobody is told of before somebody has caught up.
+    // No voter is published until a standby has caught up.
     if (this.confirmed === 0 && this.voters.size === 0) [quorum, voters] = [0, new Set()];
     else if (isAdjusted) quorum += Math.max(this.count - this.confirmed, 0);
     if (quorum === this.quorum && isSame(voters, this.voters)) {
@@ -200,7 +200,7 @@ class Resolver {
   }
 
   private emitVoters(): void {
-    this.assertTogether();
+    this.assertOverlap();
     this.ops.push({ kind: 'voters', leader: this.leader, quorum: this.quorum, voters: this.voters });
   }
 
@@ -209,33 +209,33 @@ class Resolver {
     if (count === this.count && isSame(names, this.names)) return;
     this.count = count;
     this.names = names;
-    this.assertTogether();
+    this.assertOverlap();
     this.ops.push({ kind: 'names', count, names });
   }
 
-  private assertTogether(): void {
-    if (!keepsTogether(this.standing())) throw new NoMove('acknowledging and electing sets would come apart');
+  private assertOverlap(): void {
+    if (!hasOverlap(this.overlapState())) throw new NoMove('the acknowledging and the voting sets would not overlap');
   }
 }
 
-/** Of two changes of one kind in a row only the later is made. */
+/** Of two consecutive changes of the same kind, only the later one is applied. */
 function merged(ops: readonly QuorumOp[]): readonly QuorumOp[] {
   return ops.filter((op, at) => ops[at + 1]?.kind !== op.kind);
 }
 
 /**
- * The moves of the contract's quorum resolver (ha.md 4.5), one run of it. Where that has none or would come apart, the universal
- * path: it reaches the target from every state.
+ * One run of Patroni's quorum state resolver. If that has no transition or would become unsafe, `universalPath` is
+ * used, which reaches the target from any state.
  */
 export function resolveQuorum(state: QuorumState): QuorumMoves {
   const resolver = new Resolver(state);
-  const told = (): { warning?: string } => (resolver.warning === undefined ? {} : { warning: resolver.warning });
+  const warning = (): { warning?: string } => (resolver.warning === undefined ? {} : { warning: resolver.warning });
   try {
     resolver.resolve();
   } catch (error) {
-    if (error instanceof Restart) return { ops: merged(resolver.ops), restart: true, ...told() };
-    if (error instanceof NoMove) return { ops: merged(universalPath(state)), restart: false, ...told() };
+    if (error instanceof Restart) return { ops: merged(resolver.ops), restart: true, ...warning() };
+    if (error instanceof NoMove) return { ops: merged(universalPath(state)), restart: false, ...warning() };
     throw error;
   }
-  return { ops: merged(resolver.ops), restart: false, ...told() };
+  return { ops: merged(resolver.ops), restart: false, ...warning() };
 }

@@ -1,22 +1,22 @@
-/** Where synchronous replication stands, by name; `me` leads. All names are spelled alike. */
+/** The state of quorum commit, with `me` as the leader. All names use the same spelling. */
 export interface QuorumState {
   readonly me: string;
   /** `/sync`: its leader, quorum and voters. */
   readonly leader: string;
   readonly quorum: number;
   readonly voters: ReadonlySet<string>;
-  /** What commits wait for: any `count` of `names`. */
+  /** `synchronous_standby_names`: commits wait for any `count` of `names`. */
   readonly count: number;
   readonly names: ReadonlySet<string>;
   /** How many of `names` are known to hold every acknowledged commit. */
   readonly confirmed: number;
-  /** Standbys that may and can acknowledge now. */
+  /** Standbys that are eligible and connected. */
   readonly active: ReadonlySet<string>;
   /** `synchronous_node_count`. */
   readonly wanted: number;
 }
 
-/** One change: of what commits wait for, or of `/sync`. */
+/** One change, either of `synchronous_standby_names` or of /sync. */
 export type QuorumOp =
   | { readonly kind: 'names'; readonly count: number; readonly names: ReadonlySet<string> }
   | {
@@ -39,11 +39,14 @@ export const isSame = (a: ReadonlySet<string>, b: ReadonlySet<string>): boolean 
 export const isStrictlyWithin = (a: ReadonlySet<string>, b: ReadonlySet<string>): boolean =>
   a.size < b.size && isWithin(a, b);
 
-/** What S5 speaks of. */
-export type Standing = Pick<QuorumState, 'me' | 'leader' | 'quorum' | 'voters' | 'count' | 'names'>;
+/** The part of the state that the overlap invariant covers. */
+export type OverlapState = Pick<QuorumState, 'me' | 'leader' | 'quorum' | 'voters' | 'count' | 'names'>;
 
-/** S5: any `count` of the names and any `quorum + 1` of the voters with their leader have somebody in common. */
-export function keepsTogether({ me, leader, quorum, voters, count, names }: Standing): boolean {
+/**
+ * The overlap invariant: any `count` of the names and any `quorum + 1` of the voters, each with their leader, share a
+ * member.
+ */
+export function hasOverlap({ me, leader, quorum, voters, count, names }: OverlapState): boolean {
   if (voters.size === 0) return true;
   const electors = union(voters, new Set([leader]));
   const holders = union(names, new Set([me]));

@@ -1,13 +1,13 @@
 import type { SyncMove, SyncContext } from './sync-move.ts';
 import { isSameName, parseSyncNames } from './sync-names.ts';
 
-/** A change of what commits wait for: to be made now, to be waited with, or none at all. */
+/** A change of `synchronous_standby_names`: one to apply now, one that must wait, or none. */
 export interface SettingMove {
   readonly now?: Pick<SyncMove, 'setNames' | 'mark'>;
   readonly wait?: string;
 }
 
-/** The server's setting says this already, however it is spelled. */
+/** The server's setting is already equivalent to `wanted`. */
 function says(text: string, wanted: string): boolean {
   if (text === wanted) return true;
   const [there, here] = [parseSyncNames(text), parseSyncNames(wanted)];
@@ -16,7 +16,7 @@ function says(text: string, wanted: string): boolean {
   return isMeant && isSame && there.names.length > 0 && there.names.length === here.names.length;
 }
 
-/** `text`: the setting for any `count` of `names`; undefined: nobody, for whom strict mode is not asked here. */
+/** `text` is the setting for any `count` of `names`, or undefined for no standby. The caller handles strict mode. */
 export function settingMove(
   { input }: SyncContext,
   wanted: { readonly names: readonly string[]; readonly count: number },
@@ -24,8 +24,8 @@ export function settingMove(
 ): SettingMove {
   const inServer = input.primary.sync.names;
   if (says(inServer, text ?? '')) return {};
-  // The checkpointer reads nothing during a forced checkpoint, and it decides whether commits wait at all.
+  // The checkpointer decides whether commits wait at all, and it does not reload settings during a forced checkpoint.
   if (inServer === '' && wanted.names.length > 0 && input.checkpointAhead)
-    return { wait: 'a checkpoint runs: no first standby before it has ended' };
+    return { wait: 'waiting for the checkpoint to finish before adding the first synchronous standby' };
   return { now: { setNames: text ?? null, mark: null } };
 }

@@ -6,17 +6,19 @@ import type { Seen } from '../model/seen.ts';
 import { waitedLsn } from './standbys.ts';
 import { isSameName, parseSyncNames } from './sync-names.ts';
 
-/** A standby that has acknowledged nothing for so long, while there is something to acknowledge, is asked whether it lives. */
+/** A standby that leaves WAL unacknowledged for this long has its agent probed. */
 export const SUSPECT_MS = 1_000;
 
 export type Stalls = ReadonlyMap<string, SyncStall>;
 
-interface Sight {
+interface Observed {
   readonly nowMs: number;
   readonly peers: ReadonlyMap<string, Seen<PeerStatus>>;
 }
 
-/** undefined: it has acknowledged everything, or nobody waits for it. */
+/**
+ * The position at which a standby is stuck; undefined if it has acknowledged everything or commits do not wait for it.
+ */
 function stallOf(sender: Sender, before: Stalls, primary: PrimaryStatus): Lsn | undefined {
   const lsn = waitedLsn(sender, primary.sync.synchronousCommit);
   if (sender.state !== 'streaming' || lsn === undefined || lsn >= primary.flushLsn) return undefined;
@@ -26,11 +28,11 @@ function stallOf(sender: Sender, before: Stalls, primary: PrimaryStatus): Lsn | 
 }
 
 /**
- * Standbys that commits wait for and that stand still. A connection to a machine that died without a word looks alive for
- * wal_sender_timeout, a minute by default; one that stands still and whose agent does not answer either is taken for dead,
- * until it moves.
+ * Synchronous standbys that make no progress. A connection to a host that died silently looks alive for
+ * `wal_sender_timeout`, one minute by default. A stalled standby whose agent does not respond either is considered dead
+ * until it advances.
  */
-export function noteStalls(before: Stalls, primary: PrimaryStatus, { nowMs, peers }: Sight): Stalls {
+export function noteStalls(before: Stalls, primary: PrimaryStatus, { nowMs, peers }: Observed): Stalls {
   const now = new Map<string, SyncStall>();
   for (const sender of primary.senders) {
     const lsn = stallOf(sender, before, primary);
@@ -43,11 +45,11 @@ export function noteStalls(before: Stalls, primary: PrimaryStatus, { nowMs, peer
   return now;
 }
 
-/** Whom to ask now. */
+/** The standbys to probe now. */
 export function suspects(stalls: Stalls, nowMs: number): readonly string[] {
   return [...stalls].filter(([, stall]) => !stall.dead && nowMs - stall.sinceMs >= SUSPECT_MS).map(([name]) => name);
 }
 
-export function deadOnes(stalls: Stalls): ReadonlySet<string> {
+export function deadStandbys(stalls: Stalls): ReadonlySet<string> {
   return new Set([...stalls].filter(([, { dead }]) => dead).map(([name]) => name));
 }

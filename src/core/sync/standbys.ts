@@ -2,32 +2,32 @@ import type { PrimaryStatus, Sender } from '../model/local-postgres.ts';
 import type { Lsn } from '../model/lsn.ts';
 import { isSameName } from './sync-names.ts';
 
-/** A member that may be a synchronous standby at all: running, another than the leader, not tagged nosync. */
+/** A member that is eligible as a synchronous standby: running, not the leader, and not tagged `nosync`. */
 export interface SyncMember {
   readonly name: string;
   /** `sync_priority`: higher is chosen first. */
   readonly priority: number;
   /** Chosen last, since it cannot take over. */
   readonly nofailover: boolean;
-  /** Whom it says it streams from; undefined: the leader. */
+  /** Its `replicatefrom` tag; undefined if it streams from the leader. */
   readonly replicatefrom: string | undefined;
 }
 
 export interface Acknowledging {
   readonly primary: PrimaryStatus;
   readonly members: readonly SyncMember[];
-  /** Slot through which a member must stream for its acknowledgement to be its own; undefined where slots are off. */
+  /** The slot that a member must stream through for its acknowledgements to count; undefined if slots are off. */
   readonly slotOf: (name: string) => string | undefined;
-  /** Connections that look alive and are not. */
+  /** Standbys whose connection looks alive but is dead. */
   readonly stalled: ReadonlySet<string>;
   readonly voters: readonly string[];
 }
 
 /** A standby whose acknowledgement counts. */
 export interface Standby extends SyncMember {
-  /** What it holds on disk. */
+  /** The WAL that it has flushed to disk. */
   readonly flushLsn: Lsn;
-  /** The position that commits wait for, by the server's `synchronous_commit`. */
+  /** The position that commits wait for, according to `synchronous_commit`. */
   readonly lsn: Lsn;
 }
 
@@ -37,7 +37,7 @@ export function waitedLsn(sender: Sender, synchronousCommit: string): Lsn | unde
   return synchronousCommit === 'remote_write' ? sender.writeLsn : sender.flushLsn;
 }
 
-/** Its one connection, through its own slot. Another of the same name could acknowledge in its stead (safety-findings F10). */
+/** The member's connection through its own slot. Another connection with the same name could acknowledge in its place. */
 function connectionOf(member: SyncMember, { primary, slotOf }: Acknowledging): Sender | undefined {
   const slot = slotOf(member.name);
   const streaming = primary.senders.filter(({ name, state }) => state === 'streaming' && isSameName(name, member.name));
@@ -53,7 +53,7 @@ function standbyOf(member: SyncMember, of: Acknowledging): Standby | undefined {
   return { ...member, flushLsn: sender.flushLsn, lsn };
 }
 
-/** Follows `replicatefrom` upwards; a circle ends where it began. */
+/** Follows `replicatefrom` upwards. A cycle ends where it began. */
 function topOf(member: SyncMember, members: readonly SyncMember[]): SyncMember {
   const passed = new Set<SyncMember>();
   let top = member;
@@ -67,13 +67,13 @@ function topOf(member: SyncMember, members: readonly SyncMember[]): SyncMember {
   return top;
 }
 
-/** It is to stream from another standby, which does stream from here: its own connection will not last. */
+/** The member should cascade from another connected standby, so its direct connection is temporary. */
 function isToCascade(member: SyncMember, of: Acknowledging): boolean {
   const top = topOf(member, of.members);
   return top !== member && connectionOf(top, of) !== undefined;
 }
 
-/** Those that do not lag more than `maximum_lag_on_syncnode`; 0 or less: no limit. */
+/** Standbys that lag by at most `maximum_lag_on_syncnode`. 0 or less means no limit. */
 export function withinLag(
   all: readonly Standby[],
   { primary, maximumLagBytes }: Pick<Acknowledging, 'primary'> & { readonly maximumLagBytes: number },
@@ -85,8 +85,8 @@ export function withinLag(
 }
 
 /**
- * Everybody who acknowledges, however far behind, the best first: who could take over, then by priority, then who is a voter
- * already, so that nothing moves without need, then the most advanced.
+ * All standbys that acknowledge commits, regardless of lag, best first: those that can be promoted, then by priority,
+ * then current voters (to avoid needless changes), then the most advanced.
  */
 export function acknowledgingStandbys(of: Acknowledging): readonly Standby[] {
   const all = of.members

@@ -1,4 +1,4 @@
-import { isBroken, safeSync } from './footing.ts';
+import { isBroken, safeSync } from './sync-snapshot.ts';
 import type { SyncMove, SyncContext } from './sync-move.ts';
 import { settingMove } from './setting-move.ts';
 import { formatAnyOf, formatPlaceholder, formatSyncNames, isSameName } from './sync-names.ts';
@@ -6,25 +6,28 @@ import { formatAnyOf, formatPlaceholder, formatSyncNames, isSameName } from './s
 const HELD = 'No active replication connections from Patroni members and synchronous_mode_strict is requested';
 
 /**
- * Strict mode without a standby: commits wait for those who were voters last, who therefore stay electable; for nobody's
- * acknowledgement if there were none. undefined: not the case.
+ * Strict mode with no standby available. Commits keep waiting for the last voters, which therefore remain safe to
+ * promote, or for the placeholder if there were none. undefined if this does not apply.
  */
-export function strictHold(scene: SyncContext): SyncMove | undefined {
-  const { input, footing, active } = scene;
-  if (!input.strict || active.length > 0 || footing.sync.leader !== footing.me) return undefined;
-  const { voters, quorum } = footing.sync;
-  if (isBroken(footing)) {
-    const writeSync = safeSync({ voters, quorum }, footing);
-    return { why: 'commits do not wait for the voters', ...(writeSync === undefined ? {} : { writeSync }) };
+export function strictHold(context: SyncContext): SyncMove | undefined {
+  const { input, snapshot, active } = context;
+  if (!input.strict || active.length > 0 || snapshot.sync.leader !== snapshot.me) return undefined;
+  const { voters, quorum } = snapshot.sync;
+  if (isBroken(snapshot)) {
+    const writeSync = safeSync({ voters, quorum }, snapshot);
+    return {
+      why: 'synchronous_standby_names does not cover the standbys in /sync',
+      ...(writeSync === undefined ? {} : { writeSync }),
+    };
   }
   const staying = voters.filter((name) => ![...input.leaving].some((each) => isSameName(each, name)));
   if (staying.length < voters.length) {
-    const writeSync = safeSync({ voters: staying, quorum }, footing) ?? { leader: footing.me, voters: [], quorum: 0 };
+    const writeSync = safeSync({ voters: staying, quorum }, snapshot) ?? { leader: snapshot.me, voters: [], quorum: 0 };
     return { why: 'a synchronous standby must be rewound or cloned', writeSync };
   }
   const isQuorum = input.mode === 'quorum' || quorum > 0;
   const count = Math.max(1, voters.length - quorum);
   const names = isQuorum ? formatAnyOf(voters, count) : formatSyncNames(voters);
-  const setting = settingMove(scene, { names: voters, count }, names ?? formatPlaceholder(isQuorum));
+  const setting = settingMove(context, { names: voters, count }, names ?? formatPlaceholder(isQuorum));
   return { why: setting.wait === undefined ? HELD : `${HELD}; ${setting.wait}`, ...setting.now, holds: true };
 }

@@ -1,16 +1,16 @@
-/** What `synchronous_standby_names` makes commits wait for: any `count` of `names`, whatever way it is written. */
+/** A parsed `synchronous_standby_names`: commits wait for any `count` of `names`, regardless of the syntax used. */
 export interface SyncNames {
-  /** As spelled, each once; without the placeholder. */
+  /** As written, without duplicates or the placeholder. */
   readonly names: readonly string[];
-  /** Of how many of them each commit has an acknowledgement; never more than there are names. */
+  /** How many of them acknowledge each commit. Never more than the number of names. */
   readonly count: number;
-  /** FIRST asks for the first of the names that are connected, ANY for whichever are quickest. */
+  /** FIRST waits for the first connected names in the list, ANY for whichever respond first. */
   readonly method: 'none' | 'first' | 'any';
-  /** False: `*`, or something that could not be read. Nothing may rest on it. */
+  /** False for `*` or for text that cannot be parsed. Such a setting guarantees nothing. */
   readonly readable: boolean;
 }
 
-/** Satisfied by no connection: commits wait until a standby is there (strict mode). */
+/** Matches no connection, so commits block until a standby is available (strict mode). */
 export const STRICT_PLACEHOLDER = '__patroni_strict_sync_replica_placeholder__';
 
 const BARE = /^[A-Za-z_][A-Za-z0-9_$]*$/;
@@ -21,20 +21,20 @@ function quoteName(name: string): string {
   return BARE.test(name) && !reserved ? name : `"${name.replaceAll('"', '""')}"`;
 }
 
-/** Names all of which must acknowledge; undefined for none. Sorted, so that equal sets are equal texts. */
+/** The setting that waits for all of `names`; undefined for none. Sorted, so that equal sets give equal text. */
 export function formatSyncNames(names: readonly string[]): string | undefined {
   const sorted = names.toSorted().map(quoteName);
   if (sorted.length <= 1) return sorted[0];
   return `${sorted.length} (${sorted.join(',')})`;
 }
 
-/** Names any `count` of which must acknowledge; undefined for none. */
+/** The setting that waits for any `count` of `names`; undefined for none. */
 export function formatAnyOf(names: readonly string[], count: number): string | undefined {
   if (names.length === 0) return undefined;
   return `ANY ${count} (${names.toSorted().map(quoteName).join(',')})`;
 }
 
-/** What commits wait for in strict mode while there is nobody to wait for. */
+/** The setting for strict mode when no standby is available. */
 export function formatPlaceholder(isQuorum: boolean): string {
   return isQuorum ? `ANY 1 (${STRICT_PLACEHOLDER})` : STRICT_PLACEHOLDER;
 }
@@ -55,7 +55,7 @@ function eachOnce(names: readonly string[]): string[] {
   return names.filter((name, at) => names.findIndex((other) => isSameName(other, name)) === at);
 }
 
-/** Reads the setting in force. */
+/** Parses a value of `synchronous_standby_names`. */
 export function parseSyncNames(text: string): SyncNames {
   const trimmed = text.trim();
   if (trimmed === '') return NOBODY;

@@ -1,6 +1,6 @@
 import { isSame, type QuorumOp, type QuorumState, union } from './quorum-state.ts';
 
-/** Moves that would change nothing are none. */
+/** Removes operations that would change nothing. */
 function changes(ops: readonly QuorumOp[], state: QuorumState): QuorumOp[] {
   return ops.filter((op) =>
     op.kind === 'names'
@@ -10,8 +10,9 @@ function changes(ops: readonly QuorumOp[], state: QuorumState): QuorumOp[] {
 }
 
 /**
- * From any state to any target by way of everybody: `/sync` names all of them with as great a quorum as either setting needs; then
- * the setting; then, when somebody holds everything acknowledged before it, `/sync` as it is to be.
+ * Reaches any target from any state in three steps. First /sync lists every standby, with a quorum large enough for
+ * both the old and the new setting. Then the setting changes. Once a standby has all earlier commits, /sync gets its
+ * final value.
  */
 export function universalPath(state: QuorumState): readonly QuorumOp[] {
   const { me, names, active, confirmed } = state;

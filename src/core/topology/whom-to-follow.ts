@@ -1,7 +1,7 @@
 import type { Member, Tags } from '../model/cluster.ts';
 import { flagOf } from '../model/tags.ts';
 
-/** Members as they stand to each other by their tags. */
+/** The members and the leader. The members' tags determine who streams from whom. */
 export interface Topology {
   readonly members: readonly Member[];
   readonly leader: string | undefined;
@@ -15,15 +15,15 @@ export function isNostream(topology: Topology, name: string): boolean {
   return flagOf(tagsOf(topology, name)['nostream']) === true;
 }
 
-/** Whom `replicatefrom` names, if that is another member that there is. */
+/** The member that `replicatefrom` names, if it exists and is not this member. */
 function namedUpstream(topology: Topology, name: string): Member | undefined {
   const upstream = tagsOf(topology, name)['replicatefrom'];
   if (upstream === undefined || upstream === name) return undefined;
   return topology.members.find((member) => member.name === upstream);
 }
 
-/** Members that only point at each other would stream from nobody who gets anything new. */
-function isInCircle(topology: Topology, name: string): boolean {
+/** Members whose `replicatefrom` tags form a cycle would never receive new WAL. */
+function isInCycle(topology: Topology, name: string): boolean {
   if (namedUpstream(topology, name) === undefined) return false;
   const passed = new Set<string>();
   for (let at: string | undefined = name; at !== undefined && at !== topology.leader && !passed.has(at);) {
@@ -34,8 +34,8 @@ function isInCircle(topology: Topology, name: string): boolean {
   return false;
 }
 
-/** Up, and on the leader's timeline: one that is still on another, or is being mended, has nothing that a standby should take. */
-function isOfUse({ members, leader }: Topology, upstream: Member): boolean {
+/** Running and on the leader's timeline. A member on another timeline, or under repair, is not a safe upstream. */
+function isUsableUpstream({ members, leader }: Topology, upstream: Member): boolean {
   if (upstream.name === leader) return true;
   const timeline = members.find((member) => member.name === leader)?.data.timeline;
   const { state, role, connUrl } = upstream.data;
@@ -44,23 +44,23 @@ function isOfUse({ members, leader }: Topology, upstream: Member): boolean {
 }
 
 /**
- * Whom a standby streams from: nobody if it is tagged `nostream`; whom its `replicatefrom` names while that member is of use;
- * else the leader. undefined: nobody, or nobody is known.
+ * The member that a standby streams from: its `replicatefrom` member while that is usable, otherwise the leader.
+ * undefined if it is tagged `nostream` or no leader is known.
  */
 export function whomToFollow(topology: Topology, name: string): string | undefined {
   const { leader } = topology;
   if (name === leader || isNostream(topology, name)) return undefined;
   const upstream = namedUpstream(topology, name);
-  if (upstream === undefined || isInCircle(topology, name) || !isOfUse(topology, upstream)) return leader;
+  if (upstream === undefined || isInCycle(topology, name) || !isUsableUpstream(topology, upstream)) return leader;
   return upstream.name;
 }
 
-/** The members that stream from each other in a circle, as configured. */
+/** The members whose `replicatefrom` tags form a cycle. */
 export function circles(topology: Topology): readonly string[] {
-  return topology.members.map((member) => member.name).filter((name) => isInCircle(topology, name));
+  return topology.members.map((member) => member.name).filter((name) => isInCycle(topology, name));
 }
 
-/** Itself and all that it streams from, up to the leader; each once. */
+/** The member and its chain of upstreams up to the leader, without duplicates. */
 export function upstreamsOf(topology: Topology, name: string): readonly string[] {
   const chain: string[] = [];
   for (let at: string | undefined = name; at !== undefined && !chain.includes(at); at = whomToFollow(topology, at))

@@ -48,6 +48,6 @@ test('WAL that its upstream has removed a member of a cascade takes from the lea
   await until('n2 has it all', async () => (await n2.sql('select n from written')).length > 0, LATE_MS);
   await streamsFrom(n2, n1);
   const log = (await n2.log()).slice(before.length);
-  expect(log).toContain('n1 has removed WAL that this member needs; it is taken from n0');
-  expect(log).not.toContain('n2: is cloned anew');
+  expect(log).toContain('n1 has removed WAL that this member needs; streaming from leader n0');
+  expect(log).not.toContain('n2 is being cloned');
 }, 240_000);

@@ -114,7 +114,7 @@ describe('an asynchronous cluster with a replica to clone from', () => {
     }
     member.start();
     await followed(cluster);
-    expect(await member.log()).toMatch(/is cloned anew: .*(already been removed|replication slot|invalidated)/);
+    expect(await member.log()).toMatch(/is being cloned: .*(already been removed|replication slot|invalidated)/);
     expect((await records(cluster)).filter((each) => each.cause === 'reclone')).toHaveLength(1);
   });
 

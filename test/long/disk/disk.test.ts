@@ -125,7 +125,7 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
     await writer.acknowledges();
     await until('PostgreSQL is gone', async () => (await before.postgresPids()).length === 0);
     await until('it does not start there', async () =>
-      JSON.stringify(await explained(before)).includes('PostgreSQL is not started'),
+      JSON.stringify(await explained(before)).includes('cannot start PostgreSQL'),
     );
     // As somebody would who swaps a disk: nobody works on it meanwhile.
     await before.killNode();

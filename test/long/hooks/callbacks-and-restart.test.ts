@@ -148,7 +148,7 @@ describe('a restart', () => {
     // It streams before its start is quite done, and is refused a restart until then.
     let answer = await restarted();
     await until('its start is done', async () => {
-      if (answer?.includes('startStandby already in progress') === true) answer = await restarted();
+      if (answer?.includes('starting PostgreSQL as standby already in progress') === true) answer = await restarted();
       return answer?.includes('already in progress') !== true;
     });
     expect(answer).toBe(`Success: restart on member ${replica.name}`);

@@ -100,7 +100,7 @@ describe('synchronous replication by priority, with a stable leader', () => {
     const stopped = await stableStandby();
     stopped.signal('SIGTERM');
     await stopped.exited();
-    expect(await stopped.log()).toContain('waiting to be out of /sync');
+    expect(await stopped.log()).toContain('waiting to be removed from /sync');
     const other = stopped === one ? two : one;
     await settled(cluster, zero, { voters: [other.name], quorum: 0, names: other.name });
     stopped.start();

@@ -70,7 +70,7 @@ describe('quorum commit', () => {
     try {
       await patchConfig(one, { synchronous_node_count: 2 });
       await until('the log says who is waited for', async () =>
-        (await one.log()).includes('waiting for the walsender of postgres-0 to have read that commits wait for ANY 2'),
+        (await one.log()).includes('waiting for the walsender of postgres-0 to load synchronous_standby_names = ANY 2'),
       );
       expect(await waitsFor(one)).toBe('ANY 2 ("postgres-0","postgres-2")');
       expect(await syncKey(cluster)).toMatchObject({ quorum: 1 });

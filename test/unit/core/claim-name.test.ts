@@ -14,16 +14,16 @@ function stepsFor(cluster: Partial<ClusterView>, lastError: string | undefined, 
 }
 
 describe('existing data under a cluster name that was never used', () => {
-  test('claim the name before they are started', () => {
+  test('claims the name before PostgreSQL is started', () => {
     expect(stepsFor({ initialize: absent }, undefined)).toEqual(['setInitialize']);
   });
 
-  test('release it when the start fails, and do not claim it again meanwhile', () => {
+  test('releases the name when the start fails, and does not claim it again meanwhile', () => {
     expect(stepsFor({ initialize: claimed }, 'did not start')).toEqual(['cancelInitialize']);
     expect(stepsFor({ initialize: absent }, 'did not start')).not.toContain('setInitialize');
   });
 
-  test('release it when the agent exits because of a refused login', () => {
+  test('releases the name when the agent exits because of a refused login', () => {
     expect(stepsFor({ initialize: claimed }, undefined, 'refused')).toEqual(['cancelInitialize', 'exit']);
   });
 });

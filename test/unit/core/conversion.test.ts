@@ -22,53 +22,53 @@ function withoutWatchdog(obs: Observation): Observation {
   return { ...obs, self, watchdog: { kind: 'unusable', why: 'permission denied' } };
 }
 
-describe('a server that ran before any agent did', () => {
+describe('a server that was running before any agent', () => {
   const silent = { cluster: unknown('no answer') };
   ruleTable([
     {
-      name: 'leads on as the primary that it is',
+      name: 'continues as the primary',
       obs: unmanaged({ postgres: primary(), cluster: BLANK }),
       rule: 'F06',
       steps: ['takeKey'],
     },
     {
-      name: 'is not killed while the store is silent',
+      name: 'is not killed while etcd is unreachable',
       obs: unmanaged({ postgres: primary() }, silent),
       rule: 'F05',
       steps: [],
     },
     {
-      name: 'nor when the agent is stopped meanwhile',
+      name: 'is not killed when the agent is stopped meanwhile',
       obs: unmanaged({ postgres: primary(), requests: [{ kind: 'shutdown', id: 1 }] }, silent),
       rule: 'F04',
       steps: ['exit'],
     },
     {
-      name: 'nor for a scope that is taken',
+      name: 'is not killed if the scope belongs to another cluster',
       obs: unmanaged({ postgres: primary(), cluster: view({ initialize: { value: '1234567890123', revision: 2 } }) }),
       rule: 'F04',
       steps: ['exit'],
     },
     {
-      name: 'nor for a watchdog that is required and cannot be used',
+      name: 'is not killed if a required watchdog cannot be used',
       obs: withoutWatchdog(unmanaged({ postgres: primary(), cluster: BLANK })),
       rule: 'F04',
       steps: ['exit'],
     },
     {
-      name: 'is not promoted beside its primary',
+      name: 'is not promoted while its primary is running',
       obs: unmanaged({ postgres: standby(), cluster: BLANK }),
       rule: 'F04',
       steps: ['exit'],
     },
     {
-      name: 'is killed where another leads the same cluster',
+      name: 'is killed if the same cluster has another leader',
       obs: unmanaged({ postgres: primary(), cluster: view({ leader: leaderKey('b') }) }),
       rule: 'F30',
       steps: ['fence'],
     },
     {
-      name: 'unlike one of ours whose store was wiped',
+      name: 'is treated differently from a managed server whose etcd data was wiped',
       obs: observation({ postgres: primary(), cluster: BLANK }),
       rule: 'F30',
       steps: ['fence'],

@@ -365,7 +365,7 @@ test('U10: the leader continues while the members grant it', () => {
     { ...SERVING, failsafe: { stored: FAILSAFE, asked: FAILSAFE } },
   );
   expect(decision.rule).toBe('U10');
-  expect(decision.why).toContain('every member in /failsafe agrees');
+  expect(decision.why).toContain('failsafe mode');
 });
 
 describe('the default of failsafe_mode', () => {

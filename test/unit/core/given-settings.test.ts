@@ -47,7 +47,7 @@ const SEATS: readonly Seat[] = [
   { name: 'replica', postgres: follower, lease: { kind: 'none' }, cluster: ledByB },
 ];
 
-test.each(SEATS)('a local file read again is told to the server of a $name, once', ({ postgres, lease, cluster }) => {
+test.each(SEATS)('a reloaded local file is applied once to the server of a $name', ({ postgres, lease, cluster }) => {
   const before = observation({ postgres, lease, cluster });
   const changed = { ...before, self: { ...before.self, localRevision: 1 } };
   expect(decide(before, settled).plan.steps).toEqual([]);
@@ -56,13 +56,13 @@ test.each(SEATS)('a local file read again is told to the server of a $name, once
   expect(decide(changed, after).plan.steps).toEqual([]);
 });
 
-test('a server that is started anew has been given the file as it is now', () => {
+test('a newly started server already has the current local file', () => {
   const before = observation({ postgres: down({ state: 'shut down in recovery' }, true), cluster: ledByB });
   const { memory: after } = decide({ ...before, self: { ...before.self, localRevision: 3 } }, memory());
   expect(after).toMatchObject({ appliedConfig: 4, appliedLocal: 3 });
 });
 
-test.each(SEATS)('a plan that ended early has a $name reloaded only where it held the settings', (seat) => {
+test.each(SEATS)('after an interrupted plan, a $name is reloaded only if the plan contained the settings', (seat) => {
   const before = observation(seat);
   expect(decide({ ...before, undone: 'writeStatus' }, settled).plan.steps).toEqual([]);
   const changed = { ...before, self: { ...before.self, localRevision: 1 } };
@@ -70,7 +70,7 @@ test.each(SEATS)('a plan that ended early has a $name reloaded only where it hel
   expect(again.plan.steps.map(({ kind }) => kind)).toEqual(['applySettings']);
 });
 
-test('a server that is not there yet while it is started keeps the settings that it was given', () => {
+test('a server that is still starting keeps the settings that it was started with', () => {
   const before = observation({ postgres: down({ state: 'shut down in recovery' }, true), cluster: ledByB });
   const { plan, memory: started } = decide(before, memory());
   const [job] = plan.steps.filter((step) => step.kind === 'startJob').map((step) => runningJob(step.job));
@@ -85,7 +85,7 @@ test('changed tags are published at once', () => {
   expect(decide(retagged, after).plan.publish?.tags).toEqual({ nofailover: true });
 });
 
-test('a /config that cannot be used stays as it is, and what was in force stays so', () => {
+test('an invalid /config is left unchanged, and the previous settings stay in effect', () => {
   const broken = { ...configKey({ ttl: 'soon' }, 9), value: undefined };
   const obs = observation({
     postgres: primary(),
@@ -97,7 +97,7 @@ test('a /config that cannot be used stays as it is, and what was in force stays 
   expect(plan.steps).toMatchObject([{ kind: 'applySettings', settings: { parameters: { work_mem: '8MB' } } }]);
 });
 
-test('a /config that is no JSON object is written from what was in force', () => {
+test('a /config that is not a JSON object is rewritten from the last valid configuration', () => {
   const gone = { value: undefined, raw: undefined, revision: 9 };
   const obs = observation({
     postgres: primary(),

@@ -1,4 +1,4 @@
-// What was begun and did not end as it should: each of these once lost data, made two primaries, or stood still for ever.
+// Interrupted operations. Each of these once lost data, produced two primaries, or hung forever.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { FinishedJob, Job, RunningJob } from '../../../src/core/model/job.ts';
@@ -49,17 +49,17 @@ function running(job: Job, forMs: number): RunningJob {
 
 const stepsOf = ({ plan }: Decision): readonly StepKind[] => plan.steps.map((step) => step.kind);
 
-describe('a candidate that could not lead', () => {
+describe('a candidate that could not become primary', () => {
   const vacancy = view({ votes: [voteOf('a', 1000), voteOf('c', 900)] });
   const promote: Job = { kind: 'promote', term: 9, aboveTimeline: 1, settings };
 
-  test('does not take the key while its guard does not answer: it would have to give it back, again and again', () => {
+  test('does not acquire the lock while its guard is unresponsive, because it would have to release it repeatedly', () => {
     const guard = { kind: 'unanswered', why: 'no guard' } as const;
     const decision = decide(observation({ postgres: standby(), vacancy: RELEASED, cluster: vacancy, guard }), memory());
     expect(stepsOf(decision)).toEqual([]);
   });
 
-  test('lets others go first after a promotion that failed', () => {
+  test('lets other members go first after a failed promotion', () => {
     const obs = observation({ postgres: standby(), vacancy: RELEASED, cluster: vacancy, ended: failed(promote) });
     const first = decide(obs, memory());
     expect(stepsOf(first)).toEqual([]);
@@ -67,7 +67,7 @@ describe('a candidate that could not lead', () => {
     expect(stepsOf(decide(later, first.memory))).toEqual(['takeKey']);
   });
 
-  test('but tries once more at once under the lease it still holds', () => {
+  test('retries once immediately under the lease that it still holds', () => {
     const cluster = view({ leader: leaderKey('a'), term: { value: { name: 'a', timeline: 2 }, revision: 10 } });
     const decision = decide(
       observation({ postgres: standby(), lease: held(), cluster, ended: failed(promote) }),
@@ -77,7 +77,7 @@ describe('a candidate that could not lead', () => {
   });
 });
 
-describe('a standby that does not come up', () => {
+describe('a standby that cannot finish starting', () => {
   const rewound = postgres({
     data: { kind: 'cluster', control: control({ state: 'in archive recovery' }), standbySignal: true },
     starting: true,
@@ -91,18 +91,18 @@ describe('a standby that does not come up', () => {
   };
   const startedAlone = { startedFollowing: undefined, role: 'replica', startingSinceMs: NOW_MS - 30_000 } as const;
 
-  test('because it needs WAL of a leader it was started without: the start is ended', () => {
+  test('has its start cancelled if it needs WAL from a leader that it was started without', () => {
     const obs = observation({ postgres: rewound, cluster: ledByB, job: running(start, 30_000) });
     expect(stepsOf(decide(obs, memory(startedAlone)))).toEqual(['cancelJob']);
   });
 
-  test('and the server is stopped, to be started with the leader of today', () => {
+  test('is stopped, to be restarted with the current leader', () => {
     const obs = observation({ postgres: rewound, cluster: ledByB });
     const decision = decide(obs, memory(startedAlone));
     expect(decision.plan.steps).toMatchObject([{ kind: 'startJob', job: { kind: 'stop' } }]);
   });
 
-  test('is given its time where it follows the leader already, or has only just begun', () => {
+  test('is given time if it already follows the leader, or has only just started', () => {
     const follows = observation({ postgres: rewound, cluster: ledByB, job: running(fromB, 30_000) });
     expect(stepsOf(decide(follows, memory({ startedFollowing: 'b', role: 'replica' })))).toEqual([]);
     const young = observation({ postgres: rewound, cluster: ledByB, job: running(start, 1_000) });
@@ -135,7 +135,7 @@ describe('a bootstrap that failed after initdb', () => {
   const left = postgres({ postmaster: undefined, data: { kind: 'unfinished', work: 'bootstrap' } });
   const empty = postgres({ postmaster: undefined, data: { kind: 'empty' } });
 
-  test('is given up once what it left is put aside, instead of begun again for ever', () => {
+  test('is abandoned once its data is moved aside, instead of being retried forever', () => {
     const first = decide(observation({ postgres: left, cluster: mine, ended: failed(job) }), memory());
     const second = decide(observation({ postgres: left, cluster: mine, nowMs: NOW_MS + 10_000 }), first.memory);
     expect(second.plan.steps).toMatchObject([{ kind: 'startJob', job: { kind: 'setAside' } }]);
@@ -144,13 +144,13 @@ describe('a bootstrap that failed after initdb', () => {
     expect(stepsOf(third)).toEqual(['cancelInitialize', 'exit']);
   });
 
-  test('is begun again where only the agent went', () => {
+  test('is retried if only the agent exited', () => {
     const ended = done({ kind: 'setAside', work: 'bootstrap' });
     expect(decide(observation({ postgres: empty, cluster: mine, ended }), memory()).rule).toBe('B50');
   });
 });
 
-describe('a release of a switchover whose outcome is not known', () => {
+describe('a switchover whose lock release has an unknown outcome', () => {
   const switchover = {
     term: 10,
     revision: 60,
@@ -161,7 +161,7 @@ describe('a release of a switchover whose outcome is not known', () => {
   };
   const wanted = view({ leader: leaderKey('a'), failover: { value: { leader: 'a', candidate: 'b' }, revision: 60 } });
 
-  test('is tried again, and PostgreSQL is not started beside a successor', () => {
+  test('retries the release, and does not start PostgreSQL next to a successor', () => {
     const obs: Observation = observation({
       postgres: down({ state: 'shut down' }),
       lease: held(),
@@ -172,7 +172,7 @@ describe('a release of a switchover whose outcome is not known', () => {
   });
 });
 
-test('a reign is carried on although /config means nothing', () => {
+test('a term is adopted even if /config is invalid', () => {
   const obs = observation({
     postgres: primary(),
     cluster: view({ leader: leaderKey('a'), config: { value: undefined, raw: undefined, revision: 9 } }),
@@ -183,7 +183,7 @@ test('a reign is carried on although /config means nothing', () => {
   ]);
 });
 
-test('a standby takes up its slot when slots are switched on', () => {
+test('a standby starts using its slot when slots are enabled', () => {
   const upstream = { host: 'b', port: 5432 };
   const receiver = { status: 'streaming', upstream, slot: undefined, timeline: 1 };
   const obs = observation({
@@ -195,7 +195,7 @@ test('a standby takes up its slot when slots are switched on', () => {
   expect(decide({ ...obs, cluster: { kind: 'seen', value: off, atMs: NOW_MS } }, memory()).rule).toBe('R90');
 });
 
-test('a rewind that ended well and changed nothing is not repeated for ever', () => {
+test('a successful rewind that changed nothing is not repeated forever', () => {
   const cluster = {
     ...ledByB,
     members: [member('a'), member('b', { role: 'primary', timeline: 2 })],
@@ -226,7 +226,7 @@ test('a rewind that ended well and changed nothing is not repeated for ever', ()
   expect(jobs).toEqual([...each, ...each, 'recordDivergence', 'setAside']);
 });
 
-test('members whose names give one slot are no synchronous standbys', () => {
+test('members whose names map to the same slot are not synchronous standbys', () => {
   const senders = [sender('b'), sender('B', { slot: 'b' })];
   const names = { names: 'b', synchronousCommit: 'on', checkpointerIdleSinceReload: true };
   const cluster = view({

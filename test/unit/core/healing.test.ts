@@ -1,4 +1,4 @@
-// Each rung of the ladder by which a member comes back, and each way off it.
+// Each stage of repairing a replica, and each way that a stage can end.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import { LIMITS } from '../../../src/core/decide/limits.ts';
@@ -25,7 +25,7 @@ import {
   view,
 } from '../../support/core-builders.ts';
 
-/** b leads timeline 2, which left timeline 1 at 900. */
+/** b is the leader on timeline 2, which forked from timeline 1 at 900. */
 function ledByB(more: Partial<ClusterView> = {}): ClusterView {
   return view({
     leader: leaderKey('b'),
@@ -59,7 +59,7 @@ function running(job: Job, forMs: number): RunningJob {
   return { job, startedMs: NOW_MS - forMs, deadlineMs: NOW_MS + 60_000, progress: undefined, cancelled: false };
 }
 
-test('a receiver that hangs while it connects is ended (chaos --net --mode on, seeds 1001 and 1002)', () => {
+test('a WAL receiver that hangs while connecting is stopped', () => {
   const connecting = standby({ upstream, timeline: 2, receiverRuns: true, receiver: undefined });
   const first = ruled({ postgres: connecting });
   const before = ruled({ postgres: connecting, nowMs: NOW_MS + LIMITS.connectingMs - 1 }, first.memory);
@@ -67,7 +67,7 @@ test('a receiver that hangs while it connects is ended (chaos --net --mode on, s
   expect([first, before, after].map(({ job }) => job?.kind)).toEqual([undefined, undefined, 'cutOff']);
 });
 
-describe('what diverged', () => {
+describe('diverged data', () => {
   test('is recorded before anything else is done with it', () => {
     const { rule, job } = ruled({ postgres: diverged });
     expect([rule, job?.kind]).toEqual(['D55', 'recordDivergence']);
@@ -78,7 +78,7 @@ describe('what diverged', () => {
     { outcome: { kind: 'failed', why: 'refused', wasUnreached: true }, next: 'rewind' },
     { outcome: { kind: 'failed', why: 'no common ancestor' }, next: 'setAside' },
   ] as const)(
-    'is not cloned anew for a leader that was away: after "$outcome.why" comes $next',
+    'is not cloned again because the leader was unreachable: "$outcome.why" leads to $next',
     ({ outcome, next }) => {
       const before = { recorded: note, rewindTries: LIMITS.rewindTries - 1 };
       const { job } = ruled({ postgres: diverged }, before);
@@ -87,7 +87,7 @@ describe('what diverged', () => {
     },
   );
 
-  test('is not given up while /sync counts on it', () => {
+  test('is not discarded while /sync lists the member', () => {
     const cluster = ledByB({ sync: { value: syncOf('b', ['A']), revision: 30 } });
     const { rule, plan, memory: after } = ruled({ postgres: diverged, cluster });
     expect([rule, plan.steps]).toEqual(['D54', []]);
@@ -102,10 +102,15 @@ describe('what diverged', () => {
   });
 
   test.each([
-    ['what parts is recorded anew', 'diverged', {}, undefined],
-    ['that nothing parts stays true', 'none', {}, 'none'],
-    ['all of it is recorded anew', 'none', { reclone: { cause: 'refused', why: '', fromLeader: false } }, undefined],
-  ] as const)('once a server has run on the data, %s', (_, verdict, mem, left) => {
+    ['a divergence is recorded again', 'diverged', {}, undefined],
+    ['a verdict of no divergence stays valid', 'none', {}, 'none'],
+    [
+      'a full replacement is recorded again',
+      'none',
+      { reclone: { cause: 'refused', why: '', fromLeader: false } },
+      undefined,
+    ],
+  ] as const)('after a server has run on the data, %s', (_, verdict, mem, left) => {
     const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
     const ended = {
       job: { kind: 'startStandby', follow: undefined, settings },
@@ -131,47 +136,47 @@ describe('what diverged', () => {
       { postgres: down({ state: 'shut down', checkpointLsn: at(1000), rewindable: false }, true) },
       {},
     ],
-  ] as const)('is put aside where %s', (_, obs, mem) => {
+  ] as const)('is moved aside if %s', (_, obs, mem) => {
     const { rule, job } = ruled({ postgres: diverged, ...obs }, { recorded: note, ...mem });
     expect([rule, job]).toEqual(['D60', { kind: 'setAside', work: 'diverged', record: '7' }]);
   });
 
-  test('is held until people discard it, and looked at again at an easy pace', () => {
+  test('is held until an operator discards it, and rechecked at intervals', () => {
     const isHeld = { ...note, isHeld: true };
     const cluster = ledByB({ config: configKey({ kornak: { divergence: 'hold' } }) });
     const waits = ruled({ postgres: diverged, cluster }, { recorded: isHeld });
     expect([waits.rule, waits.plan.steps]).toEqual(['D57', []]);
-    expect(waits.why).toContain('kornakctl divergence discard');
+    expect(waits).toMatchObject({ level: 'ERROR', problem: { code: 'KN8401' } });
     const later = { ...isHeld, atMs: NOW_MS - LIMITS.heldLookMs };
     const { rule, job } = ruled({ postgres: diverged, cluster }, { recorded: later });
     expect([rule, job]).toMatchObject(['D55', { kind: 'recordDivergence', hold: true }]);
   });
 
-  test('is started as it is where the leader’s server says that nothing parts (known failure 67)', () => {
+  test('is started unchanged if the leader’s server confirms that it has not diverged (known failure 67)', () => {
     const { rule, job } = ruled({ postgres: diverged }, { recorded: { ...note, verdict: 'none' } });
     expect([rule, job?.kind]).toEqual(['D70', 'startStandby']);
   });
 
-  test('is recorded anew against another leader', () => {
+  test('is recorded again against a new leader', () => {
     const { rule } = ruled({ postgres: diverged }, { recorded: { ...note, leader: 'c' } });
     expect(rule).toBe('D55');
   });
 
-  test('is not judged before the leader has told where it comes from (known failure 70)', () => {
+  test('is not checked before the leader has published its history (known failure 70)', () => {
     const cluster = ledByB({ history: { value: [{ timeline: 1, lsn: at(900), reason: 'r' }], revision: 9 } });
     expect(ruled({ postgres: diverged, cluster }).rule).toBe('D53');
   });
 
   test.each([
-    { name: 'is judged by a history older than the key of a Patroni leader', timeline: 2, rule: 'D55' },
-    { name: 'but not by one that ends before its timeline', timeline: 3, rule: 'D53' },
+    { name: 'is checked against a history that is older than a Patroni leader’s key', timeline: 2, rule: 'D55' },
+    { name: 'is not checked against a history that ends before the leader’s timeline', timeline: 3, rule: 'D53' },
   ])('$name', ({ timeline, rule }) => {
     const members = [member('a'), member('b', { role: 'primary', timeline })];
     expect(ruled({ postgres: diverged, cluster: ledByB({ leader: leaderKey('b', 40), members }) }).rule).toBe(rule);
   });
 });
 
-test('a leader on timeline 1 empties the history of the cluster that it was upgraded from', () => {
+test('a leader on timeline 1 clears the history of the cluster that it was upgraded from', () => {
   const cluster = ledByB({ leader: leaderKey('a') });
   const { plan, events } = ruled({ cluster, postgres: primary(), lease: held() }, { servingTerm: 10 });
   expect(plan.steps).toContainEqual({ kind: 'writeHistory', term: 10, entries: [], revision: 11 });
@@ -180,17 +185,17 @@ test('a leader on timeline 1 empties the history of the cluster that it was upgr
 });
 
 test.each([
-  { name: 'is well once it is on the timeline of the leader', timeline: 2, isWell: true },
-  { name: 'and not before', timeline: 1, isWell: false },
-])('a member that never streams $name', ({ timeline, isWell }) => {
+  { name: 'is healthy once it is on the leader’s timeline', timeline: 2, isHealthy: true },
+  { name: 'is not healthy on an earlier timeline', timeline: 1, isHealthy: false },
+])('a member that never streams $name', ({ timeline, isHealthy }) => {
   const self = { ...observation().self, tags: { nostream: true } };
   const healing = { rung: 'rewind', tries: 1, why: 'diverged', sinceMs: LONG_AGO } as const;
-  const mended = standby({ timeline, receivedLsn: at(800), replayedLsn: at(800) });
-  const after = ruled({ self, postgres: mended }, { healing, rewindTries: 1 }).memory;
-  expect([after.healing, after.rewindTries]).toEqual(isWell ? [undefined, 0] : [healing, 1]);
+  const repaired = standby({ timeline, receivedLsn: at(800), replayedLsn: at(800) });
+  const after = ruled({ self, postgres: repaired }, { healing, rewindTries: 1 }).memory;
+  expect([after.healing, after.rewindTries]).toEqual(isHealthy ? [undefined, 0] : [healing, 1]);
 });
 
-describe('data that cannot be put aside', () => {
+describe('data that cannot be moved aside', () => {
   const why = '/data is a mount point: it cannot be moved aside';
   const setAside = { kind: 'setAside', work: 'diverged', record: '7' } as const;
   const refused = (nowMs: number) => ({
@@ -201,7 +206,7 @@ describe('data that cannot be put aside', () => {
   });
   const given = { recorded: note, rewindTries: LIMITS.rewindTries };
 
-  test('are tried at an easy pace, the reason being told once and kept in sight', () => {
+  test('is retried at intervals, with the reason logged once and kept published', () => {
     const failed = ruled({ postgres: diverged, ended: refused(NOW_MS) }, given);
     expect([failed.rule, failed.plan.steps]).toEqual(['D40', []]);
     expect(failed.memory).toMatchObject({ holdOffMs: NOW_MS + LIMITS.holdOffMaxMs, healing: { rung: 'clone', why } });
@@ -221,7 +226,7 @@ describe('data that cannot be put aside', () => {
     expect(twice.memory.healing).toMatchObject({ why, sinceMs: NOW_MS });
   });
 
-  test('an unfinished rewind waits with the reason, and goes on as soon as people have emptied the directory', () => {
+  test('an unfinished rewind waits with the reason, and continues once an operator has emptied the directory', () => {
     const data = { kind: 'unfinished', work: 'rewind' } as const;
     const unfinished = postgres({ postmaster: undefined, data });
     const waits = ruled({ postgres: unfinished, ended: refused(NOW_MS) });
@@ -232,24 +237,24 @@ describe('data that cannot be put aside', () => {
     expect(decide(observation({ cluster: ledByB(), postgres: emptied, nowMs }), waits.memory).rule).toBe('B70');
   });
 
-  test('are well again once they were moved', () => {
+  test('is no longer reported once it has been moved', () => {
     const ended = { ...refused(NOW_MS), outcome: { kind: 'done', facts: {} } as const };
     const { memory: after } = ruled({ postgres: diverged, ended }, { ...given, asideRefused: why });
     expect(after.asideRefused).toBeUndefined();
   });
 });
 
-describe('a standby that runs', () => {
+describe('a running standby', () => {
   const isolated = (more: Parameters<typeof standby>[0] = {}) => standby({ timeline: 1, upstream, ...more });
 
-  test('is judged when the very leader it followed comes back on a newer timeline (known failure 9)', () => {
-    // b led all along: its server was promoted again while this member could not reach it.
+  test('is checked for divergence when the same leader returns on a newer timeline (known failure 9)', () => {
+    // b was the leader all along. Its server was promoted again while this member could not reach it.
     const { rule, job } = ruled({ postgres: isolated() });
     expect([rule, job?.kind]).toEqual(['R30', 'stop']);
     expect(ruled({ postgres: isolated({ receivedLsn: at(900), replayedLsn: at(900) }) }).rule).not.toBe('R30');
   });
 
-  test('is judged by the WAL it holds, not by the timeline its receiver was told (known failure 50)', () => {
+  test('is checked by the WAL that it has, not by the timeline that its receiver reports (known failure 50)', () => {
     const receiver = { status: 'streaming', upstream, slot: 'a', timeline: 2 };
     expect(ruled({ postgres: isolated({ receiver, receiverRuns: true }) }).rule).toBe('R30');
     const onTwo = isolated({ receiver: { ...receiver, timeline: 1 }, receiverRuns: true, timeline: 2 });
@@ -259,7 +264,7 @@ describe('a standby that runs', () => {
 
 describe('a primary that crashed', () => {
   test.each(['in production', 'shutting down', 'in crash recovery', 'in archive recovery'] as const)(
-    'is recovered before anything is done with it, never started as a standby: %s (known failure 85)',
+    'runs crash recovery first and is never started as a standby: %s (known failure 85)',
     (state) => {
       const { rule, job } = ruled({ postgres: down({ state }) }, { role: 'primary' });
       expect([rule, job?.kind]).toEqual(['D50', 'recoverCrash']);
@@ -270,12 +275,12 @@ describe('a primary that crashed', () => {
 describe('an empty directory', () => {
   const empty = postgres({ postmaster: undefined, data: { kind: 'empty' } });
 
-  test('is not filled while the first member still makes the cluster (known failure 63)', () => {
+  test('is not filled while the first member is still initializing the cluster (known failure 63)', () => {
     const offers = member('c', { tags: { clonefrom: true } });
     const underWay = { initialize: { value: '', revision: 3 }, bootstrapper: 'b', leader: undefined };
     const waits = ruled({ postgres: empty, cluster: ledByB({ ...underWay, members: [member('b'), offers] }) });
     expect([waits.rule, waits.plan.steps]).toEqual(['B80', []]);
-    expect(waits.why).toBe('waiting for b to initialise the cluster');
+    expect(waits.why).toBe('waiting for b to initialize the cluster');
     const starting = [member('b', { role: 'primary', state: 'starting' }), offers];
     const notYet = ruled({ postgres: empty, cluster: ledByB({ members: starting }) });
     expect([notYet.rule, notYet.plan.steps]).toEqual(['B70', []]);
@@ -283,7 +288,7 @@ describe('an empty directory', () => {
 });
 
 describe('the checkpoint after a promotion', () => {
-  test('is not taken from one that was begun in an earlier reign (known failure 24)', () => {
+  test('is not satisfied by one that began in an earlier term (known failure 24)', () => {
     const lease = held(10, { takenMs: NOW_MS - 500 });
     const cluster = view({ leader: leaderKey('a'), history: { value: [], revision: 11 } });
     const ended = (startedMs: number) => ({
@@ -302,7 +307,7 @@ describe('the checkpoint after a promotion', () => {
 });
 
 describe('a copy that was never started', () => {
-  test('is not recovered as if it had crashed (known failure 6)', () => {
+  test('does not go through crash recovery (known failure 6)', () => {
     const { data } = down({ state: 'in production' });
     const copy = postgres({
       postmaster: undefined,
@@ -314,21 +319,21 @@ describe('a copy that was never started', () => {
 });
 
 describe('a standby that does not stream', () => {
-  test('tells why, with the remedy, and goes on trying', () => {
+  test('reports the cause with a hint, and keeps retrying', () => {
     const told = ruled({ postgres: cut({ trouble: trouble('credentials') }) }, idle);
     expect(told.rule).toBe('M50');
-    expect(told.why).toContain('authentication.replication');
-    expect(told.plan.publish?.kornak?.healing?.why).toBe(told.why);
+    expect(told.events).toMatchObject([{ kind: 'member.healing', level: 'WARNING', code: 'KN8304' }]);
+    expect(told.plan.publish?.kornak?.healing?.why).toBe(`${told.why}; ${told.problem?.hint}`);
     const after = ruled({ postgres: cut({ trouble: trouble('credentials') }) }, { ...told.memory, nudgedMs: 0 });
     expect(after.rule).toBe('R80');
   });
 
-  test('says so too where its log says nothing', () => {
+  test('is reported even if its log shows no cause', () => {
     expect(ruled({ postgres: cut() }, idle).rule).toBe('M50');
     expect(ruled({ postgres: cut() }, { ...idle, notStreamingSinceMs: NOW_MS - 100 }).rule).not.toBe('M50');
   });
 
-  test('whose replay stands still says so', () => {
+  test('is reported if its replay is not advancing', () => {
     const receiver = { status: 'streaming', upstream, slot: 'a', timeline: 2 };
     const stuck = standby({
       upstream,
@@ -337,16 +342,16 @@ describe('a standby that does not stream', () => {
       receiverRuns: true,
       replayedLsn: at(500),
       replayPaused: true,
-      // Later versions go on when told to.
+      // Later versions are resumed by the agent.
       serverVersion: 130_015,
     });
     const progress = { receivedLsn: at(1000), replayedLsn: at(500), atMs: NOW_MS - LIMITS.replayStuckMs - 1 };
-    const { rule, why } = ruled({ postgres: stuck }, { progress });
-    expect([rule, why]).toEqual(['M50', expect.stringContaining('pg_wal_replay_resume')]);
+    const { rule, problem } = ruled({ postgres: stuck }, { progress });
+    expect([rule, problem?.code]).toEqual(['M50', 'KN8313']);
     expect(ruled({ postgres: stuck }, { progress: { ...progress, atMs: NOW_MS } }).rule).not.toBe('M50');
   });
 
-  test('is cloned anew when neither the leader nor the archive has its WAL', () => {
+  test('is reinitialized when neither the leader nor the archive has its WAL', () => {
     const lacking = cut({ trouble: trouble('walRemoved') });
     const gone = ruled({ postgres: lacking }, idle);
     expect([gone.rule, gone.memory.reclone?.cause]).toEqual(['M40', 'walRemoved']);
@@ -364,7 +369,7 @@ describe('a standby that does not stream', () => {
     });
   });
 
-  test('waits while the archive still gives it something, or /sync counts on it', () => {
+  test('waits while the archive still supplies WAL, or while /sync lists it', () => {
     const lacking = cut({ trouble: trouble('walRemoved') });
     const moving = { ...idle, progress: { ...idle.progress, atMs: NOW_MS - 1_000 } };
     expect(ruled({ postgres: lacking }, moving).rule).toBe('M50');
@@ -374,7 +379,7 @@ describe('a standby that does not stream', () => {
     expect(voter.plan.publish?.tags).toMatchObject({ nosync: true });
   });
 
-  test('that its leader refuses is rewound first', () => {
+  test('is rewound first if the leader rejects its timeline', () => {
     const refused = ruled({ postgres: cut({ trouble: trouble('diverged') }) }, idle);
     expect([refused.rule, refused.memory.reclone?.cause]).toEqual(['M40', 'refused']);
     const stopped = down(
@@ -385,7 +390,7 @@ describe('a standby that does not stream', () => {
   });
 });
 
-describe('a standby that does not come up', () => {
+describe('a standby that cannot finish starting', () => {
   const control = { state: 'in archive recovery', minRecoveryEndLsn: at(1000), minRecoveryEndTimeline: 1 } as const;
   const starting = { ...down(control, true), postmaster: { pid: 42, startTicks: 1 }, starting: true };
   const start: Extract<Job, { kind: 'startStandby' }> = {
@@ -394,14 +399,14 @@ describe('a standby that does not come up', () => {
     settings: { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false },
   };
 
-  test('is judged by pg_control while it starts (known failure 3)', () => {
+  test('is checked against pg_control while it starts (known failure 3)', () => {
     const job = running(start, LIMITS.walGoneMs + 1);
     expect(ruled({ postgres: starting, job })).toMatchObject({ rule: 'J10', first: { kind: 'cancelJob' } });
     const given = ruled({ postgres: starting }, { startingSinceMs: LONG_AGO, startedFollowing: 'b' });
     expect([given.rule, given.job?.kind]).toEqual(['M30', 'stop']);
   });
 
-  test('is waited for where it may come up yet', () => {
+  test('is waited for if it may still finish', () => {
     expect(ruled({ postgres: starting, job: running(start, 1_000) }).rule).toBe('J20');
     const fits = {
       ...starting,
@@ -413,7 +418,7 @@ describe('a standby that does not come up', () => {
     expect(ruled({ postgres: { ...fits, starting: true }, job }).rule).toBe('J20');
   });
 
-  test('is cloned anew where its WAL is gone', () => {
+  test('is reinitialized if its WAL has been removed', () => {
     const lacking = {
       ...starting,
       ...down({ ...control, minRecoveryEndLsn: at(800) }, true),
@@ -424,7 +429,7 @@ describe('a standby that does not come up', () => {
     expect([given.rule, given.memory.reclone?.cause]).toEqual(['M30', 'walRemoved']);
   });
 
-  test('is cloned anew after enough tries where its data are broken, and only then', () => {
+  test('is reinitialized if its data is corrupt, but only after enough attempts', () => {
     const broken = { ...down({ ...control, minRecoveryEndLsn: at(800) }, true), trouble: trouble('broken') };
     const tried = ruled({ postgres: broken }, { startTries: LIMITS.startTries });
     expect([tried.rule, tried.memory.reclone?.cause]).toEqual(['D52', 'broken']);
@@ -432,7 +437,7 @@ describe('a standby that does not come up', () => {
   });
 });
 
-describe('reinitialise', () => {
+describe('reinitialize', () => {
   const request = (more: { force?: boolean; fromLeader?: boolean } = {}): Observation['requests'] => [
     { kind: 'reinitialize', id: 5, force: more.force ?? false, fromLeader: more.fromLeader ?? false },
   ];
@@ -449,13 +454,13 @@ describe('reinitialise', () => {
       { cluster: view({ leader: leaderKey('a') }), postgres: primary(), lease: held() },
       'I am the leader, can not reinitialize',
     ],
-    ['beside other work', { job: running(cloning, 10) }, 'clone already in progress'],
+    ['while another job runs', { job: running(cloning, 10) }, 'creating the replica already in progress'],
   ] as const)('is refused %s', (_, obs, text) => {
     const { rule, first } = ruled({ postgres: cut(), requests: request(), ...obs });
     expect([rule, first]).toEqual(['N10', { kind: 'answer', requestId: 5, ok: false, text }]);
   });
 
-  test('is taken, then the server stopped at once and its data given up like others', () => {
+  test('is accepted, stops the server immediately and replaces its data', () => {
     const taken = ruled({ postgres: cut(), requests: request({ fromLeader: true }) });
     expect([taken.rule, taken.first]).toMatchObject(['N20', { ok: true, text: 'reinitialize started' }]);
     expect(taken.plan.publish?.state).toBe('creating replica');
@@ -467,7 +472,7 @@ describe('reinitialise', () => {
     expect(ruled({ postgres: empty }, stops.memory)).toMatchObject({ rule: 'B70', job: { kind: 'clone' } });
   });
 
-  test('forced, it ends what is under way before it goes on (known failure 79)', () => {
+  test('with force, cancels the running job first (known failure 79)', () => {
     const { rule, plan } = ruled({ postgres: cut(), requests: request({ force: true }), job: running(cloning, 10) });
     expect([rule, plan.steps.map(({ kind }) => kind)]).toEqual(['N20', ['answer', 'cancelJob']]);
     const again = ruled(
@@ -477,7 +482,7 @@ describe('reinitialise', () => {
     expect(again.rule).toBe('J20');
   });
 
-  test('puts aside also what is no cluster', () => {
+  test('also moves aside files that are not a cluster', () => {
     const foreign = postgres({ postmaster: undefined, data: { kind: 'foreign', what: 'x' } });
     expect(ruled({ postgres: foreign }).rule).toBe('B80');
     const asked = { reclone: { cause: 'reinitialize', why: 'w', fromLeader: false } } as const;
@@ -485,7 +490,7 @@ describe('reinitialise', () => {
   });
 });
 
-describe('whom to clone from', () => {
+describe('the clone source', () => {
   const empty = postgres({ postmaster: undefined, data: { kind: 'empty' } });
   const offer = (more: Parameters<typeof member>[1] = {}) =>
     member('c', { tags: { clonefrom: true }, timeline: 2, replicationState: 'streaming', ...more });
@@ -495,26 +500,26 @@ describe('whom to clone from', () => {
   };
   const withOffer = (each: ReturnType<typeof member>) => ledByB({ members: [...ledByB().members, each] });
 
-  test('a replica that offers itself and follows the leader', () => {
+  test('is a replica that is tagged clonefrom and follows the leader', () => {
     expect(source(withOffer(offer()))).toEqual(['c', undefined]);
   });
 
   test.each([
-    ['it does not stream', offer({ state: 'stopped' })],
-    ['it is on another timeline', offer({ timeline: 1 })],
-    ['it does not offer itself', offer({ tags: {} })],
-  ] as const)('the leader where %s', (_, each) => {
+    ['the replica is not streaming', offer({ state: 'stopped' })],
+    ['the replica is on another timeline', offer({ timeline: 1 })],
+    ['the replica is not tagged clonefrom', offer({ tags: {} })],
+  ] as const)('is the leader if %s', (_, each) => {
     expect(source(withOffer(each))).toEqual(['b', 'a']);
   });
 
-  test('the leader where that is asked for, and after a failure', () => {
+  test('is the leader on request, and after a failure', () => {
     const asked = { reclone: { cause: 'reinitialize', why: 'w', fromLeader: true } } as const;
     expect(source(withOffer(offer()), asked)[0]).toBe('b');
     expect(source(withOffer(offer()), { cloneTries: 1 })[0]).toBe('b');
     expect(source(withOffer(offer()), { cloneTries: 2 })[0]).toBe('c');
   });
 
-  test('a copy from a replica goes on when the leader changes, one from the former leader does not', () => {
+  test('a clone from a replica survives a leader change, but a clone from the former leader does not', () => {
     const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
     const from = (name: string): RunningJob =>
       running({ kind: 'clone', from: { member: name, upstream, slot: undefined }, settings }, 500);
@@ -524,7 +529,7 @@ describe('whom to clone from', () => {
   });
 });
 
-describe('a primary that went while it led', () => {
+describe('a primary that crashed while it held the lock', () => {
   const gone = { ...down({ state: 'in production' }), lastError: 'it does not start' };
   const leading = (config: Record<string, unknown> = {}) => ({
     cluster: view({ leader: leaderKey('a'), config: configKey(config) }),
@@ -537,11 +542,17 @@ describe('a primary that went while it led', () => {
     cluster: view({ leader: leaderKey('a'), members: [member('a')], config: configKey(config) }),
   });
 
-  test('is started again in place', () => {
+  test('is restarted in place', () => {
     expect(ruled(leading(), led)).toMatchObject({ rule: 'D20', job: { kind: 'startPrimary' } });
   });
 
-  test('gives the key up at once where primary_start_timeout is 0 and somebody else can lead', () => {
+  test('is logged as an error, as is each failed start', () => {
+    expect(ruled(leading(), led).events).toMatchObject([{ kind: 'postgres.crashed', level: 'ERROR', code: 'KN8201' }]);
+    const failed = ruled(leading(), { ...led, startTries: 1, holdOffMs: NOW_MS + 500 });
+    expect(failed).toMatchObject({ rule: 'D20', level: 'ERROR', problem: { code: 'KN8203' } });
+  });
+
+  test('releases the lock immediately if primary_start_timeout is 0 and another member can take over', () => {
     expect(ruled(leading({ primary_start_timeout: 0 }), led)).toMatchObject({
       rule: 'D20',
       first: { kind: 'releaseKey' },
@@ -552,7 +563,7 @@ describe('a primary that went while it led', () => {
     });
   });
 
-  test('asks the others how far they are before it believes that nobody can follow it', () => {
+  test('queries the other members before it concludes that none can take over', () => {
     const status = { optime: at(9_000_000), slots: {}, retainSlots: [] };
     const far = leading({ primary_start_timeout: 0 });
     const obs = { ...far, cluster: { ...far.cluster, status } };
@@ -584,10 +595,22 @@ describe('a primary that went while it led', () => {
     expect(ruled({ ...obs, peers: told(100) }, led)).toMatchObject({ rule: 'D20', job: { kind: 'startPrimary' } });
   });
 
-  test('gives it up after failed starts, unless nobody else can lead', () => {
+  test('is logged as an error, as is each failed start', () => {
+    expect(ruled(leading(), led).events).toMatchObject([{ kind: 'postgres.crashed', level: 'ERROR', code: 'KN8201' }]);
+    const failed = ruled(leading(), { ...led, startTries: 1, holdOffMs: NOW_MS + 500 });
+    expect(failed).toMatchObject({ rule: 'D20', level: 'ERROR', problem: { code: 'KN8203' } });
+  });
+
+  test('releases the lock after failed starts, unless no other member can take over', () => {
     const tried = { ...led, startTries: LIMITS.startTries };
     expect(ruled(leading(), tried)).toMatchObject({ rule: 'D20', first: { kind: 'releaseKey' } });
     expect(ruled(alone(), tried)).toMatchObject({ rule: 'D20', job: { kind: 'startPrimary' } });
+  });
+
+  test('is logged as an error, as is each failed start', () => {
+    expect(ruled(leading(), led).events).toMatchObject([{ kind: 'postgres.crashed', level: 'ERROR', code: 'KN8201' }]);
+    const failed = ruled(leading(), { ...led, startTries: 1, holdOffMs: NOW_MS + 500 });
+    expect(failed).toMatchObject({ rule: 'D20', level: 'ERROR', problem: { code: 'KN8203' } });
   });
 
   test('does not recover for longer than primary_start_timeout (known failure 74)', () => {
@@ -604,7 +627,7 @@ describe('a primary that went while it led', () => {
     );
   });
 
-  test('is not killed in the start after a switchover that was taken back', () => {
+  test('is not killed while it starts after a cancelled switchover', () => {
     const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
     const starting = { ...gone, postmaster: { pid: 42, startTicks: 1 }, starting: true };
     const cluster = { ...leading().cluster, config: configKey({ primary_start_timeout: 0 }) };
@@ -614,7 +637,7 @@ describe('a primary that went while it led', () => {
     expect(ruled({ ...obs, job: running(start, 100) }, led).rule).toBe('D15');
   });
 
-  test('is not killed in a restart that people asked for, which has a time of its own', () => {
+  test('is not killed during a requested restart, which has its own timeout', () => {
     const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
     const starting = { ...gone, postmaster: { pid: 42, startTicks: 1 }, starting: true };
     const times = { patience: { idleMs: 1_000, totalMs: 1_000 }, startWithinMs: 600_000 };
@@ -630,11 +653,11 @@ describe('remove_data_directory_on_*', () => {
   const halfRewound = postgres({ postmaster: undefined, data: { kind: 'unfinished', work: 'rewind' } });
   function outcome(postgresql: object, mem: Partial<Memory>, local = diverged): string {
     const cluster = ledByB({ config: configKey({ postgresql }) });
-    const { job, why } = ruled(
+    const { job, why, problem } = ruled(
       { postgres: local, cluster, self: { ...observation().self, overrides: {} } },
       { recorded: note, ...mem },
     );
-    if (job === undefined) return why.includes('kornakctl reinit') ? 'kept' : why;
+    if (job === undefined) return problem?.code === 'KN8402' ? 'kept' : why;
     if (job.kind !== 'setAside') return job.kind;
     return job.remove === true ? 'removed' : 'moved aside';
   }

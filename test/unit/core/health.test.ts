@@ -1,4 +1,4 @@
-// What a sick server or disk makes of a decision, and what it does not.
+// How an unhealthy server or disk affects decisions.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.ts';
@@ -29,7 +29,7 @@ import {
 } from '../../support/core-builders.ts';
 
 const MIB = 1024 * 1024;
-/** Longer than `health_timeout` is by default, and shorter. */
+/** One duration above the default `health_timeout`, and one below it. */
 const LONG_MS = 6_000;
 const SHORT_MS = 3_000;
 
@@ -80,8 +80,8 @@ function decided(obs: Observation, mem: Partial<Memory> = settled) {
   return { rule, why, steps: plan.steps.map(({ kind }) => kind), verdict: plan.verdict.kind, plan, events, after };
 }
 
-describe('a primary whose disk does not answer', () => {
-  test('is killed and its lease left to run out where another member is better off', () => {
+describe('a primary whose disk is not responding', () => {
+  test('is killed, and its lease left to expire, if another member is healthier', () => {
     expect(decided(leading(sick(serving, storage('stalled'))))).toMatchObject({
       rule: 'H20',
       steps: ['fence'],
@@ -89,14 +89,14 @@ describe('a primary whose disk does not answer', () => {
     });
   });
 
-  test('F26: is left alone within health_timeout', () => {
+  test('is left alone within health_timeout', () => {
     expect(decided(leading(sick(serving, storage('stalled', SHORT_MS))))).toMatchObject({
       rule: 'P90',
       verdict: 'renew',
     });
   });
 
-  test('is left alone while WAL goes on reaching it: slow is not dead', () => {
+  test('is left alone while WAL still reaches the disk', () => {
     const mem = { ...settled, walMoved: { flushLsn: at(1000), atMs: NOW_MS - SHORT_MS } };
     const oneDisk = storage('stalled', LONG_MS, 500, 'stalled');
     expect(decided(leading(sick(serving, oneDisk)), mem)).toMatchObject({ rule: 'P90', verdict: 'renew' });
@@ -104,24 +104,24 @@ describe('a primary whose disk does not answer', () => {
   });
 
   test.each([
-    ['nobody else runs', led({ state: 'stopped' })],
-    ['the other is no better', led({ ...replica, kornak: { ...roomy, unfit: 'stalled' } })],
-    ['the other may not lead', led({ ...replica, tags: { nofailover: true } })],
-    ['the other may not lead by its priority', led({ ...replica, tags: { failover_priority: 0 } })],
-    ['the other lags too far', led({ xlogLocation: at(1) }, { state: 'stopped' })],
-  ])('stays, and says so, where %s', (what, cluster) => {
+    ['no other member is running', led({ state: 'stopped' })],
+    ['the other member is also unfit', led({ ...replica, kornak: { ...roomy, unfit: 'stalled' } })],
+    ['the other member is tagged nofailover', led({ ...replica, tags: { nofailover: true } })],
+    ['the other member has failover_priority 0', led({ ...replica, tags: { failover_priority: 0 } })],
+    ['the other member lags too much', led({ xlogLocation: at(1) }, { state: 'stopped' })],
+  ])('stays the leader and reports the problem if %s', (what, cluster) => {
     const far = { ...cluster, status: { ...cluster.status, optime: at(what.includes('lags') ? 9_000_000 : 1000) } };
     const it = decided(leading(sick(serving, storage('stalled')), {}, far));
     expect(it).toMatchObject({ verdict: 'renew' });
     expect(it.rule).not.toMatch(/^H/);
     expect(it.events.map(({ kind, text }) => [kind, text])).toContainEqual([
       'health.changed',
-      'a: the data directory /data does not answer',
+      'a: the data directory /data is not responding',
     ]);
     expect(it.plan.publish?.kornak).toMatchObject({ unfit: 'stalled' });
   });
 
-  test('stays where the other has diverged, however far its own WAL reaches', () => {
+  test('stays the leader if the other member has diverged, however high its LSN', () => {
     const diverged = led({ xlogLocation: at(9_000_000), timeline: 1 });
     const cluster = {
       ...diverged,
@@ -132,12 +132,12 @@ describe('a primary whose disk does not answer', () => {
     expect(decided(leading(sick(serving, storage('stalled')), {}, cluster)).verdict).toBe('renew');
   });
 
-  test('stays where too few voters are left to elect another', () => {
+  test('stays the leader if too few voters remain for an election', () => {
     const cluster = { ...led(), sync: { value: syncOf('a', ['b', 'c'], 1), revision: 8 } };
     expect(decided(leading(sick(serving, storage('stalled')), {}, cluster)).verdict).toBe('renew');
   });
 
-  test('gives the key up only once nothing of it is left', () => {
+  test('releases the lock only after all its processes are gone', () => {
     const yielding = { kind: 'stalled', why: 'the disk does not answer', term: 10 } as const;
     const mem = { ...settled, yielding, fencingSinceMs: NOW_MS - LONG_MS, leftoversSinceMs: NOW_MS - LONG_MS };
     const stuck = { ...storage('stalled'), leftovers: 2 };
@@ -150,11 +150,11 @@ describe('a primary whose disk does not answer', () => {
   });
 });
 
-describe('a process that no kill ends', () => {
+describe('a process that survives SIGKILL', () => {
   const stuck = { ...NO_HEALTH, leftovers: 3 };
   const killed = { ...settled, fencingSinceMs: NOW_MS - LONG_MS, leftoversSinceMs: NOW_MS - LONG_MS };
 
-  test('makes the member not fenced, which is published, told once, and never `stopped`', () => {
+  test('marks the member as not fenced, which is published, reported once and never shown as `stopped`', () => {
     const obs = observation({ postgres: sick(down(), stuck), cluster: view({ leader: leaderKey('b', 20) }) });
     const first = decided(obs, killed);
     expect(first.plan.publish).toMatchObject({ state: 'stop failed', kornak: { unfenced: 3 } });
@@ -163,18 +163,18 @@ describe('a process that no kill ends', () => {
     expect(second.events).toEqual([]);
   });
 
-  test('may end by itself for a moment, in which nothing is started or released either', () => {
+  test('gets a moment to exit, during which nothing is started or released', () => {
     expect(decided(leading(sick(down(), stuck)))).toMatchObject({ rule: 'H10', steps: [] });
   });
 
-  test('counts as the guard counts it, once its kill has had its time', () => {
+  test('is counted from the guard’s report once the kill has had time to work', () => {
     const guard = { kind: 'fired', term: 10, left: 2 } as const;
     const obs = observation({ postgres: postgres(), guard, cluster: view({ leader: leaderKey('b', 20) }) });
     const killing = { role: 'primary', guardKillsSinceMs: NOW_MS - LONG_MS } as const;
     expect(decided(obs, killing).plan.publish).toMatchObject({ state: 'stop failed', kornak: { unfenced: 2 } });
   });
 
-  test('is not told while the guard has only just begun to kill', () => {
+  test('is not reported while the guard has only just begun to kill', () => {
     const guard = { kind: 'fired', term: 10, left: 9 } as const;
     const lease = { kind: 'lost', term: 10, why: 'refused' } as const;
     const cluster = view({ leader: leaderKey('b', 20) });
@@ -187,7 +187,7 @@ describe('a process that no kill ends', () => {
     expect(kinds).not.toContain('health.changed');
   });
 
-  test('is told where the guard has killed for longer than a kill takes', () => {
+  test('is reported once the guard has been killing for longer than usual', () => {
     const guard = { kind: 'fired', term: 10, left: 9 } as const;
     const cluster = view({ leader: leaderKey('b', 20) });
     const first = decided(observation({ postgres: down(), guard, cluster }), { role: 'primary' });
@@ -197,7 +197,7 @@ describe('a process that no kill ends', () => {
     expect(second.plan.publish).toMatchObject({ state: 'stop failed', kornak: { unfenced: 1 } });
   });
 
-  test('keeps an agent that is to stop from releasing a key', () => {
+  test('prevents an agent that is shutting down from releasing the lock', () => {
     const requests = [{ kind: 'shutdown', id: 1 }] as const;
     expect(decided(leading(sick(down(), stuck), { requests }), killed)).toMatchObject({ rule: 'H10' });
     const follower = observation({ postgres: sick(down(), stuck), requests, cluster: led({ role: 'primary' }) });
@@ -205,7 +205,7 @@ describe('a process that no kill ends', () => {
     expect(decided(elsewhere, killed)).toMatchObject({ rule: 'X30' });
   });
 
-  test('is killed again without being told of again', () => {
+  test('is killed again without being reported again', () => {
     const obs = observation({ postgres: postgres(), lease: { kind: 'lost', term: 10, why: 'refused' } });
     const first = decided(obs, { role: 'primary' });
     expect(first).toMatchObject({ rule: 'F30' });
@@ -214,13 +214,13 @@ describe('a process that no kill ends', () => {
   });
 });
 
-describe('a server that answers nobody new', () => {
-  test('is hung after health_timeout, although the connection that stands still answers', () => {
+describe('a server that does not respond to new connections', () => {
+  test('is hung after health_timeout, even if the existing connection still responds', () => {
     expect(decided(leading(sick(serving, silent(LONG_MS))))).toMatchObject({ rule: 'H20', verdict: 'withhold' });
     expect(decided(leading(sick(serving, silent(SHORT_MS))))).toMatchObject({ rule: 'P90', verdict: 'renew' });
   });
 
-  test('is busy, not hung, while its WAL moves on for those that stand; for three times health_timeout', () => {
+  test('counts as busy for three times health_timeout while its WAL advances', () => {
     const walMoved = { flushLsn: at(1000), atMs: NOW_MS - 100 };
     const after = (forMs: number) => decided(leading(sick(serving, silent(forMs))), { ...settled, walMoved });
     expect(after(LONG_MS)).toMatchObject({ rule: 'P90', verdict: 'renew' });
@@ -230,12 +230,12 @@ describe('a server that answers nobody new', () => {
     expect(decided(leading(sick(serving, silent(LONG_MS))), stands)).toMatchObject({ rule: 'H20' });
   });
 
-  test('is hung as well when commits do not get anywhere', () => {
+  test('is also hung when commits make no progress', () => {
     const health = { ...NO_HEALTH, server: { ...NO_SERVER_HEALTH, stuckSinceMs: NOW_MS - LONG_MS } };
     expect(decided(leading(sick(serving, health)))).toMatchObject({ rule: 'H20', verdict: 'withhold' });
   });
 
-  test('is not hung when it turns people away for being too many', () => {
+  test('is not hung when it rejects clients because of max_connections', () => {
     const health = { ...NO_HEALTH, server: { ...NO_SERVER_HEALTH, refusal: 'sorry, too many clients already' } };
     const it = decided(leading(sick(serving, health)));
     expect(it).toMatchObject({ rule: 'P90', verdict: 'renew' });
@@ -244,7 +244,7 @@ describe('a server that answers nobody new', () => {
     ]);
   });
 
-  test('goes on leading when only the status query misses its time (known failure 1)', () => {
+  test('stays the leader when only the status query times out (known failure 1)', () => {
     const answering = { ...NO_HEALTH, server: { ...NO_SERVER_HEALTH, answeredMs: NOW_MS - 1_000 } };
     const late = sick(postgres({ sql: unknown('canceling statement due to statement timeout') }), answering);
     const mem = { ...settled, answeredMs: NOW_MS - LONG_MS };
@@ -255,7 +255,7 @@ describe('a server that answers nobody new', () => {
   });
 });
 
-test('while paused nothing is killed and no lease withheld, however sick the server is', () => {
+test('in maintenance mode nothing is killed and the lease is renewed, however unhealthy the server is', () => {
   const cluster = { ...led(), config: configKey({ pause: true }) };
   for (const health of [storage('stalled'), storage('readOnly'), silent(LONG_MS), { ...NO_HEALTH, leftovers: 1 }]) {
     const server = health.leftovers > 0 ? down() : serving;
@@ -266,8 +266,8 @@ test('while paused nothing is killed and no lease withheld, however sick the ser
   }
 });
 
-describe('a primary that has no room, or may not write', () => {
-  test('hands over, with everything, to a member that has room', () => {
+describe('a primary whose disk is full or read-only', () => {
+  test('switches over without data loss to a member with free space', () => {
     const cluster = led({ ...replica, kornak: roomy });
     const it = decided(leading(sick(serving, storage('full', LONG_MS, 3)), {}, cluster));
     expect(it).toMatchObject({ rule: 'H40', steps: ['startJob'], verdict: 'renew' });
@@ -277,28 +277,28 @@ describe('a primary that has no room, or may not write', () => {
   });
 
   test.each([
-    ['no room is known', undefined],
-    ['there is no more room', 3],
-    ['there is hardly more', 40],
-  ])('stays where of the others %s', (_, walFreeMiB) => {
+    ['have unknown free space', undefined],
+    ['have no more free space', 3],
+    ['have barely more free space', 40],
+  ])('stays the leader if the others %s', (_, walFreeMiB) => {
     const kornak = { protocol: 1, can: ['pledge'], ...(walFreeMiB === undefined ? {} : { walFreeMiB }) };
     const cluster = led({ ...replica, kornak });
     expect(decided(leading(sick(serving, storage('full', LONG_MS, 3)), {}, cluster))).toMatchObject({ rule: 'P90' });
   });
 
-  test('does not try to hand over again at once', () => {
+  test('does not retry the switchover immediately', () => {
     const mem = { ...settled, handOverAgainMs: NOW_MS + 1 };
     const cluster = led({ ...replica, kornak: roomy });
     expect(decided(leading(sick(serving, storage('full', LONG_MS, 3)), {}, cluster), mem).rule).toBe('P90');
   });
 
-  test('is killed when read-only, once another member has everything', () => {
+  test('is killed when read-only, once another member has all its WAL', () => {
     const behind = primary({ senders: [sender('b', { flushLsn: at(999) })] });
     expect(decided(leading(sick(behind, storage('readOnly'))))).toMatchObject({ rule: 'P90', verdict: 'renew' });
     expect(decided(leading(sick(serving, storage('readOnly'))))).toMatchObject({ rule: 'H20', steps: ['fence'] });
   });
 
-  test('is not started again where it cannot be, and lets another lead', () => {
+  test('is not restarted on such storage, and lets another member take over', () => {
     expect(decided(leading(sick(down(), storage('readOnly'))))).toMatchObject({ rule: 'H30', steps: ['releaseKey'] });
     const alone = led({ state: 'stopped' });
     expect(decided(leading(sick(down(), storage('readOnly')), {}, alone))).toMatchObject({ rule: 'H50', steps: [] });
@@ -325,20 +325,20 @@ describe('a candidate', () => {
     expect(candidate(storage(state), 60_000)).toMatchObject({ rule: 'V60', steps: [] });
   });
 
-  test('whose disk is full leaves the key to one with room for a while, and then takes it', () => {
+  test('whose disk is full lets a member with free space go first, and then acquires the lock', () => {
     const cluster = { ...gone, members: [member('a'), member('b', { ...replica, kornak: roomy })] };
     expect(candidate(storage('full', LONG_MS, 3), 5_000, cluster).rule).toBe('V60');
     expect(candidate(storage('full', LONG_MS, 3), 10_000, cluster)).toMatchObject({ rule: 'V80', steps: ['takeKey'] });
   });
 
-  test('does not wait for a better one that says itself that it is unfit', () => {
+  test('does not wait for a better candidate that reports itself unfit', () => {
     const votes = [voteOf('a', 1000), voteOf('b', 2000)];
     const unfitB = member('b', { ...replica, kornak: { ...roomy, unfit: 'readOnly' } });
     expect(candidate(NO_HEALTH, 0, { ...gone, votes }).steps).toEqual([]);
     expect(candidate(NO_HEALTH, 0, { ...gone, votes, members: [member('a'), unfitB] }).steps).toEqual(['takeKey']);
   });
 
-  test('that says that it is unfit is nobody to hand over to', () => {
+  test('that reports itself unfit is not a switchover target', () => {
     const cluster = {
       ...led({ ...replica, kornak: { ...roomy, unfit: 'full' } }),
       failover: { value: { leader: 'a', candidate: 'b' }, revision: 9 },
@@ -348,7 +348,7 @@ describe('a candidate', () => {
   });
 });
 
-test('what a member says of its health survives the store, and nonsense there does not', () => {
+test('a member’s health survives a round trip through etcd, and invalid values are dropped', () => {
   const kornak = { ...roomy, unfit: 'readOnly', unfenced: 2, bound: true } as const;
   expect(decodeMember(encodeMember(memberData({ kornak }))).value.kornak).toEqual(kornak);
   const odd = JSON.stringify({
@@ -357,7 +357,7 @@ test('what a member says of its health survives the store, and nonsense there do
   expect(decodeMember(odd).value.kornak).toEqual({ protocol: 1, can: [] });
 });
 
-test('a server that was a primary is killed without its lease, also when its directory cannot be read', () => {
+test('a former primary is killed without its lease, even if its directory cannot be read', () => {
   const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
   const promoting = {
     job: { kind: 'promote', term: 10, aboveTimeline: 1, settings },
@@ -375,19 +375,19 @@ test('a server that was a primary is killed without its lease, also when its dir
 describe('an agent that has just started under an armed guard', () => {
   const guard = { kind: 'armed', term: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 2_000 } as const;
 
-  test('carries on a server whose directory cannot be read yet', () => {
+  test('adopts a server whose directory cannot be read yet', () => {
     const unreadable = postgres({ data: { kind: 'unreadable', why: 'no answer' } });
     expect(decided(observation({ postgres: unreadable, guard, cluster: led() }), {}).rule).toBe('F10');
   });
 
-  test('does not have the guard stand down before the rest of a server is dead', () => {
+  test('does not disarm the guard until all server processes are dead', () => {
     const rest = { ...down(), health: { ...NO_HEALTH, leftovers: 3 } };
     const it = decided(observation({ postgres: rest, guard, cluster: led() }), {});
     expect(it).toMatchObject({ rule: 'F50', steps: ['fence', 'disarmGuard'] });
   });
 });
 
-test('PostgreSQL in the middle of starting is not judged by questions that it cannot answer (known failure 13)', () => {
+test('a starting PostgreSQL is not judged by queries that it cannot answer yet (known failure 13)', () => {
   const starting = sick(postgres({ starting: true, sql: unknown('starting up') }), silent(LONG_MS));
   const it = decided(leading(starting), { ...settled, startingSinceMs: NOW_MS - LONG_MS });
   expect(it).toMatchObject({ rule: 'L50', verdict: 'renew', steps: [] });

@@ -34,13 +34,13 @@ const leavingSince = (sinceMs: number, atMs: number): Partial<Memory> => ({
 });
 
 describe('a synchronous standby that shuts down', () => {
-  test('first asks to be left out, and waits', () => {
+  test('first asks to be removed from /sync, and waits', () => {
     const decision = decide(shuttingDown({ cluster: ledByB(['a']) }), memory());
     expect(decision.rule).toBe('X15');
     expect(decision.plan.steps).toEqual([]);
     expect(decision.plan.publish?.tags).toEqual({ nosync: true, sync_priority: 0 });
   });
-  test('keeps its own tags beside it, and tells them alone again afterwards', () => {
+  test('keeps its own tags meanwhile, and publishes only those afterwards', () => {
     const obs = shuttingDown({ cluster: ledByB(['A']) });
     const self = { ...obs.self, tags: { zone: 'x' } };
     expect(decide({ ...obs, self }, memory()).plan.publish?.tags).toEqual({
@@ -52,15 +52,15 @@ describe('a synchronous standby that shuts down', () => {
     const decision = decide(later, memory(leavingSince(NOW_MS, NOW_MS)));
     expect(decision.plan.publish?.tags).toEqual({ zone: 'x' });
   });
-  test('is stopped as soon as it is out', () => {
+  test('is stopped as soon as it is removed', () => {
     expect(decide(shuttingDown({ cluster: ledByB(['c']) }), memory()).rule).toBe('X20');
   });
-  test('is stopped after two loop_waits all the same', () => {
+  test('is stopped after two loop_waits in any case', () => {
     expect(
       decide(shuttingDown({ cluster: ledByB(['a']) }), memory(leavingSince(NOW_MS - 20_001, NOW_MS - 100))).rule,
     ).toBe('X20');
   });
-  test('does not wait where nobody could take it out', () => {
+  test('does not wait if there is no leader to remove it', () => {
     const nobody = shuttingDown({ cluster: ledByB(['a'], { leader: undefined }) });
     expect(decide(nobody, memory()).rule).toBe('X20');
     const others = shuttingDown({ cluster: ledByB(['a'], { sync: { value: syncOf('c', ['a']), revision: 7 } }) });
@@ -83,12 +83,12 @@ describe('a synchronous standby that shuts down', () => {
 describe('a voter that comes back with an empty disk', () => {
   const empty = postgres({ data: { kind: 'empty' }, postmaster: undefined });
 
-  test('is out of /sync before it is cloned: a copy of another standby may lack what its own held', () => {
+  test('leaves /sync before it is cloned, because a copy of another standby may lack commits that it had', () => {
     const decision = decide(observation({ postgres: empty, cluster: ledByB(['A']) }), memory());
     expect({ rule: decision.rule, steps: decision.plan.steps }).toEqual({ rule: 'B65', steps: [] });
     expect(decision.plan.publish?.tags).toEqual({ nosync: true, sync_priority: 0 });
   });
-  test('is cloned once nobody counts on what it held', () => {
+  test('is cloned once /sync no longer lists it', () => {
     const status = { optime: undefined, slots: { a: at(900) }, retainSlots: [] };
     expect(decide(observation({ postgres: empty, cluster: ledByB(['c'], { status }) }), memory()).rule).toBe('B70');
   });

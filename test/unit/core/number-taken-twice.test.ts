@@ -45,7 +45,7 @@ describe.each([1, 2])('a former primary on timeline %i, like the leader', (timel
   test('is reinitialized, because pg_rewind would see no divergence (D60)', () => {
     const { rule, why, job } = decided(timeline, recorded('diverged'));
     expect({ rule, job }).toMatchObject({ rule: 'D60', job: { kind: 'setAside', work: 'diverged', record: 'x' } });
-    expect(why).toContain('pg_rewind goes by the numbers of timelines');
+    expect(why).toContain('within one timeline ID');
   });
 
   test('follows if its last record is in the leader’s WAL, as after a clone (D70)', () => {

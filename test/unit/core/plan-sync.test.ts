@@ -7,21 +7,21 @@ import { at, primaryStatus, sender, syncOf } from '../../support/core-builders.t
 
 const input = (more: Partial<SyncInput> = {}): SyncInput => syncInput({ primary: streaming(''), ...more });
 
-describe('growing', () => {
-  test('switching on tells nobody yet', () => {
+describe('adding a synchronous standby', () => {
+  test('enabling synchronous mode lists no standby in /sync yet', () => {
     expect(planSync(input({ sync: { value: syncOf(undefined), revision: 0 } }))?.writeSync).toEqual(syncOf('a'));
   });
-  test('PostgreSQL waits first', () => {
+  test('synchronous_standby_names changes first', () => {
     const move = planSync(input());
     expect(move).toMatchObject({ setNames: 'b', mark: null });
     expect(move?.writeSync).toBeUndefined();
   });
-  test('no first standby while a checkpoint is ahead', () => {
+  test('the first standby is not added while a checkpoint is pending', () => {
     const move = planSync(input({ checkpointAhead: true }));
     expect(move?.setNames).toBeUndefined();
     expect(move?.writeSync).toBeUndefined();
   });
-  test('no mark before the checkpointer was idle', () => {
+  test('no mark is taken until the checkpointer has been idle', () => {
     const primary = streaming('b', 'b');
     const move = planSync(
       input({ primary: { ...primary, sync: { ...primary.sync, checkpointerIdleSinceReload: false } } }),
@@ -29,11 +29,11 @@ describe('growing', () => {
     expect(move?.mark).toBeUndefined();
     expect(move?.writeSync).toBeUndefined();
   });
-  test('no mark before every walsender knows the names', () => {
+  test('no mark is taken until every walsender has the new names', () => {
     expect(planSync(input({ primary: streaming('b', 'c') }))?.mark).toBeUndefined();
     expect(planSync(input({ primary: streaming('b') }))?.mark).toBeUndefined();
   });
-  describe('no mark before every walsender has read the settings, though its place in the list tells nothing new', () => {
+  describe('no mark is taken until every walsender has reloaded, even if its priority is unchanged', () => {
     const late = (name: string, more: Partial<Sender> = {}) => {
       const primary = streaming('b', 'b');
       const senders = primary.senders.map((row) =>
@@ -43,17 +43,17 @@ describe('growing', () => {
     };
     test.each(['b', 'c'])('%s is waited for by name', (name) => {
       expect(late(name)).toEqual({
-        why: `waiting for the walsender of ${name} to have read that commits wait for b`,
+        why: `waiting for the walsender of ${name} to load synchronous_standby_names = b`,
         isUnread: true,
       });
     });
-    test('who only catches up releases nobody', () => {
+    test('a walsender that is still catching up is not waited for', () => {
       expect(late('c', { state: 'catchup' })?.mark).toEqual({ names: 'b', lsn: at(1000) });
     });
-    test('nor does who was never named, because it has no slot', () => {
+    test('an unlisted walsender without a slot is not waited for', () => {
       expect(late('c', { slot: undefined })?.mark).toEqual({ names: 'b', lsn: at(1000) });
     });
-    test('who is named counts without a slot, too', () => {
+    test('a listed walsender is waited for even without a slot', () => {
       expect(late('b', { slot: undefined })?.why).toContain('the walsender of b');
     });
     test('in quorum mode a lower quorum waits for it', () => {
@@ -64,26 +64,26 @@ describe('growing', () => {
       });
       const state = { mode: 'quorum' as const, count: 2, sync: { value: syncOf('a', ['b', 'c'], 1), revision: 7 } };
       expect(planSync(input({ ...state, primary: one(false) }))).toEqual({
-        why: 'waiting for the walsender of c to have read that commits wait for ANY 2 (b,c)',
+        why: 'waiting for the walsender of c to load synchronous_standby_names = ANY 2 (b,c)',
         isUnread: true,
       });
       expect(planSync(input({ ...state, primary: one(true) }))?.mark).toEqual({ names: 'ANY 2 (b,c)', lsn: at(1000) });
     });
   });
-  test('the mark is what was flushed once they are in force', () => {
+  test('the mark is the flush position when the setting takes effect', () => {
     expect(planSync(input({ primary: streaming('b', 'b') }))?.mark).toEqual({ names: 'b', lsn: at(1000) });
   });
-  test('a mark of other names is none', () => {
+  test('a mark for another setting is ignored', () => {
     expect(
       planSync(input({ primary: streaming('b', 'b'), mark: { names: 'c', lsn: at(1) } }))?.writeSync,
     ).toBeUndefined();
   });
-  test('who has not passed the mark is not told of', () => {
+  test('a standby that has not passed the mark is not added to /sync', () => {
     expect(
       planSync(input({ primary: streaming('b', 'b'), mark: { names: 'b', lsn: at(1001) } }))?.writeSync,
     ).toBeUndefined();
   });
-  test('who has passed it is', () => {
+  test('a standby that has passed the mark is added to /sync', () => {
     expect(planSync(input({ primary: streaming('b', 'b'), mark: { names: 'b', lsn: at(1000) } }))?.writeSync).toEqual(
       syncOf('a', ['b']),
     );
@@ -94,24 +94,24 @@ describe('growing', () => {
   });
 });
 
-describe('shrinking', () => {
+describe('removing a synchronous standby', () => {
   const both = { sync: { value: syncOf('a', ['b', 'c']), revision: 7 }, count: 2 };
   test('/sync first, then PostgreSQL', () => {
     const primary = { ...streaming('2 (b,c)', 'b', 'c'), senders: [sender('b', { syncPriority: 1 })] };
     expect(planSync(input({ ...both, primary }))).toMatchObject({ writeSync: syncOf('a', ['b']), setNames: 'b' });
   });
-  test('a setting that was undone by hand gives the voters up', () => {
+  test('a setting that was reverted manually removes the voters', () => {
     expect(planSync(input({ ...both, primary: streaming('') }))?.writeSync).toEqual(syncOf('a', []));
     expect(planSync(input({ ...both, primary: streaming('ANY 1 (b,c)') }))?.writeSync).toEqual(syncOf('a', []));
     expect(planSync(input({ ...both, primary: streaming('FIRST 1 (b,c)') }))?.writeSync).toEqual(syncOf('a', []));
   });
-  test('nobody left: commits wait for nobody, or for the placeholder in strict mode', () => {
+  test('with no standby left, commits do not wait, or wait for the placeholder in strict mode', () => {
     const primary = { ...streaming('2 (b,c)'), senders: [] };
     expect(planSync(input({ ...both, primary }))).toMatchObject({ writeSync: syncOf('a', []), setNames: null });
     const alone = { ...both, sync: { value: syncOf('a'), revision: 7 } };
     expect(planSync(input({ ...alone, primary, strict: true }))?.setNames).toContain('placeholder');
   });
-  test('switched off: /sync goes first', () => {
+  test('disabling synchronous mode deletes /sync first', () => {
     expect(planSync(input({ ...both, mode: 'off', primary: streaming('2 (b,c)') }))).toMatchObject({
       deleteSync: true,
       setNames: null,
@@ -119,7 +119,7 @@ describe('shrinking', () => {
   });
 });
 
-test('an unknown write is settled by writing, before anything is lowered', () => {
+test('a write with an unknown outcome is settled by writing again before anything is lowered', () => {
   const move = planSync(
     input({
       unsettled: true,
@@ -131,7 +131,7 @@ test('an unknown write is settled by writing, before anything is lowered', () =>
   expect(move?.setNames).toBeUndefined();
 });
 
-test('settled: nothing to do', () => {
+test('a settled state needs no change', () => {
   expect(
     planSync(input({ sync: { value: syncOf('a', ['b']), revision: 7 }, primary: streaming('b', 'b') })),
   ).toBeUndefined();

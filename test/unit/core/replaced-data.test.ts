@@ -1,4 +1,5 @@
-// A disk or a machine that was put back to an earlier state keeps its name. What its data lack of what it told itself tells it.
+// A disk or machine that is restored to an earlier state keeps its name. It is detected because its WAL ends before the
+// position that it published.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
@@ -28,19 +29,19 @@ function back(lsn: number, more: Partial<ClusterView> = {}): Decision {
   return decide(observation({ postgres: standby({ receivedLsn: at(lsn) }), vacancy, cluster }), mem);
 }
 
-describe('a leader whose data end before what it told', () => {
-  test('neither pledges nor leads: whoever else /sync names may have what it lacks', () => {
+describe('a leader whose WAL ends before its published position', () => {
+  test('neither votes nor becomes leader, because another member in /sync may have the missing commits', () => {
     const decision = back(END - 100_000_000);
     expect(decision.rule).toBe('V25');
     expect(decision.plan.steps).toEqual([]);
     expect(decision.problem?.code).toBe('KN7103');
   });
 
-  test('leads where people say so', () => {
+  test('becomes leader when an operator requests it', () => {
     expect(back(END - 100_000_000, { failover: { value: { candidate: 'a' }, revision: 40 } }).rule).toBe('V30');
   });
 
-  test('is an ordinary one where only the last record was not whole, or another has led since', () => {
+  test('is treated normally if only the last record was incomplete, or another member has been leader since', () => {
     expect(back(END - 8_192).rule).toBe('V30');
     expect(back(END).rule).toBe('V30');
     const other = { value: { ...told.value, name: 'b' }, revision: 30 };

@@ -1,4 +1,4 @@
-// Restarts as the core decides them: which request is taken, refused or kept, and what follows a restart that failed.
+// Which restart requests are accepted, refused or scheduled, and what follows a failed restart.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { FinishedJob, Job } from '../../../src/core/model/job.ts';
@@ -60,8 +60,8 @@ const answerOf = ({ plan }: Decision): unknown => plan.steps.find(({ kind }) => 
 const startedJob = ({ plan }: Decision): Job | undefined =>
   plan.steps.flatMap((step) => (step.kind === 'startJob' ? [step.job] : []))[0];
 
-describe('a restart that is asked for', () => {
-  test('of the leader: as primary, under its lease, with its voters waited for from the first moment', () => {
+describe('a requested restart', () => {
+  test('of the leader: starts as primary under its lease, waiting for its synchronous standbys from the first commit', () => {
     const sync = { value: { leader: 'a', voters: ['b'], quorum: 0 }, revision: 5 };
     const seen = leading({ ...now({ timeoutMs: 10_000 }), cluster: { ...leaderView, sync } });
     const made = decide(seen, serving);
@@ -77,7 +77,7 @@ describe('a restart that is asked for', () => {
     expect(startedJob(made)).toMatchObject({ role: 'standby', follow: { member: 'b' } });
   });
 
-  test('is asked once: while it runs, the lease is kept and nothing else is done', () => {
+  test('is started once; while it runs, the lease is kept and nothing else is done', () => {
     const first = decide(leading(now()), serving);
     const during = decide(
       leading({ ...now(), job: runningJob(restartJob()), postgres: postgres({ postmaster: undefined }) }),
@@ -88,7 +88,7 @@ describe('a restart that is asked for', () => {
     expect(during.plan.publish?.state).toBe('restarting');
   });
 
-  test('of a synchronous standby: the leader is asked to count on others first, for a bounded time', () => {
+  test('of a synchronous standby: first asks the leader to replace it, for a limited time', () => {
     const sync = { value: { leader: 'b', voters: ['a'], quorum: 0 }, revision: 5 };
     const counted = view({ leader: leaderKey('b'), members: [member('a'), member('b', { role: 'primary' })], sync });
     const first = decide(replica({ ...now(), cluster: counted }), memory());
@@ -101,7 +101,7 @@ describe('a restart that is asked for', () => {
     expect(startedJob(late)).toMatchObject({ kind: 'restart', role: 'standby' });
   });
 
-  test('waits for the checkpoint that runs to be ended', () => {
+  test('waits until the running checkpoint is cancelled', () => {
     const made = decide(leading({ ...now(), job: runningJob({ kind: 'checkpoint' }) }), serving);
     expect(made.rule).toBe('T50');
     expect(made.plan.steps.map(({ kind }) => kind)).toEqual(['cancelJob']);
@@ -114,15 +114,15 @@ describe('a restart that is asked for', () => {
 
   test.each<[string, Observation, string]>([
     ['another role', leading(now({ role: 'replica' })), 'restart conditions are not satisfied'],
-    ['a version that is not below', leading(now({ postgresVersion: '15.18' })), 'restart conditions are not satisfied'],
-    ['nothing that waits for it', leading(now({ restartPending: true })), 'restart conditions are not satisfied'],
+    ['a version that is not lower', leading(now({ postgresVersion: '15.18' })), 'restart conditions are not satisfied'],
+    ['no pending restart', leading(now({ restartPending: true })), 'restart conditions are not satisfied'],
     [
-      'other work under way',
+      'another running job',
       replica({ ...now(), job: runningJob({ kind: 'follow', follow: undefined, settings: NO_SETTINGS }) }),
-      'follow already in progress',
+      'changing the upstream already in progress',
     ],
     [
-      'a server that starts',
+      'a server that is starting',
       observation({ cluster: leaderView, lease: held(), postgres: postgres({ starting: true }), ...now() }),
       'postgres is still starting',
     ],
@@ -132,11 +132,11 @@ describe('a restart that is asked for', () => {
     expect(answerOf(made)).toEqual({ kind: 'answer', requestId: 7, ok: false, text });
   });
 
-  test('a lower version and the right role are no reason to refuse it', () => {
+  test('is accepted with a lower version and the right role', () => {
     expect(decide(leading(now({ role: 'primary', postgresVersion: '15.19' })), serving).rule).toBe('T50');
   });
 
-  test('is answered by what came of it', () => {
+  test('is answered with its result', () => {
     const before = memory({ ...serving, restart: { requestId: 7, outcome: undefined } });
     const done = decide(leading({ ended: ended(restartJob(), { kind: 'done', facts: {} }) }), before);
     expect(done.rule).toBe('T10');
@@ -149,7 +149,7 @@ describe('a restart that is asked for', () => {
     expect(failed.plan.publish?.state).toBe('restart failed');
   });
 
-  test('that never began is answered too', () => {
+  test('is answered even if it never began', () => {
     const before = memory({ ...serving, restart: { requestId: 7, outcome: undefined } });
     expect(answerOf(decide(leading(), before))).toMatchObject({ ok: false, text: 'restart failed' });
   });
@@ -158,7 +158,7 @@ describe('a restart that is asked for', () => {
 describe('a leader whose restart failed', () => {
   const failed = memory({ ...serving, restartFailedTerm: 10, startTries: 1 });
 
-  test('gives the key up to somebody who can lead', () => {
+  test('releases the lock to a member that can take over', () => {
     const made = decide(leading({ postgres: down({ state: 'shut down' }) }), failed);
     expect(made.rule).toBe('T70');
     expect(made.plan.steps.map(({ kind }) => kind)).toEqual(['releaseKey']);
@@ -173,7 +173,7 @@ describe('a leader whose restart failed', () => {
   test.each([
     { after: 'the time of the restart (soak seed 105261)', mem: failed },
     { after: 'primary_start_timeout', mem: { ...serving, startingSinceMs: NOW_MS - 400_000 } },
-  ])('in pause lets a server go on starting after $after', ({ mem }) => {
+  ])('in maintenance mode lets a server keep starting after $after', ({ mem }) => {
     const unguarded = [{ name: 'a', term: 10, revision: 60 }];
     const obs = leading({
       cluster: { ...leaderView, config: configKey({ pause: true }), unguarded },
@@ -184,14 +184,14 @@ describe('a leader whose restart failed', () => {
     expect(decide(obs, mem).plan.steps).toEqual([]);
   });
 
-  test('goes on trying where nobody else can lead', () => {
+  test('keeps trying if no other member can take over', () => {
     const alone = { ...leaderView, members: [member('a')] };
     const made = decide(leading({ cluster: alone, postgres: down({ state: 'shut down' }) }), failed);
     expect(made.rule).toBe('D20');
     expect(startedJob(made)).toMatchObject({ kind: 'startPrimary' });
   });
 
-  test('that serves after all keeps the key', () => {
+  test('keeps the lock if PostgreSQL comes up after all', () => {
     expect(decide(leading(), failed).memory.restartFailedTerm).toBeUndefined();
   });
 });
@@ -199,7 +199,7 @@ describe('a leader whose restart failed', () => {
 describe('a scheduled restart', () => {
   const wanted: Asked = { kind: 'scheduleRestart', wish: {}, at: '2026-11-24T01:00:00+00:00', atMs: WALL_MS + 9_000 };
 
-  test('is kept, published, and wakes the loop in time', () => {
+  test('is stored and published, and wakes the loop in time', () => {
     const made = decide(leading(asked(wanted)), serving);
     expect(made.rule).toBe('T20');
     expect(answerOf(made)).toMatchObject({ ok: true, text: 'Restart scheduled' });
@@ -211,7 +211,7 @@ describe('a scheduled restart', () => {
     });
   });
 
-  test('is one at a time, and none while paused', () => {
+  test('is refused if another is scheduled, or in maintenance mode', () => {
     const second = decide(leading(asked(wanted)), memory({ ...serving, scheduledRestart: later(WALL_MS + 9_000) }));
     expect(answerOf(second)).toMatchObject({ ok: false, text: 'Another restart is already scheduled' });
     const paused = { ...leaderView, config: configKey({ pause: true }) };
@@ -221,7 +221,7 @@ describe('a scheduled restart', () => {
     });
   });
 
-  test('is taken back', () => {
+  test('can be cancelled', () => {
     const planned = memory({ ...serving, scheduledRestart: later(WALL_MS + 9_000) });
     const made = decide(leading(asked({ kind: 'cancelRestart' })), planned);
     expect([made.rule, made.memory.scheduledRestart]).toEqual(['T30', undefined]);
@@ -232,7 +232,7 @@ describe('a scheduled restart', () => {
     });
   });
 
-  test('is done when its time has come', () => {
+  test('runs at its scheduled time', () => {
     const made = decide(leading(), memory({ ...serving, scheduledRestart: later(WALL_MS - 10) }));
     expect(made.rule).toBe('T60');
     expect(startedJob(made)).toMatchObject({ kind: 'restart', role: 'primary' });
@@ -240,9 +240,9 @@ describe('a scheduled restart', () => {
   });
 
   test.each<[string, ScheduledRestart, RegExp]>([
-    ['its time is long past', later(WALL_MS - 16_000), /its time has passed/],
-    ['a condition does not hold', later(WALL_MS - 10, { role: 'replica' }), /not a replica/],
-    ['the server was started since', { ...later(WALL_MS - 10), serverStartedAt: 'before' }, /started anew/],
+    ['its time is long past', later(WALL_MS - 16_000), /time has passed/],
+    ['a condition is not met', later(WALL_MS - 10, { role: 'replica' }), /not a replica/],
+    ['the server has been restarted since', { ...later(WALL_MS - 10), serverStartedAt: 'before' }, /restarted since/],
   ])('is dropped when %s', (_, scheduledRestart, why) => {
     const made = decide(leading(), memory({ ...serving, scheduledRestart }));
     expect([made.rule, made.memory.scheduledRestart]).toEqual(['T60', undefined]);
@@ -252,7 +252,7 @@ describe('a scheduled restart', () => {
 });
 
 describe('a changed configuration', () => {
-  test('is not told to a server that a bootstrap is still making (known failure 14)', () => {
+  test('is not applied to a server that is still being bootstrapped (known failure 14)', () => {
     const job = runningJob({ kind: 'bootstrap', settings: NO_SETTINGS });
     const seen = observation({ cluster: view({ config: configKey({}, 99) }), postgres: primary(), job });
     const made = decide(seen, memory({ appliedConfig: 4 }));
@@ -261,14 +261,14 @@ describe('a changed configuration', () => {
   });
 });
 
-describe('parameters that wait for a restart', () => {
+describe('parameters that need a restart', () => {
   const startup = [
     { name: 'max_connections', value: '100', pending: undefined },
     { name: 'shared_buffers', value: '16MB', pending: '32MB' },
   ];
   const config = { ...leaderView, config: configKey({ postgresql: { parameters: { max_connections: 120 } } }) };
 
-  test('are those of the command line that the configuration has otherwise, and those the server names', () => {
+  test('are the command-line values that differ from the configuration, plus those that the server reports', () => {
     const made = decide(leading({ cluster: config, postgres: primary({ startup }) }), serving);
     expect(made.plan.publish).toMatchObject({
       pendingRestart: true,
@@ -279,7 +279,7 @@ describe('parameters that wait for a restart', () => {
     });
   });
 
-  test('stay as they were told while the server starts and cannot be asked (known failure 13)', () => {
+  test('stay published while the server is starting and cannot be queried (known failure 13)', () => {
     const told = decide(leading({ cluster: config, postgres: primary({ startup }) }), serving);
     const starting = decide(leading({ cluster: config, postgres: postgres({ starting: true }) }), told.memory);
     expect(starting.memory.pendingRestart).toEqual(told.memory.pendingRestart);
@@ -287,7 +287,7 @@ describe('parameters that wait for a restart', () => {
     expect(none.plan.publish?.pendingRestart).toBeUndefined();
   });
 
-  test('are over once the server runs with the new values', () => {
+  test('are cleared once the server runs with the new values', () => {
     const told = decide(leading({ cluster: config, postgres: primary({ startup }) }), serving);
     const again = [{ name: 'max_connections', value: '120', pending: undefined }];
     const made = decide(leading({ cluster: config, postgres: primary({ startup: again }) }), told.memory);

@@ -1,4 +1,4 @@
-// A member without data, while nobody leads, and a program that needs no leader (no_leader).
+// A member without data, a cluster without a leader, and a replica method with `no_leader`.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
@@ -16,7 +16,7 @@ function decided(cluster: Partial<ClusterView>, mem: Partial<Memory> = longAgo, 
   return decide(obs, memory(mem));
 }
 
-describe('a member without data while nobody leads', () => {
+describe('a member without data in a cluster without a leader', () => {
   test('is restored from a backup at once (B75)', () => {
     const { rule, plan } = decided({}, {});
     expect({ rule, steps: plan.steps }).toMatchObject({
@@ -26,24 +26,24 @@ describe('a member without data while nobody leads', () => {
   });
 
   test.each<[string, Partial<ClusterView>, Partial<Memory>, string]>([
-    ['/sync counts on it', { sync: { value: syncOf('b', ['a']), revision: 5 } }, longAgo, 'which may lack commits'],
+    ['/sync lists it', { sync: { value: syncOf('b', ['a']), revision: 5 } }, longAgo, 'which may lack commits'],
     ['the last restore failed', {}, { ...longAgo, holdOffMs: NOW_MS + 1_000 }, 'the last restore failed'],
-  ])('but not while %s (B75)', (_name, cluster, mem, why) => {
+  ])('is not restored while %s (B75)', (_name, cluster, mem, why) => {
     const decision = decided(cluster, mem);
     expect({ rule: decision.rule, steps: decision.plan.steps }).toEqual({ rule: 'B75', steps: [] });
     expect(decision.why).toContain(why);
   });
 
   test.each<[string, Partial<ClusterView>, boolean]>([
-    ['no program of its file can do without a leader', {}, false],
-    ['the store knows no cluster', { initialize: { value: undefined, revision: 0 } }, true],
-    ['a bootstrap is under way', { initialize: { value: '', revision: 3 }, bootstrapper: 'b' }, true],
-  ])('nor where %s', (_name, cluster, restoresAlone) => {
+    ['no replica method has no_leader', {}, false],
+    ['the cluster does not exist in etcd', { initialize: { value: undefined, revision: 0 } }, true],
+    ['a bootstrap is in progress', { initialize: { value: '', revision: 3 }, bootstrapper: 'b' }, true],
+  ])('is not restored if %s', (_name, cluster, restoresAlone) => {
     expect(decided(cluster, longAgo, restoresAlone).rule).not.toBe('B75');
   });
 });
 
-test('a restore goes on when somebody leads, and is told of as what it was', () => {
+test('a restore continues when a leader appears, and is reported as a restore', () => {
   const cluster = view({ leader: leaderKey('b'), members: [member('a'), member('b', { role: 'primary' })] });
   const job = { kind: 'clone', from: undefined, settings } as const;
   const running: RunningJob = { job, startedMs: 0, deadlineMs: NOW_MS * 2, progress: undefined, cancelled: false };

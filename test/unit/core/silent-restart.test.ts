@@ -1,4 +1,5 @@
-// PostgreSQL goes while the store is silent: whoever still leads, by its lease or by the members' leave, serves again.
+// PostgreSQL stops while etcd is unreachable. A member that is still the leader, by its lease or in failsafe mode,
+// restarts it.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
@@ -32,7 +33,7 @@ function gone(
 ): Decision {
   const more = mode === 'standby' ? { standby_cluster: { host: 'x' } } : { synchronous_mode: mode };
   const lastConfig = config({ failsafe_mode: true, ...more });
-  const obs = observation({ postgres: down(), lease, cluster: unknown('the store does not answer'), ...seen });
+  const obs = observation({ postgres: down(), lease, cluster: unknown('etcd is unreachable'), ...seen });
   return decide(obs, memory({ lastConfig, ...SERVING, ...mem }));
 }
 
@@ -41,20 +42,20 @@ function namesIn({ plan }: Decision): string | undefined {
   return step?.kind === 'startJob' && step.job.kind === 'startPrimary' ? step.job.settings.syncNames : 'no start';
 }
 
-describe('a primary that went while the store is silent', () => {
-  test('is started again under the lease', () => {
+describe('a primary that stopped while etcd is unreachable', () => {
+  test('is restarted under the lease', () => {
     const decision = gone('off');
     expect(decision.rule).toBe('U15');
     expect(namesIn(decision)).toBeUndefined();
     expect(decision.events.map(({ kind }) => kind)).toEqual(['postgres.crashed']);
   });
 
-  test('with commits waiting for whom they waited, not for whom they were to: /sync may not have followed', () => {
+  test('is restarted with the synchronous standbys last seen, not the intended ones, because /sync may not have been updated', () => {
     expect(namesIn(gone('on', { syncNamesSeen: 'ANY 1 (b,c)', syncNamesSet: 'b' }))).toBe('ANY 1 (b,c)');
     expect(namesIn(gone('on'))).toBeUndefined();
   });
 
-  test('whom they wait for is known of the reign that is held, and of no other', () => {
+  test('remembers the synchronous standbys only for the current term', () => {
     const sync = { names: 'b', synchronousCommit: 'on', checkpointerIdleSinceReload: true };
     const seen = decide(observation({ postgres: primary({ sync }), lease: held() }), memory(SERVING));
     expect(seen.memory.syncNamesSeen).toBe('b');
@@ -62,36 +63,36 @@ describe('a primary that went while the store is silent', () => {
   });
 
   test.each([
-    ['who is to be waited for is not known', 'on', { syncNamesSeen: undefined }, held()],
-    ['the cluster has come to follow another', 'standby', {}, held()],
+    ['its synchronous standbys are unknown', 'on', { syncNamesSeen: undefined }, held()],
+    ['the cluster has become a standby cluster', 'standby', {}, held()],
     ['no lease is held', 'off', {}, { kind: 'none' }],
-    ['it has not served in this reign', 'off', { servingTerm: undefined }, held()],
+    ['it has not been primary in this term', 'off', { servingTerm: undefined }, held()],
     ['a start has just failed', 'off', { holdOffMs: NOW_MS + 500 }, held()],
-    ['it was stopped a moment ago to be handed over', 'off', { switchover: { ...STOPPED, stoppedMs: NOW_MS } }, held()],
-    ['the key may be given away', 'off', { switchover: { ...STOPPED, releasedMs: NOW_MS - 9_000 } }, held()],
-    ['heirs may stand in /sync', 'on', { syncNamesSeen: 'b', switchover: STOPPED }, held()],
-  ] as const)('is left down where %s', (_, mode, mem, lease) => {
+    ['it has just been stopped for a switchover', 'off', { switchover: { ...STOPPED, stoppedMs: NOW_MS } }, held()],
+    ['the lock may have been released', 'off', { switchover: { ...STOPPED, releasedMs: NOW_MS - 9_000 } }, held()],
+    ['/sync may list successors', 'on', { syncNamesSeen: 'b', switchover: STOPPED }, held()],
+  ] as const)('stays down if %s', (_, mode, mem, lease) => {
     expect(gone(mode, mem, lease).rule).not.toBe('U15');
   });
 
-  test('is left down where a release whose outcome is not known may have let another member lead', () => {
+  test('stays down if a release with an unknown outcome may have let another member take over', () => {
     expect(gone('off', {}, held(), { unsettled: new Set(['release']) }).rule).toBe('U30');
   });
 
-  test('is left down where it may not lead for want of its watchdog', () => {
+  test('stays down if its required watchdog is unavailable', () => {
     const { self } = observation();
     const watchdog = { kind: 'unusable', why: 'no such device' } as const;
     const required = { ...self, watchdog: { mode: 'required', safetyMarginS: 5 } } as const;
     expect(gone('off', {}, held(), { self: required, watchdog }).rule).toBe('U30');
   });
 
-  test('is left down where a start would hang in its storage', () => {
+  test('stays down if a start would hang on its storage', () => {
     const volume = { use: 'data', path: '/data', state: 'readOnly', sinceMs: NOW_MS - 60_000 } as const;
     const health = { ...NO_HEALTH, storage: seenNow([{ ...volume, freeBytes: 0, why: undefined }], NOW_MS) };
     expect(gone('off', {}, held(), { postgres: { ...down(), health } }).rule).toBe('U30');
   });
 
-  test('is taken back from a hand-over that the silence keeps from ending', () => {
+  test('is restarted if the outage prevents a switchover from finishing', () => {
     expect(gone('off', { switchover: STOPPED }).rule).toBe('U15');
   });
 });

@@ -1,4 +1,4 @@
-// The rules that keep slots and follow tags, each by its id.
+// The rules that manage slots and apply tags.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.ts';
@@ -48,7 +48,7 @@ function members(more: Readonly<Record<string, Partial<MemberData>>> = {}): read
   return Object.entries({ a: {}, b: LEADER, c: {}, ...more }).map(([name, data]) => member(name, data));
 }
 
-/** This member, a, is a standby and b leads. */
+/** This member, a, is a standby, and b is the leader. */
 function following(
   given: {
     readonly standby?: Partial<StandbyStatus>;
@@ -73,7 +73,7 @@ function following(
   return decide({ ...before, self: { ...before.self, tags: given.tags ?? {} } }, mem);
 }
 
-/** This member, a, leads. */
+/** This member, a, is the leader. */
 function leading(given: {
   readonly primary?: Parameters<typeof primary>[0];
   readonly cluster?: Parameters<typeof view>[0];
@@ -93,10 +93,12 @@ const steps = (decision: Decision): readonly unknown[] =>
   decision.plan.steps.map((step) => (step.kind === 'startJob' ? step.job.kind : step.kind));
 
 describe('the leader', () => {
-  test('drops a slot that nobody needs, and records it', () => {
+  test('drops an unneeded slot and records an event', () => {
     const decision = leading({ primary: { slots: ['b', 'c', 'x'].map((name) => physicalSlot(name)) } });
     expect([decision.rule, decision.plan.steps]).toEqual(['P10', [{ kind: 'dropSlot', name: 'x' }]]);
-    expect(decision.events).toMatchObject([{ kind: 'slots.dropped', text: 'a: slot x dropped: nobody needs it' }]);
+    expect(decision.events).toMatchObject([
+      { kind: 'slots.dropped', text: 'a: dropping replication slot x: it is no longer needed' },
+    ]);
   });
 
   test('drops nothing while the cluster is paused', () => {
@@ -105,7 +107,7 @@ describe('the leader', () => {
     expect(steps(leading({ primary: { slots }, cluster }))).not.toContain('dropSlot');
   });
 
-  test('does not drop again at once what could not be dropped, and does not forget its settings for it', () => {
+  test('does not retry a failed drop immediately, and does not forget its settings because of it', () => {
     const slots = ['b', 'c', 'x'].map((name) => physicalSlot(name));
     const mem = { slots: { ...settledLeader.slots, triedMs: NOW_MS - 500 } };
     expect(leading({ primary: { slots }, mem, more: { undone: 'dropSlot' } }).rule).toBe('P90');
@@ -114,14 +116,14 @@ describe('the leader', () => {
     expect([steps(decision), decision.events]).toEqual([['dropSlot'], []]);
   });
 
-  test('keeps the slot of a member that went a while ago, and tells so (known failure 29)', () => {
+  test('keeps and publishes the slot of a member that left a while ago (known failure 29)', () => {
     const cluster = { members: [member('a'), member('b')] };
     const decision = leading({ cluster });
     expect(decision.rule).toBe('P90');
     expect(decision.memory.slots.membersSeen?.atMs).toEqual({ a: NOW_MS, b: NOW_MS, c: NOW_MS });
   });
 
-  test('leaves the slot of a member alone that went a moment ago, as in an outage of the store, and not for long', () => {
+  test('briefly leaves the slot of a member that has just disappeared unchanged, as after an etcd outage', () => {
     const slots = [physicalSlot('b'), physicalSlot('c', { hasXmin: true })];
     const gone = (agoMs: number): Decision =>
       leading({
@@ -133,7 +135,7 @@ describe('the leader', () => {
     expect(steps(gone(70_000))).toEqual(['dropSlot']);
   });
 
-  test('forgets it when its time is up, and then nobody is told of it', () => {
+  test('forgets the slot when its TTL expires, and stops publishing it', () => {
     const membersSeen = { term: 10, atMs: { a: NOW_MS - 1, b: NOW_MS - 1, c: NOW_MS - 1_800_001 } };
     const decision = leading({
       primary: { slots: ['b', 'c'].map((name) => physicalSlot(name)) },
@@ -146,7 +148,7 @@ describe('the leader', () => {
     ]);
   });
 
-  test('makes a permanent logical slot beside its work, not again and again', () => {
+  test('creates a permanent logical slot in the background, without retrying constantly', () => {
     const cluster = { config: configKey(LOGICAL) };
     const first = leading({ cluster, mem: { appliedFeedback: true } });
     expect(first.plan.steps).toEqual([
@@ -177,17 +179,17 @@ describe('the leader', () => {
     expect(publish && decodeMember(encodeMember(publish)).value.kornak?.failoverSlots).toEqual({ l: 900n });
   });
 
-  test('tells once what contradicts itself', () => {
+  test('reports a conflict once', () => {
     const cluster = { members: [member('a'), member('x-1'), member('x.1')] };
     const slots = ['b', 'c', 'x_1'].map((name) => physicalSlot(name));
     const first = leading({ cluster, primary: { slots } });
     expect(first.events).toMatchObject([
-      { kind: 'slots.clash', text: 'the members x-1, x.1 share the slot name x_1; rename one' },
+      { kind: 'slots.clash', text: 'members x-1, x.1 share the slot name x_1; rename one of them' },
     ]);
     expect(leading({ cluster, primary: { slots }, mem: { slots: first.memory.slots } }).events).toEqual([]);
   });
 
-  test('tells the positions of all slots and its own, and only permanent ones without a ttl', () => {
+  test('publishes the positions of all slots and its own, or only of permanent slots without a TTL', () => {
     const status = { optime: undefined, slots: {}, retainSlots: [] };
     expect(leading({ cluster: { status } }).plan.steps).toMatchObject([
       { kind: 'writeStatus', optime: 1000n, slots: { a: 1000n, b: 900n, c: 900n }, retainSlots: ['a', 'b', 'c'] },
@@ -201,7 +203,7 @@ describe('the leader', () => {
 });
 
 describe('a replica', () => {
-  test('keeps the slots of the others, so that nobody lacks one after a failover', () => {
+  test('keeps the other members’ slots, so that none is missing after a failover', () => {
     const decision = following({ standby: { slots: [] } });
     expect([decision.rule, decision.plan.steps]).toEqual([
       'R50',
@@ -221,12 +223,12 @@ describe('a replica', () => {
     expect(steps(following({ standby: { slots } }))).toEqual(['dropSlot', 'dropSlot', 'dropSlot']);
   });
 
-  test('connects again before it sees to slots', () => {
+  test('reconnects before it maintains slots', () => {
     const decision = following({ standby: { slots: [], receiverRuns: false } });
     expect(decision.rule).toBe('R80');
   });
 
-  test('gives feedback for logical slots, whatever its configuration says, and is told once', () => {
+  test('enables feedback for logical slots regardless of its configuration, with one reload', () => {
     const decision = following({ config: LOGICAL });
     expect([decision.rule, decision.plan.steps]).toMatchObject(['R60', [{ settings: { hotStandbyFeedback: true } }]]);
     expect(following({ config: LOGICAL }, decision.memory).rule).not.toBe('R60');
@@ -236,7 +238,7 @@ describe('a replica', () => {
 describe('tags', () => {
   const cascade = { tags: { replicatefrom: 'c' } };
 
-  test('replicatefrom: streams from there', () => {
+  test('replicatefrom: streams from that member', () => {
     const decision = following(cascade);
     expect([decision.rule, decision.plan.steps]).toMatchObject([
       'R40',
@@ -244,7 +246,7 @@ describe('tags', () => {
     ]);
   });
 
-  test('replicatefrom: stays there while a new leader is not serving yet', () => {
+  test('replicatefrom: keeps its upstream while a new leader is not running yet', () => {
     const there = { standby: { upstream: upstream('c'), receiverRuns: true } };
     expect(following({ ...cascade, ...there, members: members({ b: { role: 'replica' } }) }).rule).toBe('R90');
   });
@@ -257,7 +259,7 @@ describe('tags', () => {
     }
   });
 
-  test('replicatefrom: a standby that is started streams from there', () => {
+  test('replicatefrom: a standby is started with that upstream', () => {
     const decision = following({ ...cascade, postgres: down({ state: 'shut down in recovery' }, true) });
     expect([decision.rule, decision.plan.steps]).toMatchObject([
       'D70',
@@ -265,13 +267,13 @@ describe('tags', () => {
     ]);
   });
 
-  test('replicatefrom: a pledge that stands still means streaming from nobody', () => {
+  test('replicatefrom: a standby with an active vote still does not stream', () => {
     const voted = memory({ role: 'replica', vote: { term: 9, position: { timeline: 1, lsn: at(1) } } });
     const decision = following({ ...cascade, postgres: down({ state: 'shut down in recovery' }, true) }, voted);
     expect(decision.rule).toBe('R10');
   });
 
-  test('nostream: streaming ends, and nothing is streamed from then on', () => {
+  test('nostream: streaming stops and does not resume', () => {
     const tags = { nostream: true };
     const first = following({ tags });
     expect([first.rule, steps(first)]).toEqual(['R20', ['cutOff']]);
@@ -313,7 +315,7 @@ describe('logical slots on a replica', () => {
     );
   const copied = (decision: Decision): unknown => [decision.rule, steps(decision)];
 
-  test('are copied from the leader, and the standby started again following the same', () => {
+  test('are copied from the leader, and the standby restarts with the same upstream', () => {
     const decision = replica();
     expect(copied(decision)).toEqual(['R55', ['copySlots']]);
     expect(decision.plan.steps).toMatchObject([
@@ -328,20 +330,20 @@ describe('logical slots on a replica', () => {
   });
 
   test.each<[string, Decision]>([
-    ['the leader tells of none', replica({ status: TOLD })],
+    ['the leader publishes none', replica({ status: TOLD })],
     ['it does not stream', replica({}, fed, { receiver: undefined })],
-    ['the leader is not told which rows are needed', replica({}, memory({ role: 'replica', appliedFeedback: false }))],
-    ['the leader does not serve yet', replica({ members: members({ b: { role: 'replica' } }) })],
+    ['hot_standby_feedback is not applied yet', replica({}, memory({ role: 'replica', appliedFeedback: false }))],
+    ['the leader is not running as primary yet', replica({ members: members({ b: { role: 'replica' } }) })],
     ['the cluster is paused', replica({ config: configKey({ ...LOGICAL, pause: true }) })],
-    ['a switchover is asked for', replica({ failover: { value: { leader: 'b' }, revision: 7 } })],
+    ['a switchover is pending', replica({ failover: { value: { leader: 'b' }, revision: 7 } })],
     [
-      'commits wait for it and who could stand in is down',
+      'it is a synchronous standby and the other one is down',
       replica({
         members: members({ c: { state: 'stopped' } }),
         sync: { value: { leader: 'b', voters: ['a', 'c'], quorum: 0 }, revision: 5 },
       }),
     ],
-    ['the last copy was not long ago', replica({}, { ...fed, slots: { ...fed.slots, copyHoldOffMs: NOW_MS + 1 } })],
+    ['the last copy was too recent', replica({}, { ...fed, slots: { ...fed.slots, copyHoldOffMs: NOW_MS + 1 } })],
   ])('are not copied while %s', (_name, decision) => {
     expect(steps(decision)).not.toContain('copySlots');
   });
@@ -351,7 +353,7 @@ describe('logical slots on a replica', () => {
     expect(copied(replica({ failover }))).toEqual(['R55', ['copySlots']]);
   });
 
-  test('are copied by one member after the other', () => {
+  test('are copied by one member at a time', () => {
     const first = replica({ members: [member('0'), ...members()] }, fed, {
       slots: ['0', 'b', 'c'].map((name) => physicalSlot(name)),
     });
@@ -382,7 +384,7 @@ describe('logical slots on a replica', () => {
       expect(replica(cluster, fed, { slots, syncsSlots: true }).plan.steps).toEqual([{ kind: 'dropSlot', name: 'l' }]);
     });
 
-    test('keep advancing where it does not', () => {
+    test('keep advancing if it does not', () => {
       expect(replica(cluster, fed, { slots }).plan.steps).toMatchObject([
         { kind: 'tendLogicalSlots', work: [{ name: 'l', to: 950n }] },
       ]);
@@ -409,7 +411,7 @@ describe('logical slots on a replica', () => {
     expect(decision.memory.slots.readiness?.unready).toEqual(unready);
   });
 
-  test('that cannot be copied are not tried for ever (known failure 65)', () => {
+  test('that cannot be copied are not retried forever (known failure 65)', () => {
     const job = {
       kind: 'copySlots',
       from: { member: 'b', upstream: { host: 'b', port: 5432 }, slot: 'a' },
@@ -441,7 +443,7 @@ describe('logical slots on a replica', () => {
     expect(pauses).toEqual([2, 4, 8, 16, 32, 64, 128, 256, 512, 600, 600]);
   });
 
-  test('are not copied from who leads no more', () => {
+  test('are not copied from a former leader', () => {
     const job = {
       kind: 'copySlots',
       from: { member: 'c', upstream: { host: 'c', port: 5432 }, slot: 'a' },
@@ -458,31 +460,31 @@ describe('logical slots on a replica', () => {
   });
 });
 
-describe('slots that would keep WAL for ever', () => {
+describe('slots that would retain WAL forever', () => {
   const streaming = { status: 'streaming', upstream: upstream('b'), slot: 'a', timeline: 1 } as const;
   const streams = { upstream: upstream('b'), receiver: streaming, receiverRuns: true };
 
-  test('move on although another cannot be made', () => {
+  test('advance even if another slot cannot be created', () => {
     const lacking = { ...streams, slots: [physicalSlot('b', { restartLsn: at(800) })] };
     expect(steps(following({ standby: lacking }))).toEqual(['createSlot', 'advanceSlots']);
     expect(steps(following({ standby: lacking, more: { undone: 'createSlot' } }))).toEqual(['advanceSlots']);
   });
 
-  test('go from a standby with use_slots off: copies of permanent ones too, but none of people', () => {
+  test('are dropped from a standby with use_slots off, including copies of permanent slots, but not users’ own slots', () => {
     const config = { postgresql: { use_slots: false }, slots: { x: { type: 'physical' } } };
     const slots = ['x', 'theirs'].map((name) => physicalSlot(name));
     const off = { config, standby: { ...streams, receiver: { ...streaming, slot: undefined }, slots } };
     expect(following(off, following({}).memory).plan.steps).toEqual([{ kind: 'dropSlot', name: 'x' }]);
   });
 
-  test('stay with use_slots off on a standby that was a primary in a pause, without the key', () => {
+  test('stay with use_slots off on a standby that was a primary without the lock in maintenance mode', () => {
     const paused = following({ config: { pause: true }, postgres: primary({}) }, following({}).memory).memory;
     const config = { postgresql: { use_slots: false }, slots: { x: { type: 'physical' } } };
     const idle = { ...streams, receiver: { ...streaming, slot: undefined }, slots: [physicalSlot('x')] };
     expect(following({ config, standby: idle }, { ...settled, slots: paused.slots }).plan.steps).toEqual([]);
   });
 
-  test('stay with use_slots off on a standby that has led since it kept copies: they are the originals', () => {
+  test('stay with use_slots off on a standby that has been leader since it had copies, because they are now the originals', () => {
     const config = { postgresql: { use_slots: false }, slots: { x: { type: 'physical' } } };
     const led = leading({ mem: { slots: following({}).memory.slots } }).memory;
     const idle = { ...streams, receiver: { ...streaming, slot: undefined }, slots: [physicalSlot('x')] };
@@ -490,7 +492,7 @@ describe('slots that would keep WAL for ever', () => {
   });
 });
 
-describe('a member of a cascade whose upstream has removed its WAL', () => {
+describe('a cascading replica whose upstream has removed its WAL', () => {
   const LONG_AGO = NOW_MS - 60_000;
   const cascade = { tags: { replicatefrom: 'c' }, members: members({ c: { xlogLocation: at(2000) } }) };
   const stuck = memory({
@@ -510,14 +512,14 @@ describe('a member of a cascade whose upstream has removed its WAL', () => {
   const begun = (): Decision => following({ ...cascade, postgres: lacking('c') }, stuck);
   const follows = (name: string): object => [{ job: { kind: 'follow', follow: { member: name } } }];
 
-  test('is not cloned: it follows the leader, and tells so', () => {
+  test('follows the leader instead of being cloned, and reports that', () => {
     expect([begun().rule, begun().memory.reclone]).toEqual(['M35', undefined]);
     const { plan } = following({ ...cascade, postgres: lacking('c') }, begun().memory);
     expect(plan.steps).toMatchObject(follows('b'));
     expect(plan.publish?.tags).toEqual({ nosync: true, sync_priority: 0 });
   });
 
-  test('goes back once it has reached what the upstream has', () => {
+  test('returns to its upstream once it has caught up with it', () => {
     expect(steps(following({ ...cascade, standby: fromLeader(1999) }, begun().memory))).not.toContain('follow');
     const back = following({ ...cascade, standby: fromLeader(2000) }, begun().memory);
     expect(back.plan.steps).toMatchObject(follows('c'));
@@ -525,7 +527,7 @@ describe('a member of a cascade whose upstream has removed its WAL', () => {
   });
 
   test.each(['walRemoved', 'unreachable'] as const)(
-    'goes back and is cloned where the leader gives nothing: %s',
+    'returns to its upstream and is cloned if the leader sends nothing: %s',
     (kind) => {
       const there = { ...cascade, postgres: { ...lacking('b'), trouble: { kind, text: 'no' } } };
       expect(following(there, begun().memory).memory.detour).toMatchObject({ hasFailed: false });
@@ -536,7 +538,7 @@ describe('a member of a cascade whose upstream has removed its WAL', () => {
     },
   );
 
-  test('gives the leader its time from when it is turned to it', () => {
+  test('waits the full time after switching to the leader', () => {
     const late = { ...begun().memory, notStreamingSinceMs: LONG_AGO };
     const turned = following({ ...cascade, postgres: lacking('c') }, late).memory;
     expect(following({ ...cascade, postgres: lacking('b') }, turned).memory.detour).toMatchObject({ hasFailed: false });
@@ -559,16 +561,16 @@ describe('a clone', () => {
   };
   const waited = memory({ cloneWantedMs: NOW_MS - 10_000 });
 
-  test('goes through our slot where the leader tells of it', () => {
+  test('uses the member’s slot if the leader publishes it', () => {
     expect(cloning({}, TOLD.slots).plan.steps).toMatchObject([{ job: { kind: 'clone', from: { slot: 'a' } } }]);
   });
 
-  test('goes without where the leader keeps none, after a while', () => {
+  test('uses no slot, after a wait, if the leader keeps none', () => {
     expect(steps(cloning({}, {}))).toEqual([]);
     expect(cloning({}, {}, waited).plan.steps).toMatchObject([{ job: { kind: 'clone', from: { slot: undefined } } }]);
   });
 
-  test('goes without at once for a member without streaming: nobody keeps a slot for it', () => {
+  test('uses no slot, without waiting, for a nostream member', () => {
     expect(cloning({ nostream: true }, {}).plan.steps).toMatchObject([
       { job: { kind: 'clone', from: { slot: undefined } } },
     ]);

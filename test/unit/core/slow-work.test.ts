@@ -1,4 +1,5 @@
-// Large and busy databases: work that gets on is not cut short, and positions are megabytes apart within a moment.
+// Large and busy databases: jobs that make progress are not cancelled, and positions can differ by megabytes within a
+// moment.
 import { expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
@@ -54,13 +55,13 @@ test.each([
   ['within primary_start_timeout', {}, 60_000, 'renew'],
   ['beyond it', {}, 301_000, 'withhold'],
   ['beyond it, alone', { members: [member('a')] }, 301_000, 'renew'],
-  ['beside a standby that has everything', synchronous, 6_000, 'withhold'],
-])('the lease in the recovery after a crash of one process, %s', (_, cluster, forMs, verdict) => {
+  ['with a standby that has all WAL', synchronous, 6_000, 'withhold'],
+])('the lease during recovery from a backend crash, %s', (_, cluster, forMs, verdict) => {
   const mem = { answeredMs: NOW_MS - forMs, synchronousCommit: 'on' };
   expect(leading({ postgres: postgres({ recovers: true }) }, cluster, mem).plan.verdict.kind).toBe(verdict);
 });
 
-test('a recovery is not given up for one look that came late', () => {
+test('a recovery is not abandoned because of one late observation', () => {
   const first = leading({ postgres: postgres({ recovers: true }) }, {}, { answeredMs: NOW_MS - 60_000 });
   const verdictAfter = (ms: number) =>
     leading({ postgres: postgres(), nowMs: NOW_MS + ms }, {}, first.memory).plan.verdict.kind;
@@ -68,7 +69,7 @@ test('a recovery is not given up for one look that came late', () => {
 });
 
 test.each([{ recovers: true }, { starting: true }])(
-  'who does not hear the store is not the only one that could lead: %j',
+  'a member that cannot reach etcd does not assume that no other member can take over: %j',
   (state) => {
     const longAgo = { answeredMs: NOW_MS - 301_000, startingSinceMs: NOW_MS - 301_000 };
     expect(leading({ postgres: postgres(state), cluster: unknown('silent') }, {}, longAgo).plan.verdict.kind).toBe(
@@ -77,7 +78,7 @@ test.each([{ recovers: true }, { starting: true }])(
   },
 );
 
-test('a promotion with much to replay has as long as the replay gets on', () => {
+test('a promotion with much WAL to replay has no time limit while replay advances', () => {
   const positions = { receivedLsn: at(1e10), replayedLsn: at(1e9) };
   const behind = standby({ ...positions, upstream: undefined, receiver: undefined, receiverRuns: false });
   const term = { value: { name: 'a', timeline: 2 }, revision: 10 };
@@ -93,7 +94,7 @@ test('a promotion with much to replay has as long as the replay gets on', () => 
   }
 });
 
-test('a hung primary makes way for who streams closely, whatever that one published seconds ago', () => {
+test('a hung primary yields to a standby that streams with little lag, even if its published position is old', () => {
   const status = { optime: at(1e9), slots: {}, retainSlots: [] };
   const verdictAt = (lsn: number) => {
     const server = primary({ flushLsn: at(1e9), senders: [sender('b', { flushLsn: at(lsn) })] });
@@ -103,7 +104,7 @@ test('a hung primary makes way for who streams closely, whatever that one publis
   expect([1e9, 9e8].map(verdictAt)).toEqual(['withhold', 'renew']);
 });
 
-test('a switchover is refused for a lag that lasts, not for that of a moment', () => {
+test('a switchover is refused for lasting lag, but not for momentary lag', () => {
   const more = {
     postgres: primary({ flushLsn: at(2e6), senders: [sender('b')] }),
     peers: new Map([['b', seen(peerStatus(), NOW_MS)]]),
@@ -120,7 +121,7 @@ test.each([
   ['clone', 'primary', 1_000, 'J20'],
   ['clone', 'primary', 11_000, 'J10'],
   ['clone', 'replica', 11_000, 'J20'],
-] as const)('a long %s from a %s, %i ms after the key went: %s', (kind, role, vacantMs, rule) => {
+] as const)('a long %s from a %s, %i ms after the leader key disappeared: %s', (kind, role, vacantMs, rule) => {
   const from = { member: 'b', upstream: { host: 'b', port: 5432 }, slot: 'a' };
   const job = { ...runningJob({ kind, from, settings, record: 'r' }), startedMs: NOW_MS - 900_000 };
   const obs = observation({ cluster: view({ members: [member('a'), member('b', { role })] }), postgres: down(), job });

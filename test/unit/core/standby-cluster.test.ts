@@ -1,4 +1,4 @@
-// A cluster that follows another one: who leads it writes nothing, and what was a primary is one no more.
+// A cluster that replicates from another one. Its leader accepts no writes, and a former primary is demoted.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
@@ -46,7 +46,7 @@ const streaming = { status: 'streaming', upstream: FAR, slot: 'near', timeline: 
 const following = (more = {}) => standby({ upstream: FAR, receiver: streaming, receiverRuns: true, ...more });
 const leads = (more: Partial<Omit<Observation, 'cluster'>> & { cluster?: ClusterView } = {}): Observation =>
   observation({ postgres: following(), lease: held(10, { unguarded: true }), cluster: ofStandby(), ...more });
-/** Nothing is left to be done. */
+/** A state with no pending work. */
 const settled: Partial<Memory> = {
   remoteGiven: GIVEN,
   appliedConfig: 4,
@@ -70,13 +70,13 @@ function jobOf(obs: Observation, mem: Partial<Memory> = {}): Job | undefined {
 
 const DEMOTION: readonly RuleCase[] = [
   {
-    name: 'a primary is stopped, and the key kept',
+    name: 'a primary is stopped, and the lock is kept',
     obs: leads({ postgres: primary(), lease: held(), guard: armed }),
     rule: 'C10',
     steps: ['startJob'],
   },
   {
-    name: 'the checkpoint under way is ended first',
+    name: 'a running checkpoint is cancelled first',
     obs: leads({
       postgres: primary(),
       lease: held(),
@@ -86,7 +86,7 @@ const DEMOTION: readonly RuleCase[] = [
     steps: ['cancelJob'],
   },
   {
-    name: 'in pause the primary goes on',
+    name: 'in maintenance mode the primary keeps running',
     obs: leads({
       postgres: primary(),
       cluster: ofStandby({ config: configKey({ ...RAW, pause: true }), ...quiet }),
@@ -96,40 +96,40 @@ const DEMOTION: readonly RuleCase[] = [
     steps: ['notePause'],
   },
   {
-    name: 'stopped: the guard stands down',
+    name: 'once it is stopped, the guard is disarmed',
     obs: leads({ postgres: wasPrimary, lease: held() }),
     rule: 'C15',
     steps: ['standDown'],
   },
   {
-    name: 'a former primary asks the other cluster where they part before it follows',
+    name: 'a former primary checks for divergence from the remote cluster before it follows',
     obs: leads({ postgres: wasPrimary }),
     rule: 'D55',
     steps: ['startJob'],
   },
   {
-    name: 'nothing parts: it is started, following the other cluster',
+    name: 'without divergence, it is started and follows the remote cluster',
     obs: leads({ postgres: wasPrimary }),
     mem: { recorded: { id: '1', verdict: 'none', isHeld: false, leader: 'far:5433', atMs: NOW_MS } },
     rule: 'D70',
     steps: ['startJob'],
   },
   {
-    name: 'the other cluster cannot be asked: it is started, and keeps what it has',
+    name: 'if the remote cluster is unreachable, it is started with its data unchanged',
     obs: leads({ postgres: wasPrimary }),
     mem: { remoteUnasked: true },
     rule: 'D70',
     steps: ['startJob'],
   },
   {
-    name: 'its WAL parts: /sync goes before it is given up',
+    name: 'after a divergence, /sync is deleted before data is discarded',
     obs: leads({ postgres: wasPrimary, cluster: ofStandby({ sync: { value: syncOf('a', ['b']), revision: 6 } }) }),
     mem: { recorded: { id: '1', verdict: 'diverged', isHeld: false, leader: 'far:5433', atMs: NOW_MS } },
     rule: 'D54',
     steps: ['deleteSync'],
   },
   {
-    name: 'its WAL parts: rewound to the other cluster',
+    name: 'after a divergence, it is rewound from the remote cluster',
     obs: leads({
       postgres: wasPrimary,
       cluster: ofStandby({ sync: noSync, config: configKey({ ...RAW, postgresql: { use_pg_rewind: true } }) }),
@@ -139,13 +139,13 @@ const DEMOTION: readonly RuleCase[] = [
     steps: ['startJob'],
   },
   {
-    name: 'one that crashed is recovered first, to know where its WAL ends',
+    name: 'a crashed server runs crash recovery first, to find the end of its WAL',
     obs: leads({ postgres: down({ state: 'in production' }) }),
     rule: 'D50',
     steps: ['startJob'],
   },
   {
-    name: 'what crashed while it was a primary is not started as one',
+    name: 'a crashed primary is not restarted as primary',
     obs: leads({ postgres: down({ state: 'shut down' }) }),
     mem: { servingTerm: 10, remoteUnasked: true },
     rule: 'D70',
@@ -153,7 +153,7 @@ const DEMOTION: readonly RuleCase[] = [
   },
 ];
 
-/** The section came and went while PostgreSQL was down for a switchover. */
+/** The `standby_cluster` section was added and removed while PostgreSQL was down for a switchover. */
 const stopped = {
   term: 10,
   revision: 7,
@@ -164,21 +164,21 @@ const stopped = {
 };
 const CHANGED_MIND: readonly RuleCase[] = [
   {
-    name: 'what was stopped before is started as a standby',
+    name: 'a server that was already stopped is started as a standby',
     obs: leads({ postgres: down({ state: 'shut down' }), cluster: ofStandby({ config: configKey() }) }),
     mem: { standbyLedMs: NOW_MS - 1_000 },
     rule: 'D70',
     steps: ['startJob'],
   },
   {
-    name: 'leadership is not taken back from a switchover under it',
+    name: 'a cancelled switchover does not restart it as primary',
     obs: leads({ postgres: down({ state: 'shut down' }), cluster: ofStandby({ config: configKey() }) }),
     mem: { standbyLedMs: NOW_MS - 1_000, switchover: stopped },
     rule: 'D70',
     steps: ['startJob'],
   },
   {
-    name: 'nor is what crashed started again',
+    name: 'a crashed server is not restarted as primary either',
     obs: leads({ postgres: down({ state: 'in production' }), cluster: ofStandby({ config: configKey() }) }),
     mem: { standbyLedMs: NOW_MS - 1_000, servingTerm: 10 },
     rule: 'D70',
@@ -187,51 +187,51 @@ const CHANGED_MIND: readonly RuleCase[] = [
 ];
 
 const LEADING: readonly RuleCase[] = [
-  { name: 'it follows the other cluster', obs: leads({ postgres: standby() }), rule: 'C40', steps: ['startJob'] },
+  { name: 'follows the remote cluster', obs: leads({ postgres: standby() }), rule: 'C40', steps: ['startJob'] },
   {
-    name: 'another slot there is told to the server',
+    name: 'applies a changed remote slot',
     obs: leads(),
     mem: { ...settled, remoteGiven: 'far:5433  demo/a' },
     rule: 'C40',
     steps: ['startJob'],
   },
   {
-    name: 'who streams by another slot than it was told, as one whose telling failed does, is told again',
+    name: 'applies the slot again if the receiver uses another one',
     obs: leads({ postgres: following({ receiver: { ...streaming, slot: 'old' } }) }),
     mem: settled,
     rule: 'C40',
     steps: ['startJob'],
   },
   {
-    name: 'replay that was paused goes on',
+    name: 'resumes paused replay',
     obs: leads({ postgres: following({ replayPaused: true }) }),
     mem: settled,
     rule: 'C45',
     steps: ['resumeReplay'],
   },
   {
-    name: 'a changed configuration is applied',
+    name: 'applies a changed configuration',
     obs: leads(),
     mem: { ...settled, appliedConfig: 3 },
     rule: 'C50',
     steps: ['applySettings'],
   },
   {
-    name: 'connected to nobody: asked to try again',
+    name: 'retries when it is not connected',
     obs: leads({ postgres: standby({ upstream: FAR }) }),
     mem: { ...settled, nudgedMs: 0 },
     rule: 'C60',
     steps: ['applySettings'],
   },
   {
-    name: '/sync is deleted once the other cluster is followed, and the position told',
+    name: 'deletes /sync once it follows the remote cluster, and publishes its position',
     obs: leads({ cluster: ofStandby({ sync: { value: syncOf('a', ['b']), revision: 6 } }) }),
     mem: { ...settled, statusAtMs: 0 },
     rule: 'C70',
     steps: ['deleteSync', 'writeStatus'],
   },
   {
-    name: '/sync stands as long as the other cluster is not followed',
+    name: 'keeps /sync until it follows the remote cluster',
     obs: leads({
       postgres: standby({ upstream: FAR }),
       cluster: ofStandby({ ...quiet, sync: { value: syncOf('a', ['b']), revision: 6 } }),
@@ -241,14 +241,14 @@ const LEADING: readonly RuleCase[] = [
     steps: [],
   },
   {
-    name: 'the slots of the others are made',
+    name: 'creates the other members’ slots',
     obs: leads({ postgres: following({ slots: [physicalSlot('b')] }) }),
     mem: settled,
     rule: 'C70',
     steps: ['writeStatus', 'createSlot'],
   },
   {
-    name: 'what parts from the other cluster is stopped to be mended',
+    name: 'is stopped for repair if it has diverged from the remote cluster',
     obs: leads({
       postgres: { ...standby({ upstream: FAR }), trouble: { kind: 'diverged', text: 'new timeline 2 forked off' } },
     }),
@@ -261,20 +261,20 @@ const LEADING: readonly RuleCase[] = [
     steps: [],
   },
   {
-    name: 'stopped, to be copied from the other cluster',
+    name: 'is stopped to be cloned from the remote cluster',
     obs: leads({ postgres: standby({ upstream: FAR }) }),
     mem: { ...settled, reclone: { cause: 'walRemoved', why: 'gone', fromLeader: false } },
     rule: 'M20',
     steps: ['startJob'],
   },
   {
-    name: 'without data it copies the other cluster, under its key',
+    name: 'clones the remote cluster under its lock if it has no data',
     obs: leads({ postgres: empty }),
     rule: 'C80',
     steps: ['startJob'],
   },
   {
-    name: 'a start that cannot end is ended',
+    name: 'has a start that cannot finish cancelled',
     obs: leads({
       postgres: {
         ...postgres({
@@ -289,7 +289,7 @@ const LEADING: readonly RuleCase[] = [
     steps: ['startJob'],
   },
   {
-    name: 'PostgreSQL comes up',
+    name: 'waits while PostgreSQL starts',
     obs: leads({
       postgres: postgres({
         starting: true,
@@ -303,7 +303,7 @@ const LEADING: readonly RuleCase[] = [
 
 const OTHERS: readonly RuleCase[] = [
   {
-    name: 'the most advanced takes the vacant key',
+    name: 'the most advanced member acquires the free lock',
     obs: observation({
       postgres: standby(),
       cluster: ofStandby({
@@ -318,7 +318,7 @@ const OTHERS: readonly RuleCase[] = [
     steps: ['takeKey'],
   },
   {
-    name: 'paused, and the key ran out: nobody is turned to another upstream (known failure 56)',
+    name: 'no upstream is changed when the lock expires in maintenance mode (known failure 56)',
     obs: observation({
       postgres: { ...standby({ upstream: { host: 'b', port: 5432 } }), pauseNoted: true },
       cluster: ofStandby({ leader: undefined, config: configKey({ ...RAW, pause: true }) }),
@@ -327,7 +327,7 @@ const OTHERS: readonly RuleCase[] = [
     steps: [],
   },
   {
-    name: 'a replica follows the leader of the standby cluster, whatever /history tells',
+    name: 'a replica follows the standby leader, regardless of /history',
     obs: observation({
       postgres: standby({ timeline: 1 }),
       cluster: ofStandby({
@@ -339,7 +339,7 @@ const OTHERS: readonly RuleCase[] = [
     steps: ['startJob'],
   },
   {
-    name: 'one that ended on another timeline asks the leader where it came from',
+    name: 'a member on another timeline asks the leader for its history',
     obs: observation({
       postgres: down({ state: 'shut down in recovery', minRecoveryEndLsn: at(900), minRecoveryEndTimeline: 1 }, true),
       cluster: ofStandby({
@@ -354,20 +354,20 @@ const OTHERS: readonly RuleCase[] = [
 
 const BIRTH: readonly RuleCase[] = [
   {
-    name: 'the other cluster is copied by whoever has the right to initialise',
+    name: 'the member that holds /initialize clones the remote cluster',
     obs: observation({ postgres: empty, cluster: ofStandby(mine) }),
     rule: 'C80',
     steps: ['startJob'],
   },
   {
-    name: 'a copy that failed gives the right back',
+    name: 'a failed clone releases /initialize',
     obs: observation({ postgres: empty, cluster: ofStandby(mine) }),
     mem: { cloneTries: 1, holdOffMs: NOW_MS + 900 },
     rule: 'C75',
     steps: ['cancelInitialize'],
   },
   {
-    name: 'and leaves it to others for a while',
+    name: 'after a failed clone, other members go first',
     obs: observation({
       postgres: empty,
       cluster: ofStandby({ ...newborn, initialize: { value: undefined, revision: 0 } }),
@@ -377,7 +377,7 @@ const BIRTH: readonly RuleCase[] = [
     steps: [],
   },
   {
-    name: 'the copy is whole: its key is taken before it is started',
+    name: 'after the clone, the lock is acquired before PostgreSQL is started',
     obs: observation({
       postgres: postgres({
         postmaster: undefined,
@@ -392,14 +392,14 @@ const BIRTH: readonly RuleCase[] = [
 
 const PROMOTION: readonly RuleCase[] = [
   {
-    name: 'its reign ends, for a primary to be elected in another',
+    name: 'the standby leader’s term ends, so that a primary is elected in a new one',
     obs: leads({ cluster: ofStandby({ config: configKey() }) }),
     mem: { standbyLedMs: NOW_MS - 1_000 },
     rule: 'C25',
     steps: ['releaseKey'],
   },
   {
-    name: 'whoever is elected then is promoted under a guard',
+    name: 'the elected member is promoted under a guard',
     obs: leads({
       lease: held(),
       postgres: standby(),
@@ -409,7 +409,7 @@ const PROMOTION: readonly RuleCase[] = [
     steps: ['startJob'],
   },
   {
-    name: 'in pause nobody is promoted',
+    name: 'no member is promoted in maintenance mode',
     obs: leads({
       postgres: { ...following(), pauseNoted: true },
       cluster: ofStandby({ config: configKey({ pause: true }) }),
@@ -419,7 +419,7 @@ const PROMOTION: readonly RuleCase[] = [
     steps: [],
   },
   {
-    name: 'one that people have promoted is guarded at once',
+    name: 'a manually promoted server is guarded immediately',
     obs: leads({ postgres: primary() }),
     mem: { standbyLedMs: NOW_MS - 1_000 },
     rule: 'Y85',
@@ -433,21 +433,21 @@ const withB = following({ senders: [sender('b')] });
 
 const HANDING_OVER: readonly RuleCase[] = [
   {
-    name: 'the candidate is asked first',
+    name: 'the candidate is queried first',
     obs: leads({ postgres: withB, cluster: ofStandby({ failover: request }) }),
     mem: settled,
     rule: 'S35',
     steps: [],
   },
   {
-    name: 'the key is released, and nothing stopped',
+    name: 'the lock is released, and nothing is stopped',
     obs: leads({ postgres: withB, cluster: ofStandby({ failover: request }), peers: reachable }),
     mem: settled,
     rule: 'C30',
     steps: ['releaseKey'],
   },
   {
-    name: 'refused to whom does not stream from here',
+    name: 'is refused if the candidate does not stream from the leader',
     obs: leads({ cluster: ofStandby({ failover: request }), peers: reachable }),
     mem: settled,
     rule: 'S30',
@@ -455,17 +455,17 @@ const HANDING_OVER: readonly RuleCase[] = [
   },
 ];
 
-describe('a primary of what is a standby cluster now', () => {
+describe('the primary of a cluster that has become a standby cluster', () => {
   ruleTable(DEMOTION);
 
-  test('is not started again as one while the store is silent', () => {
+  test('is not restarted as primary while etcd is unreachable', () => {
     const obs = { ...leads({ postgres: down({ state: 'in production' }), lease: held() }), cluster: unknown('silent') };
     const before = memory({ servingTerm: 10, syncNamesSeen: '', lastConfig: ofStandby().config.value });
     expect(decide(obs, before).rule).toBe('U30');
     expect(decide(obs, { ...before, lastConfig: configKey().value }).rule).toBe('U15');
   });
 
-  test('the server is stopped to be a standby', () => {
+  test('is stopped to become a standby', () => {
     expect(jobOf(leads({ postgres: primary(), lease: held(), guard: armed }))).toMatchObject({
       kind: 'stop',
       mode: 'fast',
@@ -474,10 +474,10 @@ describe('a primary of what is a standby cluster now', () => {
   });
 });
 
-describe('a reign that was once a standby cluster’s', () => {
+describe('a term during which standby_cluster was configured', () => {
   ruleTable(CHANGED_MIND);
 
-  test('is that of a primary as long as nothing was demoted', () => {
+  test('remains a primary’s term if no demotion happened', () => {
     const obs = leads({ postgres: primary(), lease: held(), guard: armed });
     const before = memory({ ...settled, lastConfig: ofStandby().config.value });
     expect(decide(obs, before).memory.standbyLedMs).toBeUndefined();
@@ -488,14 +488,14 @@ describe('a reign that was once a standby cluster’s', () => {
 describe('the leader of a standby cluster', () => {
   ruleTable(LEADING);
 
-  test('is told the slot there, and a name that is no member of the other cluster', () => {
+  test('uses the configured remote slot, and a name that no member of the remote cluster has', () => {
     expect(jobOf(leads({ postgres: standby() }))).toMatchObject({
       kind: 'follow',
       follow: { upstream: FAR, slot: 'near', remote: { applicationName: 'demo/a' } },
     });
   });
 
-  test('has nothing to do, renews without a guard, and says what it is', () => {
+  test('has nothing to do, renews its lease without a guard, and reports its role', () => {
     const decision = decide(
       leads({ cluster: ofStandby(quiet) }),
       memory({ ...settled, slots: { ...memory().slots, membersSeen: undefined } }),
@@ -506,7 +506,7 @@ describe('the leader of a standby cluster', () => {
     expect(decision.plan.publish).not.toHaveProperty('checkpointAfterPromote');
   });
 
-  test('goes on without a word from the store, and is no leader any more once its lease is gone', () => {
+  test('keeps running while etcd is unreachable, and stops being leader when its lease expires', () => {
     const lost = decide(
       leads({ lease: { kind: 'none' }, cluster: ofStandby({ leader: leaderKey('b') }) }),
       memory({
@@ -520,7 +520,7 @@ describe('the leader of a standby cluster', () => {
     expect([silent.rule, silent.plan.steps]).toEqual(['U30', []]);
   });
 
-  test('is told of to the callbacks', () => {
+  test('is reported to the callbacks', () => {
     const decision = decide(
       leads(),
       memory({ ...settled, callbacks: { role: 'replica', server: { pid: 42, startTicks: 4242 }, restarting: false } }),
@@ -554,7 +554,7 @@ describe('the leader of a standby cluster', () => {
     });
   });
 
-  test('is restarted as what it is', () => {
+  test('is restarted as a standby leader', () => {
     const wish = { role: 'standby_leader' } as const;
     const job = jobOf(leads({ requests: [{ kind: 'restart', id: 1, wish }] }), settled);
     expect(job).toMatchObject({ kind: 'restart', role: 'standby', follow: { upstream: FAR } });
@@ -564,10 +564,10 @@ describe('the leader of a standby cluster', () => {
 describe('the other members', () => {
   ruleTable(OTHERS);
 
-  test('nobody is to guard a reign that writes nothing', () => {
+  test('a read-only term needs no guard', () => {
     const [first] = OTHERS;
     const step = first === undefined ? undefined : decide(first.obs, memory(first.mem)).plan.steps[0];
-    // Nor does it claim a timeline: the last one that anybody claimed stays so.
+    // It reserves no timeline either, so the last reserved one is unchanged.
     expect(step).toMatchObject({ kind: 'takeKey', takeOver: { unguarded: true, timeline: 1 } });
   });
 });
@@ -585,7 +585,7 @@ const copying = (from: string) => ({
 });
 
 describe('the leader of a standby cluster', () => {
-  test('has the whole time of a start after a copy that took longer than that', () => {
+  test('gets the full start timeout after a clone that took longer than that', () => {
     const ended = {
       job: copying('far:5433').job,
       outcome: { kind: 'done', facts: {} },
@@ -596,7 +596,7 @@ describe('the leader of a standby cluster', () => {
     expect(decide(copied, memory({ startingSinceMs: 0 })).plan.verdict.kind).toBe('renew');
   });
 
-  test('is not ended for a restart that failed once it has come up after all', () => {
+  test('is not stopped for a failed restart once PostgreSQL has come up after all', () => {
     const after = decide(leads({ cluster: ofStandby(quiet) }), memory({ ...settled, restartFailedTerm: 10 }));
     expect([after.plan.steps.map(({ kind }) => kind).includes('fence'), after.memory.restartFailedTerm]).toEqual([
       false,
@@ -604,7 +604,7 @@ describe('the leader of a standby cluster', () => {
     ]);
   });
 
-  test('keeps its permanent slots with use_slots off: they are no copies', () => {
+  test('keeps its permanent slots with use_slots off, because they are not copies', () => {
     const config = configKey({ ...RAW, postgresql: { use_slots: false }, slots: { barman: { type: 'physical' } } });
     const obs = leads({
       cluster: ofStandby({ ...quiet, config }),
@@ -619,7 +619,7 @@ describe('the leader of a standby cluster', () => {
     expect(dropped).toEqual([{ kind: 'dropSlot', name: 'b' }]);
   });
 
-  test('is not well without its stream, though it is tagged nostream', () => {
+  test('is unhealthy when it is not streaming, even if it is tagged nostream', () => {
     const self = { ...observation().self, tags: { nostream: true } };
     const after = decide(leads({ self, postgres: following({ receiver: undefined }) }), memory(settled));
     expect(after.memory.notStreamingSinceMs).toBe(NOW_MS);
@@ -632,16 +632,16 @@ describe('the first member', () => {
   test.each([
     ['far:5433', 'J20'],
     ['elsewhere:5433', 'J10'],
-  ])('copies from %s, as far as the configuration names it: %s', (from, rule) => {
+  ])('keeps cloning from %s only while the configuration names it: %s', (from, rule) => {
     const obs = observation({ postgres: empty, cluster: ofStandby(mine), job: copying(from) });
     expect(decide(obs, memory()).rule).toBe(rule);
   });
 });
 
-describe('a cluster that stands by no more', () => {
+describe('a former standby cluster', () => {
   ruleTable(PROMOTION);
 
-  test('has as long as any other to be promoted', () => {
+  test('gets the usual time to be promoted', () => {
     const obs = leads({
       lease: held(10, { takenMs: NOW_MS - 9_000_000 }),
       cluster: ofStandby({ config: configKey() }),
@@ -651,11 +651,11 @@ describe('a cluster that stands by no more', () => {
   });
 });
 
-describe('a switchover within it', () => {
+describe('a switchover within a standby cluster', () => {
   ruleTable(HANDING_OVER);
 });
 
-test('what a demoted cluster gives up may have been acknowledged, by its own synchronous standbys too', () => {
+test('WAL that a demoted cluster discards may have been acknowledged, even by its own synchronous standbys', () => {
   const cluster = ofStandby({ config: configKey({ ...RAW, synchronous_mode: true }) });
   const { plan } = decide(leads({ postgres: wasPrimary, cluster }), memory());
   expect(plan.steps).toMatchObject([{ job: { kind: 'recordDivergence', mayBeAcknowledged: true } }]);

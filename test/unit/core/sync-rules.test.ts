@@ -1,4 +1,4 @@
-// What the leader's upkeep makes of synchronous replication: rule P10 with its steps, its memory and its events.
+// How rule P10 maintains synchronous replication: its steps, memory and events.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { Member, MemberData } from '../../../src/core/model/cluster.ts';
@@ -41,7 +41,7 @@ function leading(
   return decide(obs, memory({ ...settled, ...more.mem }));
 }
 
-test('changed configuration beside a new setting is one reload, which does not take the setting back', () => {
+test('a configuration change and a new synchronous_standby_names share one reload, which does not revert the setting', () => {
   const streaming = [sender('b', { syncPriority: 1 }), sender('c', { syncPriority: 1 })];
   const { rule, plan } = leading(
     { senders: streaming, sync: names('ANY 2 (b,c)') },
@@ -56,7 +56,14 @@ test('changed configuration beside a new setting is one reload, which does not t
   );
 });
 
-test('strict mode says once that commits wait', () => {
+test('routine work is logged at DEBUG', () => {
+  const quiet = { members: [member('a')], config: configKey({ postgresql: { use_slots: false } }) };
+  const { rule, level, plan } = leading({ flushLsn: at(5_000) }, quiet, { mem: { statusAtMs: 0 } });
+  expect(plan.steps.map(({ kind }) => kind)).toContain('writeStatus');
+  expect([rule, level]).toEqual(['P10', 'DEBUG']);
+});
+
+test('strict mode reports once that commits are blocked', () => {
   const strict = {
     config: config({ synchronous_mode_strict: true }),
     sync: { value: syncOf('a', ['b']), revision: 30 },
@@ -71,7 +78,7 @@ test('strict mode says once that commits wait', () => {
   expect(again.events.filter((event) => event.kind === 'sync.blocked')).toEqual([]);
 });
 
-test('a walsender that does not read the setting is told of once, and nothing is admitted meanwhile', () => {
+test('a walsender that does not load the setting is reported once, and no standby is added meanwhile', () => {
   const senders = [
     sender('b', { syncPriority: 1 }),
     sender('c', { syncPriority: 1, hasReadSettings: false, flushLsn: at(1000) }),
@@ -81,7 +88,7 @@ test('a walsender that does not read the setting is told of once, and nothing is
     sync: { value: syncOf('a', ['b', 'c'], 1), revision: 30 },
     config: config({ synchronous_mode: 'quorum', synchronous_node_count: 2 }),
   };
-  const why = 'waiting for the walsender of c to have read that commits wait for ANY 2 (b,c)';
+  const why = 'waiting for the walsender of c to load synchronous_standby_names = ANY 2 (b,c)';
   const first = leading(status, cluster);
   expect(first).toMatchObject({ rule: 'P10', events: [] });
   expect(first.why).toContain(why);
@@ -100,7 +107,7 @@ test('a walsender that does not read the setting is told of once, and nothing is
   expect(after.memory.syncMark?.names).toBe('ANY 2 (b,c)');
 });
 
-test('a standby that stands still is asked, and given up when it does not answer: /sync first, then the setting', () => {
+test('a stalled standby is probed, and removed if it does not respond: from /sync first, then from the setting', () => {
   const status = {
     flushLsn: at(1000),
     senders: [sender('b', { syncPriority: 1 }), sender('c', { syncPriority: 1, flushLsn: at(900) })],
@@ -122,7 +129,7 @@ test('a standby that stands still is asked, and given up when it does not answer
   ]);
 });
 
-test('a member that is no voter by its tags, by its state or by its slot is not waited for', () => {
+test('a member that is ineligible because of its tags, state or slot is not waited for', () => {
   const members = [
     member('a'),
     member('b', { tags: { nosync: true } }),

@@ -6,7 +6,7 @@ test.each([
   ['postgresql://db-1.example', { host: 'db-1.example', port: 5432 }],
   ['postgres://user:secret@db_1:6432/x?y=z', { host: 'db_1', port: 6432 }],
   ['postgres://[fe80::1%eth0]:5432/postgres', { host: 'fe80::1%eth0', port: 5432 }],
-])('%s is where its server is', (connUrl, upstream) => {
+])('%s gives a host and port', (connUrl, upstream) => {
   expect(upstreamOf(connUrl)).toEqual(upstream);
 });
 
@@ -25,6 +25,6 @@ test.each([
   'postgres://a\u0000/x',
   'postgres://a,b/x',
   'postgres://[::1/x',
-])('%j is nowhere', (connUrl) => {
+])('%j is rejected', (connUrl) => {
   expect(upstreamOf(connUrl)).toBeUndefined();
 });

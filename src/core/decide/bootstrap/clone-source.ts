@@ -2,7 +2,7 @@ import type { FollowTarget } from '../../model/job.ts';
 import type { Context } from '../context.ts';
 import { followTarget, isTagged, memberOf } from '../context.ts';
 
-/** A replica that follows the leader's line now: whatever is copied from it, the leader has. */
+/** A replica that streams on the leader's timeline. A copy of it contains nothing that the leader lacks. */
 export function isCloneSource(ctx: Context, name: string): boolean {
   const data = memberOf(ctx, name)?.data;
   const leaderTimeline = ctx.leader === undefined ? undefined : memberOf(ctx, ctx.leader.name)?.data.timeline;
@@ -12,8 +12,8 @@ export function isCloneSource(ctx: Context, name: string): boolean {
 }
 
 /**
- * Whom to clone from: one of those that are tagged clonefrom, by chance, else the leader. The leader too where it is asked for, and
- * every other time after a failure. Our slot is the leader's: through another member the copy goes without one.
+ * Picks a random member tagged `clonefrom`, or else the leader. The leader is also used on request, and for every
+ * second attempt after a failure. This member's slot is on the leader, so a copy from another member uses no slot.
  */
 export function cloneSource(ctx: Context, leader: string): FollowTarget | undefined {
   const offered = (ctx.view?.members ?? [])

@@ -3,8 +3,9 @@ import { LIMITS } from '../limits.ts';
 import { jobHas } from '../../model/job-kinds.ts';
 
 /**
- * Who carries on the reign of an earlier agent knows neither what that one last set nor what it had on its way. Until a write of
- * its own is answered, /sync may come to name somebody whom a server that is started now would not wait for.
+ * An agent that adopts a term does not know what the previous agent last set, or which of its writes are still in
+ * flight. Until a write of its own is confirmed, /sync could come to list a standby that a newly started server would
+ * not wait for.
  */
 function settleSync(ctx: Context): Ruling | undefined {
   const { held, mem, obs, view } = ctx;
@@ -14,13 +15,13 @@ function settleSync(ctx: Context): Ruling | undefined {
   const { value, revision } = view.sync;
   if (value.leader !== ctx.me) return undefined;
   return {
-    why: 'a write of /sync by an earlier agent may still land: written as it stands before anything else is done',
+    why: 'rewriting /sync unchanged, so that a pending write by the previous agent cannot take effect',
     steps: [{ kind: 'writeSync', term: held.term, value, revision }],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** Asked before anything is started or restarted under a lease that was adopted. */
+/** These rules run before anything is started or restarted under an adopted lease. */
 export const ADOPTED_RULES: readonly Rule[] = [
-  { id: 'P05', title: 'let no write of /sync by an earlier agent land late', match: settleSync },
+  { id: 'P05', title: 'invalidate pending writes of /sync by the previous agent', match: settleSync },
 ];

@@ -1,3 +1,5 @@
+import type { Problem } from '../../../errors/problem.ts';
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { ClusterView } from '../../model/cluster.ts';
 import type { FollowTarget } from '../../model/job.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
@@ -14,44 +16,48 @@ import { takeOverOf } from '../failover/take-over.ts';
 import { slotNameOf } from '../../layout/slot-name.ts';
 import { isSystemId } from './rules-identity.ts';
 import { watchdogLacks } from '../lease/rules-watchdog.ts';
+import { asError, asWarning, asDebug, withHint } from '../problem-ruling.ts';
 
 function requestId(ctx: Context): number | undefined {
   return ctx.obs.requests.find((request) => request.kind === 'bootstrap')?.id ?? ctx.mem.bootstrapRequest;
 }
 
-/** `kornakctl bootstrap` where nothing is to be initialised. */
+/** Refuses `kornakctl bootstrap` when the cluster or local data already exists. */
 function refuseRequest(ctx: Context): Ruling | undefined {
   const request = ctx.obs.requests.find((item) => item.kind === 'bootstrap');
   if (request === undefined || ctx.view === undefined) return undefined;
-  const underWay = isMine(ctx) || ctx.obs.postgres.data.kind === 'cluster';
-  if (ctx.mem.bootstrapRequest === request.id && underWay) return undefined;
-  const reason = refusal(ctx);
-  if (reason === undefined) return undefined;
+  const isInProgress = isMine(ctx) || ctx.obs.postgres.data.kind === 'cluster';
+  if (ctx.mem.bootstrapRequest === request.id && isInProgress) return undefined;
+  const problem = refusal(ctx);
+  if (problem === undefined) return undefined;
   return {
-    why: `bootstrap refused: ${reason}`,
-    steps: [{ kind: 'answer', requestId: request.id, ok: false, text: reason }],
+    why: `bootstrap refused: ${problem.message}`,
+    problem,
+    steps: [{ kind: 'answer', requestId: request.id, ok: false, text: withHint(problem) }],
     memory: { bootstrapRequest: undefined },
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-function refusal(ctx: Context): string | undefined {
-  return ctx.view === undefined ? undefined : (refusalByStore(ctx, ctx.view) ?? refusalByData(ctx));
+function refusal(ctx: Context): Problem | undefined {
+  return ctx.view === undefined ? undefined : (refusalByEtcd(ctx, ctx.view) ?? refusalByData(ctx));
 }
 
-function refusalByStore(ctx: Context, { initialize, bootstrapper }: ClusterView): string | undefined {
-  if (ctx.leader !== undefined) return `the cluster exists: ${ctx.leader.name} leads it`;
+function refusalByEtcd(ctx: Context, { initialize, bootstrapper }: ClusterView): Problem | undefined {
+  if (ctx.leader !== undefined) return REPLICATION_ERRORS.clusterHasLeader({ leader: ctx.leader.name });
   if (initialize.revision === 0) return undefined;
   if (initialize.value !== '')
-    return `the cluster exists: its system identifier is ${initialize.value}. If its data are gone for good, run "kornakctl remove ${ctx.obs.self.scope}" first`;
-  return bootstrapper === ctx.me ? undefined : `${bootstrapper ?? 'another member'} is initialising the cluster`;
+    return REPLICATION_ERRORS.clusterExists({ systemId: initialize.value ?? 'unknown', scope: ctx.obs.self.scope });
+  return bootstrapper === ctx.me
+    ? undefined
+    : REPLICATION_ERRORS.bootstrapInProgress({ member: bootstrapper ?? 'another member' });
 }
 
-function refusalByData(ctx: Context): string | undefined {
+function refusalByData(ctx: Context): Problem | undefined {
   const { data } = ctx.obs.postgres;
-  if (data.kind === 'foreign') return `the data directory is in the way: ${data.what}`;
-  if (data.kind === 'cluster') return 'the data directory holds a cluster already';
-  if (data.kind === 'unreadable') return `the data directory cannot be read: ${data.why}`;
+  if (data.kind === 'foreign') return REPLICATION_ERRORS.dataDirectoryNotEmpty({ detail: data.what });
+  if (data.kind === 'cluster') return REPLICATION_ERRORS.dataDirectoryHasCluster();
+  if (data.kind === 'unreadable') return REPLICATION_ERRORS.dataDirectoryUnreadable({ detail: data.why });
   return undefined;
 }
 
@@ -59,7 +65,7 @@ function answerServing(ctx: Context): Ruling | undefined {
   const id = ctx.mem.bootstrapRequest;
   const serves = ctx.primary !== undefined || (leadsStandby(ctx) && ctx.standby !== undefined);
   if (id === undefined || !serves || ctx.held === undefined) return undefined;
-  const text = `${ctx.obs.self.scope} is initialised, ${ctx.me} leads it`;
+  const text = `cluster ${ctx.obs.self.scope} is initialized; ${ctx.me} is the leader`;
   return {
     why: text,
     steps: [{ kind: 'answer', requestId: id, ok: true, text }],
@@ -72,17 +78,17 @@ function isMine(ctx: Context): boolean {
   return ctx.view?.initialize.value === '' && ctx.view.bootstrapper === ctx.me;
 }
 
-/** An agent that ended while it made a cluster leaves the server with which it did, which nobody else reaches. */
+/** An agent that exits during a bootstrap leaves its temporary server running. No client can reach that server. */
 function endLeftServer(ctx: Context, work: string): Ruling {
-  const why = `an earlier agent left PostgreSQL running in an unfinished ${work}`;
+  const why = `the previous agent left PostgreSQL running during an unfinished ${work}`;
   return {
-    why: `${why}: stopped`,
+    why: `${why}; stopping it`,
     steps: [startJob(ctx, { kind: 'stop', mode: 'immediate', checkpointFirst: false, why }, LIMITS.stopMs)],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** What an interrupted bootstrap, clone or rewind left is put aside, never started and never deleted. */
+/** Data from an interrupted bootstrap, clone or rewind is never started. By default it is moved aside, not deleted. */
 function setAside(ctx: Context): Ruling | undefined {
   const { data, postmaster } = ctx.obs.postgres;
   if (data.kind !== 'unfinished' || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
@@ -90,7 +96,7 @@ function setAside(ctx: Context): Ruling | undefined {
   const disposal = data.work === 'rewind' ? disposalOf(ctx, 'failed') : 'moveAside';
   if (disposal === 'keep') return keepForOperator(ctx, 'failed', 'pg_rewind did not finish');
   return {
-    why: `an unfinished ${data.work} is put aside`,
+    why: `${disposal === 'remove' ? 'removing' : 'moving aside'} the data of an unfinished ${data.work}`,
     steps: [setAsideStep(ctx, { work: data.work }, disposal)],
     wakeInMs: LIMITS.paceMs,
   };
@@ -101,17 +107,11 @@ function giveUp(ctx: Context): Ruling | undefined {
     return undefined;
   const cancel = { kind: 'cancelInitialize', revision: ctx.view.initialize.revision } as const;
   const id = ctx.obs.requests.find((request) => request.kind === 'bootstrap')?.id;
-  if (id === undefined)
-    return {
-      why: 'bootstrap failed',
-      steps: [
-        cancel,
-        { kind: 'exit', code: 1, why: 'bootstrap failed; what it left is kept beside the data directory' },
-      ],
-    };
-  const text = 'bootstrap failed; the log of the agent has the reason';
+  const problem = REPLICATION_ERRORS.bootstrapFailed();
+  const text = withHint(problem);
+  if (id === undefined) return { ...asError(problem), steps: [cancel, { kind: 'exit', code: 1, why: text }] };
   return {
-    why: text,
+    ...asError(problem),
     steps: [cancel, { kind: 'answer', requestId: id, ok: false, text }],
     memory: { bootstrapRequest: undefined },
   };
@@ -121,13 +121,14 @@ function begin(ctx: Context): Ruling | undefined {
   if (!isMine(ctx) || ctx.obs.postgres.data.kind !== 'empty' || ctx.config.standbyCluster !== undefined)
     return undefined;
   return {
-    why: 'this member initialises the cluster',
+    why: 'initializing a new cluster',
+    level: 'DEBUG',
     steps: [startJob(ctx, { kind: 'bootstrap', settings: settingsWith(ctx, undefined) }, LIMITS.cloneMs)],
-    events: [{ kind: 'cluster.bootstrapped', text: `${ctx.me} initialises ${ctx.obs.self.scope}` }],
+    events: [{ kind: 'cluster.bootstrapped', text: `${ctx.me} is initializing the new cluster ${ctx.obs.self.scope}` }],
   };
 }
 
-/** The new cluster is whole, and nobody else can have it: its first reign begins before it is started. */
+/** Only this member has the new cluster's data, so it acquires the leader lock before it starts PostgreSQL. */
 function takeFirstKey(ctx: Context): Ruling | undefined {
   const { data, postmaster } = ctx.obs.postgres;
   if (
@@ -139,21 +140,23 @@ function takeFirstKey(ctx: Context): Ruling | undefined {
   )
     return undefined;
   if (postmaster !== undefined || data.control.state !== 'shut down') return undefined;
-  // One that was restored may be on a later timeline; nobody but this member has it.
+  // A cluster restored from a backup may be on a later timeline. No other member has that timeline.
   const takeOver = { ...takeOverOf(ctx, ctx.view), timeline: data.control.checkpointTimeline };
   return {
-    why: 'the new cluster is whole: its leader key is taken',
+    why: 'initialized a new cluster; acquiring the leader lock',
+    level: 'DEBUG',
     steps: [{ kind: 'takeKey', takeOver }],
-    events: [{ kind: 'leader.acquired', text: `${ctx.me} takes the leader key of the new cluster` }],
+    events: [{ kind: 'leader.acquired', text: `${ctx.me} initialized a new cluster and is acquiring the leader lock` }],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** Who makes a cluster leads it. */
+/** The member that initializes a cluster becomes its leader, so it needs a working watchdog if one is required. */
 function refuseFor(lack: string, asked: number | undefined): Ruling {
-  const why = `no cluster is made here: the watchdog is required and cannot be used: ${lack}`;
-  const steps = asked === undefined ? [] : [{ kind: 'answer', requestId: asked, ok: false, text: why } as const];
-  return { why, steps, wakeInMs: LIMITS.primaryQuietMs };
+  const problem = REPLICATION_ERRORS.bootstrapNeedsWatchdog({ detail: lack });
+  const steps =
+    asked === undefined ? [] : [{ kind: 'answer', requestId: asked, ok: false, text: withHint(problem) } as const];
+  return { ...asError(problem), steps, wakeInMs: LIMITS.primaryQuietMs };
 }
 
 function race(ctx: Context): Ruling | undefined {
@@ -165,19 +168,22 @@ function race(ctx: Context): Ruling | undefined {
   const lack = watchdogLacks(ctx);
   if (lack !== undefined) return refuseFor(lack, asked);
   return {
-    why: 'no cluster yet: /initialize is raced for',
+    why: 'the cluster does not exist yet; trying to acquire the /initialize key',
     steps: [{ kind: 'raceInitialize' }],
     memory: { bootstrapRequest: asked, bootstrapFailed: false },
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** No data, a cluster, and a leader of it other than this member. */
+/** The data directory is empty, and another member is the leader. */
 function isToClone({ obs, view, leader, me }: Context): boolean {
   return obs.postgres.data.kind === 'empty' && view !== undefined && leader !== undefined && leader.name !== me;
 }
 
-/** Whoever elects by /sync takes it to hold what its lost disk held; a copy of another standby, or of a backup, may not (F9). */
+/**
+ * An election assumes that a member in /sync still has the commits on its lost disk. A copy of another standby, or a
+ * backup, may lack them.
+ */
 function leaveSync(ctx: Context): Ruling | undefined {
   if (!isToClone(ctx) || !isVoter(ctx)) return undefined;
   return leaveSyncForRepair(ctx, 'the data directory is empty');
@@ -188,37 +194,40 @@ function clone(ctx: Context): Ruling | undefined {
   if (!isToClone(ctx) || view === undefined || leader === undefined) return undefined;
   const from = cloneSource(ctx, leader.name);
   if (!leaderServes(ctx) || from === undefined)
-    return { why: `waiting for ${leader.name} to serve before cloning from it`, wakeInMs: LIMITS.primaryQuietMs };
+    return {
+      why: `waiting for leader ${leader.name} to accept connections before cloning`,
+      wakeInMs: LIMITS.primaryQuietMs,
+    };
   if (ctx.nowMs < mem.holdOffMs)
-    return { why: 'the last clone failed; waiting before the next', wakeInMs: mem.holdOffMs - ctx.nowMs };
+    return { why: 'the last clone failed; waiting to retry', wakeInMs: mem.holdOffMs - ctx.nowMs };
   return (
     awaitSlot(ctx, leader.name, view) ??
-    begunClone(ctx, isSlotReported(ctx, view) ? from : { ...from, slot: undefined })
+    startClone(ctx, isSlotReported(ctx, view) ? from : { ...from, slot: undefined })
   );
 }
 
-/** The leader tells that it keeps our slot. It keeps none for a member without streaming, nor where another is to keep it. */
+/** Whether /status lists this member's slot. It does not for a `nostream` member, or if another member keeps the slot. */
 function isSlotReported(ctx: Context, view: ClusterView): boolean {
   return ctx.config.useSlots && Object.hasOwn(view.status.slots, slotNameOf(ctx.me));
 }
 
-/** WAL written during the copy stays on the leader only for a slot. */
+/** Without a slot, the leader may remove WAL that is written during the copy. */
 function awaitSlot(ctx: Context, leader: string, view: ClusterView): Ruling | undefined {
   const wantedMs = ctx.mem.cloneWantedMs ?? ctx.nowMs;
   const isThere = isSlotReported(ctx, view) || !ctx.config.useSlots || isTagged(ctx, ctx.me, 'nostream');
   if (isThere || ctx.nowMs - wantedMs >= LIMITS.slotWaitMs) return undefined;
   return {
-    why: `waiting for ${leader} to make our slot`,
+    why: `waiting for ${leader} to create this member's replication slot`,
     memory: { cloneWantedMs: wantedMs },
     wakeInMs: LIMITS.primaryQuietMs,
   };
 }
 
-function begunClone(ctx: Context, from: FollowTarget): Ruling {
+function startClone(ctx: Context, from: FollowTarget): Ruling {
   const how = ctx.mem.reclone?.fromLeader === true ? { byBasebackup: true } : {};
   return {
-    why: `no data: cloned from ${from.member}`,
-    ...healing(ctx, 'clone', ctx.mem.cloneTries + 1, ctx.mem.reclone?.why ?? 'it has no data'),
+    why: `the data directory is empty; cloning from ${from.member}`,
+    ...healing(ctx, 'clone', ctx.mem.cloneTries + 1, ctx.mem.reclone?.why ?? 'the data directory is empty'),
     steps: [
       startJob(
         ctx,
@@ -236,18 +245,24 @@ function begunClone(ctx: Context, from: FollowTarget): Ruling {
 function restore(ctx: Context): Ruling | undefined {
   const { view, mem, obs } = ctx;
   if (view === undefined || ctx.leader !== undefined || obs.postgres.data.kind !== 'empty') return undefined;
-  // Without an identity in the store the members that have data come first, however late they are.
+  // If etcd has no system identifier, members that have data take precedence, however late they start.
   if (obs.self.restoresAlone !== true || !isSystemId(view.initialize.value)) return undefined;
   if (isVoter(ctx))
     return {
-      why: 'no data, though /sync counts on them: not restored from a backup, which may lack commits, before somebody leads',
+      ...asWarning(REPLICATION_ERRORS.restoreWouldLoseCommits()),
       wakeInMs: LIMITS.primaryQuietMs,
     };
   if (ctx.nowMs < mem.holdOffMs)
-    return { why: 'the last restore failed; waiting before the next', wakeInMs: mem.holdOffMs - ctx.nowMs };
+    return { why: 'the last restore failed; waiting to retry', wakeInMs: mem.holdOffMs - ctx.nowMs };
   return {
-    why: 'no data, and nobody leads: restored from a backup',
-    ...healing(ctx, 'clone', mem.cloneTries + 1, 'it has no data, and nobody leads'),
+    why: 'the data directory is empty and the cluster has no leader; restoring from a backup',
+    level: 'DEBUG',
+    ...healing(
+      ctx,
+      'clone',
+      mem.cloneTries + 1,
+      'the data directory is empty and the cluster has no leader; restoring from a backup',
+    ),
     steps: [
       startJob(
         ctx,
@@ -261,51 +276,59 @@ function restore(ctx: Context): Ruling | undefined {
 function waitForCluster(ctx: Context): Ruling | undefined {
   const { data } = ctx.obs.postgres;
   if (data.kind === 'cluster') return undefined;
-  if (data.kind === 'foreign') return { why: `the data directory is not empty and holds no cluster: ${data.what}` };
+  if (data.kind === 'foreign') return asError(REPLICATION_ERRORS.dataDirectoryNotEmpty({ detail: data.what }));
   if (data.kind === 'unfinished' && ctx.mem.asideRefused !== undefined)
-    return { why: `an unfinished ${data.work} cannot be put aside: ${ctx.mem.asideRefused}` };
-  if (data.kind === 'unreadable') return { why: `the data directory cannot be read: ${data.why}` };
+    return asError(REPLICATION_ERRORS.cannotMoveAside({ work: data.work, detail: ctx.mem.asideRefused }));
+  if (data.kind === 'unreadable') return asError(REPLICATION_ERRORS.dataDirectoryUnreadable({ detail: data.why }));
   const who =
     ctx.view?.initialize.value === ''
-      ? `${ctx.view.bootstrapper ?? 'another member'} to initialise the cluster`
+      ? `${ctx.view.bootstrapper ?? 'another member'} to initialize the cluster`
       : 'a leader to clone from';
   const hint =
     ctx.view?.initialize.revision === 0 && !ctx.obs.self.mayBootstrap
-      ? ' (no bootstrap section: run kornakctl bootstrap)'
+      ? ' (there is no bootstrap section; run "kornakctl bootstrap" to create the cluster)'
       : '';
   return { why: `waiting for ${who}${hint}` };
 }
 
-/** Whoever leads without a cluster keeps everybody else from leading for as long as a start may take. */
-function giveUpKey(ctx: Context): Ruling | undefined {
+/** A leader without data would otherwise block a failover for as long as a start may take. */
+function releaseLock(ctx: Context): Ruling | undefined {
   const { data, postmaster } = ctx.obs.postgres;
   if (ctx.held === undefined || postmaster !== undefined || ctx.view === undefined) return undefined;
-  // The leader of a standby cluster copies the other one, and whoever led in its stead would do the same.
+  // A standby leader clones the remote cluster, as any other member in its place would have to.
   if (data.kind === 'empty' && leadsStandby(ctx)) return undefined;
   if (data.kind === 'unfinished' && leadsStandby(ctx)) return undefined;
   if (data.kind === 'cluster' || data.kind === 'unreadable') return undefined;
-  const why = `the data directory is ${data.kind}: nothing here can lead`;
+  const problem = REPLICATION_ERRORS.leaderHasNoData({
+    state: data.kind === 'foreign' ? 'not a PostgreSQL cluster' : data.kind,
+  });
   return {
-    why,
+    ...asDebug(problem),
     steps: [releaseStep(ctx, ctx.held.term, undefined)],
     events: [
-      { kind: 'leader.released', text: `${ctx.me} releases the leader key: ${why}`, evidence: { data: data.kind } },
+      {
+        kind: 'leader.released',
+        text: `${ctx.me} is releasing the leader lock: ${problem.message}`,
+        level: 'ERROR',
+        problem,
+        evidence: { data: data.kind },
+      },
     ],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
 export const BOOTSTRAP_RULES: readonly Rule[] = [
-  { id: 'B05', title: 'give up the key where there is no cluster any more', match: giveUpKey },
-  { id: 'B10', title: 'refuse to initialise what exists', match: refuseRequest },
-  { id: 'B20', title: 'tell that the new cluster serves', match: answerServing },
-  { id: 'B30', title: 'put aside unfinished work', match: setAside },
-  { id: 'B40', title: 'give up a failed bootstrap', match: giveUp },
-  { id: 'B50', title: 'initialise the cluster', match: begin },
-  { id: 'B55', title: 'take the first leader key', match: takeFirstKey },
-  { id: 'B60', title: 'race for the right to initialise', match: race },
-  { id: 'B65', title: 'be out of /sync before an empty directory is filled', match: leaveSync },
+  { id: 'B05', title: 'release the leader lock when the local data is gone', match: releaseLock },
+  { id: 'B10', title: 'refuse to bootstrap when the cluster or local data exists', match: refuseRequest },
+  { id: 'B20', title: 'report that the new cluster is running', match: answerServing },
+  { id: 'B30', title: 'move aside the data of an unfinished bootstrap, clone or rewind', match: setAside },
+  { id: 'B40', title: 'abandon a failed bootstrap', match: giveUp },
+  { id: 'B50', title: 'initialize the cluster', match: begin },
+  { id: 'B55', title: 'acquire the first leader lock', match: takeFirstKey },
+  { id: 'B60', title: 'try to acquire the /initialize key', match: race },
+  { id: 'B65', title: 'leave /sync before filling an empty data directory', match: leaveSync },
   { id: 'B70', title: 'clone from the leader', match: clone },
-  { id: 'B75', title: 'restore from a backup while nobody leads', match: restore },
+  { id: 'B75', title: 'restore from a backup when the cluster has no leader', match: restore },
   { id: 'B80', title: 'wait for a cluster to join', match: waitForCluster },
 ];

@@ -1,23 +1,25 @@
-// The first member of a standby cluster is a copy of the other cluster (spec: config.md 7.5); so is its leader without data.
+// The first member of a standby cluster clones the remote cluster. So does a standby leader that has no data.
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { FollowTarget } from '../../model/job.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { settingsWith, startJob } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { remoteTarget } from '../standby-cluster/remote.ts';
 import { takeOverOf } from '../failover/take-over.ts';
+import { asError, withHint } from '../problem-ruling.ts';
 
 function isMine({ view, me }: Context): boolean {
   return view?.initialize.value === '' && view.bootstrapper === me;
 }
 
-/** Nothing here yet, and this member may begin with a copy: the cluster is not there at all, or it holds the key already. */
+/** The data directory is empty, and this member holds either /initialize or the leader lock of a standby cluster. */
 function isToCopy(ctx: Context): boolean {
   if (ctx.config.standbyCluster === undefined || ctx.obs.postgres.data.kind !== 'empty') return false;
   return ctx.held !== undefined || isMine(ctx);
 }
 
 const NO_SOURCE: Ruling = {
-  why: 'standby_cluster has no host to copy from; set host, or list a no_leader method in standby_cluster.create_replica_methods',
+  ...asError(REPLICATION_ERRORS.noRemoteSource()),
   wakeInMs: LIMITS.primaryQuietMs,
 };
 
@@ -26,17 +28,19 @@ function hasSource(ctx: Context): boolean {
   return remoteTarget(ctx) !== undefined || copyMethods(ctx).methods?.some((name) => name !== 'basebackup') === true;
 }
 
-/** Others may reach what this member does not. */
-function giveBack(ctx: Context): Ruling | undefined {
+/** Releases /initialize after a failed clone, because another member may be able to reach the remote cluster. */
+function releaseClaim(ctx: Context): Ruling | undefined {
   if (!isToCopy(ctx) || ctx.held !== undefined || ctx.view === undefined) return undefined;
   if (ctx.mem.cloneTries === 0 || ctx.nowMs >= ctx.mem.holdOffMs) return undefined;
-  const why = 'the other cluster could not be copied; the log has the reason. Others may try';
+  const problem = REPLICATION_ERRORS.remoteCloneFailed();
   const request = ctx.obs.requests.find(({ kind }) => kind === 'bootstrap');
   return {
-    why,
+    ...asError(problem),
     steps: [
       { kind: 'cancelInitialize', revision: ctx.view.initialize.revision },
-      ...(request === undefined ? [] : [{ kind: 'answer', requestId: request.id, ok: false, text: why } as const]),
+      ...(request === undefined
+        ? []
+        : [{ kind: 'answer', requestId: request.id, ok: false, text: withHint(problem) } as const]),
     ],
     memory: { bootstrapRequest: undefined },
     wakeInMs: LIMITS.paceMs,
@@ -48,7 +52,10 @@ function awaitTurn(ctx: Context): Ruling | undefined {
   if (!isNew || ctx.config.standbyCluster === undefined || ctx.obs.postgres.data.kind !== 'empty') return undefined;
   if (!hasSource(ctx)) return NO_SOURCE;
   if (ctx.nowMs >= ctx.mem.holdOffMs) return undefined;
-  return { why: 'copying the other cluster failed; others first', wakeInMs: ctx.mem.holdOffMs - ctx.nowMs };
+  return {
+    why: 'cloning the remote cluster failed; letting other members try first',
+    wakeInMs: ctx.mem.holdOffMs - ctx.nowMs,
+  };
 }
 
 function copy(ctx: Context): Ruling | undefined {
@@ -58,18 +65,24 @@ function copy(ctx: Context): Ruling | undefined {
   const source = from?.member ?? 'a backup';
   const job = { kind: 'clone', from: from && unslotted(from), settings: settingsWith(ctx, undefined) } as const;
   return {
-    why: `no data: the other cluster is copied from ${source}`,
+    why: `the data directory is empty; cloning the remote cluster from ${source}`,
+    level: 'DEBUG',
     steps: [startJob(ctx, { ...job, ...copyMethods(ctx) }, LIMITS.cloneMs)],
-    events: [{ kind: 'cluster.bootstrapped', text: `${ctx.me} copies ${source} for ${ctx.obs.self.scope}` }],
+    events: [
+      {
+        kind: 'cluster.bootstrapped',
+        text: `${ctx.me} is creating the standby cluster ${ctx.obs.self.scope} from ${source}`,
+      },
+    ],
   };
 }
 
-/** pg_basebackup keeps what it needs by a slot of its own. */
+/** pg_basebackup retains the WAL that it needs with its own temporary slot. */
 function unslotted(from: FollowTarget): FollowTarget {
   return { ...from, slot: undefined };
 }
 
-/** How members of a standby cluster are copied, whoever from. */
+/** The replica methods of a standby cluster. They apply to every clone source. */
 export function copyMethods({ config }: Context): { readonly methods?: readonly string[] } {
   const { standbyCluster } = config;
   if (standbyCluster === undefined) return {};
@@ -77,24 +90,25 @@ export function copyMethods({ config }: Context): { readonly methods?: readonly 
   return { methods: createReplicaMethods.length === 0 ? ['basebackup'] : createReplicaMethods };
 }
 
-/** The copy is whole, and nobody else can have it: the first reign begins before it is started. */
+/** Only this member has the finished copy, so it acquires the leader lock before it starts PostgreSQL. */
 function takeFirstKey(ctx: Context): Ruling | undefined {
   const { data, postmaster } = ctx.obs.postgres;
   if (ctx.config.standbyCluster === undefined || !isMine(ctx) || ctx.view === undefined) return undefined;
   if (data.kind !== 'cluster' || postmaster !== undefined) return undefined;
   if (ctx.leader !== undefined || ctx.held !== undefined) return undefined;
   return {
-    why: 'the copy of the other cluster is whole: the leader key is taken',
+    why: 'cloned the remote cluster; acquiring the leader lock',
+    level: 'DEBUG',
     steps: [{ kind: 'takeKey', takeOver: takeOverOf(ctx, ctx.view) }],
-    events: [{ kind: 'leader.acquired', text: `${ctx.me} takes the leader key of the new standby cluster` }],
+    events: [{ kind: 'leader.acquired', text: `${ctx.me} is acquiring the leader lock of the new standby cluster` }],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** Asked before the rules that initialise a cluster of its own. */
+/** These rules run before those that initialize an ordinary cluster. */
 export const COPY_CLUSTER_RULES: readonly Rule[] = [
-  { id: 'C75', title: 'give back the right to initialise after a copy that failed', match: giveBack },
-  { id: 'C77', title: 'leave the copy of the other cluster to others for a while', match: awaitTurn },
-  { id: 'C80', title: 'copy the other cluster', match: copy },
-  { id: 'C85', title: 'take the first key of a standby cluster', match: takeFirstKey },
+  { id: 'C75', title: 'release /initialize after a failed clone of the remote cluster', match: releaseClaim },
+  { id: 'C77', title: 'let other members try to clone the remote cluster first', match: awaitTurn },
+  { id: 'C80', title: 'clone the remote cluster', match: copy },
+  { id: 'C85', title: 'acquire the first leader lock of a standby cluster', match: takeFirstKey },
 ];

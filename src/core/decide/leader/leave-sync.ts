@@ -9,7 +9,7 @@ import { leaderServes, memberOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { healing } from '../replica/healing.ts';
 
-/** The leader of today counts on this member. */
+/** /sync lists this member under the current leader. */
 function isVoterOfLeader(ctx: Context): boolean {
   const { leader, view } = ctx;
   if (leader === undefined || view === undefined || leader.name === ctx.me || ctx.held !== undefined) return false;
@@ -17,7 +17,7 @@ function isVoterOfLeader(ctx: Context): boolean {
   return sync.leader === leader.name && sync.voters.some((name) => isSameName(name, ctx.me));
 }
 
-/** What to remember so that the leader is asked, for as long as it is remembered anew. */
+/** Memory that asks the leader to remove this member from /sync. The request lapses unless it is renewed. */
 function askToLeaveSync(ctx: Context): Pick<Memory, 'syncWatch'> {
   const { leaving } = ctx.mem.syncWatch;
   const isOngoing = leaving !== undefined && ctx.nowMs - leaving.atMs < LIMITS.leavingMs;
@@ -45,7 +45,7 @@ export function leaveSyncFirst(ctx: Context, what: string): Ruling | undefined {
   const memory = askToLeaveSync(ctx);
   if (isLeaderOverdue(ctx, memory)) return undefined;
   return {
-    why: `${what}: waiting to be out of /sync, so that no commit waits for this member`,
+    why: `${what}: waiting to be removed from /sync, so that commits do not wait for this member`,
     memory,
     wakeInMs: LIMITS.paceMs,
   };
@@ -53,11 +53,12 @@ export function leaveSyncFirst(ctx: Context, what: string): Ruling | undefined {
 
 /** Waits, without a time limit, until this member is out of /sync. Only then may its data be rewound or replaced. */
 export function leaveSyncForRepair(ctx: Context, reason: string): Ruling {
-  const why = `${reason}; waiting to be out of /sync`;
+  const why = `${reason}; waiting to be removed from /sync`;
   const reported = healing(ctx, 'stream', 1, why);
   const asked = askToLeaveSync(ctx);
   return {
     why,
+    level: 'DEBUG',
     steps: isLeaderOverdue(ctx, asked) ? removeSelfFromSync(ctx) : [],
     memory: { ...reported.memory, ...asked },
     events: reported.events,
@@ -91,7 +92,7 @@ export function isLeavingSync({ mem, nowMs }: Context): boolean {
   return leaving !== undefined && nowMs - leaving.atMs < LIMITS.leavingMs;
 }
 
-/** Member data of one that asks to be left out: as if it were tagged so. */
+/** The tags to publish. A member that is leaving /sync publishes `nosync`. */
 export function withLeaving(ctx: Context): Pick<MemberData, 'tags'> {
   const tags = tagsInEffect(ctx.obs.self.tags, ctx.mem.detour);
   if (isLeavingSync(ctx)) return { tags: { ...tags, nosync: true, sync_priority: 0 } };

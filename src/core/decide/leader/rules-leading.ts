@@ -9,8 +9,9 @@ import { failsafeTask } from '../failsafe/failsafe-task.ts';
 import { LIMITS } from '../limits.ts';
 import { slotTask, statusTask } from '../slots/slot-tasks.ts';
 import { isLeaseOutdated } from '../lease/lease-length.ts';
+import { levelOfTasks } from './leading.ts';
 
-/** Of a history that is emptied, the newest so many ends of timelines stay in the events. */
+/** When /history is cleared, the event records this many of its newest entries. */
 const ENDS_RECORDED = 20;
 
 function leading(ctx: Context): Leading | undefined {
@@ -27,39 +28,46 @@ function leading(ctx: Context): Leading | undefined {
 function historyTask({ ctx, held, primary }: Leading): Task | undefined {
   const { value: entries = [], revision } = ctx.view?.history ?? { revision: 0 };
   if (primary.timeline === 1 && entries.length > 0) {
-    // After pg_upgrade: check_timeline would hold every standby to the old cluster's number.
+    // This happens after pg_upgrade. `check_timeline` would compare every standby with the old cluster's timeline.
     const steps = [{ kind: 'writeHistory', term: held.term, entries: [], revision }] as const;
-    const why = 'timeline 1 has no history: /history is emptied';
+    const why = 'clearing /history, because the primary is on timeline 1';
     const ends = entries.slice(-ENDS_RECORDED).map(({ timeline, lsn }) => `${timeline} at ${lsnToText(lsn)}`);
     const record = { kind: 'history.emptied', text: why, evidence: { ends: ends.join('; ') } } as const;
-    return { why, steps, events: ctx.obs.undone === 'writeHistory' ? [] : [record], soon: true };
+    return { why, level: 'DEBUG', steps, events: ctx.obs.undone === 'writeHistory' ? [] : [record], soon: true };
   }
-  // Whoever has diverged waits for it: what somebody made of it meanwhile is looked at as well.
+  // Diverged members wait for /history, so it is checked on every cycle, in case it was changed in the meantime.
   if (primary.timeline === 1 || (revision > held.term && entries.length > 0)) {
     if (ctx.mem.historyTerm === held.term) return undefined;
-    return { why: 'the history is told', steps: [], memory: { historyTerm: held.term } };
+    return { why: '/history is up to date', level: 'DEBUG', steps: [], memory: { historyTerm: held.term } };
   }
   return {
-    why: 'the history of the new timeline is told',
+    why: 'writing the timeline history to /history',
+    level: 'DEBUG',
     steps: [{ kind: 'refreshHistory', term: held.term }],
     soon: true,
   };
 }
 
-/** After it, pg_control names the new timeline, and the checkpointer is free for the first synchronous standby. */
+/**
+ * After this checkpoint, pg_control shows the new timeline and the checkpointer can load the first synchronous standby.
+ */
 function checkpointTask({ ctx, held }: Leading): Task | undefined {
   if (ctx.mem.checkpointTerm === held.term || ctx.obs.job !== undefined) return undefined;
   const { ended } = ctx.obs;
   if (ended?.job.kind === 'checkpoint' && ended.outcome.kind === 'done' && ended.startedMs >= held.takenMs) {
     return {
-      why: 'checkpoint after the promotion done',
+      why: 'the checkpoint after promotion has finished',
+      level: 'DEBUG',
       steps: [],
       memory: { checkpointTerm: held.term },
       soon: true,
     };
   }
   if (ctx.nowMs < ctx.mem.holdOffMs) return undefined;
-  return { why: 'checkpoint after the promotion', steps: [startJob(ctx, { kind: 'checkpoint' }, LIMITS.checkpointMs)] };
+  return {
+    why: 'running a checkpoint after promotion',
+    steps: [startJob(ctx, { kind: 'checkpoint' }, LIMITS.checkpointMs)],
+  };
 }
 
 function settingsTask({ ctx, primary }: Leading): Task | undefined {
@@ -67,7 +75,7 @@ function settingsTask({ ctx, primary }: Leading): Task | undefined {
   const isManaged = ctx.config.synchronousMode !== 'off' || ctx.config.standbyCluster !== undefined;
   const syncNames = primary.sync.names === '' || !isManaged ? undefined : primary.sync.names;
   return {
-    why: 'changed configuration applied',
+    why: 'applying the changed configuration',
     steps: [
       {
         kind: 'applySettings',
@@ -79,12 +87,12 @@ function settingsTask({ ctx, primary }: Leading): Task | undefined {
   };
 }
 
-/** In pause a primary may be left in what is to be a standby cluster: whom its commits wait for stays as it is. */
-function syncUnlessDemoted(reigning: Leading): Task | undefined {
-  const { ctx } = reigning;
+/** In maintenance mode a primary may remain in a standby cluster. Its synchronous standbys are then left unchanged. */
+function syncUnlessDemoted(leadership: Leading): Task | undefined {
+  const { ctx } = leadership;
   // Without /sync only the lease detects a dead leader, so it is shortened first.
   if (ctx.config.synchronousMode === 'off' && isLeaseOutdated(ctx)) return undefined;
-  return ctx.config.standbyCluster === undefined ? syncTask(reigning) : undefined;
+  return ctx.config.standbyCluster === undefined ? syncTask(leadership) : undefined;
 }
 
 const TASKS: readonly ((lead: Leading) => Task | undefined)[] = [
@@ -93,13 +101,16 @@ const TASKS: readonly ((lead: Leading) => Task | undefined)[] = [
   ({ ctx }) => statusTask(ctx),
   failsafeTask,
   settingsTask,
-  // A history file that cannot be read keeps nothing but slots from being done.
+  // Near the end, so that an unreadable history file blocks only the slot work.
   historyTask,
-  // Last: a slot that cannot be dropped keeps nothing else from being done.
+  // Last, so that a slot that cannot be dropped blocks nothing else.
   ({ ctx }) => slotTask(ctx, false),
 ];
 
-/** The first carries the whole configuration already; a second would take back whom commits wait for. */
+/**
+ * Merges two reloads. The first has the complete configuration, and the second would revert
+ * `synchronous_standby_names`.
+ */
 function withoutSecondSettings(steps: readonly Step[]): readonly Step[] {
   const [first, second] = steps.filter((step) => step.kind === 'applySettings');
   if (first === undefined || second === undefined) return steps;
@@ -108,13 +119,13 @@ function withoutSecondSettings(steps: readonly Step[]): readonly Step[] {
 }
 
 function upkeep(ctx: Context): Ruling | undefined {
-  const reigning = leading(ctx);
-  if (reigning === undefined) return undefined;
-  const tasks = TASKS.map((task) => task(reigning)).filter((task) => task !== undefined);
+  const leadership = leading(ctx);
+  if (leadership === undefined) return undefined;
+  const tasks = TASKS.map((task) => task(leadership)).filter((task) => task !== undefined);
   if (tasks.length === 0) return undefined;
   return {
     why: tasks.map((task) => task.why).join('; '),
-    level: tasks.find((task) => task.level !== undefined)?.level,
+    level: levelOfTasks(tasks),
     steps: withoutSecondSettings(tasks.flatMap((task) => task.steps)),
     memory: tasks.reduce<Partial<Memory>>((all, task) => ({ ...all, ...task.memory }), {}),
     events: tasks.flatMap((task) => task.events ?? []),
@@ -129,6 +140,10 @@ function lead(ctx: Context): Ruling | undefined {
 }
 
 export const LEADING_RULES: readonly Rule[] = [
-  { id: 'P10', title: 'upkeep: sync standbys, checkpoint, slots, history, position, settings', match: upkeep },
-  { id: 'P90', title: 'lead', match: lead },
+  {
+    id: 'P10',
+    title: 'maintain synchronous standbys, checkpoint, slots, history, WAL position and settings',
+    match: upkeep,
+  },
+  { id: 'P90', title: 'continue as the leader', match: lead },
 ];

@@ -5,7 +5,7 @@ import { isNeverSync, syncPriority } from '../../model/sync-tags.ts';
 import { isNeverLeader } from '../../model/tags.ts';
 import type { Step } from '../../model/plan.ts';
 import { planSync } from '../../sync/plan-sync.ts';
-import { deadOnes, noteStalls, type Stalls, suspects } from '../../sync/stalled.ts';
+import { deadStandbys, noteStalls, type Stalls, suspects } from '../../sync/stalled.ts';
 import type { SyncMember } from '../../sync/standbys.ts';
 import type { SyncMove } from '../../sync/sync-move.ts';
 import { isSameName } from '../../sync/sync-names.ts';
@@ -16,7 +16,7 @@ import { isReplacingData } from './leave-sync.ts';
 import { LIMITS } from '../limits.ts';
 import { noteUnread, unreadEvents } from '../memory/unread-settings.ts';
 
-/** Of members whose names give one slot, no acknowledgement could be told from the other's (F10). */
+/** If two member names map to the same slot name, their acknowledgements cannot be distinguished. */
 function hasOwnSlot(ctx: Context, name: string): boolean {
   const slot = slotNameOf(name);
   return ctx.view?.members.filter((member) => slotNameOf(member.name) === slot).length === 1;
@@ -38,19 +38,19 @@ function runningOthers(ctx: Context): readonly Member[] {
       data.state === 'running' &&
       !isSameName(name, ctx.me) &&
       !isNeverSync(data.tags) &&
-      // Commits would wait for its disk.
+      // Commits would wait for an unfit member's disk.
       data.kornak?.unfit === undefined,
   );
 }
 
-/** Just promoted: the voters of the last reign that run are given a moment to connect before they are given up. */
+/** Just after a promotion, the previous term's running voters get a moment to connect before they are removed. */
 function expectedBack({ ctx, held }: Leading, running: readonly Member[]): ReadonlySet<string> {
   if (ctx.nowMs - held.takenMs > LIMITS.reconnectMs) return new Set();
   return new Set(running.filter(({ data }) => data.role === 'replica').map(({ name }) => name));
 }
 
-function moveOf(reigning: Leading, stalls: Stalls): SyncMove | undefined {
-  const { ctx, held, primary } = reigning;
+function moveOf(leadership: Leading, stalls: Stalls): SyncMove | undefined {
+  const { ctx, held, primary } = leadership;
   const running = runningOthers(ctx).filter(({ name }) => hasOwnSlot(ctx, name));
   return planSync({
     me: ctx.me,
@@ -62,8 +62,8 @@ function moveOf(reigning: Leading, stalls: Stalls): SyncMove | undefined {
     maximumLagBytes: ctx.config.maximumLagOnSyncnodeBytes,
     members: running.map(syncMember),
     slotOf: (name) => (ctx.config.useSlots ? slotNameOf(name) : undefined),
-    stalled: deadOnes(stalls),
-    expected: expectedBack(reigning, running),
+    stalled: deadStandbys(stalls),
+    expected: expectedBack(leadership, running),
     leaving: new Set((ctx.view?.members ?? []).filter(isReplacingData).map(({ name }) => name)),
     mark: ctx.mem.syncMark,
     unsettled: ctx.obs.unsettled.has('sync'),
@@ -86,7 +86,7 @@ function changeEvent({ voters, quorum }: SyncState, why: string): EventDraft {
   const names = voters.join(', ') || 'none';
   const text =
     quorum > 0
-      ? `voters: ${names}, any ${quorum + 1} with the leader elect (${why})`
+      ? `quorum standbys: ${names}; a failover needs ${quorum + 1} of them (${why})`
       : `synchronous standbys: ${names} (${why})`;
   return { kind: 'sync.changed', text, evidence: { voters: voters.join(','), quorum } };
 }
@@ -96,7 +96,7 @@ function eventsOf(ctx: Context, move: SyncMove): readonly EventDraft[] {
   if (move.writeSync !== undefined) events.push(changeEvent(move.writeSync, move.why));
   if (move.deleteSync === true) events.push({ kind: 'sync.changed', text: move.why, evidence: { voters: null } });
   if (move.holds === true && !ctx.mem.syncWatch.strictHeld)
-    events.push({ kind: 'sync.blocked', text: `${move.why}: commits wait` });
+    events.push({ kind: 'sync.blocked', text: `${move.why}; commits are blocked` });
   return events;
 }
 
@@ -106,12 +106,16 @@ function stallsNow({ ctx, primary }: Leading): Stalls {
 
 function whyOf(move: SyncMove | undefined, stalls: Stalls): string {
   if (move !== undefined) return move.why;
-  return stalls.size > 0 ? `commits wait for ${[...stalls.keys()].join(', ')}` : 'the synchronous standbys are well';
+  return stalls.size > 0
+    ? `commits are waiting for ${[...stalls.keys()].join(', ')}`
+    : 'the synchronous standbys are healthy';
 }
 
-/** As in Patroni, blocked commits are a warning. */
+/** As in Patroni, blocked commits are a warning. A change of /sync has its own event, and waiting is routine. */
 function levelOf(move: SyncMove | undefined): Task['level'] {
-  return move?.holds === true ? 'WARNING' : undefined;
+  if (move?.holds === true) return 'WARNING';
+  const isSettingOnly = move?.setNames !== undefined && move.writeSync === undefined && move.deleteSync !== true;
+  return isSettingOnly ? undefined : 'DEBUG';
 }
 
 function remembered(move: SyncMove | undefined): Partial<Memory> {
@@ -121,15 +125,15 @@ function remembered(move: SyncMove | undefined): Partial<Memory> {
   };
 }
 
-/** Who commits wait for, and who may lead after us. */
-export function syncTask(reigning: Leading): Task | undefined {
-  const { ctx } = reigning;
-  const syncStalls = stallsNow(reigning);
-  const move = moveOf(reigning, syncStalls);
+/** Maintains `synchronous_standby_names` and /sync: which standbys commits wait for, and which may be promoted. */
+export function syncTask(leadership: Leading): Task | undefined {
+  const { ctx } = leadership;
+  const syncStalls = stallsNow(leadership);
+  const move = moveOf(leadership, syncStalls);
   const { stalls, strictHeld, unread: before } = ctx.mem.syncWatch;
   const isQuiet = syncStalls.size === 0 && stalls.size === 0 && !strictHeld && before === undefined;
   if (move === undefined && isQuiet) return undefined;
-  const steps = move === undefined ? [] : stepsOf(reigning, move);
+  const steps = move === undefined ? [] : stepsOf(leadership, move);
   const unread = noteUnread(move, ctx.mem, ctx.nowMs);
   return {
     why: whyOf(move, syncStalls),

@@ -4,26 +4,26 @@ import type { Context } from '../context.ts';
 import { leaderServes, memberOf } from '../context.ts';
 
 /**
- * The leader's timeline and where it comes from; undefined while its history cannot be trusted to be of this reign: a reign that
- * begins with a promotion writes /history anew.
+ * The leader's timeline and its history. undefined until /history is known to belong to the current term: a term that
+ * begins with a promotion rewrites it.
  */
 export function leaderLine(ctx: Context): LeaderLine | undefined {
   const { leader, view } = ctx;
   if (leader === undefined || view === undefined || !leaderServes(ctx)) return undefined;
   const { timeline, role } = memberOf(ctx, leader.name)?.data ?? {};
-  // Those of a standby cluster's leader come and go with the other cluster's, and /history tells nothing of them.
+  // A standby leader's timelines follow the remote cluster's, and /history does not record them.
   if (timeline === undefined || role === 'standby_leader') return undefined;
   const current = timeline === 1 || isHistoryOf(view, leader, timeline);
   return current ? { timeline, history: view.history.value ?? [] } : undefined;
 }
 
-/** Patroni, which makes no record of a reign, writes its key anew with each lease, and /history only with a new timeline. */
+/** Patroni records no terms. It rewrites the leader key with each lease, but /history only with a new timeline. */
 function isHistoryOf({ history, term }: ClusterView, leader: LeaderKey, timeline: number): boolean {
   if (history.revision > leader.term) return true;
   return term.revision < leader.term && history.value?.at(-1)?.timeline === timeline - 1;
 }
 
-/** What leads is itself a standby: where its timelines come from only its server can tell. */
+/** The leader is itself a standby, so only its server knows its timeline history. */
 export function isLeaderStandby(ctx: Context): boolean {
   return ctx.leader !== undefined && memberOf(ctx, ctx.leader.name)?.data.role === 'standby_leader';
 }

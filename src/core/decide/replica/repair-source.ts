@@ -6,7 +6,7 @@ import { followTarget, leaderServes, memberOf } from '../context.ts';
 import { isLeaderStandby, leaderLine, rewindSourceReady } from './leader-line.ts';
 import { remoteToFollow } from '../standby-cluster/remote.ts';
 
-/** Whose line this member's data are to be of: the leader's, or for the leader of a standby cluster the other cluster's. */
+/** The server whose history the local data must match: the leader, or the remote cluster for a standby leader. */
 export interface RepairSource {
   readonly name: string;
   /** undefined: its address is not known. */
@@ -17,7 +17,7 @@ export interface RepairSource {
   readonly isStandby: boolean;
 }
 
-/** What is known of local data against their source; ask: only the source's server can tell. */
+/** Whether the local data may have diverged from the source. `ask`: the source's server has to confirm it. */
 export type Suspicion =
   | { readonly kind: 'none' }
   | { readonly kind: 'wait'; readonly why: string }
@@ -47,13 +47,18 @@ export function suspicionOf(ctx: Context, source: RepairSource, local: LocalEnd)
   if (source.isStandby) return ofStandby(ctx, source, local);
   if (hasFailedToStart(ctx, source)) return { kind: 'none' };
   const line = leaderLine(ctx);
-  if (line === undefined) return { kind: 'wait', why: `waiting for ${source.name} to serve and to tell its history` };
+  if (line === undefined)
+    return {
+      kind: 'wait',
+      why: `waiting for leader ${source.name} to accept connections and publish its timeline history`,
+    };
   const verdict = judgeDivergence(local, line);
   if (verdict.kind === 'none') return verdict;
-  // Where /history does not tell, the leader's server is asked when it is recorded.
+  // If /history is inconclusive, the job that records the divergence asks the leader's server.
   if (verdict.kind === 'unknown' && line.history.length === 0 && line.timeline > 1)
     return { kind: 'wait', why: verdict.why };
-  return { kind: 'ask', why: `diverged: ${verdict.why}` };
+  const verb = verdict.kind === 'diverged' ? 'diverged' : 'may have diverged';
+  return { kind: 'ask', why: `timeline ${verb} from ${source.name}: ${verdict.why}` };
 }
 
 /**
@@ -64,22 +69,22 @@ function hasFailedToStart(ctx: Context, { name }: RepairSource): boolean {
   return ['start failed', 'restart failed'].includes(memberOf(ctx, name)?.data.state ?? '');
 }
 
-/** A standby goes on from where it was; it parts from the other cluster only where its server has said so. */
+/** A standby simply continues. It counts as diverged from the remote cluster only if PostgreSQL has reported that. */
 function ofRemote(ctx: Context, { name }: RepairSource, { cleanPrimary }: LocalEnd): Suspicion {
   const { trouble } = ctx.obs.postgres;
   if (trouble?.kind === 'diverged') return { kind: 'ask', why: trouble.text };
   if (!cleanPrimary || ctx.mem.remoteUnasked) return { kind: 'none' };
-  return { kind: 'ask', why: `it was a primary and is to follow ${name}` };
+  return { kind: 'ask', why: `rejoining as a replica of ${name}` };
 }
 
 function ofStandby(ctx: Context, { name, serves }: RepairSource, local: LocalEnd): Suspicion {
-  if (!serves) return { kind: 'wait', why: `waiting for ${name} to serve` };
+  if (!serves) return { kind: 'wait', why: `waiting for ${name} to accept connections` };
   const timeline = memberOf(ctx, name)?.data.timeline;
   if (timeline === local.position.timeline && !local.cleanPrimary && ctx.obs.postgres.trouble?.kind !== 'diverged')
     return { kind: 'none' };
-  if (local.cleanPrimary) return { kind: 'ask', why: `it was a primary and is to follow ${name}` };
+  if (local.cleanPrimary) return { kind: 'ask', why: `rejoining as a replica of ${name}` };
   return {
     kind: 'ask',
-    why: `it ended on timeline ${local.position.timeline}, and ${name} is on ${timeline ?? 'another'}`,
+    why: `the local data is on timeline ${local.position.timeline}, and ${name} is on ${timeline ?? 'an unknown timeline'}`,
   };
 }

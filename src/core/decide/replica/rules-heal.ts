@@ -1,7 +1,9 @@
+import type { Problem } from '../../../errors/problem.ts';
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { Detour, ServerTrouble } from '../../model/healing.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
 import { judgeDivergence, localEndOf } from '../../recovery/divergence.ts';
-import { troubleText } from '../../recovery/trouble.ts';
+import { troubleProblem } from '../../recovery/trouble.ts';
 import { whomToFollow } from '../../topology/whom-to-follow.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { startJob } from '../context.ts';
@@ -12,7 +14,8 @@ import { LIMITS } from '../limits.ts';
 import { repairSource } from './repair-source.ts';
 import { isReplayStuck } from '../memory/note-healing.ts';
 import { targetToFollow } from '../slots/slot-context.ts';
-import { jobHas } from '../../model/job-kinds.ts';
+import { JOB_KINDS, jobHas } from '../../model/job-kinds.ts';
+import { asDebug, withHint } from '../problem-ruling.ts';
 
 type Asked = Extract<Context['obs']['requests'][number], { kind: 'reinitialize' }>;
 
@@ -26,7 +29,9 @@ function refusal(ctx: Context, { force }: Asked): string | undefined {
   if (force) return undefined;
   if (ctx.mem.reclone?.cause === 'reinitialize') return 'reinitialize already in progress';
   const { job } = ctx.obs;
-  return job === undefined || jobHas(job.job, 'background') ? undefined : `${job.job.kind} already in progress`;
+  return job === undefined || jobHas(job.job, 'background')
+    ? undefined
+    : `${JOB_KINDS[job.job.kind].activity} already in progress`;
 }
 
 function refuseReinitialize(ctx: Context): Ruling | undefined {
@@ -40,16 +45,17 @@ function refuseReinitialize(ctx: Context): Ruling | undefined {
   };
 }
 
-/** From here on it goes like any other re-clone; what was under way is ended first, so that nothing works beside it. */
+/** Continues like any other re-clone. A running job is cancelled first, so that nothing else touches the data. */
 function reinitialize(ctx: Context): Ruling | undefined {
   const request = asked(ctx);
   if (request === undefined) return undefined;
-  const why = 'asked for by an operator';
+  const why = 'requested by an operator';
   const { job } = ctx.obs;
   const cancel =
     job === undefined || job.cancelled ? [] : [{ kind: 'cancelJob', why: `reinitialize: ${why}` } as const];
   return {
     why: `reinitialize: ${why}`,
+    level: 'DEBUG',
     steps: [{ kind: 'answer', requestId: request.id, ok: true, text: 'reinitialize started' }, ...cancel],
     memory: {
       reclone: { cause: 'reinitialize', why, fromLeader: request.fromLeader },
@@ -62,7 +68,7 @@ function reinitialize(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A server that must be down before its data can be given up. It accepts no writes. */
+/** Stops a read-only server so that its data can be replaced. */
 function stopForRepair(ctx: Context): Ruling | undefined {
   const { postgres } = ctx.obs;
   const { reclone } = ctx.mem;
@@ -70,22 +76,22 @@ function stopForRepair(ctx: Context): Ruling | undefined {
   if (ctx.paused && reclone.cause !== 'reinitialize') return undefined;
   if (repairSource(ctx) === undefined) return undefined;
   const mode = reclone.cause === 'reinitialize' ? 'immediate' : 'fast';
-  const why = `stopped to be cloned anew: ${reclone.why}`;
+  const why = `stopping PostgreSQL to reinitialize it: ${reclone.why}`;
   return { why, steps: [startJob(ctx, { kind: 'stop', mode, checkpointFirst: false, why }, LIMITS.stopMs)] };
 }
 
-/** Data in which no cluster can be recognised go aside when an operator says so, and only then. */
+/** Files that are not a readable cluster are moved aside only when an operator requests a reinit. */
 function setAsideForeign(ctx: Context): Ruling | undefined {
   const { kind } = ctx.obs.postgres.data;
   const isAsked = ctx.mem.reclone?.cause === 'reinitialize' && ctx.leader !== undefined;
   if (!isAsked || (kind !== 'foreign' && kind !== 'unreadable') || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
   return {
-    why: 'reinitialize: what the data directory holds is put aside',
+    why: 'reinitialize: moving aside the contents of the data directory',
     steps: [startJob(ctx, { kind: 'setAside', work: 'diverged' }, LIMITS.setAsideMs)],
   };
 }
 
-/** pg_control tells how far a standby got that does not answer yet: one that has diverged never comes up. */
+/** A diverged standby never accepts connections, so its position is read from pg_control. */
 function divergedByControl(ctx: Context): string | undefined {
   const { postgres } = ctx.obs;
   if (postgres.data.kind !== 'cluster' || postgres.sql.kind === 'seen' || recordedHere(ctx)?.verdict === 'none')
@@ -98,25 +104,26 @@ function divergedByControl(ctx: Context): string | undefined {
   return verdict.kind === 'diverged' ? verdict.why : undefined;
 }
 
-/** Why a standby that is being started will not come up, however long it is waited for. */
-export function cannotComeUp(ctx: Context, forMs: number): string | undefined {
+/** Why a starting standby will never accept connections; undefined if it still may. */
+export function whyStartCannotFinish(ctx: Context, forMs: number): string | undefined {
   if (forMs < LIMITS.walGoneMs || repairSource(ctx)?.serves !== true) return undefined;
   const { trouble } = ctx.obs.postgres;
   if (trouble?.kind === 'walRemoved' || trouble?.kind === 'diverged') return trouble.text;
   return divergedByControl(ctx);
 }
 
-/** Its start was given up, or an earlier agent's goes on without end. */
+/** Stops a standby that is still starting after its start job was cancelled, or that a previous agent started. */
 function stopStarting(ctx: Context): Ruling | undefined {
   const { postmaster, starting, trouble } = ctx.obs.postgres;
   const since = ctx.mem.startingSinceMs ?? ctx.nowMs;
   if (ctx.paused || postmaster === undefined || !starting || ctx.mayWrite || repairSource(ctx) === undefined)
     return undefined;
-  const why = cannotComeUp(ctx, ctx.nowMs - since);
+  const why = whyStartCannotFinish(ctx, ctx.nowMs - since);
   if (why === undefined) return undefined;
   const isGone = trouble?.kind === 'walRemoved';
   return {
-    why: `PostgreSQL does not come up: ${why}; stopped to be mended`,
+    why: `PostgreSQL cannot finish starting: ${why}; stopping it for repair`,
+    level: 'WARNING',
     steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)],
     memory: isGone ? { reclone: { cause: 'walRemoved', why, fromLeader: false }, recorded: undefined } : {},
     wakeInMs: LIMITS.paceMs,
@@ -128,7 +135,7 @@ interface Stuck {
   readonly forMs: number;
 }
 
-/** A standby that is told to stream from a leader that serves, and does not. */
+/** A standby that is configured to stream from a running leader, but is not streaming. */
 function notStreaming(ctx: Context): Stuck | undefined {
   const { standby, mem } = ctx;
   const source = repairSource(ctx);
@@ -137,7 +144,7 @@ function notStreaming(ctx: Context): Stuck | undefined {
   return { standby, forMs: ctx.nowMs - (mem.notStreamingSinceMs ?? ctx.nowMs) };
 }
 
-/** What the server says while nothing arrives: only another copy, or a rewind, helps. */
+/** An error that PostgreSQL reports while no WAL arrives, and that only a rewind or a new clone can fix. */
 function lastingTrouble(ctx: Context): ServerTrouble | undefined {
   const { trouble } = ctx.obs.postgres;
   const movedMs = ctx.mem.progress?.atMs ?? ctx.nowMs;
@@ -145,41 +152,47 @@ function lastingTrouble(ctx: Context): ServerTrouble | undefined {
   return trouble?.kind === 'walRemoved' || trouble?.kind === 'diverged' ? trouble : undefined;
 }
 
-/** For so long that the next rung of the ladder is due. */
-function isGivenUp(ctx: Context): boolean {
+/** Streaming has been down for long enough to try the next repair stage. */
+function isStreamingOverdue(ctx: Context): boolean {
   return !ctx.paused && (notStreaming(ctx)?.forMs ?? 0) >= LIMITS.walGoneMs;
 }
 
-function turn(ctx: Context, detour: Detour, why: string): Ruling {
+function switchUpstream(ctx: Context, detour: Detour, why: string): Ruling {
   const { memory, events } = healing(ctx, 'stream', 1, why);
-  return { why, memory: { ...memory, detour, notStreamingSinceMs: ctx.nowMs }, events, wakeInMs: 0 };
+  return { why, level: 'DEBUG', memory: { ...memory, detour, notStreamingSinceMs: ctx.nowMs }, events, wakeInMs: 0 };
 }
 
 /**
- * A copy of everything is dear: what the upstream of a cascade has removed, the leader may have still. It is tried once, for
- * it may as well be out of this member's reach.
+ * A full clone is expensive, and the leader may still have WAL that a cascading upstream has removed. The leader is
+ * tried only once, because this member may not be able to reach it.
  */
 function makeDetour(ctx: Context): Ruling | undefined {
   const { leader } = ctx;
   const { detour } = ctx.mem;
-  if (leader === undefined || detour?.hasFailed === true || !isGivenUp(ctx)) return undefined;
-  if (detour !== undefined) return turn(ctx, { ...detour, hasFailed: true }, `${leader.name} gives no WAL either`);
+  if (leader === undefined || detour?.hasFailed === true || !isStreamingOverdue(ctx)) return undefined;
+  if (detour !== undefined)
+    return switchUpstream(
+      ctx,
+      { ...detour, hasFailed: true },
+      `leader ${leader.name} did not send the missing WAL either`,
+    );
   const upstream = whomToFollow(ctx.topology, ctx.me) ?? leader.name;
   if (upstream === leader.name || lastingTrouble(ctx)?.kind !== 'walRemoved') return undefined;
-  const why = `${upstream} has removed WAL that this member needs; it is taken from ${leader.name}`;
-  return turn(ctx, { term: leader.term, hasFailed: false }, why);
+  const why = `${upstream} has removed WAL that this member needs; streaming from leader ${leader.name} instead`;
+  return switchUpstream(ctx, { term: leader.term, hasFailed: false }, why);
 }
 
-/** Neither the leader nor an archive gives what it lacks. */
+/** Neither the leader nor an archive can supply the missing WAL. */
 function leaveForClone(ctx: Context): Ruling | undefined {
   const it = notStreaming(ctx);
   const trouble = lastingTrouble(ctx);
-  if (it === undefined || trouble === undefined || !isGivenUp(ctx)) return undefined;
+  if (it === undefined || trouble === undefined || !isStreamingOverdue(ctx)) return undefined;
   const cause = trouble.kind === 'walRemoved' ? 'walRemoved' : 'refused';
   const why = trouble.text;
   if (isVoter(ctx) && ctx.held === undefined) return leaveSyncForRepair(ctx, why);
   return {
     why: `not streaming for ${Math.round(it.forMs / 1000)} s: ${why}`,
+    level: 'WARNING',
     ...healing(ctx, 'clone', ctx.mem.cloneTries + 1, why),
     memory: {
       reclone: { cause, why, fromLeader: false },
@@ -190,38 +203,38 @@ function leaveForClone(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Nobody is left to guess: what the server says is told, with what helps. It goes on trying all the while. */
-function tell(ctx: Context): Ruling | undefined {
-  const why = reasonNotToFollow(ctx);
-  if (why === undefined || ctx.mem.healing?.why === why) return undefined;
+/** Reports why replication is down, with a hint. PostgreSQL keeps retrying in the meantime. */
+function reportProblem(ctx: Context): Ruling | undefined {
+  const problem = replicationProblem(ctx);
+  if (problem === undefined || ctx.mem.healing?.why === withHint(problem)) return undefined;
   const rung = ctx.obs.postgres.trouble?.kind === 'walRemoved' ? 'archive' : 'stream';
-  return { why, ...healing(ctx, rung, 1, why), wakeInMs: LIMITS.nudgeMs };
+  return { ...asDebug(problem), ...healing(ctx, rung, 1, problem), wakeInMs: LIMITS.nudgeMs };
 }
 
-function reasonNotToFollow(ctx: Context): string | undefined {
+function replicationProblem(ctx: Context): Problem | undefined {
   const it = notStreaming(ctx);
   const { trouble } = ctx.obs.postgres;
   if (it !== undefined && it.forMs >= LIMITS.reportMs) {
-    if (trouble !== undefined) return troubleText(trouble);
-    return `not streaming from ${targetToFollow(ctx)?.member ?? repairSource(ctx)?.name}, and the server does not say why; its log is where logging_collector or log_destination put it`;
+    if (trouble !== undefined) return troubleProblem(trouble);
+    return REPLICATION_ERRORS.notStreaming({
+      upstream: targetToFollow(ctx)?.member ?? repairSource(ctx)?.name ?? 'the upstream',
+    });
   }
   const { standby } = ctx;
   if (standby === undefined || !isReplayStuck(standby, ctx.mem.progress, ctx.nowMs)) return undefined;
-  return standby.replayPaused
-    ? 'replay is paused; SELECT pg_wal_replay_resume() there, or raise the parameter that its log names'
-    : 'replay stands still; a query there may be in its way: look at max_standby_streaming_delay and pg_stat_activity';
+  return standby.replayPaused ? REPLICATION_ERRORS.replayPaused() : REPLICATION_ERRORS.replayStuck();
 }
 
 export const REINITIALIZE_RULES: readonly Rule[] = [
-  { id: 'N10', title: 'refuse to reinitialise', match: refuseReinitialize },
-  { id: 'N20', title: 'take a request to reinitialise', match: reinitialize },
+  { id: 'N10', title: 'refuse a reinitialize request', match: refuseReinitialize },
+  { id: 'N20', title: 'accept a reinitialize request', match: reinitialize },
 ];
 
 export const HEAL_RULES: readonly Rule[] = [
-  { id: 'M10', title: 'put aside what is no cluster, where an operator says so', match: setAsideForeign },
-  { id: 'M20', title: 'stop what is to be cloned anew', match: stopForRepair },
-  { id: 'M30', title: 'stop a standby that cannot come up', match: stopStarting },
-  { id: 'M35', title: 'take from the leader what the upstream of a cascade lacks', match: makeDetour },
-  { id: 'M40', title: 'clone anew what lacks WAL that nobody has', match: leaveForClone },
-  { id: 'M50', title: 'tell why it does not follow', match: tell },
+  { id: 'M10', title: 'move aside unrecognized data when an operator requests a reinit', match: setAsideForeign },
+  { id: 'M20', title: 'stop PostgreSQL to reinitialize it', match: stopForRepair },
+  { id: 'M30', title: 'stop a standby that cannot finish starting', match: stopStarting },
+  { id: 'M35', title: 'stream from the leader when a cascading upstream lacks the WAL', match: makeDetour },
+  { id: 'M40', title: 'reinitialize a replica whose missing WAL is not available anywhere', match: leaveForClone },
+  { id: 'M50', title: 'report why replication is down', match: reportProblem },
 ];

@@ -33,16 +33,16 @@ function upstreamName({ topology, me }: Context, { leader }: Following): string 
   return whomToFollow(topology, me) ?? leader.name;
 }
 
-/** Confirmed before anything is streamed again (safety-findings F7c). */
+/** etcd must confirm that the vote is withdrawn before this member streams again (docs/explain/safety.md). */
 function withdraw(ctx: Context): Ruling | undefined {
   if (ctx.leader === undefined || ctx.leader.name === ctx.me || ctx.held !== undefined || mayStream(ctx))
     return undefined;
   if (suspected(ctx) !== undefined) return undefined;
-  const standing = ctx.view?.votes.some((vote) => vote.name === ctx.me) ?? false;
-  if (!standing && !ctx.obs.unsettled.has('vote'))
-    return { why: 'the pledge is withdrawn', memory: { vote: undefined }, wakeInMs: 0 };
+  const hasVote = ctx.view?.votes.some((vote) => vote.name === ctx.me) ?? false;
+  if (!hasVote && !ctx.obs.unsettled.has('vote'))
+    return { why: 'the vote has been withdrawn', level: 'DEBUG', memory: { vote: undefined }, wakeInMs: 0 };
   return {
-    why: [whyNotMe(ctx), `${ctx.leader.name} leads: the pledge is withdrawn`]
+    why: [whyNotMe(ctx), `${ctx.leader.name} is the leader; withdrawing this member's vote`]
       .filter((part) => part !== undefined)
       .join('; '),
     steps: [{ kind: 'withdrawVote', term: ctx.leader.term }],
@@ -50,7 +50,7 @@ function withdraw(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Another leader's key is there but ours still points at the old one: nothing more is taken from it. */
+/** There is a new leader, but this standby still points to the old one. It must not receive more WAL from there. */
 function cutOff(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined || it.standby.upstream === undefined) return undefined;
@@ -64,7 +64,10 @@ function cutOff(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A Patroni leader says that it stops before its last checkpoint, during which much may still arrive. */
+/**
+ * Only for a Kornak leader. Patroni publishes `stopping` before its last checkpoint, during which much WAL may still
+ * arrive.
+ */
 function isHandingOverToMe(ctx: Context, leader: string): boolean {
   const request = ctx.view?.failover.value;
   if (request?.candidate !== ctx.me || dueOf(ctx, request) !== 'now') return false;
@@ -73,15 +76,16 @@ function isHandingOverToMe(ctx: Context, leader: string): boolean {
 }
 
 /**
- * It stops to hand over to this member, and the stream has ended: what a promotion would have to wait for is done while the old
- * leader still makes sure that everything has arrived. Should it lead on, it is followed again.
+ * The leader is stopping for a switchover to this member, and the stream has ended. Stopping the WAL receiver now,
+ * while the old leader verifies that all WAL has arrived, speeds up the promotion. If the switchover is cancelled,
+ * streaming resumes.
  */
 function cutOffForHandOver(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined || it.standby.upstream === undefined || it.standby.receiverRuns) return undefined;
   if (ctx.obs.job !== undefined || !isHandingOverToMe(ctx, it.leader.name)) return undefined;
   return {
-    why: `${it.leader.name} has stopped to hand over to this member: nothing more is received from it`,
+    why: `${it.leader.name} has stopped for a switchover to this member; stopping the WAL receiver`,
     steps: [startJob(ctx, { kind: 'cutOff', settings: settingsWith(ctx, undefined) }, LIMITS.cutOffMs)],
     wakeInMs: LIMITS.paceMs,
   };
@@ -89,11 +93,11 @@ function cutOffForHandOver(ctx: Context): Ruling | undefined {
 
 function reasonToCutOff(ctx: Context, leader: string): string {
   return isTagged(ctx, ctx.me, 'nostream')
-    ? 'tagged nostream: WAL comes from the archive only'
-    : `${leader} leads now: nothing more is received from its predecessor`;
+    ? 'this member is tagged nostream; stopping the WAL receiver and using only the archive'
+    : `${leader} is the new leader; disconnecting from the previous upstream`;
 }
 
-function leave(ctx: Context): Ruling | undefined {
+function stopDiverged(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   const line = it === undefined ? undefined : leaderLine(ctx);
   if (it === undefined || line === undefined || !it.standby.replayedAll) return undefined;
@@ -103,13 +107,14 @@ function leave(ctx: Context): Ruling | undefined {
   );
   if (verdict.kind !== 'diverged' || recordedHere(ctx)?.verdict === 'none') return undefined;
   return {
-    why: `diverged from ${it.leader.name}: ${verdict.why}; stopped to be mended`,
+    why: `timeline diverged from leader ${it.leader.name}: ${verdict.why}; stopping PostgreSQL for repair`,
+    level: 'WARNING',
     steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'diverged' }, LIMITS.stopMs)],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** What the server said of its last upstream is not held against the next before that has had its time. */
+/** Restarts the timer for a new upstream, so that errors from the previous one do not trigger a repair. */
 function timeForUpstream({ nowMs }: Context, { upstream }: StandbyStatus, target: FollowTarget): Partial<Memory> {
   return upstream === undefined || sameUpstream(upstream, target.upstream) ? {} : { notStreamingSinceMs: nowMs };
 }
@@ -119,28 +124,35 @@ function follow(ctx: Context): Ruling | undefined {
   if (it === undefined) return undefined;
   const target = targetToFollow(ctx);
   if (target === undefined || !leaderServes(ctx)) return undefined;
-  // A receiver without its slot, or with one that is not to be used, counts for nobody (F10).
+  // A standby that streams without its slot, or through the wrong one, cannot be a synchronous standby.
   const usesSlot = it.standby.receiver === undefined || it.standby.receiver.slot === target.slot;
   if (sameUpstream(it.standby.upstream, target.upstream) && usesSlot) return undefined;
   if (leaderLine(ctx) === undefined && !isLeaderStandby(ctx))
-    return { why: `waiting for ${it.leader.name} to tell its history`, wakeInMs: LIMITS.primaryQuietMs };
+    return {
+      why: `waiting for leader ${it.leader.name} to publish its timeline history`,
+      wakeInMs: LIMITS.primaryQuietMs,
+    };
   if (ctx.nowMs < ctx.mem.holdOffMs)
-    return { why: 'following failed; waiting before the next try', wakeInMs: ctx.mem.holdOffMs - ctx.nowMs };
+    return { why: 'could not change the upstream; waiting to retry', wakeInMs: ctx.mem.holdOffMs - ctx.nowMs };
   return {
     why: `following ${target.member}`,
+    level: 'DEBUG',
     steps: [startJob(ctx, { kind: 'follow', follow: target, settings: settingsWith(ctx, undefined) }, LIMITS.followMs)],
     memory: { ...settingsGiven(ctx), ...timeForUpstream(ctx, it.standby, target), role: 'replica' },
-    events: [{ kind: 'member.following', text: `${ctx.me} follows ${target.member}` }],
+    events: [{ kind: 'member.following', text: `${ctx.me} is now following ${target.member}` }],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** Slots of the others are kept and moved on, so that whoever is promoted has them. Until the leader serves, nothing is dropped. */
+/**
+ * Keeps and advances the other members' slots, so that they exist after a promotion. Drops nothing until the leader is
+ * running.
+ */
 function keepSlots(ctx: Context): Ruling | undefined {
   const task = following(ctx) === undefined ? undefined : slotTask(ctx, !leaderServes(ctx));
   if (task === undefined) return undefined;
-  const { why, steps, memory, events } = task;
-  return { why, steps, memory, events, wakeInMs: LIMITS.primaryQuietMs };
+  const { why, level, steps, memory, events } = task;
+  return { why, level, steps, memory, events, wakeInMs: LIMITS.primaryQuietMs };
 }
 
 function copySlots(ctx: Context): Ruling | undefined {
@@ -150,13 +162,16 @@ function copySlots(ctx: Context): Ruling | undefined {
 
 const RESUMES_REPLAY = 140_000;
 
-/** Before version 14 a standby that lacks resources stops instead; there only people pause it. */
+/**
+ * Before PostgreSQL 14, a standby with insufficient settings shuts down instead of pausing, so only an operator pauses
+ * replay.
+ */
 function resumeReplay(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined || ctx.paused || !it.standby.replayPaused || it.standby.serverVersion < RESUMES_REPLAY)
     return undefined;
   return {
-    why: 'replay is paused: resumed',
+    why: 'resuming paused WAL replay',
     steps: [{ kind: 'resumeReplay' }],
     wakeInMs: LIMITS.primaryQuietMs,
   };
@@ -166,7 +181,7 @@ function applyConfig(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined || !hasNewSettings(ctx)) return undefined;
   return {
-    why: 'changed configuration applied',
+    why: 'applying the changed configuration',
     steps: [
       {
         kind: 'applySettings',
@@ -179,14 +194,15 @@ function applyConfig(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A standby that failed to connect waits for seconds before it tries again; a reload ends that wait. */
+/** After a failed connection, a standby waits several seconds before it retries. A reload ends that wait. */
 function nudge(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined || it.standby.receiverRuns || it.standby.upstream === undefined || !leaderServes(ctx))
     return undefined;
   if (ctx.nowMs - ctx.mem.nudgedMs < LIMITS.nudgeMs) return undefined;
   return {
-    why: `not connected to ${upstreamName(ctx, it)}: asked to try again at once`,
+    why: `not connected to ${upstreamName(ctx, it)}; reloading PostgreSQL to retry now`,
+    level: 'DEBUG',
     steps: [{ kind: 'applySettings', settings: settingsWith(ctx, undefined) }],
     memory: { nudgedMs: ctx.nowMs },
     wakeInMs: LIMITS.nudgeMs,
@@ -194,18 +210,19 @@ function nudge(ctx: Context): Ruling | undefined {
 }
 
 /**
- * A receiver has no time limit for connecting: one whose peer vanished in the midst of it waits for hours. Following again (R40)
- * brings another one; the longer that does not help, the less often it is done.
+ * The WAL receiver has no connection timeout, and can hang for hours if its peer disappears while it connects. R40 then
+ * starts a new one. The interval grows for as long as this does not help.
  */
 function endHungReceiver(ctx: Context): Ruling | undefined {
   const { connectingSinceMs: sinceMs, notStreamingSinceMs } = ctx.mem;
   if (sinceMs === undefined || following(ctx) === undefined || ctx.paused || !leaderServes(ctx)) return undefined;
   const forMs = ctx.nowMs - sinceMs;
-  const inVainMs = sinceMs - (notStreamingSinceMs ?? sinceMs);
-  const patienceMs = Math.min(Math.max(LIMITS.connectingMs, inVainMs / 2), LIMITS.connectingMaxMs);
+  const failingMs = sinceMs - (notStreamingSinceMs ?? sinceMs);
+  const patienceMs = Math.min(Math.max(LIMITS.connectingMs, failingMs / 2), LIMITS.connectingMaxMs);
   if (forMs < patienceMs) return undefined;
   return {
-    why: `the WAL receiver has not connected for ${Math.round(forMs / 1000)} s: it is ended, so that another one tries`,
+    why: `the WAL receiver has been connecting for ${Math.round(forMs / 1000)} s; restarting it`,
+    level: 'WARNING',
     steps: [startJob(ctx, { kind: 'cutOff', settings: settingsWith(ctx, undefined) }, LIMITS.cutOffMs)],
     memory: { connectingSinceMs: undefined },
     wakeInMs: LIMITS.paceMs,
@@ -217,22 +234,23 @@ function secondary(ctx: Context): Ruling | undefined {
   if (it === undefined) return undefined;
   const streaming = it.standby.receiver?.status === 'streaming';
   if (isTagged(ctx, ctx.me, 'nostream'))
-    return { why: `no action. I am (${ctx.me}), a secondary without streaming, and ${it.leader.name} leads` };
-  if (!streaming) return { why: `not streaming from ${upstreamName(ctx, it)} yet`, wakeInMs: LIMITS.nudgeMs };
+    return { why: `no action. I am (${ctx.me}), a secondary tagged nostream, and the leader is (${it.leader.name})` };
+  if (!streaming)
+    return { why: `not streaming from ${upstreamName(ctx, it)} yet`, level: 'DEBUG', wakeInMs: LIMITS.nudgeMs };
   return { why: `no action. I am (${ctx.me}), a secondary, and following a leader (${it.leader.name})` };
 }
 
 export const REPLICA_RULES: readonly Rule[] = [
-  { id: 'R10', title: 'withdraw the pledge once somebody leads', match: withdraw },
-  { id: 'R20', title: 'receive nothing from a former leader', match: cutOff },
-  { id: 'R22', title: 'receive nothing more from a leader that has stopped to hand over', match: cutOffForHandOver },
-  { id: 'R30', title: 'stop what has diverged', match: leave },
+  { id: 'R10', title: 'withdraw the vote once there is a leader', match: withdraw },
+  { id: 'R20', title: 'disconnect from a former leader', match: cutOff },
+  { id: 'R22', title: 'disconnect from a leader that has stopped for a switchover', match: cutOffForHandOver },
+  { id: 'R30', title: 'stop a diverged replica', match: stopDiverged },
   { id: 'R40', title: 'follow the leader', match: follow },
-  { id: 'R57', title: 'resume replay that was paused', match: resumeReplay },
+  { id: 'R57', title: 'resume paused WAL replay', match: resumeReplay },
   { id: 'R60', title: 'apply a changed configuration', match: applyConfig },
-  { id: 'R80', title: 'have a standby connect again at once', match: nudge },
-  { id: 'R82', title: 'end a receiver that hangs while it connects', match: endHungReceiver },
-  { id: 'R50', title: 'make, move and drop slots', match: keepSlots },
+  { id: 'R80', title: 'make a disconnected standby retry immediately', match: nudge },
+  { id: 'R82', title: 'restart a WAL receiver that hangs while connecting', match: endHungReceiver },
+  { id: 'R50', title: 'create, advance and drop slots', match: keepSlots },
   { id: 'R55', title: 'copy logical slots from the leader', match: copySlots },
-  { id: 'R90', title: 'follow on', match: secondary },
+  { id: 'R90', title: 'continue as a replica', match: secondary },
 ];

@@ -1,10 +1,12 @@
 // What happens to a diverged data directory that pg_rewind cannot repair: the `remove_data_directory_on_*` settings.
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { Job } from '../../model/job.ts';
 import type { Step } from '../../model/plan.ts';
 import { type Context, type Ruling, startJob } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { leadsStandby } from '../standby-cluster/remote.ts';
 import { healing } from './healing.ts';
+import { asError } from '../problem-ruling.ts';
 
 type SetAside = Extract<Job, { kind: 'setAside' }>;
 
@@ -35,8 +37,8 @@ export function disposalForReclone({ config, mem }: Context): Disposal {
 /** PostgreSQL stays stopped: it could not stream, and would serve rows that the leader does not have. */
 export function keepForOperator(ctx: Context, problem: RewindProblem, reason: string): Ruling {
   const setting = `remove_data_directory_on_${problem === 'failed' ? 'rewind_failure' : 'diverged_timelines'}`;
-  const why = `${reason}; leaving the data directory in place because ${setting} is false; run "kornakctl reinit" for ${ctx.me} to clone it again`;
-  return { why, level: 'ERROR', ...healing(ctx, 'stream', 1, why), wakeInMs: LIMITS.heldLookMs };
+  const kept = REPLICATION_ERRORS.dataDirectoryKept({ reason, setting, member: ctx.me });
+  return { ...asError(kept), ...healing(ctx, 'stream', 1, kept), wakeInMs: LIMITS.heldLookMs };
 }
 
 export function setAsideStep(ctx: Context, what: Pick<SetAside, 'work' | 'record'>, disposal: Disposal): Step {

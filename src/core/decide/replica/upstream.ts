@@ -6,8 +6,8 @@ const PORT_MAX = 65_535;
 const parsed = memoized(parse);
 
 /**
- * Host and port of a `postgres://HOST:PORT/DB` address; IPv6 hosts are bracketed there and bare here. It ends up in files of
- * PostgreSQL, so what is no host or port is none: anybody may have written anything into the store.
+ * Host and port of a `postgres://HOST:PORT/DB` URL, without the brackets of an IPv6 host. The URL comes from etcd and
+ * is untrusted, and the result is written to PostgreSQL's configuration, so anything invalid gives undefined.
  */
 export function upstreamOf(connUrl: string | undefined): Upstream | undefined {
   return connUrl === undefined ? undefined : parsed(connUrl);

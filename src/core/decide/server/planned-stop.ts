@@ -1,10 +1,10 @@
-// A server that is killed in its shutdown checkpoint needs longer to recover than it would have to end.
+// Time limits for a planned stop. Killing a server in its shutdown checkpoint costs more recovery time than it saves.
 import type { Job, StopPatience } from '../../model/job.ts';
 import type { Step } from '../../model/plan.ts';
 import { type Context, startJob } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 
-/** `primary_stop_timeout` counts only with synchronous replication (contract). */
+/** As in Patroni, `primary_stop_timeout` applies only with synchronous replication. */
 export function stopPatience({ config, primary }: Context): StopPatience {
   const isLimited = primary !== undefined && config.synchronousMode !== 'off' && config.primaryStopTimeoutMs > 0;
   const totalMs = isLimited ? Math.min(config.primaryStopTimeoutMs, LIMITS.slowWorkMs) : LIMITS.plannedStopMs;

@@ -1,4 +1,4 @@
-// What a switchover can have done while clients are still served: none of it is waited for once PostgreSQL is stopped.
+// The steps of a switchover that can run while clients are still served, so that they add no downtime.
 import { type Asked, asked } from '../operator/asked.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { memberOf, startJob } from '../context.ts';
@@ -8,11 +8,11 @@ import { chooseSuccessor } from '../operator/successor.ts';
 import { shortLeaseMs } from '../../settings/leader-lease.ts';
 
 interface Ready extends Asked {
-  /** To whom it goes. */
+  /** The member that takes over. */
   readonly name: string;
 }
 
-/** The time has come, and whoever takes over has answered. */
+/** The switchover is due, and the candidate has responded. */
 export function readyToStop(ctx: Context): Ready | undefined {
   const it = asked(ctx);
   if (it === undefined || ctx.primary === undefined || dueOf(ctx, it.request) !== 'now') return undefined;
@@ -21,21 +21,22 @@ export function readyToStop(ctx: Context): Ready | undefined {
 }
 
 /**
- * The request names who takes over: that member makes itself ready and takes the key without waiting for the others, and they
- * leave it to it. Its time stays, so that people can take it back as a scheduled one for as long as PostgreSQL serves.
+ * Writes the candidate into the request. That member then prepares and acquires the lock without waiting, and the
+ * others do not compete. The scheduled time is kept, so that an operator can still cancel the switchover while
+ * PostgreSQL is running.
  */
 function nameCandidate(ctx: Context): Ruling | undefined {
   const it = readyToStop(ctx);
   if (it === undefined || it.request.candidate === it.name) return undefined;
   const { revision, name, request } = it;
   return {
-    why: `switchover to ${name}: it is named before PostgreSQL is stopped`,
+    why: `switchover to ${name}: recording the candidate before stopping PostgreSQL`,
     steps: [{ kind: 'writeFailover', value: { ...request, candidate: name }, revision }],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** What is written now, the shutdown need not write while nobody is served. */
+/** A checkpoint now shortens the shutdown checkpoint, during which no client is served. */
 function checkpointFirst(ctx: Context): Ruling | undefined {
   const it = readyToStop(ctx);
   if (it === undefined || ctx.mem.checkpointedFor?.revision === it.revision) return undefined;
@@ -43,14 +44,17 @@ function checkpointFirst(ctx: Context): Ruling | undefined {
   if (job !== undefined && job.job.kind !== 'checkpoint') return undefined;
   const checkpoint = startJob(ctx, { kind: 'checkpoint' }, LIMITS.checkpointFirstMs);
   return {
-    why: `switchover to ${it.name}: checkpoint while clients are served`,
+    why: `switchover to ${it.name}: running a checkpoint before stopping PostgreSQL`,
     steps: job === undefined ? [checkpoint] : [],
     memory: { checkpointedFor: { revision: it.revision, sinceMs: ctx.nowMs }, switchoverAsked: undefined },
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** The checkpoint runs, or the candidate may not lead yet. Everything else goes on meanwhile; the candidate is judged again afterwards. */
+/**
+ * The checkpoint is running, or the candidate may not be promoted yet. Other rules run meanwhile, and the candidate is
+ * checked again afterwards.
+ */
 export function isPreparing(ctx: Context, { request, revision }: Asked): boolean {
   const { checkpointedFor } = ctx.mem;
   if (checkpointedFor?.revision !== revision) return false;
@@ -64,6 +68,6 @@ function isBound(ctx: Context, name: string | undefined): boolean {
 }
 
 export const BEFORE_STOP_RULES: readonly Rule[] = [
-  { id: 'S37', title: 'name who takes over before PostgreSQL is stopped', match: nameCandidate },
-  { id: 'S38', title: 'checkpoint before PostgreSQL is stopped', match: checkpointFirst },
+  { id: 'S37', title: 'record the switchover candidate before stopping PostgreSQL', match: nameCandidate },
+  { id: 'S38', title: 'run a checkpoint before stopping PostgreSQL', match: checkpointFirst },
 ];

@@ -1,3 +1,5 @@
+import type { Problem } from '../../../errors/problem.ts';
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { FollowTarget } from '../../model/job.ts';
 import { isCrashed } from '../../recovery/divergence.ts';
 import { namesToRestartWith } from '../../sync/first-names.ts';
@@ -19,10 +21,11 @@ import { releaseStep } from '../lease/release.ts';
 import { isStandbyClusterTerm, leadsStandby, remoteText, remoteToFollow } from '../standby-cluster/remote.ts';
 import { isStartOverdue } from './rules-start.ts';
 import { targetToFollow } from '../slots/slot-context.ts';
+import { asError, asDebug } from '../problem-ruling.ts';
 
 /**
- * Names that commits must wait for from the first moment on: every voter in /sync, and whom a write of /sync that is still on
- * its way may name. Those were in the setting before.
+ * The `synchronous_standby_names` to start with: every voter in /sync, plus any standby that an in-flight write of
+ * /sync may add. Those standbys were already in the previous setting.
  */
 export function syncNamesOfTerm(ctx: Context): string | undefined {
   if (ctx.view === undefined || ctx.view.sync.value.leader !== ctx.me) return undefined;
@@ -45,16 +48,16 @@ function startPrimary(ctx: Context, why: string): Ruling {
   };
 }
 
-/** A freshly initialised cluster, whose key we took: it has never been anybody's, so no new timeline is needed. */
+/** A newly initialized cluster has never had a primary, so it starts without a new timeline. */
 function startNewCluster(ctx: Context): Ruling | undefined {
   const control = controlOf(ctx);
   if (control === undefined || ctx.held === undefined || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
   const { data } = ctx.obs.postgres;
-  // One that was a primary before and was made a standby writes again only after a promotion.
+  // A former primary that was turned into a standby needs a promotion before it accepts writes again.
   if (isStandbyClusterTerm(ctx) || (data.kind === 'cluster' && data.standbySignal)) return undefined;
   const isFirstClaim = claimedTimeline(ctx) === control.checkpointTimeline && ctx.mem.servingTerm === undefined;
   if (!isFirstClaim || control.state !== 'shut down') return undefined;
-  return startPrimary(ctx, 'the new cluster is started as primary');
+  return startPrimary(ctx, 'starting the new cluster as primary');
 }
 
 function restartCrashed(ctx: Context): Ruling | undefined {
@@ -67,70 +70,82 @@ function restartCrashed(ctx: Context): Ruling | undefined {
     isStandbyClusterTerm(ctx)
   )
     return undefined;
-  // Where nobody else can lead, nothing is won by giving up.
+  // Releasing the lock helps only if another member can be promoted.
   const isHopeless = mem.startTries >= LIMITS.startTries && isFailoverPossible(ctx);
   if (isHopeless || isStartOverdue(ctx)) {
+    const problem = REPLICATION_ERRORS.primaryDidNotRestart({
+      detail: ctx.obs.postgres.lastError ?? `primary_start_timeout is ${ctx.config.primaryStartTimeoutMs / 1000} s`,
+    });
     return {
-      why: `PostgreSQL is not back: ${ctx.obs.postgres.lastError ?? `primary_start_timeout is ${ctx.config.primaryStartTimeoutMs / 1000} s`}`,
+      ...asDebug(problem),
       steps: [releaseStep(ctx, held.term, undefined)],
-      // Given up for others to have it.
+      // Stay out of the next election, so that another member gets the lock.
       memory: { standAsideUntilMs: ctx.nowMs + LIMITS.unfitAsideMs, resignedTerm: held.term },
       events: [
         {
           kind: 'leader.released',
-          text: `${ctx.me} gives up leadership: PostgreSQL is not back, and another member can lead`,
+          text: `${ctx.me} is ${problem.message}`,
+          level: 'ERROR',
+          problem,
           evidence: { tries: mem.startTries },
         },
       ],
       wakeInMs: LIMITS.paceMs,
     };
   }
-  if (ctx.nowMs < mem.holdOffMs)
-    return { why: 'the last start failed; waiting before the next', wakeInMs: mem.holdOffMs - ctx.nowMs };
-  const ruling = startPrimary(ctx, 'PostgreSQL went while it led: started again');
+  if (ctx.nowMs < mem.holdOffMs) return { ...asError(startFailure(ctx)), wakeInMs: mem.holdOffMs - ctx.nowMs };
+  const problem = REPLICATION_ERRORS.primaryCrashed();
+  const ruling = startPrimary(ctx, problem.message);
   return {
     ...ruling,
+    ...asDebug(problem),
     events: [
       {
         kind: 'postgres.crashed',
-        text: 'PostgreSQL is gone although nobody stopped it',
+        text: problem.message,
+        level: 'ERROR',
+        problem,
         evidence: { reign: held.term },
       },
     ],
   };
 }
 
-/** Handed over by a switchover: stays down until the candidate leads, so that the race is its own. */
+function startFailure({ obs }: Context): Problem {
+  return REPLICATION_ERRORS.startFailed({ detail: obs.postgres.lastError ?? 'no error was reported' });
+}
+
+/** After a switchover, the old primary stays down until the candidate has the lock, so that it does not compete. */
 function awaitSuccessor(ctx: Context): Ruling | undefined {
   const releasedMs = ctx.mem.switchover?.releasedMs;
   if (controlOf(ctx) === undefined || releasedMs === undefined || ctx.held !== undefined || ctx.leader !== undefined)
     return undefined;
   if (ctx.nowMs - releasedMs > LIMITS.switchedAwayMs || !mayOthersLead(ctx)) return undefined;
-  return { why: `waiting for ${ctx.mem.switchover?.candidate} to lead`, wakeInMs: LIMITS.primaryQuietMs };
+  return { why: `waiting for ${ctx.mem.switchover?.candidate} to become the leader`, wakeInMs: LIMITS.primaryQuietMs };
 }
 
 function holdOff(ctx: Context): Ruling | undefined {
   if (controlOf(ctx) === undefined || ctx.nowMs >= ctx.mem.holdOffMs) return undefined;
-  return {
-    why: `the last try failed: ${ctx.obs.postgres.lastError ?? 'see the events'}`,
-    wakeInMs: ctx.mem.holdOffMs - ctx.nowMs,
-  };
+  const { lastError } = ctx.obs.postgres;
+  const wakeInMs = ctx.mem.holdOffMs - ctx.nowMs;
+  if (ctx.mem.startTries > 0 && lastError !== undefined) return { ...asError(startFailure(ctx)), wakeInMs };
+  return { why: `waiting to retry after a failure: ${lastError ?? 'see "kornakctl events"'}`, wakeInMs };
 }
 
 function recoverCrash(ctx: Context): Ruling | undefined {
   const control = controlOf(ctx);
   if (control === undefined || repairSource(ctx) === undefined || ctx.mem.crashRecovered) return undefined;
   const { data } = ctx.obs.postgres;
-  // A copy that was never started ends where its backup says.
+  // A base backup that has never been started ends where its backup_label says.
   if (!isCrashed(control) || (data.kind === 'cluster' && data.backupLabel === true)) return undefined;
   return {
-    why: 'a primary ended without shutting down: crash recovery tells where its WAL ends',
+    why: 'the former primary was not shut down cleanly; running crash recovery to find the end of its WAL',
     steps: [startJob(ctx, { kind: 'recoverCrash' }, LIMITS.crashRecoveryMs)],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** Whom a standby may stream from now: a pledge that stands, or may stand, binds its owner to stream from nobody. */
+/** The upstream to start a standby with. A member whose vote exists, or may exist, must not stream. */
 export function leaderToStartWith(ctx: Context): FollowTarget | undefined {
   const { leader } = ctx;
   if (leadsStandby(ctx)) return remoteToFollow(ctx);
@@ -139,30 +154,30 @@ export function leaderToStartWith(ctx: Context): FollowTarget | undefined {
 }
 
 /**
- * After a rewind it comes up only with WAL of a leader. One that was started without, or with a leader that is no more, cannot
- * be asked anything and cannot be told by a reload either: it is stopped, to be started anew.
+ * A rewound standby needs the leader's WAL to become consistent. If it was started with no upstream or with a former
+ * leader, it accepts no queries and a reload does not help, so it is stopped and started again.
  */
-function startAnew(ctx: Context): Ruling | undefined {
+function restartStuckStandby(ctx: Context): Ruling | undefined {
   const { postmaster, starting } = ctx.obs.postgres;
-  // In pause it may be people who have just started it.
+  // In maintenance mode, an operator may have just started it.
   if (ctx.paused || postmaster === undefined || !starting || ctx.mayWrite || ctx.held !== undefined) return undefined;
   const leader = leaderToStartWith(ctx)?.member;
   if (leader === undefined || leader === ctx.mem.startedFollowing) return undefined;
   if (ctx.nowMs - (ctx.mem.startingSinceMs ?? ctx.nowMs) <= LIMITS.startAloneMs) return undefined;
-  const why = `PostgreSQL does not come up without WAL of ${leader}, who leads now: stopped, to be started anew`;
+  const why = `PostgreSQL cannot finish starting without WAL from the new leader ${leader}; restarting it`;
   return { why, steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)] };
 }
 
 function startStandby(ctx: Context): Ruling | undefined {
-  if (controlOf(ctx) === undefined) return startAnew(ctx);
+  if (controlOf(ctx) === undefined) return restartStuckStandby(ctx);
   const follow = leaderToStartWith(ctx);
-  const where = follow === undefined ? 'without upstream' : `following ${follow.member}`;
+  const where = follow === undefined ? 'without an upstream' : `of ${follow.member}`;
   return {
-    why: `PostgreSQL is started as standby ${where}`,
+    why: `starting PostgreSQL as a standby ${where}`,
     steps: [
       startJob(ctx, { kind: 'startStandby', follow, settings: settingsWith(ctx, undefined) }, LIMITS.startStandbyMs),
     ],
-    // From here on this is a standby, also while it does not answer yet.
+    // The role is replica from now on, even before the server accepts connections.
     memory: {
       ...settingsGiven(ctx),
       syncNamesSet: undefined,
@@ -173,17 +188,17 @@ function startStandby(ctx: Context): Ruling | undefined {
   };
 }
 
-/** No pledge of ours stands, as far as the store has confirmed. */
+/** etcd has confirmed that this member has no vote. */
 export function mayStream(ctx: Context): boolean {
-  const standing = ctx.view?.votes.some((vote) => vote.name === ctx.me) ?? true;
-  return !standing && ctx.mem.vote === undefined && !ctx.obs.unsettled.has('vote');
+  const hasVote = ctx.view?.votes.some((vote) => vote.name === ctx.me) ?? true;
+  return !hasVote && ctx.mem.vote === undefined && !ctx.obs.unsettled.has('vote');
 }
 
 export const DOWN_RULES: readonly Rule[] = [
-  { id: 'D10', title: 'start a freshly initialised cluster', match: startNewCluster },
+  { id: 'D10', title: 'start a newly initialized cluster', match: startNewCluster },
   { id: 'D20', title: 'restart a crashed primary under its lease', match: restartCrashed },
-  { id: 'D30', title: 'stay down until the successor leads', match: awaitSuccessor },
-  { id: 'D40', title: 'pause after a failure', match: holdOff },
-  { id: 'D50', title: 'crash recovery, to know where the WAL ends', match: recoverCrash },
-  { id: 'D70', title: 'start as standby, anew where it does not come up', match: startStandby },
+  { id: 'D30', title: 'stay down until the switchover candidate is the leader', match: awaitSuccessor },
+  { id: 'D40', title: 'wait before retrying after a failure', match: holdOff },
+  { id: 'D50', title: 'run crash recovery to find the end of the WAL', match: recoverCrash },
+  { id: 'D70', title: 'start as a standby, or restart a standby that cannot finish starting', match: startStandby },
 ];

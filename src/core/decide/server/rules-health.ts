@@ -1,3 +1,4 @@
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { PrimaryStatus } from '../../model/local-postgres.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { Unfit } from '../../model/memory/server.ts';
@@ -7,16 +8,17 @@ import { plannedStop } from './planned-stop.ts';
 import { releaseStep } from '../lease/release.ts';
 import { betterOff, storageBarsStart, unfitOf, walFreeMiB } from './unfit.ts';
 import { jobHas } from '../../model/job-kinds.ts';
+import { asError, asWarning } from '../problem-ruling.ts';
 
-interface Unwell {
+interface UnfitLeader {
   readonly held: HeldLease;
   readonly unfit: Unfit;
-  /** Somebody who would do better. */
+  /** A healthier member that can take over. */
   readonly other: string;
 }
 
-/** This member leads, PostgreSQL is unfit to, and somebody else is better off. Otherwise leadership stays where it is. */
-function unwell(ctx: Context): Unwell | undefined {
+/** This member is the leader, its PostgreSQL is unfit, and a healthier member exists. Otherwise there is no failover. */
+function unfitLeader(ctx: Context): UnfitLeader | undefined {
   const { held, mem } = ctx;
   if (ctx.paused || held === undefined || mem.servingTerm !== held.term || mem.switchover !== undefined)
     return undefined;
@@ -26,47 +28,58 @@ function unwell(ctx: Context): Unwell | undefined {
 }
 
 /**
- * Backends notice by themselves that their postmaster has died, and a server that somebody starts has a postmaster soon. Where the
- * lease is lost they must not write meanwhile.
+ * Backends notice on their own that the postmaster has died, and a server that is being started soon has a postmaster,
+ * so both get a moment. If the lease is lost they get none, because they must not write.
  */
 function mayTakeTime({ obs, mem, nowMs }: Context): boolean {
   return obs.lease.kind !== 'lost' && nowMs - (mem.leftoversSinceMs ?? nowMs) < LIMITS.leftoversMs;
 }
 
-/** Killed, yet something of it is still there: nobody may believe that it is gone, and nothing is started beside it. */
+/**
+ * Kills processes that outlived the postmaster. Until they are gone, PostgreSQL is not reported as stopped or started
+ * again.
+ */
 function killLeftovers(ctx: Context): Ruling | undefined {
   const { postmaster, health } = ctx.obs.postgres;
   if (ctx.paused || postmaster !== undefined || health.leftovers === 0) return undefined;
   if (ctx.obs.job !== undefined && !jobHas(ctx.obs.job.job, 'background')) return undefined;
   const mayLeave = ctx.held === undefined && ctx.leader?.name !== ctx.me;
   if (mayLeave && ctx.obs.requests.some((request) => request.kind === 'shutdown')) return undefined;
-  const why = `${health.leftovers} processes of a PostgreSQL that is gone still work in the data directory`;
-  if (mayTakeTime(ctx)) return { why, wakeInMs: LIMITS.leftoversMs / 10 };
+  const problem = REPLICATION_ERRORS.leftoverProcesses({ count: health.leftovers });
+  if (mayTakeTime(ctx))
+    return { why: 'waiting for the remaining PostgreSQL processes to exit', wakeInMs: LIMITS.leftoversMs / 10 };
   return {
-    why,
-    steps: [{ kind: 'fence', why: 'left behind by a PostgreSQL that is gone' }],
+    ...asWarning(problem),
+    steps: [{ kind: 'fence', why: 'processes remain after the postmaster exited' }],
     memory: { fencingSinceMs: ctx.mem.fencingSinceMs ?? ctx.nowMs },
     wakeInMs: LIMITS.primaryQuietMs,
   };
 }
 
-function unfitEvent(ctx: Context, { unfit, other, held }: Unwell): EventDraft {
+function unfitEvent(ctx: Context, { unfit, other, held }: UnfitLeader): EventDraft {
+  const problem = REPLICATION_ERRORS.primaryUnfit({ detail: unfit.why, member: other });
   return {
     kind: 'member.unfit',
-    text: `${ctx.me} gives up leadership: ${unfit.why}; ${other} is better off`,
+    text: `${ctx.me} is stepping down: ${problem.message}`,
+    level: 'ERROR',
+    problem,
     evidence: { unfit: unfit.kind, reign: held.term, walFreeMiB: walFreeMiB(ctx) ?? null },
   };
 }
 
-/** What cannot write cannot be asked to stop either; nothing is lost by waiting for whoever is to have it all. */
+/**
+ * A server that cannot write cannot shut down cleanly, so it is killed. If it still sends WAL, a standby gets all of it
+ * first.
+ */
 function killUnfit(ctx: Context): Ruling | undefined {
-  const it = unwell(ctx);
+  const it = unfitLeader(ctx);
   if (it === undefined || it.unfit.kind === 'full' || ctx.obs.postgres.postmaster === undefined) return undefined;
   const { unfit, other, held } = it;
   if (isReachable(unfit) && ctx.primary !== undefined && !hasAll(ctx, ctx.primary)) return undefined;
   const isNew = ctx.mem.yielding?.term !== held.term;
   return {
-    why: `${unfit.why}, and ${other} is better off: PostgreSQL is killed to let it lead`,
+    why: `killing PostgreSQL so that ${other} can take over: ${unfit.why}`,
+    level: 'WARNING',
     steps: [{ kind: 'fence', why: unfit.why }],
     memory: { yielding: { ...unfit, term: held.term }, fencingSinceMs: ctx.mem.fencingSinceMs ?? ctx.nowMs },
     events: isNew ? [unfitEvent(ctx, it)] : [],
@@ -74,7 +87,7 @@ function killUnfit(ctx: Context): Ruling | undefined {
   };
 }
 
-/** It still answers and sends what it has: there is time to see it arrive. */
+/** The server still responds and sends its WAL, so there is time to wait for a standby to receive it. */
 function isReachable({ kind }: Unfit): boolean {
   return kind === 'readOnly' || kind === 'failing';
 }
@@ -86,46 +99,48 @@ function hasAll(ctx: Context, primary: PrimaryStatus): boolean {
   );
 }
 
-/** PostgreSQL is gone for certain: the others need not wait for the lease. */
+/** PostgreSQL is certainly stopped, so the other members need not wait for the lease to expire. */
 function yieldKey(ctx: Context): Ruling | undefined {
   const { held, mem, obs } = ctx;
   if (ctx.paused || held === undefined || obs.postgres.postmaster !== undefined || obs.job !== undefined)
     return undefined;
   const isYielding = mem.yielding?.term === held.term;
-  const bars = isYielding ? mem.yielding : storageBarsStart(ctx);
-  const it = isYielding ? undefined : unwellWhileDown(ctx, held, bars);
-  if (bars === undefined || (!isYielding && it === undefined)) return undefined;
+  const blocker = isYielding ? mem.yielding : storageBarsStart(ctx);
+  const it = isYielding ? undefined : unfitLeaderWhileDown(ctx, held, blocker);
+  if (blocker === undefined || (!isYielding && it === undefined)) return undefined;
   return {
-    why: `${bars.why}: the key is given up`,
+    why: `releasing the leader lock: ${blocker.why}`,
+    level: 'DEBUG',
     steps: [releaseStep(ctx, held.term, undefined)],
     memory: { standAsideUntilMs: ctx.nowMs + LIMITS.unfitAsideMs, resignedTerm: held.term },
     events: [
       {
         kind: 'leader.released',
-        text: `${ctx.me} releases the leader key: ${bars.why}`,
-        evidence: { unfit: bars.kind, reign: held.term },
+        text: `${ctx.me} is releasing the leader lock: ${blocker.why}`,
+        level: 'ERROR',
+        evidence: { unfit: blocker.kind, reign: held.term },
       },
     ],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-function unwellWhileDown(ctx: Context, held: HeldLease, bars: Unfit | undefined): Unwell | undefined {
-  const other = bars === undefined ? undefined : betterOff(ctx, bars)[0]?.name;
-  if (bars === undefined || other === undefined || ctx.mem.switchover !== undefined || ctx.paused) return undefined;
-  return { held, unfit: bars, other };
+function unfitLeaderWhileDown(ctx: Context, held: HeldLease, blocker: Unfit | undefined): UnfitLeader | undefined {
+  const other = blocker === undefined ? undefined : betterOff(ctx, blocker)[0]?.name;
+  if (blocker === undefined || other === undefined || ctx.mem.switchover !== undefined || ctx.paused) return undefined;
+  return { held, unfit: blocker, other };
 }
 
-/** There is room for a shutdown checkpoint, so nothing needs to be lost: handed over as in a switchover. */
+/** There is still room for a shutdown checkpoint, so the leader hands over as in a switchover and loses nothing. */
 function handOver(ctx: Context): Ruling | undefined {
-  const it = unwell(ctx);
+  const it = unfitLeader(ctx);
   if (it === undefined || it.unfit.kind !== 'full' || ctx.primary === undefined || ctx.obs.job !== undefined)
     return undefined;
   if (ctx.nowMs < ctx.mem.handOverAgainMs) return undefined;
-  const roomy = new Set(betterOff(ctx, it.unfit).map(({ name }) => name));
-  const candidate = ctx.primary.senders.find(({ name, state }) => state === 'streaming' && roomy.has(name))?.name;
+  const withSpace = new Set(betterOff(ctx, it.unfit).map(({ name }) => name));
+  const candidate = ctx.primary.senders.find(({ name, state }) => state === 'streaming' && withSpace.has(name))?.name;
   if (candidate === undefined) return undefined;
-  const why = `${it.unfit.why}; ${candidate} has more room`;
+  const why = `${it.unfit.why}; ${candidate} has more free space`;
   const switchover: Memory['switchover'] = {
     term: it.held.term,
     revision: 0,
@@ -135,7 +150,7 @@ function handOver(ctx: Context): Ruling | undefined {
     releasedMs: undefined,
   };
   return {
-    why: `${why}: handed over`,
+    why: `switchover to ${candidate}: ${why}`,
     steps: [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, leavesArchiver: true, why })],
     memory: { switchover, handOverAgainMs: ctx.nowMs + LIMITS.handOverAgainMs },
     events: [unfitEvent(ctx, { ...it, other: candidate })],
@@ -143,24 +158,27 @@ function handOver(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A start would hang in it, and a hung start keeps everything else from being done. */
+/** A start would hang on this storage and block all other work. */
 function awaitStorage(ctx: Context): Ruling | undefined {
   if (ctx.obs.postgres.postmaster !== undefined || ctx.obs.postgres.data.kind === 'empty') return undefined;
-  const bars = storageBarsStart(ctx);
-  if (bars === undefined) return undefined;
-  return { why: `PostgreSQL is not started: ${bars.why}`, wakeInMs: LIMITS.primaryQuietMs };
+  const blocker = storageBarsStart(ctx);
+  if (blocker === undefined) return undefined;
+  return {
+    ...asError(REPLICATION_ERRORS.storageBlocksStart({ detail: blocker.why })),
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
 }
 
 export const HEALTH_RULES: readonly Rule[] = [
-  { id: 'H10', title: 'kill what a PostgreSQL that is gone has left', match: killLeftovers },
+  { id: 'H10', title: 'kill processes that outlived the postmaster', match: killLeftovers },
 ];
 
 export const UNFIT_RULES: readonly Rule[] = [
-  { id: 'H20', title: 'kill a primary that is unfit where another member is better off', match: killUnfit },
-  { id: 'H30', title: 'give up the key of a PostgreSQL that is gone and unfit', match: yieldKey },
-  { id: 'H40', title: 'hand over to a member with more room', match: handOver },
+  { id: 'H20', title: 'kill an unfit primary when a healthier member can take over', match: killUnfit },
+  { id: 'H30', title: 'release the leader lock of a stopped, unfit primary', match: yieldKey },
+  { id: 'H40', title: 'switch over to a member with more free space', match: handOver },
 ];
 
 export const STORAGE_RULES: readonly Rule[] = [
-  { id: 'H50', title: 'start nothing on storage that takes no writes', match: awaitStorage },
+  { id: 'H50', title: 'do not start PostgreSQL on storage that accepts no writes', match: awaitStorage },
 ];

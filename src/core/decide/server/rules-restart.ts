@@ -1,4 +1,6 @@
-// Restarts that people ask for: now, or at a time. The leader restarts under its lease, and nobody else gets to lead meanwhile.
+// Restarts that an operator requests or schedules. The leader keeps its lease while it restarts, so there is no
+// failover.
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { OperatorRequest } from '../../model/observation.ts';
 import type { RestartWish, ScheduledRestart } from '../../model/restart.ts';
@@ -12,7 +14,8 @@ import { releaseStep } from '../lease/release.ts';
 import { leadsStandby, remoteText } from '../standby-cluster/remote.ts';
 import { leaderToStartWith, syncNamesOfTerm } from './rules-down.ts';
 import { betterOff } from './unfit.ts';
-import { jobHas } from '../../model/job-kinds.ts';
+import { JOB_KINDS, jobHas } from '../../model/job-kinds.ts';
+import { asError, asDebug } from '../problem-ruling.ts';
 
 type RestartRequest = Extract<OperatorRequest, { kind: 'restart' }>;
 
@@ -29,16 +32,17 @@ function roleNow(ctx: Context): RestartWish['role'] {
   return leadsStandby(ctx) ? 'standby_leader' : 'replica';
 }
 
-/** The first condition that does not hold; undefined: all do. */
+/** The first restart condition that is not met, if any. */
 function unmet(ctx: Context, wish: RestartWish): string | undefined {
   const sql = ctx.primary ?? ctx.standby;
   const role = roleNow(ctx);
-  if (wish.role !== undefined && (sql === undefined || wish.role !== role)) return `it is not a ${wish.role}`;
+  if (wish.role !== undefined && (sql === undefined || wish.role !== role)) return `this member is not a ${wish.role}`;
   if (wish.postgresVersion !== undefined) {
     const below = serverVersionFrom(wish.postgresVersion) ?? 0;
-    if (sql === undefined || sql.serverVersion >= below) return `its version is not below ${wish.postgresVersion}`;
+    if (sql === undefined || sql.serverVersion >= below)
+      return `the PostgreSQL version is not below ${wish.postgresVersion}`;
   }
-  return wish.restartPending === true && ctx.mem.pendingRestart === undefined ? 'no parameter waits for it' : undefined;
+  return wish.restartPending === true && ctx.mem.pendingRestart === undefined ? 'no restart is pending' : undefined;
 }
 
 /** A restart must apply the configuration change that preceded it. Other rules keep deciding while it waits. */
@@ -57,13 +61,13 @@ function settingsDelayMs({ mem: { settingsTest: test }, nowMs }: Context, lateMs
   return Math.max(0, untilMs - Math.max(test.sinceMs, nowMs - lateMs));
 }
 
-/** Whoever asked for a restart is told what came of it, whatever has become of the lock meanwhile. */
+/** Reports the result of a restart to the requester, even if the leader lock has changed hands since. */
 export function reportOutcome(ctx: Context): Ruling | undefined {
-  const told = ctx.mem.restart;
-  if (told?.outcome === undefined) return undefined;
-  const { ok, text } = told.outcome;
-  if (told.requestId === undefined) return { why: text, memory: { restart: undefined }, wakeInMs: 0 };
-  return answer(told.requestId, ok, text, { restart: undefined });
+  const restart = ctx.mem.restart;
+  if (restart?.outcome === undefined) return undefined;
+  const { ok, text } = restart.outcome;
+  if (restart.requestId === undefined) return { why: text, memory: { restart: undefined }, wakeInMs: 0 };
+  return answer(restart.requestId, ok, text, { restart: undefined });
 }
 
 function schedule(ctx: Context): Ruling | undefined {
@@ -88,8 +92,9 @@ function unschedule(ctx: Context): Ruling | undefined {
 function objection(ctx: Context, request: RestartRequest): string | undefined {
   const { job, postgres } = ctx.obs;
   if (ctx.mem.restart !== undefined) return 'restart already in progress';
-  if (job !== undefined && !jobHas(job.job, 'background')) return `${job.job.kind} already in progress`;
-  if (postgres.data.kind !== 'cluster') return 'there is no PostgreSQL to restart';
+  if (job !== undefined && !jobHas(job.job, 'background'))
+    return `${JOB_KINDS[job.job.kind].activity} already in progress`;
+  if (postgres.data.kind !== 'cluster') return 'there is no PostgreSQL cluster to restart';
   if (awaitsSettings(ctx, request.wish)) return undefined;
   if (unmet(ctx, request.wish) !== undefined) return 'restart conditions are not satisfied';
   return postgres.postmaster !== undefined && postgres.starting ? 'postgres is still starting' : undefined;
@@ -97,7 +102,7 @@ function objection(ctx: Context, request: RestartRequest): string | undefined {
 
 function refuse(ctx: Context): Ruling | undefined {
   const request = ctx.obs.requests.filter((each): each is RestartRequest => each.kind === 'restart').at(-1);
-  // The one that the running restart belongs to waits for its end.
+  // The request that started the running restart is answered when it ends.
   if (request === undefined || request.id === ctx.mem.restart?.requestId) return undefined;
   const why = objection(ctx, request);
   return why === undefined ? undefined : answer(request.id, false, why);
@@ -108,14 +113,14 @@ function startWithinMs(ctx: Context, wish: RestartWish): number {
   return wish.timeoutMs ?? ofReplica ?? Math.max(ctx.config.primaryStartTimeoutMs, LIMITS.takeUpMs);
 }
 
-/** The server goes down, and comes up as what it was: as primary under the lease, else as a standby. */
+/** Restarts PostgreSQL in its current role: as primary under the lease, otherwise as a standby. */
 function begin(ctx: Context, wish: RestartWish, requestId: number | undefined): Ruling | undefined {
   const isPrimary = ctx.primary !== undefined;
-  // A primary without the key is fenced, and a standby with it is promoted.
+  // Other rules fence a primary that lacks the lock, and promote a standby that holds it.
   if (isPrimary !== (ctx.held !== undefined) && !leadsStandby(ctx)) return undefined;
   if (ctx.obs.job !== undefined) {
-    const why = 'restart: the running work is ended first';
-    return { why, steps: [{ kind: 'cancelJob', why: 'a restart begins' }], wakeInMs: LIMITS.paceMs };
+    const why = 'restart: cancelling the running job first';
+    return { why, steps: [{ kind: 'cancelJob', why: 'PostgreSQL is being restarted' }], wakeInMs: LIMITS.paceMs };
   }
   const leaving = isPrimary ? undefined : leaveSyncFirst(ctx, 'restart');
   if (leaving !== undefined) return leaving;
@@ -125,10 +130,11 @@ function begin(ctx: Context, wish: RestartWish, requestId: number | undefined): 
   const patience = stopPatience(ctx);
   const settings = settingsWith(ctx, syncNames);
   const job = { kind: 'restart', role: isPrimary ? 'primary' : 'standby', follow, settings } as const;
-  const text = `PostgreSQL is restarted, as ${requestId === undefined ? 'scheduled' : 'asked for'}`;
+  const text = `restarting PostgreSQL as ${requestId === undefined ? 'scheduled' : 'requested'}`;
   const events: readonly EventDraft[] = [{ kind: 'restart.started', text, evidence: { startWithinMs: withinMs } }];
   return {
     why: text,
+    level: 'DEBUG',
     steps: [
       startJob(ctx, { ...job, patience, startWithinMs: withinMs }, patience.idleMs + patience.totalMs + withinMs),
     ],
@@ -153,9 +159,10 @@ function restartNow(ctx: Context): Ruling | undefined {
 }
 
 function dropped(planned: ScheduledRestart, why: string): Ruling {
-  const text = `the restart scheduled for ${planned.at} is dropped: ${why}`;
+  const text = `cancelled the restart scheduled for ${planned.at}: ${why}`;
   return {
     why: text,
+    level: 'DEBUG',
     memory: { scheduledRestart: undefined },
     events: [{ kind: 'restart.dropped', text }],
     wakeInMs: 0,
@@ -173,41 +180,41 @@ function restartWhenDue(ctx: Context): Ruling | undefined {
   if (planned === undefined || sql === undefined || ctx.mem.restart !== undefined) return undefined;
   const { serverStartedAt } = planned;
   if (serverStartedAt !== undefined && serverStartedAt !== sql.startedAt)
-    return dropped(planned, 'PostgreSQL has been started anew since');
+    return dropped(planned, 'PostgreSQL has been restarted since it was scheduled');
   const lateMs = ctx.obs.wallMs - planned.atMs;
   if (ctx.config.paused || lateMs < 0 || awaitsSettings(ctx, planned.wish)) return undefined;
-  if (isStale(ctx, lateMs)) return dropped(planned, 'its time has passed');
+  if (isStale(ctx, lateMs)) return dropped(planned, 'the scheduled time has passed');
   const why = unmet(ctx, planned.wish);
   return why === undefined ? begin(ctx, planned.wish, undefined) : dropped(planned, why);
 }
 
-/** A restart of the leader that did not come to its end in time: whoever can serve now goes before who may serve some time. */
+/** The leader's restart timed out. A member that can serve now is preferred to one that may recover later. */
 function giveUp(ctx: Context): Ruling | undefined {
   const { held, mem, obs } = ctx;
   if (held === undefined || ctx.primary !== undefined || mem.restartFailedTerm !== held.term) return undefined;
   if (obs.job !== undefined || ctx.paused) return undefined;
   const other = betterOff(ctx, { kind: 'hung', why: 'its restart failed' })[0]?.name;
   if (other === undefined) return undefined;
+  const problem = REPLICATION_ERRORS.restartFailed({ member: other });
   if (obs.postgres.postmaster !== undefined) {
-    const why = `PostgreSQL did not come back in time and ${other} could lead: it is stopped`;
     return {
-      why,
-      steps: [{ kind: 'fence', why }],
+      ...asError(problem),
+      steps: [{ kind: 'fence', why: problem.message }],
       memory: { fencingSinceMs: mem.fencingSinceMs ?? ctx.nowMs },
       wakeInMs: LIMITS.paceMs,
     };
   }
-  const text = `${ctx.me} gives up leadership: PostgreSQL did not come back from a restart, and ${other} could lead`;
+  const text = `${ctx.me} is releasing the leader lock: ${problem.message}`;
   return {
-    why: text,
+    ...asDebug(problem),
     steps: [releaseStep(ctx, held.term, undefined)],
     memory: { standAsideUntilMs: ctx.nowMs + LIMITS.othersFirstMs },
-    events: [{ kind: 'leader.released', text, evidence: { reign: held.term } }],
+    events: [{ kind: 'leader.released', text, level: 'ERROR', problem, evidence: { reign: held.term } }],
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** Milliseconds until a scheduled or waiting restart must be looked at again; undefined: there is none. */
+/** Milliseconds until a scheduled or waiting restart must be checked again; undefined if there is none. */
 export function untilRestartMs(ctx: Context): number | undefined {
   const { mem, obs, config } = ctx;
   const wish = askedNow(ctx)?.wish ?? mem.scheduledRestart?.wish;
@@ -216,16 +223,16 @@ export function untilRestartMs(ctx: Context): number | undefined {
   return dueMs === undefined || config.paused || dueMs <= obs.wallMs ? undefined : dueMs - obs.wallMs;
 }
 
-/** Asked before work under way is waited for: who asks is answered meanwhile. */
+/** These rules run before J20, so that requests are answered while a job is running. */
 export const RESTART_REQUEST_RULES: readonly Rule[] = [
-  { id: 'T10', title: 'tell what came of a restart', match: reportOutcome },
+  { id: 'T10', title: 'report the result of a restart', match: reportOutcome },
   { id: 'T20', title: 'schedule a restart', match: schedule },
-  { id: 'T30', title: 'take a scheduled restart back', match: unschedule },
-  { id: 'T40', title: 'refuse a restart that cannot be done', match: refuse },
+  { id: 'T30', title: 'cancel a scheduled restart', match: unschedule },
+  { id: 'T40', title: 'refuse a restart that is not possible', match: refuse },
 ];
 
 export const RESTART_RULES: readonly Rule[] = [
-  { id: 'T50', title: 'restart PostgreSQL as asked', match: restartNow },
+  { id: 'T50', title: 'restart PostgreSQL on request', match: restartNow },
   { id: 'T60', title: 'restart PostgreSQL as scheduled', match: restartWhenDue },
-  { id: 'T70', title: 'give up leadership after a restart that failed', match: giveUp },
+  { id: 'T70', title: 'release the leader lock after a failed restart', match: giveUp },
 ];

@@ -1,3 +1,4 @@
+import { JOB_KINDS } from '../../model/job-kinds.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { leaveSyncFirst } from '../leader/leave-sync.ts';
 import { LIMITS } from '../limits.ts';
@@ -11,10 +12,11 @@ function asked(ctx: Context): boolean {
 function busy(ctx: Context): Ruling | undefined {
   const { job } = ctx.obs;
   if (!asked(ctx) || job === undefined) return undefined;
+  const { activity } = JOB_KINDS[job.job.kind];
   if (job.job.kind === 'stop' || job.cancelled)
-    return { why: `shutting down: waiting for ${job.job.kind}`, wakeInMs: LIMITS.paceMs };
+    return { why: `shutting down: still ${activity}`, level: 'DEBUG', wakeInMs: LIMITS.paceMs };
   return {
-    why: `shutting down: ${job.job.kind} is cancelled`,
+    why: `shutting down: cancelling the running job (${activity})`,
     steps: [{ kind: 'cancelJob', why: 'the agent is shutting down' }],
     wakeInMs: LIMITS.paceMs,
   };
@@ -29,10 +31,10 @@ function stop(ctx: Context): Ruling | undefined {
   if (!asked(ctx) || ctx.obs.postgres.postmaster === undefined) return undefined;
   const checkpointFirst = ctx.primary !== undefined;
   const why = 'the agent is shutting down';
-  // Nobody serves while the key waits for a slow archive.
+  // Waiting for a slow archiver would delay the release of the leader lock, and the cluster has no primary until then.
   const leavesArchiver = ctx.held !== undefined;
   return {
-    why: 'shutting down: PostgreSQL is stopped',
+    why: 'shutting down: stopping PostgreSQL',
     steps: [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst, leavesArchiver, why })],
     wakeInMs: LIMITS.paceMs,
   };
@@ -40,18 +42,19 @@ function stop(ctx: Context): Ruling | undefined {
 
 function leave(ctx: Context): Ruling | undefined {
   if (!asked(ctx)) return undefined;
-  const exit = { kind: 'exit', code: 0, why: 'asked to shut down' } as const;
-  const put = ctx.obs.watchdog.kind === 'armed' ? [{ kind: 'disarmWatchdog' } as const] : [];
-  if (ctx.held === undefined) return { why: 'shut down', steps: [...put, exit] };
+  const exit = { kind: 'exit', code: 0, why: 'shutdown requested' } as const;
+  const disarm = ctx.obs.watchdog.kind === 'armed' ? [{ kind: 'disarmWatchdog' } as const] : [];
+  if (ctx.held === undefined) return { why: 'shutting down', steps: [...disarm, exit] };
   const { control } = ctx.obs.postgres.data.kind === 'cluster' ? ctx.obs.postgres.data : { control: undefined };
   const optime = control?.state === 'shut down' ? control.checkpointLsn : undefined;
   return {
-    why: 'shut down: leadership is released',
-    steps: [releaseStep(ctx, ctx.held.term, optime), ...put, exit],
+    why: 'shutting down: releasing the leader lock',
+    level: 'DEBUG',
+    steps: [releaseStep(ctx, ctx.held.term, optime), ...disarm, exit],
     events: [
       {
         kind: 'leader.released',
-        text: `${ctx.me} shuts down and releases the leader key`,
+        text: `${ctx.me} is shutting down and releasing the leader lock`,
         evidence: { reign: ctx.held.term },
       },
     ],
@@ -59,8 +62,8 @@ function leave(ctx: Context): Ruling | undefined {
 }
 
 export const SHUTDOWN_RULES: readonly Rule[] = [
-  { id: 'X10', title: 'shutting down: end the running job first', match: busy },
-  { id: 'X15', title: 'shutting down: be out of /sync first', match: leaveSync },
-  { id: 'X20', title: 'shutting down: stop PostgreSQL', match: stop },
-  { id: 'X30', title: 'shutting down: release leadership and leave', match: leave },
+  { id: 'X10', title: 'shutdown: cancel the running job', match: busy },
+  { id: 'X15', title: 'shutdown: leave /sync', match: leaveSync },
+  { id: 'X20', title: 'shutdown: stop PostgreSQL', match: stop },
+  { id: 'X30', title: 'shutdown: release the leader lock and exit', match: leave },
 ];

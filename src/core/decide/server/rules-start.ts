@@ -1,15 +1,17 @@
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { type Context, controlOf, type Rule, type Ruling } from '../context.ts';
 import { isFailoverPossible, membersToAsk } from '../failover/failover-possible.ts';
 import { LIMITS } from '../limits.ts';
+import { asDebug } from '../problem-ruling.ts';
 
-/** Since when the primary of this reign has not been there; undefined: it is, or it is somebody else's to be. */
+/** When this term's primary went down. undefined if it is running, or if another member is taking over. */
 export function downSinceMs(ctx: Context): number | undefined {
   const { held, mem } = ctx;
   if (held === undefined || mem.servingTerm !== held.term || mem.switchover !== undefined) return undefined;
   return ctx.primary === undefined ? mem.startingSinceMs : undefined;
 }
 
-/** It has had its time: `primary_start_timeout` is over, and somebody else could lead. */
+/** `primary_start_timeout` has passed, and another member can be promoted. */
 export function isStartOverdue(ctx: Context): boolean {
   const sinceMs = downSinceMs(ctx);
   if (sinceMs === undefined) return false;
@@ -17,33 +19,41 @@ export function isStartOverdue(ctx: Context): boolean {
   return (limitMs === 0 || ctx.nowMs - sinceMs > limitMs) && isFailoverPossible(ctx);
 }
 
-/** Nothing has failed: a restart that people asked for, or the start after a switchover was taken back. Each has a time of its own. */
+/** A requested restart, or the start after a cancelled switchover. Neither is a failure, and each has its own timeout. */
 function isPlannedStart({ obs }: Context): boolean {
   const job = obs.job?.job;
   return job?.kind === 'restart' || (job?.kind === 'startPrimary' && job.isPlanned === true);
 }
 
-/** A recovery without end would keep the lock from everybody (known failure 74). */
+/** An endless recovery would keep the leader lock from every other member. */
 function endRecovery(ctx: Context): Ruling | undefined {
   const { postmaster, starting } = ctx.obs.postgres;
   if (ctx.paused || postmaster === undefined || !starting || !isStartOverdue(ctx)) return undefined;
   if (isPlannedStart(ctx)) return undefined;
   const forS = Math.round((ctx.nowMs - (downSinceMs(ctx) ?? ctx.nowMs)) / 1000);
-  const why = `PostgreSQL has been starting for ${forS} s, longer than primary_start_timeout, and another member can lead`;
+  const problem = REPLICATION_ERRORS.startTimedOut({ seconds: forS });
   return {
-    why,
-    steps: [{ kind: 'fence', why }],
+    ...asDebug(problem),
+    steps: [{ kind: 'fence', why: 'the start took longer than primary_start_timeout' }],
     memory: { fencingSinceMs: ctx.mem.fencingSinceMs ?? ctx.nowMs },
-    // One that does not die is killed again and again, and told of once.
+    // The kill is repeated until the server is gone, but reported only once.
     events:
       ctx.mem.fencingSinceMs === undefined
-        ? [{ kind: 'postgres.fenced', text: `PostgreSQL killed: ${why}`, evidence: { reign: ctx.held?.term ?? null } }]
+        ? [
+            {
+              kind: 'postgres.fenced',
+              text: problem.message,
+              level: 'ERROR',
+              problem,
+              evidence: { reign: ctx.held?.term ?? null },
+            },
+          ]
         : [],
     wakeInMs: 0,
   };
 }
 
-/** Of everybody who was asked since. */
+/** Every member has responded since `sinceMs`, or is known to be unreachable. */
 function hasAnswer(ctx: Context, sinceMs: number): boolean {
   return membersToAsk(ctx).every((name) => {
     const answer = ctx.obs.peers.get(name);
@@ -51,10 +61,10 @@ function hasAnswer(ctx: Context, sinceMs: number): boolean {
   });
 }
 
-/** How long after it went the others are asked; who has not answered by then cannot help now. */
+/** How long after the crash the other members are queried. One that has not responded by then cannot take over now. */
 const ASK_MS = 1_500;
 
-/** Whether somebody else could lead is not guessed from what they last published. */
+/** Queries the other members, because their published positions may be too old to decide on a failover. */
 function askOthers(ctx: Context): Ruling | undefined {
   const sinceMs = downSinceMs(ctx);
   const isAsking = sinceMs !== undefined && ctx.nowMs - sinceMs < ASK_MS && !hasAnswer(ctx, sinceMs);
@@ -63,13 +73,13 @@ function askOthers(ctx: Context): Ruling | undefined {
   const members = membersToAsk(ctx);
   if (members.length === 0 || ctx.obs.job !== undefined) return undefined;
   return {
-    why: 'PostgreSQL is gone and primary_start_timeout is 0: the others are asked how far they are',
+    why: 'PostgreSQL is down and primary_start_timeout is 0; checking whether another member can take over',
     probe: members,
     wakeInMs: LIMITS.paceMs,
   };
 }
 
 export const START_RULES: readonly Rule[] = [
-  { id: 'D15', title: 'end a start that takes too long where somebody else can lead', match: endRecovery },
-  { id: 'D17', title: 'ask whether somebody else could lead', match: askOthers },
+  { id: 'D15', title: 'kill a start that takes too long when another member can take over', match: endRecovery },
+  { id: 'D17', title: 'check whether another member can take over', match: askOthers },
 ];

@@ -1,4 +1,4 @@
-// What keeps the local PostgreSQL from serving as a primary, and whether somebody else would do better.
+// Detects what prevents the local PostgreSQL from serving as primary, and finds healthier members.
 import { unionOf } from '../../election/election.ts';
 import { bytesBehind, clusterTimeline } from '../../election/remembered.ts';
 import type { ClusterView, Member } from '../../model/cluster.ts';
@@ -15,11 +15,11 @@ const MIB = 1024 * 1024;
 const WORST_FIRST = ['stalled', 'failing', 'readOnly', 'full'] as const;
 
 export const VOLUME_TEXT = {
-  ok: 'is well',
-  stalled: 'does not answer',
+  ok: 'is healthy',
+  stalled: 'is not responding',
   readOnly: 'is read-only',
   full: 'is full',
-  failing: 'fails',
+  failing: 'has I/O errors',
 } as const;
 
 const VOLUME_NAME = { data: 'data directory', wal: 'pg_wal', log: 'log directory', state: 'state directory' } as const;
@@ -28,22 +28,22 @@ export function volumeText({ use, path, state, why }: VolumeHealth): string {
   return `the ${VOLUME_NAME[use]} ${path} ${VOLUME_TEXT[state]}${why === undefined ? '' : ` (${why})`}`;
 }
 
-/** Those without which there is no PostgreSQL. */
-function vital(ctx: Context): readonly VolumeHealth[] {
+/** The volumes that PostgreSQL cannot run without. */
+function essentialVolumes(ctx: Context): readonly VolumeHealth[] {
   return (known(ctx.obs.postgres.health.storage) ?? []).filter(({ use }) => use === 'data' || use === 'wal');
 }
 
 /**
- * A write that takes long while WAL goes on reaching the disk is slow, and slow is not dead. Where one of the two directories
- * answers they are on different disks, and WAL tells nothing of the other.
+ * A slow probe write is not a stall as long as WAL still reaches the disk. If only one of the two directories is
+ * stalled, they are on different disks, and WAL progress says nothing about the other.
  */
 function troubledSinceMs(ctx: Context, { state, sinceMs }: VolumeHealth): number {
-  const isOneDisk = vital(ctx).every((volume) => volume.state === 'stalled');
+  const isOneDisk = essentialVolumes(ctx).every((volume) => volume.state === 'stalled');
   return state === 'stalled' && isOneDisk ? Math.max(sinceMs, ctx.mem.walMoved?.atMs ?? sinceMs) : sinceMs;
 }
 
 function storageTrouble(ctx: Context, forMs: number): Unfit | undefined {
-  const lasting = vital(ctx).filter((volume) => ctx.nowMs - troubledSinceMs(ctx, volume) > forMs);
+  const lasting = essentialVolumes(ctx).filter((volume) => ctx.nowMs - troubledSinceMs(ctx, volume) > forMs);
   for (const kind of WORST_FIRST) {
     const volume = lasting.find(({ state }) => state === kind);
     if (volume !== undefined) return { kind, why: volumeText(volume) };
@@ -52,8 +52,8 @@ function storageTrouble(ctx: Context, forMs: number): Unfit | undefined {
 }
 
 /**
- * Where the machine is short of processor time, a new process, such as a new connection needs, may wait for seconds while those
- * that stand are served. To kill those for it would be the outage.
+ * On a host that is short of CPU, a new connection may wait seconds for its process while existing ones are served.
+ * Killing PostgreSQL for that would cause an outage.
  */
 function servesOthers({ primary, mem, nowMs, config }: Context): boolean {
   return primary !== undefined && mem.walMoved !== undefined && nowMs - mem.walMoved.atMs <= config.healthTimeoutMs;
@@ -67,29 +67,32 @@ function serverTrouble(ctx: Context): Unfit | undefined {
   const lasts = (sinceMs: number | undefined, forMs = healthTimeoutMs): boolean =>
     sinceMs !== undefined && ctx.nowMs - sinceMs > forMs;
   if (lasts(silentSinceMs, healthTimeoutMs * (servesOthers(ctx) ? LIMITS.patienceWhileServing : 1)))
-    return { kind: 'hung', why: 'PostgreSQL answers no new connection' };
-  return lasts(stuckSinceMs) ? { kind: 'hung', why: 'commits do not reach the WAL' } : undefined;
+    return { kind: 'hung', why: 'PostgreSQL does not respond to new connections' };
+  return lasts(stuckSinceMs) ? { kind: 'hung', why: 'commits are not reaching the WAL' } : undefined;
 }
 
-/** What has been wrong with storage or server for longer than `health_timeout`, the worst first. */
+/** The worst storage or server problem that has lasted longer than `health_timeout`. */
 export function unfitOf(ctx: Context): Unfit | undefined {
   return storageTrouble(ctx, ctx.config.healthTimeoutMs) ?? serverTrouble(ctx);
 }
 
-/** Nothing can be written now, so nothing can be started or promoted; a full disk may still have room for that. */
+/**
+ * A storage problem that prevents a start or a promotion. A full disk does not count, because it may have room for
+ * those.
+ */
 export function storageBarsStart(ctx: Context): Unfit | undefined {
   const trouble = storageTrouble(ctx, LIMITS.primaryQuietMs);
   return trouble === undefined || trouble.kind === 'full' ? undefined : trouble;
 }
 
-/** Free space for WAL in whole MiB; undefined: not known. */
+/** Free space for WAL in MiB, rounded down; undefined if unknown. */
 export function walFreeMiB(ctx: Context): number | undefined {
-  const volumes = vital(ctx);
+  const volumes = essentialVolumes(ctx);
   const free = (volumes.find(({ use }) => use === 'wal') ?? volumes[0])?.freeBytes;
   return free === undefined ? undefined : Math.floor(free / MIB);
 }
 
-/** Members that could lead in this one's stead and have nothing published against them. */
+/** Members that could be promoted and have published no health problem. */
 export function betterOff(ctx: Context, unfit: Unfit): readonly Member[] {
   const { view } = ctx;
   if (view === undefined) return [];
@@ -110,13 +113,15 @@ function couldLead(ctx: Context, view: ClusterView, { name, data }: Member): boo
   return isWithinLag(ctx, view, { timeline: data.timeline, lsn: data.xlogLocation });
 }
 
-/** What a member has published may be a `loop_wait` old: far behind, on a busy server. */
+/**
+ * Uses pg_stat_replication, because a published position can be `loop_wait` old, which is far behind on a busy server.
+ */
 function streamsClosely(ctx: Context, view: ClusterView, name: string): boolean {
   const lsn = ctx.primary?.senders.find((sender) => sender.name === name && sender.state === 'streaming')?.flushLsn;
   return lsn !== undefined && isWithinLag(ctx, view, { timeline: ctx.primary?.timeline, lsn });
 }
 
-/** What has diverged and was not rewound may reach far, and holds little of what this leader has written. */
+/** Takes the timeline into account: a diverged member may have a high LSN but little of this leader's WAL. */
 export function isWithinLag(
   { config }: Context,
   view: ClusterView,
@@ -128,7 +133,7 @@ export function isWithinLag(
   return bytesBehind(view, { timeline, lsn }) <= BigInt(config.maximumLagOnFailoverBytes);
 }
 
-/** Where space is what lacks, a member must be known to have more of it: the next full disk is no help. */
+/** If the disk is full, the other member must be known to have more free space. */
 function hasRoom(ctx: Context, unfit: Unfit, { data }: Member): boolean {
   if (unfit.kind !== 'full') return true;
   const theirs = data.kornak?.walFreeMiB ?? 0;

@@ -16,8 +16,8 @@ import { LIMITS } from '../limits.ts';
 import { slotInputOf, targetToFollow } from './slot-context.ts';
 
 /**
- * A standby cannot create logical slots before PostgreSQL 16, and none that stands where the leader's does, so it gets them as
- * files. That takes a restart: one member after the other, and while nothing else goes on.
+ * A standby cannot create logical slots before PostgreSQL 16, and never at the leader's position, so the slot files are
+ * copied. That needs a restart, so members take turns, and only while nothing else is happening.
  */
 export function copyLogicalSlots(ctx: Context, standby: StandbyStatus): Ruling | undefined {
   const wanted = slotsWanted(ctx, standby);
@@ -28,7 +28,8 @@ export function copyLogicalSlots(ctx: Context, standby: StandbyStatus): Ruling |
   const why = reasonToWait(ctx, wantedMs);
   if (why !== undefined) {
     return {
-      why: `the logical slots ${names} are to be copied: ${why}`,
+      why: `waiting to copy logical slots ${names}: ${why}`,
+      level: 'DEBUG',
       memory: { slots: { ...ctx.mem.slots, copyWantedMs: wantedMs } },
       wakeInMs: LIMITS.nudgeMs,
     };
@@ -36,14 +37,14 @@ export function copyLogicalSlots(ctx: Context, standby: StandbyStatus): Ruling |
   const follow = targetToFollow(ctx);
   const job = { kind: 'copySlots', from, slots: wanted, follow, settings: settingsWith(ctx, undefined) } as const;
   return {
-    why: `the logical slots ${names} are copied from ${from.member}`,
+    why: `copying logical slots ${names} from ${from.member}; this restarts PostgreSQL`,
     steps: [startJob(ctx, job, LIMITS.copySlotsMs)],
     memory: { ...settingsGiven(ctx), startedFollowing: follow?.member },
     wakeInMs: LIMITS.paceMs,
   };
 }
 
-/** Only slots that the leader tells of, and whose rows it keeps for us. */
+/** Only slots that the leader publishes, and whose catalog rows it retains for this member. */
 function slotsWanted(ctx: Context, standby: StandbyStatus): readonly LogicalSlotCopy[] {
   const isFed = standby.receiver?.status === 'streaming' && standby.replayedAll && ctx.mem.appliedFeedback;
   if (!isFed || !leaderServes(ctx) || ctx.config.paused) return [];
@@ -57,7 +58,10 @@ function slotsWanted(ctx: Context, standby: StandbyStatus): readonly LogicalSlot
   });
 }
 
-/** One that is scheduled for later than a copy may take would else find this member without the slots. */
+/**
+ * A switchover that is scheduled far enough ahead does not delay the copy, or it would find this member without the
+ * slots.
+ */
 function isSwitchoverNear({ view, obs }: Context): boolean {
   const request = view?.failover.value;
   if (request === undefined) return false;
@@ -66,16 +70,18 @@ function isSwitchoverNear({ view, obs }: Context): boolean {
 }
 
 function reasonToWait(ctx: Context, wantedMs: number): string | undefined {
-  if (isSwitchoverNear(ctx)) return 'a switchover is asked for';
+  if (isSwitchoverNear(ctx)) return 'a switchover is pending';
   const turnMs = wantedMs + turnOf(ctx) * LIMITS.copyTurnMs - ctx.nowMs;
-  if (turnMs > 0) return 'others first';
-  if (ctx.nowMs < ctx.mem.slots.copyHoldOffMs) return 'the last copy was not long ago';
+  if (turnMs > 0) return 'other members go first';
+  if (ctx.nowMs < ctx.mem.slots.copyHoldOffMs) return 'the last copy was too recent';
   const voters = ctx.view?.sync.value.voters ?? [];
   if (!voters.includes(ctx.me)) return undefined;
-  // Commits wait for the voters: who could stand in for this one must be there.
+  // Commits wait for the synchronous standbys, so the others must be running while this one restarts.
   const others = (ctx.view?.members ?? []).filter(({ name }) => name !== ctx.me && name !== ctx.leader?.name);
   const isDown = others.filter(({ name, data }) => voters.includes(name) && data.state !== 'running');
-  return isDown.length === 0 ? undefined : `${isDown.map(({ name }) => name).join(', ')} acknowledges no commits now`;
+  return isDown.length === 0
+    ? undefined
+    : `synchronous standbys are down: ${isDown.map(({ name }) => name).join(', ')}`;
 }
 
 function turnOf(ctx: Context): number {

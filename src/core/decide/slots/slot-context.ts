@@ -11,7 +11,7 @@ import type { Context } from '../context.ts';
 import { followTarget } from '../context.ts';
 import { leadsStandby, remoteToFollow } from '../standby-cluster/remote.ts';
 
-/** From whom this member is to stream, and how; undefined: from nobody, or where that is cannot be told. */
+/** The upstream and slot that this member should stream from; undefined if there is none or its address is unknown. */
 export function targetToFollow(ctx: Context): FollowTarget | undefined {
   if (leadsStandby(ctx)) return remoteToFollow(ctx);
   const name = whomToFollow(ctx.topology, ctx.me);
@@ -31,27 +31,30 @@ export function slotContextOf(ctx: Context): SlotContext {
   };
 }
 
-/** The leader goes by whom it has seen itself. */
+/** The leader uses its own record of the members that it has seen. */
 function statusFor(ctx: Context): ClusterStatus {
-  const told = ctx.view?.status ?? NO_STATUS;
+  const published = ctx.view?.status ?? NO_STATUS;
   const seen = ctx.held === undefined ? undefined : ctx.mem.slots.membersSeen;
-  return seen === undefined ? told : { ...told, retainSlots: Object.keys(seen.atMs) };
+  return seen === undefined ? published : { ...published, retainSlots: Object.keys(seen.atMs) };
 }
 
-/** Who comes back within the life of a lease keeps its slot as it is: dropped and made anew it would have lost WAL. */
+/** A member that returns soon after its lease expired keeps its slot unchanged. Re-creating the slot would lose WAL. */
 function recentlyGone(ctx: Context): ReadonlySet<string> {
   const seen = ctx.held === undefined ? undefined : ctx.mem.slots.membersSeen;
   const recent = Object.entries(seen?.atMs ?? {}).filter(([, atMs]) => ctx.nowMs - atMs <= 2 * ctx.config.ttlMs);
   return new Set(recent.map(([name]) => name));
 }
 
-/** With use_slots off people keep slots of their own; those of members, and a standby's copies, would keep WAL for ever. */
+/**
+ * With `use_slots` off, users' own slots stay. Member slots and a standby's copies are dropped, or they would retain
+ * WAL forever.
+ */
 function leftBehind({ config, standby, mem }: Context, { members, status }: ClusterView): ReadonlySet<string> {
   const copies = standby !== undefined && mem.slots.hasCopies ? Object.keys(config.permanentSlots) : [];
   return new Set([...members.map(({ name }) => slotNameOf(name)), ...status.retainSlots, ...copies]);
 }
 
-/** Slots as they are and as they should be; undefined: the server does not answer. */
+/** The actual and the wanted slots; undefined if PostgreSQL cannot be queried. */
 export function slotInputOf(ctx: Context, keepsAll: boolean): SlotInput | undefined {
   const server = ctx.primary ?? ctx.standby;
   if (server === undefined || ctx.view === undefined) return undefined;

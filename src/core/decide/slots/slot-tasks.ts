@@ -6,14 +6,15 @@ import { announcedMoves, type AnnouncedSlots } from '../../slots/announced-moves
 import { planSlots, type SlotInput } from '../../slots/plan-slots.ts';
 import { statusOfLeader } from '../../slots/status-of-leader.ts';
 import type { SlotMemory } from '../../slots/slot-memory.ts';
-import type { Context, EventDraft } from '../context.ts';
+import type { Context, EventDraft, Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { leadsStandby } from '../standby-cluster/remote.ts';
 import { slotInputOf, slotContextOf } from './slot-context.ts';
 
-/** Something about slots that is to be done now. */
+/** Slot work that is due now. */
 export interface SlotTask {
   readonly why: string;
+  readonly level: Ruling['level'];
   readonly steps: readonly Step[];
   readonly memory: { readonly slots: SlotMemory };
   readonly events: readonly EventDraft[];
@@ -22,6 +23,7 @@ export interface SlotTask {
 
 interface StatusTask {
   readonly why: string;
+  readonly level: 'DEBUG';
   readonly steps: readonly Step[];
   readonly memory: Pick<Memory, 'statusAtMs'>;
 }
@@ -33,33 +35,34 @@ const SLOT_STEPS: ReadonlySet<StepKind | undefined> = new Set<StepKind>([
   'tendLogicalSlots',
 ]);
 
-/** They stand last in every plan, so one of them that was not done has kept nothing else from being done. */
+/** Slot steps come last in every plan, so a failed one has not blocked any other step. */
 export function isSlotStep(kind: StepKind | undefined): boolean {
   return SLOT_STEPS.has(kind);
 }
 
-/** Slots made, dropped and moved; and people told, by the leader, of what contradicts itself. */
+/** Creates, drops and advances slots. The leader also reports conflicts between names and settings. */
 export function slotTask(ctx: Context, keepsAll: boolean): SlotTask | undefined {
   const input = slotInputOf(ctx, keepsAll);
   if (input === undefined) return undefined;
   const work = workOn(ctx, input);
   const { slots } = ctx.mem;
   const clashesReported = ctx.held === undefined ? slots.clashesReported : input.wanted.clashes.join('; ');
-  return clashesReported === slots.clashesReported ? work : withClashes(work ?? nothingTo(slots), clashesReported);
+  return clashesReported === slots.clashesReported ? work : withClashes(work ?? emptyTask(slots), clashesReported);
 }
 
-function nothingTo(slots: SlotMemory): SlotTask {
-  return { why: '', steps: [], memory: { slots }, events: [], soon: false };
+function emptyTask(slots: SlotMemory): SlotTask {
+  return { why: '', level: 'DEBUG', steps: [], memory: { slots }, events: [], soon: false };
 }
 
 function withClashes(work: SlotTask, clashes: string): SlotTask {
-  const why = clashes === '' ? 'names and slots fit again' : clashes;
-  const told: readonly EventDraft[] = clashes === '' ? [] : [{ kind: 'slots.clash', text: clashes }];
+  const why = clashes === '' ? 'the slot and member name conflicts are resolved' : clashes;
+  const events: readonly EventDraft[] = clashes === '' ? [] : [{ kind: 'slots.clash', text: clashes }];
   return {
     ...work,
     why: work.why === '' ? why : `${work.why}; ${why}`,
+    level: clashes === '' ? undefined : work.level,
     memory: { slots: { ...work.memory.slots, clashesReported: clashes } },
-    events: [...work.events, ...told],
+    events: [...work.events, ...events],
   };
 }
 
@@ -67,7 +70,7 @@ function isReshaping(kind: StepKind | undefined): boolean {
   return kind === 'createSlot' || kind === 'dropSlot';
 }
 
-/** One that cannot be made or dropped ends its plan: the others are moved on in the next, or they would keep WAL for ever. */
+/** A failed create or drop ends its plan. The next plan advances the other slots, or they would retain WAL forever. */
 function stepsToTry({ obs, mem, nowMs }: Context, planned: readonly Step[]): readonly Step[] {
   const moves = planned.filter((step) => !isReshaping(step.kind));
   if (isReshaping(obs.undone) && moves.length > 0) return moves;
@@ -82,8 +85,10 @@ function workOn(ctx: Context, input: SlotInput): SlotTask | undefined {
   if (plan === undefined || steps.length === 0) return undefined;
   const isTended = steps.some((step) => step.kind === 'tendLogicalSlots');
   const isDrop = steps.some((step) => step.kind === 'dropSlot') && ctx.obs.undone !== 'dropSlot';
+  const isRoutine = plan.why === '' || steps[0] !== plan.steps[0];
   return {
-    why: plan.why === '' || steps[0] !== plan.steps[0] ? 'slots moved on' : plan.why,
+    why: isRoutine ? 'advancing replication slots' : plan.why,
+    level: isRoutine || isDrop ? 'DEBUG' : undefined,
     steps,
     memory: { slots: { ...slots, triedMs: ctx.nowMs, tendedMs: isTended ? ctx.nowMs : slots.tendedMs } },
     events: isDrop ? [{ kind: 'slots.dropped', text: `${ctx.me}: ${plan.why}` }] : [],
@@ -92,8 +97,8 @@ function workOn(ctx: Context, input: SlotInput): SlotTask | undefined {
 }
 
 /**
- * While the store is silent and the leader goes on with the leave of all: what its slots' positions are comes to the others with
- * its questions, and how far the others are comes to it with their answers.
+ * Advances slots in failsafe mode, without etcd. The leader's failsafe requests carry its slot positions, and the
+ * responses carry each member's position.
  */
 export function announcedSlotTask(ctx: Context): SlotTask | undefined {
   const announced = announcedSlots(ctx);
@@ -104,7 +109,8 @@ export function announcedSlotTask(ctx: Context): SlotTask | undefined {
   if (steps.length === 0) return undefined;
   const isTended = steps.some((step) => step.kind === 'tendLogicalSlots');
   return {
-    why: 'slots moved on, as the members tell each other without the store',
+    why: 'advancing replication slots to the positions exchanged in failsafe mode',
+    level: 'DEBUG',
     steps,
     memory: { slots: { ...slots, triedMs: ctx.nowMs, tendedMs: isTended ? ctx.nowMs : slots.tendedMs } },
     events: [],
@@ -120,33 +126,36 @@ function announcedSlots({ obs, primary, standby, held }: Context): AnnouncedSlot
     return { actual, positions: grant.slots ?? {}, reachedLsn, broken };
   }
   if (primary === undefined || held?.reached === undefined) return undefined;
-  // Logical slots of a primary are moved by their clients alone.
+  // On a primary, only their consumers advance logical slots.
   const actual = primary.slots.filter((slot) => slot.kind === 'physical');
   const positions = Object.fromEntries([...held.reached].map(([name, lsn]) => [slotNameOf(name), lsn]));
   return { actual, positions, reachedLsn: primary.flushLsn, broken };
 }
 
-/** Of a standby cluster's leader it is what it has received. */
+/** For a standby leader, the position is the last WAL received. */
 function leaderPosition(ctx: Context): Pick<PrimaryStatus, 'flushLsn' | 'timeline' | 'slots'> | undefined {
   const { primary, standby } = ctx;
   if (primary !== undefined || standby === undefined || !leadsStandby(ctx)) return primary;
   return { flushLsn: standby.receivedLsn, timeline: standby.timeline, slots: standby.slots };
 }
 
-/** /status: written when slots or names come or go, and as positions move, once a loop_wait. */
+/** Writes /status when the set of slots changes, and at most once per `loop_wait` when positions advance. */
 export function statusTask(ctx: Context): StatusTask | undefined {
   const leader = leaderPosition(ctx);
   if (leader === undefined || ctx.view === undefined || ctx.held === undefined) return undefined;
   const now = statusOfLeader(slotContextOf(ctx), leader, ctx.mem.slots.membersSeen);
-  const told = ctx.view.status;
+  const published = ctx.view.status;
   const isSame =
-    sameNames(Object.keys(now.slots), Object.keys(told.slots)) && sameNames(now.retainSlots, told.retainSlots);
+    sameNames(Object.keys(now.slots), Object.keys(published.slots)) &&
+    sameNames(now.retainSlots, published.retainSlots);
   // A consumer can advance its slot while no WAL is written.
-  const isSlotMoved = Object.keys(ctx.config.permanentSlots).some((name) => told.slots[name] !== now.slots[name]);
-  const moved = (told.optime !== now.optime || isSlotMoved) && ctx.nowMs - ctx.mem.statusAtMs >= ctx.config.loopWaitMs;
+  const isSlotMoved = Object.keys(ctx.config.permanentSlots).some((name) => published.slots[name] !== now.slots[name]);
+  const moved =
+    (published.optime !== now.optime || isSlotMoved) && ctx.nowMs - ctx.mem.statusAtMs >= ctx.config.loopWaitMs;
   if (isSame && !moved) return undefined;
   return {
-    why: 'position told',
+    why: 'publishing the WAL position to /status',
+    level: 'DEBUG',
     steps: [{ kind: 'writeStatus', term: ctx.held.term, timeline: leader.timeline, ...now }],
     memory: { statusAtMs: ctx.nowMs },
   };

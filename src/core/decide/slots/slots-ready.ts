@@ -1,3 +1,4 @@
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { slotNameOf } from '../../layout/slot-name.ts';
 import type { KornakCapabilities } from '../../model/cluster.ts';
 import type { Memory } from '../../model/memory.ts';
@@ -10,7 +11,7 @@ function isPermanentLogical({ config }: Context, name: string): boolean {
   return config.permanentSlots[name]?.kind === 'logical';
 }
 
-/** What the leader tells its standbys of the catalog rows that it keeps, where anybody keeps logical slots. */
+/** The `catalog_xmin` of the leader's slots, published for its standbys if there are permanent logical slots. */
 export function catalogXmins(ctx: Context): Pick<KornakCapabilities, 'catalogXmins'> {
   const { primary, config } = ctx;
   if (primary === undefined || !Object.values(config.permanentSlots).some(({ kind }) => kind === 'logical')) return {};
@@ -30,18 +31,21 @@ export function failoverSlots(ctx: Context): Pick<KornakCapabilities, 'failoverS
   return positions.length === 0 ? {} : { failoverSlots: Object.fromEntries(positions) };
 }
 
-/** Which copied slots could be decoded from after a failover. While nobody leads it stays as last seen: that is when it counts. */
+/**
+ * Tracks which copied slots would be usable after a failover. Without a leader the last result is kept, for the
+ * promotion.
+ */
 export function withReadiness(ctx: Context): SlotMemory {
   const { mem, standby, leader, me } = ctx;
   if (standby === undefined || leader === undefined || leader.name === me) return mem.slots;
   const copies = standby.slots.filter((slot) => isPermanentLogical(ctx, slot.name) && slot.isFailover !== true);
   if (copies.length === 0 && mem.slots.readiness === undefined) return mem.slots;
-  // Of a chain the leader hears through whoever streams from it.
+  // With cascading replication, feedback reaches the leader through the member that streams directly from it.
   const feeding = upstreamsOf(ctx.topology, me).at(-2) ?? me;
   const readiness = slotReadiness(mem.slots.readiness, {
     term: leader.term,
     startedAt: standby.startedAt,
-    told: memberOf(ctx, leader.name)?.data.kornak?.catalogXmins ?? {},
+    published: memberOf(ctx, leader.name)?.data.kornak?.catalogXmins ?? {},
     feedbackSlot: slotNameOf(feeding),
     copies,
     unusable: unusableSlots(ctx),
@@ -53,12 +57,11 @@ function unusableSlots({ obs: { postgres } }: Context): readonly string[] {
   return [...Object.keys(postgres.brokenSlots ?? {}), ...(postgres.slotsWithoutWal ?? [])];
 }
 
-/** Told with the promotion, since then the leader that could have been asked is no more. */
+/** Reported at promotion, when the old leader can no longer be asked. */
 export function unreadySlots({ slots }: Memory): readonly EventDraft[] {
   const unready = slots.readiness?.unready ?? [];
   if (unready.length === 0) return [];
-  const text =
-    `promoted with logical slots that may lack WAL or catalog rows: ${unready.join(', ')}; ` +
-    'should PostgreSQL refuse to decode from one, its consumer has to begin anew';
-  return [{ kind: 'slots.unready', text, evidence: { slots: unready.join(', ') } }];
+  const names = unready.join(', ');
+  const problem = REPLICATION_ERRORS.slotsUnready({ slots: names });
+  return [{ kind: 'slots.unready', text: problem.message, problem, evidence: { slots: names } }];
 }

@@ -46,46 +46,46 @@ function told(given: Given): readonly string[] {
 
 const onStandby = { isPrimary: false } as const;
 
-describe('what becomes of a slot', () => {
+describe('creating and dropping slots', () => {
   test.each<[string, Given, readonly string[]]>([
     ['lacking: made', { wanted: [physical('b')] }, ['createSlot b']],
     ['there: nothing', { wanted: [physical('b')], actual: [actual('b')] }, []],
-    ['nobody needs it: dropped', { actual: [actual('x')] }, ['dropSlot x']],
-    ['nobody needs a logical one either', { actual: [decoding('x')] }, ['dropSlot x']],
-    ['but somebody uses it', { actual: [actual('x', { active: true })] }, []],
+    ['an unneeded slot is dropped', { actual: [actual('x')] }, ['dropSlot x']],
+    ['an unneeded logical slot is dropped', { actual: [decoding('x')] }, ['dropSlot x']],
+    ['an active slot is kept', { actual: [actual('x', { active: true })] }, []],
     [
-      'with use_slots off, only those that members left go',
+      'with use_slots off, only leftover member slots are dropped',
       { actual: [actual('b'), actual('x')], droppable: new Set(['b']) },
       ['dropSlot b'],
     ],
     ['nothing is dropped while that is not allowed', { actual: [actual('x')], keepsAll: true }, []],
     [
-      'of the wrong kind: dropped, made by the next look',
+      'a slot of the wrong kind is dropped, and created in the next cycle',
       { wanted: [physical('b')], actual: [decoding('b')] },
       ['dropSlot b'],
     ],
     [
-      'its WAL is gone (known failure 4)',
+      'a slot whose WAL was removed is dropped (known failure 4)',
       { wanted: [physical('b')], actual: [actual('b', { isLost: true })] },
       ['dropSlot b'],
     ],
     [
-      'it never kept WAL, so it cannot be moved (known failure 17)',
+      'a slot that never reserved WAL cannot be advanced and is dropped (known failure 17)',
       { wanted: [physical('b', { position: at(950) })], actual: [actual('b', { restartLsn: undefined })] },
       ['dropSlot b'],
     ],
     [
-      'it holds back vacuum and nobody uses it (known failure 34)',
+      'an unused slot that holds back vacuum is dropped (known failure 34)',
       { wanted: [physical('b')], actual: [actual('b', { hasXmin: true })] },
       ['dropSlot b'],
     ],
     [
-      'not while nobody serves as the leader (known failure 28)',
+      'that slot is kept while no leader is running (known failure 28)',
       { wanted: [physical('b')], actual: [actual('b', { hasXmin: true })], keepsAll: true },
       [],
     ],
     [
-      'not if its member is expected to come back here',
+      'that slot is kept if its member is expected to reconnect',
       { wanted: [physical('b', { isExpectedActive: true })], actual: [actual('b', { hasXmin: true })] },
       [],
     ],
@@ -102,9 +102,9 @@ describe('slots that are ignored', () => {
     ['by type', { type: 'logical' }, []],
     ['by database', { database: 'app' }, []],
     ['by plugin', { plugin: 'pgoutput' }, []],
-    ['by all of them', { name: 'x', type: 'logical', database: 'app', plugin: 'pgoutput' }, []],
+    ['by all attributes', { name: 'x', type: 'logical', database: 'app', plugin: 'pgoutput' }, []],
     ['not if one of them differs', { name: 'x', type: 'logical', database: 'app', plugin: 'wal2json' }, ['dropSlot x']],
-    ['not if another is meant', { name: 'y' }, ['dropSlot x']],
+    ['not if the matcher names another slot', { name: 'y' }, ['dropSlot x']],
   ])('%s', (_name, given, expected) => {
     expect(told({ actual: there, ignored: [{ ...matcher, ...given }] })).toEqual(expected);
   });
@@ -118,19 +118,19 @@ describe('slots that are ignored', () => {
   });
 });
 
-describe('how far a slot is moved', () => {
+describe('how far a slot is advanced', () => {
   const wanted = [physical('b', { position: at(950) })];
   test.each<[string, Given, readonly string[]]>([
-    ['to where the leader says', { wanted, actual: [actual('b')] }, ['advance b 950']],
+    ['to the leader’s published position', { wanted, actual: [actual('b')] }, ['advance b 950']],
     ['not backwards', { wanted, actual: [actual('b', { restartLsn: at(960) })] }, []],
     [
-      'not beyond what is replayed (known failure 23)',
+      'not beyond the replay position (known failure 23)',
       { wanted, actual: [actual('b')], reachedLsn: at(920) },
       ['advance b 920'],
     ],
-    ['not if somebody uses it', { wanted, actual: [actual('b', { active: true })] }, []],
+    ['not if it is active', { wanted, actual: [actual('b', { active: true })] }, []],
     [
-      'not where its member connects',
+      'not if its member streams from this server',
       { wanted: [physical('b', { position: at(950), isExpectedActive: true })], actual: [actual('b')] },
       [],
     ],
@@ -142,36 +142,40 @@ describe('how far a slot is moved', () => {
 
 describe('permanent logical slots', () => {
   test.each<[string, Given, readonly string[]]>([
-    ['are made on the primary', { wanted: [logical('l')] }, ['create l']],
-    ['and not on a standby', { ...onStandby, wanted: [logical('l')] }, []],
+    ['are created on the primary', { wanted: [logical('l')] }, ['create l']],
+    ['are not created on a standby', { ...onStandby, wanted: [logical('l')] }, []],
     [
-      'move on a standby as the leader says',
+      'advance on a standby to the leader’s position',
       { ...onStandby, wanted: [logical('l')], actual: [decoding('l')] },
       ['decode l to 800'],
     ],
     [
-      'not beyond what is replayed (known failure 23)',
+      'do not advance beyond the replay position (known failure 23)',
       { ...onStandby, wanted: [logical('l')], actual: [decoding('l')], reachedLsn: at(750) },
       ['decode l to 750'],
     ],
-    ['not on the primary, where their clients move them', { wanted: [logical('l')], actual: [decoding('l')] }, []],
     [
-      'not if they are broken',
+      'are not advanced on the primary, where their consumers do that',
+      { wanted: [logical('l')], actual: [decoding('l')] },
+      [],
+    ],
+    [
+      'are not advanced if they are broken',
       { ...onStandby, wanted: [logical('l')], actual: [decoding('l')], broken: { l: 'gone' } },
       [],
     ],
     [
-      'defined otherwise: dropped',
+      'are dropped if their definition differs',
       { wanted: [logical('l')], actual: [decoding('l', { plugin: 'wal2json' })] },
       ['dropSlot l'],
     ],
     [
-      'of another database: dropped',
+      'are dropped if they belong to another database',
       { wanted: [logical('l')], actual: [decoding('l', { database: 'other' })] },
       ['dropSlot l'],
     ],
     [
-      'lost on the primary: dropped, then made anew',
+      'are dropped and re-created if they are lost on the primary',
       { wanted: [logical('l')], actual: [decoding('l', { isLost: true })] },
       ['dropSlot l'],
     ],
@@ -179,21 +183,21 @@ describe('permanent logical slots', () => {
     expect(told(given)).toEqual(expected);
   });
 
-  test('PostgreSQL 17 keeps failover slots by itself (I2)', () => {
+  test('PostgreSQL 17 maintains failover slots itself (I2)', () => {
     const failover = (more: Partial<Slot> = {}): Slot => decoding('f', { isFailover: true, ...more });
     expect(told({ actual: [failover()] })).toEqual([]);
     expect(told({ ...onStandby, actual: [failover({ isSynced: true })] })).toEqual([]);
     expect(told({ ...onStandby, wanted: [logical('f')], actual: [failover({ isSynced: true })] })).toEqual([]);
   });
 
-  test('but one that was made here in an earlier reign is never kept in step, so it goes (I3)', () => {
+  test('a failover slot created here in an earlier term is never synchronized, so it is dropped (I3)', () => {
     const stale = decoding('f', { isFailover: true, isSynced: false });
     expect(told({ ...onStandby, actual: [stale] })).toEqual(['dropSlot f']);
     expect(told({ ...onStandby, actual: [stale], keepsAll: true })).toEqual([]);
     expect(told({ actual: [stale] })).toEqual([]);
   });
 
-  test('are copied where they lack or are broken, and nowhere else (known failure 38)', () => {
+  test('are copied only if they are missing or broken (known failure 38)', () => {
     const copied = (given: Given): readonly string[] =>
       slotsToCopy(input({ ...onStandby, ...given })).map(({ name }) => name);
     expect(copied({ wanted: [logical('l'), physical('b')] })).toEqual(['l']);
@@ -205,7 +209,7 @@ describe('permanent logical slots', () => {
     expect(copied({ wanted: [logical('l')], actual: [decoding('l', { isFailover: true, isLost: true })] })).toEqual([]);
   });
 
-  test('are not copied over one that is defined otherwise: that one is dropped first (known failure 65)', () => {
+  test('are not copied over a slot with another definition, which is dropped first (known failure 65)', () => {
     const there = [decoding('l', { plugin: 'wal2json' })];
     expect(slotsToCopy(input({ ...onStandby, wanted: [logical('l')], actual: there }))).toEqual([]);
     expect(told({ ...onStandby, wanted: [logical('l')], actual: there })).toEqual(['dropSlot l']);

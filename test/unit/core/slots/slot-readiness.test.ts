@@ -1,4 +1,4 @@
-// Which copied logical slots are good for a failover, by what the leader is seen to keep (contract: ha.md 5.4).
+// Which copied logical slots are usable after a failover, based on the catalog rows that the leader retains.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../../src/core/decide/decide.ts';
 import { decodeMember, encodeMember } from '../../../../src/core/layout/member-key.ts';
@@ -40,10 +40,10 @@ const SETTINGS = {
   managesSync: false,
 };
 const START = 'one start';
-const input = (told: ReadinessInput['told'], xmin: number | undefined, more: Partial<ReadinessInput> = {}) => ({
+const input = (published: ReadinessInput['told'], xmin: number | undefined, more: Partial<ReadinessInput> = {}) => ({
   term: 10,
   startedAt: START,
-  told,
+  published,
   feedbackSlot: 'a',
   copies: [copy('cdc', xmin)],
   ...more,
@@ -51,47 +51,47 @@ const input = (told: ReadinessInput['told'], xmin: number | undefined, more: Par
 
 describe('a copied slot is ready', () => {
   test.each([
-    ['once the leader keeps what lies between its own slot and the copy', { a: 700, cdc: 690 }, 710, true],
-    ['at the bounds, too', { a: 700, cdc: 700 }, 700, true],
-    ['not while the leader keeps nothing for this standby', { cdc: 690 }, 710, false],
-    ['not while what it keeps is newer than the copy needs', { a: 711, cdc: 690 }, 710, false],
+    ['once the leader’s retained xmin lies between its own slot and the copy', { a: 700, cdc: 690 }, 710, true],
+    ['also at the bounds', { a: 700, cdc: 700 }, 700, true],
+    ['not while the leader retains nothing for this standby', { cdc: 690 }, 710, false],
+    ['not while the retained xmin is newer than the copy needs', { a: 711, cdc: 690 }, 710, false],
     [
-      'not while what it keeps is older than what its own slot kept, which may be gone',
+      'not while the retained xmin is older than that of the leader’s own slot, because those rows may be gone',
       { a: 680, cdc: 690 },
       710,
       false,
     ],
-    ['not where the leader does not tell of its own slot', { a: 700 }, 710, false],
-    ['not where the copy says nothing', { a: 700, cdc: 690 }, undefined, false],
-    ['also where transaction ids have gone round', { a: 5, cdc: 4_294_967_290 }, 9, true],
-  ])('%s', (_name, told, xmin, isReady) => {
-    const it = slotReadiness(undefined, input(told, xmin));
+    ['not if the leader does not publish its own slot', { a: 700 }, 710, false],
+    ['not if the copy has no catalog_xmin', { a: 700, cdc: 690 }, undefined, false],
+    ['also after transaction ID wraparound', { a: 5, cdc: 4_294_967_290 }, 9, true],
+  ])('%s', (_name, published, xmin, isReady) => {
+    const it = slotReadiness(undefined, input(published, xmin));
     expect([it?.ready, it?.unready]).toEqual(isReady ? [['cdc'], []] : [[], ['cdc']]);
   });
 
-  test('by what the leader’s slot kept at first: later it is always ahead of the copies', () => {
+  test('based on the first xmin of the leader’s slot, which later is always ahead of the copies', () => {
     const first = slotReadiness(undefined, input({ a: 680, cdc: 690 }, 680));
     expect(first?.unready).toEqual(['cdc']);
     expect(slotReadiness(first, input({ a: 695, cdc: 800 }, 695))?.ready).toEqual(['cdc']);
   });
 
-  test('until another leader, another start, or nothing being kept any more', () => {
+  test('until the leader changes, the server restarts, or nothing is retained any more', () => {
     const ready = slotReadiness(undefined, input({ a: 700, cdc: 690 }, 710));
-    const told = { a: 700, cdc: 720 };
-    expect(slotReadiness(ready, input(told, 710))?.ready).toEqual(['cdc']);
-    expect(slotReadiness(ready, input(told, 710, { term: 11 }))?.unready).toEqual(['cdc']);
-    expect(slotReadiness(ready, input(told, 710, { startedAt: 'another' }))?.unready).toEqual(['cdc']);
+    const published = { a: 700, cdc: 720 };
+    expect(slotReadiness(ready, input(published, 710))?.ready).toEqual(['cdc']);
+    expect(slotReadiness(ready, input(published, 710, { term: 11 }))?.unready).toEqual(['cdc']);
+    expect(slotReadiness(ready, input(published, 710, { startedAt: 'another' }))?.unready).toEqual(['cdc']);
     expect(slotReadiness(ready, input({ cdc: 720 }, 710))?.unready).toEqual(['cdc']);
   });
 
-  test('and nothing is said where there are no copies', () => {
+  test('and nothing is reported without copies', () => {
     expect(slotReadiness(undefined, input({ a: 1 }, 1, { copies: [] }))).toBeUndefined();
   });
 });
 
 const config = configKey({ slots: { cdc: { type: 'logical', database: 'app', plugin: 'pgoutput' }, wh: {} } });
 
-test('the leader tells what its slots keep, where there are permanent logical ones', () => {
+test('the leader publishes the catalog_xmin of its slots if there are permanent logical slots', () => {
   const physical = { name: 'b', kind: 'physical', active: true, restartLsn: at(900), catalogXmin: 705 } as const;
   const other = { ...copy('not_ours', 600) };
   const cluster = view({ leader: leaderKey('a'), config });
@@ -102,21 +102,21 @@ test('the leader tells what its slots keep, where there are permanent logical on
   expect(decide(bare, memory()).plan.publish?.kornak).not.toHaveProperty('catalogXmins');
 });
 
-test('it survives the store, and nonsense there does not', () => {
+test('readiness survives a round trip through etcd, and invalid values are dropped', () => {
   const kornak = { protocol: 1, can: [], catalogXmins: { cdc: 700 } };
   expect(decodeMember(encodeMember(memberData({ kornak }))).value.kornak).toEqual(kornak);
   const odd = JSON.stringify({ kornak: { protocol: 1, can: [], catalog_xmin: { cdc: '7', b: -1, c: 3 } } });
   expect(decodeMember(odd).value.kornak?.catalogXmins).toEqual({ c: 3 });
 });
 
-/** A standby that has seen the leader tell this, and then was promoted: what it says then. */
-function saidAtPromotion(told: Readonly<Record<string, number>>, more: Partial<Memory> = {}): readonly string[] {
-  const kornak = { protocol: 1, can: ['pledge', 'guard'], catalogXmins: told };
+/** The events of a standby that saw the leader publish these values and was then promoted. */
+function saidAtPromotion(published: Readonly<Record<string, number>>, more: Partial<Memory> = {}): readonly string[] {
+  const kornak = { protocol: 1, can: ['pledge', 'guard'], catalogXmins: published };
   const leading = member('b', { role: 'primary', kornak });
   const cluster = view({ leader: leaderKey('b'), members: [member('a'), leading, member('c')], config });
   const slots = [copy('cdc', 710)];
   const first = decide(observation({ postgres: standby({ slots }), cluster }), memory(more));
-  // Nobody leads: what was seen stays.
+  // Without a leader, the last result is kept.
   const vacant = view({ ...cluster, leader: undefined });
   const second = decide(observation({ postgres: standby({ slots }), cluster: vacant }), first.memory);
   const ended: FinishedJob = {
@@ -127,15 +127,17 @@ function saidAtPromotion(told: Readonly<Record<string, number>>, more: Partial<M
   };
   const mine = view({ ...cluster, leader: leaderKey('a', 30) });
   const third = decide(observation({ postgres: primary({ slots }), cluster: mine, ended }), second.memory);
-  return third.events.filter(({ kind }) => kind === 'slots.unready').map(({ text }) => text);
+  return third.events
+    .filter(({ kind }) => kind === 'slots.unready')
+    .map(({ code, evidence }) => `${code} ${evidence['slots']}`);
 }
 
-test('a promotion names the slots that may not be decoded from, and says nothing of those that may', () => {
-  expect(saidAtPromotion({ cdc: 690 })).toEqual([expect.stringContaining('rows: cdc;')]);
+test('a promotion reports only the slots that may be unusable', () => {
+  expect(saidAtPromotion({ cdc: 690 })).toEqual(['KN8403 cdc']);
   expect(saidAtPromotion({ a: 700, cdc: 690 })).toEqual([]);
 });
 
-test('of a chain the leader hears through whoever streams from it', () => {
+test('with cascading replication, feedback reaches the leader through its direct standby', () => {
   const kornak = { protocol: 1, can: [], catalogXmins: { c: 700, cdc: 690 } };
   const members = [
     member('a', { tags: { replicatefrom: 'c' } }),

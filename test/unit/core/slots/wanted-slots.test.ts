@@ -41,27 +41,43 @@ const L = { l: { type: 'logical', database: 'app', plugin: 'pgoutput' } };
 describe('slots of members', () => {
   test.each<[string, Given, string[]]>([
     ['the leader keeps those of all others', {}, ['b', 'c']],
-    ['so does a replica, the leader’s among them', { me: 'b' }, ['a', 'c']],
-    ['none is kept for a member without streaming', { members: { c: tagged({ nostream: true }) } }, ['b']],
-    ['nor on a replica', { me: 'b', members: { c: tagged({ nostream: true }) } }, ['a']],
+    ['a replica keeps those of all others, including the leader’s', { me: 'b' }, ['a', 'c']],
+    ['none is kept for a nostream member', { members: { c: tagged({ nostream: true }) } }, ['b']],
+    [
+      'a replica keeps none for a nostream member either',
+      { me: 'b', members: { c: tagged({ nostream: true }) } },
+      ['a'],
+    ],
     ['none at all with use_slots off', { config: { postgresql: { use_slots: false } } }, []],
-    ['a member that never leads keeps none', { me: 'b', members: { b: tagged({ nofailover: true }) } }, []],
-    ['but for who streams from it', { me: 'b', members: { b: tagged({ nofailover: true }), ...cascade } }, ['c']],
-    ['who is gone for a while is kept (known failure 29)', { retain: ['a', 'b', 'x'] }, ['b', 'c', 'x']],
-    ['also on a replica', { me: 'b', retain: ['x', 'b'] }, ['a', 'c', 'x']],
-    ['not on a member that never leads', { me: 'b', members: { b: tagged({ nofailover: true }) }, retain: ['x'] }, []],
+    ['a nofailover member keeps none', { me: 'b', members: { b: tagged({ nofailover: true }) } }, []],
+    [
+      'a nofailover member keeps those of its cascading replicas',
+      { me: 'b', members: { b: tagged({ nofailover: true }), ...cascade } },
+      ['c'],
+    ],
+    ['the slot of a retained absent member is kept (known failure 29)', { retain: ['a', 'b', 'x'] }, ['b', 'c', 'x']],
+    ['a replica also keeps retained slots', { me: 'b', retain: ['x', 'b'] }, ['a', 'c', 'x']],
+    [
+      'a nofailover member keeps no retained slots',
+      { me: 'b', members: { b: tagged({ nofailover: true }) }, retain: ['x'] },
+      [],
+    ],
     ['before version 11 the leader keeps those that stream from it', { version: 100_000 }, ['b', 'c']],
     ['before version 11 a replica keeps none', { me: 'b', version: 100_000 }, []],
     ['without a ttl the leader keeps those that stream from it', { config: AT_ONCE, members: cascade }, ['b']],
-    ['and the upstream those that stream from it', { me: 'b', config: AT_ONCE, members: cascade }, ['c']],
-    ['and nobody’s who is gone', { config: AT_ONCE, retain: ['x'] }, ['b', 'c']],
     [
-      'one whose upstream does not exist streams from the leader',
+      'without a ttl an upstream keeps those that stream from it',
+      { me: 'b', config: AT_ONCE, members: cascade },
+      ['c'],
+    ],
+    ['without a ttl no absent member’s slot is kept', { config: AT_ONCE, retain: ['x'] }, ['b', 'c']],
+    [
+      'a member whose upstream does not exist streams from the leader',
       { config: AT_ONCE, members: { c: tagged({ replicatefrom: 'gone' }) } },
       ['b', 'c'],
     ],
     [
-      'one whose upstream is down streams from the leader',
+      'a member whose upstream is down streams from the leader',
       { config: AT_ONCE, members: { ...cascade, b: { state: 'stopped' } } },
       ['b', 'c'],
     ],
@@ -69,7 +85,7 @@ describe('slots of members', () => {
     expect(names(given)).toEqual(expected);
   });
 
-  test('a slot is expected to be in use where its member connects', () => {
+  test('a slot is expected to be active on the server that its member streams from', () => {
     const active = (given: Given): string[] =>
       [...wantedSlots(scene({ members: cascade, ...given })).slots.values()]
         .filter((slot) => slot.isExpectedActive)
@@ -92,40 +108,36 @@ describe('permanent slots', () => {
       ['b', 'c', 'p', 'pri'],
     ],
     ['before version 11 not on a replica', { me: 'b', config: { slots }, version: 100_000 }, []],
+    ['not on a nofailover member', { me: 'b', config: { slots }, members: { b: tagged({ nofailover: true }) } }, []],
     [
-      'not on a member that never leads',
-      { me: 'b', config: { slots }, members: { b: tagged({ nofailover: true }) } },
-      [],
-    ],
-    [
-      'no logical one without streaming',
+      'no logical slot on a nostream member',
       { me: 'b', config: { slots }, members: { b: tagged({ nostream: true }) } },
       ['a', 'c', 'p', 'pri'],
     ],
     [
-      'no logical one below a member without streaming',
+      'no logical slot below a nostream member',
       { me: 'c', config: { slots }, members: { b: tagged({ nostream: true }), ...cascade } },
       ['a', 'p', 'pri'],
     ],
     ['none named like the member itself', { me: 'b', config: { slots: { b: {} } } }, ['a', 'c']],
     ['one named like another member is that slot', { config: { slots: { b: {} } } }, ['b', 'c']],
-    ['one of a member that is not there yet', { config: { slots: { d: {} } } }, ['b', 'c', 'd']],
+    ['one named after a member that has not joined yet', { config: { slots: { d: {} } } }, ['b', 'c', 'd']],
   ])('%s', (_name, given, expected) => {
     expect(names(given)).toEqual(expected);
   });
 
-  test('a logical one named like a member is left out, and people are told', () => {
+  test('a logical slot named like a member is ignored and reported', () => {
     const { slots: wanted, clashes } = wantedSlots(scene({ config: { slots: { b: L.l } } }));
     expect(wanted.get('b')?.kind).toBe('physical');
-    expect(clashes).toEqual(['the permanent logical slot b is named like the slot of a member; it is left out']);
+    expect(clashes).toEqual([expect.stringContaining('ignoring permanent logical slot b')]);
   });
 });
 
-test('members that share a slot name, or follow each other in a circle, are named (known failure 40)', () => {
+test('members that share a slot name, or whose replicatefrom tags form a cycle, are reported (known failure 40)', () => {
   const members = { 'x-1': {}, 'x.1': {}, b: tagged({ replicatefrom: 'c' }), c: tagged({ replicatefrom: 'b' }) };
   expect(wantedSlots(scene({ members })).clashes).toEqual([
-    'the members x-1, x.1 share the slot name x_1; rename one',
-    'replicatefrom of b, c goes round in a circle; they follow the leader',
+    'members x-1, x.1 share the slot name x_1; rename one of them',
+    'the replicatefrom tags of b, c form a cycle; these members follow the leader instead',
   ]);
 });
 
@@ -134,22 +146,22 @@ describe('positions', () => {
     wantedSlots(scene({ me: 'b', ...given })).slots.get(name)?.position;
   const told = { a: at(1000), c: at(500) };
   test.each<[string, Given, string, bigint | undefined]>([
-    ['are those that the leader tells', { told, members: { c: { xlogLocation: at(800) } } }, 'c', 500n],
-    ['the leader’s own among them', { told }, 'a', 1000n],
+    ['are those that the leader publishes', { told, members: { c: { xlogLocation: at(800) } } }, 'c', 500n],
+    ['include the leader’s own', { told }, 'a', 1000n],
     [
-      'of who does not stream from the leader, its own where it is ahead',
+      'of a cascading member: its own if that is ahead',
       { told, members: { c: { xlogLocation: at(800), tags: { replicatefrom: 'b' } } } },
       'c',
       800n,
     ],
     [
-      'or the leader’s where that is',
+      'of a cascading member: the leader’s if that is ahead',
       { told, members: { c: { xlogLocation: at(300), tags: { replicatefrom: 'b' } } } },
       'c',
       500n,
     ],
     [
-      'a leader of an old version tells none of members (known failure 33)',
+      'come from the member if an old leader publishes none (known failure 33)',
       { told: {}, members: { a: { version: '3.3.8' }, c: { xlogLocation: at(800) } } },
       'c',
       800n,
@@ -163,19 +175,19 @@ describe('positions', () => {
 describe('hot_standby_feedback is wanted', () => {
   test.each<[string, Given, boolean]>([
     ['not without logical slots', { me: 'b' }, false],
-    ['of a replica that keeps logical slots', { me: 'b', config: { slots: L } }, true],
+    ['on a replica that keeps logical slots', { me: 'b', config: { slots: L } }, true],
     [
-      'not of one that never leads',
+      'not on a nofailover member',
       { me: 'b', config: { slots: L }, members: { b: tagged({ nofailover: true }) } },
       false,
     ],
     [
-      'unless somebody streams from it',
+      'on a nofailover member with a cascading replica',
       { me: 'b', config: { slots: L }, members: { b: tagged({ nofailover: true }), ...cascade } },
       true,
     ],
     [
-      'not below a member without streaming',
+      'not below a nostream member',
       { me: 'c', config: { slots: L }, members: { b: tagged({ nostream: true }), ...cascade } },
       false,
     ],
@@ -192,12 +204,12 @@ test('a member that spells nostream as a word has no slot either', () => {
 describe('permanent slots named after members, where no others are kept', () => {
   const named = { ...AT_ONCE, slots: { a: { type: 'physical' }, c: { type: 'physical' } } };
 
-  test('the leader tells how far its own may move', () => {
+  test('the leader publishes the position of its own', () => {
     const told = statusOfLeader(scene({ config: named }), { flushLsn: at(1000), slots: [] }, undefined);
     expect(told.slots).toEqual({ a: at(1000) });
   });
 
-  test('that of a member in a cascade moves by what the member tells', () => {
+  test('that of a cascading member advances to the position that the member publishes', () => {
     const members = { c: { ...cascade.c, xlogLocation: at(950) } };
     const { slots } = wantedSlots(scene({ config: named, members, told: { c: at(100) } }));
     expect(slots.get('c')).toMatchObject({ isExpectedActive: false, position: at(950) });

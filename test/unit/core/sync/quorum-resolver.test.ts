@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { resolveQuorum } from '../../../../src/core/sync/quorum-resolver.ts';
-import { keepsTogether, type QuorumOp, type QuorumState } from '../../../../src/core/sync/quorum-state.ts';
+import { hasOverlap, type QuorumOp, type QuorumState } from '../../../../src/core/sync/quorum-state.ts';
 
 const setOf = (text: string): Set<string> => new Set(text.replaceAll(/[{}]/g, '').split(' ').filter(Boolean));
 const listed = (names: ReadonlySet<string>): string => `{${[...names].toSorted().join(' ')}}`;
 
-/** `L q V | n S k | A w me`, as the contract's table has it. */
+/** Notation: `leader quorum voters | count names confirmed | active wanted me`. */
 function stateOf(before: string, setting: string, now: string): QuorumState {
   const [, leader = '', quorum, voters = ''] = /^(\w) (\d) (\{.*\})$/.exec(before) ?? [];
   const [, count, names = '', confirmed] = /^(\d) (\{.*\}) (\d)$/.exec(setting) ?? [];
@@ -35,7 +35,7 @@ function told(state: QuorumState): string {
   return warning === undefined ? moves : `warn; ${moves}`;
 }
 
-// Appendix B of the contract, word for word.
+// States and the transitions that Patroni's resolver makes from them.
 const VECTORS = `
 | idle | a 0 {} | 0 {} 0 | {} 1 a | – |
 | first standby | a 0 {} | 0 {} 0 | {b} 1 a | s(1,{b}) R |
@@ -84,7 +84,7 @@ const vectors = VECTORS.trim()
       .map((cell) => cell.trim()),
   );
 
-describe('the vectors of the contract', () => {
+describe('the transitions that Patroni makes', () => {
   test('are all there', () => expect(vectors).toHaveLength(36));
   test.each(vectors)('%s: %s | %s | %s → %s', (...row) => {
     const [, before = '', setting = '', now = '', output] = row;
@@ -92,16 +92,16 @@ describe('the vectors of the contract', () => {
   });
 });
 
-describe('where the studied resolver stops with an error, the universal path goes on', () => {
-  test('a standby comes in the cycle in which the count grows by two', () => {
+describe('where Patroni’s resolver raises an error, the universal path continues', () => {
+  test('a standby joins in the cycle in which the count grows by two', () => {
     expect(told(stateOf('a 1 {b c}', '1 {b c} 2', '{b c d} 3 a'))).toBe('Q(a,2,{b c d}) s(3,{b c d})');
   });
   test('a standby that joined and left between two cycles (known failure 31)', () => {
     const state = stateOf('a 1 {b e}', '2 {b c e} 2', '{c e} 2 a');
     expect(told(state)).toBe('Q(a,1,{b c e}) s(2,{c e})');
-    expect(keepsTogether({ ...state, voters: setOf('{b c e}') })).toBe(true);
+    expect(hasOverlap({ ...state, voters: setOf('{b c e}') })).toBe(true);
   });
-  test('the same with one left: commits wait for it alone', () => {
+  test('the same with one standby left: commits wait only for it', () => {
     expect(told(stateOf('a 1 {b e}', '2 {b c e} 1', '{e} 2 a'))).toBe('s(1,{e})');
   });
 });

@@ -20,8 +20,8 @@ function chosen(more: Partial<Input>): readonly string[] {
 }
 const senders = (...rows: readonly ReturnType<typeof sender>[]) => primaryStatus({ senders: rows });
 
-describe('the order', () => {
-  test('voters stay, then the most advanced, then by name', () => {
+describe('the order of standbys', () => {
+  test('current voters come first, then the most advanced, then by name', () => {
     expect(chosen({ voters: ['D'] })).toEqual(['d', 'b', 'c']);
     expect(chosen({ primary: senders(sender('b'), sender('c', { flushLsn: at(1001) }), sender('d')) })).toEqual([
       'c',
@@ -29,7 +29,7 @@ describe('the order', () => {
       'd',
     ]);
   });
-  test('a higher sync_priority goes before a voter', () => {
+  test('a higher sync_priority comes before a current voter', () => {
     const members = [syncMember('b'), syncMember('c', { priority: 2 }), syncMember('d', { priority: 3 })];
     expect(chosen({ members, voters: ['b'] })).toEqual(['d', 'c', 'b']);
   });
@@ -38,23 +38,23 @@ describe('the order', () => {
     const primary = senders(sender('b'), sender('c'), sender('d'));
     expect(planSync(syncInput({ members, primary, count: 2 }))?.setNames).toBe('2 (c,d)');
   });
-  test('who may not lead comes last, whatever its priority (known failure 71)', () => {
+  test('a nofailover member comes last, regardless of its priority (known failure 71)', () => {
     const members = [syncMember('b', { nofailover: true, priority: 9 }), syncMember('c'), syncMember('d')];
     expect(chosen({ members })).toEqual(['c', 'd', 'b']);
   });
 });
 
-describe('who does not acknowledge', () => {
+describe('connections that do not count', () => {
   test('a row without positions (known failure 72)', () => {
     const empty = { flushLsn: undefined, writeLsn: undefined, replayLsn: undefined };
     expect(chosen({ primary: senders(sender('b', empty), sender('c')) })).toEqual(['c']);
     const input = syncInput({ primary: senders(sender('b', empty)), members: [syncMember('b')] });
     expect(planSync(input)).toBeUndefined();
   });
-  test('something that streams under the leader’s own name (known failure 36)', () => {
+  test('a connection under the leader’s own name (known failure 36)', () => {
     expect(chosen({ primary: senders(sender('a'), sender('A'), sender('c')) })).toEqual(['c']);
   });
-  test('one that is no member, catches up still, or streams through another’s slot', () => {
+  test('a connection that is not a member, is still catching up, or uses another member’s slot', () => {
     const primary = senders(
       sender('x'),
       sender('b', { state: 'catchup' }),
@@ -63,13 +63,13 @@ describe('who does not acknowledge', () => {
     );
     expect(chosen({ primary })).toEqual(['d']);
   });
-  test('two connections of one name: either could acknowledge for the other', () => {
+  test('two connections with one name, because either could acknowledge for the other', () => {
     expect(chosen({ primary: senders(sender('b'), sender('b', { slot: undefined }), sender('c')) })).toEqual(['c']);
   });
-  test('one that looks alive and is not', () => {
+  test('a dead connection that looks alive', () => {
     expect(chosen({ stalled: new Set(['c']) })).toEqual(['b', 'd']);
   });
-  test('one that is to cascade from another standby, through however many; a circle is nobody’s', () => {
+  test('a member that should cascade from another standby at any depth, unless the tags form a cycle', () => {
     const cascade = [syncMember('b'), syncMember('c', { replicatefrom: 'B' }), syncMember('d', { replicatefrom: 'c' })];
     expect(chosen({ members: cascade })).toEqual(['b']);
     expect(chosen({ members: cascade, primary: senders(sender('c'), sender('d')) })).toEqual(['c', 'd']);
@@ -100,15 +100,15 @@ describe('names with capitals (known failure 78)', () => {
 
 describe('maximum_lag_on_syncnode', () => {
   const lagging = senders(sender('b', { flushLsn: at(500) }), sender('c'), sender('d'));
-  test('leaves out who is further behind the most advanced', () => {
+  test('excludes standbys that are too far behind the most advanced one', () => {
     expect(chosen({ primary: lagging, maximumLagBytes: 499 })).toEqual(['c', 'd']);
     expect(chosen({ primary: lagging, maximumLagBytes: 500 })).toEqual(['c', 'd', 'b']);
   });
-  test('of a single one: behind the primary itself', () => {
+  test('is measured against the primary if there is only one standby', () => {
     const only = { ...senders(sender('b', { flushLsn: at(500) })), flushLsn: at(1000) };
     expect(chosen({ primary: only, maximumLagBytes: 499 })).toEqual([]);
   });
-  test('is measured by what commits wait for', () => {
+  test('is measured at the position that commits wait for', () => {
     const replaying = (synchronousCommit: string) => ({
       ...senders(sender('b', { replayLsn: at(1), writeLsn: at(2000) }), sender('c')),
       sync: { names: '', synchronousCommit, checkpointerIdleSinceReload: true },

@@ -23,11 +23,11 @@ test.each([
   ['2 (b', { names: [], count: 0, method: 'first', readable: false }],
   ['__patroni_strict_sync_replica_placeholder__', { names: [], count: 0, method: 'first', readable: true }],
   ['ANY 1 (__patroni_strict_sync_replica_placeholder__)', { names: [], count: 0, method: 'any', readable: true }],
-])('%s is read', (text, expected) => {
+])('parses %s', (text, expected) => {
   expect(parseSyncNames(text)).toEqual(expected);
 });
 
-test('names that need quotes are written so that PostgreSQL and we read them again (known failure 35)', () => {
+test('names that need quotes are written so that both PostgreSQL and Kornak can parse them (known failure 35)', () => {
   for (const names of [['b'], ['pg-1', 'Pg.2'], ['first', 'any'], ['a"b', 'c,d'], ['1a', 'Ünder']]) {
     const all = { names: names.toSorted(), count: names.length, readable: true };
     expect(parseSyncNames(formatSyncNames(names) ?? '')).toEqual({ ...all, method: 'first' });
@@ -37,7 +37,7 @@ test('names that need quotes are written so that PostgreSQL and we read them aga
   expect(formatAnyOf(['pg-2', 'pg1'], 1)).toBe('ANY 1 ("pg-2",pg1)');
 });
 
-test('nobody to wait for is no setting, or the placeholder', () => {
+test('an empty list gives no setting, or the placeholder', () => {
   expect(formatSyncNames([])).toBeUndefined();
   expect(formatAnyOf([], 1)).toBeUndefined();
   expect(formatPlaceholder(false)).toBe('__patroni_strict_sync_replica_placeholder__');
