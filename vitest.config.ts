@@ -27,7 +27,7 @@ const project = (name: string, timeoutMs: number, { isolate = true, retry = 0 } 
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,
     teardownTimeout: 30_000,
-    // The names of cases in a table are cut off beyond this: nobody would find a test by its name.
+    // Longer titles of table cases would be truncated, and could then not be found by name.
     chaiConfig: { truncateThreshold: 200 },
   },
 });
@@ -35,7 +35,7 @@ const project = (name: string, timeoutMs: number, { isolate = true, retry = 0 } 
 export default defineConfig({
   test: {
     projects: [
-      // Files that change nothing outside of themselves share what they load: loading it again cost more than the tests.
+      // Test files without global side effects share loaded modules. Reloading them took longer than the tests.
       project('unit', 20_000, { isolate: false }),
       project('property', process.env['KORNAK_TEST_LONG'] === undefined ? 30_000 : 900_000, { isolate: false }),
       project('sim', 120_000, { isolate: false }),

@@ -1,5 +1,5 @@
-// Builds dist/ from src/, and marks it with the moment the build began, so that the launchers can tell a stale build.
-// --all also type-checks the simulation and the benchmarks.
+// Builds dist/ from src/ and records when the build started, so that the launchers can detect a stale build. --all also type-checks the
+// simulation and the benchmarks.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
@@ -9,7 +9,7 @@ const root = resolve(import.meta.dirname, '..');
 const programs = ['src/agent', 'src/ctl', 'src/demo', 'src/guard'];
 const bundles = join(root, 'dist/bundle');
 
-/** A deleted source must not live on as JavaScript that nothing compiles any more. */
+/** Removes JavaScript whose source was deleted. */
 function dropOrphans(dist, src) {
   if (!existsSync(dist)) return;
   for (const entry of readdirSync(dist, { recursive: true, withFileTypes: true })) {
@@ -27,7 +27,7 @@ function compile(projects) {
   return spawnSync(process.execPath, [tsc, '-b', ...projects], { cwd: root, stdio: 'inherit' }).status ?? 1;
 }
 
-/** An agent that is started again must be back within its lease, and hundreds of modules take longer to find than to run. */
+/** A restarted agent must be back within its lease, and resolving hundreds of modules takes longer than running them. */
 function bundle() {
   const { outputFiles } = buildSync({
     entryPoints: { agent: join(root, 'dist/agent/main.js'), ctl: join(root, 'dist/ctl/main.js') },
@@ -41,7 +41,7 @@ function bundle() {
     write: false,
   });
   mkdirSync(bundles, { recursive: true });
-  // What has not changed is not touched: a program may be starting from it.
+  // Do not rewrite an unchanged file, because a program may be starting from it.
   for (const { path, text } of outputFiles)
     if (!existsSync(path) || readFileSync(path, 'utf8') !== text) writeFileSync(path, text);
   const made = new Set(outputFiles.map(({ path }) => path));

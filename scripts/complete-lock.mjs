@@ -7,18 +7,18 @@ const systems = ['android', 'darwin', 'freebsd', 'linux', 'netbsd', 'openbsd', '
 const processors = ['arm64', 'arm', 'ia32', 'x64', 'ppc64', 'riscv64', 's390x', 'loong64', 'mips64el'];
 const exactVersion = /^\d+\.\d+\.\d+[\w.+-]*$/;
 
-/** What npm compares with this machine before it fetches an optional package. */
+/** The platform fields that npm checks before it fetches an optional package. */
 function platformOf(name) {
   const words = name.split(/[/-]/);
   const os = systems.find((system) => words.includes(system));
   const cpu = processors.find((processor) => words.includes(processor));
-  if (os === undefined || cpu === undefined) throw new Error(`${name}: cannot tell its platform from its name`);
+  if (os === undefined || cpu === undefined) throw new Error(`${name}: cannot determine its platform from its name`);
   const gnu = words.some((word) => word.startsWith('gnu'));
   const musl = words.some((word) => word.startsWith('musl'));
   return { cpu: [cpu], ...(gnu && { libc: ['glibc'] }), ...(musl && { libc: ['musl'] }), os: [os] };
 }
 
-/** Names and versions of the optional packages that the lock mentions and does not hold. */
+/** The optional packages that the lock file refers to but has no entry for, with their versions. */
 function missingOptionals(lock) {
   const missing = new Map();
   for (const [path, entry] of Object.entries(lock.packages)) {

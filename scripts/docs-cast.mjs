@@ -1,5 +1,5 @@
-// Writes docs/start/demo.svg, the picture of the README: runs the scripted demo in a terminal of its own and draws the
-// last picture that it leaves there. Nothing in it is made up, so run it again after a change of what the demo shows.
+// Writes docs/start/demo.svg for the README. It runs the scripted demo in a pseudo-terminal and draws the final screen. Run it again
+// after changing the demo's output.
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -9,13 +9,13 @@ const target = join(root, 'docs/start/demo.svg');
 const story = 'wait 4; kill-leader; wait 10; restore; wait 8; quit';
 const columns = 104;
 const rows = 38;
-/** What the demo writes when it gives the terminal back. */
+/** The escape sequence with which the demo restores the terminal. */
 const leave = '\u001B[?1049l';
 
 const colours = { 31: '#f47067', 32: '#57ab5a', 33: '#c69026', 36: '#39c5cf' };
 const cell = { width: 8.4, height: 18, margin: 16 };
 
-/** Everything written to a terminal of that size. The program `script` of util-linux provides one. */
+/** Captures the output in a terminal of that size, using `script` from util-linux. */
 function runInTerminal(command) {
   const child = spawn('script', ['-qefc', `stty rows ${rows} cols ${columns}; exec ${command}`, '/dev/null'], {
     stdio: ['pipe', 'pipe', 'inherit'],

@@ -10,42 +10,42 @@ const load = (file) => import(pathToFileURL(resolve(root, 'src/core/decide', fil
 const SERVERS = {
   primary: 'PostgreSQL is a primary',
   standby: 'PostgreSQL is a standby',
-  starting: 'PostgreSQL is coming up',
-  silent: 'PostgreSQL runs and does not answer',
-  down: 'PostgreSQL does not run',
+  starting: 'PostgreSQL is starting',
+  silent: 'PostgreSQL is running but not responding',
+  down: 'PostgreSQL is not running',
   empty: 'the data directory is empty',
-  unfinished: 'the data directory is half made',
-  foreign: 'the data directory holds something else',
+  unfinished: 'the data directory is incomplete',
+  foreign: 'the data directory contains unrelated files',
   unreadable: 'the data directory cannot be read',
 };
 const LEADS = {
-  held: 'this member leads',
-  named: 'the store names this member, without a lease here',
-  other: 'another member leads',
-  nobody: 'nobody leads',
-  unknown: 'the store does not answer',
+  held: 'this member is the leader',
+  named: 'the leader key names this member, but it holds no lease',
+  other: 'another member is the leader',
+  nobody: 'the cluster has no leader',
+  unknown: 'etcd is unreachable',
 };
 
 function text({ RULES }, { ANYWHERE, DECISION_TABLE }) {
   const lines = [
     '# Which rule decides',
     '',
-    'The core asks its rules in the order of the first list; the first that matches decides. The second list has, for every situation that',
-    'an agent can be in, the rules that may decide there. `kornakctl explain` names the rule of the last decision. Written by',
-    '`npm run docs:decisions`.',
+    'Rules are evaluated in the order of the first list, and the first match decides. The second list shows the rules that can apply in',
+    'each situation. `kornakctl explain` names the rule behind the last decision.',
+    '`npm run docs:decisions` generates this page.',
     '',
     '## The rules in their order',
     '',
     ...RULES.map(({ id, title }) => `- \`${id}\` ${title}`),
     '',
-    `These may decide wherever they match, and are not repeated below: ${[...ANYWHERE].join(' ')}.`,
+    `These rules can apply in any situation, and are not repeated below: ${[...ANYWHERE].join(' ')}.`,
   ];
   for (const [mode, servers] of Object.entries(DECISION_TABLE)) {
     lines.push('', `## Mode: ${mode}`);
     for (const [server, leads] of Object.entries(servers)) {
       lines.push('', `### ${SERVERS[server]}`, '');
       for (const [lead, rules] of Object.entries(leads))
-        lines.push(`- ${LEADS[lead]}: ${rules.join(' ') || 'only those'}`);
+        lines.push(`- ${LEADS[lead]}: ${rules.join(' ') || 'only the rules that apply in any situation'}`);
     }
   }
   return `${lines.join('\n')}\n`;
@@ -54,6 +54,6 @@ function text({ RULES }, { ANYWHERE, DECISION_TABLE }) {
 const wanted = text(await load('rules.ts'), await load('decision-table.ts'));
 if (!process.argv.includes('--check')) writeFileSync(page, wanted);
 else if (readFileSync(page, 'utf8') !== wanted) {
-  console.error('docs/explain/decisions.md is behind the rules: npm run docs:decisions');
+  console.error('docs/explain/decisions.md is out of date; run npm run docs:decisions');
   process.exit(1);
 }

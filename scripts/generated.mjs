@@ -1,4 +1,4 @@
-// Files of the repository that are written from the code.
+// Writes the repository's generated files.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
@@ -13,7 +13,7 @@ export function writeOrCheck(script, files) {
   for (const [path, text] of Object.entries(files)) {
     if (!process.argv.includes('--check')) writeFileSync(at(path), text);
     else if (readFileSync(at(path), 'utf8') !== text) {
-      console.error(`${path} is behind the code: npm run ${script}`);
+      console.error(`${path} is out of date; run npm run ${script}`);
       process.exitCode = 1;
     }
   }

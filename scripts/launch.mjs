@@ -1,4 +1,4 @@
-// Where `npm start` and `npm test` begin. Imports only what Node itself brings, because nothing is installed yet.
+// The entry point of `npm start` and `npm test`. It imports no packages, because they may not be installed yet.
 import { createInterface } from 'node:readline/promises';
 import { fileURLToPath } from 'node:url';
 import { installPackages, isDebianLike, packagesFor } from './setup/debian.mjs';
@@ -17,13 +17,13 @@ function checkNode() {
 }
 
 function describe({ postgres, etcd }) {
-  const lines = ['Kornak runs programs that are not on this machine:'];
+  const lines = ['Kornak needs these programs, which are not installed:'];
   if (etcd.length > 0) lines.push('  etcd 3.4 or newer (the program etcd)');
   if (postgres.length > 0) lines.push(`  PostgreSQL 13 or newer (the programs ${postgres.join(', ')})`);
   return lines;
 }
 
-/** What an owner must do whose machine we may not, or cannot, change ourselves. */
+/** Manual instructions, for when this script cannot install the packages itself. */
 function instructions(missing) {
   const lines = describe(missing);
   if (!isDebianLike()) return [...lines, 'Install them, put them on PATH, and run this command again.'];

@@ -1,4 +1,4 @@
-// Simulated runs on all cores: this file is what hands them out, and what each worker runs.
+// Runs simulations on all cores. This file is both the dispatcher and the worker.
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
@@ -9,14 +9,14 @@ import { isMainThread, parentPort, Worker } from 'node:worker_threads';
 const root = resolve(import.meta.dirname, '..');
 
 /**
- * With as many workers as there are cores: compiled sooner and with less inlining it saves more than
- * it runs slower, and what one cycle leaves behind is gone before it is moved anywhere.
+ * V8 tuning for one worker per core. Compiling earlier with less inlining saves more time than it costs, and a cycle's garbage is
+ * collected before it is promoted.
  */
 const ENGINE_FLAGS = ['--always-sparkplug', '--max-inlined-bytecode-size-cumulative=150', '--max-semi-space-size=32'];
 
 export const load = (file) => import(pathToFileURL(resolve(root, 'dist/sim', file)).href);
 
-/** A tick that is asked for by a promise comes when no promise is left. */
+/** A tick scheduled from a promise runs after the microtask queue is empty. */
 export const atRest = (callback) => void Promise.resolve().then(() => process.nextTick(callback));
 
 export function build() {
@@ -39,11 +39,11 @@ async function work() {
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker's port has no origin
     parentPort.postMessage(result);
   };
-  // A run that throws ends the worker, and with it everything: it is a defect of the simulation itself.
+  // An exception is a defect in the simulation itself, so it ends the worker and the process.
   parentPort.on('message', (job) => void answer(job));
 }
 
-/** Hands out jobs to one worker per core until there are none; `next` returns undefined when it has none now. */
+/** Dispatches jobs to one worker per core until none are left. `next` returns undefined if it has no job at the moment. */
 export function pool(next, done) {
   const size = Math.max(1, Math.min(availableParallelism(), 8));
   const workers = Array.from({ length: size }, () => new Worker(new URL(import.meta.url)));

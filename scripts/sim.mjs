@@ -1,5 +1,10 @@
-// Runs the simulation: `--seed N [--trace]` one seed, `--seeds N [--from M]` many on all cores (`--options-of MUTANT`: under its options), `--mutants [NAME]` each removed
-// mechanism until a seed catches it (with `--all` also those that take many; `--remember` notes the seeds, to be tried first next time), `--soak [--hours H]` hours of simulated time with a ledger. `--json` prints what machines read. Exit 1: an invariant broke, or a mutant escaped.
+// Runs the simulation. Exits with 1 if an invariant was violated or a mutant was not caught.
+//   --seed N [--trace]     one seed
+//   --seeds N [--from M]   many seeds on all cores; --options-of MUTANT uses that mutant's options
+//   --mutants [NAME]       removes each safety mechanism and runs seeds until one catches it; --all includes the mutants that
+//                          need many seeds, and --remember saves the seeds to try first next time
+//   --soak [--hours H]     hours of simulated time, recorded in a ledger
+//   --json                 machine-readable output
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -7,7 +12,7 @@ import { atRest, build, load, pool } from './sim-pool.mjs';
 
 const root = resolve(import.meta.dirname, '..');
 const MUTANT_SEEDS_MAX = 500;
-/** By mutant, the seed that last caught it. Only a shortcut: where it does no more, the others are tried. */
+/** The seed that last caught each mutant. If it no longer does, other seeds are tried. */
 const CAUGHT_BY = resolve(root, 'scripts/mutant-seeds.json');
 
 async function manySeeds(from, count, { mutant, isSoak }) {
@@ -42,13 +47,13 @@ async function allMutants(only, isWhole) {
   const isOpen = (row) => row.caught === undefined && seeds.get(row).length > 0;
   await pool(
     () => {
-      // Each has its first seed before any has a second, which is seldom needed.
+      // Try the first seed of every mutant before any second seed, which is rarely needed.
       const row = rows.find((each) => !asked.has(each)) ?? rows.find(isOpen);
       if (row !== undefined) {
         asked.add(row);
         return { seed: seeds.get(row).shift(), mutant: row.name };
       }
-      // What catches a mutant must find nothing while the mechanism is there.
+      // A seed that catches a mutant must pass without the mutation.
       const caught = rows.find((each) => each.caught !== undefined && each.control === undefined);
       if (caught !== undefined) caught.control = 'asked';
       return caught && { seed: caught.caught.seed, mutant: caught.name, isControl: true };

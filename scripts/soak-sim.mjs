@@ -1,5 +1,6 @@
-// `npm run soak:sim [-- --hours H] [--from SEED]`, the same as `npm run sim -- --soak`: goes on where the last soak ended. The ledger's last row is
-// brought up to date after every seed, so that it may be stopped at any moment. Exit 1: an invariant broke; the row names the seeds.
+// `npm run soak:sim [-- --hours H] [--from SEED]`, or `npm run sim -- --soak`: continues after the last soak. The ledger is updated
+// after every seed, so the run can be stopped at any time. Exits with 1 if an invariant was violated, and the ledger row names the
+// seeds.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -9,17 +10,17 @@ import { build, pool } from './sim-pool.mjs';
 
 const root = resolve(import.meta.dirname, '..');
 const ledger = resolve(root, 'build/soak/sim-ledger.md');
-/** `npm run check` takes the seeds below. */
+/** `npm run check` uses the seeds below this one. */
 const FIRST_SEED = 100_001;
 const SIMULATED = ['src/core', 'src/ports', 'src/runtime', 'src/sim'];
-/** No soak runs them. */
+/** Soak runs do not use the mutants. */
 const MUTANTS = 'src/sim/mutant/';
 const SEED_HOURS = 2;
 const HOUR_MS = 3_600_000;
 const HEADER = `
 ## Soaks by the hour
 
-Each seed is two hours of faults at a pace of its own, then healing. \`npm run soak:sim -- --hours H\` goes on after the last row; hours
+Each seed is two hours of faults at its own rate, followed by recovery. \`npm run soak:sim -- --hours H\` continues after the last row; hours
 count per state of the sources that are simulated.
 
 | date | src | seeds | hours | violations | faults | leader changes | acknowledged commits | minutes |
@@ -79,7 +80,7 @@ function count(result) {
   renameSync(`${ledger}.new`, ledger);
 }
 
-/** A row is of seeds without a gap: one that ends early waits here for those before it. */
+/** A row covers consecutive seeds, so a result that finishes early waits here for the earlier ones. */
 const early = new Map();
 let next = from;
 

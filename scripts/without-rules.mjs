@@ -1,5 +1,5 @@
-// `node scripts/without-rules.mjs [ID…]`: takes the rules of the core away one at a time and runs the unit tests of the core, of which at
-// least one must fail then. Exit 1: a rule that no test misses.
+// `node scripts/without-rules.mjs [ID…]`: disables the core's rules one at a time and runs the core's unit tests, at least one of which
+// must fail. Exits with 1 if a rule is not covered.
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -44,7 +44,7 @@ async function work() {
     const id = rules[next++];
     if (!(await isMissed(id))) {
       escaped.push(id);
-      console.log(`${id}: no test misses it`);
+      console.log(`${id}: no test fails without this rule`);
     }
   }
 }
@@ -54,5 +54,5 @@ if (await isMissed('none')) {
   process.exit(2);
 }
 await Promise.all(Array.from({ length: Math.min(availableParallelism(), 4) }, work));
-console.log(`${rules.length} rules taken away one at a time, ${rules.length - escaped.length} missed by a test`);
+console.log(`${rules.length} rules disabled one at a time, ${rules.length - escaped.length} caught by a test`);
 process.exitCode = escaped.length === 0 ? 0 : 1;

@@ -1,5 +1,5 @@
-// `node scripts/without-safety.mjs [WORD]`: the rules of safety that no simulated run can miss are taken out of a copy of the sources, one at a
-// time (removals.json), and the test named there must fail; with the rule in place it must pass. Exit 1: one did not.
+// `node scripts/without-safety.mjs [WORD]`: checks the safety rules that the simulation cannot cover. Each rule in removals.json is
+// removed from a copy of the sources. Its test must fail without the rule and pass with it. Otherwise the exit code is 1.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,7 +22,7 @@ function node(copy, ...args) {
   return spawnSync(process.execPath, args, { cwd: copy, stdio: 'ignore', timeout: STEP_MS }).status;
 }
 
-/** `passes`, `fails`, or why it says nothing: a test that cannot be loaded has not missed anything. */
+/** Returns `passes`, `fails`, or why there is no result. A test that cannot be loaded does not count as failing. */
 function outcomeOf(copy, { test, name }) {
   if (/^test\/(integration|long)\//.test(test) && node(copy, 'scripts/build.mjs') !== 0) return 'does not build';
   const report = join(copy, 'report.json');
@@ -38,7 +38,7 @@ function outcomeOf(copy, { test, name }) {
 function outcomeWithout(copy, removal) {
   const path = join(copy, removal.file);
   const source = readFileSync(path, 'utf8');
-  // What is left over may be unused or unreachable now.
+  // The removal may leave unused or unreachable code.
   writeFileSync(path, `// @ts-nocheck\n${source.replace(removal.from, () => removal.to)}`);
   const outcome = outcomeOf(copy, removal);
   writeFileSync(path, source);

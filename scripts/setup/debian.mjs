@@ -1,5 +1,5 @@
-// Installs PostgreSQL and etcd with apt and leaves the machine's services as they were: Debian's packages would create
-// and start a cluster and an etcd, which nobody asked for and which would hold the ports.
+// Installs PostgreSQL and etcd with apt without changing the host's services. By default, Debian's packages would create and start a
+// cluster and an etcd, which would occupy the ports.
 import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
@@ -34,7 +34,7 @@ export function isDebianLike() {
   return /^ID(_LIKE)?=.*\b(debian|ubuntu)\b/m.test(readFileSync('/etc/os-release', 'utf8'));
 }
 
-/** The apt packages that bring the missing programs. */
+/** The apt packages that provide the missing programs. */
 export function packagesFor(missing) {
   const known = (name) => run('apt-cache', ['show', name], { quiet: true });
   const server = () => (known('postgresql-15') ? 'postgresql-15' : 'postgresql');
@@ -43,7 +43,7 @@ export function packagesFor(missing) {
   return [...postgres, ...etcd];
 }
 
-/** Puts `lines` in a file's place until the returned function is called. What a killed run left is not the owner's. */
+/** Replaces a file with `lines` until the returned function is called. A file left by a killed run is not treated as the original. */
 function replaceForNow(path, lines, mode) {
   const saved = path + savedSuffix;
   const isOurs = existsSync(path) && readFileSync(path, 'utf8').includes(mark);
@@ -54,7 +54,7 @@ function replaceForNow(path, lines, mode) {
   return () => (existsSync(saved) ? renameSync(saved, path) : rmSync(path, { force: true }));
 }
 
-/** The links by which init or systemd start etcd with the machine. */
+/** The links that make init or systemd start etcd at boot. */
 function etcdStartLinks() {
   const inFolder = (folder, pattern) => {
     const names = existsSync(folder) ? readdirSync(folder) : [];
@@ -70,7 +70,7 @@ function disableEtcd() {
   run('deb-systemd-helper', ['disable', 'etcd.service'], { quiet: true });
   run('update-rc.d', ['etcd', 'disable'], { quiet: true });
   const left = etcdStartLinks();
-  if (left.length > 0) console.error(`etcd still starts with this machine, by ${left.join(', ')}.`);
+  if (left.length > 0) console.error(`etcd will still start at boot, because of ${left.join(', ')}.`);
 }
 
 /** The settings come from postgresql-common, which creates nothing, so it is installed before the server. */
@@ -95,7 +95,7 @@ function installEtcd(names) {
   }
 }
 
-/** Interrupting apt stops apt; this process lives on until the machine is as it was. */
+/** A signal stops apt, but this process keeps running until it has restored the original files. */
 function deafToInterrupts(work) {
   const ignore = () => {};
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'];

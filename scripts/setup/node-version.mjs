@@ -1,7 +1,7 @@
 const oldest = [20, 19];
 const recommended = 24;
 
-/** What is wrong with this Node: nothing, a warning, or that Kornak cannot run on it. */
+/** Checks the Node.js version. It is supported, supported with a warning, or too old. */
 export function judgeNode(version) {
   const [major, minor] = version.replace(/^v/, '').split('.').map(Number);
   if (major < oldest[0] || (major === oldest[0] && minor < oldest[1])) {
@@ -11,7 +11,7 @@ export function judgeNode(version) {
     };
   }
   if (major < 22) {
-    return { fit: true, text: `Node ${version} gets no security fixes any more; Node ${recommended} is recommended.` };
+    return { fit: true, text: `Node ${version} no longer gets security fixes; Node ${recommended} is recommended.` };
   }
   return { fit: true };
 }

@@ -37,7 +37,7 @@ export function installBuildTools(root) {
   runNpm(root, ['ci', ...here, '--ignore-scripts', '--include=dev', '--loglevel=warn', '--no-audit', '--no-fund']);
 }
 
-/** Brings node_modules/ to what the lock says and dist/ to what src/ says; does nothing when they are. */
+/** Updates node_modules/ from the lock file and dist/ from src/, if they are out of date. */
 export function preparePackages(root) {
   if (!packagesAreInstalled(root)) {
     console.error('Installing npm packages …');

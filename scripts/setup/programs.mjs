@@ -1,4 +1,4 @@
-// Finds the programs that Kornak runs but does not bring along.
+// Finds the external programs that Kornak needs.
 import { accessSync, constants, readdirSync, statSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
@@ -17,7 +17,7 @@ function pathFolders() {
   return (process.env.PATH ?? '').split(delimiter).filter((folder) => folder !== '');
 }
 
-/** The folders of packaged PostgreSQLs, which are not on PATH, the newest major version first. */
+/** The bin directories of PostgreSQL packages, which are not on PATH, newest major version first. */
 function packagedFolders() {
   const versions = (parent, pattern) => {
     try {
@@ -33,7 +33,7 @@ function packagedFolders() {
   return found.toSorted((a, b) => b.major - a.major).map(({ folder }) => folder);
 }
 
-/** What of PostgreSQL is missing in the folder that has most of it; nothing when one folder has it all. */
+/** The PostgreSQL programs that the most complete directory lacks. */
 function missingPostgresTools() {
   const lacking = [...packagedFolders(), ...pathFolders()].map((folder) =>
     postgresTools.filter((tool) => !isExecutable(join(folder, tool))),
@@ -41,7 +41,7 @@ function missingPostgresTools() {
   return lacking.reduce((least, tools) => (tools.length < least.length ? tools : least), postgresTools);
 }
 
-/** The programs that are not here, each with what it is part of. */
+/** The missing programs, grouped by product. */
 export function missingPrograms() {
   const etcd = pathFolders().some((folder) => isExecutable(join(folder, 'etcd'))) ? [] : ['etcd'];
   return { postgres: missingPostgresTools(), etcd };

@@ -1,2 +1,2 @@
-/** The machine lacks something: the message is all that its owner needs to read. */
+/** A prerequisite is missing. The message is printed without a stack trace. */
 export class SetupError extends Error {}

@@ -1,4 +1,4 @@
-// Does what a word of the script, or a key, says.
+// Performs the action for a script statement or a key press.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DemoCluster } from './demo-cluster.ts';
 import type { DemoMember } from './member.ts';
@@ -8,13 +8,13 @@ import type { Action, Fault } from './script.ts';
 export interface ActionContext {
   readonly cluster: DemoCluster;
   readonly restapiPassword: string;
-  readonly tell: (who: string, text: string) => void;
+  readonly report: (source: string, text: string) => void;
   /** Ends a wait early. */
   readonly signal: AbortSignal;
 }
 
 const LEADER_WITHIN_MS = 30_000;
-const LOOK_EVERY_MS = 100;
+const POLL_MS = 100;
 
 export async function perform(action: Action, context: ActionContext): Promise<void> {
   switch (action.kind) {
@@ -30,7 +30,7 @@ export async function perform(action: Action, context: ActionContext): Promise<v
     case 'kill-postgres':
     case 'kill-agent':
     case 'freeze-leader':
-      return harmLeader(action.kind, context);
+      return injectFault(action.kind, context);
   }
 }
 
@@ -38,10 +38,10 @@ async function waitFor(seconds: number, signal: AbortSignal): Promise<void> {
   await sleep(seconds * 1_000, undefined, { signal }).catch(() => undefined);
 }
 
-async function harmLeader(fault: Fault, context: ActionContext): Promise<void> {
+async function injectFault(fault: Fault, context: ActionContext): Promise<void> {
   const leader = await findLeader(context);
-  if (leader === undefined) return context.tell('demo', `${fault}: no leader was found`);
-  context.tell('you', `${fault}: ${leader.name}`);
+  if (leader === undefined) return context.report('demo', `${fault}: no leader was found`);
+  context.report('you', `${fault}: ${leader.name}`);
   const faults: Readonly<Record<Fault, () => Promise<void> | void>> = {
     'kill-leader': () => leader.killNode(),
     'kill-postgres': () => leader.node.killPostgres(),
@@ -53,29 +53,29 @@ async function harmLeader(fault: Fault, context: ActionContext): Promise<void> {
 
 async function switchOver(context: ActionContext): Promise<void> {
   const leader = await findLeader(context);
-  if (leader === undefined) return context.tell('demo', 'switchover: no leader was found');
-  context.tell('you', `switchover from ${leader.name}`);
+  if (leader === undefined) return context.report('demo', 'switchover: no leader was found');
+  context.report('you', `switchover from ${leader.name}`);
   const answer = await requestSwitchover(leader.place, context.restapiPassword);
-  context.tell(leader.name, answer);
+  context.report(leader.name, answer);
 }
 
-async function restore({ cluster, tell }: ActionContext): Promise<void> {
-  const harmed = cluster.members.filter(({ harm }) => harm !== 'none');
-  tell(
+async function restore({ cluster, report }: ActionContext): Promise<void> {
+  const down = cluster.members.filter(({ harm }) => harm !== 'none');
+  report(
     'you',
-    harmed.length === 0 ? 'restore: nothing was taken down' : `restore: ${harmed.map(({ name }) => name).join(', ')}`,
+    down.length === 0 ? 'restore: nothing was taken down' : `restore: ${down.map(({ name }) => name).join(', ')}`,
   );
-  await Promise.all(harmed.map((member) => member.restore()));
+  await Promise.all(down.map((member) => member.restore()));
 }
 
-/** The one server that accepts writes, unless something was done to it. undefined: none in time. */
+/** Waits for a single primary that has no injected fault. undefined on timeout. */
 async function findLeader({ cluster, signal }: ActionContext): Promise<DemoMember | undefined> {
   const deadlineMs = performance.now() + LEADER_WITHIN_MS;
   while (!signal.aborted && performance.now() < deadlineMs) {
-    const { primaries } = await cluster.standing();
+    const { primaries } = await cluster.topology();
     const leader = cluster.members.find(({ name }) => name === primaries[0]);
     if (primaries.length === 1 && leader?.harm === 'none') return leader;
-    await sleep(LOOK_EVERY_MS);
+    await sleep(POLL_MS);
   }
   return undefined;
 }

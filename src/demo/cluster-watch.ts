@@ -1,4 +1,4 @@
-// Asks the agents, again and again, what they do; what the views show comes from here.
+// Polls the agents' REST APIs for the state and events that the views show.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Harm, DemoMember } from './member.ts';
 import {
@@ -9,7 +9,7 @@ import {
   type ReportedEvent,
 } from './member-report.ts';
 
-/** One member as the views show it. Empty texts: nobody has told. */
+/** One member as the views show it. An empty string means unknown. */
 export interface MemberPicture {
   readonly name: string;
   readonly port: number;
@@ -50,7 +50,7 @@ export class ClusterWatch {
 
   picture(): readonly MemberPicture[] {
     return this.#members.map((member) => {
-      // The store goes on telling what a member was like that cannot tell any more.
+      // etcd still lists the last state of a killed or frozen member, so ignore it.
       const isSilent = member.harm === 'killed' || member.harm === 'frozen';
       return isSilent
         ? pictureOf(member, undefined, undefined)
@@ -71,14 +71,14 @@ export class ClusterWatch {
       Promise.all(asked.map(({ place }) => fetchReport(place))),
       firstCluster(asked),
     ]);
-    const told = asked.map(({ name }, index) => [name, reports[index]] as const);
-    this.#reports = new Map(told.flatMap(([name, report]) => (report === undefined ? [] : [[name, report]])));
+    const byName = asked.map(({ name }, index) => [name, reports[index]] as const);
+    this.#reports = new Map(byName.flatMap(([name, report]) => (report === undefined ? [] : [[name, report]])));
     this.#listed = new Map(listed.map((member) => [member.name, member]));
     const events = [...this.#reports.values()].flatMap((report) => report.events);
-    for (const event of events.toSorted((a, b) => Date.parse(a.wallAt) - Date.parse(b.wallAt))) this.#tell(event);
+    for (const event of events.toSorted((a, b) => Date.parse(a.wallAt) - Date.parse(b.wallAt))) this.#emitOnce(event);
   }
 
-  #tell(event: ReportedEvent): void {
+  #emitOnce(event: ReportedEvent): void {
     const key = `${event.member} ${event.wallAt} ${event.kind} ${event.text}`;
     if (this.#known.has(key)) return;
     this.#known.add(key);

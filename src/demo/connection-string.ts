@@ -2,7 +2,7 @@ import { LOOPBACK } from '../lab/network/host.ts';
 import type { MemberPorts } from './ports.ts';
 import { SUPERUSER } from './member-file.ts';
 
-/** For libpq: it finds whichever member is the primary. The password stands in a file, not on the screen. */
+/** A libpq URL that connects to the current primary. It refers to a password file, so the password is never displayed. */
 export function connectionString(members: readonly MemberPorts[], passwordFile: string): string {
   const hosts = members.map(({ postgres }) => `${LOOPBACK}:${postgres}`).join(',');
   const passfile = encodeURIComponent(passwordFile).replaceAll('%2F', '/');

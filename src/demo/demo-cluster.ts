@@ -1,4 +1,4 @@
-// Everything that runs: etcd, the members, the writer and who watches them.
+// The running demo: etcd, the members, the writer and the watchers.
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EtcdCluster } from '../lab/etcd/etcd-cluster.ts';
@@ -8,7 +8,9 @@ import { configFileOf, type DemoHome, logFileOf } from './demo-home.ts';
 import { lastLinesOf } from './file-tail.ts';
 import { DemoMember } from './member.ts';
 import type { ProcessId } from '../lab/process/processes.ts';
-import { type Standing, StandingWatch } from './standing.ts';
+import { type Topology, TopologyWatch } from './topology.ts';
+import { DEMO_ERRORS } from '../errors/demo.ts';
+import type { Problem } from '../errors/problem.ts';
 import { StartError } from '../lab/start-error.ts';
 import { writeRecord } from './state-directory.ts';
 import { isRecovered, type Outcome } from './verdict.ts';
@@ -16,14 +18,14 @@ import { DemoWriter } from './writer.ts';
 
 export interface DemoClusterOptions {
   readonly home: DemoHome;
-  /** Without a time: now. */
-  readonly onEvent: (who: string, text: string, wallAt?: string) => void;
+  /** `wallAt` defaults to now. */
+  readonly onEvent: (source: string, text: string, wallAt?: string) => void;
   readonly onActivity: (text: string) => void;
 }
 
-const STANDS_WITHIN_MS = 120_000;
-const LOOK_EVERY_MS = 200;
-/** An acknowledgement younger than this says that the primary serves now. */
+const READY_WITHIN_MS = 120_000;
+const POLL_MS = 200;
+/** The primary counts as serving if it acknowledged a write this recently. */
 const FRESH_ACK_MS = 500;
 const LOG_LINES = 12;
 
@@ -33,9 +35,9 @@ export class DemoCluster {
   readonly watch: ClusterWatch;
   readonly #options: DemoClusterOptions;
   readonly #etcd: EtcdCluster;
-  readonly #standingWatch: StandingWatch;
+  readonly #topologyWatch: TopologyWatch;
   readonly #running = new Set<ProcessId>();
-  #endedEarly: string | undefined;
+  #endedEarly: Problem | undefined;
 
   constructor(options: DemoClusterOptions) {
     this.#options = options;
@@ -56,13 +58,13 @@ export class DemoCluster {
     );
     const targets = this.members.map(({ node }) => node.target);
     this.writer = new DemoWriter(targets);
-    this.#standingWatch = new StandingWatch(targets);
+    this.#topologyWatch = new TopologyWatch(targets);
     this.watch = new ClusterWatch(this.members, ({ member, text, rule, wallAt }) =>
       options.onEvent(member, rule === '' ? text : `${text} [${rule}]`, wallAt),
     );
   }
 
-  /** Resolves when it stands or when it is called off. */
+  /** Resolves when the cluster is ready or the signal is aborted. */
   async start(signal: AbortSignal): Promise<void> {
     this.#options.onActivity('starting etcd');
     await this.#etcd.heal();
@@ -70,40 +72,40 @@ export class DemoCluster {
     for (const member of this.members) member.start();
     this.watch.start();
     this.writer.start();
-    const deadlineMs = performance.now() + STANDS_WITHIN_MS;
-    while (!signal.aborted && !(await this.stands())) {
+    const deadlineMs = performance.now() + READY_WITHIN_MS;
+    while (!signal.aborted && !(await this.isReady())) {
       if (this.#endedEarly !== undefined) throw this.#notStarted(this.#endedEarly);
       if (performance.now() > deadlineMs)
-        throw this.#notStarted(`The cluster does not stand after ${STANDS_WITHIN_MS / 1_000} s.`);
-      await sleep(LOOK_EVERY_MS);
+        throw this.#notStarted(DEMO_ERRORS.clusterNotReady({ seconds: READY_WITHIN_MS / 1_000 }));
+      await sleep(POLL_MS);
     }
   }
 
-  /** Whole, and so far that the first fault can lose nothing: a new cluster has no synchronous standby at first. */
-  async stands(): Promise<boolean> {
+  /** The cluster is healthy and has a synchronous standby, so that the first fault cannot lose a commit. */
+  async isReady(): Promise<boolean> {
     const outcome = await this.outcome();
-    return isRecovered(outcome) && (this.members.length === 1 || outcome.standing.isSynchronous);
+    return isRecovered(outcome) && (this.members.length === 1 || outcome.topology.isSynchronous);
   }
 
   async outcome(): Promise<Outcome> {
-    const standing = await this.standing();
+    const topology = await this.topology();
     const silenceMs = this.writer.ledger.silenceMs(performance.now());
     const isServed = silenceMs !== undefined && silenceMs < FRESH_ACK_MS;
     return {
-      standing,
+      topology,
       expected: this.members.filter(({ harm }) => harm === 'none').map(({ name }) => name),
       acknowledgedBy: isServed ? this.writer.writesTo : undefined,
     };
   }
 
-  standing(): Promise<Standing> {
-    return this.#standingWatch.look();
+  topology(): Promise<Topology> {
+    return this.#topologyWatch.query();
   }
 
-  /** Ends all that was started, however far the start came. */
+  /** Stops everything that was started, even after a partial start. */
   async stop(): Promise<void> {
     await Promise.all([this.writer.stop(), this.watch.stop()]);
-    this.#standingWatch.close();
+    this.#topologyWatch.close();
     await Promise.all(this.members.map((member) => member.stop()));
     await this.#etcd.stop();
   }
@@ -121,16 +123,16 @@ export class DemoCluster {
   }
 
   #agentEnded(name: string, how: string): void {
-    this.#endedEarly ??= `The agent of ${name} ended (${how}).`;
-    this.#options.onEvent(name, `the agent ended by itself (${how})`);
+    this.#endedEarly ??= DEMO_ERRORS.agentExited({ member: name, status: how });
+    this.#options.onEvent(name, `the agent exited unexpectedly (${how})`);
   }
 
-  #notStarted(why: string): StartError {
+  #notStarted(problem: Problem): StartError {
     const { path } = this.#options.home;
     const logs = this.members.flatMap(({ name, node }) => {
       const lines = lastLinesOf(node.logFile, LOG_LINES).map((line) => `  ${line}`);
       return [`Last lines of ${join(path, `${name}.log`)}:`, ...lines];
     });
-    return new StartError([why, ...logs].join('\n'));
+    return new StartError(problem, { logLines: logs });
   }
 }

@@ -1,4 +1,4 @@
-// Prepares the directory of one run: clears up after an earlier demo, chooses ports, writes the members' files.
+// Prepares the directory for one run: cleans up after an earlier demo, chooses ports and writes the members' files.
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectionString, passwordFileText } from './connection-string.ts';
@@ -21,7 +21,7 @@ export interface DemoHome {
   readonly path: string;
   /** The directory stays when the demo ends. */
   readonly kept: boolean;
-  /** It holds a cluster of an earlier demo. */
+  /** The directory holds the cluster of an earlier demo. */
   readonly resumed: boolean;
   readonly record: DemoRecord;
   readonly members: readonly MemberPlace[];
@@ -29,27 +29,27 @@ export interface DemoHome {
 }
 
 const ETCD_COUNT = 3;
-const LEFT_ENDS_WITHIN_MS = 10_000;
+const LEFTOVER_EXIT_MS = 10_000;
 
 export async function prepareHome(options: DemoOptions): Promise<DemoHome> {
   const owner = findServerOwner();
   const directory = openStateDirectory(options.dir);
   try {
     requireReachable(owner, directory.path);
-    return await furnish(options, directory, owner);
+    return await populate(options, directory, owner);
   } catch (error) {
     if (!directory.existed && directory.left === undefined) await removeStateDirectory(directory.path);
     throw error;
   }
 }
 
-async function furnish(
+async function populate(
   options: DemoOptions,
   directory: StateDirectory,
   owner: ServerOwner | undefined,
 ): Promise<DemoHome> {
   const { path } = directory;
-  if (directory.left !== undefined) await endLeftovers(path, directory.left);
+  if (directory.left !== undefined) await stopLeftovers(path, directory.left);
   const resumed = resumable(directory);
   if (directory.left !== undefined && resumed === undefined) emptyStateDirectory(path);
   const record = await newRecord(options, directory, resumed);
@@ -88,7 +88,7 @@ export function logFileOf(path: string, name: string): string {
   return join(path, `${name}.log`);
 }
 
-/** What a demo that was killed left behind in a directory that was not to be kept is of no use. */
+/** Only a kept cluster is resumed. Leftovers of a killed demo are discarded. */
 function resumable({ left }: StateDirectory): DemoRecord | undefined {
   return left?.kept === true ? left : undefined;
 }
@@ -100,11 +100,11 @@ function memberPlaces(path: string, { members }: DemoPorts): readonly MemberPlac
   });
 }
 
-/** Only what that demo noted, and what works in its members' data directories. */
-async function endLeftovers(path: string, { started, ports }: DemoRecord): Promise<void> {
+/** Stops only the processes in that demo's record, and those running in its members' data directories. */
+async function stopLeftovers(path: string, { started, ports }: DemoRecord): Promise<void> {
   signalAll(started, 'SIGCONT');
   signalAll(started, 'SIGTERM');
-  if (!(await waitForExit(started, LEFT_ENDS_WITHIN_MS))) signalAll(started, 'SIGKILL');
+  if (!(await waitForExit(started, LEFTOVER_EXIT_MS))) signalAll(started, 'SIGKILL');
   const places = memberPlaces(path, ports);
   const left = places.map(({ name, dataDir }) => memberProcesses(dataDir, configFileOf(path, name)));
   await Promise.all(left.map(abortProcesses));

@@ -1,5 +1,4 @@
-// What the demo notes about itself in its directory: enough to resume a kept cluster, and to clear up after a demo that
-// was killed.
+// The demo's record in its directory. It is used to resume a kept cluster and to clean up after a demo that was killed.
 import { randomBytes } from 'node:crypto';
 import type { DemoPorts } from './ports.ts';
 import type { ProcessId } from '../lab/process/processes.ts';
@@ -15,7 +14,7 @@ export interface DemoRecord {
   readonly version: 1;
   /** The demo that uses, or last used, the directory. */
   readonly demo: ProcessId;
-  /** What it started and did not see end. */
+  /** The processes that it started and has not seen exit. */
   readonly started: readonly ProcessId[];
   /** The directory outlives the demo. */
   readonly kept: boolean;
@@ -74,7 +73,7 @@ function processFrom(value: unknown): ProcessId | undefined {
   return typeof pid === 'number' && pid > 1 && typeof startTicks === 'number' ? { pid, startTicks } : undefined;
 }
 
-/** undefined: not a list, or one with something else in it. */
+/** undefined if the value is not a list or has an invalid item. */
 function listFrom<T>(value: unknown, decode: (item: unknown) => T | undefined): readonly T[] | undefined {
   if (!Array.isArray(value)) return undefined;
   const decoded = value.map(decode).filter((item) => item !== undefined);

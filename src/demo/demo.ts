@@ -1,4 +1,4 @@
-// One run of the demo, from nothing to the verdict.
+// One run of the demo, from startup to the verdict.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ActionContext, perform } from './actions.ts';
 import { DemoCluster } from './demo-cluster.ts';
@@ -7,6 +7,7 @@ import type { DemoOptions } from './options.ts';
 import type { Picture, ShownEvent } from './picture.ts';
 import type { Action } from './script.ts';
 import { seconds } from './screen.ts';
+import { DEMO_ERRORS } from '../errors/demo.ts';
 import { StartError } from '../lab/start-error.ts';
 import { removeStateDirectory } from './state-directory.ts';
 import { countStreaming, isRecovered, type Verdict } from './verdict.ts';
@@ -15,23 +16,24 @@ import type { View } from './view.ts';
 export interface DemoRun {
   readonly options: DemoOptions;
   readonly view: View;
-  /** The keys that are pressed, and whatever the script says. */
+  /** Actions from the script and from key presses. */
   readonly actions: ActionQueue;
-  /** Aborted: stop everything now. */
+  /** Aborted when the demo must stop immediately. */
   readonly interrupted: AbortSignal;
 }
 
 export type DemoEnd =
-  { readonly kind: 'verdict'; readonly verdict: Verdict } | { readonly kind: 'not started'; readonly why: string };
+  | { readonly kind: 'verdict'; readonly verdict: Verdict }
+  | { readonly kind: 'not started'; readonly error: StartError };
 
 const RECOVERS_WITHIN_MS = 30_000;
 const VERIFIES_WITHIN_MS = 15_000;
-/** Who presses Ctrl-C does not wait for a failover. */
-const VERIFIES_HASTILY_WITHIN_MS = 1_500;
-const LOOK_EVERY_MS = 250;
+/** After Ctrl-C, do not wait for a failover. */
+const VERIFIES_AFTER_INTERRUPT_WITHIN_MS = 1_500;
+const POLL_MS = 250;
 const EVENTS_MAX = 200;
 
-/** Actions one after the other, in the order in which they were asked for. */
+/** A first-in, first-out queue of actions. */
 export class ActionQueue {
   readonly #waiting: Action[] = [];
   #wake: (() => void) | undefined;
@@ -42,7 +44,7 @@ export class ActionQueue {
     this.#wake?.();
   }
 
-  /** Nothing more comes: after what waits, the demo ends. */
+  /** Ends the demo after the queued actions. */
   close(): void {
     this.#closed = true;
     this.#wake?.();
@@ -68,7 +70,7 @@ export async function runDemo(run: DemoRun): Promise<DemoEnd> {
     return await new Demo(run, home).run();
   } catch (error) {
     if (!(error instanceof StartError)) throw error;
-    return { kind: 'not started', why: error.message };
+    return { kind: 'not started', error };
   }
 }
 
@@ -86,7 +88,7 @@ class Demo {
     this.#home = home;
     this.#cluster = new DemoCluster({
       home,
-      onEvent: (who, text, wallAt) => this.#tell(who, text, wallAt),
+      onEvent: (source, text, wallAt) => this.#report(source, text, wallAt),
       onActivity: (text) => this.#setActivity(text),
     });
   }
@@ -96,9 +98,9 @@ class Demo {
     view.begin(() => this.#picture());
     try {
       await this.#cluster.start(interrupted);
-      if (interrupted.aborted) return { kind: 'not started', why: 'Interrupted before the cluster stood.' };
+      if (interrupted.aborted) throw new StartError(DEMO_ERRORS.interrupted());
       this.#cluster.writer.ledger.measureFrom(performance.now());
-      this.#setActivity(`the cluster stands after ${seconds(this.#sinceStartMs(), 1)}`);
+      this.#setActivity(`the cluster is ready after ${seconds(this.#sinceStartMs(), 1)}`);
       await this.#performAll();
       return { kind: 'verdict', verdict: await this.#judge() };
     } finally {
@@ -106,7 +108,7 @@ class Demo {
     }
   }
 
-  /** Whatever went wrong before, what was started is stopped. */
+  /** Always stops the cluster, even if the view fails. */
   async #end(): Promise<void> {
     try {
       this.#run.view.end();
@@ -115,7 +117,7 @@ class Demo {
       await this.#cluster.stop();
     }
     const { kept, path } = this.#home;
-    if (kept) this.#tell('demo', `the cluster is kept in ${path}; a start with the same options resumes it`);
+    if (kept) this.#report('demo', `the cluster is kept in ${path}; start the demo with the same options to resume it`);
     else await removeStateDirectory(path);
   }
 
@@ -124,7 +126,7 @@ class Demo {
     const context: ActionContext = {
       cluster: this.#cluster,
       restapiPassword: this.#home.record.passwords.restapi,
-      tell: (who, text) => this.#tell(who, text),
+      report: (source, text) => this.#report(source, text),
       signal: interrupted,
     };
     while (true) {
@@ -134,21 +136,21 @@ class Demo {
     }
   }
 
-  /** Gives it half a minute to recover, unless interrupted, and then compares what was promised with what is there. */
+  /** Waits for the cluster to recover, unless interrupted, and then checks that every acknowledged row exists. */
   async #judge(): Promise<Verdict> {
-    this.#setActivity('waiting until every member streams');
+    this.#setActivity('waiting for every replica to stream');
     const deadlineMs = performance.now() + RECOVERS_WITHIN_MS;
     let outcome = await this.#cluster.outcome();
     while (!isRecovered(outcome) && !this.#run.interrupted.aborted && performance.now() < deadlineMs) {
-      await sleep(LOOK_EVERY_MS);
+      await sleep(POLL_MS);
       outcome = await this.#cluster.outcome();
     }
-    this.#setActivity('comparing what was acknowledged with what is there');
+    this.#setActivity('checking that every acknowledged row exists');
     const { writer } = this.#cluster;
     const outageMs = writer.ledger.longestGapMs(performance.now());
     await writer.stop();
     const lost = await writer.verify(this.#verifyDeadline());
-    // The picture that is left behind shall be of this moment.
+    // Refresh the state for the final screen.
     await this.#cluster.watch.poll();
     return {
       recovered: isRecovered(outcome),
@@ -161,7 +163,7 @@ class Demo {
 
   #verifyDeadline(): AbortSignal {
     const { interrupted } = this.#run;
-    if (interrupted.aborted) return AbortSignal.timeout(VERIFIES_HASTILY_WITHIN_MS);
+    if (interrupted.aborted) return AbortSignal.timeout(VERIFIES_AFTER_INTERRUPT_WITHIN_MS);
     return AbortSignal.any([interrupted, AbortSignal.timeout(VERIFIES_WITHIN_MS)]);
   }
 
@@ -187,13 +189,13 @@ class Demo {
 
   #setActivity(text: string): void {
     this.#activity = text;
-    this.#tell('demo', text);
+    this.#report('demo', text);
   }
 
-  /** What an agent tells is heard a little later than it happened, so it brings its own time. */
-  #tell(who: string, text: string, wallAt?: string): void {
+  /** Agent events arrive late because they are polled, so they have their own timestamp. */
+  #report(source: string, text: string, wallAt?: string): void {
     const atMs = wallAt === undefined ? this.#sinceStartMs() : Date.parse(wallAt) - this.#startedAt;
-    const event = { atMs, who, text };
+    const event = { atMs, source, text };
     this.#events.push(event);
     this.#events.sort((a, b) => a.atMs - b.atMs);
     if (this.#events.length > EVENTS_MAX) this.#events.shift();

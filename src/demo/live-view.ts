@@ -1,4 +1,4 @@
-// The live view in a terminal: draws the screen a few times a second and reads keys. No mouse, no themes.
+// The live view in a terminal. It redraws the screen several times a second and reads key presses.
 import type { ReadStream, WriteStream } from 'node:tty';
 import colours from 'picocolors';
 import type { Picture, ShownEvent } from './picture.ts';
@@ -9,7 +9,7 @@ import type { View } from './view.ts';
 
 export interface LiveViewOptions {
   readonly output: WriteStream;
-  /** undefined: nobody can press keys. */
+  /** undefined: stdin is not a terminal. */
   readonly input: ReadStream | undefined;
   readonly onAction: (action: Action) => void;
   readonly onInterrupt: () => void;
@@ -50,7 +50,7 @@ export class LiveView implements View {
     const { output, input } = this.#options;
     this.#picture = picture;
     output.write(ENTER);
-    // However the process ends, the terminal is left as it was.
+    // Restore the terminal however the process exits.
     process.once('exit', this.#leave);
     this.#timer = setInterval(() => this.#draw(), DRAW_EVERY_MS);
     input?.setRawMode(true);
@@ -66,7 +66,7 @@ export class LiveView implements View {
   end(): void {
     process.off('exit', this.#leave);
     this.#leave();
-    // The last picture stays where the ordinary screen comes back.
+    // Print the final state on the normal screen, so that it stays visible.
     if (this.#picture !== undefined) this.#options.output.write(`${this.#lines([]).join('\n')}\n\n`);
   }
 
@@ -97,7 +97,7 @@ export class LiveView implements View {
 
   #lines(keys: readonly string[]): readonly string[] {
     if (this.#picture === undefined) return [];
-    // A terminal that nobody gave a size says 0.
+    // A terminal without a size reports 0.
     const columns = this.#options.output.columns || COLUMNS_DEFAULT;
     const rows = this.#options.output.rows || ROWS_DEFAULT;
     return renderScreen(this.#picture(), { columns, rows, palette: colours, keys }).slice(0, rows);

@@ -1,4 +1,5 @@
-// `kornak demo`: chooses the view, takes signals, and ends with the line and the exit code that scripts read.
+// `kornak demo`: chooses the view, handles signals, and ends with the summary line and exit code that scripts read.
+import { formatProblem } from '../errors/problem.ts';
 import { ActionQueue, type DemoEnd, runDemo } from './demo.ts';
 import { LiveView } from './live-view.ts';
 import { type DemoOptions, readOptions, USAGE } from './options.ts';
@@ -19,7 +20,7 @@ export async function main(argv: readonly string[]): Promise<number> {
   const read = readOptions(argv);
   if (read.kind === 'help') return print(USAGE, 0);
   if (read.kind === 'run') return runAndReport(read.options);
-  console.error(`${read.why}\n\n${USAGE}`);
+  console.error(`${formatProblem(read.problem)}\n\n${USAGE}`);
   return print(verdictLine(NOT_STARTED), EXIT.notStarted);
 }
 
@@ -31,15 +32,15 @@ async function runAndReport(options: DemoOptions): Promise<number> {
   const actions = new ActionQueue();
   for (const action of options.script ?? []) actions.push(action);
   const view = chooseView(actions, interrupt);
-  // With a terminal the keys go on where the script ends.
+  // In a terminal, the user can continue with keys after the script ends.
   if (options.script !== undefined && !isTerminal()) actions.close();
   const end = await runDemo({ options, view, actions, interrupted: interruption.signal });
-  return tell(end);
+  return report(end);
 }
 
-function tell(end: DemoEnd): number {
+function report(end: DemoEnd): number {
   if (end.kind === 'verdict') return print(verdictLine(end.verdict), exitCode(end.verdict));
-  console.error(end.why);
+  console.error([formatProblem(end.error.problem), ...end.error.logLines].join('\n'));
   return print(verdictLine(NOT_STARTED), EXIT.notStarted);
 }
 

@@ -58,7 +58,7 @@ postgresql:
       username: rewind
       password: ${quoted(passwords.rewind)}
   parameters:
-    # A socket's path has a length limit that a directory among the temporary files may not keep.
+    # A path in the temporary directory could exceed the length limit of a Unix socket.
     unix_socket_directories: ''
     # A server killed on purpose then leaves nothing behind outside its data directory.
     dynamic_shared_memory_type: mmap

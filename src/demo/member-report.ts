@@ -1,4 +1,4 @@
-// What one agent tells about itself and its cluster over REST, decoded with distrust: half of it may be missing.
+// Reads an agent's status and cluster view from its REST API. Any field may be missing.
 import { LOOPBACK } from '../lab/network/host.ts';
 import { RESTAPI_USER, type MemberPlace } from './member-file.ts';
 
@@ -10,17 +10,17 @@ export interface ReportedEvent {
   readonly text: string;
 }
 
-/** What an agent does and why. */
+/** An agent's state, and the reason for its last decision. */
 export interface MemberReport {
   readonly role: string;
   readonly state: string;
   readonly why: string;
-  /** What it works on, such as `clone: 41 %`. */
+  /** The running job and its progress, such as `creating the replica: 41 %`. */
   readonly job: string | undefined;
   readonly events: readonly ReportedEvent[];
 }
 
-/** One line of `GET /cluster`. */
+/** One member in `GET /cluster`. */
 export interface ListedMember {
   readonly name: string;
   readonly role: string;
@@ -50,7 +50,7 @@ export async function fetchCluster(member: MemberPlace): Promise<readonly Listed
   return fields === undefined ? undefined : listOf(fields['members']).flatMap(listedFrom);
 }
 
-/** What the agent answered, or why it did not. */
+/** Returns the response body, or the error message if the request failed. */
 export async function requestSwitchover(leader: MemberPlace, password: string): Promise<string> {
   try {
     const answer = await fetch(urlOf(leader, '/switchover'), {

@@ -1,11 +1,13 @@
 import { parseArgs } from 'node:util';
+import { DEMO_ERRORS } from '../errors/demo.ts';
+import type { Problem } from '../errors/problem.ts';
 import { type Action, parseScript } from './script.ts';
 
 export interface DemoOptions {
-  /** undefined: a directory of the demo's own among the temporary files. */
+  /** undefined: use a temporary directory. */
   readonly dir: string | undefined;
   readonly keep: boolean;
-  /** undefined: the keys of the live view say what happens. */
+  /** undefined: actions come only from key presses. */
   readonly script: readonly Action[] | undefined;
   readonly memberCount: number;
 }
@@ -13,17 +15,17 @@ export interface DemoOptions {
 export type ReadOptions =
   | { readonly kind: 'run'; readonly options: DemoOptions }
   | { readonly kind: 'help' }
-  | { readonly kind: 'invalid'; readonly why: string };
+  | { readonly kind: 'invalid'; readonly problem: Problem };
 
 export const USAGE = `usage: kornak demo [--script "WORDS"] [--dir DIR] [--keep] [--members N]
 
-Starts three etcd members and three agents, each with a PostgreSQL of its own, and shows how they fail over.
+Starts three etcd members and three agents, each with its own PostgreSQL, and shows how they fail over.
 
-  --script "WORDS"  what to do, such as "wait 5; kill-leader; wait 10; restore; wait 10; quit"
+  --script "WORDS"  actions to run, such as "wait 5; kill-leader; wait 10; restore; wait 10; quit"
                     kill-leader kill-postgres kill-agent freeze-leader switchover restore wait SECONDS quit
-  --dir DIR         where everything is kept while it runs (default: a directory among the temporary files)
-  --keep            leave that directory; a later start with the same directory resumes the cluster
-  --members N       PostgreSQL members, 1 to 5 (default: 3)
+  --dir DIR         directory for data and logs (default: a temporary directory)
+  --keep            keep the directory; a later run with the same directory resumes the cluster
+  --members N       number of PostgreSQL members, 1 to 5 (default: 3)
 
 Exit status: 0 recovered and nothing lost, 1 not recovered, 2 acknowledged rows lost, 3 could not start.`;
 
@@ -31,21 +33,21 @@ const MEMBERS_MAX = 5;
 
 export function readOptions(argv: readonly string[]): ReadOptions {
   const parsed = parse(argv);
-  if (typeof parsed === 'string') return { kind: 'invalid', why: parsed };
+  if (typeof parsed === 'string') return { kind: 'invalid', problem: DEMO_ERRORS.invalidArguments({ detail: parsed }) };
   const { dir, keep = false, script, members = '3', help = false } = parsed;
   if (help) return { kind: 'help' };
   const memberCount = /^\d$/.test(members) ? Number(members) : 0;
   if (memberCount < 1 || memberCount > MEMBERS_MAX) {
-    return { kind: 'invalid', why: `--members must be 1 to ${MEMBERS_MAX}, not "${members}"` };
+    return { kind: 'invalid', problem: DEMO_ERRORS.invalidMemberCount({ max: MEMBERS_MAX, value: members }) };
   }
-  if (dir === '') return { kind: 'invalid', why: '--dir names no directory' };
+  if (dir === '') return { kind: 'invalid', problem: DEMO_ERRORS.emptyDirectoryOption() };
   if (script === undefined) return { kind: 'run', options: { dir, keep, script, memberCount } };
   const words = parseScript(script);
-  if (words.kind === 'invalid') return { kind: 'invalid', why: `--script: ${words.why}` };
+  if (words.kind === 'invalid') return words;
   return { kind: 'run', options: { dir, keep, script: words.actions, memberCount } };
 }
 
-/** The values, or why there are none. */
+/** Returns the values, or the parser's error message. */
 function parse(argv: readonly string[]) {
   try {
     return parseArgs({
@@ -56,7 +58,7 @@ function parse(argv: readonly string[]) {
         script: { type: 'string' },
         members: { type: 'string' },
         help: { type: 'boolean', short: 'h' },
-        // The launcher's answer to its own question; nothing is left to ask here.
+        // Used by the launcher to confirm package installation. Ignored here.
         yes: { type: 'boolean' },
       },
     }).values;

@@ -1,11 +1,11 @@
-// All that the demo has to show at one moment, as data.
+// A snapshot of everything that the demo displays.
 import type { MemberPicture } from './cluster-watch.ts';
 
 export interface ShownEvent {
   /** Since the demo began. */
   readonly atMs: number;
-  /** Who: a member, or `you`, or `demo`. */
-  readonly who: string;
+  /** A member's name, `you` or `demo`. */
+  readonly source: string;
   readonly text: string;
 }
 
@@ -20,7 +20,7 @@ export interface WriterPicture {
 
 export interface Picture {
   readonly sinceStartMs: number;
-  /** What the demo is at, such as `starting etcd`. */
+  /** The current phase, such as `starting etcd`. */
   readonly activity: string;
   readonly members: readonly MemberPicture[];
   /** The newest last. */

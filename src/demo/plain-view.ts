@@ -1,11 +1,11 @@
-// Without a terminal: one line for each thing that happened, and one for each change of the topology or the writer.
+// Output without a terminal: one line for each event, and one for each change in the topology or the writer.
 import type { MemberPicture } from './cluster-watch.ts';
 import type { Picture, ShownEvent } from './picture.ts';
 import { seconds, writerText } from './screen.ts';
 import type { View } from './view.ts';
 
-const LOOK_EVERY_MS = 250;
-/** A sign of life while nothing changes. */
+const POLL_MS = 250;
+/** Interval of the writer's status line while nothing changes. */
 const WRITER_EVERY_MS = 10_000;
 
 export class PlainView implements View {
@@ -21,7 +21,7 @@ export class PlainView implements View {
   }
 
   begin(picture: () => Picture): void {
-    this.#timer = setInterval(() => this.#look(picture()), LOOK_EVERY_MS);
+    this.#timer = setInterval(() => this.#printChanges(picture()), POLL_MS);
   }
 
   event(event: ShownEvent): void {
@@ -32,7 +32,7 @@ export class PlainView implements View {
     clearInterval(this.#timer);
   }
 
-  #look(picture: Picture): void {
+  #printChanges(picture: Picture): void {
     const topology = picture.members.map(memberText).join(' | ');
     const isKnown = picture.members.some(({ role }) => role !== '');
     if (isKnown && topology !== this.#topology) this.#line(picture.sinceStartMs, topology);
@@ -58,8 +58,8 @@ export class PlainView implements View {
   }
 }
 
-export function plainEventText({ atMs, who, text }: ShownEvent): string {
-  return timedText(atMs, `${who}: ${text}`);
+export function plainEventText({ atMs, source, text }: ShownEvent): string {
+  return timedText(atMs, `${source}: ${text}`);
 }
 
 function timedText(atMs: number, text: string): string {
@@ -71,7 +71,7 @@ export function memberText({ name, harm, agentEnded, role, state, timeline, job 
   if (harm !== 'none') return `${name} ${harm}`;
   if (agentEnded) return `${name} without agent`;
   const words = [name, role, state, timeline === undefined ? '' : `TL ${timeline}`];
-  // A percentage changes with every look.
+  // Omit the progress, which changes on every poll.
   const work = job === undefined ? '' : `(${job.replace(/:.*/, '')})`;
   return [...words, work].filter((word) => word !== '').join(' ');
 }

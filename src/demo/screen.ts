@@ -1,4 +1,4 @@
-// The live view as text: pure, one line an element, none longer than the terminal is wide.
+// Renders the live view as lines of text that fit the terminal's width. Pure.
 import type { MemberPicture } from './cluster-watch.ts';
 import type { Picture, ShownEvent, WriterPicture } from './picture.ts';
 
@@ -15,7 +15,7 @@ export interface ScreenOptions {
   readonly columns: number;
   readonly rows: number;
   readonly palette: Palette;
-  /** What can be pressed; none where nobody can. */
+  /** Key hints. Empty if there is no keyboard input. */
   readonly keys: readonly string[];
 }
 
@@ -71,17 +71,17 @@ function colourOf(member: MemberPicture | undefined, palette: Palette): (text: s
   return member.state === 'streaming' ? (text) => text : (text) => palette.yellow(text);
 }
 
-function eventLine({ atMs, who, text }: ShownEvent, { columns, palette }: ScreenOptions): string {
+function eventLine({ atMs, source, text }: ShownEvent, { columns, palette }: ScreenOptions): string {
   const time = seconds(atMs, 2).padStart(9);
-  const colour = who === 'you' ? palette.cyan(who.padEnd(7)) : who.padEnd(7);
+  const colour = source === 'you' ? palette.cyan(source.padEnd(7)) : source.padEnd(7);
   return `${palette.dim(time)}  ${colour} ${clip(text, columns - 19)}`;
 }
 
-/** Without colours, as both views say it. */
+/** The writer's status without colors, shared by both views. */
 export function writerText({ writesTo, acknowledged, ratePerSecond, ...rest }: WriterPicture): string {
   const now =
     rest.presentOutageMs === undefined
-      ? `${ratePerSecond} rows/s to ${writesTo ?? 'nobody yet'}`
+      ? `${ratePerSecond} rows/s ${writesTo === undefined ? '(not connected)' : `to ${writesTo}`}`
       : `nothing acknowledged for ${seconds(rest.presentOutageMs, 1)}`;
   const outage = rest.lastOutageMs === undefined ? 'none' : seconds(rest.lastOutageMs, 2);
   return `${now}, acknowledged ${acknowledged}, last outage ${outage}, lost ${rest.lost ?? 0}`;
@@ -93,7 +93,7 @@ function writerLines(writer: WriterPicture, { columns, palette }: ScreenOptions)
   return [`${palette.bold('Writer')}  ${isBad ? palette.red(text) : text}`];
 }
 
-/** Whole, over as many lines as it takes: it is there to be copied. */
+/** Wrapped instead of clipped, so that it can be copied. */
 function connectionLines(connection: string, { columns, palette }: ScreenOptions): readonly string[] {
   const command = `psql '${connection}'`;
   const chunks = Array.from({ length: Math.ceil(command.length / columns) }, (_, index) =>

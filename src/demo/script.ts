@@ -1,4 +1,7 @@
-// The words of the demo: what a script says and what each key of the live view stands for.
+// The demo's actions, and the parser for --script.
+
+import { DEMO_ERRORS } from '../errors/demo.ts';
+import type { Problem } from '../errors/problem.ts';
 
 export const FAULTS = ['kill-leader', 'kill-postgres', 'kill-agent', 'freeze-leader'] as const;
 
@@ -8,7 +11,8 @@ export type Action =
   { readonly kind: Fault | 'switchover' | 'restore' | 'quit' } | { readonly kind: 'wait'; readonly seconds: number };
 
 export type ParsedScript =
-  { readonly kind: 'script'; readonly actions: readonly Action[] } | { readonly kind: 'invalid'; readonly why: string };
+  | { readonly kind: 'script'; readonly actions: readonly Action[] }
+  | { readonly kind: 'invalid'; readonly problem: Problem };
 
 const PLAIN_WORDS = [...FAULTS, 'switchover', 'restore', 'quit'] as const;
 const WAIT_SECONDS_MAX = 86_400;
@@ -19,11 +23,12 @@ export function parseScript(text: string): ParsedScript {
   const actions: Action[] = [];
   for (const statement of statements.filter((words) => words !== '')) {
     const action = parseStatement(statement);
-    if (action === undefined) return { kind: 'invalid', why: `"${statement}" is none of: ${knownWords()}` };
+    if (action === undefined)
+      return { kind: 'invalid', problem: DEMO_ERRORS.unknownScriptWord({ statement, words: knownWords() }) };
     actions.push(action);
   }
   const end = actions.findIndex(({ kind }) => kind === 'quit');
-  if (end !== -1 && end !== actions.length - 1) return { kind: 'invalid', why: 'nothing can follow "quit"' };
+  if (end !== -1 && end !== actions.length - 1) return { kind: 'invalid', problem: DEMO_ERRORS.statementAfterQuit() };
   return { kind: 'script', actions };
 }
 
@@ -43,5 +48,5 @@ function waitFor(seconds: number): Action | undefined {
 }
 
 function knownWords(): string {
-  return [...PLAIN_WORDS, 'wait SECONDS'].join(', ');
+  return [...PLAIN_WORDS, `wait SECONDS (at most ${WAIT_SECONDS_MAX})`].join(', ');
 }

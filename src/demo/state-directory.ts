@@ -1,5 +1,5 @@
-// Where the demo keeps everything, outside the checkout. A directory is the demo's when its record stands in it; any
-// other that is not empty is left alone.
+// The directory for the demo's data, outside the checkout. A directory belongs to the demo if it contains the demo's record. Any other
+// non-empty directory is left alone.
 import {
   chmodSync,
   existsSync,
@@ -17,22 +17,23 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type DemoRecord, recordFrom, recordText } from './demo-record.ts';
 import { isAlive } from '../system/process-table.ts';
+import { DEMO_ERRORS } from '../errors/demo.ts';
 import { StartError } from '../lab/start-error.ts';
 
 export interface StateDirectory {
-  /** Without symbolic links, as the kernel names working directories. */
+  /** With symbolic links resolved, to match the working directories that the kernel reports. */
   readonly path: string;
-  /** What an earlier demo left there; undefined: nothing to resume. */
+  /** The record of an earlier demo, if there is one. */
   readonly left: DemoRecord | undefined;
-  /** It was there before us, so it stays. */
+  /** The directory existed before this run, so it is not deleted. */
   readonly existed: boolean;
 }
 
 const RECORD_NAME = 'demo.json';
 const DEFAULTS_MAX = 20;
 
-export function openStateDirectory(wished: string | undefined): StateDirectory {
-  return wished === undefined ? openDefault() : openGiven(resolve(wished));
+export function openStateDirectory(requested: string | undefined): StateDirectory {
+  return requested === undefined ? openDefault() : openGiven(resolve(requested));
 }
 
 export function writeRecord(dir: string, record: DemoRecord): void {
@@ -45,7 +46,7 @@ export function emptyStateDirectory(dir: string): void {
   for (const name of readdirSync(dir)) rmSync(join(dir, name), { recursive: true, force: true });
 }
 
-/** Some seconds where the file system discards blocks as it deletes. */
+/** Can take seconds on a file system that discards blocks on delete. */
 export function removeStateDirectory(dir: string): Promise<void> {
   return rm(dir, { recursive: true, force: true });
 }
@@ -56,43 +57,41 @@ function openGiven(dir: string): StateDirectory {
   const path = realpathSync(dir);
   const left = readRecord(path);
   if (left === undefined && readdirSync(path).length > 0) {
-    throw new StartError(`${dir} is not empty and not a demo's. Choose another directory with --dir.`);
+    throw new StartError(DEMO_ERRORS.directoryNotEmpty({ dir }));
   }
-  if (isInUse(left)) throw new StartError(`${dir} is used by a demo that runs (pid ${left?.demo.pid}).`);
+  if (left !== undefined && isAlive(left.demo))
+    throw new StartError(DEMO_ERRORS.directoryInUse({ dir, pid: left.demo.pid }));
   return { path, left, existed };
 }
 
-/** A kept one is resumed; while one is in use, the next. Its name is known, so others' directories are kept away from. */
+/** Resumes a kept directory, and skips one that is in use. The names are predictable, so directories of other users are skipped too. */
 function openDefault(): StateDirectory {
   const uid = process.getuid?.() ?? 0;
   for (let number = 1; number <= DEFAULTS_MAX; number += 1) {
     const dir = join(tmpdir(), number === 1 ? `kornak-demo-${uid}` : `kornak-demo-${uid}-${number}`);
     if (createOwn(dir)) return { path: realpathSync(dir), left: undefined, existed: false };
     const left = isOwn(dir, uid) ? readRecord(dir) : undefined;
-    if (left !== undefined && !isInUse(left)) return { path: realpathSync(dir), left, existed: left.kept };
+    if (left !== undefined && !isAlive(left.demo)) return { path: realpathSync(dir), left, existed: left.kept };
   }
-  throw new StartError(`No free directory in ${tmpdir()}. Name one with --dir.`);
+  throw new StartError(DEMO_ERRORS.noFreeDirectory({ dir: tmpdir() }));
 }
 
 function createOwn(dir: string): boolean {
   try {
     mkdirSync(dir);
-    // Whatever the umask says: PostgreSQL's owner must be able to enter.
+    // PostgreSQL's account must be able to enter, regardless of the umask.
     chmodSync(dir, 0o755);
     return true;
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'EEXIST') return false;
-    throw new StartError(`${dir} cannot be created. Name another directory with --dir.`, { cause: error });
+    const detail = error instanceof Error && 'code' in error ? String(error.code) : String(error);
+    if (detail === 'EEXIST') return false;
+    throw new StartError(DEMO_ERRORS.cannotCreateDirectory({ dir, detail }), { cause: error });
   }
 }
 
 function isOwn(dir: string, uid: number): boolean {
   const found = lstatSync(dir);
   return found.isDirectory() && found.uid === uid;
-}
-
-function isInUse(left: DemoRecord | undefined): boolean {
-  return left !== undefined && isAlive(left.demo);
 }
 
 function readRecord(dir: string): DemoRecord | undefined {

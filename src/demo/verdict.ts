@@ -1,11 +1,11 @@
-// How it ended: pure, so that each outcome can be tested.
-import type { Standing } from './standing.ts';
+// The demo's result. Pure, so that each outcome can be tested.
+import type { Topology } from './topology.ts';
 
 export interface Outcome {
-  readonly standing: Standing;
-  /** Members that nobody took down. */
+  readonly topology: Topology;
+  /** The members that were not killed or frozen on purpose. */
   readonly expected: readonly string[];
-  /** Where the writer's inserts are being acknowledged; undefined: nowhere. */
+  /** The member that is acknowledging the writer's inserts, if any. */
   readonly acknowledgedBy: string | undefined;
 }
 
@@ -23,16 +23,16 @@ export const EXIT = { recovered: 0, notRecovered: 1, lost: 2, notStarted: 3 } as
 
 /** One primary acknowledges writes, and every member not taken down on purpose streams from it. */
 export function isRecovered(outcome: Outcome): boolean {
-  const { primaries } = outcome.standing;
+  const { primaries } = outcome.topology;
   const { streaming, shouldStream } = countStreaming(outcome);
   return primaries.length === 1 && primaries[0] === outcome.acknowledgedBy && streaming === shouldStream;
 }
 
-export function countStreaming({ standing, expected }: Outcome): Pick<Verdict, 'streaming' | 'shouldStream'> {
-  const replicas = expected.filter((name) => !standing.primaries.includes(name));
-  // Without a primary one of them ought to be it.
-  const shouldStream = standing.primaries.length === 0 ? Math.max(0, replicas.length - 1) : replicas.length;
-  return { streaming: replicas.filter((name) => standing.streaming.includes(name)).length, shouldStream };
+export function countStreaming({ topology, expected }: Outcome): Pick<Verdict, 'streaming' | 'shouldStream'> {
+  const replicas = expected.filter((name) => !topology.primaries.includes(name));
+  // Without a primary, one of these members should become the primary.
+  const shouldStream = topology.primaries.length === 0 ? Math.max(0, replicas.length - 1) : replicas.length;
+  return { streaming: replicas.filter((name) => topology.streaming.includes(name)).length, shouldStream };
 }
 
 /** The line that scripts read. */
@@ -47,7 +47,7 @@ export function verdictLine(verdict: Verdict): string {
   ].join(' ');
 }
 
-/** Rows that are gone are worse than a cluster that is not whole. */
+/** Lost rows take precedence over a failed recovery. */
 export function exitCode({ recovered, lost }: Verdict): number {
   if (lost !== undefined && lost > 0) return EXIT.lost;
   return recovered && lost === 0 ? EXIT.recovered : EXIT.notRecovered;

@@ -1,10 +1,10 @@
 import type { Picture, ShownEvent } from './picture.ts';
 
-/** What the demo shows itself through: a terminal's live view, or plain lines. */
+/** The demo's output: a live view in a terminal, or plain lines. */
 export interface View {
-  /** Called once, when there is something to draw from. */
+  /** Called once, when snapshots become available. */
   begin(picture: () => Picture): void;
   event(event: ShownEvent): void;
-  /** Gives the terminal back; events that still come are ordinary lines. */
+  /** Restores the terminal. Later events are printed as plain lines. */
   end(): void;
 }

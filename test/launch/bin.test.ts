@@ -57,7 +57,7 @@ describe.each(['kornak', 'kornakctl'])('%s', (name) => {
     expect(scratch.run(launcher(), ['x']).status).toBe(0);
   });
 
-  test('passes arguments on and ends with the exit code, though timers are left', () => {
+  test('forwards arguments and exits with the exit code even if timers are pending', () => {
     giveBuild();
     const { status, stdout } = scratch.run(launcher(), ['a b', '70'], { cwd: '/usr' });
     expect(status).toBe(70);

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { buildScratchHouse, layers, type ScratchHouse } from './scratch-house.ts';
+import { buildScratchRepo, layers, type ScratchRepo } from './scratch-repo.ts';
 
-/** The arrows of the architecture: who may import whom. */
+/** The allowed imports between the folders of src. */
 const mayImport: Record<string, readonly string[]> = {
   core: ['errors'],
   ports: ['errors', 'core'],
@@ -21,56 +21,56 @@ const mayImport: Record<string, readonly string[]> = {
 };
 const pure = ['core', 'ports', 'runtime', 'sim'];
 
-let house: ScratchHouse;
+let repo: ScratchRepo;
 
 beforeEach(() => {
-  house = buildScratchHouse();
+  repo = buildScratchRepo();
 });
 
 afterEach(() => {
-  house.remove();
+  repo.remove();
 });
 
-test('every folder of src has its arrows here', () => {
+test('every folder of src is listed here', () => {
   expect([...layers()].toSorted()).toEqual(Object.keys(mayImport).toSorted());
 });
 
-test('imports go along the arrows and no other way', () => {
+test('only the listed imports are allowed', () => {
   const forbidden: string[] = [];
   for (const from of layers()) {
-    house.write(`src/${from}/model/thing.ts`, 'export const thing = 1;\n');
+    repo.write(`src/${from}/model/thing.ts`, 'export const thing = 1;\n');
     for (const to of layers().filter((other) => other !== from)) {
       const path = `src/${from}/uses-${to}.ts`;
-      house.write(path, `import { thing } from '../${to}/model/thing.ts';\n\nexport const twice = thing * 2;\n`);
+      repo.write(path, `import { thing } from '../${to}/model/thing.ts';\n\nexport const twice = thing * 2;\n`);
       if (mayImport[from]?.includes(to) !== true) forbidden.push(`${path}: no-restricted-imports`);
     }
   }
-  expect([...house.lint()].toSorted()).toEqual(forbidden.toSorted());
+  expect([...repo.lint()].toSorted()).toEqual(forbidden.toSorted());
 });
 
 test('no source folder imports from test/', () => {
-  house.write('test/support/thing.ts', 'export const thing = 1;\n');
+  repo.write('test/support/thing.ts', 'export const thing = 1;\n');
   for (const layer of layers())
-    house.write(`src/${layer}/bad.ts`, "export { thing } from '../../test/support/thing.ts';\n");
-  expect(new Set(house.lint())).toEqual(new Set(layers().map((layer) => `src/${layer}/bad.ts: no-restricted-imports`)));
+    repo.write(`src/${layer}/bad.ts`, "export { thing } from '../../test/support/thing.ts';\n");
+  expect(new Set(repo.lint())).toEqual(new Set(layers().map((layer) => `src/${layer}/bad.ts: no-restricted-imports`)));
 });
 
-test('the guard brings no package along', () => {
-  house.write('src/guard/good.ts', "export { join } from 'node:path';\n");
-  house.write('src/guard/bad.ts', "export { z } from 'zod';\n");
-  expect(house.lint()).toEqual(['src/guard/bad.ts: no-restricted-imports']);
+test('the guard imports no package', () => {
+  repo.write('src/guard/good.ts', "export { join } from 'node:path';\n");
+  repo.write('src/guard/bad.ts', "export { z } from 'zod';\n");
+  expect(repo.lint()).toEqual(['src/guard/bad.ts: no-restricted-imports']);
 });
 
 test('the compiler by itself refuses an import of a folder that is not referenced', () => {
-  house.write('src/store/thing.ts', 'export const thing = 1;\n');
-  house.write('src/core/bad.ts', "export { thing } from '../store/thing.ts';\n");
-  expect(house.compile().join('\n')).toMatch(/^src\/core\/bad\.ts.*error TS(6059|6307)/m);
+  repo.write('src/store/thing.ts', 'export const thing = 1;\n');
+  repo.write('src/core/bad.ts', "export { thing } from '../store/thing.ts';\n");
+  expect(repo.compile().join('\n')).toMatch(/^src\/core\/bad\.ts.*error TS(6059|6307)/m);
 });
 
-test.each(['ports', 'config', 'api', 'ctl'])('%s sees the model and not how decisions are made', (layer) => {
-  house.write('src/core/decide/thing.ts', 'export const thing = 1;\n');
-  house.write(`src/${layer}/bad.ts`, "export { thing } from '../core/decide/thing.ts';\n");
-  expect(house.lint()).toEqual([`src/${layer}/bad.ts: no-restricted-imports`]);
+test.each(['ports', 'config', 'api', 'ctl'])('%s may import the model but not the decision rules', (layer) => {
+  repo.write('src/core/decide/thing.ts', 'export const thing = 1;\n');
+  repo.write(`src/${layer}/bad.ts`, "export { thing } from '../core/decide/thing.ts';\n");
+  expect(repo.lint()).toEqual([`src/${layer}/bad.ts: no-restricted-imports`]);
 });
 
 describe.each(pure)('%s', (layer) => {
@@ -81,15 +81,15 @@ describe.each(pure)('%s', (layer) => {
     { name: 'the console', code: "console.log('x');\nexport {};" },
     { name: 'a node module', code: "export { readFileSync } from 'node:fs';" },
   ])('does not compile with $name', ({ code }) => {
-    house.write(`src/${layer}/bad.ts`, `${code}\n`);
-    expect(house.compile().join('\n')).toMatch(new RegExp(`^src/${layer}/bad\\.ts.*error TS`, 'm'));
+    repo.write(`src/${layer}/bad.ts`, `${code}\n`);
+    expect(repo.compile().join('\n')).toMatch(new RegExp(`^src/${layer}/bad\\.ts.*error TS`, 'm'));
   });
 
-  test('may not tell the time, roll dice or use a package', () => {
-    house.write(`src/${layer}/date.ts`, 'export const now = (): number => Date.now();\n');
-    house.write(`src/${layer}/dice.ts`, 'export const roll = (): number => Math.random();\n');
-    house.write(`src/${layer}/package.ts`, "export { z } from 'zod';\n");
-    expect([...house.lint()].toSorted()).toEqual([
+  test('may not read the clock, use random numbers or import a package', () => {
+    repo.write(`src/${layer}/date.ts`, 'export const now = (): number => Date.now();\n');
+    repo.write(`src/${layer}/dice.ts`, 'export const roll = (): number => Math.random();\n');
+    repo.write(`src/${layer}/package.ts`, "export { z } from 'zod';\n");
+    expect([...repo.lint()].toSorted()).toEqual([
       `src/${layer}/date.ts: no-restricted-globals`,
       `src/${layer}/dice.ts: no-restricted-properties`,
       `src/${layer}/package.ts: no-restricted-imports`,
@@ -103,6 +103,6 @@ test.each([
   { rule: 'eqeqeq', code: 'export const same = (a: number, b: number): boolean => a == b;' },
   { rule: 'no-default-export', code: 'export default 1;' },
 ])('the linter knows the types: $rule', ({ rule, code }) => {
-  house.write('src/agent/bad.ts', `${code}\n`);
-  expect(house.lint()).toContain(`src/agent/bad.ts: ${rule}`);
+  repo.write('src/agent/bad.ts', `${code}\n`);
+  expect(repo.lint()).toContain(`src/agent/bad.ts: ${rule}`);
 });

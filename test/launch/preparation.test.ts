@@ -2,13 +2,13 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { repository } from './scratch-house.ts';
+import { repository } from './scratch-repo.ts';
 import { buildScratchPackage, echoProgram, type Outcome, type ScratchPackage } from './scratch-package.ts';
 
 const programs = ['etcd', 'postgres', 'initdb', 'pg_ctl', 'pg_basebackup', 'pg_rewind', 'pg_controldata'];
 const lock = { packages: { '': {}, 'node_modules/a': { version: '1.0.0', integrity: 'sha512-a' } } };
 
-/** Does what `npm ci` and `npm run build` leave behind, and tells what it was asked to do. */
+/** A fake npm that creates the output of `npm ci` and `npm run build`, and prints the command it received. */
 const npm = `import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 console.error('npm asked to', process.argv[2]);
 if (process.argv[2] === 'ci') {
@@ -56,20 +56,20 @@ test('a second start installs and builds nothing', () => {
   expect(asked(start([]))).toEqual([]);
 });
 
-test('a source that changed is built, without installing anew', () => {
+test('a changed source is rebuilt without reinstalling', () => {
   start([]);
   scratch.write('src/demo/main.ts', '', new Date(Date.now() + 60_000));
   expect(asked(start([]))).toEqual(['npm asked to run']);
 });
 
-test('a lock that changed is installed', () => {
+test('a changed lock file causes a reinstall', () => {
   start([]);
   const newer = { packages: { ...lock.packages, 'node_modules/a': { version: '1.0.1', integrity: 'sha512-b' } } };
   scratch.write('package-lock.json', JSON.stringify(newer));
   expect(asked(start([]))).toEqual(['npm asked to ci']);
 });
 
-test('an optional package of another platform is not missed', () => {
+test('an optional package for another platform is not required', () => {
   const other = { packages: { ...lock.packages, 'node_modules/b': { version: '1.0.0', optional: true } } };
   scratch.write('package-lock.json', JSON.stringify(other));
   scratch.write('node_modules/.package-lock.json', JSON.stringify(lock));

@@ -1,9 +1,9 @@
-// A package with Kornak's launchers and programs of its own, so that what a launcher does can be seen by itself.
+// A package with Kornak's launchers and stub programs, for testing the launchers in isolation.
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { repository } from './scratch-house.ts';
+import { repository } from './scratch-repo.ts';
 
 export interface Outcome {
   readonly status: number | null;
@@ -27,7 +27,7 @@ export interface ScratchPackage {
   remove(): void;
 }
 
-/** Says what it was given, and ends as it was told to. */
+/** Prints its arguments and exits with the requested code. */
 export const echoProgram = `export async function main(argv) {
   console.log(JSON.stringify({ argv, pid: process.pid, launcher: process.argv[1], cwd: process.cwd() }));
   setInterval(() => {}, 1000);

@@ -17,7 +17,7 @@ afterEach(() => {
   scratch.remove();
 });
 
-/** On a machine where PATH leads to nothing, as a user who may install nothing. */
+/** Runs with an empty PATH, as a user who cannot install packages. */
 function launch(mode: string): Outcome {
   const user = isRoot ? { uid: nobody } : {};
   return scratch.run(join(scratch.root, 'scripts/launch.mjs'), [mode, '--yes'], {

@@ -2,7 +2,7 @@
 import { chmodSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { repository } from './scratch-house.ts';
+import { repository } from './scratch-repo.ts';
 import { buildScratchPackage, type Outcome, type ScratchPackage } from './scratch-package.ts';
 
 /** Looks up its project or file in results.json, and reports that many passed and failed tests, crashes or hangs. */

@@ -7,7 +7,7 @@ import { serverParameters } from '../../src/core/settings/server-parameters.ts';
 import { fuzzConfigurations } from '../support/config-fuzz.ts';
 import { cases, runs } from './runs.ts';
 
-test('a mutated configuration is taken whole, or refused by the name of a key', () => {
+test('a mutated configuration is applied completely, or refused with the name of a key', () => {
   const count = cases(300);
   const refusedShare = fuzzConfigurations(count, 1) / count;
   expect(refusedShare).toBeGreaterThan(0.2);
@@ -50,7 +50,7 @@ test('timings that fit already are left alone', () => {
   );
 });
 
-test('no parameter carries a line break or a name that is none into postgresql.conf', () => {
+test('no parameter puts a line break or an invalid name into postgresql.conf', () => {
   const parameters = fc.dictionary(fc.string(), fc.anything());
   const fixed = { listenAddresses: '*', port: 5432, clusterName: 'c', majorVersion: 15 };
   fc.assert(

@@ -1,4 +1,4 @@
-/** Boolean words as PostgreSQL and Patroni share them, in any capitals: on, true, yes, 1; off, false, no, 0. undefined for anything else. */
+/** Parses a boolean as PostgreSQL and Patroni do, in any letter case: on, true, yes, 1, off, false, no or 0. */
 export function booleanFromWord(value: unknown): boolean | undefined {
   if (typeof value === 'boolean') return value;
   if (typeof value !== 'string' && typeof value !== 'number') return undefined;

@@ -2,7 +2,7 @@ import { compactJson } from '../layout/compact-json.ts';
 import { isRecord } from '../model/json-record.ts';
 import type { SettingMap } from './read-settings.ts';
 
-/** Dotted paths at which two configurations differ, down to single parameters. Never a value: any may be a secret. */
+/** The dotted paths at which two configurations differ, down to single parameters. Values are omitted because they may be secrets. */
 export function changedPaths(before: SettingMap, after: SettingMap, depth = 3): readonly string[] {
   return [...new Set([...Object.keys(before), ...Object.keys(after)])].flatMap((key) => {
     const [was = {}, is = {}] = [before[key], after[key]];

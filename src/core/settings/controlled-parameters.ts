@@ -1,5 +1,5 @@
-// Parameters of PostgreSQL that must agree between members, or that the agent needs for its own work. Only the dynamic
-// configuration sets them, within bounds; PostgreSQL gets most of them on its command line, where nothing overrides them.
+// PostgreSQL parameters that must be equal on all members, or that the agent depends on. Only the dynamic configuration sets them,
+// within limits. Most are passed on the command line, where nothing can override them.
 import { booleanFromWord } from './boolean-word.ts';
 import { integerFromText } from './quantity.ts';
 
@@ -8,11 +8,11 @@ export interface ControlledParameter {
   readonly fallback: string;
   /** What is accepted, for messages. */
   readonly accepted: string;
-  /** The text for PostgreSQL, or undefined where the value is refused. */
+  /** The text for PostgreSQL, or undefined if the value is invalid. */
   readonly read: (value: unknown) => string | undefined;
 }
 
-/** What the local file alone decides through `postgresql.listen` and `scope`. Never settable by name. */
+/** Derived from `postgresql.listen` and `scope`. They cannot be set as parameters. */
 const FIXED_PARAMETERS: readonly string[] = ['listen_addresses', 'port', 'cluster_name'];
 
 function wholeNumber(name: string, fallback: number, min: number): ControlledParameter {

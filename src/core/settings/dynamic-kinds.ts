@@ -59,7 +59,7 @@ export function duration(info: NumberInfo): Setting<number> {
       note(reader, key, `must be seconds or a duration such as 1500ms or 5s; ${info.default} s is used`);
       return info.default * 1000;
     }
-    if (ms < info.min * 1000) note(reader, key, `is below the least; ${info.min} s is used`);
+    if (ms < info.min * 1000) note(reader, key, `is below the minimum; ${info.min} s is used`);
     return cappedSeconds(reader, key, Math.max(ms / 1000, info.min)) * 1000;
   };
   return { ...info, types: ['duration'], unit: 's', read };

@@ -174,7 +174,7 @@ function readSynchronousMode(reader: SettingReader, key: string): SynchronousMod
 /** A count below 1 contradicts synchronous mode, so it is rejected instead of corrected. */
 function readNodeCount(reader: SettingReader, key: string): number {
   if ((integerFromText(valueOf(reader, key)) ?? 1) < 1) {
-    note(reader, key, 'must be at least 1; to wait for nobody set synchronous_mode: off', 'rejects');
+    note(reader, key, 'must be at least 1; for asynchronous replication, set synchronous_mode: off', 'rejects');
     return 1;
   }
   return NODE_COUNT.read(reader, key, undefined);

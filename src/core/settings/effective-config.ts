@@ -3,8 +3,8 @@ import type { DynamicConfig } from './dynamic-config.ts';
 import { leaderTtlMsMax } from './leader-ttl.ts';
 
 /**
- * What a member's own file may set over the shared configuration; undefined: the file says nothing. `parameters` are the shared
- * ones as far as this member has tried them.
+ * The dynamic settings that a member's file can override. undefined means not overridden. `parameters` are the dynamic parameters that
+ * this member has tested.
  */
 export type LocalOverrides = {
   readonly [
@@ -21,7 +21,7 @@ export type LocalOverrides = {
   ]?: DynamicConfig[Key] | undefined;
 };
 
-/** The shared configuration as it holds on this member: what the local file sets replaces the shared value whole. */
+/** The dynamic configuration in effect on this member. A local value replaces the dynamic one entirely. */
 export function effectiveConfig(dynamic: DynamicConfig, local: LocalOverrides): DynamicConfig {
   const leaderTtlMs = local.leaderTtlMs ?? dynamic.leaderTtlMs;
   return changed(dynamic, {
@@ -33,7 +33,7 @@ export function effectiveConfig(dynamic: DynamicConfig, local: LocalOverrides): 
       local.removeDataDirectoryOnRewindFailure ?? dynamic.removeDataDirectoryOnRewindFailure,
     removeDataDirectoryOnDivergedTimelines:
       local.removeDataDirectoryOnDivergedTimelines ?? dynamic.removeDataDirectoryOnDivergedTimelines,
-    // The file of one member cannot know what the cluster's ttl is by now.
+    // The cluster's ttl may have changed since the local file was validated.
     leaderTtlMs: leaderTtlMs && Math.min(leaderTtlMs, leaderTtlMsMax(dynamic.ttlMs)),
     healthTimeoutMs: local.healthTimeoutMs ?? dynamic.healthTimeoutMs,
     divergence: local.divergence ?? dynamic.divergence,

@@ -1,9 +1,9 @@
-// A whole configuration as it may be shown, and the way back for one that was read, changed and handed in again.
+// Masks the secrets in a configuration, and restores them when an edited copy is written back.
 import { HIDDEN, masked } from './mask.ts';
 import { isRecord } from '../model/json-record.ts';
 import type { SettingMap } from './read-settings.ts';
 
-/** Narrower than for a message: programs compare what they read with what they want. */
+/** Narrower than the pattern for messages, because tools compare the configuration they read with the one they want. */
 const SECRET_KEY =
   /(^|[_.-])((ssl)?pass(word|wd|phrase)?|secret|token|(api|access|secret|license)[-_]?key)$|^auth(orization)?$|passphrase_command$/i;
 const DEPTH_MAX = 32;
@@ -14,24 +14,24 @@ export function withoutSecrets(document: SettingMap): SettingMap {
   return changedMap(document, [], shown);
 }
 
-/** Puts back what was hidden of `stored`. `unknown` names the places whose stars stand for nothing, or for one of several. */
+/** Replaces masks in `given` with the secrets in `stored`. `unknown` lists the masks that match no secret, or more than one. */
 export function withSecretsOf(
   stored: SettingMap,
   given: SettingMap,
 ): { readonly value: SettingMap; readonly unknown: readonly string[] } {
-  const behind = new Map<string, Set<unknown>>();
+  const originals = new Map<string, Set<unknown>>();
   const places = new Set<string>();
   changedMap(stored, [], (value, path) => {
     const key = JSON.stringify([path, shown(value, path)]);
     if (shown(value, path) !== value) places.add(path.join('.'));
-    return behind.set(key, (behind.get(key) ?? new Set()).add(value));
+    return originals.set(key, (originals.get(key) ?? new Set()).add(value));
   });
   const unknown: string[] = [];
   const value = changedMap(given, [], (text, path) => {
     if (!places.has(path.join('.')) || !String(text).includes(HIDDEN)) return text;
-    const [secret, other] = behind.get(JSON.stringify([path, text])) ?? [];
+    const [secret, other] = originals.get(JSON.stringify([path, text])) ?? [];
     if (secret === undefined || other !== undefined)
-      unknown.push(`${path.join('.')}: ${HIDDEN} stands where a secret was; write it out`);
+      unknown.push(`${path.join('.')}: ${HIDDEN} is a masked secret; replace it with the real value`);
     return secret ?? text;
   });
   return { value, unknown };
@@ -48,7 +48,7 @@ function changedMap(map: SettingMap, path: readonly string[], change: Change, de
   );
 }
 
-/** Items of a list have the path of the list: they may have been moved. */
+/** List items get the path of the list, because they may have been reordered. */
 function changedValue(value: unknown, path: readonly string[], change: Change, depth: number): unknown {
   if (typeof value === 'string' || typeof value === 'number') return change(value, path);
   if (depth > DEPTH_MAX) return value;

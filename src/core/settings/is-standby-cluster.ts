@@ -1,7 +1,7 @@
 import { isRecord } from '../model/json-record.ts';
 import type { SettingMap } from './read-settings.ts';
 
-/** Whether the document says that this cluster follows another one. */
+/** Whether the document configures a standby cluster. */
 export function isStandbyCluster(document: SettingMap): boolean {
   const section = Object.hasOwn(document, 'standby_cluster') ? document['standby_cluster'] : undefined;
   return isRecord(section) && ['host', 'port', 'restore_command'].some((key) => Boolean(section[key]));

@@ -48,8 +48,8 @@ export function leaderLeaseMs(settings: LeaseSettings, conditions: LeaseConditio
 }
 
 /**
- * The length of a failsafe grant. Version 0.1.0 also used it for the lease, and members of every version assume it where they know
- * no better: for a term record without a length, and for grants that they cannot read back. It must therefore not grow.
+ * The length of a failsafe grant. Version 0.1.0 also used it for the lease. Members of every version assume this length for a term
+ * record that has none, and for grants that they cannot read back. It must therefore never increase.
  */
 export function shortLeaseMs({ leaderTtlMs, failsafeMode }: LeaseSettings): number {
   return leaderTtlMs ?? (failsafeMode ? FAILSAFE_GRANT_MS : OUTLASTS_ELECTION_MS);

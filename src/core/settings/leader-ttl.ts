@@ -4,7 +4,7 @@ import { OUTLASTS_ELECTION_MS } from './leader-lease.ts';
 import { durationMsFromText } from './quantity.ts';
 import { note, type SettingReader, valueOf } from './read-settings.ts';
 
-/** The shortest lease that etcd grants, and the shortest in which two tries at a renewal fit before the deadline. */
+/** The shortest lease that etcd grants, and the shortest that allows two renewal attempts before the deadline. */
 export const LEADER_TTL_MS_MIN = 2_000;
 
 /** An explicit lease caps the watchdog timeout at two thirds of its length, so `ttl - safety_margin` needs up to 1.5 * ttl. */
@@ -42,17 +42,19 @@ function readLeaderTtlMs(reader: SettingReader, key: string, { failsafeMode, ttl
     return undefined;
   }
   if (!failsafeMode && ms < OUTLASTS_ELECTION_MS)
-    note(reader, key, 'an election of etcd (up to 2.9 s) can outlast it and end the lead: set failsafe_mode, or 6 s');
-  if (ms > ttlMs)
-    note(reader, key, `is longer than ttl, which is ${ttlMs / 1000} s: the cluster waits as long for a dead leader`);
+    note(
+      reader,
+      key,
+      'an etcd election (up to 2.9 s) can outlast it and demote the primary; enable failsafe_mode, or use 6 s',
+    );
+  if (ms > ttlMs) note(reader, key, `is longer than ttl (${ttlMs / 1000} s); a failover may have to wait that long`);
   return ms;
 }
 
 /** Why the value cannot be used with this `ttl`. */
 export function leaderTtlProblem(ms: number, ttlMs: number): string | undefined {
-  if (ms < LEADER_TTL_MS_MIN)
-    return `must be at least ${LEADER_TTL_MS_MIN / 1000} s, so that two tries at a renewal fit into it`;
+  if (ms < LEADER_TTL_MS_MIN) return `must be at least ${LEADER_TTL_MS_MIN / 1000} s, to allow two renewal attempts`;
   const maxMs = leaderTtlMsMax(ttlMs);
-  if (ms > maxMs) return `must be at most ${maxMs / 1000} s beside a ttl of ${ttlMs / 1000} s: lower it, or raise ttl`;
+  if (ms > maxMs) return `must be at most ${maxMs / 1000} s with a ttl of ${ttlMs / 1000} s: lower it, or raise ttl`;
   return undefined;
 }

@@ -12,8 +12,8 @@ function sameText(a: unknown, b: unknown): boolean {
 }
 
 /**
- * Merges `patch` into `target`, as `PATCH /config` and each layer of the configuration do: null deletes, maps merge, lists are
- * replaced whole, and a value stays as it is where only its type differs ('5' and 5).
+ * Merges `patch` into `target`, for `PATCH /config` and for configuration layers. null deletes a key, maps are merged and lists are
+ * replaced. A value is unchanged if only its type differs ('5' and 5).
  */
 export function mergePatch(target: SettingMap, patch: SettingMap): Patched {
   const merged = new Map(Object.entries(target));

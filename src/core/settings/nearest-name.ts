@@ -19,10 +19,10 @@ function at(row: readonly number[], index: number): number {
   return row[index] ?? Number.POSITIVE_INFINITY;
 }
 
-/** Longer keys are certainly no slip of the finger, and would cost time. */
+/** A longer key is not a typo, and comparing it would be slow. */
 const NAME_LENGTH_MAX = 64;
 
-/** The name most like `name`, if one is like enough that it was probably meant. */
+/** The most similar name, if it is close enough to suggest a typo. */
 export function nearestName(name: string, names: readonly string[]): string | undefined {
   if (name.length > NAME_LENGTH_MAX) return undefined;
   const distanceMax = Math.max(1, Math.floor(name.length / 3));

@@ -10,8 +10,8 @@ function refusalsOf(document: unknown): readonly string[] {
 }
 
 /**
- * Why members could not use a document, each as a line that names the place, beyond what was wrong with the one before: that one
- * must stay open to repair, step by step.
+ * The errors in `after` that `before` did not have, one line each. Existing errors are allowed, so that a broken document can be fixed
+ * step by step.
  */
 export function newRefusals(before: unknown, after: unknown): readonly string[] {
   const known = refusalsOf(before ?? {});

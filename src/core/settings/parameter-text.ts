@@ -1,6 +1,6 @@
 const NAME = /^[A-Za-z_][A-Za-z0-9_$]*(?:\.[A-Za-z_][A-Za-z0-9_$]*)*$/;
 
-/** A name that may stand before the `=` of postgresql.conf. Anything else could smuggle in a line of its own. */
+/** Whether the name is valid in postgresql.conf. Anything else could inject a line. */
 export function isParameterName(name: string): boolean {
   return NAME.test(name);
 }

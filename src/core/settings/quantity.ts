@@ -66,8 +66,8 @@ function splitBaseUnit(baseUnit: string): { readonly count: number; readonly nam
 }
 
 /**
- * A whole number of `baseUnit`s (such as 's', 'MB' or '8kB'); a value without a unit is in the base unit already.
- * undefined where it is no number, or its unit is unknown or does not fit. Without a base unit no unit is accepted.
+ * Parses an integer number of `baseUnit`s, such as 's', 'MB' or '8kB'. A value without a unit is already in the base unit. undefined if
+ * it is not a number, or its unit is unknown or incompatible. Without a base unit, no unit is accepted.
  */
 export function integerFromText(value: unknown, baseUnit?: string): number | undefined {
   if (typeof value !== 'number' && typeof value !== 'string') return undefined;
@@ -79,7 +79,7 @@ export function integerFromText(value: unknown, baseUnit?: string): number | und
   return converted === undefined ? undefined : roundHalfToEven(converted);
 }
 
-/** Milliseconds from a number of seconds, whole or not, or from text with a unit ('1500ms', '2s', '5min'). */
+/** Parses seconds, which may have a fraction, or text with a unit ('1500ms', '2s', '5min') to milliseconds. */
 export function durationMsFromText(value: unknown): number | undefined {
   if (typeof value !== 'number' && typeof value !== 'string') return undefined;
   const text = String(value).trim();

@@ -6,7 +6,7 @@ export type SettingMap = Readonly<Record<string, unknown>>;
 /** Timers cannot be set further ahead than 2^31 ms. */
 const SECONDS_MAX = 2_000_000;
 
-/** A map of settings at one place of the document, with a list in which what is wrong with them is noted. */
+/** One map in the document, and the list that collects its problems. */
 export interface SettingReader {
   readonly map: SettingMap;
   readonly path: readonly string[];
@@ -20,7 +20,7 @@ export function readerBelow(reader: SettingReader, key: string): SettingReader {
   return { map: isRecord(value) ? value : {}, path: [...reader.path, key], problems: reader.problems };
 }
 
-/** Own keys only: a document may not reach what every object inherits. */
+/** Reads only own keys, so that a document cannot reach Object.prototype. */
 export function valueOf(reader: SettingReader, key: string): unknown {
   return Object.hasOwn(reader.map, key) ? reader.map[key] : undefined;
 }
@@ -35,6 +35,6 @@ export function note(
 }
 
 export function cappedSeconds(reader: SettingReader, key: string, seconds: number): number {
-  if (seconds > SECONDS_MAX) note(reader, key, `is above the greatest; ${SECONDS_MAX} is used`);
+  if (seconds > SECONDS_MAX) note(reader, key, `is above the maximum; ${SECONDS_MAX} is used`);
   return Math.min(seconds, SECONDS_MAX);
 }

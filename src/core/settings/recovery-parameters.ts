@@ -19,7 +19,7 @@ const RECOVERY_PARAMETERS: ReadonlySet<string> = new Set([
   'trigger_file',
 ]);
 
-/** Whether PostgreSQL reads the parameter only while it recovers or follows, so that it belongs to the recovery settings. */
+/** Whether PostgreSQL uses the parameter only in recovery or standby mode. */
 export function isRecoveryParameter(name: string): boolean {
   return RECOVERY_PARAMETERS.has(name.toLowerCase());
 }

@@ -3,11 +3,11 @@ export const SETTINGS_ROLES = ['primary', 'replica', 'standby_leader'] as const;
 /** The roles that may have settings of their own: `parameters_primary`, `pg_hba_replica` and so on. */
 export type SettingsRole = (typeof SETTINGS_ROLES)[number];
 
-/** What holds only as long as a member has the role. */
+/** Settings that apply only while a member has the role. */
 export interface RoleSettings {
-  /** Over the others, by name. */
+  /** These override the general parameters by name. */
   readonly parameters: Readonly<Record<string, unknown>>;
-  /** In place of the other lines; undefined: those hold. */
+  /** Replaces the general lines, unless undefined. */
   readonly pgHba: readonly string[] | undefined;
   readonly pgIdent: readonly string[] | undefined;
 }

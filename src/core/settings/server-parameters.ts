@@ -20,24 +20,24 @@ export interface ServerParameter {
   readonly name: string;
   readonly text: string;
   readonly from: ParameterSource;
-  /** Given to PostgreSQL as `--name=text` too, so that nothing else overrides it. */
+  /** Also passed to PostgreSQL as `--name=text`, so that nothing overrides it. */
   readonly onCommandLine: boolean;
 }
 
 export interface ServerParameters {
-  /** By name in lower case; first those of the command line in its order, then the others sorted by name as spelled. */
+  /** Keyed by lowercase name. Command-line parameters come first, in their order. The others are sorted by name as written. */
   readonly parameters: ReadonlyMap<string, ServerParameter>;
-  /** Recovery settings found among the parameters. Where there are any, they replace `recovery_conf` as a whole. */
+  /** Recovery settings among the parameters. If there are any, they replace all of `recovery_conf`. */
   readonly recovery: ReadonlyMap<string, string>;
   readonly problems: readonly SettingProblem[];
   /** `problems` as lines for the log. */
   readonly warnings: readonly string[];
 }
 
-/** What the dynamic configuration, or the settings of one job, say about parameters. */
+/** The parameters from the dynamic configuration, or from the settings of one job. */
 export interface DynamicParameters {
   readonly parameters: SettingMap;
-  /** Present and not off: `synchronous_standby_names` is the agent's, so the user's value is left out. */
+  /** Unless undefined or off, the agent manages `synchronous_standby_names` and ignores the user's value. */
   readonly synchronousMode?: SynchronousMode;
 }
 
@@ -47,7 +47,7 @@ export interface FixedParameters {
   readonly clusterName: string;
   /** 15 for PostgreSQL 15; 0 where it is not known. */
   readonly majorVersion: number;
-  /** Relative `hba_file` and `ident_file` count from here. */
+  /** The base of a relative `hba_file` or `ident_file`. */
   readonly configDir?: string;
 }
 
@@ -55,7 +55,10 @@ export interface FixedParameters {
 export const WAL_KEEP_SIZE_SINCE = 13;
 const SEGMENT_MB = 16;
 
-/** What PostgreSQL is to run with: our defaults, over them the dynamic configuration within its bounds, over it the local file. */
+/**
+ * The parameters that PostgreSQL runs with. The dynamic configuration overrides the defaults, within limits, and the local file
+ * overrides both.
+ */
 export function serverParameters(
   local: SettingMap,
   dynamic: DynamicParameters,
@@ -78,7 +81,7 @@ export function serverParameters(
   const others = [...free].filter(([key]) => !isRecoveryParameter(key)).map(([, found]) => withPath(found, fixed));
   const ordered = [
     ...fixedOnes(fixed),
-    ...COMMAND_LINE_PARAMETERS.map((rule) => settled(rule, controlled, problems)),
+    ...COMMAND_LINE_PARAMETERS.map((rule) => controlledValue(rule, controlled, problems)),
     ...[walKeep(controlled, fixed.majorVersion, problems), ...others].toSorted((a, b) => (a.name < b.name ? -1 : 1)),
   ];
   const parameters = new Map(ordered.map((parameter) => [parameter.name.toLowerCase(), parameter]));
@@ -98,8 +101,8 @@ interface Offered {
 function setFree(free: Map<string, ServerParameter>, offered: Offered, problems: SettingProblem[]): void {
   const { name, value, from } = offered;
   const text = parameterText(value);
-  if (!isParameterName(name)) problems.push(problem(name, undefined, 'is no name of a parameter; left out'));
-  else if (text === undefined) problems.push(problem(name, value, 'is no value for a parameter; left out'));
+  if (!isParameterName(name)) problems.push(problem(name, undefined, 'is not a valid parameter name; ignored'));
+  else if (text === undefined) problems.push(problem(name, value, 'must be a single value; ignored'));
   else free.set(name.toLowerCase(), { name, text, from, onCommandLine: false });
 }
 
@@ -112,7 +115,7 @@ function fixedOnes(fixed: FixedParameters): readonly ServerParameter[] {
   ];
 }
 
-function settled(
+function controlledValue(
   rule: ControlledParameter,
   offered: ReadonlyMap<string, unknown>,
   problems: SettingProblem[],
@@ -140,7 +143,7 @@ function acceptedText(
   return text;
 }
 
-/** Either of the two names is understood, and the server gets the one it knows. */
+/** Accepts wal_keep_segments or wal_keep_size, and converts to the one that this version has. */
 function walKeep(
   offered: ReadonlyMap<string, unknown>,
   majorVersion: number,

@@ -1,4 +1,4 @@
-/** The number that a server of this version tells: 15.4 is 150004, 9.6.24 is 90624. undefined: no version. */
+/** Converts a version to server_version_num: 15.4 is 150004, and 9.6.24 is 90624. undefined if it is not a version. */
 export function serverVersionFrom(text: string): number | undefined {
   const match = /^(\d{1,2})\.(\d{1,4})(?:\.(\d{1,2}))?$/.exec(text.trim());
   if (match === null) return undefined;

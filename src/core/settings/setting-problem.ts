@@ -1,21 +1,21 @@
 import { oneLine } from '../layout/one-line.ts';
 import { isSecretPath, masked } from './mask.ts';
 
-/** What is wrong with one value of a configuration document, as data: the reader knows where the value stood. */
+/** A problem with one value of a configuration document. The caller adds the file position. */
 export interface SettingProblem {
   /** Keys from the top of the document down to the value. */
   readonly path: readonly string[];
   readonly value: unknown;
   readonly reason: string;
-  /** rejects: the whole document is refused and the configuration in force stays. */
+  /** rejects: the entire document is rejected, and the current configuration stays in effect. */
   readonly severity: 'warning' | 'rejects';
 }
 
 const SHOWN_LENGTH_MAX = 80;
-/** Looked through for secrets; what may end beyond it would not be found, so nothing beyond is shown either. */
+/** Only this much of a value is scanned for secrets, so nothing beyond it may be shown. */
 const READ_LENGTH_MAX = 4096;
 
-/** A value as a message shows it: short, on one line, without secrets; nothing for a list or a map. */
+/** Formats a value for a message: shortened, on one line, with secrets masked. Empty for a list or a map. */
 export function shownValue(path: readonly string[], value: unknown): string {
   if (value === null) return 'null';
   if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'boolean') return '';

@@ -1,12 +1,12 @@
-// What comes of trying settings of PostgreSQL before a server gets them, and who of a cluster tries first (docs/adr/0024).
+// The results of testing PostgreSQL settings before they are applied, and which member tests them first (docs/adr/0024).
 import type { ClusterView, Member } from '../model/cluster.ts';
 
-/** By what something was found. */
+/** The check that produced a result. */
 export type Means = 'rules' | 'catalogue' | 'postgres -C' | 'files' | 'addresses' | 'memory' | 'scratch start';
 
 export interface TrialLine {
   readonly means: Means;
-  /** corrected: one parameter is not used as it is written. refused: nothing of the change is. */
+  /** corrected: one parameter is not applied as written. refused: no part of the change is applied. */
   readonly outcome: 'passed' | 'skipped' | 'corrected' | 'refused';
   /** Without secrets. */
   readonly text: string;
@@ -16,7 +16,7 @@ export function trialLineToText({ means, outcome, text }: TrialLine): string {
   return [means, outcome, text].filter((part) => part !== '').join(': ');
 }
 
-/** A running replica that tries settings, if possible one that no commit waits for. All members come to the same one. */
+/** The running replica that tests a change first, preferably not a synchronous standby. Every member computes the same one. */
 export function firstToTry({ members, leader, sync }: ClusterView): Member | undefined {
   const able = members.filter(
     ({ name, data }) => name !== leader?.name && data.state === 'running' && data.kornak?.settings !== undefined,
@@ -29,12 +29,12 @@ export type Turn =
   | { readonly kind: 'wait'; readonly first: string }
   | { readonly kind: 'refused'; readonly why: string };
 
-/** Whether this member may try what /config has now. */
+/** Whether this member may test the current revision of /config. */
 export function turnOf(view: ClusterView, me: string): Turn {
   const first = firstToTry(view);
-  const told = first?.data.kornak?.settings;
-  if (first === undefined || told === undefined || first.name === me) return { kind: 'go' };
-  if (told.revision < view.config.revision) return { kind: 'wait', first: first.name };
-  if (told.refused === undefined) return { kind: 'go' };
+  const reported = first?.data.kornak?.settings;
+  if (first === undefined || reported === undefined || first.name === me) return { kind: 'go' };
+  if (reported.revision < view.config.revision) return { kind: 'wait', first: first.name };
+  if (reported.refused === undefined) return { kind: 'go' };
   return { kind: 'refused', why: `${first.name} tried it first, and refused it` };
 }

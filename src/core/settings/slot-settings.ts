@@ -3,12 +3,12 @@ import type { Settings, ValuesOf } from './declaration.ts';
 import { duration } from './dynamic-kinds.ts';
 import { note, type SettingMap, type SettingReader, valueOf } from './read-settings.ts';
 
-/** A slot that is kept whether anybody uses it or not. */
+/** A slot that is kept even if it is unused. */
 export type PermanentSlot =
   | { readonly kind: 'physical'; readonly clusterType: 'primary' | 'standby' | undefined }
   | { readonly kind: 'logical'; readonly database: string; readonly plugin: string };
 
-/** What a slot must be like to be left alone; what is undefined here may be anything. */
+/** Selects the slots to ignore. An undefined field matches anything. */
 export interface SlotMatcher {
   readonly name: string | undefined;
   readonly type: string | undefined;
@@ -65,7 +65,7 @@ function permanentSlotsOf(reader: SettingReader, key: string, slots: SettingMap)
   return Object.fromEntries(read);
 }
 
-/** Nothing, or what counts as nothing where a map is expected: null, false, 0, an empty text. */
+/** Values that count as unset where a map is expected. */
 function isNothing(value: unknown): boolean {
   return value === undefined || value === null || value === false || value === 0 || value === '';
 }
@@ -76,13 +76,13 @@ function permanentSlot(reader: SettingReader, name: string, value: unknown): Per
     ? isRecord(map)
       ? slotFrom(map)
       : 'must be a map with type, database and plugin, or empty'
-    : 'is no name of a slot: 1 to 63 of a-z, 0-9 and _';
+    : 'is not a valid slot name: use 1 to 63 of a-z, 0-9 and _';
   if (typeof read !== 'string') return read;
-  note(reader, name, `${read}; this slot is left out`);
+  note(reader, name, `${read}; this slot is ignored`);
   return undefined;
 }
 
-/** A text: what is wrong with it. */
+/** Returns the slot, or the reason why it is invalid. */
 function slotFrom(map: SettingMap): PermanentSlot | string {
   const [type, database, plugin] = ['type', 'database', 'plugin'].map((key) => textAt(map, key));
   const isDefined = database !== undefined && plugin !== undefined;
@@ -114,12 +114,12 @@ function readIgnoreSlots(reader: SettingReader, key: string): readonly SlotMatch
   return value.flatMap((item: unknown) => {
     const matcher = matcherFrom(item);
     if (matcher === undefined)
-      note(reader, key, 'each must be a map with name, type, database or plugin; one is left out');
+      note(reader, key, 'each entry must be a map with name, type, database or plugin; one entry is ignored');
     return matcher === undefined ? [] : [matcher];
   });
 }
 
-/** One that gives nothing would protect every slot for ever. */
+/** An empty matcher is invalid, because it would protect every slot forever. */
 function matcherFrom(item: unknown): SlotMatcher | undefined {
   if (!isRecord(item)) return undefined;
   const [name, type, database, plugin] = ['name', 'type', 'database', 'plugin'].map((key) => textAt(item, key));

@@ -1,6 +1,6 @@
 import type { StandbySettings } from './standby-section.ts';
 
-/** What a standby cluster's section sets for the recovery of a member; the delay only where the other cluster is followed. */
+/** The recovery settings from `standby_cluster`. The delay applies only to the member that follows the remote cluster. */
 export function recoveryOf(
   section: StandbySettings | undefined,
   followsRemote: boolean,

@@ -8,9 +8,9 @@ import { note, readerBelow, type SettingReader, valueOf } from './read-settings.
 
 const DEFAULT_PORT = 5432;
 const PORT_MAX = 65_535;
-/** PostgreSQL does not start with more. */
+/** PostgreSQL's maximum for recovery_min_apply_delay. */
 const DELAY_MS_MAX = 2_147_483_647;
-/** Also an IPv6 address without brackets. It ends up in files of PostgreSQL. */
+/** Also matches an IPv6 address without brackets. The value is written to PostgreSQL's configuration files. */
 const HOST = /^[^\s\p{C}/?'"\\@,]+$/u;
 
 const SETTINGS = {
@@ -82,7 +82,7 @@ function readStandbySection(reader: SettingReader, key: string): StandbySettings
   // Patroni ignores what is left of the section after a promotion. But a misspelled host must not promote the cluster.
   const known = Object.values(SETTINGS).map((setting) => setting.key);
   const isLeftOver = isRecord(value) && Object.keys(value).every((name) => known.includes(name));
-  note(reader, key, 'must name whom to follow: host, port or restore_command', isLeftOver ? 'warning' : 'rejects');
+  note(reader, key, 'must specify a source: host, port or restore_command', isLeftOver ? 'warning' : 'rejects');
   return undefined;
 }
 
@@ -110,7 +110,7 @@ function hostOf(reader: SettingReader, key: string): string | undefined {
   if (isNothing(value)) return undefined;
   const hosts = typeof value === 'string' ? value.split(',').map((host) => host.trim()) : [];
   if (hosts.length === 0 || hosts.some((host) => !HOST.test(host)))
-    return refuse(reader, key, 'must be a host name or an address, or several with commas between');
+    return refuse(reader, key, 'must be a host name or an address, or a comma-separated list of them');
   return hosts.join(',');
 }
 

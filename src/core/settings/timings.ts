@@ -37,7 +37,7 @@ export function fitTimings({ ttlMs, loopWaitMs, retryTimeoutMs }: Timings, reade
     note(
       reader,
       'retry_timeout',
-      `does not fit into ttl ${ttl} twice; retry_timeout ${fitting} and loop_wait ${LOOP_WAIT_MIN_S} are used`,
+      `loop_wait + 2 * retry_timeout exceeds ttl ${ttl}; retry_timeout ${fitting} and loop_wait ${LOOP_WAIT_MIN_S} are used`,
     );
     return { ttlMs, loopWaitMs: LOOP_WAIT_MIN_S * 1000, retryTimeoutMs: fitting * 1000 };
   }
@@ -55,7 +55,7 @@ function timing(info: NumberInfo): Setting<number> {
       note(reader, key, 'must be a whole number of seconds', 'rejects');
       return info.default * 1000;
     }
-    if (seconds < info.min) note(reader, key, `is below the least; ${info.min} is used`);
+    if (seconds < info.min) note(reader, key, `is below the minimum; ${info.min} is used`);
     return cappedSeconds(reader, key, Math.max(seconds, info.min)) * 1000;
   };
   return { ...info, types: ['integer'], unit: 's', read };

@@ -28,7 +28,7 @@ export function resetByMs(sentAtMs: number, leaseMs: number, timeoutMs = 0): num
 export function watchdogTimeout({ ttlMs, leaseMs, isLeaseExplicit, safetyMarginS }: WatchdogTimings): WatchdogTimeout {
   const wantedS = safetyMarginS === -1 ? Math.floor(ttlMs / 2000) : Math.floor(ttlMs / 1000) - safetyMarginS;
   if (wantedS < 1)
-    return { kind: 'unfit', why: `safety_margin ${safetyMarginS} s leaves nothing of ttl ${ttlMs / 1000} s` };
+    return { kind: 'unfit', why: `safety_margin ${safetyMarginS} s must be less than ttl (${ttlMs / 1000} s)` };
   const capMs = isLeaseExplicit || leaseMs < ttlMs ? (leaseMs * 2) / 3 : leaseMs - MARGIN_MS_MIN;
   const timeoutS = Math.min(wantedS, Math.floor(capMs / 1000));
   // One retry of a renewal must fit before the deadline.

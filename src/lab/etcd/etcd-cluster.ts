@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { type Host, LOOPBACK_HOST } from '../network/host.ts';
 import { freePorts } from '../network/ports.ts';
 import { findProgram, type Program } from '../process/launch.ts';
+import { DEMO_ERRORS } from '../../errors/demo.ts';
 import { StartError } from '../start-error.ts';
 import { holdsWithin } from '../wait.ts';
 import { EtcdMember } from './etcd-member.ts';
@@ -65,15 +66,14 @@ export class EtcdCluster {
 
   /** Thaws and starts every member, and waits until each one serves linearizable reads. */
   async heal(): Promise<void> {
-    if (findProgram('etcd') === undefined)
-      throw new StartError('The program etcd is not on PATH. On Debian: apt-get install etcd-server');
+    if (findProgram('etcd') === undefined) throw new StartError(DEMO_ERRORS.etcdNotInstalled());
     for (const member of this.members) {
       member.thaw();
       member.start();
     }
     for (const member of this.members) {
       if (await holdsWithin(() => this.#serves(member), READY_WITHIN_MS)) continue;
-      throw new StartError(`etcd is not ready after ${READY_WITHIN_MS / 1_000} s. See ${member.logFile}`);
+      throw new StartError(DEMO_ERRORS.etcdNotReady({ seconds: READY_WITHIN_MS / 1_000, logFile: member.logFile }));
     }
   }
 

@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { chownSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { DEMO_ERRORS } from '../../errors/demo.ts';
 import { StartError } from '../start-error.ts';
 
 export interface ServerOwner {
@@ -24,8 +25,7 @@ export function findServerOwner(): ServerOwner | undefined {
       Number(execFileSync('id', [option, ACCOUNT], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }));
     return { uid: id('-u'), gid: id('-g') };
   } catch {
-    const remedy = `Create it (adduser --system --group ${ACCOUNT}), or run as an ordinary user.`;
-    throw new StartError(`PostgreSQL does not run as root, and there is no user ${ACCOUNT}. ${remedy}`);
+    throw new StartError(DEMO_ERRORS.noPostgresAccount({ user: ACCOUNT }));
   }
 }
 
@@ -38,9 +38,7 @@ export function requireReachable(owner: ServerOwner | undefined, path: string): 
   if (owner === undefined) return;
   for (let dir = path; ; dir = dirname(dir)) {
     if (!canEnter(owner, dir)) {
-      throw new StartError(
-        `The user ${ACCOUNT} cannot enter ${dir}. Choose a directory with --dir, such as /var/tmp/demo.`,
-      );
+      throw new StartError(DEMO_ERRORS.directoryNotAccessible({ user: ACCOUNT, dir }));
     }
     if (dir === dirname(dir)) return;
   }

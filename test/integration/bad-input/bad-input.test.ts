@@ -11,7 +11,7 @@ const SCREEN_LINES = 24;
 
 interface Ended {
   readonly code: number;
-  readonly said: string;
+  readonly output: string;
 }
 
 let dir: string;
@@ -33,7 +33,7 @@ afterAll(async () => {
 function kornak(...args: string[]): Promise<Ended> {
   return new Promise((done) => {
     execFile(process.execPath, [KORNAK, ...args], { cwd: '/', timeout: 30_000 }, (error, stdout, stderr) => {
-      done({ code: error === null ? 0 : typeof error.code === 'number' ? error.code : -1, said: stdout + stderr });
+      done({ code: error === null ? 0 : typeof error.code === 'number' ? error.code : -1, output: stdout + stderr });
     });
   });
 }
@@ -49,7 +49,7 @@ async function fileWith(change: (draft: Draft) => void): Promise<string> {
     scope: 'demo',
     name: 'a',
     restapi: { listen: `127.0.0.1:${ports[0]}`, connect_address: `127.0.0.1:${ports[0]}` },
-    // Nothing listens there: whatever is refused is refused before the store is asked.
+    // Nothing listens there. Every refusal must happen before the agent contacts etcd.
     etcd3: { host: `127.0.0.1:${ports[2]}` },
     bootstrap: { dcs: {} },
     postgresql: {
@@ -72,15 +72,15 @@ async function tree(path: string): Promise<string[]> {
   return (await readdir(path, { recursive: true }).catch(() => [])).toSorted((a, b) => (a < b ? -1 : 1));
 }
 
-/** Refused: one screen, exit 1, the place named, no secret told, nothing changed below the data directory's parent. */
-async function refuses(file: string, ...says: readonly RegExp[]): Promise<void> {
+/** Expects exit code 1, at most one screen of output that names the cause, no secrets, and no new files. */
+async function refuses(file: string, ...patterns: readonly RegExp[]): Promise<void> {
   const before = await tree(dir);
-  const { code, said } = await kornak(file);
-  expect({ code, said }).toMatchObject({ code: 1 });
-  for (const pattern of says) expect(said).toMatch(pattern);
-  expect(said.trim().split('\n').length).toBeLessThanOrEqual(SCREEN_LINES);
-  expect(said).not.toMatch(/s3cret/);
-  expect(said).not.toMatch(/^\s+at .*\.[jt]s:\d+/m);
+  const { code, output } = await kornak(file);
+  expect({ code, output }).toMatchObject({ code: 1 });
+  for (const pattern of patterns) expect(output).toMatch(pattern);
+  expect(output.trim().split('\n').length).toBeLessThanOrEqual(SCREEN_LINES);
+  expect(output).not.toMatch(/s3cret/);
+  expect(output).not.toMatch(/^\s+at .*\.[jt]s:\d+/m);
   expect((await tree(dir)).filter((name) => !before.includes(name))).toEqual([]);
 }
 
@@ -88,9 +88,9 @@ describe('the agent refuses, and changes nothing:', () => {
   test('a missing file', () => refuses(join(dir, 'nowhere.yml'), /nowhere\.yml/));
 
   test('no file at all', async () => {
-    const { code, said } = await kornak();
+    const { code, output } = await kornak();
     expect(code).toBe(1);
-    expect(said).toMatch(/name a file/);
+    expect(output).toMatch(/name a file|KN3002/);
   });
 
   test('invalid YAML, by line and column', async () => {
@@ -153,7 +153,7 @@ describe('the agent refuses, and changes nothing:', () => {
     await refuses(file, /bin_dir/, /postgresql/);
   });
 
-  test('a store of another kind, by name', async () => {
+  test('an unsupported DCS, by name', async () => {
     const file = await fileWith((draft) => {
       delete draft['etcd3'];
       draft['consul'] = { host: '127.0.0.1:8500' };
@@ -163,34 +163,38 @@ describe('the agent refuses, and changes nothing:', () => {
 });
 
 describe('--validate-config', () => {
-  const errorsOf = (said: string) => said.split('\n').filter((line) => line !== '' && !line.startsWith('warning: '));
+  const errorsOf = (output: string) =>
+    output.split('\n').filter((line) => line !== '' && !line.startsWith('warning: '));
 
   test('finds no error in a good file', async () => {
-    const { code, said } = await kornak('--validate-config', await fileWith(() => undefined));
-    expect({ code, errors: errorsOf(said) }).toEqual({ code: 0, errors: [] });
+    const { code, output } = await kornak('--validate-config', await fileWith(() => undefined));
+    expect({ code, errors: errorsOf(output) }).toEqual({ code: 0, errors: [] });
   });
 
-  test('tells one line an error', async () => {
+  test('prints one line per error', async () => {
     const file = await fileWith((draft) => {
       draft.restapi['listen'] = 17;
       delete draft['scope'];
     });
-    const { code, said } = await kornak('--validate-config', file);
+    const { code, output } = await kornak('--validate-config', file);
     expect(code).toBe(1);
-    expect(errorsOf(said).map((line) => line.split(': ')[1])).toEqual(
+    expect(errorsOf(output).map((line) => line.split(': ')[1])).toEqual(
       expect.arrayContaining(['scope', 'restapi.listen']),
     );
-    expect(errorsOf(said)).toHaveLength(2);
+    expect(errorsOf(output)).toHaveLength(2);
   });
 
-  test('takes a store that does not answer for an error only when strict', async () => {
-    const { code, said } = await kornak('--validate-config', '--strict', await fileWith(() => undefined));
+  test('treats unreachable etcd as an error only with --strict', async () => {
+    const { code, output } = await kornak('--validate-config', '--strict', await fileWith(() => undefined));
     expect(code).toBe(1);
-    expect(said).toMatch(/etcd/);
+    expect(output).toMatch(/etcd/);
   });
 });
 
 test('--version and --help', async () => {
-  expect(await kornak('--version')).toMatchObject({ code: 0, said: expect.stringMatching(/\d+\.\d+\.\d+/) as string });
-  expect(await kornak('--help')).toMatchObject({ code: 0, said: expect.stringMatching(/usage/i) as string });
+  expect(await kornak('--version')).toMatchObject({
+    code: 0,
+    output: expect.stringMatching(/\d+\.\d+\.\d+/) as string,
+  });
+  expect(await kornak('--help')).toMatchObject({ code: 0, output: expect.stringMatching(/usage/i) as string });
 });

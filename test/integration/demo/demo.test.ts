@@ -32,10 +32,10 @@ test('the same failover works on Node.js 24 with PostgreSQL 18', async ({ skip }
   expect(new Set(versions)).toEqual(new Set(['18\n']));
 });
 
-test('what cannot start says why, and leaves what it found', async () => {
+test('a demo that cannot start reports why and changes nothing', async () => {
   const demo = new DemoRig();
   const { code, text } = await demo.run('--dir', '/proc', '--script', 'quit');
   expect(code).toBe(3);
-  expect(text).toContain('/proc is not empty and not a demo');
+  expect(text).toContain('error KN9101: /proc ');
   expect(lastLine(text)).toBe('demo: recovered=no outage=0.00s acknowledged=0 lost=unknown streaming=0/0');
 });

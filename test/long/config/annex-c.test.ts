@@ -1,4 +1,4 @@
-// The acceptance vectors of the configuration contract, in its order, on a real cluster.
+// Patroni-compatible handling of configuration values, on a real cluster.
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -49,7 +49,7 @@ test('local max_connections: the server runs with 100', async () => {
   expect(await a.show('max_connections')).toBe('100');
 });
 
-test.each(['max_connections', 'MAX_connections'])('dynamic %s below the least: a warning, and 100', async (name) => {
+test.each(['max_connections', 'MAX_connections'])('dynamic %s below the minimum: a warning, and 100', async (name) => {
   const value = name === 'max_connections' ? 10 : 11;
   await set({ [name]: value });
   await logs(`max_connections: ${value}: must be a whole number, at least 25; 100 is used`);
@@ -71,7 +71,7 @@ test('wal_keep_segments becomes wal_keep_size', async () => {
   expect(await file(a)).toContain("wal_keep_size = '64MB'");
 });
 
-test('a ttl that is no number is rejected, and the configuration in force stays', async () => {
+test('a non-numeric ttl is rejected, and the current configuration is kept', async () => {
   const { json: before } = await a.api('/config');
   const put = (config: object) =>
     fetch(`${cluster.etcd.endpoints[0]}/v3/kv/put`, {
@@ -93,7 +93,7 @@ test('a local pg_hba replaces the dynamic one', async () => {
   expect(await file(a, 'pg_hba.conf')).not.toContain('reject');
 });
 
-test('no value is dropped, one out of range is clamped, an unknown name is dropped, a quote is doubled', async () => {
+test('a null value and an unknown name are dropped, an out-of-range value is clamped, and a quote is doubled', async () => {
   const lines = (await file(a)).split('\n').filter((line) => /^(work_mem|archive_timeout|bogus|foo)/.test(line));
   expect(lines).toEqual(["archive_timeout = '0'", "foo.bar = 'it''s'"]);
 });
@@ -119,7 +119,7 @@ test('max_connections from 120 to 110 and only the replica restarted: it starts 
   await set({ max_connections: 120 });
   for (const member of [replica, a]) await isPending(member, '100', '120').then(() => restart(member));
   await a.sql('create table raised ()');
-  await until('the replica has heard of it', () => replica.sql('table raised'));
+  await until('the replica has replayed the change', () => replica.sql('table raised'));
   await set({ max_connections: 110 });
   await isPending(replica, '120', '110');
   await restart(replica);

@@ -1,4 +1,4 @@
-// A change with which PostgreSQL would not start is found before it is applied, and goes no further than who tries it.
+// A change that would prevent PostgreSQL from starting is detected before it is applied, and only one member tests it.
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -67,7 +67,7 @@ test('--dry-run shows the diff and all three means, and writes nothing', async (
   expect([code, (await primary.api('/config')).text.includes('24MB')]).toEqual([0, false]);
 });
 
-test('written all the same, it is tried by the replica alone, and nothing of it is used, not even by a new agent', async () => {
+test('a bad change that is written anyway is tested only by the replica and never applied, even after an agent restart', async () => {
   await set({ shared_preload_libraries: 'nothing', work_mem: '6MB' });
   expect(await says(replica, 'refused')).toMatch(/"nothing".*\(scratch start\)/);
   expect(await says(primary, 'refused')).toBe(`${replica.name} tried it first, and refused it`);
@@ -84,7 +84,7 @@ test('written all the same, it is tried by the replica alone, and nothing of it 
     await until('the rest is used', async () => (await member.show('work_mem')) === '6MB');
 });
 
-test('a value that is none keeps the one before it, and the others go on', async () => {
+test('an invalid value keeps its previous value, and the other changes are applied', async () => {
   await set({ shared_buffers: 'much', temp_buffers: '9MB' });
   expect(await says(primary, 'corrected')).toContain('16MB is used');
   await until('the other is used', async () => (await primary.show('temp_buffers')) === '9MB');
@@ -103,7 +103,7 @@ test.each([
     /may not make the directory \/proc\/log \(as primary\) \(files\)/,
   ],
   [{ custom_conf: '/no/such.conf' }, /such\.conf.*\(postgres -C\)/],
-])('%j in the own file is refused', async (postgresql, why) => {
+])('%j in the local file is refused', async (postgresql, why) => {
   const [file, before] = [await readFile(replica.file), await conf(replica)];
   await replica.edit({ postgresql });
   replica.signal('SIGHUP');

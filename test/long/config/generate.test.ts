@@ -1,4 +1,4 @@
-// Configurations that Kornak writes for people, and a server that is taken over with one.
+// Generated configurations, and adopting a server with one.
 import { execFileSync } from 'node:child_process';
 import { appendFile, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -34,13 +34,13 @@ test('the sample is refused until it is filled in, and then printed without its 
   expect(filled.stdout + filled.stderr).not.toContain('hunter2');
 });
 
-test('wrong usage is 2, a server that is not there 1', async () => {
+test('a usage error exits with 2, and an unreachable server with 1', async () => {
   expect((await runKornak(['--generate-config', '--validate-config'])).code).toBe(2);
   const { code, stderr } = await runKornak(['--generate-config', '--dsn', 'postgres://u:hunter2@127.0.0.1:1/db']);
   expect([code, stderr]).toEqual([1, 'No configuration was generated: connect ECONNREFUSED 127.0.0.1:1\n']);
 });
 
-test('a server that people have set up is taken over without a restart, and nothing that they wrote is lost', async () => {
+test('a manually configured server is adopted without a restart and keeps its settings', async () => {
   const cluster = await prepareCluster({ members: ['a', 'b'] });
   onTestFinished(() => cluster.stop());
   const [a, b] = [cluster.member('a'), cluster.member('b')];

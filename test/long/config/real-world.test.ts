@@ -1,4 +1,4 @@
-// Clusters from the configurations of the real world that need nothing but PostgreSQL. Only names, addresses and places differ.
+// Starts clusters from the real-world configurations that need only PostgreSQL. Only names, addresses and paths are changed.
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';

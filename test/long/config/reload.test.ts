@@ -1,4 +1,4 @@
-// What changes under a running agent, and what it keeps on disk.
+// Configuration reloads in a running agent, and the files that it keeps.
 import { appendFile, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -33,7 +33,7 @@ async function reloaded(member: TestMember, patch: Readonly<Record<string, unkno
 const holds = (path: string, text: string) =>
   until(`${path} holds ${text}`, async () => (await readFile(path, 'utf8')).includes(text));
 
-test('files have the names and modes of the contract', async () => {
+test('files have the same names and modes as with Patroni', async () => {
   await holds(join(b.dataDir, 'patroni.dynamic.json'), 'parameters_primary');
   const paths = [
     join(a.dataDir, 'main.conf'),
@@ -45,7 +45,7 @@ test('files have the names and modes of the contract', async () => {
   expect(modes).toEqual([0o600, 0o600, 0o600, 0o644]);
 });
 
-test('custom_conf is included, and what somebody wrote into the generated file is kept aside', async () => {
+test('custom_conf is included, and manual edits to the generated file are backed up', async () => {
   await writeFile(join(a.dir, 'custom.conf'), "temp_buffers = '11MB'\n");
   await appendFile(join(a.dataDir, 'main.conf'), '# by hand\n');
   await reloaded(a, { postgresql: { custom_conf: join(a.dir, 'custom.conf'), proxy_address: '127.0.0.1:6432' } });
@@ -57,7 +57,7 @@ test('custom_conf is included, and what somebody wrote into the generated file i
   expect(await cluster.storeDump()).toContain('"proxy_url":"postgres://127.0.0.1:6432/postgres"');
 });
 
-test('a file with one mistake changes nothing; without it log and API change at once, and what cannot says so', async () => {
+test('a reload with an error changes nothing; a valid one applies log and API settings and reports those that need a restart', async () => {
   const change = { namespace: 'other', tags: { zone: 'x' }, log: { dir: a.dir, type: 'json' } };
   await reloaded(a, { ...change, restapi: { certfile: a.file, server_tokens: 'ProductOnly' } });
   await holds(a.logFile, 'the configuration was not reloaded');
@@ -66,7 +66,7 @@ test('a file with one mistake changes nothing; without it log and API change at 
   await holds(join(a.dir, 'patroni.log'), '"message":"not in force before a restart of the agent: namespace"');
   await a.edit({ namespace: null });
   expect((await fetch(`http://127.0.0.1:${a.apiPort}/`)).headers.get('server')).toBe('Patroni');
-  await until('the tag is told', async () => (await a.api('/patroni')).text.includes('"zone"'));
+  await until('the tag is published', async () => (await a.api('/patroni')).text.includes('"zone"'));
 });
 
 test('a secret in the dynamic configuration is used, never shown, and outlives a GET and a PUT', async () => {
@@ -83,7 +83,7 @@ test('a secret in the dynamic configuration is used, never shown, and outlives a
   expect(await cluster.storeDump()).toMatch(/password=hunter2.*"max_timelines_history":9/);
 });
 
-test('what is set for a role goes with it', async () => {
+test('role-specific settings follow the role', async () => {
   expect([await a.show('work_mem'), await b.show('work_mem')]).toEqual(['7MB', '9MB']);
   expect((await a.api('/switchover', { method: 'POST', body: { leader: 'a' } })).status).toBe(200);
   await cluster.primary(30_000, a);
@@ -105,7 +105,7 @@ test('another port waits for a restart, and is published with it', async () => {
   await until('it serves there', async () => (await a.api('/replica')).status === 200);
 });
 
-test('a store that has lost the dynamic configuration gets it back from a data directory', async () => {
+test('a dynamic configuration that etcd has lost is restored from a data directory', async () => {
   await patchConfig(b, { loop_wait: 7 });
   await holds(join(b.dataDir, 'patroni.dynamic.json'), '"loop_wait":7');
   for (const member of [a, b]) {

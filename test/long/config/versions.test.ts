@@ -1,4 +1,4 @@
-// Other versions of PostgreSQL than 15, where they are installed: by PGDG's packages, or as .ci/run does it.
+// PostgreSQL versions other than 15, if they are installed from PGDG packages or by .ci/run.
 import { expect, test } from 'vitest';
 import { prepareCluster, until } from '../../support/kornak-cluster.ts';
 import { PostgresBench, SETTINGS } from '../../support/postgres-member.ts';
@@ -49,7 +49,7 @@ test.for([12, 13, 14, 16, 17, 18])(
     const second = await cluster.streaming();
     await cluster.synchronous();
     await second.sql('create table kept as select 1 as it');
-    // A standby that came back in the very moment in which it was dropped was still named above.
+    // A standby that reconnected just as it was removed may still have been listed above.
     await cluster.synchronous();
     await second.killNode();
     expect(await cluster.primary(60_000, second)).toBe(first);
@@ -65,7 +65,7 @@ test('a standby of PostgreSQL 12 whose upstream is gone does not sleep through i
   context.onTestFinished(() => bench.close());
   const [member, gone] = [await bench.member('a', { binDir }), await bench.member('gone')];
   await member.done({ kind: 'bootstrap', settings: SETTINGS });
-  // Whether it falls asleep depends on where the signal finds it. It would be killed after four seconds, and sleeps for five.
+  // Whether it sleeps depends on when the signal arrives. It would sleep for five seconds and be killed after four.
   for (let round = 0; round < 5; round += 1) {
     await member.done({ kind: 'startStandby', follow: gone.asTarget(undefined), settings: SETTINGS });
     await until('it has tried to connect', async () => (await member.observe()).trouble?.kind === 'unreachable');

@@ -18,7 +18,7 @@ test('a killed agent is started again; a kept cluster is resumed with what was w
   expect(readFileSync(join(demo.dir, 'pgpass'), 'utf8')).toBe(passwords);
 });
 
-test('a signal stops everything at once, also what is frozen', async () => {
+test('a signal stops everything immediately, including frozen processes', async () => {
   const demo = new DemoRig();
   const running = demo.start('--script', 'freeze-leader; wait 600');
   await eventually(

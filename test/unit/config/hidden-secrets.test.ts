@@ -24,7 +24,7 @@ test('a masked configuration that is edited and written back keeps its secrets',
 
 test('a mask in a changed value is reported instead of being written', () => {
   expect(withSecretsOf(STORED, { command: 'PGPASSWORD=*** pull' }).unknown).toEqual([
-    'command: *** stands where a secret was; write it out',
+    'command: *** is a masked secret; replace it with the real value',
   ]);
 });
 

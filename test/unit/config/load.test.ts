@@ -63,7 +63,7 @@ const REFUSED: readonly (readonly [string, string, string])[] = [
   ['neither true nor false', 'postgresql: {use_pg_rewind: maybe}', 'postgresql.use_pg_rewind: maybe: must be true'],
   ['an unknown log level', 'log: {level: loud}', 'log.level: loud: must be DEBUG, INFO'],
   ['a leader_ttl below the floor', 'kornak: {leader_ttl: 1}', 'kornak.leader_ttl: 1: must be at least 2 s'],
-  ['a leader_ttl far above ttl', 'kornak: {leader_ttl: 46}', 'kornak.leader_ttl: 46: must be at most 45 s beside'],
+  ['a leader_ttl far above ttl', 'kornak: {leader_ttl: 46}', 'kornak.leader_ttl: 46: must be at most 45 s with'],
   ['the reserved name', 'name: __patroni_strict_sync_replica_placeholder__', 'name: __patroni_strict'],
   ['etcd by its old API', 'etcd: {host: a}', 'etcd: Kornak does not support etcd'],
   ['Consul, which Patroni would prefer', 'consul: {host: a}', 'consul: Kornak does not support Consul, and Patroni'],
@@ -85,7 +85,7 @@ const TOLERATED: readonly (readonly [string, string, string])[] = [
   [
     'a shared leader_ttl far above ttl',
     'bootstrap: {dcs: {ttl: 20, kornak: {leader_ttl: 31}}}',
-    'bootstrap.dcs.kornak.leader_ttl: 31: must be at most 30 s beside a ttl of 20 s',
+    'bootstrap.dcs.kornak.leader_ttl: 31: must be at most 30 s with a ttl of 20 s',
   ],
   ['an option that the agent sets', 'bootstrap: {initdb: [pgdata]}', 'bootstrap.initdb: option pgdata is set by'],
   ['a non-numeric ttl', 'bootstrap: {dcs: {ttl: abc}}', 'bootstrap.dcs.ttl: abc: must be a whole number'],

@@ -81,7 +81,7 @@ test('an already invalid configuration can be edited, with warnings', async () =
   expect(session.terminal.talkLines).toEqual([
     'Warning: ttl: soon: must be a whole number of seconds',
     'Warning: pause: perhaps: must be true or false; false is used',
-    'Warning: kept: is no key that Kornak or Patroni knows; it has no effect',
+    'Warning: kept: is an unknown key and has no effect',
   ]);
 });
 
@@ -103,7 +103,7 @@ test('unknown keys are kept, with a warning and a suggestion', async () => {
   const pairs = ['loop_wiat=5', 'use_pg_rewind=true', 'postgresql.parametres.work_mem=secret', 'mine=1'];
   const { session, written } = await edit({ pairs });
   expect(written).toMatchObject({ loop_wiat: 5, use_pg_rewind: true, mine: 1 });
-  const unknown = 'is no key that Kornak or Patroni knows; it has no effect';
+  const unknown = 'is an unknown key and has no effect';
   expect(session.terminal.talkLines).toEqual([
     `Warning: loop_wiat: ${unknown}; did you mean loop_wait?`,
     `Warning: use_pg_rewind: ${unknown}; it belongs at postgresql.use_pg_rewind`,
@@ -117,7 +117,7 @@ test('thousands of warnings are cut to the first few and a count', async () => {
   const { session } = await edit({ applyFile: '-' }, { '-': `{${map('odd_')}, slots: {${map('A')}}}` });
   const { talkLines } = session.terminal;
   expect(talkLines).toHaveLength(22);
-  expect(talkLines[9]).toMatch(/^Warning: slots\.A9: x: must be|^Warning: slots\.A9: x: is no name/);
+  expect(talkLines[9]).toMatch(/^Warning: slots\.A9: x: must be|^Warning: slots\.A9: x: is not a valid slot name/);
   expect(talkLines[10]).toBe('Warning: and 1490 more values that cannot be used');
   expect(talkLines[20]).toMatch(/^Warning: odd_9: is an unknown key/);
   expect(talkLines[21]).toBe('Warning: and 1490 more keys that have no effect');

@@ -12,7 +12,7 @@ const record: DemoRecord = {
   passwords: newPasswords(),
 };
 
-test('what was noted is read again', () => {
+test('a record survives a round trip', () => {
   expect(recordFrom(recordText(record))).toEqual(record);
 });
 
@@ -26,7 +26,7 @@ test.each([
   JSON.stringify({ ...record, ports: { members: [] } }),
   JSON.stringify({ ...record, passwords: {} }),
   JSON.stringify({ ...record, kept: 'yes' }),
-])('what no demo wrote is not taken for a record: %s', (text) => {
+])('text that is not a demo record is rejected: %s', (text) => {
   expect(recordFrom(text)).toBeUndefined();
 });
 
@@ -36,7 +36,7 @@ test('passwords are random and need no quoting anywhere', () => {
   for (const password of all) expect(password).toMatch(/^[\w-]{24}$/);
 });
 
-test('the connection string names all members and where the password stands', () => {
+test('the connection string names all members and the password file', () => {
   const members = [
     { postgres: 1, restapi: 2 },
     { postgres: 3, restapi: 4 },

@@ -23,7 +23,7 @@ test('all ports differ, also from those of another demo that does not listen yet
   expect(new Set([...allOf(first), ...allOf(second)]).size).toBe(24);
 });
 
-test('another one is taken where the one of before is taken; the others stay', async () => {
+test('only the previous ports that are now in use are replaced', async () => {
   const before = await choosePorts({ memberCount: 1, etcdCount: 0 });
   await occupy(before.members[0]?.postgres ?? 0);
   const now = await choosePorts({ memberCount: 1, etcdCount: 0, before });
@@ -31,8 +31,10 @@ test('another one is taken where the one of before is taken; the others stay', a
   expect(now.members[0]?.restapi).toBe(before.members[0]?.restapi);
 });
 
-test('etcd knows its members by their ports: a kept one that is taken is an error', async () => {
+test('a kept etcd peer port that is in use is an error', async () => {
   const before = await choosePorts({ memberCount: 0, etcdCount: 1 });
   await occupy(before.etcd[0]?.peer ?? 0);
-  await expect(choosePorts({ memberCount: 0, etcdCount: 1, before })).rejects.toThrow('is taken by another program');
+  await expect(choosePorts({ memberCount: 0, etcdCount: 1, before })).rejects.toMatchObject({
+    problem: { code: 'KN9202' },
+  });
 });

@@ -24,13 +24,13 @@ function member(name: string, part: Partial<MemberPicture> = {}): MemberPicture 
 
 const picture: Picture = {
   sinceStartMs: 12_340,
-  activity: 'the cluster stands after 6.1 s',
+  activity: 'the cluster is ready after 6.1 s',
   members: [
     member('node-1', { role: 'leader', state: 'running', lagBytes: undefined }),
     member('node-2', { harm: 'killed', role: '', state: '', timeline: undefined, lagBytes: undefined }),
     member('node-3', { lagBytes: 20_480, job: 'clone: 41 %' }),
   ],
-  events: Array.from({ length: 30 }, (_, index) => ({ atMs: index * 100, who: 'node-1', text: `event ${index}` })),
+  events: Array.from({ length: 30 }, (_, index) => ({ atMs: index * 100, source: 'node-1', text: `event ${index}` })),
   connection: 'postgresql://postgres@127.0.0.1:1,127.0.0.1:2/postgres?target_session_attrs=read-write',
   writer: {
     writesTo: 'node-1',
@@ -47,7 +47,7 @@ function render(columns: number, rows: number): readonly string[] {
 }
 
 test('the whole screen', () => {
-  expect(render(80, 24).join('\n')).toBe(`Kornak demo 12 s  the cluster stands after 6.1 s
+  expect(render(80, 24).join('\n')).toBe(`Kornak demo 12 s  the cluster is ready after 6.1 s
 
 MEMBER  PORT   ROLE     STATE      TL  LAG
 node-1  25432  leader   running    2   -
@@ -76,12 +76,12 @@ test.each([20, 40, 80, 200])('no line is longer than %i columns', (columns) => {
   for (const line of render(columns, 24)) expect(line.length).toBeLessThanOrEqual(columns);
 });
 
-test('a higher terminal shows more events', () => {
+test('a taller terminal shows more events', () => {
   const events = (rows: number): number => render(80, rows).filter((line) => line.includes('event ')).length;
   expect(events(40)).toBeGreaterThan(events(24));
 });
 
-test('the writer tells an outage while it lasts', () => {
+test('the writer line shows an ongoing outage', () => {
   expect(writerText({ ...picture.writer, presentOutageMs: 1_500 })).toContain('nothing acknowledged for 1.5 s');
 });
 
@@ -98,8 +98,8 @@ test.each<{ member: MemberPicture; text: string }>([
   expect(memberText(shown)).toBe(text);
 });
 
-test('plain lines carry the time since the start', () => {
+test('plain lines show the time since the start', () => {
   const lines: string[] = [];
-  new PlainView((line) => lines.push(line)).event({ atMs: 1_234, who: 'you', text: 'kill-leader: node-2' });
+  new PlainView((line) => lines.push(line)).event({ atMs: 1_234, source: 'you', text: 'kill-leader: node-2' });
   expect(lines).toEqual(['[  1.23 s] you: kill-leader: node-2']);
 });

@@ -4,7 +4,7 @@ import { actionText, parseScript } from '../../../src/demo/script.ts';
 
 const everyWord = 'wait 5; kill-leader; kill-postgres; kill-agent; freeze-leader; switchover; restore; wait 0.5; quit';
 
-test('every word is understood, in the order in which it stands', () => {
+test('every statement is parsed, in order', () => {
   const parsed = parseScript(everyWord);
   expect(parsed.kind).toBe('script');
   if (parsed.kind === 'script') expect(parsed.actions.map(actionText).join('; ')).toBe(everyWord);
@@ -17,24 +17,24 @@ test('white space and empty statements change nothing', () => {
   });
 });
 
-test.each<{ name: string; script: string; why: string }>([
-  { name: 'an unknown word', script: 'wait 1; explode', why: '"explode" is none of' },
-  { name: 'a wait without seconds', script: 'wait', why: '"wait" is none of' },
-  { name: 'a wait of less than nothing', script: 'wait -1', why: '"wait -1" is none of' },
-  { name: 'a wait of more than a day', script: 'wait 100000', why: '"wait 100000" is none of' },
-  { name: 'words after quit', script: 'quit; wait 1', why: 'nothing can follow "quit"' },
-])('$name is refused by name', ({ script, why }) => {
+test.each<{ name: string; script: string; code: string }>([
+  { name: 'an unknown word', script: 'wait 1; explode', code: 'KN9004' },
+  { name: 'a wait without seconds', script: 'wait', code: 'KN9004' },
+  { name: 'a negative wait', script: 'wait -1', code: 'KN9004' },
+  { name: 'a wait of more than a day', script: 'wait 100000', code: 'KN9004' },
+  { name: 'words after quit', script: 'quit; wait 1', code: 'KN9005' },
+])('$name is refused with $code', ({ script, code }) => {
   const parsed = parseScript(script);
-  expect(parsed.kind === 'invalid' ? parsed.why : '').toContain(why);
+  expect(parsed).toMatchObject({ kind: 'invalid', problem: { code } });
 });
 
 describe('options', () => {
-  test('without any, three members and the keys', () => {
+  test('the defaults are three members and no script', () => {
     const options = { dir: undefined, keep: false, script: undefined, memberCount: 3 };
     expect(readOptions([])).toEqual({ kind: 'run', options });
   });
 
-  test('all of them, and the answer to a question that was asked before', () => {
+  test('all options are accepted, including --yes from the launcher', () => {
     const argv = ['--yes', '--dir', '/tmp/x', '--keep', '--script', 'quit', '--members', '2'];
     const options = { dir: '/tmp/x', keep: true, script: [{ kind: 'quit' }], memberCount: 2 };
     expect(readOptions(argv)).toEqual({ kind: 'run', options });
@@ -50,10 +50,10 @@ describe('options', () => {
     ['start'],
   ])('%s %s is refused with a reason', (...argv) => {
     const read = readOptions(argv);
-    expect(read.kind === 'invalid' ? read.why : '').not.toBe('');
+    expect(read.kind === 'invalid' ? read.problem.code : '').toMatch(/^KN900\d$/);
   });
 
-  test('help is for the asking', () => {
+  test('-h prints the help', () => {
     expect(readOptions(['-h'])).toEqual({ kind: 'help' });
   });
 });

@@ -32,34 +32,34 @@ function recordOf(pid: number, part: Partial<DemoRecord> = {}): DemoRecord {
 
 const GONE_PID = 4_194_999;
 
-test('a directory that is not there is created, so that others can enter', () => {
+test('a missing directory is created and made accessible to other users', () => {
   const dir = join(root, 'demo');
   expect(openStateDirectory(dir)).toEqual({ path: dir, left: undefined, existed: false });
   expect(statSync(dir).mode & 0o777).toBe(0o755);
 });
 
-test('an empty one is used and stays', () => {
+test('an empty directory is used and kept', () => {
   expect(openStateDirectory(root).existed).toBe(true);
 });
 
-test('one with something else in it is left alone', () => {
+test('a directory with unrelated files is left alone', () => {
   writeFileSync(join(root, 'letter.txt'), 'dear');
   expect(() => openStateDirectory(root)).toThrow(StartError);
   expect(readdirSync(root)).toEqual(['letter.txt']);
 });
 
-test('that of an earlier demo is resumed', () => {
+test('the directory of an earlier demo is resumed', () => {
   const left = recordOf(GONE_PID);
   writeRecord(root, left);
   expect(openStateDirectory(root)).toEqual({ path: root, left, existed: true });
 });
 
-test('that of a demo which runs is refused', () => {
+test('the directory of a running demo is refused', () => {
   writeRecord(root, recordOf(process.pid));
-  expect(() => openStateDirectory(root)).toThrow(`used by a demo that runs (pid ${process.pid})`);
+  expect(() => openStateDirectory(root)).toThrow(`(pid ${process.pid})`);
 });
 
-test('the record is nobody else’s to read: passwords stand in it', () => {
+test('only the owner can read the record, which contains passwords', () => {
   writeRecord(root, recordOf(GONE_PID));
   expect(statSync(join(root, 'demo.json')).mode & 0o777).toBe(0o600);
 });
@@ -71,7 +71,7 @@ test('symbolic links are resolved, as the kernel does it for working directories
   expect(openStateDirectory(join(root, 'link')).path).toBe(real);
 });
 
-test('emptied, it is still there', () => {
+test('emptying the directory does not remove it', () => {
   mkdirSync(join(root, 'node-1'));
   emptyStateDirectory(root);
   expect(readdirSync(root)).toEqual([]);

@@ -8,7 +8,7 @@ function textOf(name: string, local: object, dynamic: object, majorVersion = 15)
   return built.parameters.get(name)?.text;
 }
 
-test('without any configuration: the defaults, those of the command line first and in their order', () => {
+test('without configuration, the defaults apply, with command-line parameters first', () => {
   const { parameters, warnings } = serverParameters({}, { parameters: {} }, FIXED);
   expect([...parameters.values()].map(({ name, text }) => `${name}=${text}`)).toEqual([
     'listen_addresses=0.0.0.0',
@@ -38,9 +38,9 @@ const TAKEN: readonly (readonly [string, string, object, object, string])[] = [
   ['the old name of a level', 'wal_level', {}, { wal_level: 'hot_standby' }, 'replica'],
   ['a level in capitals', 'wal_level', {}, { wal_level: 'Logical' }, 'logical'],
   ['segments become a size', 'wal_keep_size', {}, { wal_keep_segments: 4 }, '64MB'],
-  ['a size goes before segments', 'wal_keep_size', {}, { wal_keep_segments: 4, wal_keep_size: '1GB' }, '1GB'],
-  ['the local value of what may be local', 'work_mem', { work_mem: '8MB' }, { work_mem: '4MB' }, '8MB'],
-  ['the shared value where there is no other', 'work_mem', {}, { work_mem: '4MB' }, '4MB'],
+  ['a size takes precedence over segments', 'wal_keep_size', {}, { wal_keep_segments: 4, wal_keep_size: '1GB' }, '1GB'],
+  ['a local value overrides the dynamic one', 'work_mem', { work_mem: '8MB' }, { work_mem: '4MB' }, '8MB'],
+  ['the dynamic value applies if there is no local one', 'work_mem', {}, { work_mem: '4MB' }, '4MB'],
   ['a boolean', 'fsync', { fsync: true }, {}, 'on'],
   ['a name of an extension', 'foo.bar', { 'foo.bar': "it's" }, {}, "it's"],
 ];
@@ -53,15 +53,22 @@ test.each(TAKEN.map(([what, ...rest]) => ({ what, rest })))(
 );
 
 const LEFT_OUT: readonly (readonly [string, string, object, object, string | undefined, number])[] = [
-  ['a local value of what is shared, silently', 'max_connections', { max_connections: 500 }, {}, '100', 0],
-  ['fewer connections than the least', 'max_connections', {}, { max_connections: 10 }, '100', 1],
+  [
+    'a local value of a cluster-wide parameter, without a warning',
+    'max_connections',
+    { max_connections: 500 },
+    {},
+    '100',
+    0,
+  ],
+  ['fewer connections than the minimum', 'max_connections', {}, { max_connections: 10 }, '100', 1],
   ['a standby that serves no reads', 'hot_standby', {}, { hot_standby: false }, 'on', 1],
   ['another port', 'port', {}, { port: 5 }, '5432', 1],
   ['too little WAL', 'wal_keep_size', {}, { wal_keep_size: '8MB' }, '128MB', 1],
   ['a value of null', 'work_mem', { work_mem: null }, {}, undefined, 1],
   ['a map', 'work_mem', { work_mem: {} }, {}, undefined, 1],
   ['a NUL character', 'a.b', { 'a.b': 'x\0y' }, {}, undefined, 1],
-  ['a name that is none', 'x = 1\ny', { 'x = 1\ny': 1 }, {}, undefined, 1],
+  ['an invalid name', 'x = 1\ny', { 'x = 1\ny': 1 }, {}, undefined, 1],
 ];
 
 test.each(LEFT_OUT.map(([what, ...rest]) => ({ what, rest })))('left out: $what', ({ rest }) => {
@@ -77,7 +84,7 @@ test('PostgreSQL 12 keeps WAL by segments', () => {
   expect(textOf('wal_keep_size', {}, {}, 12)).toBeUndefined();
 });
 
-test('each value tells where it comes from', () => {
+test('each value records its source', () => {
   const local = { work_mem: '8MB' };
   const built = serverParameters(local, { parameters: { max_connections: 50, fsync: 'on' } }, FIXED);
   const sources = ['port', 'wal_level', 'max_connections', 'fsync', 'work_mem'].map(
@@ -86,14 +93,14 @@ test('each value tells where it comes from', () => {
   expect(sources).toEqual(['fixed', 'default', 'dynamic', 'dynamic', 'local']);
 });
 
-describe('what is not the user’s', () => {
-  test('recovery settings stand apart', () => {
+describe('parameters that the agent manages', () => {
+  test('recovery settings are returned separately', () => {
     const built = serverParameters({ restore_command: 'cp %f %p' }, { parameters: {} }, FIXED);
     expect([...built.recovery]).toEqual([['restore_command', 'cp %f %p']]);
     expect(built.parameters.has('restore_command')).toBe(false);
   });
 
-  test('synchronous_standby_names counts only while the agent does not set it', () => {
+  test('synchronous_standby_names applies only when synchronous mode is off', () => {
     const local = { synchronous_standby_names: 'a' };
     const off = serverParameters(local, { parameters: {}, synchronousMode: 'off' }, FIXED);
     const on = serverParameters(local, { parameters: {}, synchronousMode: 'on' }, FIXED);
@@ -101,7 +108,7 @@ describe('what is not the user’s', () => {
     expect(on.parameters.has('synchronous_standby_names')).toBe(false);
   });
 
-  test('a relative hba_file is sought beside the configuration', () => {
+  test('a relative hba_file is resolved against the configuration directory', () => {
     const built = serverParameters({ hba_file: 'my.conf' }, { parameters: {} }, { ...FIXED, configDir: '/etc/pg' });
     expect(built.parameters.get('hba_file')?.text).toBe('/etc/pg/my.conf');
   });

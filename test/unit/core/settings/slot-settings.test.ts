@@ -10,7 +10,7 @@ describe('settings about slots', () => {
     ['member_slots_ttl in seconds', { member_slots_ttl: 90 }, { memberSlotsTtlMs: 90_000 }],
     ['member_slots_ttl off', { member_slots_ttl: 0 }, { memberSlotsTtlMs: 0 }],
     [
-      'a physical slot, however little is said of it',
+      'a physical slot with few or no options',
       { slots: { a: null, b: {}, c: 0, d: { type: 'physical' } } },
       { permanentSlots: { a: PHYSICAL, b: PHYSICAL, c: PHYSICAL, d: PHYSICAL } },
     ],
@@ -34,11 +34,7 @@ describe('settings about slots', () => {
       { slots: { a: {} }, permanent_slots: { b: {} }, permanent_replication_slots: {} },
       { permanentSlots: { b: PHYSICAL } },
     ],
-    [
-      'a position that somebody wrote down is passed over',
-      { slots: { a: { lsn: 5 } } },
-      { permanentSlots: { a: PHYSICAL } },
-    ],
+    ['a stored position is ignored', { slots: { a: { lsn: 5 } } }, { permanentSlots: { a: PHYSICAL } }],
     [
       'matchers',
       { ignore_slots: [{ name: 'x' }, { type: 'logical', plugin: 'p', database: 'd' }] },
@@ -56,7 +52,7 @@ describe('settings about slots', () => {
   });
 
   test.each<[string, unknown, RegExp]>([
-    ['a name that PostgreSQL refuses', { slots: { 'My-Slot': {} } }, /slots\.My-Slot.*no name of a slot/],
+    ['a name that PostgreSQL refuses', { slots: { 'My-Slot': {} } }, /slots\.My-Slot.*not a valid slot name/],
     [
       'a logical slot without a database',
       { slots: { l: { type: 'logical', plugin: 'p' } } },
@@ -67,9 +63,9 @@ describe('settings about slots', () => {
     ['no map', { slots: { l: 'yes' } }, /slots\.l.*must be a map/],
     ['no map of slots', { slots: ['l'] }, /slots.*must be a map of slots/],
     ['no list of matchers', { ignore_slots: { name: 'x' } }, /ignore_slots.*must be a list/],
-    ['a matcher that would match everything', { ignore_slots: [{}] }, /ignore_slots.*left out/],
+    ['a matcher that would match everything', { ignore_slots: [{}] }, /ignore_slots.*ignored/],
     ['no duration', { member_slots_ttl: 'long' }, /member_slots_ttl.*1800 s is used/],
-  ])('%s is said, and left out', (_name, document, expected) => {
+  ])('%s is reported and ignored', (_name, document, expected) => {
     const { config, warnings, rejected } = decodeDynamicConfig(document);
     expect(warnings.join('\n')).toMatch(expected);
     expect(config).toMatchObject({ permanentSlots: {}, ignoreSlots: [], memberSlotsTtlMs: 1_800_000 });

@@ -49,33 +49,33 @@ test.each([
   expect([config.standbyCluster, rejected]).toEqual([expected, false]);
 });
 
-test.each([[undefined], [null], [false], [{}]])('%j: a cluster of its own', (section) => {
+test.each([[undefined], [null], [false], [{}]])('%j: not a standby cluster', (section) => {
   expect(read(section).config.standbyCluster).toBeUndefined();
   expect(read(section).problems).toEqual([]);
 });
 
 test.each([
-  ['no map', 'far', 'standby_cluster: far: must name whom to follow: host, port or restore_command'],
-  ['a misspelled host', { hots: 'a', primary_slot_name: 'x' }, 'standby_cluster: must name whom to follow'],
+  ['no map', 'far', 'standby_cluster: far: must specify a source: host, port or restore_command'],
+  ['a misspelled host', { hots: 'a', primary_slot_name: 'x' }, 'standby_cluster: must specify a source'],
   ['a host with a blank', { host: 'a b' }, 'standby_cluster.host: a b: must be a host name or an address'],
   ['a host that would end the line', { host: "a' user=x" }, 'standby_cluster.host'],
   ['an empty host in the list', { host: 'a,,b' }, 'standby_cluster.host: a,,b: must be a host name'],
   [
-    'a port that is none',
+    'a port out of range',
     { host: 'a', port: 70_000 },
     'standby_cluster.port: 70000: must be a port between 1 and 65535',
   ],
   ['a NUL character', { restore_command: 'a\0b' }, 'standby_cluster.restore_command'],
   [
-    'a delay that is no time',
+    'a delay that is not a duration',
     { host: 'a', recovery_min_apply_delay: 'soon' },
     'recovery_min_apply_delay: soon: must be',
   ],
   ['a delay over two lines', { host: 'a', recovery_min_apply_delay: '5\nmin' }, 'must be one line of text'],
   ['a delay of another kind', { host: 'a', recovery_min_apply_delay: '5MB' }, 'recovery_min_apply_delay: 5MB: must be'],
-  ['a delay before now', { host: 'a', recovery_min_apply_delay: -5 }, 'recovery_min_apply_delay: -5: must be'],
-  ['a delay beyond what PostgreSQL counts', { host: 'a', recovery_min_apply_delay: '60d' }, 'must be at most'],
-  ['methods that are no list', { host: 'a', create_replica_methods: 'x' }, 'standby_cluster.create_replica_methods'],
+  ['a negative delay', { host: 'a', recovery_min_apply_delay: -5 }, 'recovery_min_apply_delay: -5: must be'],
+  ['a delay above the PostgreSQL maximum', { host: 'a', recovery_min_apply_delay: '60d' }, 'must be at most'],
+  ['methods that are not a list', { host: 'a', create_replica_methods: 'x' }, 'standby_cluster.create_replica_methods'],
 ])('refused: %s', (_, section, why) => {
   const { rejected, warnings } = read(section);
   expect([rejected, warnings[0]]).toEqual([true, expect.stringContaining(why)]);
@@ -93,7 +93,7 @@ test('a command may be a YAML block', () => {
   expect(read({ restore_command: 'a ||\n\tb\n' }).config.standbyCluster?.restoreCommand).toBe('a ||\n\tb');
 });
 
-test('whatever else is configured, nobody waits for standbys, and neither backoff nor timelines keep anybody from leading', () => {
+test('a standby cluster turns off synchronous mode, primary_race_backoff and check_timeline', () => {
   const { config } = read(
     { host: 'far' },
     { synchronous_mode: 'quorum', synchronous_mode_strict: true, primary_race_backoff: 9, check_timeline: true },

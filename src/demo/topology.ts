@@ -1,12 +1,12 @@
-// Who is primary and who streams from it, asked of the servers themselves: the demo does not take the agents' word.
+// Queries the PostgreSQL servers for the replication topology, so that the verdict does not depend on what the agents report.
 import { openSession, type Session, type SqlTarget } from '../lab/writer/session.ts';
 
-export interface Standing {
-  /** Each server that would accept writes: more than one would be a split. */
+export interface Topology {
+  /** The servers that accept writes. More than one means split brain. */
   readonly primaries: readonly string[];
-  /** By name of the member. */
+  /** The members that stream from the primary. */
   readonly streaming: readonly string[];
-  /** Commits wait for one of them. */
+  /** The primary has a synchronous standby. */
   readonly isSynchronous: boolean;
 }
 
@@ -27,8 +27,8 @@ const QUERY = `SELECT pg_is_in_recovery() AS in_recovery,
   ARRAY(SELECT application_name::text FROM pg_stat_replication WHERE state = 'streaming') AS streaming,
   EXISTS (SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')) AS synchronous`;
 
-/** Asks the same servers again and again over connections that it keeps. */
-export class StandingWatch {
+/** Keeps one connection to each server for repeated queries. */
+export class TopologyWatch {
   readonly #servers: readonly SqlTarget[];
   readonly #sessions = new Map<string, Session>();
 
@@ -36,15 +36,15 @@ export class StandingWatch {
     this.#servers = servers;
   }
 
-  async look(): Promise<Standing> {
+  async query(): Promise<Topology> {
     const answers = await Promise.all(this.#servers.map((server) => this.#ask(server)));
-    const leading = this.#servers.flatMap(({ name }, index) => {
+    const writable = this.#servers.flatMap(({ name }, index) => {
       const answer = answers[index];
       return answer === undefined || answer.inRecovery ? [] : [{ name, ...answer }];
     });
-    const only = leading.length === 1 ? leading[0] : undefined;
+    const only = writable.length === 1 ? writable[0] : undefined;
     return {
-      primaries: leading.map(({ name }) => name),
+      primaries: writable.map(({ name }) => name),
       streaming: only?.streaming ?? [],
       isSynchronous: only?.isSynchronous ?? false,
     };

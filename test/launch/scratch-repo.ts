@@ -1,4 +1,4 @@
-// An empty copy of this house, with its compiler and linter settings: what is put into it is judged as in the real one.
+// An empty copy of this repository with its compiler and linter settings, for testing what they reject.
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,12 +6,12 @@ import { dirname, join, resolve } from 'node:path';
 
 export const repository: string = resolve(import.meta.dirname, '../..');
 
-export interface ScratchHouse {
+export interface ScratchRepo {
   readonly root: string;
   write(path: string, text: string): void;
-  /** The complaints of the compiler about all projects, a line each. */
+  /** The compiler errors of all projects, one per line. */
   compile(): readonly string[];
-  /** The complaints of the linter as `path: rule`. */
+  /** The linter errors, as `path: rule`. */
   lint(): readonly string[];
   remove(): void;
 }
@@ -36,8 +36,8 @@ export function layers(): readonly string[] {
   return folders.filter((folder) => folder.isDirectory()).map((folder) => folder.name);
 }
 
-export function buildScratchHouse(): ScratchHouse {
-  const root = mkdtempSync(join(tmpdir(), 'kornak-house-'));
+export function buildScratchRepo(): ScratchRepo {
+  const root = mkdtempSync(join(tmpdir(), 'kornak-repo-'));
   const settings = ['package.json', 'tsconfig.base.json', '.oxlintrc.json'];
   for (const path of [...settings, ...layers().map((name) => `src/${name}/tsconfig.json`)]) {
     if (existsSync(join(repository, path))) cpSync(join(repository, path), join(root, path));
