@@ -1,4 +1,5 @@
 // Reads an agent's status and cluster view from its REST API. Any field may be missing.
+import { JOB_KINDS } from '../core/model/job-kinds.ts';
 import { LOOPBACK } from '../lab/network/host.ts';
 import { RESTAPI_USER, type MemberPlace } from './member-file.ts';
 
@@ -106,10 +107,10 @@ function eventFrom(value: unknown): readonly ReportedEvent[] {
 
 function jobText(job: Fields | undefined): string | undefined {
   if (job === undefined) return undefined;
-  const kind = textOf(job['kind']) ?? 'work';
+  const activity = Object.entries(JOB_KINDS).find(([kind]) => kind === job['kind'])?.[1].activity ?? 'working';
   const percent = numberOf(job['percent']);
   const progress = percent === undefined ? textOf(job['progress']) : `${Math.round(percent)} %`;
-  return progress === undefined ? kind : `${kind}: ${progress}`;
+  return progress === undefined ? activity : `${activity}: ${progress}`;
 }
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -16,7 +16,7 @@ const mayImport: Record<string, readonly string[]> = {
   agent: ['errors', 'system', 'core', 'ports', 'runtime', 'store', 'postgres', 'guard', 'config', 'api'],
   ctl: ['errors', 'system', 'core', 'store', 'api', 'config'],
   lab: ['errors', 'system', 'core'],
-  demo: ['errors', 'system', 'ctl', 'lab'],
+  demo: ['errors', 'system', 'core', 'ctl', 'lab'],
   sim: ['errors', 'core', 'ports', 'runtime'],
 };
 const pure = ['core', 'ports', 'runtime', 'sim'];
@@ -67,7 +67,7 @@ test('the compiler by itself refuses an import of a folder that is not reference
   expect(repo.compile().join('\n')).toMatch(/^src\/core\/bad\.ts.*error TS(6059|6307)/m);
 });
 
-test.each(['ports', 'config', 'api', 'ctl'])('%s may import the model but not the decision rules', (layer) => {
+test.each(['ports', 'config', 'api', 'ctl', 'demo'])('%s may import the model but not the decision rules', (layer) => {
   repo.write('src/core/decide/thing.ts', 'export const thing = 1;\n');
   repo.write(`src/${layer}/bad.ts`, "export { thing } from '../core/decide/thing.ts';\n");
   expect(repo.lint()).toEqual([`src/${layer}/bad.ts: no-restricted-imports`]);

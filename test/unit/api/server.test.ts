@@ -199,7 +199,8 @@ test.each([
   {
     name: 'timings that do not fit',
     config: { ttl: 20, loop_wait: 10, retry_timeout: 10 },
-    warning: '299 kornak "retry_timeout: 10: does not fit into ttl 20 twice; retry_timeout 9 and loop_wait 1 are used"',
+    warning:
+      '299 kornak "retry_timeout: 10: loop_wait + 2 * retry_timeout exceeds ttl 20; retry_timeout 9 and loop_wait 1 are used"',
   },
   {
     name: 'more standbys than there are members',

@@ -88,9 +88,9 @@ test('an already invalid configuration can be edited, with warnings', async () =
 test.each([
   ['loop_wait=often', 'loop_wait: often: must be a whole number of seconds'],
   ['synchronous_node_count=0', 'synchronous_node_count: 0: must be at least 1'],
-  ['standby_cluster.port=0', 'standby_cluster: must name whom to follow: host, port or restore_command'],
-  ['standby_cluster=on', 'standby_cluster: true: must name whom to follow'],
-  ['kornak.leader_ttl=46', 'kornak.leader_ttl: 46: must be at most 45 s beside a ttl of 30 s: lower it, or raise ttl'],
+  ['standby_cluster.port=0', 'standby_cluster: must specify a source: host, port or restore_command'],
+  ['standby_cluster=on', 'standby_cluster: true: must specify a source'],
+  ['kornak.leader_ttl=46', 'kornak.leader_ttl: 46: must be at most 45 s with a ttl of 30 s: lower it, or raise ttl'],
   ['kornak.leader_ttl=1500ms', 'kornak.leader_ttl: 1500ms: must be at least 2 s'],
   ['standby_cluster={host: "a b"}', 'standby_cluster.host: a b: must be a host name or an address'],
   ['standby_cluster={host: a, port: x}', 'standby_cluster.port: x: must be a port between 1 and 65535'],
@@ -126,7 +126,7 @@ test('thousands of warnings are cut to the first few and a count', async () => {
 test('keys that are valid only in a local file cause a warning', async () => {
   const { session } = await edit({ pairs: ['postgresql.data_dir=/x', 'kornak.leader_ttl=6'] });
   expect(session.terminal.talkLines).toEqual([
-    "Warning: postgresql.data_dir: has no effect here: only a member's own file sets it",
+    "Warning: postgresql.data_dir: has no effect in /config; set it in each member's file",
   ]);
 });
 

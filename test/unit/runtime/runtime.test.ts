@@ -254,9 +254,9 @@ test('an invalid configuration is refused with the setting and the reason, and i
   expect(outcome).toEqual({
     kind: 'refused',
     why:
-      'synchronous_node_count: 0: must be at least 1; to wait for nobody set synchronous_mode: off; ' +
-      'standby_cluster: must name whom to follow: host, port or restore_command; ' +
-      'kornak.leader_ttl: 46: must be at most 45 s beside a ttl of 30 s: lower it, or raise ttl',
+      'synchronous_node_count: 0: must be at least 1; for asynchronous replication, set synchronous_mode: off; ' +
+      'standby_cluster: must specify a source: host, port or restore_command; ' +
+      'kornak.leader_ttl: 46: must be at most 45 s with a ttl of 30 s: lower it, or raise ttl',
   });
   expect(store.revision).toBe(revision);
 });
