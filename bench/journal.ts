@@ -1,4 +1,4 @@
-// Every figure as it was taken, one line each: the report is made of these and of nothing else.
+// Stores each measurement as one JSON line. The report is built only from this file.
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname, resolve } from 'node:path';
@@ -14,7 +14,7 @@ export interface Stamp {
   readonly machine: string;
   readonly product: string;
   readonly version: string;
-  /** Of the last minute, when the figure was taken. */
+  /** The one-minute load average at the time of the measurement. */
   readonly load: number;
 }
 

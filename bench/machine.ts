@@ -15,7 +15,7 @@ function system(): string {
   return /PRETTY_NAME="([^"]*)"/.exec(text)?.[1] ?? 'unknown system';
 }
 
-/** What a figure was taken on, in one line. */
+/** Describes the hardware and software in one line. */
 export function machine(): string {
   const cores = cpus();
   const memoryGiB = Math.round(totalmem() / 2 ** 30);

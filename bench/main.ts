@@ -28,10 +28,10 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- outage   [--runs N] [--seconds S]
        npm run bench -- supervise [--runs N]
        npm run bench -- report
-Measures clusters that it starts on this machine, and removes them. Each figure is added to --journal
-(build/bench/runs.jsonl), from which report rewrites docs/explain/benchmarks.md; --json FILE writes those of this run.
+Starts clusters on this machine, measures them and removes them. Results are appended to --journal (build/bench/runs.jsonl).
+report turns the journal into build/bench/report.md. --json FILE also writes the results of this run to FILE.
 --peer patroni measures the installed Patroni beside Kornak in the same run; --peer-only leaves Kornak out.
---peer-at-once runs the four faults after which it waits for its lease side by side: ten minutes for ten runs, not forty.
+--peer-at-once runs Patroni's four slow faults on parallel clusters.
 Faults: ${[START, ...FAULTS.map(({ id }) => id)].join(', ')}
 stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary.
 Disturbances: ${DISTURBANCE_IDS.join(', ')}
@@ -70,15 +70,15 @@ function count(text: string, what: string): number {
 
 function modes(fallback: readonly SyncMode[] = ['on']): readonly SyncMode[] {
   return (values.mode ?? fallback).map((mode) =>
-    isSyncMode(mode) ? mode : refuse(`--mode ${mode} is none of on, quorum, off`),
+    isSyncMode(mode) ? mode : refuse(`--mode ${mode} must be on, quorum or off`),
   );
 }
 
 function peerOf(name: string | undefined): 'patroni' | undefined {
-  return name === undefined || name === 'patroni' ? name : refuse(`--peer ${name}: only patroni is known`);
+  return name === undefined || name === 'patroni' ? name : refuse(`--peer ${name}: only patroni is supported`);
 }
 
-/** Kornak, and the peer where it can be measured here. */
+/** The requested products that are installed. */
 function products(): readonly ProductName[] {
   const peer = peerOf(values.peer);
   const asked: readonly ProductName[] = [
@@ -87,7 +87,7 @@ function products(): readonly ProductName[] {
   ];
   return asked.filter((name) => {
     const why = PRODUCTS[name].missing();
-    if (why !== undefined) say(`${name} is left out: ${why}`);
+    if (why !== undefined) say(`${name} is skipped: ${why}`);
     return why === undefined;
   });
 }
@@ -98,8 +98,8 @@ function sizes(fallback: readonly number[]): readonly number[] {
 
 function faults(ids: readonly string[] = [START, ...FAULTS.map(({ id }) => id)]): readonly string[] {
   const known = new Set(ids);
-  const strange = values.fault.find((id) => !known.has(id));
-  return strange === undefined ? values.fault : refuse(`--fault ${strange} is not known`);
+  const unknown = values.fault.find((id) => !known.has(id));
+  return unknown === undefined ? values.fault : refuse(`unknown fault: ${unknown}`);
 }
 
 const runs = count(values.runs ?? (positionals[0] === 'stability' ? '3' : '5'), '--runs');
@@ -115,7 +115,7 @@ async function stability(): Promise<void> {
     stopped += await measureStability({ ...order, product: 'kornak', mode, runs });
   const noPeer = values['no-peer'] ? '--no-peer' : PRODUCTS.patroni.missing();
   if (noPeer === undefined) await measureStability({ ...order, product: 'patroni', mode: 'on', runs: 1 });
-  else say(`patroni is left out: ${noPeer}`);
+  else say(`patroni is skipped: ${noPeer}`);
   if (stopped > 0) throw new Error(`Kornak stopped a healthy primary in ${stopped} runs`);
 }
 
@@ -143,7 +143,7 @@ if (command === undefined || positionals.length > 1) refuse(`no such benchmark: 
 try {
   await command();
   if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(journal.entries, null, 2)}\n`);
-  // Connections that hang do not keep a finished benchmark.
+  // Exit explicitly, because a hung connection would keep the process alive.
   process.exit(0);
 } catch (error) {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);

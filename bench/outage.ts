@@ -1,4 +1,4 @@
-// The longest gap between two acknowledged inserts while all of etcd is away, with failsafe mode and without.
+// Measures the longest gap between acknowledged inserts during a complete etcd outage, with and without failsafe mode.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CountingWriter } from '../src/lab/writer/counting-writer.ts';
 import { prepareCluster, type Cluster } from '../src/lab/cluster/cluster.ts';
@@ -29,7 +29,7 @@ async function once(cluster: Cluster, outageMs: number): Promise<{ gapMs: number
   return { gapMs: writer.outageMs(startMs), acks: writer.acknowledged.length, lost: (await writer.lost()).length };
 }
 
-/** Etcd is frozen, which is the slowest way for it to be away: nothing is refused, everything times out. */
+/** Freezes etcd. That is the slowest outage to detect, because requests time out instead of being refused. */
 export async function outage(runs: number, outageS: number): Promise<readonly Row[]> {
   const rows: Row[] = [];
   for (const isFailsafe of [true, false]) {

@@ -1,4 +1,4 @@
-// How fast the REST API answers a load balancer: one question after the other, and from many at once. The client shares the machine.
+// Measures REST API throughput and latency, with one connection and with many. The client shares the machine.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from '../cluster.ts';
 import { type ProductName, PRODUCTS } from '../../src/lab/cluster/product.ts';
@@ -52,7 +52,7 @@ async function measureLoad({ seconds, journal, say }: ApiOrder, product: Product
   );
 }
 
-/** How long each answer took. A server that closes the connection is asked on a new one, and that counts. */
+/** Returns each request's latency, including any reconnect after the server closed the connection. */
 async function answerTimes({ port, path, clients }: Load, forMs: number): Promise<readonly number[]> {
   const times: number[] = [];
   const endMs = performance.now() + forMs;

@@ -1,4 +1,4 @@
-// What many clusters cost one etcd: real agents of three members each, over the real adapter, on a PostgreSQL that is pretended.
+// Measures the load that many clusters put on one etcd. Each has three real agents and a fake PostgreSQL.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SystemClock } from '../../src/agent/system-clock.ts';
 import { decide } from '../../src/core/decide/decide.ts';
@@ -27,7 +27,7 @@ export interface ClustersOrder {
 
 const MEMBERS = ['a', 'b', 'c'] as const;
 const SETTLE_MS = 15_000;
-/** A second between the first and the last: they were not all started by one stroke. */
+/** Spreads the starts over one second, so that the clusters do not run in lockstep. */
 const SPREAD_MS = 1_000;
 const CONFIG = { ttl: 30, loop_wait: 10, retry_timeout: 10, failsafe_mode: true };
 
@@ -84,7 +84,7 @@ async function costOf(clusters: number, forMs: number) {
   }
 }
 
-/** Every call that etcd began, by its own count. */
+/** The number of calls that etcd has started, from its own metrics. */
 async function requestsOf(endpoint: string): Promise<number> {
   const text = await (await fetch(`${endpoint}/metrics`)).text();
   return text

@@ -1,4 +1,4 @@
-// Stands before etcd and counts who asks what. Members learn addresses from etcd itself, so etcd must call this its own address.
+// A proxy that counts etcd requests by process. Agents discover endpoints from etcd, so etcd must advertise the proxy's address.
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -27,7 +27,7 @@ export class EtcdFront {
     return front;
   }
 
-  /** `pids`: whose requests are told apart, as they are when a connection is opened. */
+  /** `pids` lists the processes to count separately. It is evaluated when a connection opens. */
   serve(target: string, pids: () => readonly number[]): void {
     this.#target = new URL(target);
     this.#pids = pids;
@@ -64,7 +64,7 @@ export class EtcdFront {
   }
 
   async #count({ socket, url = '' }: IncomingMessage): Promise<void> {
-    // A connection that was not in the table yet when it was opened is there by its next request.
+    // A new connection may be missing from the socket table at first, so look again on its next request.
     const known = await this.#owners.get(socket);
     if (known === undefined) this.#owners.set(socket, this.#ownerOf(socket));
     const owner = known ?? (await this.#owners.get(socket)) ?? 0;

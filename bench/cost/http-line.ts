@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net';
 
-/** One connection, asked one question at a time, at little cost to the machine. */
+/** A minimal HTTP client: one connection, one request at a time. */
 export class Line {
   isOver = false;
   readonly #socket: Socket;
@@ -41,7 +41,7 @@ export class Line {
   }
 }
 
-/** Without a length the end of the connection ends the answer. */
+/** Without Content-Length, the response ends when the connection closes. */
 function isWhole(text: string): boolean {
   const head = text.indexOf('\r\n\r\n');
   if (head < 0) return false;

@@ -1,4 +1,4 @@
-// What a cluster costs while nothing happens: memory and processor time of each agent and its guard, requests to etcd.
+// Measures an idle cluster: memory and CPU time of each agent and guard, and requests to etcd.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from '../cluster.ts';
 import { type ProductName, PRODUCTS } from '../../src/lab/cluster/product.ts';
@@ -15,7 +15,7 @@ export interface IdleOrder {
   readonly say: (line: string) => void;
 }
 
-/** A cluster that has just become whole still has things to do. */
+/** Time for a new cluster to finish its startup work. */
 const SETTLE_MS = 20_000;
 
 export interface MemberCost {

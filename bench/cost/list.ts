@@ -14,7 +14,7 @@ export interface ListOrder {
   readonly say: (line: string) => void;
 }
 
-/** From the start of the control program to its end. */
+/** Time from the start of the control program until it exits. */
 export async function measureList({ products, runs, journal, say }: ListOrder): Promise<void> {
   for (const product of products) {
     const cluster = await BenchCluster.prepare({ product, mode: 'on' });
@@ -28,7 +28,7 @@ export async function measureList({ products, runs, journal, say }: ListOrder): 
         if (cluster.members.some(({ name }) => !stdout.includes(name))) throw new Error(`list says: ${stdout}`);
         return performance.now() - fromMs;
       };
-      // The first reads the program from the disk.
+      // The first run only warms the disk cache.
       await timed();
       for (let each = 0; each < runs; each += 1) journal.add('list', PRODUCTS[product], { tookMs: await timed() });
       const times = journal.entries.filter(({ figure, product: of }) => figure === 'list' && of === product);

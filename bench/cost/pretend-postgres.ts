@@ -1,4 +1,4 @@
-// A PostgreSQL that is only told of, so that hundreds of real agents fit on one machine: what they write to etcd is the same.
+// A fake PostgreSQL, so that hundreds of real agents fit on one machine. Their etcd traffic is unchanged.
 import { NO_HEALTH } from '../../src/core/model/health.ts';
 import type { Job, JobOutcome } from '../../src/core/model/job.ts';
 import type { DataDirectory, LocalPostgres, Sender, Slot, Upstream } from '../../src/core/model/local-postgres.ts';
@@ -23,7 +23,7 @@ interface Pretended {
   changed: (what: string) => void;
 }
 
-/** The servers of one cluster, which know whom they stream from. */
+/** The fake servers of one cluster, and their upstreams. */
 export class PretendServers {
   readonly #servers: Pretended[] = [];
 
@@ -71,7 +71,7 @@ export class PretendServers {
     return this.#servers.some(({ role }) => role === 'primary');
   }
 
-  /** Those that stream from the primary. */
+  /** The standbys that stream from the primary. */
   streaming(): number {
     const primary = this.#servers.find(({ role }) => role === 'primary');
     return primary === undefined ? 0 : this.#followers(primary).length;

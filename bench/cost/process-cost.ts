@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises';
 
 export interface Memory {
   readonly rssMiB: number;
-  /** Shared pages are counted by their share. */
+  /** Shared pages are divided among the processes that use them. */
   readonly pssMiB: number;
 }
 
@@ -24,7 +24,7 @@ export async function memoryOf(pid: number | undefined): Promise<Memory> {
   return { rssMiB: mib('Rss'), pssMiB: mib('Pss') };
 }
 
-/** Processes whose command line has all of these. */
+/** Finds the processes whose command line contains all of these. */
 export async function pidsWith(...parts: readonly string[]): Promise<readonly number[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name)).map(Number);
   const found = await Promise.all(

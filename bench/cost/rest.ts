@@ -1,4 +1,4 @@
-// Health checks at a steady rate, with the agent held to one core: are they right, how late, and does its loop feel them?
+// Sends health checks at a fixed rate to an agent pinned to one core. Measures errors, latency and event loop delay.
 import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from '../cluster.ts';
@@ -32,7 +32,7 @@ export async function measureRest({ products, seconds, journal, say }: ApiOrder)
   }
 }
 
-/** An answer's time counts from when its question was due, so that a server that falls behind is not flattered. */
+/** Latency counts from when the request was due, so it includes the backlog of a server that falls behind. */
 async function load(port: number, seconds: number) {
   const times: number[] = [];
   const faults = { wrong: 0, unanswered: 0 };
@@ -61,7 +61,7 @@ async function load(port: number, seconds: number) {
   return { perSecond: times.length / seconds, ...faults, p50Ms, p99Ms, maxMs };
 }
 
-/** The agent's own histogram: by bound in seconds, and `sum` and `count`. Patroni has none. */
+/** The agent's histogram: buckets by upper bound in seconds, plus `sum` and `count`. Patroni has none. */
 async function delays(node: Member): Promise<ReadonlyMap<string, number>> {
   const text = await (await fetch(`http://127.0.0.1:${node.apiPort}/metrics`)).text();
   const lines = text.matchAll(/^kornak_loop_delay_seconds_(\w+)\{.*?(?:le="(.*)")?\} (.*)$/gm);

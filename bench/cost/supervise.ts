@@ -10,7 +10,7 @@ import { summarise, summaryToText } from '../summary.ts';
 
 const LOOK_MS = 5;
 const PATIENCE_MS = 30_000;
-/** The lease has been renewed by the agent that is to crash. */
+/** Long enough for the agent to renew the lease before it is killed. */
 const SETTLE_MS = 2_000;
 
 export interface SuperviseOrder {
@@ -64,9 +64,9 @@ async function crash(leader: Member): Promise<{ readonly startedMs: number; read
   return { startedMs, leadsMs };
 }
 
-/** From `kill -9` of the leader's agent to the next one, each time under a new supervisor: one waits longer with each crash in a row. */
+/** Times the restart after `kill -9` of the leader's agent. Each run has a new supervisor, to avoid its backoff. */
 export async function measureSupervise({ runs, journal, say }: SuperviseOrder): Promise<void> {
-  // Between two runs a supervisor starts as well, which the usual lease does not always outlast.
+  // A supervisor also starts between runs, which can take longer than a short lease.
   const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'on', dcs: { kornak: { leader_ttl: 10 } } });
   const times = [];
   try {

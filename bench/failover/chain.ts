@@ -1,5 +1,5 @@
-// The chain of a failover: from the fault to the first acknowledged write. Key moments are etcd's, those of PostgreSQL its own log's,
-// and what made a member act is told by the events of Kornak's agents.
+// Times the phases of a failover, from the fault to the first acknowledged write. The sources are etcd, the PostgreSQL log
+// and the events of Kornak's agents.
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fieldOf, isList, recordFromJson } from '../../src/core/layout/fields.ts';
@@ -11,7 +11,7 @@ import type { KeyMoment } from './leader-key.ts';
 export const LINKS = ['noticed', 'key gone', 'key taken', 'promote sent', 'writable', 'first ack'] as const;
 export type LinkName = (typeof LINKS)[number];
 
-/** Milliseconds after the fault; what nobody told of is left out. */
+/** Milliseconds after the fault. Phases that were not observed are omitted. */
 export type Chain = Readonly<Partial<Record<LinkName, number>>>;
 
 export interface ChainSources {
@@ -26,7 +26,7 @@ export interface ChainSources {
 
 const STAMP = /^(\d{4}-\d{2}-\d{2} \d{2}:\d{2}:\d{2}\.\d{3}) UTC \[\d+\] LOG: {2}(.*)$/;
 
-/** What somebody did because of the fault, whoever it was. */
+/** Events that show a member reacting to the fault. */
 const NOTICED: ReadonlySet<string> = new Set([
   'leader.suspected',
   'switchover.started',
@@ -34,7 +34,7 @@ const NOTICED: ReadonlySet<string> = new Set([
   'leader.released',
 ]);
 
-/** Of the clock that performance.now() goes by. */
+/** On the clock of performance.now(). */
 export function wallOffsetMs(): number {
   return Date.now() - performance.now();
 }
@@ -78,7 +78,7 @@ export async function serverLogOf(node: Member | undefined): Promise<string> {
   return node === undefined ? '' : await readFile(join(node.dir, node.product.serverLog), 'utf8').catch(() => '');
 }
 
-/** Everything that the agents remember; nothing where the product has no such thing. */
+/** All events that the agents hold. Empty for a product without events. */
 export async function eventsOf(nodes: readonly Member[]): Promise<readonly StoredEvent[]> {
   const lists = nodes.map(async (node) => {
     if (node.product.name !== 'kornak') return [];

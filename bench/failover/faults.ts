@@ -16,21 +16,21 @@ export interface Scene {
 export interface Fault {
   readonly id: string;
   readonly title: string;
-  /** Needs hosts with networks of their own. */
+  /** Needs a network namespace for each member. */
   readonly hasHosts?: boolean;
-  /** Calm before it, where a second is too little. */
+  /** Quiet time before the fault, if one second is not enough. */
   readonly settleMs?: number;
   readonly strike: (scene: Scene) => Promise<unknown>;
   /** Waits until clients are served again. */
   readonly over: (scene: Scene) => Promise<unknown>;
-  /** Brings back what was struck, and tells when. */
+  /** Undoes the fault, and returns the time when it did. */
   readonly repair?: (scene: Scene) => Promise<number>;
-  /** The repair lets go on what was stopped. */
+  /** The repair resumes frozen processes. */
   readonly thaws?: boolean;
 }
 
 const OVER_MS = 180_000;
-/** How long the old side is watched beside the new one. */
+/** How long the old primary is observed after the new one has taken over. */
 const WATCHED_MS = 2_000;
 const AGENT_AWAY_MS = 5_000;
 /** Longer than the deadline of the leader lease. */
@@ -63,10 +63,10 @@ export const FAULTS: readonly Fault[] = [
   {
     id: 'postmaster-killed',
     title: 'postmaster killed, agent lives',
-    // Whoever has just crashed is no successor yet.
+    // A member that has just crashed cannot take over yet.
     settleMs: 6_000,
     strike: ({ leader }) => killPostmaster(leader),
-    // What was acknowledged by processes that had not found out yet is no sign of life.
+    // Backends can acknowledge writes until they notice the crash. Those do not count as recovery.
     over: async ({ writers }) => {
       await sleep(200);
       await writers.acked(({ by }) => by === 'racing', OVER_MS);

@@ -1,7 +1,7 @@
-// The leader key as etcd tells of it: the same witness for every product.
+// Watches the leader key in etcd, so that every product is timed in the same way.
 
 export interface KeyMoment {
-  /** By performance.now(), when we heard of it. */
+  /** When the event arrived, by performance.now(). */
   readonly atMs: number;
   /** undefined: deleted. */
   readonly holder: string | undefined;
@@ -26,7 +26,7 @@ export class LeaderKey {
 
   private constructor() {}
 
-  /** Listens at every member of etcd: the first who tells counts, and one may be cut off. */
+  /** Watches every etcd member and uses the first report, because one member may be cut off. */
   static watch(endpoints: readonly string[], scope: string): LeaderKey {
     const it = new LeaderKey();
     for (const endpoint of endpoints) void it.#listen(endpoint, `/service/${scope}/leader`).catch(() => undefined);
@@ -37,7 +37,7 @@ export class LeaderKey {
     this.#closing.abort();
   }
 
-  /** In the order of the store. */
+  /** In revision order. */
   since(atMs: number): readonly KeyMoment[] {
     return [...this.#moments.values()].filter((each) => each.atMs >= atMs).toSorted((a, b) => a.revision - b.revision);
   }

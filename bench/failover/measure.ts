@@ -12,16 +12,16 @@ export interface FailoverOrder {
   readonly runs: number;
   /** Ids of faults, and `start`; empty: all. */
   readonly only: readonly string[];
-  /** The faults after which the peer waits for its lease strike clusters that run side by side. */
+  /** Use parallel clusters for the faults after which the peer waits for its lease. */
   readonly isPeerAtOnce: boolean;
   readonly journal: Journal;
   readonly say: (line: string) => void;
-  /** Why hosts with networks of their own cannot be had. */
+  /** Why network namespaces are unavailable. */
   readonly hostsMissing: string | undefined;
 }
 
 export const START = 'start';
-/** A run that fails is told of and repeated; more in a row are no accident. */
+/** A failed run is reported and repeated, up to this many times in a row. */
 const FAILURES_MAX = 2;
 
 export async function measureFailover(order: FailoverOrder): Promise<void> {
@@ -40,7 +40,7 @@ export async function measureFailover(order: FailoverOrder): Promise<void> {
   }
 }
 
-/** From nothing but a running etcd to three streaming members. */
+/** Times the creation of a cluster, from a running etcd to three streaming members. */
 async function measureStarts({ mode, runs, journal, say }: FailoverOrder, product: ProductName): Promise<void> {
   const times: number[] = [];
   for (let run = 0; run < runs; run += 1) {
@@ -56,7 +56,7 @@ async function measureStarts({ mode, runs, journal, say }: FailoverOrder, produc
       await cluster.stop();
     }
   }
-  say(`${product} ${mode}: nothing → three streaming members: ${summaryToText(summarise(times))}`);
+  say(`${product} ${mode}: new cluster of three streaming members: ${summaryToText(summarise(times))}`);
 }
 
 async function measureRow(order: FailoverOrder, product: ProductName, fault: Fault): Promise<void> {
@@ -69,7 +69,7 @@ async function measureRow(order: FailoverOrder, product: ProductName, fault: Fau
   }
 }
 
-/** The cluster that is struck again and again, as long as it comes back by itself. */
+/** The cluster under test. It is reused for as long as it recovers by itself. */
 interface Bench {
   readonly order: ClusterOrder;
   cluster: BenchCluster | undefined;
@@ -120,7 +120,7 @@ function runText(product: string, mode: SyncMode, { title }: Fault, run: FaultRu
   const { outageMs, effectiveOutageMs, lost, overlapMs, wholeMs, chain, afterThaw } = run;
   const thaw =
     afterThaw === undefined ? '' : `, after the thaw ${afterThaw.acks} (last ${Math.round(afterThaw.lastMs)} ms)`;
-  const whole = wholeMs === undefined ? 'not whole again' : `whole ${Math.round(wholeMs)} ms`;
+  const whole = wholeMs === undefined ? 'not healthy' : `healthy after ${Math.round(wholeMs)} ms`;
   const links = Object.entries(chain).map(([name, ms]) => `${name} ${ms}`);
   return (
     `  ${product} ${mode}: ${title}: outage ${Math.round(outageMs)} ms (surviving ${Math.round(effectiveOutageMs)}), lost ${lost}, ` +

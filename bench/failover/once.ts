@@ -1,4 +1,4 @@
-// One run of one fault: strike at a random moment, wait, repair, wait until whole, and look at what is there.
+// One run of one fault: inject it at a random moment, undo it, wait for a healthy cluster, and check the rows.
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BenchCluster } from '../cluster.ts';
@@ -9,7 +9,7 @@ import { judge, type Verdict } from './verdict.ts';
 import { Writers } from './writers.ts';
 
 export interface FaultRun extends Verdict {
-  /** From the repair to one primary with every standby streaming; undefined: not within a minute. */
+  /** Time from the repair until all standbys stream from one primary; undefined if that took over a minute. */
   readonly wholeMs: number | undefined;
   readonly chain: Chain;
   readonly load: number;
@@ -17,7 +17,7 @@ export interface FaultRun extends Verdict {
 
 const SETTLE_MS = 1_000;
 const ACK_MS = 30_000;
-/** Leases and loops are somewhere else each time: ours come round every second. */
+/** Randomizes where the fault falls in the lease and loop cycles. Kornak's repeat every second. */
 const RANDOM_MS = { kornak: 2_000, patroni: 5_000 } as const;
 
 export async function once(cluster: BenchCluster, fault: Fault): Promise<FaultRun> {
@@ -34,7 +34,7 @@ export async function once(cluster: BenchCluster, fault: Fault): Promise<FaultRu
     await Promise.all([fault.strike(scene), fault.over(scene)]);
     const keyMoments = key.since(struckMs);
     const repairedMs = (await fault.repair?.(scene)) ?? performance.now();
-    // Outage and loss are known all the same; without these runs only the lucky ones would be counted.
+    // Count the run even if the cluster did not recover. Dropping it would bias the results.
     const wholeMs = await cluster.whole().then(
       () => performance.now() - repairedMs,
       () => undefined,

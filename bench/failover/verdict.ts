@@ -1,33 +1,33 @@
-// What the clients saw, worked out from what was acknowledged when, and from what is there in the end.
+// Computes outage, loss and overlap from the clients' acknowledgements and the rows that survived.
 import { type LedgerEntry, longestGap } from '../../src/lab/writer/ledger.ts';
 
 export type Ack = Omit<LedgerEntry, 'sentMs'>;
 
 export interface Story {
-  /** In the order in which they came. */
+  /** In order of arrival. */
   readonly acks: readonly Ack[];
-  /** What the final primary has. */
+  /** The rows on the final primary. */
   readonly present: ReadonlySet<number>;
   readonly struckMs: number;
-  /** Who led when the fault fell. */
+  /** The leader at the time of the fault. */
   readonly oldLeader: string;
-  /** When it ran again, if it had been frozen. */
+  /** When it was thawed, if it had been frozen. */
   readonly thawedMs: number | undefined;
 }
 
 export interface Verdict {
   readonly acknowledged: number;
-  /** Acknowledged and absent, of all clients. */
+  /** Rows that were acknowledged to any client and are missing. */
   readonly lost: number;
   /** Longest gap between two acknowledgements to the racing client after the fault. */
   readonly outageMs: number;
-  /** The same of those that survived: a client that goes on writing to the wrong primary has an outage, too. */
+  /** The same, counting only rows that survived: writing to the wrong primary is an outage too. */
   readonly effectiveOutageMs: number;
-  /** From the first acknowledgement of another member to the last of the old leader while that other went on. */
+  /** From the new primary's first acknowledgement to the old primary's last one while both were running. */
   readonly overlapMs: number;
   readonly afterThaw: { readonly acks: number; readonly lastMs: number } | undefined;
   readonly newLeader: string | undefined;
-  /** The first of another member, or after the longest gap where the leader stayed: from the fault. */
+  /** Time from the fault to the new primary's first acknowledgement, or to the end of the longest gap if the leader stayed. */
   readonly firstAckMs: number | undefined;
 }
 

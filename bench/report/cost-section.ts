@@ -58,7 +58,7 @@ function idleRow(entry: Entry, role: 'leader' | 'replica'): readonly string[] {
   ];
 }
 
-/** The last of each size. */
+/** The latest measurement for each size. */
 function bySize(entries: readonly Entry[], fields: readonly string[]): readonly Entry[] {
   const size = fields.at(-1) ?? '';
   return grouped(entries, fields)
@@ -77,15 +77,15 @@ export function idleSection(journal: readonly Entry[]): Section {
     lines: [
       '## Idle, and by number of members',
       '',
-      'Synchronous mode, one etcd, nothing written. Memory in MiB, processor time in percent of one core; of several replicas the median.',
-      'Start: from nothing to all members streaming.',
+      'Synchronous mode, one etcd member, no writes. Memory is in MiB and CPU in percent of one core. Replica rows are medians.',
+      'Start: time to create the cluster until all members stream.',
       '',
       ...table(
         IDLE_HEAD,
         runs.flatMap((entry) => [idleRow(entry, 'leader'), idleRow(entry, 'replica')]),
       ),
       '',
-      '![etcd requests a minute](benchmarks/members.svg)',
+      '![etcd requests a minute](members.svg)',
       '',
       `Figures: ${sourceText(runs)}.`,
       '',
@@ -127,7 +127,7 @@ export function clustersSection(journal: readonly Entry[]): Section {
     lines: [
       '## Many clusters on one etcd',
       '',
-      'Three agents each, the real ones over the real adapter, all in one process; their PostgreSQL is pretended. Asynchronous, failsafe mode on (leader lease of 3 s).',
+      'Three real agents per cluster, all in one process, with a fake PostgreSQL. Asynchronous, with failsafe mode.',
       '',
       ...table(
         [
@@ -150,7 +150,7 @@ export function clustersSection(journal: readonly Entry[]): Section {
         ]),
       ),
       '',
-      '![etcd by number of clusters](benchmarks/clusters.svg)',
+      '![etcd by number of clusters](clusters.svg)',
       '',
       `Figures: ${sourceText(runs)}.`,
       '',
@@ -172,7 +172,7 @@ export function apiSection(journal: readonly Entry[]): Section {
   const apiLines = [
     '## REST API',
     '',
-    'Asked of the leader by a client on the same machine, so that both share its processors.',
+    'The client runs on the same machine as the leader and shares its CPUs.',
     '',
     ...table(
       ['', 'path', 'at once', 'a second', 'p50 ms', 'p99 ms', 'max ms'],
@@ -225,7 +225,7 @@ export function superviseSection(journal: readonly Entry[]): Section {
   return { charts: {}, lines: ['## `--supervise`', '', ...table(head, rows), '', `Figures: ${sourceText(runs)}.`] };
 }
 
-/** The store away as a whole. */
+/** A complete etcd outage. */
 export function outageSection(journal: readonly Entry[]): Section {
   const rows = grouped(
     journal.filter(({ figure }) => figure === 'outage'),
@@ -248,11 +248,11 @@ export function outageSection(journal: readonly Entry[]): Section {
   return {
     charts: {},
     lines: [
-      '## All of etcd away',
+      '## Complete etcd outage',
       '',
-      'Frozen, which is the slowest way to be away. Synchronous mode.',
+      'etcd is frozen, so every request times out. Synchronous mode.',
       '',
-      ...table(['', 'away for', 'longest gap between two acknowledged inserts', 'acknowledged', 'lost'], cells),
+      ...table(['', 'duration', 'longest gap between two acknowledged inserts', 'acknowledged', 'lost'], cells),
       '',
       `Figures: ${sourceText(rows)}.`,
       '',

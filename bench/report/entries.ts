@@ -1,8 +1,8 @@
-// What the journal has, by rows of the report. A row is made of runs of one version, one command and one sitting only: the newest.
+// Groups journal entries into report rows. A row uses only the latest batch of runs with the same version and command.
 import type { Entry } from '../journal.ts';
 import { isRecord } from '../../src/core/model/json-record.ts';
 
-/** The same command later than this is another measurement. */
+/** After a gap this long, the same command starts a new batch. */
 const SITTING_MS = 3 * 3_600_000;
 
 export function numberOf(entry: Entry, field: string): number | undefined {
@@ -19,7 +19,7 @@ export function recordIn(entry: Entry, field: string): Readonly<Record<string, u
   return isRecord(value) ? value : {};
 }
 
-/** By the values of these fields, in the order in which they first came. */
+/** Groups by the values of these fields, in order of first appearance. */
 export function grouped(entries: readonly Entry[], fields: readonly string[]): readonly (readonly Entry[])[] {
   const groups = new Map<string, Entry[]>();
   for (const entry of entries) {
@@ -39,7 +39,7 @@ function newest(entries: readonly Entry[]): readonly Entry[] {
   );
 }
 
-/** Where, when and by which command figures were taken, and how busy the machine was. */
+/** Describes the command, date, version and machine load of a measurement. */
 export function sourceText(entries: readonly Entry[]): string {
   const commands = [...new Set(entries.map(({ command }) => command))];
   const days = [...new Set(entries.map(({ at }) => at.slice(0, 10)))].join(', ');

@@ -16,7 +16,7 @@ function placeOf(entry: Entry | undefined): string {
   return `${entry?.product ?? ''} ${typeof mode === 'string' ? mode : ''}`;
 }
 
-/** What a client had of it; of a start, the time until it was whole. */
+/** The outage that a client saw or, for a cluster start, the time until all members streamed. */
 function outages(runs: readonly Entry[]): Summary {
   return summarise(numbersOf(runs, runs[0]?.['fault'] === START ? 'wholeMs' : 'effectiveOutageMs'));
 }
@@ -35,7 +35,7 @@ export function failoverSection(journal: readonly Entry[]): Section {
   const rows = inOrder(grouped(entries, ['product', 'mode', 'fault']));
   const kinds = [
     ...FAULTS.map(({ id, title }) => ({ id, title })),
-    { id: START, title: 'nothing → three streaming members' },
+    { id: START, title: 'new cluster of three streaming members' },
   ];
   const present = kinds.filter(({ id }) => rows.some(([run]) => run?.['fault'] === id));
   const of = (id: string) => rows.filter(([run]) => run?.['fault'] === id);
@@ -49,31 +49,31 @@ export function failoverSection(journal: readonly Entry[]): Section {
         groups: present.map(({ id, title }) => ({ title, bars: of(id).map(barOf) })),
       }),
       'chain.svg': stackChart(
-        'From the fault to the first acknowledged write: medians of each link (ms)',
+        'From the fault to the first acknowledged write: median of each phase (ms)',
         present.flatMap(({ id, title }) => of(id).flatMap((runs) => stackOf(title, runs))),
       ),
     },
     lines: [
       '## Faults',
       '',
-      '![Outage by fault](benchmarks/outage.svg)',
+      '![Outage by fault](outage.svg)',
       '',
-      'Outage: longest gap between two acknowledged inserts of one client that are still there in the end. Lost: rows acknowledged to any client and absent',
-      'in the end, by run. Overlap: from the first acknowledgement of the new leader to the last of the old one beside it, the longest. Whole: from the',
-      'repair of what was struck to three streaming members.',
+      'Outage: longest gap between two acknowledged inserts of one client that survive. Lost: rows acknowledged to any client and missing',
+      'at the end, for each run. Overlap: the longest time from the first acknowledgement by the new primary to the last by the old one. Time to healthy: from',
+      'undoing the fault to three streaming members.',
       '',
       ...present.flatMap(({ id, title }) => [`### ${title}`, '', ...faultTable(of(id)), '']),
-      '## The chain',
+      '## Phases',
       '',
-      '![Links of a failover](benchmarks/chain.svg)',
+      '![Phases of a failover](chain.svg)',
       '',
-      'Milliseconds after the fault, medians. Noticed: the first event of a member that acted on it. Key gone and key taken: as etcd tells it. Promote sent and',
-      'writable: the log of PostgreSQL. First ack: the client.',
+      'Milliseconds after the fault, medians. Noticed: the first event of a member that acted on it. Key gone and key taken: from etcd. Promote sent and',
+      'writable: from the PostgreSQL log. First ack: from the client.',
       '',
       ...chainTable(present, of),
       '',
       `Figures: ${sourceText(used)}.`,
-      ...(failed.length === 0 ? [] : ['', `Runs without a figure: ${failed.map(failedText).join('; ')}.`]),
+      ...(failed.length === 0 ? [] : ['', `Failed runs: ${failed.map(failedText).join('; ')}.`]),
     ],
   };
 }
@@ -98,7 +98,7 @@ function wholeCell(runs: readonly Entry[]): string {
 
 function faultTable(rows: readonly (readonly Entry[])[]): readonly string[] {
   return table(
-    ['', 'outage: median (min–max)', 'lost', 'overlap', 'whole again: median', 'after the thaw'],
+    ['', 'outage: median (min–max)', 'lost', 'overlap', 'time to healthy: median', 'after the thaw'],
     rows.map((runs) => {
       const isStart = runs[0]?.['fault'] === START;
       const thaws = runs.map((run) => recordIn(run, 'afterThaw')).filter((thaw) => typeof thaw['acks'] === 'number');
@@ -118,7 +118,7 @@ function faultTable(rows: readonly (readonly Entry[])[]): readonly string[] {
 
 function linkMedian(runs: readonly Entry[], link: string): number | undefined {
   const times = runs.map((run) => recordIn(run, 'chain')[link]).filter((ms) => typeof ms === 'number');
-  // A link that most runs do not have is none of this fault's.
+  // Omit a phase that most runs of this fault lack.
   return times.length * 2 < runs.length || times.length === 0 ? undefined : summarise(times).median;
 }
 

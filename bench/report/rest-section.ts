@@ -27,7 +27,7 @@ export function restSection(journal: readonly Entry[]): Section {
     lines: [
       '## 2,000 health checks a second',
       '',
-      'From 50 connections, the agent on one core. Times count from when a check was due: where the rate is not reached they are the backlog.',
+      'From 50 connections, the agent on one core. Latency counts from when a check was due, so it includes any backlog.',
       '',
       ...table(
         ['', ...Object.values(COLUMNS)],

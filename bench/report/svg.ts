@@ -1,4 +1,4 @@
-// Charts as SVG text: bars on a common scale, and bars made of parts. Colours read on a light and on a dark page.
+// Draws plain and stacked bar charts as SVG. The colors work on light and dark pages.
 
 export interface Bar {
   readonly label: string;
@@ -59,7 +59,7 @@ function sheet(title: string, height: number, body: readonly string[]): string {
 
 type Scale = (value: number) => number;
 
-/** Times from a hundredth of a second to half a minute do not fit on a plain scale. */
+/** Times from 10 ms to 30 s need a logarithmic scale. */
 function logScale(least: number, most: number): Scale {
   const low = Math.floor(Math.log10(Math.max(1, least)));
   const high = Math.ceil(Math.log10(Math.max(10, most)));
@@ -76,7 +76,7 @@ export interface BarsOrder {
   readonly isLog?: boolean;
 }
 
-/** A bar up to the median, a line from the least to the greatest. */
+/** Draws a bar for the median and a line from the minimum to the maximum. */
 export function barChart({ title, groups, isLog }: BarsOrder): string {
   const all = groups.flatMap(({ bars }) => bars);
   const most = Math.max(...all.map(({ max }) => max), 0);
@@ -106,7 +106,7 @@ function barLines({ label: name, min, value, max, color, text }: Bar, y: number,
   ];
 }
 
-/** Each bar is made of what it consists of, in order. */
+/** Draws each bar as a stack of its parts, in order. */
 export function stackChart(title: string, stacks: readonly Stack[]): string {
   const names = [...new Set(stacks.flatMap(({ parts }) => parts.map(({ name }) => name)))];
   const colorOf = (name: string): string => COLORS[names.indexOf(name) % COLORS.length] ?? INK;

@@ -1,6 +1,6 @@
-// docs/explain/benchmarks.md and its charts, from the journal alone.
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+// Builds a Markdown report with charts from the journal.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { type Entry, readJournal } from '../journal.ts';
 import { apiSection, clustersSection, idleSection, outageSection, superviseSection } from './cost-section.ts';
@@ -8,12 +8,9 @@ import { failoverSection } from './failover-section.ts';
 import type { Section } from './markdown.ts';
 import { restSection } from './rest-section.ts';
 
-/** What people say about the figures; kept when the rest is written anew. */
-const NOTES = 'notes.md';
+export const REPORT_FOLDER = resolve(import.meta.dirname, '../../build/bench');
 
-export const REPORT_FOLDER = resolve(import.meta.dirname, '../../docs/explain/benchmarks');
-
-/** Writes the charts into `folder`, and benchmarks.md beside it. */
+/** Writes report.md and its charts into `folder`. */
 export async function writeReport(journal: string, folder: string): Promise<void> {
   const entries = readJournal(journal);
   if (entries.length === 0) throw new Error(`no figures in ${journal}: run a benchmark first`);
@@ -29,8 +26,8 @@ export async function writeReport(journal: string, folder: string): Promise<void
   mkdirSync(folder, { recursive: true });
   for (const { charts } of sections)
     for (const [name, svg] of Object.entries(charts)) writeFileSync(join(folder, name), svg);
-  const text = [...headLines(entries), ...notes(join(folder, NOTES)), ...sections.flatMap(bodyOf)].join('\n');
-  const page = join(dirname(folder), 'benchmarks.md');
+  const text = [...headLines(entries), ...sections.flatMap(bodyOf)].join('\n');
+  const page = join(folder, 'report.md');
   writeFileSync(page, await format(text, { ...(await resolveConfig(page)), parser: 'markdown' }));
 }
 
@@ -38,24 +35,14 @@ function bodyOf({ lines }: Section): readonly string[] {
   return lines.length === 0 ? [] : [...lines, ''];
 }
 
-function notes(file: string): readonly string[] {
-  return existsSync(file) ? [readFileSync(file, 'utf8').trim(), ''] : [];
-}
-
 function headLines(entries: readonly Entry[]): readonly string[] {
   const machines = [...new Set(entries.map(({ machine }) => machine))];
   return [
-    '# Benchmarks',
-    '',
-    'Every figure is of real programs: PostgreSQL, etcd, agents, all on one machine. Written by `npm run bench -- report` from `build/bench/runs.jsonl` (not in the repository), where each run',
-    'stands with its command, its time and the load of the machine; nothing in here is a test. `npm run bench` tells what can be measured.',
+    '# Benchmark report',
     '',
     `Machine: ${machines.join('; ')}.`,
     '',
-    'Both products have the same member file, PostgreSQL settings, timers (`ttl` 30, `loop_wait` 10, `retry_timeout` 10: the defaults) and clients: one client that',
-    'inserts a number every 10 ms through whichever member accepts writes (1 s patience, all members polled every 20 ms after a loss), and a patient one at each member.',
-    'Three members, three etcd. Mode `on` is `synchronous_mode: true`, `quorum` is `synchronous_mode: quorum` (`true` for a Patroni that has no quorum), `off` is',
-    'asynchronous. The fault falls at a random moment.',
+    'The method is described in `docs/explain/benchmarks.md`.',
     '',
   ];
 }

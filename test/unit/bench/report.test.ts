@@ -28,7 +28,7 @@ test('the report has a row for what was measured, its loss, its command and its 
   journal.add('failover', kornak, run);
   journal.add('failover', kornak, { ...run, effectiveOutageMs: 2_345, lost: 0 });
   await writeReport(file, dirname(file));
-  const text = readFileSync(join(dir, 'benchmarks.md'), 'utf8');
+  const text = readFileSync(join(dirname(file), 'report.md'), 'utf8');
   expect(text).toContain('### node dies (agent, guard and PostgreSQL together)');
   expect(text).toMatch(/kornak off +\| 1\.79 s \(1\.23 s–2\.35 s\), n = 2 +\| 3 0 /);
   expect(text).toContain('`npm run bench --');
@@ -43,7 +43,7 @@ test('runs of an older version are not mixed with those of the newest', async ()
   journal.add('list', { ...kornak, version: () => 'Kornak 0' }, { tookMs: 9_000 });
   journal.add('list', kornak, { tookMs: 200 });
   await writeReport(file, dirname(file));
-  const text = readFileSync(join(dir, 'benchmarks.md'), 'utf8');
+  const text = readFileSync(join(dirname(file), 'report.md'), 'utf8');
   expect(text).toContain('0.20 s (0.20 s–0.20 s), n = 1');
 });
 
