@@ -127,8 +127,8 @@ function startAgent({ endpoint, scope, name, port, servers, counter }: AgentOrde
   const clock = new SystemClock();
   const store = new EtcdStore({ endpoints: [endpoint], clock });
   const log: Log = {
-    log(_level, text) {
-      if (text.includes('has lost the leader lease')) counter.leadersLost += 1;
+    log(_level, _text, fields) {
+      if (fields?.['event'] === 'leader.lost') counter.leadersLost += 1;
     },
   };
   const runtime: Runtime = createRuntime(

@@ -1,4 +1,4 @@
-// The lists of what is demonstrated name tests: each must be where it is said to be, and no scenario, failure or finding left out.
+// Checks test/tables: every listed test exists, and no scenario, failure, finding or mutant is missing.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -11,7 +11,7 @@ const FINDINGS = 28;
 
 const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 
-/** The cells of the tables in a document, without their heads. */
+/** The cells of all tables in a page, without the header rows. */
 function rowsOf(file: string): readonly (readonly string[])[] {
   const lines = read(file).split('\n');
   const isRule = (line: string | undefined): boolean => line?.startsWith('| -') === true;
@@ -25,13 +25,13 @@ function rowsOf(file: string): readonly (readonly string[])[] {
     );
 }
 
-/** `file`: name, one or several of them. */
+/** Parses one or more entries of the form `file`: title. */
 function testsIn(cell: string): readonly (readonly [string, string])[] {
   const named = cell.split('<br>').map((part) => /`(test\/[^`]+)`: (.+)$/.exec(part));
   return named.flatMap((match) => (match === null ? [] : [[match[1] ?? '', match[2] ?? ''] as const]));
 }
 
-/** As the source spells it, in quotes of whatever kind. */
+/** Whether the file has this exact title as a string literal. */
 function has(file: string, name: string): boolean {
   const source = read(file);
   return ["'", '"', '`'].some((quote) => source.includes(`${quote}${name}${quote}`));
@@ -40,7 +40,7 @@ function has(file: string, name: string): boolean {
 const DOCUMENTS = ['test/tables/scenarios.md', 'test/tables/known-failures.md', 'test/tables/safety-findings.md'];
 const NAMED = DOCUMENTS.flatMap((file) => rowsOf(file).flatMap((cells) => testsIn(cells.at(-1) ?? '')));
 
-test('what is not in a file is found to be missing', () => {
+test('the check finds a missing title', () => {
   expect(has('test/unit/docs/scenarios.test.ts', ['no', 'such', 'test'].join(' '))).toBe(false);
   expect(NAMED.length).toBeGreaterThan(SCENARIOS.F + FAILURES);
 });
@@ -49,7 +49,7 @@ test.each([...new Map(NAMED.map((each) => [each.join(), each])).values()])('%s h
   expect(has(file, name)).toBe(true);
 });
 
-describe('each has its row, with a test or the reason why there is none', () => {
+describe('a row with a test, or a reason for having none, exists for', () => {
   const ids = (file: string): readonly string[] => rowsOf(file).map(([id]) => id ?? '');
   const answered = (file: string): boolean =>
     rowsOf(file).every((cells) => testsIn(cells.at(-1) ?? '').length > 0 || cells.at(-1)?.startsWith('— ') === true);
@@ -82,25 +82,28 @@ describe('each has its row, with a test or the reason why there is none', () => 
   });
 });
 
-describe('the rules that are taken away in the sources', () => {
+describe('scripts/removals.json', () => {
   const removals = JSON.parse(read('scripts/removals.json')) as readonly Readonly<
     Record<'rule' | 'how' | 'file' | 'from' | 'test' | 'name', string>
   >[];
 
-  test('are all that have no mutant', () => {
+  test('lists exactly the mechanisms that have no mutant', () => {
     const rules = rowsOf('test/tables/safety-findings.md').filter(([id = '']) => !/^F\d+$/.test(id));
     const without = rules.filter(([, mutant = '']) => !mutant.startsWith('`')).map(([rule]) => rule);
     expect(new Set(removals.map(({ rule }) => rule))).toEqual(new Set(without));
   });
 
-  test.each(removals)('$rule: $how: stands in one place, and has its test', ({ file, from, test: tests, name }) => {
-    expect(read(file).split(from)).toHaveLength(2);
-    expect(read(tests)).toContain(name);
-  });
+  test.each(removals)(
+    '$rule: $how: matches one place in the source and names an existing test',
+    ({ file, from, test: tests, name }) => {
+      expect(read(file).split(from)).toHaveLength(2);
+      expect(read(tests)).toContain(name);
+    },
+  );
 });
 
 test.each(rowsOf('test/tables/scenarios.md').filter(([first]) => first?.startsWith('`')))(
-  'the text %s is looked for by its test',
+  'the message %s appears in its test',
   (text = '', cell = '') => {
     const source = testsIn(cell)
       .map(([file]) => read(file))
@@ -109,7 +112,7 @@ test.each(rowsOf('test/tables/scenarios.md').filter(([first]) => first?.startsWi
       .slice(1, -1)
       .split('…')
       .map((part) => part.trim());
-    // A pattern and a quoted string need a backslash here and there.
+    // Ignore the escapes in regular expressions and string literals.
     const plain = source.replaceAll('\\', '');
     expect(parts.filter((part) => !plain.includes(part))).toEqual([]);
   },

@@ -1,4 +1,4 @@
-// What the documents tell people to type at 3 a.m. must exist: each `kornakctl …` in them is held against the command line itself.
+// Every `kornakctl …` command and option that the docs show must exist.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
@@ -14,7 +14,7 @@ const FILES = [
     .map((name) => join('docs', name)),
 ];
 
-/** In a code block to the end of the line, and between backticks. */
+/** Finds commands in code blocks and in inline code. */
 function commandsIn(text: string): readonly string[] {
   const found = [...text.matchAll(/(?:^\$? ?|`)kornakctl ([^`\n]*)/gm)].map(([, rest]) => rest ?? '');
   return found.map((rest) => rest.replace(/\s#.*$/, '').trim()).filter((rest) => rest !== '');
@@ -31,7 +31,7 @@ const program = ctlProgram({
   done: () => {},
 });
 
-/** What is optional in the text is to exist like anything else. */
+/** Optional parts in brackets are checked too. */
 function wordsOf(line: string): readonly string[] {
   return line
     .replaceAll(/[[\],]|\.\.\./g, ' ')
@@ -55,7 +55,7 @@ function unknownIn(line: string): readonly string[] {
   return unknown;
 }
 
-test('documents show commands', () => {
+test('the check finds commands, and reports unknown ones', () => {
   expect(SHOWN.length).toBeGreaterThan(40);
   expect(unknownIn('list --nonsense')).toEqual(['--nonsense']);
   expect(unknownIn('nonsense')).toEqual(['nonsense']);
