@@ -154,6 +154,7 @@ describe('a leader whose agent stopped in maintenance mode', () => {
     const { rule, level, problem } = decideOn(server, more);
     expect({ rule, level }).toEqual({ rule: 'V48', level: 'ERROR' });
     expect(problem?.code).toBe('KN7102');
+    expect(problem?.hint).toContain('kornakctl failover --candidate');
   });
 
   test('is not replaced on an old confirmation', () => {
@@ -208,7 +209,10 @@ describe('the log of a cluster without a primary', () => {
     const { obs, mem } = observationOf(situation);
     const { why, level, problem, plan } = decide(obs, memory({ ...mem, candidateSinceMs: NOW_MS - 20_000 }));
     expect(why).not.toContain('nothing to do');
-    expect(plan.steps.length > 0 || (problem !== undefined && (level === 'WARNING' || level === 'ERROR'))).toBe(true);
+    expect(
+      plan.steps.length > 0 ||
+        (problem?.hint.includes('kornakctl') === true && (level === 'WARNING' || level === 'ERROR')),
+    ).toBe(true);
   });
 
   test('says why PostgreSQL cannot be used', () => {

@@ -56,7 +56,7 @@ function reasonToFence(ctx: Context): string | undefined {
     const { lease } = ctx.obs;
     return lease.kind === 'lost'
       ? `the leader lease was lost: ${lease.why}`
-      : 'it may accept writes, but this member does not hold the leader lock';
+      : 'the server may accept writes, but this member does not hold the leader lock';
   }
   if (ctx.view === undefined || ctx.view.revision < ctx.held.term) return undefined;
   if (ctx.leader?.term === ctx.held.term) return undefined;

@@ -19,8 +19,14 @@ export interface Noted {
 /** A failure to save diverged WAL backs off like a fourth failed attempt. */
 const RECORD_BACKOFF_TRIES = 4;
 
-/** Jobs whose failure does not take PostgreSQL down or keep it down. */
-const MINOR_JOBS: ReadonlySet<FinishedJob['job']['kind']> = new Set(['follow', 'cutOff', 'prePromote', 'checkpoint']);
+/** Jobs whose failure is only a warning: they are retried, or another rule reports the consequence. */
+const MINOR_JOBS: ReadonlySet<FinishedJob['job']['kind']> = new Set([
+  'follow',
+  'cutOff',
+  'prePromote',
+  'checkpoint',
+  'recordDivergence',
+]);
 
 type Note = (mem: Memory, ended: FinishedJob, obs: Observation) => Noted;
 
