@@ -39,7 +39,7 @@ const EVENT_LEVELS: Readonly<Record<EventKind, LogLevel>> = {
   'postgres.fenced': 'ERROR',
   'postgres.promoted': 'INFO',
   'postgres.started': 'INFO',
-  'postgres.unfenced': 'INFO',
+  'postgres.unfenced': 'ERROR',
   'restart.dropped': 'WARNING',
   'restart.started': 'INFO',
   'slots.clash': 'WARNING',
