@@ -209,10 +209,13 @@ describe('list', () => {
       'kornak/events': json(events),
     });
 
-  test.each(['start failed', 'restart failed', 'creating replica'])('gives the cause of "%s"', async (state) => {
-    const { stdout } = await run('list', { clusters: inState(state, [FAILED]) });
-    expect(stdout).toMatch(/postgresql1.*disk is full\n.*KN5001\n.*free some space/);
-  });
+  test.each(['start failed', 'restart failed', 'crashed', 'creating replica'])(
+    'gives the cause of "%s"',
+    async (state) => {
+      const { stdout } = await run('list', { clusters: inState(state, [FAILED]) });
+      expect(stdout).toMatch(/postgresql1.*disk is full\n.*KN5001\n.*free some space/);
+    },
+  );
 
   test("ignores a failure that was followed by a start, and shows the member's current decision", async () => {
     const clusters = inState('stopped', [FAILED, event('postgres.started', 2)]);

@@ -28,7 +28,9 @@ export async function causeLines(reading: ClusterReading, session: Session): Pro
 function isDown({ data: { state, kornak } }: Member): boolean {
   if (kornak === undefined) return false;
   return (
-    state.endsWith('failed') || ['stopped', 'creating replica'].includes(state) || kornak.healing?.rung === 'clone'
+    state.endsWith('failed') ||
+    ['stopped', 'crashed', 'creating replica'].includes(state) ||
+    kornak.healing?.rung === 'clone'
   );
 }
 

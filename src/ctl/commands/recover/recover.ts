@@ -117,7 +117,7 @@ function lines(found: Found): readonly string[] {
       : `${isPrimary ? 'Running primary' : 'Safe candidate'}: ${winner} (${plan.why}).`,
     ...(plan.missing === undefined ? [] : [`Missing: ${plan.missing}.`]),
     ...(fallback === undefined ? [] : [`Candidate with possible data loss: ${fallback.name} (${fallback.price}).`]),
-    ...decisionLines(found),
+    ...(isPrimary ? [] : decisionLines(found)),
     ...(command === undefined
       ? ['There is no command to run.']
       : [`To promote ${winner ?? fallback?.name ?? ''} now, run: ${command}`]),
