@@ -79,7 +79,7 @@ test.each([
   { text: 'a: [', why: 'not valid YAML' },
   { text: '- a', why: 'must be a map' },
   { text: 'scope: a', why: 'no etcd address' },
-  { text: 'etcd3: {}', why: 'names no member of etcd' },
+  { text: 'etcd3: {}', why: 'has no etcd address' },
   { text: 'etcd3: {host: 5}', why: 'etcd3.host' },
 ])('the file "$text" is refused: $why', async ({ text, why }) => {
   await expect(loaded(text)).rejects.toThrow(why);
