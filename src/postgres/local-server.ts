@@ -49,17 +49,17 @@ import { ServerProbe } from './health/server-probe.ts';
 import { exists } from '../system/write-file.ts';
 import { jobHas } from '../core/model/job-kinds.ts';
 
-/** While the server runs and answers, pg_control is only of interest now and then. */
+/** While the server is running, pg_control is reread only this often. */
 const CONTROL_FRESH_MS = 5_000;
 const LOOK_MS = 1_000;
-/** Within what the REST listener waits. */
+/** Shorter than the timeout of the REST listener. */
 const RECORDS_MS = 5_000;
 const DISCARD_MS = 600_000;
 const SIGNAL_MS = 500;
 const UNRESPONSIVE = POSTGRES_ERRORS.fileSystemUnresponsive();
 const DONE: JobOutcome = { kind: 'done', facts: {} };
 
-/** The PostgreSQL beside this agent. */
+/** The adapter for the PostgreSQL server that this agent manages. */
 export class LocalServer implements Postgres {
   readonly #options: PostgresOptions;
   readonly #postmaster: Postmaster;
@@ -72,22 +72,22 @@ export class LocalServer implements Postgres {
   readonly #listeners: ((what: string) => void)[] = [];
   readonly #disks: Disks;
   readonly #probe: ServerProbe | undefined;
-  /** What is asked of the disks, or through them, in passing; each kind may hang by itself. */
+  /** Separate queues for operations that touch the disks, because each kind can hang on its own. */
   readonly #looks = new OneAtATime();
   readonly #reads = new OneAtATime();
   readonly #asks = new OneAtATime();
   readonly #writes = new OneAtATime();
   readonly #records = new OneAtATime();
   readonly #discards = new OneAtATime();
-  /** As last read. */
+  /** The last state that was read. */
   #lastData: LocalPostgres['data'] | undefined;
   #pidFile: string | undefined;
   #binaries: BinariesFound | undefined;
   #running: AbortController | undefined;
   #lastError: string | undefined;
   #loginRefused: string | undefined;
-  #takesNobody = false;
-  #hasTidied = false;
+  #refusesConnections = false;
+  #hasKilledLeftovers = false;
   readonly #trouble: TroubleReader;
   readonly #stalls: StallWatch;
   /** The server that post_bootstrap uses accepts writes, but is not a member's primary yet. */
@@ -96,11 +96,11 @@ export class LocalServer implements Postgres {
 
   constructor(options: PostgresOptions) {
     this.#options = options;
-    this.#postmaster = new Postmaster(options, () => this.#tell('the postmaster exited'));
-    this.#receivers = new ReceiverWatch(options.clock, () => this.#tell('the WAL receiver exited'));
-    const onLost = (): void => this.#tell('the connection to the server was lost');
+    this.#postmaster = new Postmaster(options, () => this.#notify('the postmaster exited'));
+    this.#receivers = new ReceiverWatch(options.clock, () => this.#notify('the WAL receiver exited'));
+    const onLost = (): void => this.#notify('the connection to the server was lost');
     this.#reader = new StatusReader(options.dataDir, localPlace(options), this.#receivers, onLost);
-    this.#catchUp = new CatchUpWatch(options.clock, this.#reader, () => this.#tell('a standby caught up'));
+    this.#catchUp = new CatchUpWatch(options.clock, this.#reader, () => this.#notify('a standby caught up'));
     this.#directory = new DataDirectoryReader(options);
     this.#configuration = new ConfigurationFiles(options);
     this.#trouble = new TroubleReader(options, () =>
@@ -108,7 +108,7 @@ export class LocalServer implements Postgres {
     );
     this.#stalls = new StallWatch(options);
     this.#refused = new RefusedReceiver(options.clock);
-    this.#logicalSlots = new LogicalSlotTender(options, () => this.#tell('logical slots were updated'));
+    this.#logicalSlots = new LogicalSlotTender(options, () => this.#notify('logical slots were updated'));
     const isWatched = options.diskProgram !== undefined;
     const postmasterNow = (): PostmasterId | undefined => this.#postmaster.find();
     this.#probe = isWatched ? new ServerProbe(options.clock, localPlace(options), postmasterNow) : undefined;
@@ -117,7 +117,7 @@ export class LocalServer implements Postgres {
       data: this.#lastData?.kind,
       logs: this.#probe?.logDirectory,
     });
-    this.#disks = new Disks(options, state, (what) => this.#tell(what));
+    this.#disks = new Disks(options, state, (what) => this.#notify(what));
   }
 
   async observe(budgetMs: number): Promise<LocalPostgres> {
@@ -125,10 +125,10 @@ export class LocalServer implements Postgres {
     await this.#endLeftOvers(deadline);
     const before = this.#postmaster.find();
     const [data, first] = await Promise.all([this.#data(before, deadline), this.#sql(before, deadline)]);
-    // One that nobody knew of yet is found by its pid file, which has just been read; what one said that is gone holds no more.
+    // The pid file that was just read may reveal a new postmaster. The status of one that has exited no longer applies.
     const postmaster = this.#postmaster.find();
-    const told = isSameProcess(before, postmaster) ? first : await this.#sql(postmaster, deadline);
-    const sql = this.#refused.believed(told, this.#stalls.orLogged(await this.#trouble.lookAgain(deadline)));
+    const status = isSameProcess(before, postmaster) ? first : await this.#sql(postmaster, deadline);
+    const sql = this.#refused.filter(status, this.#stalls.orLogged(await this.#trouble.lookAgain(deadline)));
     if (postmaster !== undefined && sql.kind === 'seen') this.#catchUp.consider(postmaster, sql.value);
     const starting = postmaster !== undefined && sql.kind === 'unknown' && isStarting(this.#pidFile);
     const brokenSlots = this.#logicalSlots.broken(postmaster);
@@ -137,7 +137,7 @@ export class LocalServer implements Postgres {
       data,
       postmaster,
       starting,
-      recovers: this.#takesNobody && isReady(this.#pidFile),
+      recovers: this.#refusesConnections && isReady(this.#pidFile),
       sql,
       lastError: this.#lastError,
       loginRefused: this.#loginRefused,
@@ -158,7 +158,7 @@ export class LocalServer implements Postgres {
     this.#running = abort;
     const { clock } = this.#options;
     const deadline: Deadline = { clock, atMs: deadlineMs, signal: abort.signal };
-    // What it changes must not be told from memory, and nothing of a kill may come after it.
+    // The job may change the directory, so drop the cached state. Also wait for any pending write from a kill.
     this.#lastData = undefined;
     await this.#writes.run(() => Promise.resolve(), deadline);
     await this.#look(atMost(deadline, LOOK_MS)).catch(() => undefined);
@@ -184,7 +184,7 @@ export class LocalServer implements Postgres {
     });
     this.#isBootstrapping = false;
     if (outcome.kind === 'done' && jobHas(job, 'replacesData')) await this.#trouble.forget(deadlineIn(clock, LOOK_MS));
-    // That the old data did not start says nothing of the new ones.
+    // A failed start of the old data says nothing about the new data.
     if (outcome.kind === 'done' && job.kind === 'clone') this.#lastError = undefined;
     if (jobHas(job, 'startsServer')) this.#lastError = outcome.kind === 'failed' ? failureText(outcome) : undefined;
     return outcome;
@@ -194,7 +194,7 @@ export class LocalServer implements Postgres {
     return this.#briefly(budgetMs, async (deadline) => {
       const written = this.#configuration.write({ settings, role: { kind: 'keep' } });
       if ((await this.#writes.run(() => written, deadline)) === undefined) throw new JobFailure(UNRESPONSIVE);
-      // A reload that comes late would put in force what is not decided any more.
+      // A late reload would apply settings that may no longer be wanted.
       if (isOver(deadline)) throw new JobFailure(UNRESPONSIVE);
       const postmaster = this.#postmaster.find();
       if (postmaster !== undefined) reload(postmaster);
@@ -228,7 +228,7 @@ export class LocalServer implements Postgres {
   }
 
   kill(budgetMs: number): Promise<JobOutcome> {
-    // What is killed must not be started by a job that was about to.
+    // Cancels the running job, which might be about to start the server.
     this.#running?.abort();
     return this.#briefly(budgetMs, async (deadline) => {
       const { dataDir } = this.#options;
@@ -276,7 +276,7 @@ export class LocalServer implements Postgres {
     return [];
   }
 
-  /** Rejects where they cannot be read in time: anybody may ask, and must not take the threads that everything else needs. */
+  /** Rejects on timeout. Any API client can call this, so it must not use up the thread pool. */
   async divergences(budgetMs = RECORDS_MS): Promise<readonly DivergenceRecord[]> {
     const deadline = deadlineIn(this.#options.clock, budgetMs);
     const read = await this.#records.run(() => readRecords(this.#options), deadline);
@@ -293,7 +293,7 @@ export class LocalServer implements Postgres {
     return (await this.#records.run(check, deadlineIn(this.#options.clock, LOOK_MS)))?.value;
   }
 
-  /** A directory moved aside takes its time to be deleted. Rejects where that is not known to be done. */
+  /** Deleting an old data directory can be slow. Rejects if it has not finished in time. */
   async discardDivergence(id: string): Promise<DivergenceRecord | undefined> {
     const deadline = deadlineIn(this.#options.clock, DISCARD_MS);
     const discarded = await this.#discards.run(() => discardRecord(this.#options, id), deadline);
@@ -302,12 +302,12 @@ export class LocalServer implements Postgres {
     return discarded.value;
   }
 
-  /** Of a server that a stop has left to its archiver: two minutes at most. Rejects where it cannot be ended. */
+  /** Waits up to two minutes for the archiver of a stopped server, then kills it. Rejects if it survives. */
   awaitArchiver(): Promise<void> {
     return endArchivingAtExit(this.#options, this.#postmaster.left());
   }
 
-  /** Lets go of the server, which runs on. */
+  /** Releases the adapter's resources. The server keeps running. */
   close(): void {
     this.#listeners.length = 0;
     this.#postmaster.close();
@@ -319,14 +319,15 @@ export class LocalServer implements Postgres {
     this.#disks.close();
   }
 
-  /** A primary, and a standby that streams, are not troubled by what they once said. */
+  /** Earlier log messages do not count against a primary or a streaming standby. */
   async #troubleIn(
     observed: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>,
     deadline: Deadline,
   ): Promise<ServerTrouble | undefined> {
     const { sql } = observed;
-    const isWell = sql.kind === 'seen' && (sql.value.kind === 'primary' || sql.value.receiver?.status === 'streaming');
-    if (!isWell) {
+    const isHealthy =
+      sql.kind === 'seen' && (sql.value.kind === 'primary' || sql.value.receiver?.status === 'streaming');
+    if (!isHealthy) {
       this.#stalls.consider(observed, this.#reader.waitsForWal);
       return this.#stalls.orLogged(await this.#trouble.look(deadline));
     }
@@ -335,10 +336,10 @@ export class LocalServer implements Postgres {
     return undefined;
   }
 
-  /** Once, before anything is looked at: what an agent that is no more had begun would go on beside us. */
+  /** Runs once, before the first observation, to kill programs that a previous agent left running. */
   async #endLeftOvers(deadline: Deadline): Promise<void> {
-    if (this.#hasTidied) return;
-    this.#hasTidied = true;
+    if (this.#hasKilledLeftovers) return;
+    this.#hasKilledLeftovers = true;
     const { dataDir, note } = this.#options;
     for (const what of await endLeftOvers(dataDir, deadline))
       note?.(`killed ${what}, which a previous agent had started on ${dataDir}`, 'WARNING');
@@ -366,11 +367,11 @@ export class LocalServer implements Postgres {
     return looked.value;
   }
 
-  /** What was last read, where the disk does not answer: it does not change meanwhile. */
+  /** Returns the last known state if the disk does not respond, because it cannot change meanwhile. */
   async #data(postmaster: PostmasterId | undefined, deadline: Deadline): Promise<LocalPostgres['data']> {
     const binaries = await this.#foundBinaries(deadline);
     if (binaries.kind === 'missing') {
-      // A server whose programs are being replaced runs all the same.
+      // A server keeps running while its programs are being replaced.
       await this.#look(deadline).catch(() => undefined);
       return { kind: 'unreadable', why: binaries.why };
     }
@@ -389,16 +390,16 @@ export class LocalServer implements Postgres {
 
   async #sql(postmaster: PostmasterId | undefined, deadline: Deadline): Promise<Seen<SqlStatus>> {
     this.#loginRefused = undefined;
-    this.#takesNobody = false;
+    this.#refusesConnections = false;
     if (postmaster === undefined) return unknown('PostgreSQL is not running');
     if (this.#isBootstrapping) return unknown('the cluster is being initialized');
     try {
-      // Who is behind is told apart by files of pg_wal.
+      // Queued, because finding a standby's timeline reads files in pg_wal.
       const answer = await this.#asks.run(() => this.#reader.read(postmaster, deadline), deadline);
       if (answer !== undefined) this.#probe?.noteAnswer();
       return answer === undefined ? unknown(UNRESPONSIVE.message) : seen(answer.value, this.#options.clock.bootMs());
     } catch (error) {
-      this.#takesNobody = cannotConnectNow(error);
+      this.#refusesConnections = cannotConnectNow(error);
       if (isLoginRefusal(error)) this.#loginRefused = withHint(loginRefusal(this.#options, reasonOf(error)));
       return unknown(reasonOf(error));
     }
@@ -435,7 +436,7 @@ export class LocalServer implements Postgres {
     });
   }
 
-  #tell(what: string): void {
+  #notify(what: string): void {
     for (const listener of this.#listeners) listener(what);
   }
 }

@@ -9,70 +9,70 @@ import type { ServedAddress } from './control/served-address.ts';
 export interface Login {
   readonly username: string;
   readonly password?: Redacted<string> | undefined;
-  /** By libpq's names: sslmode, sslcert and their kin. */
+  /** libpq options, such as sslmode and sslcert. */
   readonly options?: Readonly<Record<string, string>> | undefined;
-  /** Of the key in `sslkey`. */
+  /** The passphrase of `sslkey`. */
   readonly sslPassword?: Redacted<string> | undefined;
 }
 
-/** A program of the user's, which runs as the agent does. */
+/** A user's program, run as the agent's user. */
 export interface Hook {
   readonly words: readonly string[];
   readonly timeoutMs: number;
 }
 
-/** Everything the adapter needs to know about the PostgreSQL beside this agent. Paths are absolute. */
+/** The adapter's configuration. Paths are absolute. */
 export interface PostgresOptions {
   readonly dataDir: string;
-  /** Where postgresql.conf, pg_hba.conf and pg_ident.conf live; the data directory unless told otherwise. */
+  /** The directory of postgresql.conf, pg_hba.conf and pg_ident.conf. Defaults to the data directory. */
   readonly configDir?: string | undefined;
-  /** postgresql.conf without its ending. */
+  /** The name of postgresql.conf without its extension. */
   readonly configBaseName?: string | undefined;
   /** Included in place of the base file. */
   readonly customConf?: string | undefined;
   readonly binDir?: string | undefined;
-  /** What programs are called where it is not what PostgreSQL calls them. */
+  /** Replacement names for PostgreSQL's programs. */
   readonly binNames?: Readonly<Record<string, string>> | undefined;
-  /** A directory of our own beside the data directory: postgres.log, pgpass, the mark of unfinished work, records of divergence. */
+  /** The agent's own directory, for postgres.log, pgpass, the marker for unfinished work, and divergence records. */
   readonly stateDir: string;
   readonly listenAddresses: string;
   readonly port: number;
-  /** Where this server is reached from here: a host name or the directory of its socket. */
+  /** The host name or socket directory for local connections. */
   readonly localHost: string;
-  /** Through the socket of the running server, wherever it has it. */
+  /** Connect through the running server's Unix socket, wherever that is. */
   readonly usesSocket?: boolean;
-  /** Without it the server is looked for where it is configured to be, even before it is restarted there. */
+  /** Without this, the agent uses the configured address even before the server has been restarted on it. */
   readonly served?: ServedAddress;
   readonly database: string;
-  /** Service name of Kerberos. */
+  /** The Kerberos service name. */
   readonly krbsrvname?: string | undefined;
   readonly superuser: Login;
   readonly replication: Login;
   readonly rewind?: Login | undefined;
   /** `postgresql.parameters` of the local file. */
   readonly localParameters: Readonly<Record<string, unknown>>;
-  /** From the local file, which goes before the dynamic configuration. */
+  /** From the local file, which overrides the dynamic configuration. */
   readonly pgHba?: readonly string[] | undefined;
   readonly pgIdent?: readonly string[] | undefined;
   readonly recoveryConf?: Readonly<Record<string, unknown>> | undefined;
-  /** What goes before all of those while the server is a primary, or is none. */
+  /** Settings for the current role, which override all of the above. */
   readonly roleSettings?: (isPrimary: boolean) => RoleSettings;
-  /** Tagged so: it is never given a member to follow. */
+  /** The nostream tag: this member never streams from another. */
   readonly isNostream?: boolean;
-  /** Asked before a promotion, and run before a stop. */
+  /** Hooks that run before a promotion and before a stop. */
   readonly prePromote?: Hook | undefined;
   readonly beforeStop?: Hook | undefined;
   /** Options of initdb as arguments, `--` included. */
   readonly initdbOptions: readonly string[];
-  /** Appended to the pg_hba.conf of a new cluster, unless a whole pg_hba is configured. */
+  /** Appended to the pg_hba.conf of a new cluster, unless pg_hba is configured. */
   readonly bootstrapPgHba?: readonly string[] | undefined;
-  /** Run once on a new cluster, before anybody else may use it. */
+  /** Runs once on a new cluster, before it goes into service. */
   readonly postBootstrap?: readonly string[] | undefined;
-  /** undefined: initdb makes a new cluster. */
+  /** Defaults to initdb. */
   readonly bootstrapMethod?: BootstrapMethod | undefined;
-  /** How a copy is made, in the order in which the ways are tried; pg_basebackup where nothing is said. */
+  /** Clone methods, in the order in which they are tried. Defaults to pg_basebackup. */
   readonly replicaMethods?: readonly ('basebackup' | ReplicaMethod)[] | undefined;
-  /** A way to copy that the local file describes, whether it lists it or not. */
+  /** Finds a method that the local file defines, whether or not create_replica_methods lists it. */
   readonly replicaMethod?: ((name: string) => ReplicaMethod | undefined) | undefined;
   /** Methods that the local file describes without listing them; a standby cluster may name one. */
   readonly namedMethods?: Readonly<Record<string, ReplicaMethod>> | undefined;
@@ -83,15 +83,17 @@ export interface PostgresOptions {
   readonly basebackupOptions: readonly string[];
   /** Becomes `cluster_name`. */
   readonly scope: string;
-  /** Becomes `application_name` of the receiver. */
+  /** Becomes the WAL receiver's `application_name`. */
   readonly memberName: string;
-  /** Own file with the upstream's password; below `stateDir` unless told otherwise. */
+  /** The agent's password file for the upstream. Defaults to a file in `stateDir`. */
   readonly pgpassFile?: string | undefined;
   readonly runAs?: SystemAccount | undefined;
   readonly clock: Clock;
-  /** Path of the disk helper's main.js; undefined: the agent itself touches the disks, and nobody watches over them. */
+  /**
+   * The path of the disk helper's main.js. If undefined, the agent reads the disks itself and does not monitor them.
+   */
   readonly diskProgram?: string | undefined;
-  /** What is said to people beside the outcomes: a killed orphan, a receiver that had to be ended twice. */
+  /** Logs something that is not part of an outcome, such as a killed orphan. The level defaults to INFO. */
   readonly note?: ((text: string, level?: LogLevel) => void) | undefined;
 }
 
@@ -101,7 +103,7 @@ export function configDirOf(options: ConfigLocation): string {
   return options.configDir ?? options.dataDir;
 }
 
-/** postgresql.conf, and postgresql.base.conf beneath it, as they are called here. */
+/** The configured names of postgresql.conf and postgresql.base.conf. */
 export function confNamesOf({ configBaseName = 'postgresql' }: ConfigLocation): { conf: string; base: string } {
   return { conf: `${configBaseName}.conf`, base: `${configBaseName}.base.conf` };
 }

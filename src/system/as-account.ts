@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 
-/** The system account that PostgreSQL runs as, where the agent itself is root. */
+/** The system account that runs PostgreSQL when the agent runs as root. */
 export interface SystemAccount {
   readonly user: string;
   readonly uid: number;
@@ -9,8 +9,8 @@ export interface SystemAccount {
 }
 
 /**
- * A program and its arguments as the account that PostgreSQL runs as. setpriv keeps that account's other groups
- * (ssl-cert, for one), which Node's own change of user drops; it replaces itself, so the child's pid is the program's.
+ * Wraps a command so that it runs as the PostgreSQL user. setpriv keeps supplementary groups such as ssl-cert, which
+ * Node.js drops when it changes the user. It execs the program, so the child's pid is the program's.
  */
 export function asAccount(
   runAs: SystemAccount | undefined,

@@ -1,6 +1,6 @@
 import type { Clock } from '../ports/clock.ts';
 
-/** How long something may take, on the boot clock, and what ends it early. */
+/** A time limit on the boot clock, and a signal that cancels early. */
 export interface Deadline {
   readonly clock: Clock;
   readonly atMs: number;
@@ -11,7 +11,7 @@ export function deadlineIn(clock: Clock, budgetMs: number, signal?: AbortSignal)
   return { clock, atMs: clock.bootMs() + budgetMs, signal: signal ?? new AbortController().signal };
 }
 
-/** The same end, or an earlier one. */
+/** The same deadline, or an earlier one. */
 export function atMost(deadline: Deadline, budgetMs: number): Deadline {
   return { ...deadline, atMs: Math.min(deadline.atMs, deadline.clock.bootMs() + budgetMs) };
 }
@@ -24,7 +24,7 @@ export function isOver(deadline: Deadline): boolean {
   return deadline.signal.aborted || remainingMs(deadline) <= 0;
 }
 
-/** What the work comes to; undefined at the deadline or on cancelling. Leaves no timer behind. */
+/** The result of the work, or undefined on timeout or cancellation. Leaves no timer behind. */
 export function within<T>(work: Promise<T>, deadline: Deadline): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
     const stopWaiting = afterOrAtEnd(Number.POSITIVE_INFINITY, deadline, () => resolve(undefined));
@@ -33,27 +33,27 @@ export function within<T>(work: Promise<T>, deadline: Deadline): Promise<T | und
   });
 }
 
-/** Resolves after the delay, at the deadline or on cancelling, whichever comes first. */
+/** Resolves after the delay, at the deadline or on cancellation, whichever comes first. */
 export async function pause(delayMs: number, deadline: Deadline): Promise<void> {
   if (!isOver(deadline)) await new Promise<void>((resolve) => afterOrAtEnd(delayMs, deadline, resolve));
 }
 
-/** Returns what calls it off. */
+/** Returns a function that cancels the wait. */
 function afterOrAtEnd(delayMs: number, deadline: Deadline, fire: () => void): () => void {
-  const callOff = (): void => {
+  const cancel = (): void => {
     cancelTimer();
     deadline.signal.removeEventListener('abort', done);
   };
   const done = (): void => {
-    callOff();
+    cancel();
     fire();
   };
   const cancelTimer = deadline.clock.after(Math.min(delayMs, remainingMs(deadline)), done);
   deadline.signal.addEventListener('abort', done);
-  return callOff;
+  return cancel;
 }
 
-/** Looks again and again until there is something, or the deadline passed: then undefined. Looks at least once. */
+/** Repeats the check until it returns a value. Returns undefined at the deadline. Checks at least once. */
 export async function poll<T>(
   look: () => Promise<T | undefined> | T | undefined,
   everyMs: number,

@@ -1,4 +1,4 @@
-/** A moment as part of a file's name. */
+/** Formats a timestamp for use in a file name. */
 export function fileTime(wallAt: string): string {
   return wallAt.replace(/[+Z].*$|\.\d+/g, '').replaceAll(':', '');
 }

@@ -1,17 +1,17 @@
 import { type Deadline, isOver, remainingMs } from './deadline.ts';
 
-/** A little more than the deadline, so that work which ends at it by itself can still say why. */
+/** Extra time after the deadline, so that work with the same deadline can report its own error. */
 const SLACK_MS = 50;
 
 /**
- * Work that may hang in the kernel, where nothing ends it: one piece at a time, so that hanging ones do not pile up and take
- * the threads that everything else needs. Whoever comes while one hangs waits until its own deadline at most.
+ * Serializes work that can hang in the kernel and cannot be cancelled, so that hung calls do not use up the thread
+ * pool. A caller that arrives while one hangs waits at most until its own deadline.
  */
 export class OneAtATime {
   readonly #waiting = new Set<() => void>();
   #isBusy = false;
 
-  /** undefined: it was not begun or has not ended by the deadline; in the latter case it may still end later. */
+  /** Returns undefined if the work has not started or finished by the deadline. Started work may still finish later. */
   async run<T>(work: () => Promise<T>, deadline: Deadline): Promise<{ readonly value: T } | undefined> {
     while (this.#isBusy) {
       if (isOver(deadline)) return undefined;
@@ -31,7 +31,7 @@ export class OneAtATime {
     });
   }
 
-  /** Resolves when the work under way has ended, or at the deadline. */
+  /** Resolves when the running work has finished, or at the deadline. */
   #turn(deadline: Deadline): Promise<void> {
     return new Promise((resolve) => {
       const done = (): void => {

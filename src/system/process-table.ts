@@ -1,23 +1,23 @@
-/** What /proc tells about processes. Reading it never blocks, so it is read at once. */
+/** A process as /proc describes it. Reading /proc does not block, so it is read synchronously. */
 import { closeSync, openSync, readdirSync, readlinkSync, readSync } from 'node:fs';
 import type { PostmasterId } from '../core/model/local-postgres.ts';
 
 export interface ProcessStat extends PostmasterId {
   readonly parentPid: number;
-  /** One letter; Z: dead, though nobody has taken note of it yet. */
+  /** One letter. Z is a zombie: dead, but not yet reaped. */
   readonly state: string;
 }
 
 const CHUNK = Buffer.alloc(16_384);
 const KTHREADD = 2;
 
-/** Undefined: there is no such process. */
+/** Returns undefined if there is no such process. */
 export function readProcess(pid: number): ProcessStat | undefined {
   const text = readProc(`${pid}/stat`, 'at once');
   return text === undefined ? undefined : processStatFromText(text);
 }
 
-/** Reads a line of /proc/PID/stat. The name in parentheses may hold anything, parentheses too. */
+/** Parses /proc/PID/stat. The name in parentheses may contain any character, including parentheses. */
 export function processStatFromText(text: string): ProcessStat | undefined {
   const nameEnd = text.lastIndexOf(')');
   const pid = Number.parseInt(text, 10);
@@ -27,7 +27,7 @@ export function processStatFromText(text: string): ProcessStat | undefined {
   return { pid, startTicks, state, parentPid: Number(parentPid) };
 }
 
-/** Without the kernel's own threads, which are most of the table on a machine with many processors. */
+/** Omits kernel threads, which are most of the table on a machine with many processors. */
 export function allProcesses(): readonly ProcessStat[] {
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
   const ofKernel = new Set(kernelThreads());
@@ -37,7 +37,7 @@ export function allProcesses(): readonly ProcessStat[] {
     .filter((found) => found !== undefined);
 }
 
-/** In a container that number is an ordinary process's. */
+/** In a container, pid 2 is an ordinary process. */
 function kernelThreads(): readonly string[] {
   if (!/^2 \(kthreadd\) \S 0 /.test(readProc(`${KTHREADD}/stat`, 'at once') ?? '')) return [];
   return readProc(childrenPath(KTHREADD))?.match(/\d+/g) ?? [];
@@ -51,7 +51,7 @@ export function isSameProcess(one: PostmasterId | undefined, other: PostmasterId
   return one?.pid === other?.pid && one?.startTicks === other?.startTicks;
 }
 
-/** Those that live, and whose title fits. */
+/** The running children whose title matches. */
 export function childrenOf(parent: PostmasterId, fits: (title: string) => boolean): readonly ProcessStat[] {
   const isChild = (found: ProcessStat): boolean => found.parentPid === parent.pid && isRunning(found);
   const among =
@@ -67,8 +67,9 @@ export function childrenOf(parent: PostmasterId, fits: (title: string) => boolea
 }
 
 /**
- * Of a process with one thread, without reading the whole table. The kernel may skip a child when one that it has just listed ends,
- * so only a list that reads the same twice counts. Undefined: it does not, or this kernel keeps none.
+ * Lists the children of a single-threaded process without reading the whole table. The kernel may skip a child when
+ * another exits, so the list counts only if two reads agree. Returns undefined if they differ or the kernel lacks the
+ * file.
  */
 function listedChildren({ pid }: PostmasterId): readonly number[] | undefined {
   const path = childrenPath(pid);
@@ -77,20 +78,20 @@ function listedChildren({ pid }: PostmasterId): readonly number[] | undefined {
   return (listed.match(/\d+/g) ?? []).map(Number);
 }
 
-/** Time that it has had a processor for, in ticks of some 10 ms. */
+/** The CPU time used, in ticks of about 10 ms. */
 export function cpuTicks(pid: number): number | undefined {
   const text = readProc(`${pid}/stat`, 'at once');
   const fields = text?.slice(text.lastIndexOf(')') + 2).split(' ');
   return fields === undefined ? undefined : Number(fields[11]) + Number(fields[12]);
 }
 
-/** To files and pipes; undefined where the kernel does not tell. */
+/** Bytes written to files and pipes, or undefined if the kernel does not report them. */
 export function bytesWritten(pid: number): number | undefined {
-  const told = /^wchar: (\d+)$/m.exec(readProc(`${pid}/io`) ?? '');
-  return told === null ? undefined : Number(told[1]);
+  const match = /^wchar: (\d+)$/m.exec(readProc(`${pid}/io`) ?? '');
+  return match === null ? undefined : Number(match[1]);
 }
 
-/** The very same process, not another that got its number; a zombie is dead. */
+/** Whether this process is running. A reused pid or a zombie does not count. */
 export function isAlive(id: PostmasterId): boolean {
   const found = readProcess(id.pid);
   return found !== undefined && isSameProcess(found, id) && isRunning(found);
@@ -104,23 +105,23 @@ export function workingDirectory(pid: number): string | undefined {
   return readLink(`/proc/${pid}/cwd`);
 }
 
-/** Also of a program that an upgrade has replaced meanwhile. */
+/** Also works for a program that an upgrade has replaced. */
 export function executable(pid: number): string | undefined {
   return readLink(`/proc/${pid}/exe`)?.replace(/ \(deleted\)$/, '');
 }
 
-/** Sees the file system as we do: elsewhere an equal path may be another directory. */
+/** Whether the process is in the agent's mount namespace. In another, the same path may be a different directory. */
 export function sharesMounts(pid: number): boolean {
   const theirs = readLink(`/proc/${pid}/ns/mnt`);
   return theirs === undefined || theirs === readLink('/proc/self/ns/mnt');
 }
 
-/** What ps shows: PostgreSQL writes there what each process is. */
+/** The command line that ps shows. PostgreSQL writes each process's role there. */
 export function title(pid: number): string {
   return readProc(`${pid}/cmdline`)?.replaceAll('\0', ' ').trim() ?? '';
 }
 
-/** Whether it was started with that in its environment, for all that can be read. */
+/** Whether the process was started with this variable. False if its environment cannot be read. */
 export function hasVariable(pid: number, name: string, value: string): boolean {
   const wanted = Buffer.from(`${name}=${value}`).toString('latin1');
   return readProc(`${pid}/environ`)?.split('\0').includes(wanted) === true;
@@ -131,7 +132,7 @@ export function statusField(pid: number, field: string): string | undefined {
   return new RegExp(`^${field}:\\s*(\\S+)`, 'm').exec(readProc(`${pid}/status`) ?? '')?.[1];
 }
 
-/** Whether a signal was sent that the process has not taken yet, for all that can be read. */
+/** Whether the process has not yet taken the signal. True if its status cannot be read. */
 export function hasPendingSignal(pid: number, signalNumber: number): boolean {
   const masks = [...(readProc(`${pid}/status`)?.matchAll(/^(?:SigPnd|ShdPnd):\s*([0-9a-f]+)$/gm) ?? [])];
   return (
@@ -140,8 +141,8 @@ export function hasPendingSignal(pid: number, signalNumber: number): boolean {
 }
 
 /**
- * With few calls and no buffer of its own: a failover waits for hundreds of these. `at once`: a short file that the kernel makes
- * in one piece, so that its end need not be asked for.
+ * Uses few system calls and a shared buffer, because a failover waits for hundreds of these reads. `at once` is for
+ * short files that the kernel returns in one read, and skips the read that finds the end.
  */
 function readProc(path: string, how: 'at once' | 'to its end' = 'to its end'): string | undefined {
   let file: number | undefined;
@@ -154,7 +155,7 @@ function readProc(path: string, how: 'at once' | 'to its end' = 'to its end'): s
       if (bytes === 0 || how === 'at once') return text;
     }
   } catch {
-    return undefined; // It ended meanwhile.
+    return undefined; // The process has exited.
   } finally {
     if (file !== undefined) closeSync(file);
   }

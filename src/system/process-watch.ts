@@ -6,8 +6,8 @@ import { isRunning, processStatFromText } from './process-table.ts';
 const STAT_BYTES = 512;
 
 /**
- * Tells once that a process has ended which is not our child. Its file in /proc is kept open: reading that costs one call, and
- * never shows another process that got the number.
+ * Reports, once, the exit of a process that is not the agent's child. Its /proc file stays open, so each check costs
+ * one system call and never sees another process with the same pid.
  */
 export class ProcessWatch {
   readonly #clock: Clock;
@@ -23,13 +23,13 @@ export class ProcessWatch {
     this.#onEnded = onEnded;
   }
 
-  /** From now on this one, whatever was watched before. */
+  /** Replaces the watched process. */
   watch(target: PostmasterId): void {
     this.close();
     try {
       this.#file = openSync(`/proc/${target.pid}/stat`, 'r');
     } catch {
-      // Gone already; the first look tells.
+      // It has already exited, which the first check reports.
     }
     this.#lookLater(target);
   }
@@ -59,7 +59,7 @@ export class ProcessWatch {
       const found = processStatFromText(this.#buffer.toString('latin1', 0, bytes));
       return found !== undefined && found.startTicks === target.startTicks && isRunning(found);
     } catch {
-      return false; // ESRCH: it has been waited for.
+      return false; // ESRCH: it has been reaped.
     }
   }
 }

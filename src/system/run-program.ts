@@ -33,20 +33,26 @@ export interface ProgramResult {
 type Child = ChildProcessByStdio<Writable, Readable, Readable>;
 
 const OUTPUT_CHARS_MAX = 65_536;
-/** Between asking a program to end and ending it. */
+/** The time between SIGTERM and SIGKILL. */
 const GRACE_MS = 2_000;
-/** What a program that has ended said is read until nothing came in so many looks: what it left behind may hold the pipes for ever. */
+/**
+ * After a program exits, its output is read until this many checks find nothing new. Its children may keep the pipes
+ * open forever.
+ */
 const QUIET_LOOKS = 3;
-/** Or talk for ever. */
+/** The limit for children that never stop writing. */
 const LOOKS_MAX = 20;
 const LOOK_MS = 50;
 
-/** Runs a program to its end, or ends it with all its children at the deadline. What it leaves in the background runs on. Never throws. */
+/**
+ * Runs a program until it exits, or kills it with its children at the deadline. Background processes of a program that
+ * exits keep running. Never throws.
+ */
 export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
   const [program, args] = asAccount(run.runAs, run.program, run.args);
   const env = { ...(run.inherits === true ? userEnvironment : toolEnvironment)(process.env, run.runAs), ...run.env };
   const cwd = workingDirectoryOf(run);
-  // In a group of its own, so that its children can be ended with it.
+  // In its own process group, so that its children can be killed with it.
   const child = spawned(() => spawn(program, args, { cwd, env, detached: true, stdio: ['pipe', 'pipe', 'pipe'] }));
   if (typeof child === 'string') return { kind: 'notStarted', code: null, stdout: '', stderr: child };
   return new Promise((resolve) => {
@@ -55,37 +61,39 @@ export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
     const stop = watchEnd(child, run.deadline, (why) => {
       end = why;
     });
-    let [heard, looks] = [0, 0];
+    let [chunks, looks] = [0, 0];
     let cancelLook = (): void => {};
     const settle = (kind: ProgramResult['kind'], code: number | null): void => {
       stop();
       cancelLook();
       resolve({ kind, code, stdout, stderr });
     };
-    const hearOut = (code: number | null, before: number, quietLooks: number): void => {
+    const drainOutput = (code: number | null, before: number, quietLooks: number): void => {
       if (quietLooks === QUIET_LOOKS || (looks += 1) > LOOKS_MAX) return settle(end, code);
-      cancelLook = run.deadline.clock.after(LOOK_MS, () => hearOut(code, heard, heard === before ? quietLooks + 1 : 0));
+      cancelLook = run.deadline.clock.after(LOOK_MS, () =>
+        drainOutput(code, chunks, chunks === before ? quietLooks + 1 : 0),
+      );
     };
     child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
-      heard += 1;
+      chunks += 1;
       stdout = (stdout + chunk).slice(-OUTPUT_CHARS_MAX);
       run.onStdout?.(chunk);
     });
     child.stderr.setEncoding('utf8').on('data', (chunk: string) => {
-      heard += 1;
+      chunks += 1;
       stderr = (stderr + chunk).slice(-OUTPUT_CHARS_MAX);
       run.onStderr?.(chunk);
     });
-    child.stdin.on('error', () => {}); // It ended without reading: its exit code tells.
+    child.stdin.on('error', () => {}); // It exited without reading; the exit code reports any failure.
     child.stdin.end(run.input ?? '');
     child.on('error', (error) => {
       stderr = error.message;
       settle('notStarted', null);
     });
     child.on('exit', (code) => {
-      if (end !== 'exited') return; // Its children are being ended too.
+      if (end !== 'exited') return; // Its children are still being killed.
       stop();
-      hearOut(code, heard, 0);
+      drainOutput(code, chunks, 0);
     });
     child.on('close', (code) => settle(end, code));
   });
@@ -103,10 +111,10 @@ function watchEnd(child: Child, deadline: Deadline, onEnd: (why: 'timedOut' | 'c
   const end = (why: 'timedOut' | 'cancelled'): void => {
     onEnd(why);
     signalGroup(child, 'SIGTERM');
-    // Never called off: a child that holds no pipe may outlast the request, and the program itself.
+    // Never cancelled: a child that holds no pipe may survive both SIGTERM and the program itself.
     deadline.clock.after(GRACE_MS, () => {
       signalGroup(child, 'SIGKILL');
-      // A grandchild that left the group may hold the pipes for ever.
+      // A grandchild that left the group may keep the pipes open forever.
       child.stdout.destroy();
       child.stderr.destroy();
     });
@@ -126,17 +134,17 @@ function signalGroup(child: Child, signal: NodeJS.Signals): void {
   try {
     process.kill(-child.pid, signal);
   } catch {
-    // All of it is gone.
+    // The whole group has exited.
   }
 }
 
-/** What a failed program said, in a few lines, for a message. */
+/** Describes a failed program, with the last lines of its output. */
 export function programFailure(name: string, result: ProgramResult): string {
-  const said = lastLines(result.stderr === '' ? result.stdout : result.stderr, 8);
-  if (result.kind === 'notStarted') return `${name} could not be started: ${said}`;
-  if (result.kind === 'timedOut') return `${name} timed out and was killed; its last output was: ${said}`;
+  const output = lastLines(result.stderr === '' ? result.stdout : result.stderr, 8);
+  if (result.kind === 'notStarted') return `${name} could not be started: ${output}`;
+  if (result.kind === 'timedOut') return `${name} timed out and was killed; its last output was: ${output}`;
   if (result.kind === 'cancelled') return `${name} was cancelled`;
-  return `${name} failed (exit code ${result.code ?? 'none'}): ${said}`;
+  return `${name} failed (exit code ${result.code ?? 'none'}): ${output}`;
 }
 
 export function lastLines(text: string, count: number): string {
@@ -144,12 +152,12 @@ export function lastLines(text: string, count: number): string {
   return lines.slice(-count).join('\n');
 }
 
-/** A question to a program that answers at once; undefined where it does not. */
+/** The output of a quick program, or undefined if it fails or times out. */
 export async function askProgram(run: ProgramRun): Promise<string | undefined> {
   const result = await runProgram({ ...run, deadline: atMost(run.deadline, 5_000) });
   return result.kind === 'exited' && result.code === 0 ? result.stdout : undefined;
 }
 
-/** The remedy for a program of the user's that SIGKILL does not end. */
+/** The hint for a user's program that survives SIGKILL. */
 export const UNKILLABLE =
   'It is waiting for storage or runs as another user (sudo); check the disk, or kill it by hand';

@@ -10,21 +10,21 @@ export interface FileOwner {
 export interface FileTarget {
   readonly path: string;
   readonly mode: number;
-  /** undefined: whoever runs the agent. */
+  /** If undefined, the agent's user owns the file. */
   readonly owner: FileOwner | undefined;
 }
 
 let count = 0;
 
 /**
- * Puts the text there whole or not at all, also across a crash of the machine; false: it stood there already and nothing
- * was written. The temporary file is made exclusively, so a link planted in its place is never followed.
+ * Writes the file atomically and durably. Returns false, without writing, if it already has this content. The temporary
+ * file is created exclusively, so a link planted in its place is never followed.
  */
 export async function writeFileIfChanged(target: FileTarget, text: string): Promise<boolean> {
   return replaceIfChanged(target, await readIfPresent(target.path), text);
 }
 
-/** The same for whoever has just read the file; undefined: there is none. */
+/** The same, for a caller that has just read the file. `before` is undefined if the file is missing. */
 export async function replaceIfChanged(target: FileTarget, before: string | undefined, text: string): Promise<boolean> {
   if (before === text && (await hasMode(target))) return false;
   await put(target, text);
@@ -34,7 +34,7 @@ export async function replaceIfChanged(target: FileTarget, before: string | unde
 async function put(target: FileTarget, content: string | Uint8Array): Promise<void> {
   count += 1;
   const temporary = `${dirname(target.path)}/.kornak-${process.pid}-${count}.tmp`;
-  // Left by an agent that died at it: in a container the next one has the same pid.
+  // An agent that died may have left this file, and in a container the next agent has the same pid.
   await rm(temporary, { force: true });
   try {
     const file = await open(temporary, 'wx', target.mode);
@@ -54,7 +54,10 @@ async function put(target: FileTarget, content: string | Uint8Array): Promise<vo
   await syncDirectory(dirname(target.path));
 }
 
-/** Byte by byte, for the account that is to read it. Throws where it is a link: as root that could lead to what nobody else may read. */
+/**
+ * Copies a file and sets its owner. Throws if `from` is a link: as root, that could expose a file that nobody else may
+ * read.
+ */
 export async function copyOwned(from: string, to: string, owner: FileOwner | undefined): Promise<void> {
   const file = await open(from, constants.O_RDONLY | constants.O_NOFOLLOW);
   try {
@@ -65,7 +68,7 @@ export async function copyOwned(from: string, to: string, owner: FileOwner | und
   }
 }
 
-/** A file that says something by being there, and need not outlast a crash of the machine. No link is followed. */
+/** Creates a marker file that need not survive a crash of the machine. Does not follow links. */
 export async function touch(path: string): Promise<void> {
   const file = await open(path, constants.O_WRONLY | constants.O_CREAT | constants.O_NOFOLLOW, 0o644);
   await file.close();
@@ -80,7 +83,7 @@ export async function readIfPresent(path: string): Promise<string | undefined> {
   }
 }
 
-/** False: it was not there. */
+/** Returns false if the file did not exist. */
 export async function removeFile(path: string): Promise<boolean> {
   if (!(await exists(path))) return false;
   await rm(path, { force: true });
@@ -98,7 +101,7 @@ export async function exists(path: string): Promise<boolean> {
   }
 }
 
-/** Makes the directory where it is absent, for its owner alone unless told otherwise, and a way to it that the owner may go. */
+/** Creates a missing directory, private to its owner by default. Missing parents are created with mode 0755. */
 export async function ensureDirectory(path: string, owner: FileOwner | undefined, mode = 0o700): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o755 });
   const made = await mkdir(path, { recursive: true, mode });
@@ -111,7 +114,7 @@ export async function ensureDirectory(path: string, owner: FileOwner | undefined
   }
 }
 
-/** So that a file made, renamed or removed in it stays so after a power cut. */
+/** Makes the creation, renaming or removal of its entries survive a power failure. */
 export async function syncDirectory(path: string): Promise<void> {
   const dir = await open(path, 'r');
   try {
@@ -121,7 +124,7 @@ export async function syncDirectory(path: string): Promise<void> {
   }
 }
 
-/** The same for a file, or a directory with all that is in it. No link is followed. */
+/** Flushes a file, or a directory with all of its contents. Does not follow links. */
 export async function syncAll(path: string): Promise<void> {
   const found = await lstat(path);
   if (found.isDirectory()) for (const name of await readdir(path)) await syncAll(join(path, name));

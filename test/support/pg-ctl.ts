@@ -7,7 +7,7 @@ import type { TestMember } from './kornak-cluster.ts';
 const BIN_DIR = '/usr/lib/postgresql/15/bin';
 const run = promisify(execFile);
 
-/** What people do to a member's PostgreSQL itself, behind the back of its agent. */
+/** Runs pg_ctl on a member's server, as an operator would, bypassing the agent. */
 export async function pgCtl(member: TestMember, command: 'start' | 'stop' | 'promote'): Promise<void> {
   const detached = command === 'start' ? ['-l', join(member.dir, 'by-hand.log')] : [];
   const mode = command === 'stop' ? ['-m', 'fast'] : [];

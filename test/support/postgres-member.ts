@@ -1,4 +1,4 @@
-// One PostgreSQL behind its adapter, for tests on the real program. What it starts it kills, and leaves no directory.
+// Runs real PostgreSQL servers through the adapter. Closing kills the servers and removes their directories.
 import { execFileSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
@@ -41,7 +41,7 @@ export interface RunOptions {
   readonly onProgress?: (progress: JobProgress) => void;
 }
 
-/** A directory that PostgreSQL's account may enter. */
+/** A temporary directory that the PostgreSQL user can enter, and the servers in it. */
 export class PostgresBench {
   readonly dir = mkdtempSync(join(tmpdir(), 'kornak-pg-'));
   readonly account = postgresAccount();
@@ -80,7 +80,7 @@ export class PostgresBench {
     return member;
   }
 
-  /** Of PostgreSQL's account. */
+  /** Creates a directory that belongs to the PostgreSQL user. */
   directory(name: string): string {
     const path = join(this.dir, name);
     mkdirSync(path, { mode: 0o755 });
@@ -124,7 +124,7 @@ export class PostgresMember {
     this.server.onChange((what) => this.changes.push(what));
   }
 
-  /** As an agent that was started again: knows nothing of the one before. */
+  /** Replaces the adapter with a new one, which has no state from the previous agent. */
   restartAgent(): void {
     this.server.close();
     this.server = new LocalServer(this.options);
@@ -185,7 +185,7 @@ export class PostgresMember {
     await eventually(`${this.options.memberName} streams`, isStreaming);
   }
 
-  /** Each statement on one new connection; the last one's rows. */
+  /** Runs the statements on one new connection, and returns the rows of the last. */
   async sql(...statements: readonly string[]): Promise<readonly Record<string, unknown>[]> {
     const client = await this.connect();
     try {

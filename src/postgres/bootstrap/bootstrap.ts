@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
-import { endFilling, runFilling } from '../clone/copy-programs.ts';
+import { killDataWriters, runDataWriter } from '../clone/copy-programs.ts';
 import { walDirectory } from '../clone/clone-tablespaces.ts';
 import { releaseKeptData } from '../clone/set-aside.ts';
 import { clearStaleDirectories } from '../clone/stale-directories.ts';
@@ -21,11 +21,11 @@ import { assertStopped, type JobContext, tool } from '../jobs/job-context.ts';
 
 type Bootstrap = Extract<Job, { kind: 'bootstrap' }>;
 
-/** A new cluster with its roles, shut down cleanly. It accepts connections only while post_bootstrap runs. */
+/** Creates a cluster with its roles and shuts it down cleanly. It accepts connections only during post_bootstrap. */
 export async function bootstrap(context: JobContext, job: Bootstrap): Promise<JobFacts> {
   const { options } = context;
   assertStopped(context);
-  await endFilling(context);
+  await killDataWriters(context);
   await releaseKeptData(context);
   if (!(await isEmptyDirectory(options.dataDir))) {
     throw new JobFailure(POSTGRES_ERRORS.dataDirectoryNotEmpty({ dataDir: options.dataDir }));
@@ -36,18 +36,18 @@ export async function bootstrap(context: JobContext, job: Bootstrap): Promise<Jo
       ? initdb(context)
       : customBootstrap(context, options.bootstrapMethod, job.settings));
   } catch (error) {
-    await endFilling(context);
-    // initdb takes back what it made; where it did, nothing is unfinished.
+    await killDataWriters(context);
+    // initdb removes its files when it fails. If it did, nothing is left unfinished.
     if (await isEmptyDirectory(options.dataDir)) await clearUnfinished(options);
     throw error;
   }
   await forgetCreatedDirectory(options);
   await forgetSharedConfig(options);
   const written = await context.configuration.write({ settings: job.settings, role: { kind: 'primary' }, isNew: true });
-  const hasWholeHba = (options.pgHba ?? job.settings.pgHba ?? []).length > 0;
-  if (!hasWholeHba && (options.bootstrapPgHba ?? []).length > 0) await appendHba(context);
+  const hasConfiguredHba = (options.pgHba ?? job.settings.pgHba ?? []).length > 0;
+  if (!hasConfiguredHba && (options.bootstrapPgHba ?? []).length > 0) await appendHba(context);
   context.progress('creating roles');
-  // The user's program comes before the roles for streaming and rewinding are there, and may make them itself.
+  // post_bootstrap runs before the replication and rewind roles exist, and may create them itself.
   if (options.postBootstrap !== undefined) {
     await createRoles(context, 'superuser', written.confPath);
     await postBootstrap(context, written, options.postBootstrap);
@@ -70,7 +70,7 @@ async function initdb(context: JobContext): Promise<void> {
       await writeFileIfChanged({ path: passwordFile, mode: 0o600, owner: options.runAs }, `${password.reveal()}\n`);
       args.push(`--pwfile=${passwordFile}`);
     }
-    const result = await runFilling(context, { program: tool(context, 'initdb'), args });
+    const result = await runDataWriter(context, { program: tool(context, 'initdb'), args });
     if (result.kind === 'exited' && result.code === 0) return;
     throw new JobFailure(
       POSTGRES_ERRORS.initdbFailed({ detail: programFailure('initdb', result), dataDir: options.dataDir }),

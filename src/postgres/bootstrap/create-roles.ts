@@ -5,7 +5,7 @@ import { lastLines, programFailure, runProgram } from '../../system/run-program.
 import { literal } from '../sql/sql-connection.ts';
 import { type JobContext, tool } from '../jobs/job-context.ts';
 
-/** What pg_rewind reads on its source, so that it needs no superuser. */
+/** The functions that pg_rewind calls on its source. With these grants it needs no superuser. */
 const REWIND_FUNCTIONS = [
   'pg_ls_dir(text, boolean, boolean)',
   'pg_stat_file(text, boolean)',
@@ -14,8 +14,8 @@ const REWIND_FUNCTIONS = [
 ];
 
 /**
- * Whatever the new cluster's configuration says: passwords end in no log, are stored as SCRAM, and errors are in English, as
- * single-user mode tells of a failed statement in no other way.
+ * Overrides the new cluster's configuration: passwords are never logged and are stored as SCRAM. Errors are in English,
+ * because single-user mode reports a failed statement only in its output.
  */
 const SINGLE_USER_SETTINGS = {
   password_encryption: 'scram-sha-256',
@@ -30,7 +30,7 @@ const SINGLE_USER_SETTINGS = {
   statement_timeout: '0',
 };
 
-/** Gives the superuser its password and makes the roles for streaming and rewinding, without a server that anyone could reach. */
+/** Sets the superuser's password and creates the replication and rewind roles, in single-user mode. */
 export async function createRoles(context: JobContext, which: 'superuser' | 'all', confPath: string): Promise<void> {
   const { options, deadline } = context;
   // After a restore or post_bootstrap, WAL may be waiting for the archive, and archive_mode=off would let it be recycled.
@@ -41,7 +41,7 @@ export async function createRoles(context: JobContext, which: 'superuser' | 'all
   );
   const result = await runProgram({
     program: tool(context, 'postgres'),
-    // -j: a statement ends with a semicolon and an empty line, so that a password may hold anything.
+    // With -j a statement ends with a semicolon and an empty line, so a password may contain line breaks.
     args: ['--single', '-j', '-D', options.dataDir, ...settings.flat(), 'postgres'],
     input: roleStatements(context, which)
       .map((statement) => `${statement};\n\n`)

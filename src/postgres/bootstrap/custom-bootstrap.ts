@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { ServerSettings } from '../../core/model/job.ts';
 import type { BootstrapMethod } from '../../core/model/user-programs.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
-import { runFilling, syncCopy } from '../clone/copy-programs.ts';
+import { runDataWriter, syncCopy } from '../clone/copy-programs.ts';
 import { JobFailure } from '../job-failure.ts';
 import { recoveryFiles } from '../conf/pending-restore.ts';
 import { confLine } from '../conf/postgresql-conf.ts';
@@ -10,7 +10,7 @@ import { programFailure } from '../../system/run-program.ts';
 import { removeSignals } from '../conf/signal-files.ts';
 import { exists, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 import type { JobContext } from '../jobs/job-context.ts';
-import { serverApart } from '../control/server-apart.ts';
+import { withBootstrapServer } from '../control/bootstrap-server.ts';
 import { makeServerDirectories } from '../control/server-directories.ts';
 import { leaveDataDirectoryToProgram, prepareFilledDirectory } from '../data/prepare-directory.ts';
 import { planRecovery, type RecoveryPlan } from './recovery-plan.ts';
@@ -43,7 +43,7 @@ async function runMethod(context: JobContext, { name, words, extras, withParams 
   const standard = withParams ? [`--scope=${options.scope}`, `--datadir=${options.dataDir}`] : [];
   context.progress(`running bootstrap method ${name}`);
   const all = [...args, ...standard, ...extras];
-  const result = await runFilling(context, { program, args: all });
+  const result = await runDataWriter(context, { program, args: all });
   if (result.kind !== 'exited' || result.code !== 0)
     throw new JobFailure(
       POSTGRES_ERRORS.bootstrapMethodFailed({
@@ -77,7 +77,7 @@ async function recover(context: JobContext, plan: RecoveryPlan, settings: Server
   const args = [`--config-file=${confPath}`, ...written.commandLine, ...isolatingArguments(context, hbaPath)];
   context.progress('recovering the new cluster');
   try {
-    await serverApart(context, { args, notReady: POSTGRES_ERRORS.bootstrapRecoveryFailed });
+    await withBootstrapServer(context, { args, notReady: POSTGRES_ERRORS.bootstrapRecoveryFailed });
   } finally {
     for (const path of [confPath, hbaPath]) await removeFile(path);
   }

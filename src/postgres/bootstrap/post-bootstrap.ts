@@ -7,7 +7,7 @@ import { JobFailure } from '../job-failure.ts';
 import { writePgpass } from '../conf/pgpass.ts';
 import { programFailure, runProgram } from '../../system/run-program.ts';
 import type { JobContext } from '../jobs/job-context.ts';
-import { serverApart } from '../control/server-apart.ts';
+import { withBootstrapServer } from '../control/bootstrap-server.ts';
 import { makeServerDirectories } from '../control/server-directories.ts';
 
 /** Runs `post_bootstrap` against the new cluster, which has its configured addresses, pg_hba.conf and archiving. */
@@ -20,7 +20,9 @@ export async function postBootstrap(
   const args = [`--config-file=${written.confPath}`, ...written.commandLine, '--synchronous_standby_names='];
   context.progress('starting the new cluster for post_bootstrap');
   await makeServerDirectories(context.options, written.directories, context.deadline);
-  await serverApart(context, { args, notReady: POSTGRES_ERRORS.bootstrapStartFailed }, () => run(context, words));
+  await withBootstrapServer(context, { args, notReady: POSTGRES_ERRORS.bootstrapStartFailed }, () =>
+    run(context, words),
+  );
 }
 
 async function run(context: JobContext, words: readonly string[]): Promise<void> {

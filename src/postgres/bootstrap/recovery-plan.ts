@@ -15,7 +15,7 @@ export interface RecoveryPlan {
   /** undefined: crash recovery only. */
   readonly signal: RecoveryFiles['signal'];
   readonly settings: ReadonlyMap<string, string>;
-  /** For the log: which target applies, and which do not. */
+  /** Log lines that say which targets are used and which are ignored. */
   readonly notes: readonly string[];
   readonly ignoresTarget: boolean;
 }

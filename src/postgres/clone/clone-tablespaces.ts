@@ -14,9 +14,8 @@ import { ensureDirectory, exists, readIfPresent, removeFile, writeFileIfChanged 
 const ASK_MS = 5_000;
 
 /**
- * Directories outside of the data directory that a copy is about to fill and that are empty now, so that what an interrupted copy
- * leaves there is known for what it is: no link in the data directory tells of it yet, and it would be in the way of every
- * further copy.
+ * Records which WAL and tablespace directories are empty before a clone fills them. An interrupted clone leaves files
+ * there that no link in the data directory points to yet, and they would block every later clone.
  */
 export async function noteTablespaces(context: JobContext, from: FollowTarget): Promise<void> {
   const { options, deadline } = context;
@@ -31,15 +30,15 @@ export async function noteTablespaces(context: JobContext, from: FollowTarget): 
   await write(options, empty);
 }
 
-/** This one turned out to hold something that is not ours. */
-export async function disclaimTablespace(options: PostgresOptions, path: string): Promise<void> {
+/** Removes a directory from the list, because it turned out to hold files that the clone did not write. */
+export async function untrackTablespace(options: PostgresOptions, path: string): Promise<void> {
   await write(
     options,
     (await noted(options)).filter((each) => each !== path),
   );
 }
 
-/** Takes back what a copy that failed or was interrupted left in them. Its source has everything. */
+/** Deletes what a failed or interrupted clone left in the recorded directories. Its source still has all of it. */
 export async function emptyTablespaces(options: PostgresOptions): Promise<void> {
   for (const path of await noted(options)) if (!(await isEmptyDirectory(path))) await emptyDirectory(path);
 }
@@ -70,18 +69,18 @@ async function tablespacesAt(
     .map((path) => mapped(options.basebackupOptions, path));
 }
 
-/** The WAL directory that arguments of initdb or pg_basebackup name, if any. */
+/** The WAL directory in the arguments of initdb or pg_basebackup, if any. */
 export function walDirectory(args: readonly string[]): readonly string[] {
   return valuesOf(args, '--waldir').filter((path) => path.startsWith('/'));
 }
 
-/** By `--tablespace-mapping=OLD=NEW`. */
+/** Applies `--tablespace-mapping=OLD=NEW`. */
 function mapped(args: readonly string[], path: string): string {
   const all = [...valuesOf(args, '--tablespace-mapping'), ...valuesOf(args, '-T')];
   return all.find((value) => value.startsWith(`${path}=`))?.slice(path.length + 1) ?? path;
 }
 
-/** Written as one argument or as two. */
+/** Accepts both `--name=value` and `--name value`. */
 function valuesOf(args: readonly string[], name: string): readonly string[] {
   return args.flatMap((arg, index) => {
     if (arg.startsWith(`${name}=`)) return [arg.slice(name.length + 1)];

@@ -5,14 +5,14 @@ import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { withHint } from '../problems.ts';
 import {
-  disclaimTablespace,
+  untrackTablespace,
   emptyDirectory,
   emptyTablespaces,
   forgetTablespaces,
   noteTablespaces,
 } from './clone-tablespaces.ts';
 import { sessionAttributes } from '../sql/conninfo.ts';
-import { copyToolEnvironment, endFilling, runFilling, syncCopy } from './copy-programs.ts';
+import { copyToolEnvironment, killDataWriters, runDataWriter, syncCopy } from './copy-programs.ts';
 import { isEmptyDirectory } from '../data/data-directory.ts';
 import { isOver, pause } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
@@ -42,23 +42,23 @@ const ATTEMPTS = 2;
 const BETWEEN_ATTEMPTS_MS = 5_000;
 const BASEBACKUP_ONLY = ['basebackup'] as const;
 
-/** A copy of a running member that will come up as a standby, whoever starts it. */
+/** Creates a replica whose data directory starts as a standby, no matter who starts it. */
 export async function clone(context: JobContext, job: Clone): Promise<JobFacts> {
   const { options } = context;
   assertStopped(context);
-  await endFilling(context);
+  await killDataWriters(context);
   if (!(await isEmptyDirectory(options.dataDir)) && (await keptData(options)) === undefined) {
     throw new JobFailure(POSTGRES_ERRORS.dataDirectoryNotEmpty({ dataDir: options.dataDir }));
   }
-  // The data directory is cleared first, and whoever did that may have died before the rest.
+  // The data directory is cleared before the tablespaces, and the agent may have died in between.
   if ((await unfinishedWork(options)) === 'clone') await emptyTablespaces(options);
-  // Never those of an earlier copy under this one's mark.
+  // The list of an earlier clone must not be used with the marker of this one.
   await forgetTablespaces(options);
   await copy(context, job);
   await forgetCreatedDirectory(options);
   await prepareFilledDirectory(options);
   await forgetSharedConfig(options);
-  // Of this member before a rewind that was interrupted.
+  // Restores this member's files if they were saved before an interrupted rewind.
   await restoreOwnFiles(context);
   await dropRecoveryTarget(options);
   await putStandbySignal(options);
@@ -70,7 +70,7 @@ export async function clone(context: JobContext, job: Clone): Promise<JobFacts> 
   return {};
 }
 
-/** The ways that the configuration lists, until one of them works. */
+/** Tries the configured methods in order until one succeeds. */
 async function copy(context: JobContext, job: Clone): Promise<void> {
   const { options } = context;
   const { from } = job;
@@ -123,15 +123,15 @@ function methodNamed(options: PostgresOptions, name: string): 'basebackup' | Rep
   throw new JobFailure(POSTGRES_ERRORS.methodUndefined({ method: name }));
 }
 
-/** undefined: it worked. What it left is removed: the directory was empty before. */
+/** Returns undefined on success. On failure it deletes the partial copy; the directory was empty before. */
 async function copyByBasebackup(context: JobContext, from: FollowTarget): Promise<Problem | undefined> {
   for (let attempt = 1; ; attempt += 1) {
     const before = await entriesIfPresent(context.options.dataDir);
     const result = await basebackup(context, from);
     if (result.kind === 'exited' && result.code === 0) return undefined;
     const filled = filledDirectory(result.stderr);
-    if (filled !== undefined) await disclaimTablespace(context.options, filled);
-    await takeBack(context, before);
+    if (filled !== undefined) await untrackTablespace(context.options, filled);
+    await removePartialClone(context, before);
     if (attempt === ATTEMPTS || isOver(context.deadline)) return basebackupProblem(context, from, result);
     context.progress(`retrying: ${programFailure('pg_basebackup', result)}`);
     await pause(BETWEEN_ATTEMPTS_MS, context.deadline);
@@ -150,7 +150,7 @@ async function copyByMethod(
   const run = ({ dsn, env }: ToolLogin): Promise<ProgramResult> => {
     const own = [`--scope=${options.scope}`, '--role=replica', `--datadir=${options.dataDir}`, `--connstring=${dsn}`];
     const all = [...args, ...extras, ...(withParams ? own : [])];
-    return runFilling(context, { program, args: all, env });
+    return runDataWriter(context, { program, args: all, env });
   };
   context.progress(`copying from ${from?.member ?? 'a backup'} with ${name}`);
   const pairs = { dbname: options.database };
@@ -160,7 +160,7 @@ async function copyByMethod(
     : withToolLogin(context, { login: options.replication, upstream: from.upstream, pairs }, run));
   const failure = (await methodFailure(options, name, result)) ?? (await syncCopy(context));
   if (failure === undefined) return undefined;
-  await (method.keepsData === true ? endFilling(context) : takeBack(context, before));
+  await (method.keepsData === true ? killDataWriters(context) : removePartialClone(context, before));
   assertNotCancelled(context);
   return failure;
 }
@@ -183,9 +183,12 @@ async function entriesIfPresent(path: string): Promise<readonly string[] | undef
   return (await exists(path)) ? readdir(path) : undefined;
 }
 
-/** `before`: what stood in the data directory, if that existed. Hidden files that were copied would be in the way of the next copy. */
-async function takeBack(context: JobContext, before: readonly string[] | undefined): Promise<void> {
-  await endFilling(context);
+/**
+ * `before` lists the earlier entries of the data directory, if it existed. Copied hidden files are deleted too, because
+ * they would block the next clone.
+ */
+async function removePartialClone(context: JobContext, before: readonly string[] | undefined): Promise<void> {
+  await killDataWriters(context);
   await emptyDirectory(context.options.dataDir, (name) => before?.includes(name) === true);
   if (before === undefined) await rmdir(context.options.dataDir).catch(() => undefined);
   await emptyTablespaces(context.options);
@@ -199,7 +202,7 @@ async function basebackup(context: JobContext, from: FollowTarget): Promise<Prog
   const pairs = { target_session_attrs: sessionAttributes(from, context.binaries.majorVersion) };
   context.progress(`copying from ${member}`, 0);
   return withToolLogin(context, { login: options.replication, upstream, pairs }, ({ dsn, env }) =>
-    runFilling(context, {
+    runDataWriter(context, {
       program: tool(context, 'pg_basebackup'),
       args: [
         `--pgdata=${options.dataDir}`,
@@ -222,13 +225,13 @@ function reportProgress(context: JobContext, member: string, chunk: string): voi
   if (percent !== undefined) context.progress(`copying from ${member}`, percent);
 }
 
-/** Reads the last of `12345/67890 kB (18%), 0/1 tablespace`. */
+/** Parses the last progress line, such as `12345/67890 kB (18%), 0/1 tablespace`. */
 export function percentFromText(chunk: string): number | undefined {
   const found = [...chunk.matchAll(/\d+\/\d+ kB \((\d+)%\)/g)].at(-1)?.[1];
   return found === undefined ? undefined : Math.min(100, Number(found));
 }
 
-/** The directory that pg_basebackup did not touch because something is in it. */
+/** The directory that pg_basebackup refused because it is not empty. */
 function filledDirectory(stderr: string): string | undefined {
   return /directory "(.+)" exists but is not empty/.exec(stderr)?.[1];
 }

@@ -1,4 +1,4 @@
-// Programs that fill the data directory: they may be anybody's, outlive the agent, and leave their work in memory.
+// Runs programs that fill the data directory. They may be users' scripts, may outlive the agent, and may not fsync.
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { deadlineIn, poll } from '../../system/deadline.ts';
@@ -9,13 +9,13 @@ import { allProcesses, hasVariable, isRunning, sharesMounts } from '../../system
 import { type ProgramResult, type ProgramRun, programFailure, runProgram } from '../../system/run-program.ts';
 import { unfinishedWork } from '../data/unfinished-mark.ts';
 
-/** Not `KORNAK_…`: a kornakctl that such a program calls would take it for a setting. */
+/** Has no `KORNAK_` prefix, because a kornakctl called by the program would read it as a setting. */
 const MARK = 'FILLS_FOR_KORNAK';
-const LOOK_AGAIN_MS = 20;
+const POLL_MS = 20;
 const END_MS = 10_000;
 
-/** Runs it so that it, and all that it starts, is known by its environment. */
-export function runFilling(
+/** Runs the program with a marker variable that identifies it and all of its descendants. */
+export function runDataWriter(
   { options, deadline }: JobContext,
   run: Omit<ProgramRun, 'runAs' | 'deadline' | 'inherits'>,
 ): Promise<ProgramResult> {
@@ -23,8 +23,11 @@ export function runFilling(
   return runProgram({ ...run, inherits: true, env, runAs: options.runAs, deadline });
 }
 
-/** Ends what still runs of work that broke off, whoever began it: it would write into the next copy. Throws where it does not end. */
-export async function endFilling({ options, deadline }: JobContext): Promise<void> {
+/**
+ * Kills programs left by interrupted work, including a previous agent's, which would write into the next copy. Throws
+ * if they survive.
+ */
+export async function killDataWriters({ options, deadline }: JobContext): Promise<void> {
   if ((await unfinishedWork(options)) === undefined) return;
   const { dataDir } = options;
   const ended = new Set<number>();
@@ -38,8 +41,8 @@ export async function endFilling({ options, deadline }: JobContext): Promise<voi
     }
     return found.length === 0 || undefined;
   };
-  // Work that was cancelled, or is late, is cleared away all the same.
-  const hasEnded = await poll(isQuiet, LOOK_AGAIN_MS, deadlineIn(deadline.clock, END_MS));
+  // Uses its own deadline, because cancelled or timed-out work must be cleaned up too.
+  const hasEnded = await poll(isQuiet, POLL_MS, deadlineIn(deadline.clock, END_MS));
   const pids = [...ended].join(', ');
   if (hasEnded === undefined) throw new JobFailure(POSTGRES_ERRORS.writersSurviveKill({ dataDir, pids }));
   if (ended.size > 0) options.note?.(`killed programs that were still writing to ${dataDir} (pid ${pids})`, 'WARNING');
@@ -51,11 +54,14 @@ export function copyToolEnvironment(login: Readonly<Record<string, string>>): No
   return { ...login, ...password, PGCONNECT_TIMEOUT: '10', LC_ALL: 'C' };
 }
 
-/** Puts a copy on disk, with its tablespaces and its WAL: `cp`, `tar` and `rsync` do not. Returns why that failed. */
+/**
+ * Flushes a copy to disk with its tablespaces and WAL, which `cp`, `tar` and `rsync` do not. Returns undefined on
+ * success.
+ */
 export async function syncCopy(context: JobContext): Promise<Problem | undefined> {
   context.progress('flushing the copy to disk');
   const args = ['--sync-only', `--pgdata=${context.options.dataDir}`];
-  const result = await runFilling(context, { program: tool(context, 'initdb'), args, env: { LC_ALL: 'C' } });
+  const result = await runDataWriter(context, { program: tool(context, 'initdb'), args, env: { LC_ALL: 'C' } });
   return result.kind === 'exited' && result.code === 0
     ? undefined
     : POSTGRES_ERRORS.syncFailed({ detail: programFailure('initdb --sync-only', result) });

@@ -12,8 +12,8 @@ const STATE = `SELECT pg_is_in_recovery()::text AS recovering,
   (SELECT timeline_id::text FROM pg_control_checkpoint()) AS checkpointed`;
 
 /**
- * pg_rewind goes by the source's pg_control, which names the new timeline only after a checkpoint. Nobody tells us whether another
- * cluster has had one: it is asked for, where that is allowed.
+ * pg_rewind reads the source's pg_control, which has the new timeline only after a checkpoint. A remote cluster does
+ * not publish whether it has had one, so this checks, and requests one if the role is allowed to.
  */
 export async function readyRemote(context: JobContext, from: FollowTarget): Promise<void> {
   const { host, port } = from.upstream;

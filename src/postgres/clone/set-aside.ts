@@ -4,7 +4,7 @@ import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { emptyTablespaces, forgetTablespaces } from './clone-tablespaces.ts';
-import { endFilling } from './copy-programs.ts';
+import { killDataWriters } from './copy-programs.ts';
 import { isEmptyDirectory } from '../data/data-directory.ts';
 import { isOurs, readRecords, writeRecord } from '../rewind/divergence-archive.ts';
 import { fileTime } from '../../system/file-time.ts';
@@ -41,7 +41,7 @@ interface Plan {
 export async function setAside(context: JobContext, job: SetAside): Promise<JobFacts> {
   const { options } = context;
   assertStopped(context);
-  await endFilling(context);
+  await killDataWriters(context);
   if (job.work !== 'bootstrap' && hasKeepDataMethod(options)) await markKept(options, job);
   else {
     if (job.remove === true) await removeIfSaved(context, job);
@@ -50,7 +50,9 @@ export async function setAside(context: JobContext, job: SetAside): Promise<JobF
   return {};
 }
 
-/** Deletes the data without keeping a copy, as `remove_data_directory_on_*` asks, but only if their diverged WAL is safe. */
+/**
+ * Deletes the data without keeping a copy, as `remove_data_directory_on_*` asks, but only if the diverged WAL is saved.
+ */
 async function removeIfSaved(context: JobContext, job: SetAside): Promise<void> {
   const { options } = context;
   const dataDir = realPath(options.dataDir);
@@ -141,7 +143,7 @@ async function planFor(options: PostgresOptions, dataDir: string, work: KeptData
   return { data, links };
 }
 
-/** The data directory goes last, so that it stays complete until everything else has succeeded. */
+/** The data directory moves last, so that it stays complete until everything else has succeeded. */
 async function moveAll(
   context: JobContext,
   { data, links }: Plan,
@@ -187,7 +189,7 @@ function noRoom(options: PostgresOptions, paths: readonly string[], record: Dive
   );
 }
 
-/** Where copies of the data directory go, without their suffix. */
+/** The paths, without suffix, at which old data directories are kept. */
 function namesOf(options: PostgresOptions, dataDir: string): readonly string[] {
   return [dataDir, nameInStateDir(options, dataDir)];
 }
@@ -208,7 +210,10 @@ async function assertBelowLimit(options: PostgresOptions, dataDir: string): Prom
   throw new JobFailure(POSTGRES_ERRORS.tooManySetAside({ count: others.length, paths: others.join(', ') }));
 }
 
-/** The divergence record that describes these data. Discarding it deletes them, so no other record may name them. */
+/**
+ * The divergence record that describes this data. Discarding a record deletes the data that it names, so no other
+ * record may be used.
+ */
 async function recordFor(options: PostgresOptions, { work, record }: KeptData): Promise<DivergenceRecord | undefined> {
   if (work === 'clone' || work === 'bootstrap') return undefined;
   const records = await readRecords(options);

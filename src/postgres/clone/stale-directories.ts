@@ -18,7 +18,7 @@ import type { PostgresOptions } from '../options.ts';
 const WAL_SUBDIRECTORIES = new Set(['archive_status', 'summaries', 'lost+found']);
 const FORMAT = 'v1';
 
-/** Records where this member's links lead, because nothing else tells once the data directory is lost. */
+/** Records the targets of this member's links, which cannot be found once the data directory is lost. */
 export async function rememberLinkedDirectories(options: PostgresOptions): Promise<void> {
   const targets = (await linksOf(options.dataDir)).map((link) => realPath(link));
   const file = { path: listPath(options), mode: 0o600, owner: options.runAs };

@@ -9,23 +9,26 @@ const BANNER = '# Written by kornak: do not edit. Change it in the configuration
 
 interface AccessFile extends FileTarget {
   readonly name: 'pg_hba.conf' | 'pg_ident.conf';
-  /** As configured; none: the file stays as it is. */
+  /** The configured lines. If there are none, the file is left unchanged. */
   readonly lines: readonly string[] | undefined;
-  /** People may have written what stands there. */
+  /** Save the existing file first, because it may be hand-written. */
   readonly keeps: boolean;
 }
 
 export async function writeAccessFile(options: PostgresOptions, file: AccessFile): Promise<void> {
   const { lines = [], path, keeps } = file;
-  if (lines.length === 0) return bringAlong(options, file);
+  if (lines.length === 0) return copyFromDataDirectory(options, file);
   const text = `${[BANNER, ...lines].join('\n')}\n`;
   const before = keeps ? await readIfPresent(path) : undefined;
   if (before !== undefined && !isGenerated(before)) await keepReplaced(options, path);
   await writeGenerated(options, file, text);
 }
 
-/** What initdb or a copy put into the data directory, where the configuration has a directory of its own that lacks it. */
-async function bringAlong(options: PostgresOptions, { name, path }: AccessFile) {
+/**
+ * If a separate configuration directory lacks the file, copies the one that initdb or a clone put in the data
+ * directory.
+ */
+async function copyFromDataDirectory(options: PostgresOptions, { name, path }: AccessFile) {
   if (await exists(path)) return;
   for (const found of [name, `${name}.backup`].map((file) => join(options.dataDir, file)))
     if (await exists(found)) return copyOwned(found, path, options.runAs);

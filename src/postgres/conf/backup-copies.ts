@@ -3,7 +3,9 @@ import { reasonOf } from '../job-failure.ts';
 import { configDirOf, confNamesOf, type PostgresOptions } from '../options.ts';
 import { copyOwned, readIfPresent } from '../../system/write-file.ts';
 
-/** NAME.backup in the data directory, for clones and backups that do not bring the configuration along. Never fails. */
+/**
+ * Saves NAME.backup in the data directory, for clones and backups that omit the configuration directory. Never fails.
+ */
 export async function saveBackupCopies(options: PostgresOptions): Promise<void> {
   const { conf, base } = confNamesOf(options);
   for (const name of [conf, base, 'pg_hba.conf', 'pg_ident.conf']) {

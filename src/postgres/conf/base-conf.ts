@@ -6,8 +6,9 @@ import { keepReplaced } from './keep-replaced.ts';
 import { copyOwned, ensureDirectory, exists, readIfPresent, writeFileIfChanged } from '../../system/write-file.ts';
 
 /**
- * What stood in postgresql.conf before us is kept under another name and included first. One that was generated includes that
- * file itself, so it cannot take its place: then what initdb or a copy brought into the data directory does, or nothing at all.
+ * Renames the original postgresql.conf to the base file, which the generated file includes first. A generated file
+ * cannot become the base file, because it would include itself. In that case the base file is copied from what initdb
+ * or a clone left in the data directory, or created empty.
  */
 export async function prepareBaseConf(options: PostgresOptions): Promise<void> {
   const { dataDir, runAs } = options;
@@ -29,7 +30,7 @@ export async function prepareBaseConf(options: PostgresOptions): Promise<void> {
   await writeFileIfChanged({ path: basePath, mode: 0o600, owner: runAs }, '# Settings beneath those of kornak.\n');
 }
 
-/** It is there, and no agent wrote it. */
+/** Whether the file exists and no agent generated it. */
 async function isHandWritten(path: string): Promise<boolean> {
   const text = await readIfPresent(path);
   return text !== undefined && !isGenerated(text) && !/^\s*include\w*\s*=?\s*'[^']*\.base\.conf'/m.test(text);

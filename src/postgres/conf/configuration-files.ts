@@ -27,7 +27,7 @@ import {
 } from './recovery-settings.ts';
 import { type FileTarget, readIfPresent, writeFileIfChanged } from '../../system/write-file.ts';
 
-/** keep: whom the server follows stays as the files have it. */
+/** `keep` leaves the upstream as it is in the files. */
 export type WantedRole =
   | { readonly kind: 'primary' }
   | { readonly kind: 'standby'; readonly follow: FollowTarget | undefined }
@@ -36,11 +36,11 @@ export type WantedRole =
 export interface Configuration {
   readonly settings: ServerSettings;
   readonly role: WantedRole;
-  /** What a standby must not go below, from pg_control. */
+  /** Lower bounds for a standby's parameters, from pg_control. */
   readonly minimums?: ReadonlyMap<string, number>;
-  /** The data directory was just made: what is in it stands elsewhere too, or nobody wrote it. */
+  /** The data directory was just created, so it has no hand-written files that exist only here. */
   readonly isNew?: true;
-  /** A standby that gets what is set for primaries, so that it holds from the first commit on. */
+  /** Gives a standby the primary's settings, so that they apply from the first commit after promotion. */
   readonly isToBePromoted?: true;
 }
 
@@ -48,9 +48,9 @@ export interface WrittenConfiguration {
   readonly confPath: string;
   /** `--name=value` for each parameter that nothing in a file or ALTER SYSTEM may override. */
   readonly commandLine: readonly string[];
-  /** Where the server is told to put its sockets and statistics. */
+  /** The configured directories for sockets and temporary statistics. */
   readonly directories: readonly string[];
-  /** WAL is taken from the archive of a cluster that this one follows, or followed. */
+  /** WAL is restored from the archive of a remote cluster that this one follows or used to follow. */
   readonly hasRemoteArchive: boolean;
 }
 
@@ -58,8 +58,8 @@ const SYNC_NAMES = 'synchronous_standby_names';
 const FEEDBACK = 'hot_standby_feedback';
 
 /**
- * The configuration files. One writing at a time: one that keeps the upstream, read just before another emptied it, would
- * bring a receiver back that was cut off.
+ * Writes the configuration files, one write at a time. Otherwise a write that keeps the upstream could read it just
+ * before another write clears it, and restart a WAL receiver that was stopped.
  */
 export class ConfigurationFiles {
   readonly #options: PostgresOptions;
@@ -69,16 +69,16 @@ export class ConfigurationFiles {
     this.#options = options;
   }
 
-  /** Writes what differs of postgresql.conf, pg_hba.conf, pg_ident.conf and the pgpass file. */
+  /** Updates postgresql.conf, pg_hba.conf, pg_ident.conf and the pgpass file where they differ. */
   write(wanted: Configuration): Promise<WrittenConfiguration> {
     const written = this.#last.then(() => writeConfiguration(this.#options, wanted));
-    this.#last = written.catch(() => {}); // Whoever asked for it is told.
+    this.#last = written.catch(() => {}); // The caller gets the error.
     return written;
   }
 
   /**
-   * Whom this very member streams from by the file; undefined: nobody. A line that we would write otherwise today, such as one
-   * of another member whose directory was copied, says nothing.
+   * The upstream in this member's configuration file, if any. A primary_conninfo that differs from what the agent would
+   * write now, such as one copied from another member, is ignored.
    */
   async upstream(): Promise<FollowTarget | undefined> {
     const lines = recoveryLinesOf((await readIfPresent(confPathOf(this.#options))) ?? '');
@@ -111,8 +111,8 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
   const upstream = role.kind === 'keep' ? await upstreamIn(confPath) : followedIn(role)?.upstream;
   if (upstream !== undefined) await writePgpass(options, pgpassFileOf(options), upstream, options.replication);
   const followed = await upstreamTextsFor(role, options, { confPath, majorVersion });
-  const ofRole = options.roleSettings?.(followed === undefined || wanted.isToBePromoted === true);
-  const { parameters, recovery, isSyncOurs } = parametersOf(options, settings, majorVersion, ofRole?.parameters);
+  const roleSettings = options.roleSettings?.(followed === undefined || wanted.isToBePromoted === true);
+  const { parameters, recovery, isSyncOurs } = parametersOf(options, settings, majorVersion, roleSettings?.parameters);
   const texts = [...parameters.values()].map((found) => withMinimum(found, wanted.minimums));
   const files = filesOf(options, parameters);
   const lines =
@@ -120,10 +120,10 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
       ? primaryLines()
       : recoveryLines(options, recovery, followed, await remoteRecovery(options, wanted));
   const named = [...texts.map(({ name, text }) => [name, text] as const), ...files.parameters];
-  // Side by side, for a promotion waits for it.
+  // In parallel, because a promotion waits for these writes.
   await allEnded([
     writeConf(options, target(configDirOf(options), confNamesOf(options).conf), named, lines),
-    writeAccessFiles(options, wanted, { ofRole, files, target }),
+    writeAccessFiles(options, wanted, { roleSettings, files, target }),
     stripAutoConf(target(options.dataDir, 'postgresql.auto.conf'), isSyncOurs),
   ]);
   return {
@@ -138,9 +138,12 @@ async function remoteRecovery(
   options: PostgresOptions,
   { settings, role, isNew }: Configuration,
 ): Promise<RemoteRecovery> {
-  const goesOn = isNew !== true && options.isNostream !== true && followedIn(role) === undefined;
+  const keepsRemoteArchive = isNew !== true && options.isNostream !== true && followedIn(role) === undefined;
   const confPath = confPathOf(options);
-  return { overrides: settings.recovery, before: goesOn ? recoveryLinesOf((await readIfPresent(confPath)) ?? '') : [] };
+  return {
+    overrides: settings.recovery,
+    before: keepsRemoteArchive ? recoveryLinesOf((await readIfPresent(confPath)) ?? '') : [],
+  };
 }
 
 async function writeConf(
@@ -151,7 +154,7 @@ async function writeConf(
 ): Promise<void> {
   const { base } = confNamesOf(options);
   const text = confText({ include: options.customConf ?? base, parameters, recoveryLines: lines });
-  // Debian's psql finds the port there, whoever runs it.
+  // Debian's psql wrapper reads the port from this file, for any user.
   const isPublic = configDirOf(options) !== options.dataDir && masked(text) === text;
   await writeGenerated(options, isPublic ? { ...target, mode: 0o644 } : target, text);
 }
@@ -159,21 +162,25 @@ async function writeConf(
 async function writeAccessFiles(
   options: PostgresOptions,
   { settings, isNew }: Configuration,
-  { ofRole, files, target }: { ofRole: RoleSettings | undefined; files: ReturnType<typeof filesOf>; target: TargetIn },
+  {
+    roleSettings,
+    files,
+    target,
+  }: { roleSettings: RoleSettings | undefined; files: ReturnType<typeof filesOf>; target: TargetIn },
 ): Promise<void> {
   const dir = configDirOf(options);
   const keeps = isNew !== true || dir !== options.dataDir;
-  const hba = { ...target(dir, 'pg_hba.conf'), keeps, lines: ofRole?.pgHba ?? options.pgHba ?? settings.pgHba };
+  const hba = { ...target(dir, 'pg_hba.conf'), keeps, lines: roleSettings?.pgHba ?? options.pgHba ?? settings.pgHba };
   const ident = {
     ...target(dir, 'pg_ident.conf'),
     keeps,
-    lines: ofRole?.pgIdent ?? options.pgIdent ?? settings.pgIdent,
+    lines: roleSettings?.pgIdent ?? options.pgIdent ?? settings.pgIdent,
   };
   if (files.isHbaOurs) await writeAccessFile(options, hba);
   if (files.isIdentOurs) await writeAccessFile(options, ident);
 }
 
-/** Those that must be there before a start. A name with @ is a socket without a file. */
+/** Directories that must exist before a start. A name that begins with @ is an abstract socket, which needs none. */
 export function directoriesOf(parameters: ReadonlyMap<string, ServerParameter>): readonly string[] {
   return ['unix_socket_directories', 'stats_temp_directory']
     .flatMap((name) => parameters.get(name)?.text.split(',') ?? [])
@@ -181,7 +188,7 @@ export function directoriesOf(parameters: ReadonlyMap<string, ServerParameter>):
     .filter((path) => path !== '' && !path.startsWith('@'));
 }
 
-/** undefined: it is no standby. */
+/** Returns undefined if the server is not a standby. */
 async function upstreamTextsFor(
   role: WantedRole,
   options: PostgresOptions,
@@ -198,18 +205,18 @@ function followedIn(role: WantedRole): FollowTarget | undefined {
   return role.kind === 'standby' ? role.follow : undefined;
 }
 
-/** Whom the server follows by the file: the password for that may have changed. */
+/** The upstream in the file. Its pgpass entry is rewritten, because the password may have changed. */
 async function upstreamIn(confPath: string): Promise<Upstream | undefined> {
   const conninfo = settingIn(recoveryLinesOf((await readIfPresent(confPath)) ?? ''), 'primary_conninfo');
   return conninfo === undefined ? undefined : upstreamFromConninfo(conninfo);
 }
 
-/** What the server gets of all that is configured. */
+/** Merges the local, dynamic and fixed parameters into those that the server gets. */
 export function parametersOf(
   options: PostgresOptions,
   settings: ServerSettings,
   majorVersion: number,
-  ofRole: SettingMap = {},
+  roleSettings: SettingMap = {},
 ) {
   const fixed = {
     listenAddresses: options.listenAddresses,
@@ -220,13 +227,13 @@ export function parametersOf(
   };
   const isOurs = settings.managesSync || settings.syncNames !== undefined;
   const found = serverParameters(
-    { ...options.localParameters, ...ofRole },
+    { ...options.localParameters, ...roleSettings },
     { parameters: settings.parameters, synchronousMode: isOurs ? 'on' : 'off' },
     fixed,
   );
   const parameters = new Map(found.parameters);
   const name = SYNC_NAMES;
-  // Written even where it is nothing, so that no file that is included sets it.
+  // Written even if empty, to override any included file.
   if (isOurs || !parameters.has(name))
     parameters.set(name, { name, text: settings.syncNames ?? '', from: 'fixed', onCommandLine: false });
   if (settings.hotStandbyFeedback === true)
@@ -241,7 +248,7 @@ function withMinimum(parameter: ServerParameter, minimums: Configuration['minimu
     : { ...parameter, text: String(minimum) };
 }
 
-/** Where the access rules live: our files, unless the user names others, which are then left alone. */
+/** The agent manages pg_hba.conf and pg_ident.conf unless hba_file or ident_file names another file. */
 function filesOf(options: PostgresOptions, parameters: ReadonlyMap<string, ServerParameter>) {
   const ours = {
     hba_file: join(configDirOf(options), 'pg_hba.conf'),
@@ -259,14 +266,14 @@ function filesOf(options: PostgresOptions, parameters: ReadonlyMap<string, Serve
 type TargetIn = <Name extends string>(dir: string, name: Name) => FileTarget & { readonly name: Name };
 
 async function targetIn(options: PostgresOptions): Promise<TargetIn> {
-  // A data directory that its group may read has files that its group may read.
+  // If the data directory is group-readable, its files are too.
   const isGroupReadable = ((await stat(options.dataDir)).mode & 0o050) === 0o050;
   return (dir, name) => ({ name, path: join(dir, name), mode: isGroupReadable ? 0o640 : 0o600, owner: options.runAs });
 }
 
 /**
- * ALTER SYSTEM and `pg_basebackup -R` leave an upstream there that would go before ours. So would whom commits wait for: every
- * clone would inherit it, and none could be promoted.
+ * Removes recovery settings left by ALTER SYSTEM or `pg_basebackup -R`, which would override the agent's. The same
+ * applies to synchronous_standby_names: every clone would inherit it, and none could be promoted.
  */
 async function stripAutoConf(target: FileTarget, isSyncOurs: boolean): Promise<void> {
   const text = await readIfPresent(target.path);

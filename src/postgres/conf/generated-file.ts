@@ -5,11 +5,13 @@ import { type FileTarget, readIfPresent, replaceIfChanged } from '../../system/w
 
 const SUM = / \[([0-9a-f]{8})\]$/m;
 
-/** Writes a file of ours with a sum at the end of its first line. One that somebody has edited since is kept aside first. */
+/**
+ * Writes a generated file with a checksum at the end of its first line. A file that was edited by hand is saved first.
+ */
 export async function writeGenerated(options: PostgresOptions, target: FileTarget, text: string): Promise<void> {
   const before = (await readIfPresent(target.path)) ?? '';
-  const told = SUM.exec(before)?.[1];
-  if (told !== undefined && told !== sumOf(before.replace(SUM, ''))) await keepReplaced(options, target.path);
+  const storedSum = SUM.exec(before)?.[1];
+  if (storedSum !== undefined && storedSum !== sumOf(before.replace(SUM, ''))) await keepReplaced(options, target.path);
   await replaceIfChanged(target, before, text.replace('\n', ` [${sumOf(text)}]\n`));
 }
 

@@ -4,9 +4,9 @@ import { fileTime } from '../../system/file-time.ts';
 import type { PostgresOptions } from '../options.ts';
 import { copyOwned, ensureDirectory } from '../../system/write-file.ts';
 
-/** What people wrote is not replaced before there is a copy of it, where no clone and no rewind comes. */
+/** Copies a hand-written file to the state directory, which clones and rewinds do not touch, before it is replaced. */
 export async function keepReplaced(options: PostgresOptions, path: string): Promise<void> {
-  // What a link leads to stays where it is.
+  // Replacing a link leaves its target intact.
   if ((await lstat(path)).isSymbolicLink()) return;
   const directory = join(options.stateDir, 'replaced');
   await ensureDirectory(directory, options.runAs);

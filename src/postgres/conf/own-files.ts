@@ -7,22 +7,22 @@ import type { JobContext } from '../jobs/job-context.ts';
 import { programFailure, runProgram } from '../../system/run-program.ts';
 import { ensureDirectory, syncAll, syncDirectory } from '../../system/write-file.ts';
 
-/** What PostgreSQL itself, or this agent before each start, puts at the top of a data directory. */
+/** Top-level entries of a data directory that PostgreSQL or the agent creates. */
 const NOT_OWN =
   /^(PG_VERSION|base|global|log|lost\+found|pg_(?!hba\.conf|ident\.conf).*|postmaster\..*|postgresql\.auto\.conf|current_logfiles|backup_(label|manifest).*|tablespace_map.*|(standby|recovery)\.signal|promote|\.kornak.*)$/;
-/** Settings, certificates and keys are small; what is larger is no configuration. */
+/** Settings, certificates and keys are small. Anything larger is not treated as configuration. */
 const BYTES_MAX = 16 * 1024 * 1024;
-/** With owners, modes and links. */
+/** Preserves owners, modes and links. */
 const COPY = ['--archive', '--remove-destination'];
 
 /**
- * pg_rewind makes a data directory like its source's: it replaces the files that people wrote there, such as
- * postgresql.base.conf, pg_hba.conf or a server's key, and removes those that the source does not have. They are kept beside it.
+ * Saves the operator's files, such as postgresql.base.conf, pg_hba.conf or a server key, to the state directory.
+ * pg_rewind replaces them with the source's, and removes those that the source does not have.
  */
 export async function saveOwnFiles(context: JobContext): Promise<void> {
   const { dataDir, runAs, note } = context.options;
   await forgetOwnFiles(context);
-  // Under another name until all is there: stumps that a full disk leaves would be restored over a good copy.
+  // Uses a temporary name until complete. Otherwise files truncated by a full disk would be restored over good ones.
   const partial = partialOf(context);
   await ensureDirectory(partial, runAs);
   const paths = (await readdir(dataDir)).filter((name) => !NOT_OWN.test(name)).map((name) => join(dataDir, name));
@@ -34,21 +34,21 @@ export async function saveOwnFiles(context: JobContext): Promise<void> {
   await copy(context, kept, partial);
   await rename(partial, placeOf(context));
   await syncDirectory(context.options.stateDir);
-  // What root once made there would keep pg_rewind from removing it, half-way.
+  // A file that belongs to root would make pg_rewind fail halfway.
   if (runAs !== undefined)
     await run(context, 'chown', ['--recursive', '--no-dereference', `${runAs.uid}:${runAs.gid}`], paths);
 }
 
-/** As they were before, where any were kept. What the source has beside them stays. */
+/** Restores the saved files, if any. Additional files from the source stay. */
 export async function restoreOwnFiles(context: JobContext): Promise<void> {
   const place = placeOf(context);
-  // No link: as root it could lead to what the account of PostgreSQL may not read.
+  // Never follows a link: as root, that could expose files that the PostgreSQL user may not read.
   if ((await lstat(place).catch(() => undefined))?.isDirectory() !== true) return;
   const kept = (await readdir(place)).map((name) => join(place, name));
   await copy(context, kept, context.options.dataDir);
 }
 
-/** On disk when it returns: the originals go next. */
+/** Flushes the copies to disk, because the originals are overwritten next. */
 async function copy(context: JobContext, paths: readonly string[], dir: string): Promise<void> {
   await run(context, 'cp', [...COPY, `--target-directory=${dir}`], paths);
   for (const path of paths) await syncAll(join(dir, basename(path)));

@@ -49,7 +49,8 @@ export async function assertNoPendingRestore(where: ConfigLocation): Promise<voi
   const has = (name: string): Promise<boolean> => exists(join(where.dataDir, name));
   if (!(await has('recovery.signal')) && !((await has('backup_label')) && (await has('standby.signal')))) return;
   const { signal, settings } = await recoveryFiles(where);
-  // The generated postgresql.conf overrides a target in an included file, but beside recovery.signal it is still meant.
+  // The generated postgresql.conf overrides a target in an included file, but recovery.signal shows that it is
+  // intended.
   const candidates = signal === 'recovery.signal' ? settings : [...inEffect(settings).values()];
   const target = candidates.findLast(isStopPoint) ?? candidates.findLast(isTarget);
   if (target === undefined) return;
@@ -73,7 +74,7 @@ export function legacyFileFailure(path: string): JobFailure {
   return new JobFailure(POSTGRES_ERRORS.legacyRecoveryConf({ path }));
 }
 
-/** A new replica follows its leader, whatever the method that copied it asked for. */
+/** A new replica follows its leader, even if the clone method set a recovery target. */
 export async function dropRecoveryTarget(options: PostgresOptions): Promise<void> {
   const { settings } = await recoveryFiles(options);
   for (const target of [...inEffect(settings).values()].filter(isTarget))

@@ -3,7 +3,7 @@ import type { Upstream } from '../../core/model/local-postgres.ts';
 import type { Login, PostgresOptions } from '../options.ts';
 import { ensureDirectory, writeFileIfChanged } from '../../system/write-file.ts';
 
-/** Writes the one login that a tool or the receiver needs for this place; without a password there is nothing to write. */
+/** Writes a password file with one login, for a tool or the WAL receiver. Does nothing if there is no password. */
 export async function writePgpass(
   options: PostgresOptions,
   path: string,
@@ -18,7 +18,7 @@ export async function writePgpass(
 
 export function pgpassText(place: Upstream, username: string, password: string): string {
   const line = (host: string): string => [host, String(place.port), '*', username, password].map(escapeField).join(':');
-  // libpq looks a socket's directory up as localhost when it is its default one.
+  // libpq looks up its default socket directory as localhost.
   const hosts = place.host.startsWith('/') ? [place.host, 'localhost'] : place.host.split(',');
   return `${hosts.map(line).join('\n')}\n`;
 }

@@ -5,14 +5,14 @@ import { primaryConninfo } from '../sql/conninfo.ts';
 import type { PostgresOptions } from '../options.ts';
 import { confLine, settingIn } from './postgresql-conf.ts';
 
-/** A target in an included file would stop a standby short of following. */
+/** Clears any recovery target in an included file, which would stop a standby from following its upstream. */
 export const NO_TARGET: Readonly<Record<string, string>> = {
   ...Object.fromEntries(['', '_lsn', '_name', '_time', '_xid'].map((what) => [`recovery_target${what}`, ''])),
   recovery_target_timeline: 'latest',
 };
 const OURS = /^(recovery_target.*|primary_conninfo|primary_slot_name|standby_mode)$/i;
 
-/** What is streamed from, as PostgreSQL reads it; both empty: from nobody. */
+/** The values of primary_conninfo and primary_slot_name. Both are empty if there is no upstream. */
 export interface UpstreamTexts {
   readonly conninfo: string;
   readonly slot: string;
@@ -27,20 +27,22 @@ export function upstreamTexts(
   return { conninfo, slot: follow?.slot ?? '' };
 }
 
-/** Of a standby cluster. */
+/** Recovery settings of a standby cluster. */
 export interface RemoteRecovery {
-  /** What its section sets, which goes before what is configured here; undefined: there is none. */
+  /**
+   * Settings from the standby_cluster section, which override the local ones. undefined if there is no such section.
+   */
   readonly overrides: Readonly<Record<string, string>> | undefined;
-  /** The recovery block so far; none, where it is another server's or this one is given a member to follow. */
+  /** The current recovery block. Empty if it was copied from another server, or if this one now follows a member. */
   readonly before: readonly string[];
 }
 
-/** A comment to PostgreSQL. */
+/** PostgreSQL reads this line as a comment. */
 const REMOTE_ARCHIVE = '# standby_cluster.restore_command';
 
 /**
- * The recovery block of a standby. Without an upstream primary_conninfo is written empty, so that one in another file does
- * not come to life. The other cluster's archive outlasts the section that named it: a promotion is to take all that is there.
+ * The recovery block of a standby. Without an upstream, primary_conninfo is written empty to override other files. The
+ * remote restore_command is kept after standby_cluster is removed, so that a promotion replays that entire archive.
  */
 export function recoveryLines(
   options: PostgresOptions,
@@ -61,7 +63,10 @@ export function recoveryLines(
   return linesOf(lines);
 }
 
-/** Each as it is, apart from the others. What one ends with is not passed on: above 125, as of ssh to a lost site, would end the server. */
+/**
+ * Tries each command unchanged, in its own subshell. Exit codes are not passed on: one above 125, such as that of ssh
+ * to a lost site, would stop the server.
+ */
 function firstOf(commands: readonly string[]): string {
   const apart = commands.filter((text) => text !== '').map((text) => `(eval '${text.replaceAll("'", `'"'"'`)}')`);
   return [...new Set(apart), 'exit 1'].join(' || ');
@@ -72,8 +77,8 @@ export function namesRemoteArchive(lines: readonly string[]): boolean {
 }
 
 /**
- * The recovery block of a primary. Nothing of it acts there, but without the targets that it had as a standby PostgreSQL would
- * say of one that was promoted that it needs a restart.
+ * The recovery block of a primary. It has no effect there, but if the recovery targets were removed, PostgreSQL would
+ * report a pending restart after a promotion.
  */
 export function primaryLines(): readonly string[] {
   return linesOf(new Map(Object.entries(NO_TARGET)));

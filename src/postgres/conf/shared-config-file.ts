@@ -1,4 +1,4 @@
-// A copy of the dynamic configuration in the data directory, where Patroni has it: a store that was wiped gets it back from there.
+// Keeps a copy of the dynamic configuration in the data directory, as Patroni does, to restore it if etcd is wiped.
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { compactJson } from '../../core/layout/compact-json.ts';
@@ -10,7 +10,7 @@ import { readIfPresent, removeFile, writeFileIfChanged } from '../../system/writ
 
 const FILE = 'patroni.dynamic.json';
 
-/** undefined: there is none that is known to be of this cluster. */
+/** Returns undefined if there is no copy that is known to belong to this cluster. */
 export async function readSharedConfig(
   where: Pick<PostgresOptions, 'dataDir' | 'stateDir'>,
 ): Promise<JsonRecord | undefined> {
@@ -26,7 +26,7 @@ export async function writeSharedConfig(
   await writeFileIfChanged({ path: join(dataDir, FILE), mode, owner: runAs }, compactJson(config));
 }
 
-/** What came with a copy or a backup may be another cluster's. */
+/** A file that came with a clone or a backup may belong to another cluster. */
 export async function forgetSharedConfig({ dataDir }: PostgresOptions): Promise<void> {
   await removeFile(join(dataDir, FILE));
 }

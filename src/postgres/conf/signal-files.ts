@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { PostgresOptions } from '../options.ts';
 import { removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 
-/** While it stands there, PostgreSQL comes up read-only, whoever starts it. */
+/** While this file exists, PostgreSQL starts read-only, no matter who starts it. */
 export async function putStandbySignal(options: PostgresOptions): Promise<void> {
   const path = join(options.dataDir, 'standby.signal');
   await writeFileIfChanged({ path, mode: 0o600, owner: options.runAs }, '');

@@ -7,7 +7,7 @@ import { type PostgresOptions, programIn } from '../options.ts';
 import { askProgram } from '../../system/run-program.ts';
 import { withHint } from '../problems.ts';
 
-/** What the adapter calls, with the Debian package that brings it (`N`: the major version). */
+/** The required programs and their Debian packages (`N` is the major version). */
 const TOOLS: Readonly<Record<string, string>> = {
   postgres: 'postgresql-N',
   initdb: 'postgresql-N',
@@ -27,7 +27,10 @@ export type BinariesFound =
   | { readonly kind: 'found'; readonly binaries: Binaries }
   | { readonly kind: 'missing'; readonly why: string; readonly problem: Problem };
 
-/** Finds PostgreSQL's programs: where the configuration says, else the newest that Debian or PGDG installed, else in PATH. */
+/**
+ * Finds PostgreSQL's programs: in the configured directory, else in the newest Debian or PGDG installation, else in
+ * PATH.
+ */
 export async function findBinaries(
   options: Pick<PostgresOptions, 'binDir' | 'binNames'>,
   deadline: Deadline,

@@ -13,8 +13,8 @@ import {
 } from '../../system/process-table.ts';
 
 /**
- * The live postmaster that a pid file names, or undefined. The file may be stale and its number taken by somebody else, so the
- * process must be PostgreSQL's and work in this very directory.
+ * The running postmaster that a pid file names, if any. The file may be stale and its pid reused, so the process must
+ * be a PostgreSQL process that works in this directory.
  */
 export function livePostmaster(pid: number | undefined, dataDir: string): PostmasterId | undefined {
   const found = pid === undefined ? undefined : readProcess(pid);
@@ -22,10 +22,10 @@ export function livePostmaster(pid: number | undefined, dataDir: string): Postma
   return { pid: found.pid, startTicks: found.startTicks };
 }
 
-/** PostgreSQL titles its children; a server in single-user mode, or making a cluster, is no postmaster. */
+/** Matches the titles of child processes, and of servers in single-user, bootstrap or check mode. */
 const NO_POSTMASTER = /^postgres: | --(single|boot|check)\b/;
 
-/** The postmaster as the process table alone tells it, for as long as nobody could read the pid file. */
+/** Finds the postmaster in the process table, for use until the pid file has been read. */
 export function postmasterAtWork(dataDir: string): PostmasterId | undefined {
   const servers = allProcesses().filter((found) => isRunning(found) && worksIn(found.pid, dataDir));
   const pids = new Set(servers.map(({ pid }) => pid));
@@ -33,16 +33,18 @@ export function postmasterAtWork(dataDir: string): PostmasterId | undefined {
   return found === undefined ? undefined : { pid: found.pid, startTicks: found.startTicks };
 }
 
-/** The number in postmaster.pid, whoever has it now. A server in single-user mode writes it negative. */
+/**
+ * The pid in postmaster.pid, which may have been reused. A single-user server writes a negative pid, which is ignored.
+ */
 export function pidFrom(pidFile: string | undefined): number | undefined {
   const pid = Number.parseInt(pidFile ?? '', 10);
   return pid > 0 ? pid : undefined;
 }
 
 /**
- * One of PostgreSQL's own processes at work in that very directory: not the shell of somebody who is looking around there, and
- * not a server in a container whose directory only has the same name. `dataDir` is a path without links: what the kernel says
- * of a working directory is compared with it, because asking the directory itself would wait for a disk that does not answer.
+ * Whether this is a PostgreSQL process that works in `dataDir`, rather than an operator's shell or a container's server
+ * with the same path. `dataDir` must contain no links: it is compared with the path that the kernel reports, because a
+ * stat of the directory would block on a hung disk.
  */
 export function worksIn(pid: number, dataDir: string): boolean {
   if (!isServerProgram(basename(executable(pid) ?? ''))) return false;

@@ -3,11 +3,11 @@ import { type Deadline, isOver, pause } from '../../system/deadline.ts';
 import { worksIn } from './find-postmaster.ts';
 import { allProcesses, isAlive, isRunning, type ProcessStat } from '../../system/process-table.ts';
 
-const LOOK_AGAIN_MS = 5;
+const POLL_MS = 5;
 
 /**
- * Ends the whole server by SIGKILL: the postmaster is stopped first so that it forks no more, then all of its processes go,
- * then we look again until none works in the data directory. False: some were still there at the deadline.
+ * Kills the whole server. The postmaster is suspended first so that it cannot fork; then all processes get SIGKILL,
+ * until none works in the data directory. Returns false if some remain at the deadline.
  */
 export async function killServer(
   dataDir: string,
@@ -21,17 +21,17 @@ export async function killServer(
     if (victims.length === 0) return true;
     for (const victim of victims) signal(victim.pid, 'SIGKILL');
     if (isOver(deadline)) return false;
-    await pause(LOOK_AGAIN_MS, deadline);
+    await pause(POLL_MS, deadline);
   }
 }
 
-/** The one that the others descend from: a postmaster that nobody knows yet. */
+/** The ancestor of the other processes: a postmaster that the agent has not found yet. */
 function rootOf(processes: readonly ProcessStat[]): PostmasterId | undefined {
   const pids = new Set(processes.map(({ pid }) => pid));
   return processes.find(({ parentPid }) => !pids.has(parentPid));
 }
 
-/** Live processes of the server in the directory, with all their descendants, wherever those work. */
+/** The running server processes in the directory, with all of their descendants in any directory. */
 export function serverProcesses(dataDir: string, postmaster: PostmasterId | undefined): readonly ProcessStat[] {
   const all = allProcesses();
   const chosen = new Set(all.filter(({ pid }) => worksIn(pid, dataDir)).map(({ pid }) => pid));
@@ -43,14 +43,14 @@ export function serverProcesses(dataDir: string, postmaster: PostmasterId | unde
   return all.filter((found) => chosen.has(found.pid) && isRunning(found));
 }
 
-/** Its number may have been taken by another process between looking and signalling; then that one goes on at once. */
+/** The pid may be reused between the check and the signal. In that case the other process is resumed at once. */
 function freeze(postmaster: PostmasterId): void {
   if (!isAlive(postmaster)) return;
   signal(postmaster.pid, 'SIGSTOP');
   if (!isAlive(postmaster)) signal(postmaster.pid, 'SIGCONT');
 }
 
-/** False: there is no such process. */
+/** Returns false if there is no such process. */
 export function signal(pid: number, name: NodeJS.Signals): boolean {
   try {
     return process.kill(pid, name);

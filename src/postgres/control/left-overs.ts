@@ -2,12 +2,12 @@ import { atMost, type Deadline, isOver, pause } from '../../system/deadline.ts';
 import { signal } from './kill-server.ts';
 import { allProcesses, isRunning, readProcess, sharesMounts, title } from '../../system/process-table.ts';
 
-const LOOK_AGAIN_MS = 20;
+const POLL_MS = 20;
 const END_MS = 2_000;
 
 /**
- * Ends programs that an agent before this one had started on the data directory and left behind when it died: a base backup
- * that goes on would write into a directory that is taken for free.
+ * Kills programs that a previous agent left running on the data directory. A base backup that kept running would write
+ * into a directory that is assumed to be free.
  */
 export async function endLeftOvers(dataDir: string, deadline: Deadline): Promise<readonly string[]> {
   const found = leftOvers(dataDir);
@@ -19,7 +19,7 @@ export async function endLeftOvers(dataDir: string, deadline: Deadline): Promise
     });
     for (const { pid } of alive) signal(pid, 'SIGKILL');
     if (alive.length === 0 || isOver(limit)) return found.map(({ what }) => what);
-    await pause(LOOK_AGAIN_MS, limit);
+    await pause(POLL_MS, limit);
   }
 }
 
@@ -30,7 +30,7 @@ function leftOvers(dataDir: string) {
     .filter((each): each is typeof each & { what: string } => each.what !== undefined);
 }
 
-/** Which of our programs a command line is, if it works on that very directory. */
+/** The name of the PostgreSQL tool in a command line, if it works on this data directory. */
 export function programOn(commandLine: string, dataDir: string): string | undefined {
   const words = commandLine.split(' ');
   const program = words.slice(0, 8).find((word) => /^\/(.*\/)?[^/]*(basebackup|rewind|postgres)[^/]*$/.test(word));

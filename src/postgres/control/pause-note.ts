@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import type { PostgresOptions } from '../options.ts';
 import { ensureDirectory, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 
-/** Stands beside the data directory while the cluster is paused, for an agent that starts while the store is silent. */
+/**
+ * Keeps a marker in the state directory during maintenance mode, for an agent that starts while etcd is unreachable.
+ */
 export async function notePause(options: PostgresOptions, paused: boolean): Promise<void> {
   if (!paused) {
     await removeFile(noteOf(options));

@@ -4,7 +4,7 @@ import type { PostmasterId, Upstream } from '../../core/model/local-postgres.ts'
 import { type Deadline, poll, within } from '../../system/deadline.ts';
 import { hasPendingSignal, isAlive, readProcess } from '../../system/process-table.ts';
 
-const LOOK_EVERY_MS = 2;
+const POLL_MS = 2;
 
 /**
  * Waits until the postmaster has handled the signals sent to it so far: it has passed a reload on to all of its children, and
@@ -20,7 +20,7 @@ export async function postmasterHasCaughtUp(
 ): Promise<boolean> {
   if (await isAcceptedAndClosed(address, deadline)) return true;
   const look = (): boolean | undefined => (isAlive(postmaster) ? isIdle(postmaster) || undefined : false);
-  return (await poll(look, LOOK_EVERY_MS, deadline)) === true;
+  return (await poll(look, POLL_MS, deadline)) === true;
 }
 
 async function isAcceptedAndClosed({ host, port }: Upstream, deadline: Deadline): Promise<boolean> {

@@ -13,17 +13,17 @@ import { ProcessWatch } from '../../system/process-watch.ts';
 import { readIfPresent } from '../../system/write-file.ts';
 import { prepareServerLog, serverLogPath } from '../status/server-log.ts';
 
-/** How often a postmaster that is not our child is looked at; the loss of the connection to it mostly tells earlier. */
+/** How often an adopted postmaster is checked. A lost connection usually reveals its exit sooner. */
 const WATCH_EVERY_MS = 200;
 
 export interface StartedServer {
   readonly postmaster: PostmasterId;
   readonly logPath: string;
-  /** Where this start's lines begin in the log. */
+  /** The log offset at which the output of this start begins. */
   readonly logOffset: number;
 }
 
-/** The postmaster's process: finds it, starts it, notices when it ends. */
+/** Finds and starts the postmaster, and notices when it exits. */
 export class Postmaster {
   readonly #options: PostgresOptions;
   readonly #watch: ProcessWatch;
@@ -31,7 +31,7 @@ export class Postmaster {
   #current: PostmasterId | undefined;
   #left: PostmasterId | undefined;
   #pidInFile: number | undefined;
-  /** Until then the file says nothing, not even that there is none. */
+  /** Until the pid file has been read, a missing pid does not mean that no server is running. */
   #hasReadFile = false;
 
   constructor(options: PostgresOptions, onGone: () => void) {
@@ -42,38 +42,41 @@ export class Postmaster {
     });
   }
 
-  /** The process that postmaster.pid names, whatever has become of it. */
+  /** Records the pid in postmaster.pid, whether or not that process is running. */
   notePidFile(text: string | undefined): void {
     this.#pidInFile = pidFrom(text);
     this.#hasReadFile = true;
   }
 
-  /** The live postmaster, be it ours or adopted. Touches no disk. */
+  /** The running postmaster, started by this agent or adopted. Does not access the disk. */
   find(): PostmasterId | undefined {
     const known = this.#current !== undefined && isAlive(this.#current) ? this.#current : undefined;
-    const found = known ?? this.#findAnew();
+    const found = known ?? this.#search();
     if (found !== undefined && found !== this.#current) this.#adopt(found);
     return found;
   }
 
-  /** It counts as gone from here on, though its archiver still works. */
+  /** Treats the postmaster as exited, although its archiver is still running. */
   leave(postmaster: PostmasterId): void {
     this.#left = postmaster;
     this.#current = undefined;
   }
 
-  /** The one that was left to its archiver, while that works. */
+  /** The postmaster passed to `leave`, while it is still running. */
   left(): PostmasterId | undefined {
     return this.#left !== undefined && isAlive(this.#left) ? this.#left : undefined;
   }
 
-  #findAnew(): PostmasterId | undefined {
+  #search(): PostmasterId | undefined {
     const { dataDir } = this.#options;
     const found = this.#hasReadFile ? livePostmaster(this.#pidInFile, dataDir) : postmasterAtWork(dataDir);
     return isSameProcess(found, this.#left) ? undefined : found;
   }
 
-  /** Starts the server in a session of its own, so that it outlives the agent, unless that was cancelled. Does not wait until it is ready. */
+  /**
+   * Starts the server in its own session, so that it outlives the agent. Throws if cancelled. Does not wait until it is
+   * ready.
+   */
   async start(program: string, args: readonly string[], cancelled: AbortSignal): Promise<StartedServer> {
     const logPath = await serverLogPath(this.#options);
     const logOffset = await prepareServerLog(logPath);
@@ -103,7 +106,8 @@ export class Postmaster {
   #spawn(program: string, args: readonly string[], log: number, stalePid: number | undefined): ChildProcess {
     const { runAs } = this.#options;
     const [command, commandArgs] = asAccount(runAs, program, args);
-    // A pid file that names a foreign process would keep PostgreSQL from starting, unless it is told that this is no rival.
+    // A stale pid file that names another process would block the start. PostgreSQL ignores the pid in
+    // PG_GRANDPARENT_PID.
     const added = stalePid === undefined ? {} : { PG_GRANDPARENT_PID: String(stalePid) };
     const env = { ...serverEnvironment(process.env, this.#options), ...added };
     // The postmaster changes to its data directory itself.
@@ -112,7 +116,7 @@ export class Postmaster {
     return child;
   }
 
-  /** One that is not our child tells nobody that it ends. */
+  /** A process that is not the agent's child emits no exit event, so it is polled. */
   #adopt(postmaster: PostmasterId): void {
     this.#current = postmaster;
     this.#watch.watch(postmaster);

@@ -11,24 +11,24 @@ interface Configured {
 
 const EVERY_ADDRESS = ['*', '0.0.0.0', '::'];
 
-/** Where the running server listens, by its postmaster.pid: until it is restarted that may be elsewhere than configured. */
+/** The address of the running server, from postmaster.pid. It can differ from the configured one until a restart. */
 export class ServedAddress {
-  #told: { readonly port: number; readonly socketDir: string; readonly address: string } | undefined;
+  #actual: { readonly port: number; readonly socketDir: string; readonly address: string } | undefined;
 
-  /** A file that another process wrote says nothing. */
+  /** Ignores a pid file that another process wrote. */
   note(pidFile: string | undefined, postmaster: PostmasterId | undefined): void {
     const [, , , port, socketDir = '', address = ''] = pidFile?.split('\n') ?? [];
     const isOwn = postmaster !== undefined && pidFrom(pidFile) === postmaster.pid && Number(port) > 0;
-    this.#told = isOwn ? { port: Number(port), socketDir, address } : undefined;
+    this.#actual = isOwn ? { port: Number(port), socketDir, address } : undefined;
   }
 
   where({ stateDir, listenAddresses, port, localHost, usesSocket }: Configured): Upstream {
-    const told = this.#told;
-    // A cluster that is being made has its socket in the state directory, and is not to be seen as a server.
-    if (told === undefined || told.socketDir === stateDir) return { host: localHost, port };
-    if (usesSocket === true && told.socketDir.startsWith('/')) return { host: told.socketDir, port: told.port };
-    if (told.address === '' || listenAddresses.split(',').includes(told.address))
-      return { host: localHost, port: told.port };
-    return { host: EVERY_ADDRESS.includes(told.address) ? 'localhost' : told.address, port: told.port };
+    const actual = this.#actual;
+    // A server in bootstrap has its socket in the state directory, and must not be observed as the member's server.
+    if (actual === undefined || actual.socketDir === stateDir) return { host: localHost, port };
+    if (usesSocket === true && actual.socketDir.startsWith('/')) return { host: actual.socketDir, port: actual.port };
+    if (actual.address === '' || listenAddresses.split(',').includes(actual.address))
+      return { host: localHost, port: actual.port };
+    return { host: EVERY_ADDRESS.includes(actual.address) ? 'localhost' : actual.address, port: actual.port };
   }
 }

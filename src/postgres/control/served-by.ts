@@ -2,7 +2,9 @@ import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import { readProcess } from '../../system/process-table.ts';
 import { type SqlConnection, SqlFailure } from '../sql/sql-connection.ts';
 
-/** Another server may have taken the port before ours could, and the same password may open it. */
+/**
+ * Throws if the connection reached another server, which may have taken the port first and accept the same password.
+ */
 export function assertServedBy(connection: SqlConnection, postmaster: PostmasterId): void {
   const { backendPid } = connection;
   if (backendPid !== undefined && readProcess(backendPid)?.parentPid === postmaster.pid) return;

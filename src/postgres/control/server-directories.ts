@@ -4,12 +4,12 @@ import type { PostgresOptions } from '../options.ts';
 import { runProgram } from '../../system/run-program.ts';
 import { ensureDirectory, exists } from '../../system/write-file.ts';
 
-/** Any other place that the store names would be given to PostgreSQL's account by root. */
+/** Root creates only this directory. Otherwise a path from etcd could give the PostgreSQL user any directory. */
 export function isMadeByRoot(path: string, { runAs }: PostgresOptions): boolean {
   return runAs !== undefined && /^(\/var)?\/run\/postgresql$/.test(path);
 }
 
-/** Those that are absent. Of one that cannot be made, the server tells when it starts. */
+/** Creates the missing directories. If one cannot be created, the server reports that when it starts. */
 export async function makeServerDirectories(
   options: PostgresOptions,
   directories: readonly string[],

@@ -1,13 +1,13 @@
-/** Where postmaster.pid has the postmaster's own word for what it is doing, counted from 0; in English whatever the locale. */
+/** The zero-based line of postmaster.pid that holds the postmaster's status. It is never translated. */
 const STATUS_LINE = 7;
 
-/** The running postmaster has not opened for connections yet. One so young that it has written no word yet counts too. */
+/** Whether the running postmaster does not accept connections yet. That includes one that has not written a status. */
 export function isStarting(pidFile: string | undefined): boolean {
   const status = pidFile?.split('\n')[STATUS_LINE]?.trim() ?? '';
   return status === '' || status === 'starting' || status === 'standby';
 }
 
-/** It is open for connections, in recovery or not. */
+/** Whether the postmaster accepts connections, as a primary or as a standby. */
 export function isReady(pidFile: string | undefined): boolean {
   return pidFile?.split('\n')[STATUS_LINE]?.trim() === 'ready';
 }

@@ -20,16 +20,16 @@ import { localPlace } from '../sql/sql-places.ts';
 import { readIfPresent } from '../../system/write-file.ts';
 import { assertNotCancelled, type JobContext, tool } from '../jobs/job-context.ts';
 
-const LOOK_EVERY_MS = 5;
-/** Each connection that a server refuses is a line in its log: one that says that it is not open yet is asked this often. */
+const POLL_MS = 5;
+/** Interval between connection attempts while the server is not ready. Each refused attempt adds a line to its log. */
 const ASK_EVERY_MS = 200;
-/** And one that says that it is. */
+/** The same interval once the server reports that it is ready. */
 const ASK_AGAIN_MS = 25;
-/** Backends of a dead postmaster notice its death and end; a busy one may take its time. */
+/** Backends exit when they notice that the postmaster has died. A busy one may take a while. */
 const ORPHANS_END_MS = 1_000;
 const CONNECT_MS = 2_000;
 
-/** Starts the server with what was written and waits until it lets us in. At the deadline it is left running. */
+/** Starts the server and waits until it accepts the agent's login. At the deadline it is left running. */
 export async function startServer(context: JobContext, written: WrittenConfiguration): Promise<void> {
   await endOrphans(context);
   await prepareFilledDirectory(context.options);
@@ -54,7 +54,7 @@ export async function startServer(context: JobContext, written: WrittenConfigura
   );
 }
 
-/** The guard knows a server by the name of its program, and behind a link or a script that may be any. */
+/** The guard recognizes a server by its program name, which a link or a wrapper script can hide. */
 async function assertGuardable({ options, deadline }: JobContext, { postmaster }: StartedServer): Promise<void> {
   const program = executable(postmaster.pid);
   if (program === undefined || isServerProgram(basename(program))) return;
@@ -62,15 +62,15 @@ async function assertGuardable({ options, deadline }: JobContext, { postmaster }
   throw new JobFailure(POSTGRES_ERRORS.unguardableProgram({ program }));
 }
 
-/** Its own word for being open comes sooner than connections that are tried could tell, and fills no log. */
+/** Polls postmaster.pid, which is faster than repeated connection attempts and adds nothing to the log. */
 async function untilOpen({ options, deadline }: JobContext, { postmaster }: StartedServer): Promise<void> {
   const pidFile = join(options.dataDir, 'postmaster.pid');
   const isOpen = async (): Promise<boolean> => isReady(await readIfPresent(pidFile));
-  // Open, and refuses all the same; or its predecessor's word still stands there.
+  // The server is ready but refuses the login, or the status is still that of the previous postmaster.
   if (await isOpen()) return pause(ASK_AGAIN_MS, deadline);
   const isWorthAsking = async (): Promise<true | undefined> =>
     !isAlive(postmaster) || (await isOpen()) ? true : undefined;
-  await poll(isWorthAsking, LOOK_EVERY_MS, atMost(deadline, ASK_EVERY_MS));
+  await poll(isWorthAsking, POLL_MS, atMost(deadline, ASK_EVERY_MS));
 }
 
 interface Refusal {
@@ -109,11 +109,11 @@ async function startFailure(context: JobContext, started: StartedServer): Promis
   );
 }
 
-/** What a killed postmaster left behind would hold its shared memory and keep a new one from starting. */
+/** Orphans of a killed postmaster hold its shared memory and would block a new one. */
 async function endOrphans(context: JobContext): Promise<void> {
   const { options, deadline } = context;
   const areGone = (): true | undefined => (serverProcesses(options.dataDir, undefined).length === 0 ? true : undefined);
-  if ((await poll(areGone, LOOK_EVERY_MS, atMost(deadline, ORPHANS_END_MS))) === true) return;
+  if ((await poll(areGone, POLL_MS, atMost(deadline, ORPHANS_END_MS))) === true) return;
   options.note?.(`killing processes that an exited postmaster left in ${options.dataDir}`, 'WARNING');
   if (await killServer(options.dataDir, undefined, atMost(deadline, remainingMs(deadline) / 2))) return;
   throw new JobFailure(POSTGRES_ERRORS.survivesKill({ dataDir: options.dataDir }));

@@ -4,17 +4,17 @@ import { signal } from './kill-server.ts';
 import { childrenOf, cpuTicks, hasPendingSignal, isSameProcess, readProcess } from '../../system/process-table.ts';
 
 const SIGHUP = 1;
-const LOOK_EVERY_MS = 2;
-/** Less than one of them may lie between two looks of a clock that counts in ticks. */
+const POLL_MS = 2;
+/** CPU time is counted in whole ticks, so an increase of one can mean almost no work. */
 const BUSY_TICKS = 2;
 
 /**
- * Waits until the startup process has read the last reload, of which the postmaster must have told it already. Until then it asks
- * for a receiver from whom it followed before, should the one it has end; the setting that others show does not tell.
+ * Waits until the startup process has read the last reload, which the postmaster must already have passed on. Until
+ * then, it would start a new WAL receiver for the old upstream, whatever other sessions show for the setting.
  *
- * The proof: no SIGHUP waits for it any more, so the note of it is set, and it looks for that between any two tries of a source of
- * WAL; and then it has left the few instructions after its last look: it sleeps, or has worked for longer than they take. True
- * too where there is none, as it is the one who asks.
+ * The proof: once no SIGHUP is pending, its reload flag is set, and it checks that flag between any two attempts to get
+ * WAL. It is past the few instructions after its previous check once it sleeps or has used more CPU time than they
+ * take. Also true if there is no startup process, because only that process requests a receiver.
  */
 export async function startupHasRead(postmaster: PostmasterId, deadline: Deadline): Promise<boolean> {
   let first: { readonly startup: PostmasterId; readonly ticks: number } | undefined;
@@ -27,13 +27,13 @@ export async function startupHasRead(postmaster: PostmasterId, deadline: Deadlin
     const isAsleep = ['S', 'D'].includes(readProcess(startup.pid)?.state ?? '');
     return isAsleep || ticks - (first?.ticks ?? ticks) >= BUSY_TICKS ? true : undefined;
   };
-  return (await poll(hasRead, LOOK_EVERY_MS, deadline)) === true;
+  return (await poll(hasRead, POLL_MS, deadline)) === true;
 }
 
 /**
- * Ends its sleep between two tries of a source of WAL. Told to stop just before that, PostgreSQL 12 was seen to sleep on for 5 s,
- * also with a `wal_retrieve_retry_interval` of 1 s, and a postmaster that shuts down passes no reload on. Later versions only read their
- * configuration once more.
+ * Wakes the startup process between two attempts to get WAL. If asked to stop just before that sleep, PostgreSQL 12 was
+ * seen to sleep for 5 s even with a `wal_retrieve_retry_interval` of 1 s, and a postmaster that is shutting down passes
+ * on no reload. Later versions only reread their configuration.
  */
 export function wakeStartup(postmaster: PostmasterId): void {
   const startup = startupOf(postmaster);
@@ -41,8 +41,8 @@ export function wakeStartup(postmaster: PostmasterId): void {
 }
 
 /**
- * Whether it runs `restore_command` for a history file. Once the server is open, it looks for newer timelines only where every
- * source of WAL has just failed.
+ * Whether the startup process is running `restore_command` for a history file. Once the server accepts connections, it
+ * looks for newer timelines only after every source of WAL has failed.
  */
 export function looksForTimelines(startupPid: number): boolean {
   const startup = readProcess(startupPid);

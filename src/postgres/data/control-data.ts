@@ -27,7 +27,7 @@ const MINIMUMS: readonly (readonly [label: string, parameter: string])[] = [
   ['max_locks_per_xact setting', 'max_locks_per_transaction'],
 ];
 
-/** Asks pg_controldata; a text instead of the answer says why there is none. */
+/** Runs pg_controldata. Returns a string with the reason if that fails. */
 export async function readControlData(
   program: string,
   dataDir: string,

@@ -14,7 +14,10 @@ import { exists } from '../../system/write-file.ts';
 const FILE_CLOCK_TICK_MS = 50;
 const ENTRIES_SHOWN = 5;
 
-/** Tells what the data directory holds. pg_controldata is asked only when pg_control was written since, for each asking costs a process. */
+/**
+ * Reports the state of the data directory. Runs pg_controldata only if pg_control has changed, because each run costs a
+ * process.
+ */
 export class DataDirectoryReader {
   readonly #options: PostgresOptions;
   #last: { readonly writtenMs: number; readonly askedMs: number; readonly file: ControlFile | string } | undefined;
@@ -23,7 +26,10 @@ export class DataDirectoryReader {
     this.#options = options;
   }
 
-  /** `freshWithinMs`: how old an answer may be although pg_control was written since; a busy standby writes it all the time. */
+  /**
+   * A result younger than `freshWithinMs` is reused even if pg_control has changed; a busy standby writes it
+   * constantly.
+   */
   async read(facts: DirectoryFacts, binDir: string, freshWithinMs: number, deadline: Deadline): Promise<DataDirectory> {
     const { entries, unfinished, controlMs, hasSignal, hasBackupLabel } = facts;
     if (entries.length === 0 || keptFrom(unfinished ?? '') !== undefined) return { kind: 'empty' };
@@ -39,7 +45,10 @@ export class DataDirectoryReader {
     return this.#controlOf(mtimeMs, binDir, freshWithinMs, deadline);
   }
 
-  /** Of a server that has just ended: nobody writes it any more, so what was read now holds, however young the file is. */
+  /**
+   * For a server that has just exited. pg_control can no longer change, so the result is cached however recent the file
+   * is.
+   */
   async lastControl(binDir: string, deadline: Deadline): Promise<ControlFile | string> {
     const { mtimeMs } = await stat(join(this.#options.dataDir, 'global/pg_control'));
     const file = await this.#controlOf(mtimeMs, binDir, 0, deadline);
@@ -61,14 +70,14 @@ export class DataDirectoryReader {
       await readControlData(program, this.#options.dataDir, deadline),
       this.#options,
     );
-    // Another write within the same tick of the file system's clock would leave the same time behind.
+    // A second write within one tick of the file system's clock would not change the modification time.
     const isSettled = Date.now() - mtimeMs > FILE_CLOCK_TICK_MS || freshWithinMs > 0;
     this.#last = typeof file === 'string' || !isSettled ? undefined : { writtenMs: mtimeMs, askedMs: nowMs, file };
     return file;
   }
 }
 
-/** Only a clean shutdown of a primary has a last record to find the end of. */
+/** Adds the end of the last record, which is known only after a clean shutdown of a primary. */
 async function withCheckpointEnd(
   file: ControlFile | string,
   { dataDir }: PostgresOptions,
@@ -84,7 +93,7 @@ export async function isEmptyDirectory(path: string): Promise<boolean> {
   return (await readdir(path)).every((name) => isForeignEntry(name));
 }
 
-/** The major version that the directory was made by. */
+/** The major version that created the directory. */
 export async function directoryVersion(dataDir: string): Promise<number | undefined> {
   try {
     return Math.trunc(Number.parseFloat(await readFile(join(dataDir, 'PG_VERSION'), 'utf8')));

@@ -4,7 +4,7 @@ import { isEmptyDirectory } from './data-directory.ts';
 
 const ASIDE = /\.[a-z]+-[0-9]{4}-[0-9T-]+$/;
 
-/** Links of a data directory that lead out of it to what belongs to it. */
+/** The symbolic links to the WAL directory and the tablespaces. */
 export async function linksOf(dataDir: string): Promise<readonly string[]> {
   const tablespaces = await readdir(join(dataDir, 'pg_tblspc')).catch(() => []);
   const all = [join(dataDir, 'pg_wal'), ...tablespaces.map((name) => join(dataDir, 'pg_tblspc', name))];
@@ -19,7 +19,7 @@ export async function linksOf(dataDir: string): Promise<readonly string[]> {
   return found;
 }
 
-/** Where a link leads to, as an absolute path. */
+/** The absolute target of a link. */
 export async function targetOf(link: string): Promise<string> {
   return resolve(dirname(link), await readlink(link));
 }
@@ -42,7 +42,7 @@ export async function relink(link: string, target: string): Promise<void> {
   await rename(next, link);
 }
 
-/** A directory that was moved aside, with what was moved aside of its tablespaces and WAL. */
+/** Deletes a directory that was set aside, with the tablespaces and WAL that were set aside with it. */
 export async function removeAside(aside: string): Promise<void> {
   const suffix = /\.[a-z]+-[0-9T-]+$/.exec(basename(aside))?.[0];
   for (const link of await linksOf(aside)) {

@@ -44,13 +44,13 @@ export async function clearUnfinished(options: PostgresOptions): Promise<void> {
   await removeFile(markOf(options));
 }
 
-/** What was interrupted. */
+/** The interrupted work, if any. */
 export async function unfinishedWork(options: Pick<PostgresOptions, 'stateDir'>): Promise<UnfinishedWork | undefined> {
   const text = await readIfPresent(markOf(options));
   return text === undefined ? undefined : unfinishedFrom(text);
 }
 
-/** Of the mark's text. One that cannot be understood counts as the most careful work. */
+/** Parses the marker. An unknown one counts as a rewind, whose data is handled most carefully. */
 export function unfinishedFrom(text: string): UnfinishedWork {
   return WORKS.find((work) => work === text.trim()) ?? 'rewind';
 }

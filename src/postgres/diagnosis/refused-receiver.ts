@@ -3,12 +3,12 @@ import type { SqlStatus } from '../../core/model/local-postgres.ts';
 import type { Seen } from '../../core/model/seen.ts';
 import type { Clock } from '../../ports/clock.ts';
 
-/** Longer than an upstream takes to refuse; for a server whose log does not tell that streaming has begun. */
-const DOUBT_MS = 2_000;
+/** Longer than an upstream takes to refuse. Needed for a server whose log does not show that streaming has begun. */
+const CONFIRM_MS = 2_000;
 
 /**
- * PostgreSQL tells a receiver as streaming from its login on, two round trips before the upstream may refuse it. Taken at its word,
- * a standby far from its upstream would count as well every few seconds, and never be mended.
+ * PostgreSQL reports a WAL receiver as streaming as soon as it logs in, two round trips before the upstream can refuse
+ * it. Without this filter, a standby far from its upstream would look healthy every few seconds and never be repaired.
  */
 export class RefusedReceiver {
   readonly #clock: Clock;
@@ -18,8 +18,8 @@ export class RefusedReceiver {
     this.#clock = clock;
   }
 
-  /** The status as far as it is to be believed, by what the log said last. To be asked at every look. */
-  believed(sql: Seen<SqlStatus>, trouble: ServerTrouble | undefined): Seen<SqlStatus> {
+  /** The status, corrected by the last error in the log. Call this at every observation. */
+  filter(sql: Seen<SqlStatus>, trouble: ServerTrouble | undefined): Seen<SqlStatus> {
     const wasRefused = trouble?.kind === 'walRemoved' || trouble?.kind === 'diverged';
     if (
       !wasRefused ||
@@ -32,7 +32,7 @@ export class RefusedReceiver {
     }
     const nowMs = this.#clock.bootMs();
     this.#sinceMs ??= nowMs;
-    if (nowMs - this.#sinceMs >= DOUBT_MS) return sql;
+    if (nowMs - this.#sinceMs >= CONFIRM_MS) return sql;
     return { ...sql, value: { ...sql.value, receiver: { ...sql.value.receiver, status: 'starting' } } };
   }
 }

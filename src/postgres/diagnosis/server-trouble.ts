@@ -10,8 +10,8 @@ import { loadTranslations, Translations } from './translations.ts';
 
 const TEXT_MAX = 300;
 
-/** In the order in which they are asked: what names its cause goes before what only names what failed. */
-const SIGNS: readonly (readonly [ServerTroubleKind, RegExp])[] = [
+/** The first match wins, so patterns that name a cause come before those that name only a symptom. */
+const PATTERNS: readonly (readonly [ServerTroubleKind, RegExp])[] = [
   ['walRemoved', /requested WAL segment \S+ has already been removed|can no longer get changes from replication slot/],
   ['walRemoved', /cannot read from (?:physical )?replication slot|this slot has been invalidated/],
   ['diverged', /new timeline \d+ forked off current database system timeline \d+ before current recovery point/],
@@ -37,7 +37,7 @@ const SIGNS: readonly (readonly [ServerTroubleKind, RegExp])[] = [
 ];
 
 const WAL_ARRIVES = /restored log file "[0-9A-F]{24}"|started streaming WAL/;
-/** Not ERROR: that is what a client's statement gets, or a standby that streams from this server. */
+/** ERROR is excluded: it concerns a client's statement, or a standby that streams from this server. */
 const SEVERITIES = /(?:LOG|FATAL|PANIC|WARNING|DETAIL)$/;
 const ENGLISH_LABELS =
   /(?:LOG|FATAL|PANIC|WARNING|DETAIL|ERROR|HINT|STATEMENT|CONTEXT|LOCATION|NOTICE|INFO|DEBUG|QUERY)$/;
@@ -46,7 +46,7 @@ const QUOTES_STATEMENT = /^(?:duration: .*?)?(?:statement|execute [^:]*): /;
 /** A message that was translated back has 0 for each argument. */
 const TRANSLATED_WAL_ARRIVES = /^restored log file "0"|started streaming WAL/;
 
-/** What a log message says about why the server does not follow or start; undefined: nothing of that kind. */
+/** Classifies a log message that explains why the server does not stream or start. Returns undefined for any other. */
 export function troubleFrom(message: LogMessage, translations = new Translations()): ServerTrouble | undefined {
   // The number differs with each attempt, which would make the same trouble look new.
   const text = message.text
@@ -55,11 +55,11 @@ export function troubleFrom(message: LogMessage, translations = new Translations
     .replaceAll(/\s*\n\s*/g, ' ');
   if (QUOTES_STATEMENT.test(text) || !SEVERITIES.test(translations.severity(message.severity))) return undefined;
   const forms = [text, ...translations.english(text)];
-  const kind = SIGNS.find(([, pattern]) => forms.some((form) => pattern.test(form)))?.[0];
+  const kind = PATTERNS.find(([, pattern]) => forms.some((form) => pattern.test(form)))?.[0];
   return kind === undefined ? undefined : { kind, text: text.slice(0, TEXT_MAX) };
 }
 
-/** Follows the server's logs while something is wrong. Messages from before the first look are ignored. */
+/** Follows the server's logs while something is wrong. Messages from before the first call are ignored. */
 export class TroubleReader {
   readonly #stderrPath: string;
   readonly #dataDir: string;
@@ -79,18 +79,18 @@ export class TroubleReader {
     this.#binaries = binaries;
   }
 
-  /** What it last said, as far as its disk answers in time. */
+  /** The last problem in the log. Returns the previous result if the disk does not respond in time. */
   async look(deadline: Deadline): Promise<ServerTrouble | undefined> {
     await this.#looks.run(() => this.#readOn(), deadline);
     return this.#last;
   }
 
-  /** The same where it has said anything; the log of a server that is well is not read. */
+  /** Like `look`, but only after a problem was found. The log of a healthy server is not read. */
   async lookAgain(deadline: Deadline): Promise<ServerTrouble | undefined> {
     return this.#last === undefined ? undefined : this.look(deadline);
   }
 
-  /** All is well, or the data are others: what it said counts no more. */
+  /** Discards everything logged so far, because the server is healthy or its data has been replaced. */
   async forget(deadline: Deadline): Promise<void> {
     this.#last = undefined;
     await this.#looks.run(async () => {
@@ -108,7 +108,7 @@ export class TroubleReader {
     ];
     const translations = await this.#translationsFor(messages);
     for (const message of messages) {
-      if (this.#last?.kind === 'walRemoved' && reportsOfWal(message, translations)) this.#last = undefined;
+      if (this.#last?.kind === 'walRemoved' && showsWalArriving(message, translations)) this.#last = undefined;
       this.#last = troubleFrom(message, translations) ?? this.#last;
     }
   }
@@ -128,12 +128,12 @@ function looksEnglish({ severity, text }: LogMessage): boolean {
   return labels.every((label) => ENGLISH_LABELS.test(label)) && /^[ -~\s]*$/.test(text);
 }
 
-function reportsOfWal({ text }: LogMessage, translations: Translations | undefined): boolean {
+function showsWalArriving({ text }: LogMessage, translations: Translations | undefined): boolean {
   if (WAL_ARRIVES.test(text)) return true;
   const forms = translations?.english(text) ?? [];
   return !text.includes('.history') && forms.some((form) => TRANSLATED_WAL_ARRIVES.test(form));
 }
 
 function isKnownMessage(english: string): boolean {
-  return TRANSLATED_WAL_ARRIVES.test(english) || SIGNS.some(([, pattern]) => pattern.test(english));
+  return TRANSLATED_WAL_ARRIVES.test(english) || PATTERNS.some(([, pattern]) => pattern.test(english));
 }

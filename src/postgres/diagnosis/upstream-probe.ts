@@ -31,7 +31,7 @@ export async function probeUpstream(
   deadline: Deadline,
 ): Promise<ServerTrouble | undefined> {
   const { host, port } = need.upstream;
-  // Of several hosts, there is no telling which one the WAL receiver chose.
+  // With several hosts, it is unknown which one the WAL receiver chose.
   if (host.includes(',')) return undefined;
   let isConnected = false;
   try {

@@ -6,23 +6,25 @@ import { spawned } from '../../system/spawned.ts';
 import { type DirectoryFacts, type DiskReply, type DiskRequest, LINE_CHARS_MAX, type WriteProbe } from './protocol.ts';
 
 type Child = ChildProcessByStdio<Writable, Readable, null>;
-type Question = DiskRequest extends infer R ? (R extends { readonly id: number } ? Omit<R, 'id'> : never) : never;
+type Request = DiskRequest extends infer R ? (R extends { readonly id: number } ? Omit<R, 'id'> : never) : never;
 
 const SMALL_NODE = ['--max-old-space-size=24', '--max-semi-space-size=1', '--single-threaded', '--v8-pool-size=0'];
-/** Each of its threads may hang in a call of its own: one for each directory and one for looking, with some to spare. */
+/** Each thread may hang in its own call: one per directory, one for reading, and some spares. */
 const THREADS = '12';
 const START_AGAIN_MS = 1_000;
-/** A helper that does not run at all is ended, and another one started. */
+/** A helper that sends no heartbeat for this long is killed and replaced. */
 const SILENT_MS = 3_000;
 
-/** The line to the helper process. A question is never withdrawn: it is answered when the disk answers, or when the helper ends. */
+/**
+ * The client of the helper process. A request cannot be cancelled: it ends when the disk responds or the helper exits.
+ */
 export class DiskHelper {
   readonly #program: string;
   readonly #clock: Clock;
   readonly #waiting = new Map<number, (reply: DiskReply | undefined) => void>();
   #child: Child | undefined;
   #startedMs = Number.NEGATIVE_INFINITY;
-  #heardMs = Number.NEGATIVE_INFINITY;
+  #lastMessageMs = Number.NEGATIVE_INFINITY;
   #lastId = 0;
   #rest = '';
   #isClosed = false;
@@ -33,12 +35,12 @@ export class DiskHelper {
     this.#start();
   }
 
-  /** When the helper last said that it runs, on the boot clock. */
-  get heardMs(): number {
-    return this.#heardMs;
+  /** The time of the helper's last message, on the boot clock. */
+  get lastMessageMs(): number {
+    return this.#lastMessageMs;
   }
 
-  /** undefined: the helper ended meanwhile, or does not run. Rejects where the directory cannot be read. */
+  /** Returns undefined if the helper exited or is not running. Rejects if the directory cannot be read. */
   async look(dataDir: string, stateDir: string): Promise<DirectoryFacts | undefined> {
     const reply = await this.#ask({ op: 'look', dataDir, stateDir });
     if (reply !== undefined && 'failed' in reply) throw new Error(reply.failed);
@@ -51,11 +53,11 @@ export class DiskHelper {
     return reply !== undefined && 'probe' in reply ? reply.probe : undefined;
   }
 
-  /** Ends a helper that does not run; to be called now and then. */
+  /** Starts a missing helper and kills an unresponsive one. Call this periodically. */
   check(): void {
     const nowMs = this.#clock.bootMs();
     if (this.#child === undefined) this.#start();
-    else if (nowMs - Math.max(this.#heardMs, this.#startedMs) > SILENT_MS) this.#child.kill('SIGKILL');
+    else if (nowMs - Math.max(this.#lastMessageMs, this.#startedMs) > SILENT_MS) this.#child.kill('SIGKILL');
   }
 
   close(): void {
@@ -64,7 +66,7 @@ export class DiskHelper {
     this.#child?.kill('SIGKILL');
   }
 
-  #ask(question: Question): Promise<DiskReply | undefined> {
+  #ask(question: Request): Promise<DiskReply | undefined> {
     this.check();
     const child = this.#child;
     if (child === undefined) return Promise.resolve(undefined);
@@ -86,16 +88,16 @@ export class DiskHelper {
     const child = spawned(() => spawn(process.execPath, args, { cwd: '/', env, stdio: ['pipe', 'pipe', 'ignore'] }));
     if (typeof child === 'string') return;
     this.#child = child;
-    child.stdin.on('error', () => {}); // Its end is told below.
-    child.stdout.setEncoding('utf8').on('data', (chunk: string) => this.#hear(child, chunk));
+    child.stdin.on('error', () => {}); // The exit is handled below.
+    child.stdout.setEncoding('utf8').on('data', (chunk: string) => this.#receive(child, chunk));
     child.on('error', () => this.#ended(child));
     child.on('exit', () => this.#ended(child));
     child.unref();
   }
 
-  #hear(child: Child, chunk: string): void {
+  #receive(child: Child, chunk: string): void {
     if (this.#child !== child) return;
-    this.#heardMs = this.#clock.bootMs();
+    this.#lastMessageMs = this.#clock.bootMs();
     const lines = (this.#rest + chunk).split('\n');
     this.#rest = lines.pop() ?? '';
     if (this.#rest.length > LINE_CHARS_MAX) child.kill('SIGKILL');

@@ -8,15 +8,18 @@ import { DiskHelper } from './disk-helper.ts';
 import { look } from './look.ts';
 import type { DirectoryFacts } from './protocol.ts';
 
-/** What decides which directories there are to be watched. */
+/** Determines which directories are monitored. */
 export interface DisksState {
   readonly runs: boolean;
   readonly data: DataDirectory['kind'] | undefined;
-  /** `log_directory` as the server has it. */
+  /** The running server's `log_directory`. */
   readonly logs: string | undefined;
 }
 
-/** The disks below one PostgreSQL and its agent: looks and small writes, by a helper that may hang in the agent's stead. */
+/**
+ * Reads and probes the disks of PostgreSQL and the agent through a helper process, so that a hung disk cannot block the
+ * agent.
+ */
 export class Disks {
   readonly #options: PostgresOptions;
   readonly #state: () => DisksState;
@@ -31,7 +34,7 @@ export class Disks {
     this.#watch = this.#helper && new StorageWatch(this.#helper, clock, () => this.#watched(), onChange);
   }
 
-  /** undefined: the helper does not run. Comes back when the disk answers. */
+  /** Returns undefined if the helper is not running. Waits for as long as the disk does. */
   look(): Promise<DirectoryFacts | undefined> {
     const { dataDir, stateDir } = this.#options;
     return this.#helper?.look(dataDir, stateDir) ?? look(dataDir, stateDir);
@@ -50,7 +53,8 @@ export class Disks {
     const { dataDir, stateDir } = this.#options;
     const { runs, data, logs } = this.#state();
     const state: Watched = { use: 'state', path: stateDir, isOptional: true };
-    // A directory without a cluster is to stay empty, and tells nothing. One that vanishes below a running server does.
+    // A directory without a cluster must stay empty, so it is not probed. One that vanishes under a running server is a
+    // fault.
     if (!runs && data !== 'cluster') return [state];
     const own: readonly Watched[] = [
       { use: 'data', path: dataDir, isOptional: !runs },

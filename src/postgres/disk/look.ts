@@ -2,16 +2,16 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DirectoryFacts } from './protocol.ts';
 
-/** What a file system puts into a fresh mount, and what may stand beside an empty cluster. */
+/** Hidden files and lost+found, which do not make a data directory non-empty. */
 const IGNORED = /^(\..*|lost\+found)$/;
 const ENTRIES_MAX = 6;
 
-/** What may stand there beside an empty cluster, and is not ours. */
+/** Whether an entry may exist in an empty data directory. The agent does not own such entries. */
 export function isForeignEntry(name: string): boolean {
   return IGNORED.test(name);
 }
 
-/** Throws what the system says where the directory is there and cannot be read. */
+/** Throws the system's error if the directory exists and cannot be read. */
 export async function look(dataDir: string, stateDir: string): Promise<DirectoryFacts> {
   const entries = (await ifPresent(() => readdir(dataDir)))?.filter((name) => !isForeignEntry(name)) ?? [];
   const unfinished = await ifPresent(() => readFile(join(stateDir, 'unfinished'), 'utf8'));

@@ -1,11 +1,11 @@
-// The disk helper: touches the disks for the agent, so that a disk which does not answer holds up this process and no other.
-// It ends with its standard input. Imports nothing of ours outside this folder.
+// The disk helper accesses the disks for the agent, so that a hung disk blocks only this process. It exits when its
+// standard input closes, and imports no project code from outside this folder.
 import { createInterface } from 'node:readline';
 import { look } from './look.ts';
 import { type DiskReply, type DiskRequest, HEARTBEAT_MS } from './protocol.ts';
 import { probeByWriting } from './write-probe.ts';
 
-function say(value: DiskReply | { readonly id: 0 }): void {
+function send(value: DiskReply | { readonly id: 0 }): void {
   process.stdout.write(`${JSON.stringify(value)}\n`);
 }
 
@@ -24,8 +24,8 @@ process.stdout.on('error', () => process.exit(0));
 const lines = createInterface({ input: process.stdin });
 lines.on('line', (line) => {
   const request = JSON.parse(line) as DiskRequest;
-  void answer(request).then(say);
+  void answer(request).then(send);
 });
 lines.on('close', () => process.exit(0));
-setInterval(() => say({ id: 0 }), HEARTBEAT_MS);
-say({ id: 0 });
+setInterval(() => send({ id: 0 }), HEARTBEAT_MS);
+send({ id: 0 });

@@ -1,31 +1,31 @@
-// What is asked of the disk helper and what it answers: one JSON object a line, each answered by one of the same id. It tells
-// besides, with id 0, that it runs at all, so that a helper which does not run is not taken for a disk which does not answer.
+// The disk helper's protocol: one JSON object per line, and each reply has the id of its request. The helper also sends
+// heartbeats with id 0, so that a stalled helper is not mistaken for a hung disk.
 
 export type DiskRequest = { readonly id: number } & (
   | { readonly op: 'look'; readonly dataDir: string; readonly stateDir: string }
   | { readonly op: 'write'; readonly dir: string }
 );
 
-/** What the data directory shows at one moment. */
+/** A snapshot of the data directory. */
 export interface DirectoryFacts {
-  /** The first of its entries that are not hidden; more than these are not needed by anybody. */
+  /** The first few entries that are not hidden. */
   readonly entries: readonly string[];
-  /** The mark of unfinished work beside it; undefined: none. */
+  /** The contents of the marker for unfinished work, if there is one. */
   readonly unfinished?: string;
-  /** When pg_control was last written; undefined: there is none. */
+  /** The modification time of pg_control, if it exists. */
   readonly controlMs?: number;
   readonly hasSignal: boolean;
-  /** It was copied and never started. */
+  /** The directory is a backup that was never started. */
   readonly hasBackupLabel: boolean;
-  /** postmaster.pid; undefined: there is none. */
+  /** The contents of postmaster.pid, if it exists. */
   readonly pidFile?: string;
 }
 
-/** What came of a small write that was forced to the disk. */
+/** The result of a small write with fdatasync. */
 export interface WriteProbe {
-  /** For whoever is not root; undefined: not told. */
+  /** The space available to users other than root, if known. */
   readonly freeBytes?: number;
-  /** The system's code of what went wrong, such as EROFS; undefined: it is on the disk. */
+  /** The error code, such as EROFS. undefined if the write succeeded. */
   readonly code?: string;
   readonly why?: string;
 }

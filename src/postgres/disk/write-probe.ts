@@ -4,12 +4,15 @@ import { join } from 'node:path';
 import type { WriteProbe } from './protocol.ts';
 
 const PAGE = Buffer.alloc(4096);
-/** Node does not name it. A file without a name leaves nothing behind, and no backup, rewind or check of an empty directory meets it. */
+/**
+ * Node.js does not export this flag. An unnamed file leaves nothing behind, and is invisible to backups, rewinds and
+ * emptiness checks.
+ */
 const O_TMPFILE = 0o20000000 | constants.O_DIRECTORY;
-/** A file system that has no files without names. */
+/** Error codes of file systems that do not support O_TMPFILE. */
 const UNNAMED_REFUSED = new Set(['EOPNOTSUPP', 'ENOTSUP', 'EISDIR', 'EINVAL']);
 
-/** Forces a page to the disk that the directory is on. Comes back when the disk does. */
+/** Writes and flushes one page on the directory's disk. Waits for as long as the disk does. */
 export async function probeByWriting(dir: string): Promise<WriteProbe> {
   let freeBytes: number | undefined;
   try {
@@ -31,7 +34,7 @@ async function writePage(dir: string): Promise<void> {
   }
 }
 
-/** For the directory's owner, or a base backup could not read it. */
+/** The file must belong to the directory's owner, or a base backup could not read it. */
 async function writeNamed(dir: string): Promise<void> {
   const path = join(dir, `.kornak-probe-${process.pid}.tmp`);
   await rm(path, { force: true });

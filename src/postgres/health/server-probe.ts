@@ -5,28 +5,38 @@ import { type Deadline, deadlineIn } from '../../system/deadline.ts';
 import { isLoginRefusal } from '../sql/login-refusal.ts';
 import { isAlive, readProcess } from '../../system/process-table.ts';
 import { assertServedBy } from '../control/served-by.ts';
-import { cannotConnectNow, isCrowded, SqlConnection, type SqlPlace, withConnection } from '../sql/sql-connection.ts';
+import {
+  cannotConnectNow,
+  isTooManyConnections,
+  SqlConnection,
+  type SqlPlace,
+  withConnection,
+} from '../sql/sql-connection.ts';
 
 const EVERY_MS = 2_000;
-/** For one connection with its statement. Whether a silence of that length is too long is not judged here. */
+/** Timeout for one connection and its statement. The decision rules judge whether a timeout is a fault. */
 const PATIENCE_MS = 5_000;
-/** An answer that takes no longer is only a busy server's. */
+/** A response within this time only means that the server is busy. */
 const SLOW_MS = 1_000;
-/** No connection left is an answer for so long: backends that hang take them all, too. */
-const CROWDED_MS = 60_000;
+/** "Too many clients" counts as a response only for this long, because hung backends also use up all connections. */
+const SATURATED_MS = 60_000;
 
-/** A commit that others wait in line for does no harm that theirs would not do; on an idle server nothing is written. */
-const QUESTION = `SELECT
+/**
+ * Finds out whether commits are waiting for WAL. The probe commits only then, so it writes nothing on an idle server.
+ */
+const PROBE_QUERY = `SELECT
   CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn()::text END AS flushed,
   CASE WHEN NOT pg_is_in_recovery() THEN
     (SELECT count(*)::text FROM pg_stat_activity
       WHERE lower(wait_event) IN ('walwrite', 'walwritelock', 'walsync', 'walinitwrite', 'walinitsync'))
   END AS waiting,
   current_setting('log_directory') AS logs`;
-/** Waits for no standby, and changes nothing. */
+/** Does not wait for a standby, and changes no data. */
 const COMMIT = `SET synchronous_commit = 'local'; SELECT pg_logical_emit_message(true, 'kornak', '')`;
 
-/** Asks the server anew, as a client would that comes now: a connection that stands says nothing about a frozen postmaster. */
+/**
+ * Probes the server with a new connection, as a client would. An existing connection cannot reveal a frozen postmaster.
+ */
 export class ServerProbe {
   readonly #clock: Clock;
   readonly #place: SqlPlace;
@@ -35,7 +45,7 @@ export class ServerProbe {
   #server: string | undefined;
   #sentMs: number | undefined;
   #health: ServerHealth = NO_SERVER_HEALTH;
-  #crowdedSinceMs: number | undefined;
+  #saturatedSinceMs: number | undefined;
   #flushed: string | undefined;
   #stuckBackend: PostmasterId | undefined;
   #logDirectory: string | undefined;
@@ -47,7 +57,7 @@ export class ServerProbe {
     this.#later(0);
   }
 
-  /** `log_directory` as the server last told it. */
+  /** The `log_directory` that the server last reported. */
   get logDirectory(): string | undefined {
     return this.#logDirectory;
   }
@@ -59,9 +69,9 @@ export class ServerProbe {
     return { ...this.#health, silentSinceMs: sentMs };
   }
 
-  /** Over a connection that stands: however long it has been full, it was at work until now. */
+  /** Records a response on an existing connection, which shows that a server without free connections still works. */
   noteAnswer(): void {
-    this.#crowdedSinceMs = undefined;
+    this.#saturatedSinceMs = undefined;
   }
 
   close(): void {
@@ -80,7 +90,7 @@ export class ServerProbe {
       this.#server = server;
       this.#health = NO_SERVER_HEALTH;
       this.#flushed = undefined;
-      this.#crowdedSinceMs = undefined;
+      this.#saturatedSinceMs = undefined;
     }
     if (postmaster !== undefined) await this.#ask(postmaster);
     if (this.#cancelTimer !== undefined) this.#later(this.#health.silentSinceMs === undefined ? EVERY_MS : 0);
@@ -93,10 +103,10 @@ export class ServerProbe {
     try {
       const row = await withConnection(this.#place, 'probe', deadline, async (connection) => {
         assertServedBy(connection, postmaster);
-        return (await connection.query(QUESTION, deadline))[0] ?? {};
+        return (await connection.query(PROBE_QUERY, deadline))[0] ?? {};
       });
       this.#health = { ...NO_SERVER_HEALTH, stuckSinceMs: this.#health.stuckSinceMs, answeredMs: this.#clock.bootMs() };
-      this.#crowdedSinceMs = undefined;
+      this.#saturatedSinceMs = undefined;
       if (typeof row['logs'] === 'string') this.#logDirectory = row['logs'];
       this.#sentMs = undefined;
       await this.#judgeCommits(row);
@@ -110,9 +120,9 @@ export class ServerProbe {
     const { answeredMs, silentSinceMs } = this.#health;
     const isSilence = this.#clock.bootMs() - sentMs >= PATIENCE_MS;
     const why = error instanceof Error ? error.message : String(error);
-    // Starting, stopping, or not letting us in is told elsewhere.
+    // Startup, shutdown and refused logins are reported elsewhere.
     const isReportedElsewhere = isLoginRefusal(error) || cannotConnectNow(error);
-    const isAnswer = isCrowded(error) && sentMs - (this.#crowdedSinceMs ??= sentMs) <= CROWDED_MS;
+    const isAnswer = isTooManyConnections(error) && sentMs - (this.#saturatedSinceMs ??= sentMs) <= SATURATED_MS;
     this.#health = {
       ...this.#health,
       answeredMs: isAnswer ? sentMs : answeredMs,
@@ -121,7 +131,7 @@ export class ServerProbe {
     };
   }
 
-  /** Only where somebody waits for the WAL and the WAL does not move is it asked by a commit of our own. */
+  /** Tries a commit only if sessions are waiting for WAL and the flush position has not advanced. */
   async #judgeCommits(row: Readonly<Record<string, unknown>>): Promise<void> {
     const flushed = typeof row['flushed'] === 'string' ? row['flushed'] : undefined;
     const moved = flushed === undefined || flushed !== this.#flushed;
@@ -152,7 +162,7 @@ export class ServerProbe {
 
   #noteStuck(sentMs: number, backendPid: number | undefined): void {
     const found = backendPid === undefined ? undefined : readProcess(backendPid);
-    // It waits for the WAL and cannot be cancelled: one such is enough.
+    // This backend waits for WAL and cannot be cancelled, so no further commit is tried while it exists.
     this.#stuckBackend = found === undefined ? undefined : { pid: found.pid, startTicks: found.startTicks };
     this.#setStuck(this.#health.stuckSinceMs ?? sentMs);
   }

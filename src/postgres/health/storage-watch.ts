@@ -6,15 +6,15 @@ import type { WriteProbe } from '../disk/protocol.ts';
 
 const EVERY_MS = 2_000;
 const LOOK_MS = 500;
-/** A write that takes no longer is only a busy disk's. */
+/** A write within this time only means that the disk is busy. */
 const SLOW_MS = 1_000;
-/** PostgreSQL cannot go on writing WAL without room for one more segment. */
+/** PostgreSQL needs room for one more segment to keep writing WAL. */
 const ROOM_BYTES = 16 * 1024 * 1024;
 
 export interface Watched {
   readonly use: VolumeUse;
   readonly path: string;
-  /** It need not be there: then nothing is told of it. */
+  /** If the directory is missing, it is not reported. */
   readonly isOptional: boolean;
 }
 
@@ -25,7 +25,7 @@ interface Volume {
   nextMs: number;
 }
 
-/** Writes a little to each directory now and then, one write at a time, and tells what came of it, or that nothing came. */
+/** Periodically makes a small write in each directory, one at a time, and reports its result or that it hangs. */
 export class StorageWatch {
   readonly #helper: DiskHelper;
   readonly #clock: Clock;
@@ -33,7 +33,7 @@ export class StorageWatch {
   readonly #onChange: (what: string) => void;
   readonly #volumes = new Map<string, Volume>();
   #cancelTimer: CancelTimer | undefined;
-  #told = '';
+  #lastReported = '';
 
   constructor(helper: DiskHelper, clock: Clock, watched: () => readonly Watched[], onChange: (what: string) => void) {
     this.#helper = helper;
@@ -45,7 +45,7 @@ export class StorageWatch {
 
   health(): Seen<readonly VolumeHealth[]> {
     const nowMs = this.#clock.bootMs();
-    if (nowMs - this.#helper.heardMs > SLOW_MS) return unknown('the disk helper is not running');
+    if (nowMs - this.#helper.lastMessageMs > SLOW_MS) return unknown('the disk helper is not running');
     const all = [...this.#volumes.values()].map((volume) => this.#healthOf(volume, nowMs));
     return seen(
       all.filter((one) => one !== undefined),
@@ -53,7 +53,7 @@ export class StorageWatch {
     );
   }
 
-  /** The calls that touch the data directory are known not to come back. */
+  /** Whether calls on the data directory are known to hang. */
   isStalled(): boolean {
     const { value } = this.health() as { value?: readonly VolumeHealth[] };
     return value?.some(({ use, state }) => use === 'data' && state === 'stalled') === true;
@@ -83,23 +83,31 @@ export class StorageWatch {
   async #probe(volume: Volume, watched: Watched): Promise<void> {
     const sentMs = this.#clock.bootMs();
     volume.sentMs = sentMs;
-    const came = await this.#helper.write(watched.path);
+    const result = await this.#helper.write(watched.path);
     volume.sentMs = undefined;
     volume.nextMs = sentMs + EVERY_MS;
-    if (came !== undefined) volume.last = this.#judge(volume, watched, came);
+    if (result !== undefined) volume.last = this.#judge(volume, watched, result);
     this.#reportChange();
   }
 
-  #judge({ last }: Volume, { use, path, isOptional }: Watched, came: WriteProbe): VolumeHealth | undefined {
-    if (isOptional && (came.code === 'ENOENT' || came.code === 'ENOTDIR')) return undefined;
-    const state = stateOf(came);
+  #judge({ last }: Volume, { use, path, isOptional }: Watched, result: WriteProbe): VolumeHealth | undefined {
+    if (isOptional && (result.code === 'ENOENT' || result.code === 'ENOTDIR')) return undefined;
+    const state = stateOf(result);
     const sinceMs = last?.state === state ? last.sinceMs : this.#clock.bootMs();
-    return { use, path, state, sinceMs, freeBytes: came.freeBytes, why: state === 'failing' ? came.why : undefined };
+    return {
+      use,
+      path,
+      state,
+      sinceMs,
+      freeBytes: result.freeBytes,
+      why: state === 'failing' ? result.why : undefined,
+    };
   }
 
   #healthOf({ watched, sentMs, last }: Volume, nowMs: number): VolumeHealth | undefined {
-    // Of a helper that did not run in between, nothing is known of the disk.
-    const isOverdue = sentMs !== undefined && nowMs - sentMs > SLOW_MS && this.#helper.heardMs > sentMs + SLOW_MS / 2;
+    // If the helper itself was stalled, the delay says nothing about the disk.
+    const isOverdue =
+      sentMs !== undefined && nowMs - sentMs > SLOW_MS && this.#helper.lastMessageMs > sentMs + SLOW_MS / 2;
     if (!isOverdue) return last;
     const { use, path } = watched;
     return { use, path, state: 'stalled', sinceMs: sentMs, freeBytes: last?.freeBytes, why: undefined };
@@ -108,8 +116,8 @@ export class StorageWatch {
   #reportChange(): void {
     const found = this.health();
     const text = found.kind === 'seen' ? found.value.map(({ use, state }) => `${use} ${state}`).join() : '';
-    if (text === this.#told) return;
-    this.#told = text;
+    if (text === this.#lastReported) return;
+    this.#lastReported = text;
     this.#onChange('the state of the storage changed');
   }
 }

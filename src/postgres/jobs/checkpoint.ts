@@ -7,7 +7,7 @@ import { localPlace } from '../sql/sql-places.ts';
 import { type JobContext, runningPostmaster } from './job-context.ts';
 
 const LOGIN_MS = 5_000;
-const LOOK_EVERY_MS = 200;
+const POLL_MS = 200;
 const QUERY_CANCELED = '57014';
 /** The timeout ends only the wait. The checkpointer keeps the request. */
 const REQUEST = `SET LOCAL statement_timeout = 50; CHECKPOINT`;
@@ -47,8 +47,7 @@ async function checkpointWithoutLogin(sql: Sql, deadline: Deadline): Promise<voi
     if (row?.['idle'] === true) await request(sql, deadline);
     return undefined;
   };
-  if ((await poll(isDone, LOOK_EVERY_MS, deadline)) !== true)
-    throw new JobFailure(POSTGRES_ERRORS.checkpointTimedOut());
+  if ((await poll(isDone, POLL_MS, deadline)) !== true) throw new JobFailure(POSTGRES_ERRORS.checkpointTimedOut());
 }
 
 async function request(sql: Sql, deadline: Deadline): Promise<void> {

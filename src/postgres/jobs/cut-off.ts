@@ -5,7 +5,7 @@ import { isOver, pause } from '../../system/deadline.ts';
 import { childrenOf } from '../../system/process-table.ts';
 import { JobFailure } from '../job-failure.ts';
 import { signal } from '../control/kill-server.ts';
-import { namelessChildren, receiverProcesses } from '../status/receiver-process.ts';
+import { untitledChildren, receiverProcesses } from '../status/receiver-process.ts';
 import { startupHasRead } from '../control/startup-process.ts';
 import { follow, RELOADABLE_SINCE } from './follow.ts';
 import { type JobContext, runningPostmaster } from './job-context.ts';
@@ -13,16 +13,18 @@ import { notInEffect, reload, upstreamSettings, waitForPostmaster, waitInEffect 
 
 type CutOff = Extract<Job, { kind: 'cutOff' }>;
 
-const LOOK_EVERY_MS = 5;
+const POLL_MS = 5;
 
 /**
- * Streams from nobody from here on. The order matters: a receiver that is ended before the startup process has read the new
- * upstream comes back. The setting alone does not do either: while replay waits on a conflict it reads empty and the receiver goes
- * on acknowledging. And the view of receivers hides one that is still connecting, so processes are looked at.
+ * Stops streaming. The order matters: a WAL receiver that is terminated before the startup process has read the empty
+ * primary_conninfo is started again. The setting alone is not enough either: while replay waits on a conflict, it shows
+ * as empty and the receiver keeps acknowledging WAL. pg_stat_wal_receiver hides a receiver that is still connecting, so
+ * the process table is checked instead.
  */
 export async function cutOff(context: JobContext, job: CutOff): Promise<JobFacts> {
   const wanted = upstreamSettings(context, undefined);
-  // Not again where it was started so: a start that outlasts this job would be begun anew for ever.
+  // Skips the restart if the server already has no upstream. A start that outlasts this job would otherwise repeat
+  // forever.
   if (context.binaries.majorVersion < RELOADABLE_SINCE && (await notInEffect(context, wanted)).length > 0)
     return follow(context, { kind: 'follow', follow: undefined, settings: job.settings });
   const postmaster = runningPostmaster(context);
@@ -33,7 +35,7 @@ export async function cutOff(context: JobContext, job: CutOff): Promise<JobFacts
   if (!(await startupHasRead(postmaster, context.deadline)))
     throw new JobFailure(POSTGRES_ERRORS.startupUnresponsive());
   await endReceivers(context, postmaster);
-  // The postmaster answers only once it has forked all that it was asked for, and what was forked is seen from then on.
+  // After this wait the postmaster has forked every requested process, so a new receiver is visible.
   await waitForPostmaster(context);
   await endReceivers(context, postmaster);
   endSlotSyncWorker(postmaster);
@@ -50,16 +52,16 @@ export function endSlotSyncWorker(postmaster: PostmasterId): void {
 }
 
 async function endReceivers({ deadline }: JobContext, postmaster: PostmasterId): Promise<void> {
-  // Only these can be receivers that have no name yet: clients come and go all the time.
-  const suspects = new Set(namelessChildren(postmaster).map(({ pid }) => pid));
+  // Only these can be receivers without a title yet. Later ones are clients, which connect all the time.
+  const suspects = new Set(untitledChildren(postmaster).map(({ pid }) => pid));
   for (;;) {
-    // In this order: one that gets its name in between is seen with it.
-    const nameless = namelessChildren(postmaster).filter(({ pid }) => suspects.has(pid));
+    // In this order, so that a process that gets its title in between is not missed.
+    const untitled = untitledChildren(postmaster).filter(({ pid }) => suspects.has(pid));
     const receivers = receiverProcesses(postmaster);
     for (const { pid } of receivers) signal(pid, 'SIGTERM');
-    const left = [...receivers, ...nameless].map(({ pid }) => pid);
+    const left = [...receivers, ...untitled].map(({ pid }) => pid);
     if (left.length === 0) return;
     if (isOver(deadline)) throw new JobFailure(POSTGRES_ERRORS.receiverDidNotStop({ pids: left.join(', ') }));
-    await pause(LOOK_EVERY_MS, deadline);
+    await pause(POLL_MS, deadline);
   }
 }

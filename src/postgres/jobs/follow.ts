@@ -10,7 +10,7 @@ import { stop } from './stop.ts';
 
 type Follow = Extract<Job, { kind: 'follow' }>;
 
-/** Before version 13 the upstream is read at the start only. */
+/** Before version 13, primary_conninfo is read only at startup. */
 export const RELOADABLE_SINCE = 13;
 
 export async function follow(context: JobContext, job: Follow): Promise<JobFacts> {

@@ -2,10 +2,10 @@ import { atMost, type Deadline, deadlineIn, within } from '../../system/deadline
 import type { Hook } from '../options.ts';
 import { programFailure, runProgram, UNKILLABLE } from '../../system/run-program.ts';
 
-/** Beyond the time that a program has between being asked to end and being killed. */
+/** Longer than the grace period between SIGTERM and SIGKILL. */
 const END_MS = 3_000;
 
-/** Runs a program of the user's to its end, or ends it with its children when its time is up. Why it failed; undefined: it did not. */
+/** Runs a user's program, and kills it with its children on timeout. Returns why it failed, or undefined on success. */
 export async function runHook(
   name: string,
   { words, timeoutMs }: Hook,

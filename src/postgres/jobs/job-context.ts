@@ -9,12 +9,12 @@ import { type PostgresOptions, programIn } from '../options.ts';
 import type { StatusReader } from '../status/status-reader.ts';
 import type { Postmaster } from '../control/postmaster.ts';
 
-/** What a job works with. Whatever it cannot do it throws as a JobFailure; the adapter makes an outcome of it. */
+/** The dependencies of a job. A job fails by throwing a JobFailure, which the adapter turns into an outcome. */
 export interface JobContext {
   readonly options: PostgresOptions;
   readonly binaries: Binaries;
   readonly postmaster: Postmaster;
-  /** Shared with observing, so that what was proven here stays proven there. */
+  /** Shared with observation, so that both know which processes have read a reload. */
   readonly reader: StatusReader;
   readonly configuration: ConfigurationFiles;
   readonly directory: DataDirectoryReader;

@@ -4,7 +4,7 @@ import { JobFailure } from '../job-failure.ts';
 import { runHook } from './hook.ts';
 import type { JobContext } from './job-context.ts';
 
-/** Fails where the user's program does, or does not end in time. */
+/** Fails if the user's program fails or times out. */
 export async function prePromote(context: JobContext, _job: Extract<Job, { kind: 'prePromote' }>): Promise<JobFacts> {
   const { options, deadline } = context;
   if (options.prePromote === undefined) return {};

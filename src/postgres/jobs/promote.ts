@@ -19,39 +19,40 @@ import { reload, upstreamSettings, waitInEffect } from './reload.ts';
 
 type Promote = Extract<Job, { kind: 'promote' }>;
 
-const LOOK_EVERY_MS = 4;
-/** How long the checkpointer may be busy with a leisurely restartpoint before it is asked to hurry. */
-const UNHURRIED_MS = 100;
+const POLL_MS = 4;
+/** How long a spread restartpoint may keep the checkpointer busy before an immediate checkpoint is requested. */
+const RESTARTPOINT_WAIT_MS = 100;
 const KILL_MS = 1_000;
 
-/** Out of recovery, on a timeline number above all that were claimed, with commits waiting for whom the settings name. */
+/** Promotes to a timeline above all claimed ones, with synchronous_standby_names in effect from the first commit. */
 export async function promote(context: JobContext, job: Promote): Promise<JobFacts> {
   const { options, deadline } = context;
   const postmaster = runningPostmaster(context);
   if (receiverProcesses(postmaster).length > 0) throw new JobFailure(POSTGRES_ERRORS.receiverRunning());
-  const request = { isOut: false };
+  const request = { isSent: false };
   try {
     const { hasRemoteArchive } = await putInEffect(context, postmaster, job);
     await putPlaceholders(options, await heldTimeline(context, postmaster), job.aboveTimeline);
     endSlotSyncWorker(postmaster);
     const sentMs = await sendPromotion(context, postmaster, request);
-    // Not reloaded: a primary does not read what this removes, and a reload would make the checkpointer's proof void.
+    // No reload: a primary ignores the settings that this removes, and a reload would invalidate the checkpointer's
+    // proof.
     const write = () => context.configuration.write({ settings: job.settings, role: { kind: 'primary' } });
-    // Where the other cluster's archive takes too long, the next try is to go on with it.
+    // If replaying the remote archive takes too long, the next attempt must still have its restore_command.
     const written = hasRemoteArchive ? undefined : write();
-    written?.catch(() => {}); // Told where it is waited for.
+    written?.catch(() => {}); // The error is handled where this is awaited.
     const timeline = await waitUntilPrimary(context, postmaster, job.aboveTimeline);
     const promotion = { sentMs, openMs: deadline.clock.bootMs() };
-    request.isOut = false;
+    request.isSent = false;
     await (written ?? write());
     return { timeline, promotion };
   } catch (error) {
-    await takeBack(context, postmaster, request.isOut);
+    await abortPromotion(context, postmaster, request.isSent);
     throw error;
   }
 }
 
-/** Streams from nobody, and commits will wait for whom they are to wait for from the first on. */
+/** Clears the upstream and applies synchronous_standby_names before the promotion. */
 async function putInEffect(
   context: JobContext,
   postmaster: PostmasterId,
@@ -73,15 +74,16 @@ async function putInEffect(
 }
 
 /**
- * A promotion must not happen later, when nobody asks any more whether it may. Removing its file proves nothing, for the server
- * looks at that before it removes it: one that is out ends with the server alone, which then comes up as a standby.
+ * Makes sure that a failed promotion cannot complete later, without a leadership check. Removing the promote file is
+ * not enough, because the server may already have seen it. So if the request was sent, the server is killed, and next
+ * starts as a standby.
  */
-async function takeBack(context: JobContext, postmaster: PostmasterId, isOut: boolean): Promise<void> {
+async function abortPromotion(context: JobContext, postmaster: PostmasterId, isSent: boolean): Promise<void> {
   const { options, deadline } = context;
   const { dataDir } = options;
-  if (isOut) {
+  if (isSent) {
     options.note?.('killing PostgreSQL because the promotion did not complete', 'WARNING');
-    // Whatever is left has SIGKILL waiting for it, and runs no further than out of the call in which it hangs.
+    // A surviving process has SIGKILL pending, and exits as soon as its system call returns.
     if (!(await killServer(dataDir, postmaster, deadlineIn(deadline.clock, KILL_MS))))
       options.note?.(withHint(POSTGRES_ERRORS.survivesKill({ dataDir })), 'ERROR');
     await putStandbySignal(options);
@@ -90,21 +92,24 @@ async function takeBack(context: JobContext, postmaster: PostmasterId, isOut: bo
   await removeIdlePlaceholders(dataDir);
 }
 
-/** It decides whether commits wait at all, and a primary must not open before it has read for whom (safety-findings F3, F14). */
+/**
+ * The checkpointer decides whether commits wait for standbys, so it must read the setting before the primary accepts
+ * writes. See docs/explain/safety.md.
+ */
 async function waitForCheckpointer(context: JobContext, postmaster: PostmasterId): Promise<void> {
   const { deadline, reader } = context;
   const startedMs = deadline.clock.bootMs();
   let hasHurried = false;
   const isProven = async (): Promise<true | undefined> => {
     if (await reader.isCheckpointerIdle(postmaster, deadline)) return true;
-    if (!hasHurried && deadline.clock.bootMs() - startedMs > UNHURRIED_MS) {
+    if (!hasHurried && deadline.clock.bootMs() - startedMs > RESTARTPOINT_WAIT_MS) {
       hasHurried = true;
       context.progress('waiting for the checkpointer to read the new settings');
-      requestCheckpoint(context, deadline).catch(() => {}); // Only to hurry the one that runs.
+      requestCheckpoint(context, deadline).catch(() => {}); // Only speeds up the running restartpoint.
     }
     return undefined;
   };
-  if ((await poll(isProven, LOOK_EVERY_MS, deadline)) === true) return;
+  if ((await poll(isProven, POLL_MS, deadline)) === true) return;
   throw new JobFailure(POSTGRES_ERRORS.checkpointerBusy());
 }
 
@@ -115,13 +120,13 @@ async function heldTimeline(context: JobContext, postmaster: PostmasterId): Prom
 }
 
 /**
- * What `pg_ctl promote` does, after the question whether we may; returns when it was done. The file comes after it too: the postmaster looks for it at
- * every SIGUSR1, and its own children send those.
+ * Confirms leadership, then does what `pg_ctl promote` does. Returns the time of the request. The file is created only
+ * after the check, because the postmaster looks for it at every SIGUSR1, which its own children also send.
  */
 async function sendPromotion(
   context: JobContext,
   postmaster: PostmasterId,
-  request: { isOut: boolean },
+  request: { isSent: boolean },
 ): Promise<number> {
   const { options } = context;
   const path = join(options.dataDir, 'promote');
@@ -129,7 +134,7 @@ async function sendPromotion(
   if (!(await mayPromoteInTime(context))) {
     throw new JobFailure(POSTGRES_ERRORS.leadershipUnconfirmed());
   }
-  request.isOut = true;
+  request.isSent = true;
   await touch(path);
   assertNotCancelled(context);
   if (!isAlive(postmaster) || !signal(postmaster.pid, 'SIGUSR1'))
@@ -149,10 +154,10 @@ async function waitUntilPrimary(context: JobContext, postmaster: PostmasterId, a
   const text = `SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_walfile_name(pg_current_wal_insert_lsn()) END AS file`;
   const ask = (): Promise<string | undefined> =>
     connection.value(text, 'file', deadline).catch((error: unknown) => {
-      if (isOver(deadline)) return undefined; // That it is late says more than that this answer was.
+      if (isOver(deadline)) return undefined; // The caller's timeout error says more than the statement's.
       throw error;
     });
-  const file = await poll(ask, LOOK_EVERY_MS, deadline);
+  const file = await poll(ask, POLL_MS, deadline);
   if (file === undefined) throw new JobFailure(POSTGRES_ERRORS.promotionTimedOut());
   const timeline = Number.parseInt(file.slice(0, 8), 16);
   if (timeline > above) return timeline;

@@ -13,8 +13,8 @@ import { exists } from '../../system/write-file.ts';
 import { assertStopped, type JobContext, tool } from './job-context.ts';
 
 /**
- * Crash recovery without a server that anyone could reach, so that pg_control tells where a crashed primary ended and
- * pg_rewind accepts it. Segments not archived yet stay: the archiver is on, but its command only fails.
+ * Runs crash recovery in single-user mode, so that pg_control shows where a crashed primary ended and pg_rewind accepts
+ * it. Unarchived segments are kept: archive_mode is on, with a command that always fails.
  */
 export async function recoverCrash(context: JobContext): Promise<JobFacts> {
   const { options, deadline } = context;
@@ -30,7 +30,7 @@ export async function recoverCrash(context: JobContext): Promise<JobFacts> {
     config_file: confPathOf(options),
     archive_mode: 'on',
     archive_command: 'false',
-    // Its checkpoints would remove what pg_rewind reads: all since the last checkpoint that both sides have.
+    // Otherwise its checkpoints would remove the WAL since the last common checkpoint, which pg_rewind reads.
     ...(context.binaries.majorVersion < WAL_KEEP_SIZE_SINCE
       ? { wal_keep_segments: '65536' }
       : { wal_keep_size: '1TB' }),
@@ -46,7 +46,7 @@ export async function recoverCrash(context: JobContext): Promise<JobFacts> {
         POSTGRES_ERRORS.crashRecoveryFailed({ detail: programFailure('postgres --single', result) }),
       );
   } finally {
-    // Whatever comes next, it must not come up as a primary unless a job says so.
+    // Only an explicit job may start this directory as a primary.
     await putStandbySignal(options);
   }
   return {};

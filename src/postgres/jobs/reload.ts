@@ -9,13 +9,13 @@ import { upstreamTexts } from '../conf/recovery-settings.ts';
 import { localPlace } from '../sql/sql-places.ts';
 import { type JobContext, runningPostmaster } from './job-context.ts';
 
-const LOOK_EVERY_MS = 3;
+const POLL_MS = 3;
 
 export function reload(postmaster: PostmasterId): void {
   if (!signal(postmaster.pid, 'SIGHUP')) throw new JobFailure(POSTGRES_ERRORS.exitedBeforeReload());
 }
 
-/** The names of those settings that the server runs with another value of. */
+/** The names of the settings whose current value differs from the wanted one. */
 export async function notInEffect(context: JobContext, wanted: Readonly<Record<string, string>>): Promise<string[]> {
   const names = Object.keys(wanted);
   const text = `SELECT ${names.map((name) => `current_setting('${name}') AS ${name}`).join(', ')}`;
@@ -30,7 +30,7 @@ export async function waitInEffect(context: JobContext, wanted: Readonly<Record<
     wrong = await notInEffect(context, wanted);
     return wrong.length === 0 ? true : undefined;
   };
-  if ((await poll(isInEffect, LOOK_EVERY_MS, context.deadline)) === true) return waitForPostmaster(context);
+  if ((await poll(isInEffect, POLL_MS, context.deadline)) === true) return waitForPostmaster(context);
   const { stateDir, dataDir } = context.options;
   throw new JobFailure(POSTGRES_ERRORS.reloadIneffective({ names: wrong.join(', '), stateDir, dataDir }));
 }

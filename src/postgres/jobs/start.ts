@@ -18,7 +18,7 @@ export async function startPrimary(context: JobContext, job: StartPrimary): Prom
     await removeSignals(context.options);
     await startServer(context, written);
   } catch (error) {
-    // A fence that came meanwhile has left its standby.signal, which must not be gone for a start that never was.
+    // A concurrent fence has created standby.signal. Restore it, because the start did not happen.
     if (context.deadline.signal.aborted && context.postmaster.find() === undefined)
       await putStandbySignal(context.options);
     throw error;
@@ -29,7 +29,7 @@ export async function startPrimary(context: JobContext, job: StartPrimary): Prom
 export async function startStandby(context: JobContext, job: StartStandby): Promise<JobFacts> {
   await assertStartable(context);
   const { options, directory, binaries, deadline } = context;
-  // First of all: from here on no start by whomever makes a primary of it.
+  // First, so that from now on nobody can start this directory as a primary.
   await putStandbySignal(options);
   await removeIdlePlaceholders(options.dataDir);
   const control = await directory.control(binaries.dir, 0, deadline);

@@ -17,15 +17,15 @@ import { assertNotCancelled, type JobContext } from './job-context.ts';
 
 type Stop = Extract<Job, { kind: 'stop' }>;
 
-const LOOK_EVERY_MS = 5;
-/** It is looked this often whether only the archiver is left. */
+const POLL_MS = 5;
+/** How often to check whether only the archiver is left. */
 const ARCHIVER_EVERY_MS = 250;
-/** Kept back from the deadline for ending by force what does not end by itself. */
+/** Time reserved before the deadline for killing a server that does not stop. */
 const KILL_MS = 1_000;
-/** Consumers of logical slots have so long to confirm the last changes, while nobody can write. */
+/** How long consumers of logical slots get to confirm the last changes, while writes are blocked. */
 const CONSUMERS_MS = 10_000;
 
-/** Down at the deadline in any case: what does not end when asked is killed. */
+/** Stops the server by the deadline, with SIGKILL if necessary. */
 export async function stop(context: JobContext, job: Stop): Promise<JobFacts> {
   const postmaster = context.postmaster.find();
   if (postmaster !== undefined) {
@@ -51,11 +51,11 @@ async function shutDown(context: JobContext, postmaster: PostmasterId, job: Stop
     job.patience?.idleMs ?? Infinity,
     job.patience?.totalMs ?? Infinity,
   );
-  const callOff = endLogicalSenders(context, senders, Math.min(CONSUMERS_MS, untilKillMs / 3));
-  await waitOrKill(context, postmaster, job).finally(callOff);
+  const cancel = endLogicalSenders(context, senders, Math.min(CONSUMERS_MS, untilKillMs / 3));
+  await waitOrKill(context, postmaster, job).finally(cancel);
 }
 
-/** The signal first: once the archive has the end of its WAL, nothing may be written behind that on this timeline. */
+/** standby.signal comes first: once the archive has the last segment, no more WAL may be written on this timeline. */
 async function leaveAsStandby(context: JobContext, { shutdownLsn, timeline }: JobFacts): Promise<void> {
   await putStandbySignal(context.options);
   if (shutdownLsn !== undefined && timeline !== undefined) await archiveEnd(context, { timeline, lsn: shutdownLsn });
@@ -66,12 +66,12 @@ async function checkpointWhileServing(context: JobContext): Promise<void> {
   try {
     await requestCheckpoint(context, atMost(context.deadline, remainingMs(context.deadline) / 2));
   } catch (error) {
-    // It only shortens the shutdown, which has one of its own.
+    // This checkpoint only shortens the one that the shutdown runs anyway.
     context.options.note?.(`the checkpoint before the shutdown failed: ${reasonOf(error)}`, 'WARNING');
   }
 }
 
-/** Whatever comes of it, the server is stopped. */
+/** A failure of the hook does not prevent the stop. */
 async function beforeStop(context: JobContext): Promise<void> {
   const { options, deadline } = context;
   if (options.beforeStop === undefined) return;
@@ -93,7 +93,7 @@ async function waitOrKill(context: JobContext, postmaster: PostmasterId, job: St
   throw new JobFailure(POSTGRES_ERRORS.survivesKill({ dataDir: options.dataDir }));
 }
 
-/** False: neither, when the time was over. */
+/** Returns false on timeout: the server has not exited, and more than its archiver is still running. */
 async function endsOrIsLeft(
   context: JobContext,
   postmaster: PostmasterId,
@@ -103,7 +103,7 @@ async function endsOrIsLeft(
   const hasEnded = (): true | undefined => (isAlive(postmaster) ? undefined : true);
   const work = new CheckpointWork(patient.clock, postmaster);
   while (!isOver(patient) && work.idleMs() < (job.patience?.idleMs ?? Infinity)) {
-    if ((await poll(hasEnded, LOOK_EVERY_MS, atMost(patient, ARCHIVER_EVERY_MS))) === true) return true;
+    if ((await poll(hasEnded, POLL_MS, atMost(patient, ARCHIVER_EVERY_MS))) === true) return true;
     wakeStartup(postmaster);
     if (job.leavesArchiver !== true || !(await isOnlyArchiving(context, postmaster))) continue;
     context.options.note?.('PostgreSQL has shut down; its archiver continues in the background');
@@ -113,7 +113,7 @@ async function endsOrIsLeft(
   return !isAlive(postmaster);
 }
 
-/** Only a clean shutdown of a primary says where its WAL ends. */
+/** The end of the WAL is known only after a clean shutdown of a primary. */
 async function shutdownFacts(context: JobContext): Promise<JobFacts> {
   const { directory, binaries, deadline } = context;
   const file = await directory.lastControl(binaries.dir, deadlineIn(deadline.clock, KILL_MS));

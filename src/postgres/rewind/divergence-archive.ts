@@ -8,12 +8,12 @@ import { nameInStateDir } from '../data/relocate.ts';
 import type { PostgresOptions } from '../options.ts';
 import { ensureDirectory, readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 
-/** Discarded ones are kept as a line in the list; beyond so many the oldest go. */
+/** How many discarded records stay in the list. Older ones are deleted. */
 const DISCARDED_MAX = 50;
 const ASIDE_SUFFIX = /^\.[a-z]+-[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{6}(-[0-9]+)?$/;
 const ID = /^[0-9]{8}T[0-9]{6}(-[0-9]{1,3})?$/;
 
-/** Beside the data directory, never in it: what is kept here outlives every rewind and every clone. */
+/** Outside the data directory, so that it survives rewinds and clones. */
 export function archiveDir(options: PostgresOptions): string {
   return join(options.stateDir, 'divergence');
 }
@@ -22,14 +22,14 @@ export function walDirOf(options: PostgresOptions, id: string): string {
   return join(archiveDir(options), id);
 }
 
-/** Of tries that broke off: nothing was given up after those. */
+/** Deletes copies from interrupted attempts. No data was discarded after those. */
 export async function removePartialCopies(options: PostgresOptions): Promise<void> {
   const names = await readdir(archiveDir(options)).catch(() => []);
   for (const name of names.filter((each) => each.endsWith('.partial')))
     await rm(join(archiveDir(options), name), { recursive: true, force: true });
 }
 
-/** Oldest first. What cannot be read is left out. */
+/** Oldest first. Unreadable records are skipped. */
 export async function readRecords(options: PostgresOptions): Promise<readonly DivergenceRecord[]> {
   const names = await readdir(archiveDir(options)).catch(() => []);
   const ids = names.filter((name) => name.endsWith('.json')).map((name) => name.slice(0, -'.json'.length));
@@ -44,7 +44,7 @@ export async function readRecord(options: PostgresOptions, id: string): Promise<
   return record !== undefined && isRecordOf(record, id) ? record : undefined;
 }
 
-/** We wrote it ourselves, whole or not at all; only whether it is one of ours is looked at. */
+/** Records are written atomically by the agent, so this only checks that the file is one of them. */
 function isRecordOf(value: unknown, id: string): value is DivergenceRecord {
   if (typeof value !== 'object' || value === null) return false;
   const record = { ...value };
@@ -62,7 +62,7 @@ export async function writeRecord(options: PostgresOptions, record: DivergenceRe
   await writeFileIfChanged(target, `${JSON.stringify(record, undefined, 2)}\n`);
 }
 
-/** An id that no record has: the moment, to the second, and a number where one second has several. */
+/** An unused id: the time in seconds, with a counter if that second is taken. */
 export async function newId(options: PostgresOptions): Promise<string> {
   const moment = options.clock
     .wallAt()
@@ -76,8 +76,8 @@ export async function newId(options: PostgresOptions): Promise<string> {
 }
 
 /**
- * People need nothing of it any more: the copy of the WAL and a data directory moved aside are deleted, and what was held may be
- * given up. A line stays in the list. undefined: there is no such record.
+ * Deletes the saved WAL and the old data directory of a record, and releases its hold on a repair. The record stays in
+ * the list. Returns undefined if there is no such record.
  */
 export async function discardRecord(options: PostgresOptions, id: string): Promise<DivergenceRecord | undefined> {
   const record = await readRecord(options, id);

@@ -15,7 +15,7 @@ import { JobFailure, reasonOf } from '../job-failure.ts';
 import { namesOf } from './relation-names.ts';
 import { withConnection } from '../sql/sql-connection.ts';
 import { replicationPlace } from '../sql/sql-places.ts';
-import { segmentSize, segmentsOf, type WalStretch } from '../wal/wal-segments.ts';
+import { segmentSize, segmentsOf, type WalRange } from '../wal/wal-segments.ts';
 import { leaderLineOf } from '../wal/upstream-line.ts';
 import { summarize, WalSummary } from './wal-summary.ts';
 import { ensureDirectory, exists, syncAll, syncDirectory } from '../../system/write-file.ts';
@@ -25,7 +25,7 @@ import { sharesEnd } from './shares-end.ts';
 
 type RecordDivergence = Extract<Job, { kind: 'recordDivergence' }>;
 
-/** Divergent WAL is kept up to this size and up to this share of the free space. */
+/** Diverged WAL is saved up to this size, and up to this share of the free space. */
 const KEPT_BYTES_MAX = 1024 ** 3;
 const KEPT_SHARE_MAX = 0.1;
 const SUMMARY_MS = 60_000;
@@ -41,8 +41,8 @@ interface Upstream extends LeaderLine {
 }
 
 /**
- * Writes down what is about to be given up, and keeps a copy of that WAL where there is room: it may hold commits that somebody
- * was told of. The leader's server itself is asked where the histories part. Repeated, it finds its own record again.
+ * Records the WAL that is about to be discarded, and saves a copy if there is room, because it may hold acknowledged
+ * commits. The fork point comes from the leader's own history. A repeated job reuses its record.
  */
 export async function recordDivergence(context: JobContext, job: RecordDivergence): Promise<JobFacts> {
   const { options, directory, binaries, deadline } = context;
@@ -71,7 +71,7 @@ export async function recordDivergence(context: JobContext, job: RecordDivergenc
   return { recorded: { id: record.id, verdict: record.verdict, isHeld } };
 }
 
-/** It ended as a primary on a timeline with the leader's number. */
+/** Whether this server was shut down as a primary on a timeline with the same number as the leader's. */
 function isNumberTaken(control: ControlData, upstream: Upstream): boolean {
   return control.state === 'shut down' && control.checkpointTimeline === upstream.timeline;
 }
@@ -82,7 +82,9 @@ async function verdictByWal(context: JobContext, control: ControlData, from: Fol
   return { kind: 'diverged', why, forkLsn: undefined };
 }
 
-/** Of two timelines with one number all is taken for different; undefined: the first one begins nowhere. */
+/**
+ * Two timelines with the same number are assumed to differ from their start. Returns undefined for the first timeline.
+ */
 function beginOf(local: readonly HistoryEntry[]): Fork | undefined {
   const before = local.at(-2);
   return before === undefined ? undefined : { timeline: before.timeline, lsn: before.lsn };
@@ -90,7 +92,7 @@ function beginOf(local: readonly HistoryEntry[]): Fork | undefined {
 
 function verdictOf(control: ControlData, upstream: Upstream): Divergence {
   const end = localEndOf(control);
-  // Numbers say nothing more of it.
+  // On the same timeline, the history files reveal nothing more.
   if (end?.position.timeline === upstream.timeline) return { kind: 'none' };
   if (end !== undefined) return judgeDivergence(end, upstream);
   return control.checkpointTimeline === upstream.timeline
@@ -98,7 +100,10 @@ function verdictOf(control: ControlData, upstream: Upstream): Divergence {
     : { kind: 'diverged', why: 'PostgreSQL was not shut down cleanly', forkLsn: undefined };
 }
 
-/** Two clusters may have used one number for different timelines: then their histories part although the numbers do not. */
+/**
+ * Two clusters may have used the same number for different timelines. Their histories then diverge although the numbers
+ * match.
+ */
 function sameNumbers(verdict: Divergence, local: readonly HistoryEntry[], upstream: Upstream): Divergence {
   if (verdict.kind !== 'none') return verdict;
   const own = local.at(-1)?.timeline;
@@ -126,7 +131,7 @@ async function historyAt({ options, deadline }: JobContext, upstream: FollowTarg
   return withConnection(place, 'divergence', deadline, (connection) => leaderLineOf(connection, deadline));
 }
 
-/** With the current timeline as its last row, which has not ended: its end is where the WAL ends. */
+/** The local history, with the current timeline added as a last entry that ends where the WAL ends. */
 async function localHistory(dataDir: string, control: ControlData): Promise<readonly HistoryEntry[]> {
   const timeline = Math.max(control.checkpointTimeline, control.minRecoveryEndTimeline);
   const rows = historyFromText((await readHistory(dataDir, timeline)) ?? '');
@@ -137,7 +142,7 @@ function endOf({ checkpointEndLsn, checkpointLsn, minRecoveryEndLsn }: ControlDa
   return maxLsn(checkpointEndLsn ?? checkpointLsn, minRecoveryEndLsn);
 }
 
-/** Where two histories part: the earlier end of the last timeline that they share. */
+/** Where two histories diverge: the earlier end of their last common timeline. */
 export function forkOf(local: readonly HistoryEntry[], { timeline, history }: LeaderLine): Fork | undefined {
   let fork: Fork | undefined;
   for (const [index, mine] of local.entries()) {
@@ -181,12 +186,12 @@ async function newRecord(context: JobContext, job: RecordDivergence, found: Foun
   const { control, upstream, verdict, local, fork } = found;
   const isDiverged = verdict.kind !== 'none';
   const walDir = join(options.dataDir, 'pg_wal');
-  const stretches = isDiverged ? stretchesAfter(local, fork) : [];
+  const ranges = isDiverged ? rangesAfter(local, fork) : [];
   const id = await newId(options);
   await ensureDirectory(options.stateDir, options.runAs);
-  const told = await summaryOf(context, walDir, stretches, job.from);
-  // Right before the record: nobody would find a copy that has none.
-  const copy = await keepWal(context, walDir, stretches, id);
+  const summary = await summaryOf(context, walDir, ranges, job.from);
+  // Copied just before the record is written, because a copy without a record would never be found.
+  const copy = await keepWal(context, walDir, ranges, id);
   const record: DivergenceRecord = {
     id,
     member: options.memberName,
@@ -199,10 +204,10 @@ async function newRecord(context: JobContext, job: RecordDivergence, found: Foun
     timeline: local.at(-1)?.timeline ?? control.checkpointTimeline,
     fork: fork === undefined ? null : { timeline: fork.timeline, lsn: lsnToText(fork.lsn) },
     end: lsnToText(endOf(control)),
-    bytes: Number(stretches.reduce((sum, { begin, end }) => sum + (end - begin), 0n)),
+    bytes: Number(ranges.reduce((sum, { begin, end }) => sum + (end - begin), 0n)),
     mayBeAcknowledged: isDiverged && job.mayBeAcknowledged,
-    ...told,
-    notes: [...told.notes, ...copy.notes],
+    ...summary,
+    notes: [...summary.notes, ...copy.notes],
     kept: copy.kept,
     setAside: null,
     state: copy.isTooLarge && job.hold ? 'held' : 'recorded',
@@ -215,8 +220,8 @@ async function newRecord(context: JobContext, job: RecordDivergence, found: Foun
   return record;
 }
 
-/** What the local timelines have from the fork on. */
-function stretchesAfter(local: readonly HistoryEntry[], fork: Fork | undefined): readonly WalStretch[] {
+/** The local WAL ranges after the fork. */
+function rangesAfter(local: readonly HistoryEntry[], fork: Fork | undefined): readonly WalRange[] {
   const begins = local.map((_, index) => local[index - 1]?.lsn ?? LSN_ZERO);
   return local
     .map(({ timeline, lsn: end }, index) => ({
@@ -238,12 +243,12 @@ const NO_COPY: Copy = { kept: null, isTooLarge: false, notes: [] };
 async function keepWal(
   { options }: JobContext,
   walDir: string,
-  stretches: readonly WalStretch[],
+  ranges: readonly WalRange[],
   id: string,
 ): Promise<Copy> {
-  const segmentBytes = stretches.length === 0 ? undefined : await segmentSize(walDir);
+  const segmentBytes = ranges.length === 0 ? undefined : await segmentSize(walDir);
   if (segmentBytes === undefined) return NO_COPY;
-  const wanted = [...new Set(stretches.flatMap((stretch) => segmentsOf(stretch, segmentBytes)))];
+  const wanted = [...new Set(ranges.flatMap((range) => segmentsOf(range, segmentBytes)))];
   const there: string[] = [];
   for (const name of wanted) if (await exists(join(walDir, name))) there.push(name);
   const sizes = await Promise.all(there.map(async (name) => (await stat(join(walDir, name))).size));
@@ -259,19 +264,19 @@ async function keepWal(
     return { kept: null, isTooLarge: true, notes: [...notes, text] };
   }
   const directory = walDirOf(options, id);
-  await copyWhole(options, walDir, [...there, ...(await historiesOf(walDir, stretches))], directory);
+  await copyAtomically(options, walDir, [...there, ...(await historiesOf(walDir, ranges))], directory);
   return { kept: { directory, files: there, bytes }, isTooLarge: false, notes };
 }
 
-async function historiesOf(walDir: string, stretches: readonly WalStretch[]): Promise<readonly string[]> {
-  const names = stretches.map(({ timeline }) => historyFileName(timeline));
+async function historiesOf(walDir: string, ranges: readonly WalRange[]): Promise<readonly string[]> {
+  const names = ranges.map(({ timeline }) => historyFileName(timeline));
   const found: string[] = [];
   for (const name of names) if (await exists(join(walDir, name))) found.push(name);
   return found;
 }
 
-/** Under another name until all of it is on disk: the original goes next. */
-async function copyWhole(
+/** Uses a temporary name until everything is on disk, because the original is discarded next. */
+async function copyAtomically(
   options: JobContext['options'],
   walDir: string,
   files: readonly string[],
@@ -286,16 +291,16 @@ async function copyWhole(
   await syncDirectory(archiveDir(options));
 }
 
-type Told = Pick<DivergenceRecord, 'transactions' | 'relations' | 'notes'>;
+type Summary = Pick<DivergenceRecord, 'transactions' | 'relations' | 'notes'>;
 
-/** A description that cannot be had is no reason to leave a member down: the record says so. */
+/** A failed summary must not keep the member down, so it only adds a note to the record. */
 async function summaryOf(
   context: JobContext,
   walDir: string,
-  stretches: readonly WalStretch[],
+  ranges: readonly WalRange[],
   from: FollowTarget,
-): Promise<Told> {
-  if (stretches.length === 0) return { transactions: null, relations: [], notes: [] };
+): Promise<Summary> {
+  if (ranges.length === 0) return { transactions: null, relations: [], notes: [] };
   const { options, deadline } = context;
   const summary = new WalSummary();
   const place = {
@@ -305,8 +310,8 @@ async function summaryOf(
     deadline: atMost(deadline, SUMMARY_MS),
   };
   const notes: string[] = [];
-  for (const stretch of stretches) {
-    const note = await summarize(summary, stretch, place);
+  for (const range of ranges) {
+    const note = await summarize(summary, range, place);
     if (note !== undefined) notes.push(note);
   }
   const all = summary.relations();

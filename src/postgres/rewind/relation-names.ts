@@ -6,12 +6,12 @@ import { type FileNode, unnamed } from './wal-summary.ts';
 type Counted = FileNode & { readonly records: number };
 
 const CONNECT_MS = 5_000;
-/** pg_default, which pg_filenode_relation knows as 0. */
+/** The OID of pg_default, for which pg_filenode_relation expects 0. */
 const DEFAULT_TABLESPACE = '1663';
 
 /**
- * Names of relations by their file numbers, as the leader has them: what was there before the histories parted has the same
- * numbers in both. What it does not know, and all of a database that cannot be connected to, keeps its numbers.
+ * Resolves file nodes to relation names on the leader. Relations created before the fork have the same file nodes on
+ * both servers. Unknown relations, and those in unreachable databases, keep their numbers.
  */
 export async function namesOf(
   relations: readonly Counted[],
@@ -25,7 +25,7 @@ export async function namesOf(
       if (wanted.length > 0) await nameIn({ ...place, database: name }, wanted, named, deadline).catch(() => {});
     }
   } catch {
-    // The numbers do.
+    // Fall back to the numbers.
   }
   return relations.map((each) => ({ ...unnamed(each), name: named.get(keyOf(each)) ?? unnamed(each).name }));
 }

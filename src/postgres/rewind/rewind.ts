@@ -2,7 +2,7 @@ import type { Job, JobFacts } from '../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { readyRemote } from '../clone/remote-source.ts';
 import { archiveReady, fetchFromArchive, serverSetting } from '../wal/archive-ready.ts';
-import { copyToolEnvironment, runFilling } from '../clone/copy-programs.ts';
+import { copyToolEnvironment, runDataWriter } from '../clone/copy-programs.ts';
 import { assertNoPendingRestore } from '../conf/pending-restore.ts';
 import { prepareFilledDirectory } from '../data/prepare-directory.ts';
 import { readRecord } from './divergence-archive.ts';
@@ -20,14 +20,14 @@ import { type ToolLogin, withToolLogin } from '../sql/tool-login.ts';
 
 type Rewind = Extract<Job, { kind: 'rewind' }>;
 
-/** pg_rewind says so before it has written anything. */
-const UNTOUCHED =
+/** Errors that pg_rewind reports before it has written anything. */
+const FAILED_BEFORE_WRITING =
   /could not connect to server|connection to server .* failed|must be shut down cleanly|needs to use either data checksums|source and target clusters are from different systems|could not find common ancestor/;
-/** The source is away, as opposed to one that does not let us in. */
-const AWAY =
+/** Errors that mean the source is unreachable, rather than that it refused the login. */
+const UNREACHABLE =
   /(?:could not connect to server|connection to server .* failed): .*(?:Connection refused|timeout expired|timed out|No route to host|unreachable|closed the connection|the database system is|session is read-only)/;
 
-/** Brings a former primary, or a standby of one, back to where the upstream's timeline left its own. */
+/** Rewinds a former primary, or one of its standbys, to the point where the upstream's timeline forked. */
 export async function rewind(context: JobContext, job: Rewind): Promise<JobFacts> {
   const { options } = context;
   assertStopped(context);
@@ -65,7 +65,7 @@ async function runRewind(context: JobContext, job: Rewind, { dsn, env }: ToolLog
     ...(options.rewindOptions ?? []),
   ];
   const once = (): Promise<ProgramResult> =>
-    runFilling(context, {
+    runDataWriter(context, {
       program: tool(context, 'pg_rewind'),
       args,
       env: { ...copyToolEnvironment(env), PGOPTIONS: sessionOptions(0, context.binaries.majorVersion) },
@@ -75,12 +75,12 @@ async function runRewind(context: JobContext, job: Rewind, { dsn, env }: ToolLog
     });
   const result = await withArchive(context, once);
   if (result.kind === 'exited' && result.code === 0) return;
-  if (result.kind === 'notStarted' || UNTOUCHED.test(result.stderr)) {
+  if (result.kind === 'notStarted' || FAILED_BEFORE_WRITING.test(result.stderr)) {
     await clearUnfinished(options);
     await forgetOwnFiles(context);
   }
   const detail = programFailure(`pg_rewind to ${member} (${upstream.host}:${upstream.port})`, result);
-  if (AWAY.test(result.stderr)) throw new Unreached(POSTGRES_ERRORS.rewindSourceUnreachable({ detail }));
+  if (UNREACHABLE.test(result.stderr)) throw new Unreached(POSTGRES_ERRORS.rewindSourceUnreachable({ detail }));
   const section = options.rewind === undefined ? 'superuser' : 'rewind';
   throw new JobFailure(
     accessProblem(result.stderr, detail, login, section) ?? POSTGRES_ERRORS.rewindFailed({ detail }),
@@ -89,7 +89,7 @@ async function runRewind(context: JobContext, job: Rewind, { dsn, env }: ToolLog
 
 const FETCHES_MAX = 1_000;
 
-/** Where pg_rewind cannot fetch by itself what this member no longer has, it names the file and is run again with it. */
+/** If pg_rewind reports a missing WAL segment, fetches it from the archive and runs pg_rewind again. */
 async function withArchive(context: JobContext, once: () => Promise<ProgramResult>): Promise<ProgramResult> {
   let before: string | undefined;
   for (let fetches = 0; ; fetches += 1) {

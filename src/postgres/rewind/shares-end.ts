@@ -8,9 +8,9 @@ import type { JobContext } from '../jobs/job-context.ts';
 import { rewindLogin } from './rewind-login.ts';
 
 /**
- * Whether the leader's WAL has the very shutdown checkpoint with which this directory ends. Two servers that were promoted on
- * their own write one timeline number and different WAL; a record carries its time and its checksum, so it is only ever itself.
- * WAL that the leader does not keep any more tells nothing, and nothing is taken for shared.
+ * Whether the leader's WAL contains the shutdown checkpoint that ends this directory's WAL. Two servers that were
+ * promoted independently write different WAL under the same timeline number. A record includes its time and checksum,
+ * so equal bytes mean the same record. Returns false if the leader no longer has that WAL.
  */
 export async function sharesEnd(context: JobContext, control: ControlData, from: FollowTarget): Promise<boolean> {
   const { options, deadline } = context;

@@ -3,16 +3,16 @@ import type { Deadline } from '../../system/deadline.ts';
 import { lsnToText } from '../../core/model/lsn.ts';
 import type { SystemAccount } from '../../system/as-account.ts';
 import { runProgram } from '../../system/run-program.ts';
-import type { WalStretch } from '../wal/wal-segments.ts';
+import type { WalRange } from '../wal/wal-segments.ts';
 
-/** A relation by the numbers that WAL knows it by. */
+/** A relation as WAL records identify it. */
 export interface FileNode {
   readonly tablespace: string;
   readonly database: string;
   readonly file: string;
 }
 
-/** Counts what a stretch of WAL does, from pg_waldump's lines as they come. */
+/** Counts transactions and modified relations in the streamed output of pg_waldump. */
 export class WalSummary {
   committed = 0;
   aborted = 0;
@@ -26,7 +26,7 @@ export class WalSummary {
     for (const line of lines) this.#count(line);
   }
 
-  /** Most touched first. */
+  /** The most modified relations come first. */
   relations(): readonly (FileNode & { readonly records: number })[] {
     return [...this.#relations]
       .map(([key, records]) => {
@@ -55,10 +55,12 @@ export interface DumpPlace {
   readonly deadline: Deadline;
 }
 
-/** Adds a stretch to a summary. A note says why it may lack something; reading up to the end of the WAL is no failure. */
+/**
+ * Adds a WAL range to a summary. Returns a note if it may be incomplete. Reaching the end of the WAL is not a failure.
+ */
 export async function summarize(
   summary: WalSummary,
-  { timeline, begin, end }: WalStretch,
+  { timeline, begin, end }: WalRange,
   { program, walDir, runAs, deadline }: DumpPlace,
 ): Promise<string | undefined> {
   const args = [`--path=${walDir}`, `--timeline=${timeline}`, `--start=${lsnToText(begin)}`, `--end=${lsnToText(end)}`];
@@ -79,7 +81,7 @@ export async function summarize(
     : `timeline ${timeline}: pg_waldump could not read the WAL: ${result.stderr.trim().slice(0, 300)}`;
 }
 
-/** As the record lists it, where no name could be found. */
+/** The record's entry for a relation whose name is unknown. */
 export function unnamed({ database, file, records }: FileNode & { readonly records: number }): TouchedRelation {
   return { name: `${database}/${file}`, records };
 }

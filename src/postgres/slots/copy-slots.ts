@@ -21,13 +21,13 @@ interface Copy {
 
 interface Copies {
   readonly states: readonly SlotState[];
-  /** Why others are not copied, or of no use yet. */
+  /** Why the other slots were not copied, or are not usable yet. */
   readonly flaws: readonly string[];
 }
 
 /**
- * Logical slots of the leader, put into this standby's directory while it is stopped for a moment; then it is started again.
- * One that cannot be copied fails the job, after the others are.
+ * Copies the leader's logical slots into this standby's directory, which takes a restart. If one slot cannot be copied,
+ * the job fails after copying the others.
  */
 export async function copySlots(context: JobContext, job: CopySlots): Promise<JobFacts> {
   context.progress(`reading the logical slots ${namesOf(job.slots)} from ${job.from.member}`);
@@ -53,7 +53,10 @@ function namesOf(slots: readonly { readonly name: string }[]): string {
   return slots.map(({ name }) => name).join(', ');
 }
 
-/** How many more it may have, now and after the restart: a server that finds too many does not start, and none can be dropped then. */
+/**
+ * The number of free slots, both now and after the restart. A server with too many slots does not start, and they
+ * cannot be dropped then.
+ */
 async function roomForSlots({ options, deadline }: JobContext, { settings }: CopySlots): Promise<number> {
   const text = "SELECT current_setting('max_replication_slots') AS most, count(*) AS used FROM pg_replication_slots";
   const [row] = await withConnection(localPlace(options), 'slots', deadline, (sql) => sql.query(text, deadline));
@@ -61,7 +64,7 @@ async function roomForSlots({ options, deadline }: JobContext, { settings }: Cop
   return Math.min(most, Number(settings.parameters['max_replication_slots'] ?? most)) - Number(row?.['used']);
 }
 
-/** Everything that could speak against it is found out before the server is stopped. */
+/** Makes every check before the server is stopped. */
 async function readCopies(context: JobContext, { from, slots }: CopySlots, room: number): Promise<Copies> {
   const { options, deadline } = context;
   const place = { ...from.upstream, database: options.database, login: rewindLogin(context) };
@@ -100,7 +103,7 @@ async function assertSource(context: JobContext, member: string, sql: SqlConnect
     );
 }
 
-/** One that is defined otherwise than it should be would have to be thrown away and copied again for ever. */
+/** Skips a slot that differs from its configuration, which would be dropped and copied again forever. */
 async function readCopy({ options, deadline }: JobContext, slot: LogicalSlotCopy, sql: SqlConnection): Promise<Copy> {
   const { name, database, plugin } = slot;
   const text =
@@ -119,11 +122,13 @@ async function readCopy({ options, deadline }: JobContext, slot: LogicalSlotCopy
   const state = { name, bytes: Buffer.from(textOf(row['state']), 'base64') };
   if (await hasWal(options.dataDir, textOf(row['segment']))) return { state };
   const flaw = `the slot ${name} needs WAL that this member does not have; it will be copied again once its consumer has advanced it on the leader`;
-  // Without any copy a promotion would make the slot anew, and its consumer would miss changes without an error.
+  // Without any copy, a promotion would re-create the slot, and its consumer would silently miss changes.
   return slot.isThere ? { flaw } : { state, flaw };
 }
 
-/** A slot decodes from where its oldest transaction began. A standby that was cloned after that has no use for a copy yet. */
+/**
+ * A slot decodes from the start of its oldest transaction. A standby that was cloned after that cannot use a copy yet.
+ */
 async function hasWal(dataDir: string, segment: string): Promise<boolean> {
   const files = await readdir(join(dataDir, 'pg_wal'));
   return segment !== '' && files.some((file) => file.length === 24 && file.endsWith(segment));

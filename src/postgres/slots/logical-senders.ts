@@ -10,12 +10,15 @@ const AGAIN_MS = 250;
 const QUERY = `SELECT slot_name::text AS slot, active_pid AS pid FROM pg_replication_slots
   WHERE slot_type = 'logical' AND active_pid IS NOT NULL`;
 
-/** A process that serves the consumer of a logical slot. The shutdown checkpoint waits until that has confirmed everything. */
+/** A walsender for a logical slot. The shutdown checkpoint waits until its consumer has confirmed everything. */
 export interface LogicalSender extends PostmasterId {
   readonly slot: string;
 }
 
-/** To be asked before the shutdown, in which the server answers nobody. None, where it does not answer at once. */
+/**
+ * Call this before the shutdown, during which the server accepts no queries. Returns none if it does not respond at
+ * once.
+ */
 export async function logicalSenders(context: JobContext, postmaster: PostmasterId): Promise<readonly LogicalSender[]> {
   const deadline = atMost(context.deadline, ASK_MS);
   const rows = await context.reader
@@ -29,23 +32,23 @@ export async function logicalSenders(context: JobContext, postmaster: Postmaster
 }
 
 /**
- * Ends them after the delay, unless what it returns is called first. Their slots stay where they were last confirmed: the consumers
- * go on from there.
+ * Terminates the walsenders after the delay, unless the returned function is called first. Consumers later resume from
+ * their last confirmed position.
  */
 export function endLogicalSenders(
   { options }: JobContext,
   senders: readonly LogicalSender[],
   delayMs: number,
 ): CancelTimer {
-  // Again and again: one whose socket is full hangs in telling its consumer of the first signal.
-  const insist = (): void => {
+  // Repeated, because a walsender with a full socket blocks while reporting the first signal to its consumer.
+  const terminate = (): void => {
     for (const { pid } of senders.filter(isAlive)) signal(pid, 'SIGTERM');
-    callOff = options.clock.after(AGAIN_MS, insist);
+    cancel = options.clock.after(AGAIN_MS, terminate);
   };
-  let callOff = options.clock.after(delayMs, () => {
+  let cancel = options.clock.after(delayMs, () => {
     for (const { slot } of senders.filter(isAlive))
       options.note?.(`disconnecting the consumer of logical slot ${slot}, which is delaying the shutdown`, 'WARNING');
-    insist();
+    terminate();
   });
-  return () => callOff();
+  return () => cancel();
 }

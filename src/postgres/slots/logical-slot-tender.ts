@@ -9,9 +9,9 @@ import { literal, SqlFailure, withConnection } from '../sql/sql-connection.ts';
 import { localPlace } from '../sql/sql-places.ts';
 import { slotsWithoutWal } from './slot-wal.ts';
 
-/** Creating waits for every transaction that runs; then it is tried again. */
+/** Creating a slot waits for all running transactions. After this timeout it is retried. */
 const TEND_MS = 60_000;
-/** The WAL that the slot needs is not here, or it was invalidated. */
+/** SQLSTATEs for a slot that lacks its WAL or was invalidated. */
 const BROKEN_CODES: ReadonlySet<string | undefined> = new Set(['58P01', '55000']);
 
 const CHECK_AGAIN_MS = 5_000;
@@ -24,7 +24,7 @@ interface WalCheck {
   againAtMs?: number;
 }
 
-/** Creates and advances logical slots beside everything else: both may take long, and nothing may wait for them. */
+/** Creates and advances logical slots in the background, because both can be slow and nothing may wait for them. */
 export class LogicalSlotTender {
   readonly #options: PostgresOptions;
   readonly #onTended: () => void;
@@ -39,7 +39,7 @@ export class LogicalSlotTender {
     this.#onTended = onTended;
   }
 
-  /** Does nothing while the last work is not done. */
+  /** Does nothing while the previous work is still running. */
   tend(work: readonly LogicalSlotWork[]): void {
     if (this.#isBusy || this.#end.signal.aborted) return;
     this.#isBusy = true;
@@ -49,7 +49,9 @@ export class LogicalSlotTender {
     });
   }
 
-  /** Slots that this very server could not use; one that was started anew may have been given them anew. */
+  /**
+   * Slots that this postmaster could not use. A restart clears the list, because the slots may have been copied again.
+   */
   broken(postmaster: PostmasterId | undefined): Readonly<Record<string, string>> {
     const server = postmaster === undefined ? '' : `${postmaster.pid} ${postmaster.startTicks}`;
     if (server !== this.#server) this.#broken = {};

@@ -6,7 +6,7 @@ const DUPLICATE_OBJECT = '42710';
 const UNDEFINED_OBJECT = '42704';
 const OBJECT_IN_USE = '55006';
 
-/** Keeps WAL from now on, not only from the first connection through it. */
+/** The slot reserves WAL immediately, not only from its first connection. */
 export async function createPhysicalSlot(sql: Sql, name: string, deadline: Deadline): Promise<void> {
   const text = `SELECT pg_create_physical_replication_slot(${literal(name)}, true)`;
   await runUnless(DUPLICATE_OBJECT, sql, text, deadline);
@@ -16,7 +16,7 @@ export async function dropSlot(sql: Sql, name: string, deadline: Deadline): Prom
   await runUnless(UNDEFINED_OBJECT, sql, `SELECT pg_drop_replication_slot(${literal(name)})`, deadline);
 }
 
-/** Physical slots only. A slot that is in use moves by itself. */
+/** Skips slots that are in use, which advance by themselves. */
 export async function advancePhysicalSlots(
   sql: Sql,
   to: Readonly<Record<string, Lsn>>,
@@ -32,7 +32,7 @@ export async function advancePhysicalSlots(
   }
 }
 
-/** The code says that it was so already. */
+/** Ignores the SQLSTATE that means the change was already made. */
 async function runUnless(code: string, sql: Sql, text: string, deadline: Deadline): Promise<void> {
   try {
     await sql.query(text, deadline);

@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import type { PostgresOptions } from '../options.ts';
 import { type FileOwner, exists, syncDirectory } from '../../system/write-file.ts';
 
-/** The state of a slot as PostgreSQL keeps it in a file, whole. */
+/** The contents of a slot's state file. */
 export interface SlotState {
   readonly name: string;
   readonly bytes: Buffer;
 }
 
 /**
- * Puts a slot into a stopped server's directory, whole or not at all, in place of one of that name. What an interruption
- * leaves ends with .tmp: PostgreSQL clears such directories away when it starts.
+ * Atomically creates or replaces a slot in a stopped server's directory. An interruption leaves only directories that
+ * end in .tmp, which PostgreSQL removes at startup.
  */
 export async function putSlotFile(options: PostgresOptions, { name, bytes }: SlotState): Promise<void> {
   const dir = join(options.dataDir, 'pg_replslot');

@@ -2,7 +2,7 @@ import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { Login } from '../options.ts';
 
-/** What to do about a refusal by another member, as far as its text tells; empty where it does not. */
+/** Recognizes a refusal by another server in a tool's output, which has no SQLSTATE. */
 export function accessProblem(
   stderr: string,
   detail: string,

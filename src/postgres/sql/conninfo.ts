@@ -2,7 +2,7 @@ import type { FollowTarget } from '../../core/model/job.ts';
 import type { Upstream } from '../../core/model/local-postgres.ts';
 import { type Login, type PostgresOptions, pgpassFileOf } from '../options.ts';
 
-/** libpq's keyword form. No password ever stands in it: it is read from the pgpass file that it names. */
+/** Builds a libpq keyword/value string. It never contains the password, which is read from the pgpass file. */
 export function conninfo(pairs: Readonly<Record<string, string | number | undefined>>): string {
   return Object.entries(pairs)
     .filter((pair): pair is [string, string | number] => pair[1] !== undefined && pair[1] !== '')
@@ -10,20 +10,20 @@ export function conninfo(pairs: Readonly<Record<string, string | number | undefi
     .join(' ');
 }
 
-/** From which version on libpq knows a keyword; it refuses one that it does not. */
+/** The version in which libpq learned each keyword. It rejects unknown ones. */
 const SINCE: Readonly<Record<string, number>> = {
   channel_binding: 13,
   sslpassword: 13,
   sslcrldir: 14,
   sslnegotiation: 17,
 };
-/** That of the contract: a Patroni that finds another line restarts the receiver. */
+/** Patroni's order. A Patroni that finds a different line restarts the WAL receiver. */
 const ORDER = (
   'dbname user passfile host port sslmode sslcert sslkey sslpassword sslrootcert sslcrl sslcrldir application_name ' +
   'krbsrvname gssencmode channel_binding target_session_attrs sslnegotiation'
 ).split(' ');
 
-/** `pairs`, and over them who logs in and how, as far as that version knows of it. */
+/** `pairs`, overridden by the login's user and options, without the keywords that this version does not know. */
 export function loginConninfo(
   login: Login,
   pairs: Readonly<Record<string, string | number | undefined>>,
@@ -34,7 +34,7 @@ export function loginConninfo(
   return conninfo(Object.fromEntries(known.map((key) => [key, all[key]])));
 }
 
-/** What a standby streams with. */
+/** A standby's primary_conninfo. */
 export function primaryConninfo(options: PostgresOptions, follow: FollowTarget, majorVersion: number): string {
   const { replication } = options;
   const pairs = {
@@ -53,7 +53,7 @@ export function primaryConninfo(options: PostgresOptions, follow: FollowTarget, 
   return loginConninfo(replication, pairs, majorVersion);
 }
 
-/** The same upstream under the same name, with the login as it is configured now. */
+/** Keeps the upstream and application_name, and applies the currently configured login. */
 export function withLoginOf(options: PostgresOptions, text: string, majorVersion: number): string {
   const upstream = upstreamFromConninfo(text);
   const applicationName = conninfoPairs(text).get('application_name');
@@ -61,12 +61,12 @@ export function withLoginOf(options: PostgresOptions, text: string, majorVersion
   return primaryConninfo(options, { member: '', upstream, slot: undefined, remote: { applicationName } }, majorVersion);
 }
 
-/** Of several hosts the one that accepts writes is meant. */
+/** With several hosts, selects the one that accepts writes. */
 export function sessionAttributes({ upstream }: FollowTarget, majorVersion: number): string | undefined {
   return upstream.host.includes(',') && majorVersion >= 10 ? 'read-write' : undefined;
 }
 
-/** Where a conninfo leads; undefined where it is empty or names no host. */
+/** The host and port of a conninfo, or undefined if it names no host. */
 export function upstreamFromConninfo(text: string): Upstream | undefined {
   const pairs = conninfoPairs(text);
   const host = pairs.get('host') ?? pairs.get('hostaddr');

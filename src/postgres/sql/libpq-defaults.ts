@@ -1,4 +1,4 @@
-// What libpq takes from the environment and the home directory when a connection string does not say it.
+// The defaults that libpq takes from the environment and the home directory.
 import { readFile, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';

@@ -3,7 +3,7 @@ import type { Problem } from '../../errors/problem.ts';
 import type { PostgresOptions } from '../options.ts';
 import { SqlFailure } from './sql-connection.ts';
 
-/** A server that runs but does not let our superuser in: by password, pg_hba, role or database. */
+/** Whether the server refused the login because of the password, pg_hba.conf, the role or the database. */
 export function isLoginRefusal(error: unknown): boolean {
   return error instanceof SqlFailure && error.code !== undefined && /^(28|3D)/.test(error.code);
 }

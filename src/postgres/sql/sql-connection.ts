@@ -14,17 +14,19 @@ export interface SqlPlace {
   readonly port: number;
   readonly database: string;
   readonly login: Login;
-  /** `database`: a replication connection that pg_hba treats as one to that database; `true`: one that it calls "replication". */
+  /**
+   * Opens a replication connection. pg_hba.conf matches `database` by the database name, and `true` as "replication".
+   */
   readonly replication?: 'database' | 'true';
 }
 
-/** With a name it is planned once for a connection. */
+/** A named statement is prepared once per connection. */
 export type Statement = string | { readonly name: string; readonly text: string };
 
-/** Runs statements, on whichever connection. */
+/** Runs statements on some connection. */
 export type Sql = Pick<SqlConnection, 'query' | 'value'>;
 
-/** What PostgreSQL, or the way to it, answered instead of a result. */
+/** An error from PostgreSQL or from the connection to it. */
 export class SqlFailure extends Error {
   override readonly name = 'SqlFailure';
   /** SQLSTATE or the system's code (ECONNREFUSED, ENOENT); undefined for a missed deadline. */
@@ -36,17 +38,17 @@ export class SqlFailure extends Error {
   }
 }
 
-/** Longer than any budget of ours: what the server does to a statement whose asker has gone. */
+/** Longer than any of the agent's timeouts. It ends statements whose client has disconnected. */
 const STATEMENT_TIMEOUT_MS = 5_000;
-/** Who was refused without TLS and let in with it: each refusal is a line in the server's log. */
+/** Logins that were refused without TLS and accepted with it. Each refusal adds a line to the server's log. */
 const needsTls = new Set<string>();
-/** Certificates may lie on a disk that does not answer. */
+/** Certificates may be on a hung disk. */
 const certificateReads = new OneAtATime();
 const passwordReads = new OneAtATime();
 
 /**
- * One connection, without hidden reconnecting. A question that misses its deadline ends the connection, because the driver
- * would keep every later one waiting behind it.
+ * One connection that never reconnects. A statement that misses its deadline closes the connection, because the driver
+ * would queue all later statements behind it.
  */
 export class SqlConnection {
   readonly #client: Client;
@@ -90,7 +92,7 @@ export class SqlConnection {
       password: () => passwordFor(place, deadline),
     });
     const connection = new SqlConnection(client, socket);
-    client.on('error', () => connection.destroy()); // Lost; whoever asks next is told.
+    client.on('error', () => connection.destroy()); // The next statement reports the loss.
     client.on('end', () => {
       connection.#isOpen = false;
     });
@@ -123,7 +125,7 @@ export class SqlConnection {
     return 'processID' in client && typeof client.processID === 'number' ? client.processID : undefined;
   }
 
-  /** The rows of a statement, as texts by column. */
+  /** The rows of a statement, keyed by column name. */
   async query(text: Statement, deadline: Deadline): Promise<readonly Record<string, unknown>[]> {
     const result = await this.#within(this.#client.query<Record<string, unknown>>(text), deadline, 'a statement');
     return result.rows;
@@ -168,7 +170,7 @@ export class SqlConnection {
   }
 }
 
-/** Opens a connection for one piece of work and closes it whatever comes of it. */
+/** Opens a connection for `work`, and always closes it. */
 export async function withConnection<T>(
   place: SqlPlace,
   purpose: string,
@@ -248,18 +250,18 @@ function codeOf(error: unknown): string | undefined {
   return typeof error.code === 'string' ? error.code : undefined;
 }
 
-/** The connection is still good: the server refused one statement. */
+/** Whether only the statement failed, so that the connection is still usable. */
 function isStatementError(error: unknown): boolean {
   const code = codeOf(error);
   return code !== undefined && /^[0-9A-Z]{5}$/.test(code) && !/^(08|57P)/.test(code);
 }
 
-/** The server answers, and has no connection left. */
-export function isCrowded(error: unknown): boolean {
+/** Whether the server has no free connection. */
+export function isTooManyConnections(error: unknown): boolean {
   return error instanceof SqlFailure && error.code === '53300';
 }
 
-/** The postmaster answers, and turns everybody away: it starts, stops or recovers. */
+/** Whether the postmaster refuses all connections because it is starting, stopping or recovering. */
 export function cannotConnectNow(error: unknown): boolean {
   return error instanceof SqlFailure && error.code === '57P03';
 }

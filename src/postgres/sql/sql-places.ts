@@ -2,7 +2,7 @@ import type { Upstream } from '../../core/model/local-postgres.ts';
 import type { PostgresOptions } from '../options.ts';
 import type { SqlPlace } from './sql-connection.ts';
 
-/** This server, as the superuser: where it is and who that is at the moment of use. */
+/** The superuser connection to the local server. The address and the login are read at each use. */
 export function localPlace(options: PostgresOptions): SqlPlace {
   const where = (): Upstream => options.served?.where(options) ?? { host: options.localHost, port: options.port };
   return {
@@ -19,7 +19,7 @@ export function localPlace(options: PostgresOptions): SqlPlace {
   };
 }
 
-/** Another member, where its timelines can be asked for. */
+/** A replication connection to another server, for reading its timeline history. */
 export function replicationPlace(options: PostgresOptions, upstream: Upstream): SqlPlace {
   return { ...upstream, database: options.database, login: options.replication, replication: 'true' };
 }

@@ -1,4 +1,4 @@
-// libpq's sslmode and its kin, for the connections that the agent makes itself.
+// Implements libpq's TLS options for the agent's own connections.
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
@@ -14,7 +14,7 @@ import { inHome } from './libpq-defaults.ts';
 
 export type Transport = 'plain' | 'tls';
 
-/** In the order in which they are tried. What does not leave the machine is not encrypted unasked: a failover waits for it. */
+/** The transports to try, in order. Local connections try plain first, because a failover waits for them. */
 export function transportsFor(host: string, { options = {} }: Login): readonly [Transport, Transport?] {
   const { sslmode = 'prefer', sslcert } = options;
   if (host.startsWith('/') || sslmode === 'disable') return ['plain'];

@@ -3,7 +3,14 @@ import { type Deadline, deadlineIn, remainingMs, within } from '../../system/dea
 import { OneAtATime } from '../../system/one-at-a-time.ts';
 import { isSameProcess } from '../../system/process-table.ts';
 import { assertServedBy } from '../control/served-by.ts';
-import { isCrowded, type Sql, SqlConnection, SqlFailure, type SqlPlace, type Statement } from './sql-connection.ts';
+import {
+  isTooManyConnections,
+  type Sql,
+  SqlConnection,
+  SqlFailure,
+  type SqlPlace,
+  type Statement,
+} from './sql-connection.ts';
 
 /** How long a statement may stay unanswered, long after its caller gave up, before the connection is closed. */
 const ABANDON_MS = 600_000;
@@ -114,7 +121,7 @@ export class StandingConnection {
     try {
       return await this.#open(this.#place, postmaster, deadline);
     } catch (error) {
-      if (!isCrowded(error)) throw error;
+      if (!isTooManyConnections(error)) throw error;
       return this.#open({ ...this.#place, replication: 'database' }, postmaster, deadline).catch(() => {
         throw error;
       });

@@ -10,7 +10,7 @@ import { writeFileIfChanged } from '../../system/write-file.ts';
 import type { JobContext } from '../jobs/job-context.ts';
 
 export interface ToolLogin {
-  /** Without secrets: it stands in the process list. */
+  /** Contains no secrets, because it appears in the process list. */
   readonly dsn: string;
   readonly env: Readonly<Record<string, string>>;
 }
@@ -18,11 +18,11 @@ export interface ToolLogin {
 interface Wanted {
   readonly login: Login;
   readonly upstream: Upstream;
-  /** Further keywords of libpq. */
+  /** Additional libpq keywords. */
   readonly pairs?: Readonly<Record<string, string | undefined>>;
 }
 
-/** For a program that connects by libpq: its secrets lie in files for as long as the work takes. */
+/** Provides a login to a libpq program. Its secrets are in files that exist only while `work` runs. */
 export async function withToolLogin<T>(
   { options, binaries }: JobContext,
   wanted: Wanted,

@@ -3,12 +3,12 @@ import type { CancelTimer, Clock } from '../../ports/clock.ts';
 import { deadlineIn } from '../../system/deadline.ts';
 import type { StatusReader } from './status-reader.ts';
 
-const LOOK_EVERY_MS = 200;
+const POLL_MS = 200;
 const ANSWER_MS = 1_000;
 const BEHIND = `SELECT count(*)::text AS behind FROM pg_stat_replication
   WHERE state IN ('startup', 'catchup') AND pid <> pg_backend_pid()`;
 
-/** Tells when a standby that was catching up streams. The server itself tells nobody, so it is asked while there is one. */
+/** Reports when a standby has caught up. The server sends no notification, so it is polled while one is catching up. */
 export class CatchUpWatch {
   readonly #clock: Clock;
   readonly #reader: StatusReader;
@@ -32,7 +32,7 @@ export class CatchUpWatch {
   }
 
   #lookLater(postmaster: PostmasterId, before: number): void {
-    this.#cancelTimer = this.#clock.after(LOOK_EVERY_MS, () => {
+    this.#cancelTimer = this.#clock.after(POLL_MS, () => {
       void this.#look(postmaster, before);
     });
   }
@@ -50,7 +50,7 @@ export class CatchUpWatch {
       const deadline = deadlineIn(this.#clock, ANSWER_MS);
       return Number(await this.#reader.sql(postmaster).value(BEHIND, 'behind', deadline));
     } catch {
-      return undefined; // The next observation finds out more.
+      return undefined; // The next observation tries again.
     }
   }
 }

@@ -2,7 +2,10 @@ import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { bytesWritten, childrenOf } from '../../system/process-table.ts';
 
-/** Whether the checkpointer of a server that answers nobody any more gets on: it writes, or waits for the disk. */
+/**
+ * Tracks whether the checkpointer is making progress (writing or waiting for the disk) while the server accepts no
+ * queries.
+ */
 export class CheckpointWork {
   readonly #clock: Clock;
   readonly #postmaster: PostmasterId;
@@ -15,7 +18,7 @@ export class CheckpointWork {
     this.#workedMs = clock.bootMs();
   }
 
-  /** Since the last of these calls that found it at work. */
+  /** The time since the last call that saw progress. */
   idleMs(): number {
     const [checkpointer] = childrenOf(this.#postmaster, (title) => /: checkpointer( |$)/.test(title));
     const written = checkpointer && bytesWritten(checkpointer.pid);

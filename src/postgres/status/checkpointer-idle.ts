@@ -3,7 +3,7 @@ import { hasPendingSignal, readProcess } from '../../system/process-table.ts';
 import type { ServerAccess } from './server-access.ts';
 import { activityOf, type StatusAnswer } from './status-answer.ts';
 
-/** The event in which the checkpointer waits for something to do; during a checkpoint it never waits in it. */
+/** The wait event of an idle checkpointer. It never occurs during a checkpoint. */
 const IDLE = 'CheckpointerMain';
 const SIGHUP = 1;
 
@@ -12,26 +12,26 @@ const PROOF_QUERY = `SELECT wait_event AS "waitsFor" FROM pg_stat_activity WHERE
  * Sessions that wait for the standbys of the previous setting are released when a standby of the new one next acknowledges WAL.
  * One that is caught up would stay silent for wal_receiver_status_interval. This commit itself waits for no standby.
  */
-const WRITE_LITTLE = `SELECT set_config('synchronous_commit', 'off', true), txid_current()`;
+const SMALL_COMMIT = `SELECT set_config('synchronous_commit', 'off', true), txid_current()`;
 
 /**
- * Knows whether the checkpointer has taken note of the last configuration load. It holds the switch that makes commits wait
- * at all, and during a forced checkpoint it reads nothing, while SHOW tells the new value to everybody.
+ * Tracks whether the checkpointer has read the last reload. It sets the flag that makes commits wait for standbys, and
+ * it does not reload during an immediate checkpoint, although SHOW already returns the new value.
  *
- * The proof for a load: (1) after it was seen, the postmaster has finished signalling its children;
- * (2) then the checkpointer has no SIGHUP left to take and sleeps; (3) then it waits in its main loop. A process
- * that took the signal left the wait it was in, so the wait seen in (3) began after it had read the configuration.
+ * The proof: (1) after the reload was seen, the postmaster has finished signalling its children; (2) then the
+ * checkpointer has no pending SIGHUP and is asleep; (3) then it is waiting in its main loop. Taking the signal ends any
+ * wait, so the wait in (3) began after it read the configuration.
  */
 export class CheckpointerIdle {
-  /** The time of the last load that is proven. */
+  /** The time of the last proven reload. */
   #proven: string | undefined;
 
-  /** A new server knows nothing of what was proven for the last one. */
+  /** Call this for a new postmaster, to which earlier proofs do not apply. */
   forget(): void {
     this.#proven = undefined;
   }
 
-  /** Whether it is proven for the load that the answer was given under; tries to prove it where the checkpointer looks idle. */
+  /** Whether the reload in the status is proven. Attempts the proof if the checkpointer looks idle. */
   async isProven(answer: StatusAnswer, server: ServerAccess, deadline: Deadline): Promise<boolean> {
     if (this.wasProven(answer)) return true;
     const checkpointer = activityOf(answer, 'checkpointer');
@@ -39,12 +39,12 @@ export class CheckpointerIdle {
     try {
       await this.#prove(checkpointer.pid, answer, server, deadline);
     } catch {
-      return false; // Not proven, which is all that was asked.
+      return false; // An error only means that it is not proven.
     }
     return this.wasProven(answer);
   }
 
-  /** Without trying to: where it is so, all that the answer tells is later than the proof. */
+  /** Does not attempt the proof. If true, everything in the status was read after the proof. */
   wasProven(answer: StatusAnswer): boolean {
     return this.#proven === answer.loadedAt;
   }
@@ -62,7 +62,7 @@ export class CheckpointerIdle {
     });
     if (hasSlept !== true || (await server.sql.value(PROOF_QUERY, 'waitsFor', deadline)) !== IDLE) return;
     this.#proven = loadedAt;
-    if (!standby) await server.sql.query(WRITE_LITTLE, deadline);
+    if (!standby) await server.sql.query(SMALL_COMMIT, deadline);
   }
 }
 

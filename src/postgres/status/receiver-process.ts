@@ -4,26 +4,26 @@ import { childrenOf, isAlive } from '../../system/process-table.ts';
 import { ProcessWatch } from '../../system/process-watch.ts';
 
 /**
- * Receivers of the postmaster, be they connecting, streaming or waiting. pg_stat_wal_receiver hides one that is still
- * connecting, which streams as soon as a frozen upstream thaws.
+ * The postmaster's WAL receivers in any state. pg_stat_wal_receiver hides one that is still connecting, which starts
+ * streaming as soon as a frozen upstream resumes.
  */
 export function receiverProcesses(postmaster: PostmasterId): readonly PostmasterId[] {
   return childrenOf(postmaster, isReceiverTitle);
 }
 
-/** Children of which nothing tells yet, or any more, what they are: just forked, or about to be gone. */
-export function namelessChildren(postmaster: PostmasterId): readonly PostmasterId[] {
+/** Children without a PostgreSQL title, because they were just forked or are exiting. */
+export function untitledChildren(postmaster: PostmasterId): readonly PostmasterId[] {
   return childrenOf(postmaster, (title) => !title.startsWith('postgres: '));
 }
 
-/** Reads `postgres: walreceiver …`, with the cluster's name before it where there is one. */
+/** Matches `postgres: walreceiver …`, with or without cluster_name. */
 export function isReceiverTitle(text: string): boolean {
   return /^postgres: (?:.*: )?walreceiver(?: +(?:idle|restarting|streaming|waiting).*)?$/.test(text);
 }
 
 const WATCH_EVERY_MS = 50;
 
-/** Remembers the receiver, because looking for one costs a reading of the whole process table, and tells when it ends. */
+/** Caches the WAL receiver, because finding it can read the whole process table, and reports when it exits. */
 export class ReceiverWatch {
   readonly #watch: ProcessWatch;
   #known: PostmasterId | undefined;

@@ -5,17 +5,17 @@ import { messagesIn } from '../diagnosis/log-messages.ts';
 import type { PostgresOptions } from '../options.ts';
 import { lastLines } from '../../system/run-program.ts';
 
-/** At a start, a log longer than this moves aside; the one before it goes. */
+/** At startup a larger log is rotated, replacing the previous old log. */
 const LOG_BYTES_MAX = 32 * 1024 * 1024;
 const QUOTED_LINES = 10;
 
-/** Where the server's own output goes. A file, so that the server outlives the agent that started it. */
+/** The server's output goes to a file, so that the server can outlive the agent. */
 export async function serverLogPath(options: PostgresOptions): Promise<string> {
   await mkdir(options.stateDir, { recursive: true, mode: 0o700 });
   return join(options.stateDir, 'postgres.log');
 }
 
-/** Where the next line will stand, so that what a start writes can be told from what was there. */
+/** Rotates a large log, and returns the offset at which the output of this start begins. */
 export async function prepareServerLog(path: string): Promise<number> {
   const size = await sizeOf(path);
   if (size <= LOG_BYTES_MAX) return size;

@@ -8,11 +8,11 @@ import { type SqlPlace, withConnection } from '../sql/sql-connection.ts';
 import type { StatusAnswer } from './status-answer.ts';
 import { segmentName } from '../wal/wal-segments.ts';
 
-/** Timeline of the last WAL record that a standby holds, and how far it reaches. */
+/** The timeline and the end of the last WAL record that a standby has. */
 export interface HeldWal {
   readonly timeline: number;
   readonly lsn: Lsn;
-  /** False: on which timeline the received, not yet replayed end stands could not be told. */
+  /** False if the timeline of received but unreplayed WAL could not be determined. */
   readonly isCertain: boolean;
 }
 
@@ -22,12 +22,11 @@ interface Identity {
 }
 
 /**
- * The receiver names its timeline before it has received anything on it, pg_control lags, and a history file in pg_wal may
- * belong to somebody else's future. What can be trusted:
- * - the receiver's timeline, once what it flushed lies behind that timeline's beginning;
- * - else the server itself, asked over a replication connection: it tells the timeline of the last record *replayed*, with
- *   the position up to which WAL of that timeline is held;
- * - without a login, the last certain result: a standby stores a timeline's history file before it holds any of its WAL.
+ * Finds a standby's timeline. The WAL receiver reports a timeline before it has received anything on it, pg_control
+ * lags, and a history file in pg_wal may describe another server's timeline. These sources are reliable:
+ * - the receiver's timeline, once it has flushed WAL past the start of that timeline;
+ * - IDENTIFY_SYSTEM, which returns the timeline of the last *replayed* record and the end of the local WAL on it;
+ * - without a login, the last certain result: a standby stores a timeline's history file before any of its WAL.
  */
 export class StandbyTimeline {
   readonly #dataDir: string;
@@ -71,7 +70,7 @@ export class StandbyTimeline {
     const identified = this.#identify(`${answer.startedAt} ${received} ${end}`, deadline);
     const { timeline, lsn } = await (last === undefined ? identified : identified.catch(() => last));
     if (lsn >= end) return { timeline, lsn, isCertain: true };
-    // Something is held beyond, on a timeline that replay has not reached.
+    // The standby has further WAL, on a timeline that replay has not reached.
     const next = await this.#writtenAfter(timeline, received, BigInt(answer.segmentBytes));
     return next === undefined ? { timeline, lsn, isCertain: false } : { timeline: next, lsn: end, isCertain: true };
   }
@@ -112,7 +111,9 @@ export class StandbyTimeline {
     return identity;
   }
 
-  /** The one timeline that continues `timeline` below `received` and of which the page before `received` was written here. */
+  /**
+   * The timeline that continues `timeline` before `received`, and whose page just before `received` is on disk here.
+   */
   async #writtenAfter(timeline: number, received: Lsn, segmentBytes: bigint): Promise<number | undefined> {
     let found: number | undefined;
     for (let next = timeline + 1; ; next += 1) {
@@ -127,7 +128,7 @@ export class StandbyTimeline {
 
 const PAGE_BYTES = 8_192n;
 
-/** Whether the page that ends the WAL at `end` stands in the timeline's segment; a recycled segment holds other addresses. */
+/** Whether the timeline's segment has the page that ends at `end`. A recycled segment has other page addresses. */
 async function hasPage(dataDir: string, timeline: number, end: Lsn, segmentBytes: bigint): Promise<boolean> {
   const pageAt = ((end - 1n) / PAGE_BYTES) * PAGE_BYTES;
   const file = join(dataDir, 'pg_wal', segmentName(timeline, pageAt, segmentBytes));

@@ -6,7 +6,7 @@ import type { Sql } from '../sql/sql-connection.ts';
 
 const CONTROLLED = COMMAND_LINE_PARAMETERS.map(({ name }) => `'${name}'`).join(', ');
 
-/** What the files say stands in the last line that sets it; `?` where nobody can tell. */
+/** The pending value is the last one in the files, or `?` if it is unknown. */
 const QUERY = `SELECT coalesce(json_agg(json_build_object('name', s.name, 'value', current_setting(s.name), 'pending',
     CASE WHEN s.pending_restart THEN coalesce(
       (SELECT f.setting FROM pg_file_settings f WHERE f.name = s.name ORDER BY f.seqno DESC LIMIT 1), '?') END)), '[]')::text AS found
@@ -19,7 +19,7 @@ const found = z.array(
     .transform(({ name, value, pending }): StartupParameter => ({ name, value, pending: pending ?? undefined })),
 );
 
-/** Asked once for each loading of the configuration: in between nothing of it changes, and files need not be read again. */
+/** Queried once per reload. The result cannot change in between, and the query reads the configuration files. */
 export class StartupParameters {
   #loadedAt: string | undefined;
   #found: readonly StartupParameter[] | undefined;
@@ -29,7 +29,7 @@ export class StartupParameters {
     this.#found = undefined;
   }
 
-  /** undefined: not known, which keeps nobody from anything. */
+  /** Returns undefined if the query fails, which blocks nothing. */
   async of(connection: Sql, loadedAt: string, deadline: Deadline): Promise<readonly StartupParameter[] | undefined> {
     if (this.#loadedAt === loadedAt) return this.#found;
     try {

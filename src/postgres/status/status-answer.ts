@@ -7,7 +7,7 @@ const optionalLsn = z
   .nullable()
   .transform((text) => (text === null ? undefined : lsnFromText(text)));
 
-/** Of 32 bits; JSON has it as text. */
+/** A 32-bit transaction ID, which JSON represents as text. */
 const optionalXid = z
   .union([z.string().regex(/^\d{1,10}$/), z.number()])
   .nullish()
@@ -18,7 +18,7 @@ const optionalText = z
   .nullable()
   .transform((text) => text ?? undefined);
 
-/** A walsender's process, and what it tells. */
+/** A walsender's pid and its row in pg_stat_replication. */
 const sender = z
   .object({
     pid: z.number(),
@@ -52,7 +52,7 @@ const flag = z
   .nullish()
   .transform((value) => value ?? undefined);
 
-/** A row of pg_replication_slots; what an older version does not have is absent. */
+/** A row of pg_replication_slots. Older versions lack some columns. */
 const slot = z
   .object({
     slot_name: z.string(),
@@ -140,7 +140,7 @@ const statusAnswer = z.object({
   activity: z.array(z.object({ kind: z.string(), pid: z.number(), waitsFor: optionalText })),
 });
 
-/** What the server answered to STATUS_QUERY. */
+/** The parsed result of STATUS_QUERY. */
 export type StatusAnswer = z.output<typeof statusAnswer>;
 export type SenderRow = StatusAnswer['senders'][number];
 export type Activity = StatusAnswer['activity'][number];

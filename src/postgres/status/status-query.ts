@@ -1,10 +1,8 @@
-/** One question for everything that a running server can tell, so that all of it belongs to one moment. */
-
 /** Whole rows, because each version has more columns than the one before. */
 const SLOTS = `(SELECT coalesce(json_agg(row_to_json(r) ORDER BY slot_name), '[]')
   FROM pg_replication_slots r WHERE NOT temporary)`;
 
-/** A connection's slot is the one that its very process holds: names are not standbys. */
+/** A connection's slot is matched by pid, because a name does not identify a standby. */
 const SENDERS = `(SELECT coalesce(json_agg(json_build_object(
     'pid', s.pid, 'name', s.application_name, 'user', s.usename, 'clientAddress', host(s.client_addr), 'state', s.state,
     'syncState', s.sync_state, 'syncPriority', s.sync_priority, 'writeLsn', s.write_lsn::text,
@@ -22,10 +20,12 @@ const ACTIVITY = `(SELECT coalesce(json_agg(json_build_object('kind', backend_ty
   FROM pg_stat_activity WHERE backend_type IN ('checkpointer', 'startup'))`;
 
 /**
- * A promotion may happen while it runs. Whether the server is a standby is read once, and what is asked after it works on a
- * server that has just ceased to be one. The timeline is taken from the WAL being written: pg_control lags behind it.
- * Positions come after what they are judged by: what was received after whether a receiver is there, what was replayed
- * after whether replay is at its end, what was flushed after whom the walsenders take for synchronous.
+ * Reads the whole status in one query, so that it describes one moment. A promotion can happen meanwhile, so the role
+ * is read once, and the standby functions also work on a server that was just promoted. The timeline comes from the
+ * current WAL file, because pg_control lags.
+ *
+ * Each position is read after the fact that qualifies it: the received position after the receiver's state, the
+ * replayed position after the startup process's wait event, and the flushed position after the walsenders' sync state.
  */
 export const STATUS_QUERY = `WITH role AS MATERIALIZED (SELECT pg_is_in_recovery() AS standby)
 SELECT json_build_object(

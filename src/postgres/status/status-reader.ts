@@ -15,10 +15,10 @@ import { activityOf, type StatusAnswer, statusAnswerFromText } from './status-an
 import { STATUS_QUERY } from './status-query.ts';
 import { WalsendersRead } from './walsenders-read.ts';
 
-/** Events in which the startup process waits for WAL from elsewhere, having replayed all that it has. */
+/** Wait events of a startup process that has replayed all local WAL and is waiting for more. */
 const WAITS_FOR_MORE = new Set(['RecoveryWalStream', 'RecoveryRetrieveRetryInterval']);
 
-/** Asks a running server how it is, over one connection that it keeps and that tells when the server goes. */
+/** Reads the server's status over one long-lived connection, whose loss also signals that the server has stopped. */
 export class StatusReader {
   readonly #place: SqlPlace;
   readonly #receivers: ReceiverWatch;
@@ -27,7 +27,7 @@ export class StatusReader {
   readonly #walsenders = new WalsendersRead();
   readonly #timeline: StandbyTimeline;
   #server: string | undefined;
-  /** As last told: a primary has no receiver to look for. */
+  /** From the last status. A primary has no WAL receiver to look for. */
   #isPrimary = false;
   /** The startup process that was seen at the end of the WAL on disk. */
   #replayedAllBy: number | undefined;
@@ -41,10 +41,11 @@ export class StatusReader {
     this.#timeline = new StandbyTimeline(dataDir, place);
   }
 
-  /** Throws SqlFailure where the server does not answer in time or not at all. */
+  /** Throws SqlFailure if the server is unreachable or does not respond in time. */
   async read(postmaster: PostmasterId, deadline: Deadline): Promise<SqlStatus> {
-    this.#turnTo(postmaster);
-    // Looked for before the question too: a position told while a receiver still ran may not be the last that it flushed.
+    this.#switchTo(postmaster);
+    // Also checked before the query: a position read while a receiver was running may not be the last one that it
+    // flushed.
     const hadReceiver = !this.#isPrimary && this.#receivers.isRunning(postmaster);
     const answer = await this.#answer(postmaster, deadline);
     this.#isPrimary = !answer.standby;
@@ -60,12 +61,12 @@ export class StatusReader {
     return this.#waitsForWal;
   }
 
-  /** Whether the checkpointer has read what is in force; see CheckpointerIdle. */
+  /** Whether the checkpointer has read the current settings; see CheckpointerIdle. */
   async isCheckpointerIdle(postmaster: PostmasterId, deadline: Deadline): Promise<boolean> {
     return this.#idle.isProven(await this.#answer(postmaster, deadline), this.#access(postmaster), deadline);
   }
 
-  /** What a standby holds; undefined for a primary. */
+  /** The end of a standby's WAL, or undefined for a primary. */
   async held(postmaster: PostmasterId, deadline: Deadline): Promise<HeldWal | undefined> {
     const answer = await this.#answer(postmaster, deadline);
     return answer.standby ? this.#timeline.held(answer, deadline) : undefined;
@@ -73,7 +74,7 @@ export class StatusReader {
 
   /** The standing connection, for other short statements. It is opened on first use. */
   sql(postmaster: PostmasterId): Sql {
-    this.#turnTo(postmaster);
+    this.#switchTo(postmaster);
     return this.#standing.to(postmaster);
   }
 
@@ -87,7 +88,7 @@ export class StatusReader {
     return statusAnswerFromText(text);
   }
 
-  #turnTo(postmaster: PostmasterId): void {
+  #switchTo(postmaster: PostmasterId): void {
     const server = `${postmaster.pid} ${postmaster.startTicks}`;
     if (server === this.#server) return;
     this.#server = server;
@@ -106,7 +107,10 @@ export class StatusReader {
     };
   }
 
-  /** Until a proof commits may not have waited, or for too few, so the position that is told with it must be one read after it (F3). */
+  /**
+   * Before the proof, commits may have waited for no standby or for too few. So the position that is reported with a
+   * proof must be read after it.
+   */
   async #afterProof(answer: StatusAnswer, postmaster: PostmasterId, deadline: Deadline): Promise<StatusAnswer> {
     const server = this.#access(postmaster);
     const isNew = !this.#idle.wasProven(answer) && (await this.#idle.isProven(answer, server, deadline));
@@ -167,8 +171,8 @@ export class StatusReader {
   }
 
   /**
-   * A restarted standby knows nothing of what it had received until replay has come to the end of the WAL on disk. It asks for
-   * streaming only then, so a position of the receiver proves it too; once reached it stays so for that startup process.
+   * A restarted standby does not know how much WAL it has until replay reaches the end of the WAL on disk. It starts
+   * streaming only then, so a received position also proves it. The result then holds for that startup process.
    */
   #hasReplayedAll(answer: StatusAnswer): boolean {
     const startup = activityOf(answer, 'startup');
@@ -176,7 +180,8 @@ export class StatusReader {
     const isAtEnd = answer.receivedLsn !== undefined || WAITS_FOR_MORE.has(startup.waitsFor ?? '');
     if (isAtEnd) this.#replayedAllBy = startup.pid;
     if (this.#replayedAllBy === startup.pid) return true;
-    // With an archive that fails slowly it never waits. That counts from the next answer on: this one's positions are older.
+    // With a restore_command that fails slowly, it never waits. This counts from the next status: this one's positions
+    // are older.
     if ((answer.restoreCommand ?? '') !== '' && looksForTimelines(startup.pid)) this.#replayedAllBy = startup.pid;
     return false;
   }

@@ -3,13 +3,13 @@ import { hasPendingSignal, readProcess } from '../../system/process-table.ts';
 import type { ServerAccess } from './server-access.ts';
 import type { SenderRow, StatusAnswer } from './status-answer.ts';
 
-/** The event in which a walsender waits for more to send or for acknowledgements; it looks for a reload right after it. */
+/** The wait event of an idle walsender. It checks for a reload right after this wait. */
 const WAITS = 'WalSenderMain';
 const SIGHUP = 1;
-/** How long one observation may be held up. What was seen by then is kept. */
+/** How long the proof may delay one observation. Partial progress is kept. */
 const ROUND_MS = 25;
 const EVERY_MS = 2;
-/** Between the first of them and the last a whole turn of its loop lies, and the look for a reload with it. */
+/** Between the first and the last of these positions, the walsender runs its loop once, including the reload check. */
 const ADVANCES = 3;
 
 const SAMPLE_QUERY = `SELECT r.pid::text AS "pid", a.wait_event AS "waitsFor", r.sent_lsn::text AS "sent"
@@ -18,44 +18,44 @@ const SAMPLE_QUERY = `SELECT r.pid::text AS "pid", a.wait_event AS "waitsFor", r
 /** What was seen of one walsender since the last configuration load. */
 interface Watched {
   readonly startTicks: number;
-  /** No SIGHUP was waiting for it any more. */
+  /** It had no pending SIGHUP. */
   hasTakenSignal: boolean;
   /** It slept after that. */
   hasSlept: boolean;
-  /** Positions sent up to, as told one after the other after that. */
+  /** The number of distinct sent positions seen after that. */
   advances: number;
   sent: string | undefined;
   hasRead: boolean;
 }
 
 /**
- * Knows which walsenders have taken note of the last configuration load. Each releases waiting commits by its own copy of whom
- * they wait for; one that is late releases them by the former, and where only the count rose, no view shows it.
+ * Tracks which walsenders have read the last reload. Each releases commits according to its own copy of
+ * synchronous_standby_names. A late one uses the old value, and if only the count was raised, no view shows that.
  *
- * The proof: (1) after the load was seen, the postmaster has finished signalling its children; (2) then the
- * walsender has no SIGHUP left to take: whatever it does next, the note of it is set, and its main loop looks for that before it
- * takes acknowledgements; (3) then it has been at that place: it slept and is seen in the wait of its main loop, which that note
- * would have ended; or, busy all the time, it has sent from three positions, one turn each.
+ * The proof: (1) after the reload was seen, the postmaster has finished signalling its children; (2) then the walsender
+ * has no pending SIGHUP, so its reload flag is set, and its main loop checks that flag before it processes
+ * acknowledgements; (3) then it has passed that check: either it slept and is in the wait of its main loop, which the
+ * flag would have ended, or it stayed busy and reported three sent positions, one per iteration.
  */
 export class WalsendersRead {
-  /** The load that all else speaks of. */
+  /** The reload to which the other fields refer. */
   #load: string | undefined;
-  /** A new one for each load: a look that began under a former one must not add to it. */
+  /** Replaced at each reload, so that a check that began under the previous one cannot add to it. */
   #watched = new Map<number, Watched>();
 
-  /** A new server knows nothing of what was proven for the last one. */
+  /** Call this for a new postmaster, to which earlier proofs do not apply. */
   forget(): void {
     this.#load = undefined;
     this.#watched = new Map();
   }
 
-  /** Whether it is proven for the load that the answer was given under. */
+  /** Whether the walsender is proven to have read the reload in the status. */
   hasRead(answer: StatusAnswer, pid: number): boolean {
     const found = answer.loadedAt === this.#load ? this.#watched.get(pid) : undefined;
     return found?.hasRead === true && found.startTicks === readProcess(pid)?.startTicks;
   }
 
-  /** Tries to prove it for whoever could release a commit, and says whether it did for anybody. */
+  /** Attempts the proof for every walsender that could release a commit. Returns whether it succeeded for any. */
   async prove(answer: StatusAnswer, server: ServerAccess, deadline: Deadline): Promise<boolean> {
     if (answer.loadedAt !== this.#load) this.forget();
     this.#load = answer.loadedAt;
@@ -69,7 +69,7 @@ export class WalsendersRead {
       if (await server.hasSignalledChildren(deadline))
         await look(asked, watched, async () => server.sql.query(SAMPLE_QUERY, deadline), round);
     } catch {
-      // What was seen before it counts.
+      // Progress made before the error still counts.
     }
     return asked.some((pid) => this.hasRead(answer, pid));
   }
@@ -89,7 +89,7 @@ async function look(
   }
 }
 
-/** The order counts: that it sleeps is to be seen after that it has taken the signal. */
+/** The order matters: the process must be seen asleep after it has taken the signal. */
 function lookAtProcess(pid: number, watched: Map<number, Watched>): void {
   const isSignalled = hasPendingSignal(pid, SIGHUP);
   const process = readProcess(pid);
@@ -115,7 +115,7 @@ function unseen(startTicks: number): Watched {
   return { startTicks, hasTakenSignal: false, hasSlept: false, advances: 0, sent: undefined, hasRead: false };
 }
 
-/** One that only catches up releases nobody, and looks for a reload before it ever does. */
+/** A walsender that is catching up releases no commits, and checks for a reload before it does. */
 function mayRelease({ row: { state, slot, syncPriority } }: SenderRow): boolean {
   const isStreaming = state === 'streaming' || state === 'stopping';
   return isStreaming && (slot !== undefined || syncPriority > 0);

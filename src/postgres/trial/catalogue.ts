@@ -1,4 +1,4 @@
-// What the running server says of its own parameters, those of its loaded extensions included.
+// Checks parameters against the running server's pg_settings, which includes those of loaded extensions.
 import { z } from 'zod';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
@@ -22,7 +22,7 @@ type Entry = z.output<typeof entry>;
 export interface Catalogue {
   /** By name in lower case. */
   readonly parameters: ReadonlyMap<string, Entry>;
-  /** The types of its slots, of which an empty cluster knows nothing. */
+  /** The types of the server's slots, which a scratch cluster does not have. */
   readonly slots: readonly string[];
 }
 
@@ -35,7 +35,7 @@ export interface Flaw {
 
 const ANSWER_MS = 3_000;
 
-/** undefined: no server answers. */
+/** Returns undefined if the server does not respond. */
 export async function readCatalogue({ options, deadline }: TrialPlace): Promise<Catalogue | undefined> {
   const soon = atMost(deadline, ANSWER_MS);
   return withConnection(localPlace(options), 'catalogue', soon, async (sql) => {
@@ -53,7 +53,7 @@ export async function readCatalogue({ options, deadline }: TrialPlace): Promise<
   }).catch(() => undefined);
 }
 
-/** By name, type, range and list of words. A name with a dot may be of an extension that is not loaded. */
+/** Checks the name, type, range and allowed values. A name with a dot may belong to an extension that is not loaded. */
 export function catalogueFlaw({ parameters }: Catalogue, name: string, text: string): Flaw | undefined {
   const known = parameters.get(name.toLowerCase());
   if (known !== undefined) return valueFlaw(known, text);
@@ -68,7 +68,7 @@ function valueFlaw(known: Entry, text: string): Flaw | undefined {
   if (context === 'internal') return { why: 'cannot be set' };
   if (vartype === 'bool') return isBoolean ? undefined : { why: 'must be on or off' };
   if (vartype === 'integer' || vartype === 'real') return numberFlaw(known, text);
-  // The list leaves out other words for on and off.
+  // enumvals omits the synonyms of on and off.
   if (enumvals === null || isBoolean || enumvals.some((word) => word.toLowerCase() === text.toLowerCase()))
     return undefined;
   return { why: `must be one of ${enumvals.join(', ')}` };

@@ -1,4 +1,4 @@
-// Each parameter by itself: one that PostgreSQL would not take keeps the value it had, or is left out, and the others go on.
+// Checks each parameter separately. An invalid one keeps its previous value or is left out, and the others still apply.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { controlledParameter, isFixedParameter } from '../../core/settings/controlled-parameters.ts';
 import { isParameterName, parameterText } from '../../core/settings/parameter-text.ts';
@@ -16,13 +16,13 @@ export interface Corrected {
 
 type Pair = readonly [name: string, text: string];
 
-/** PostgreSQL tells of unknown names first, and of values only once there are none. */
+/** PostgreSQL reports unknown names first, and invalid values only once all names are known. */
 const READINGS_MAX = 4;
-/** Never written as they are given. */
+/** The agent never writes these as configured. */
 const NOT_WRITTEN = /^(recovery_target.*|primary_conninfo|primary_slot_name|standby_mode)$/i;
 const RANGE = /(\S+)(?: \w+)? is outside the valid range for parameter "[^"]+" \(([^\s)]+)(?: \w+)? \.\. ([^\s)]+)/;
 
-/** `former`: the same map as it is used so far. */
+/** `former` holds the parameters that are currently in use. */
 export async function correctParameters(
   place: TrialPlace,
   catalogue: Catalogue | undefined,
@@ -53,14 +53,17 @@ export async function correctParameters(
   return { parameters: Object.fromEntries(parameters), lines };
 }
 
-/** The others have rules of their own. */
+/** Skips parameters that the agent controls, which are validated elsewhere. */
 function freePair(name: string, value: unknown): readonly Pair[] {
   const text = parameterText(value);
   const isOurs = isFixedParameter(name) || controlledParameter(name) !== undefined || NOT_WRITTEN.test(name);
   return text === undefined || isOurs || !isParameterName(name) ? [] : [[name, text]];
 }
 
-/** The catalogue explains better and knows extensions, but hides old names and words that the server still takes. */
+/**
+ * pg_settings gives better explanations and covers extensions, but omits old names and values that the server still
+ * accepts.
+ */
 function flawOf(
   [name, text]: Pair,
   byProgram: Flaw | undefined,
@@ -85,7 +88,7 @@ async function programFlaws(place: TrialPlace, pairs: readonly Pair[]): Promise<
   return flaws;
 }
 
-/** In words of our own: the server's quote the value. */
+/** Uses its own wording, because the server's message quotes the value, which may be a secret. */
 function flawFrom(line: string, majorVersion: number): Flaw {
   const [, value, min = '', max = ''] = RANGE.exec(line) ?? [];
   const range = value === undefined ? undefined : rangeFlaw(Number(value), min, max);

@@ -1,14 +1,14 @@
-// Lines of pg_hba.conf with which the server would start, and then not let the agent or the other members in. Only what is certain
-// counts: a group, a pattern, a name of a host or an included file may mean anybody.
+// Detects pg_hba.conf lines that would lock out the agent or the other members. Only certain cases are reported: a
+// group, a pattern, a host name or an included file may match anyone.
 import { BlockList, isIP } from 'node:net';
 import type { PostgresOptions } from '../options.ts';
 
-type Who = Pick<PostgresOptions, 'localHost' | 'usesSocket' | 'database' | 'superuser' | 'replication'>;
+type Logins = Pick<PostgresOptions, 'localHost' | 'usesSocket' | 'database' | 'superuser' | 'replication'>;
 
-/** undefined: both may be let in, or the lines are not ours. */
+/** Returns undefined if both may be able to connect, or if the agent does not manage pg_hba.conf. */
 export function lockedOut(
   lines: readonly string[],
-  { localHost, usesSocket, database, superuser, replication }: Who,
+  { localHost, usesSocket, database, superuser, replication }: Logins,
 ): string | undefined {
   if (lines.length === 0 || lines.some((line) => /^\s*include|\\$|,\s|"[^"]*\s|\n/.test(line))) return undefined;
   const rules = lines
@@ -29,7 +29,7 @@ function mayName(list: string | undefined, names: readonly string[]): boolean {
   return (list ?? '').split(',').some((each) => names.includes(each) || /^[+@/]/.test(each));
 }
 
-/** Only of localhost is it known where a connection comes from. */
+/** The source address of a connection is known only for localhost. */
 function mayBeFrom(network: string | undefined, host: string): boolean {
   const [address = '', bits = ''] = (network ?? '').split('/');
   const family = isIP(address) === 6 ? 'ipv6' : 'ipv4';

@@ -1,4 +1,4 @@
-// What a start needs of this machine and these data, and a scratch cluster cannot show.
+// Checks the requirements on this host and this data that a scratch cluster cannot test.
 import { createServer } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import type { ServerParameter } from '../../core/settings/server-parameters.ts';
@@ -13,7 +13,7 @@ import { type TrialPlace, valueIn } from './trial-place.ts';
 
 const TLS_FILES = ['ssl_cert_file', 'ssl_key_file', 'ssl_ca_file', 'ssl_crl_file', 'ssl_dh_params_file'];
 
-/** By parameter, as whole paths; none where TLS is off. */
+/** Absolute paths by parameter name. Empty if TLS is off. */
 export async function tlsFiles(place: TrialPlace, confPath: string): Promise<Readonly<Record<string, string>>> {
   const files: Record<string, string> = {};
   if ((await valueIn(place, confPath, 'ssl')) !== 'on') return files;
@@ -36,7 +36,7 @@ export async function unreadable(
   return undefined;
 }
 
-/** `made`: directories that the agent makes where they are absent; that of the log the server makes. */
+/** `made` lists the directories that the agent creates if they are missing. The server creates the log directory. */
 export async function unwritable(
   place: TrialPlace,
   confPath: string,
@@ -49,21 +49,21 @@ export async function unwritable(
     const path = resolve(dataDir, given);
     const isThere = await exists(path).catch(() => true);
     if (!isThere && isMadeByRoot(path, place.options)) continue;
-    if (!(await isAllowed(place, '-w', await nearestThere(path))))
+    if (!(await isAllowed(place, '-w', await nearestExisting(path))))
       return `the account of PostgreSQL may not ${isThere ? 'write into' : 'make'} the directory ${path}`;
   }
   return undefined;
 }
 
-async function nearestThere(path: string): Promise<string> {
-  return (await exists(path).catch(() => true)) ? path : nearestThere(dirname(path));
+async function nearestExisting(path: string): Promise<string> {
+  return (await exists(path).catch(() => true)) ? path : nearestExisting(dirname(path));
 }
 
 async function isAllowed({ options, deadline }: TrialPlace, flag: '-r' | '-w', path: string): Promise<boolean> {
   return (await runProgram({ program: 'test', args: [flag, path], runAs: options.runAs, deadline })).code !== 1;
 }
 
-/** The port that the server has by now is free for it. */
+/** The port that the running server already uses counts as available. */
 export async function unbindable(
   { options, deadline }: TrialPlace,
   wanted: PostgresOptions,
@@ -77,16 +77,16 @@ export async function unbindable(
 }
 
 function bindError(host: string, port: number, deadline: Deadline): Promise<string | undefined> {
-  const bound = new Promise<string | undefined>((tell) => {
+  const bound = new Promise<string | undefined>((settle) => {
     const server = createServer((socket) => socket.destroy());
-    server.once('error', (error: NodeJS.ErrnoException) => tell(error.code ?? error.message));
-    server.listen(host === '*' ? { port } : { host, port }, () => server.close(() => tell(undefined)));
+    server.once('error', (error: NodeJS.ErrnoException) => settle(error.code ?? error.message));
+    server.listen(host === '*' ? { port } : { host, port }, () => server.close(() => settle(undefined)));
   });
   return within(bound, deadline);
 }
 
-/** A server does not start with slots that its settings have no room for. */
-export function slotsInTheWay(
+/** A server does not start if its settings do not allow its existing slots. */
+export function slotConflict(
   { slots }: Catalogue,
   parameters: ReadonlyMap<string, ServerParameter>,
 ): string | undefined {

@@ -1,4 +1,5 @@
-// An empty cluster that is started with the settings to be tried: no TCP, a socket of its own, nothing archived, stopped at once.
+// Starts an empty cluster with the settings under test, on its own socket, without TCP or archiving, and stops it at
+// once.
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { masked } from '../../core/settings/mask.ts';
@@ -10,25 +11,25 @@ import { programFailure, type ProgramResult, runProgram } from '../../system/run
 import { isReady } from '../control/server-phase.ts';
 import { SqlFailure, withConnection } from '../sql/sql-connection.ts';
 import { exists, readIfPresent, removeFile } from '../../system/write-file.ts';
-import { PLAIN_WORDS, type TrialPlace } from './trial-place.ts';
+import { PLAIN_LOG_ARGUMENTS, type TrialPlace } from './trial-place.ts';
 
 export type ScratchOutcome = { readonly outcome: 'passed' | 'skipped' | 'refused'; readonly text: string };
 
-/** Lets the trial in, whatever follows it in pg_hba.conf. */
+/** Comes first in pg_hba.conf, so that the trial can always connect. */
 export const SCRATCH_HBA = 'local all kornak trust';
 const USER = 'kornak';
 const PORT = 5432;
 const START_S = 30;
 const KILL_MS = 2_000;
-const LOOK_EVERY_MS = 20;
-/** It takes 40 MiB, often of the disk that has the WAL. */
+const POLL_MS = 20;
+/** Required free space. The cluster takes 40 MiB, often on the disk that holds the WAL. */
 const ROOM_BYTES = 512 * 1024 * 1024;
 
 function dataDirOf({ dir }: Pick<TrialPlace, 'dir'>): string {
   return join(dir, 'data');
 }
 
-/** Once for a trial. Returns why there is none. */
+/** Creates the scratch cluster once per trial. Returns the reason if it cannot. */
 export async function makeScratch(place: TrialPlace): Promise<string | undefined> {
   const { dir, options, binaries, deadline } = place;
   if (await exists(join(dataDirOf(place), 'PG_VERSION'))) return undefined;
@@ -44,8 +45,8 @@ export async function makeScratch(place: TrialPlace): Promise<string | undefined
   return result.code === 0 ? undefined : programFailure('initdb', result);
 }
 
-/** Whatever the files say, it touches nothing that the real server uses. */
-export function apartArguments(place: TrialPlace): readonly string[] {
+/** Overrides the files, so that the scratch server touches nothing that the real one uses. */
+export function isolatingArguments(place: TrialPlace): readonly string[] {
   return Object.entries({
     data_directory: dataDirOf(place),
     external_pid_file: join(place.dir, 'pid'),
@@ -61,7 +62,7 @@ export function apartArguments(place: TrialPlace): readonly string[] {
   }).map(([name, value]) => `--${name}=${value}`);
 }
 
-/** Passed: it started, and let a client in. */
+/** Passes if the server starts and accepts a connection. */
 export async function startScratch(
   place: TrialPlace,
   confPath: string,
@@ -70,11 +71,16 @@ export async function startScratch(
   const { options, binaries } = place;
   const pidFile = join(dataDirOf(place), 'postmaster.pid');
   const deadline = atMost(place.deadline, START_S * 1000);
-  const server = [programIn(binaries.dir, 'postgres', options), `--config-file=${confPath}`, ...args, ...PLAIN_WORDS];
+  const server = [
+    programIn(binaries.dir, 'postgres', options),
+    `--config-file=${confPath}`,
+    ...args,
+    ...PLAIN_LOG_ARGUMENTS,
+  ];
   const stopping = new AbortController();
   let ended: ProgramResult | undefined;
   await removeFile(pidFile);
-  // Under timeout(1), so that it ends even if the agent does first.
+  // Runs under timeout(1), so that it exits even if the agent dies first.
   const running = runProgram({
     program: 'timeout',
     args: ['--signal=QUIT', String(2 * START_S), ...server],
@@ -83,11 +89,11 @@ export async function startScratch(
   }).then((result) => (ended = result));
   try {
     const look = async () => ended ?? (isReady(await readIfPresent(pidFile)) ? 'ready' : undefined);
-    const found = await poll(look, LOOK_EVERY_MS, deadline);
+    const found = await poll(look, POLL_MS, deadline);
     if (found === undefined) return { outcome: 'skipped', text: `it did not start within ${START_S} s` };
     return found === 'ready'
       ? await connectTo({ ...place, deadline })
-      : { outcome: 'refused', text: complaintOf(found.stderr) };
+      : { outcome: 'refused', text: startErrorOf(found.stderr) };
   } finally {
     stopping.abort();
     await running;
@@ -110,11 +116,11 @@ async function connectTo({ dir, deadline }: TrialPlace): Promise<ScratchOutcome>
   }
 }
 
-/** What the server said up to its fatal word, on one line; files of the trial under the names of those that they stand for. */
-export function complaintOf(stderr: string): string {
-  const said = stderr
+/** The server's last messages on one line, with the trial's paths replaced by the names of the real files. */
+export function startErrorOf(stderr: string): string {
+  const output = stderr
     .split('\n')
     .filter((line) => line.trim() !== '' && !/starting PostgreSQL|listening on|is shut down|CONTEXT:/.test(line))
     .map((line) => line.replace(/^.*?\b(LOG|FATAL|ERROR|PANIC): +/, '').replaceAll(/\/[^\s"]*\/[0-9a-f]{8}-/g, ''));
-  return masked(said.slice(-3).join('; '));
+  return masked(output.slice(-3).join('; '));
 }

@@ -8,18 +8,18 @@ import { type PostgresOptions, programIn } from '../options.ts';
 import { programFailure, type ProgramResult, runProgram } from '../../system/run-program.ts';
 import { writeFileIfChanged } from '../../system/write-file.ts';
 
-/** Where settings are tried: nothing is written but into `dir`. */
+/** The environment of a trial. Nothing is written outside `dir`. */
 export interface TrialPlace {
   readonly dir: string;
-  /** Of the server as it is. */
+  /** The options of the real server. */
   readonly options: PostgresOptions;
   readonly binaries: Binaries;
   readonly deadline: Deadline;
 }
 
 const ANSWER_MS = 10_000;
-/** Whatever is tried, what the server says of it can be read. */
-export const PLAIN_WORDS = [
+/** Keeps the server's messages parseable, whatever settings are tested. */
+export const PLAIN_LOG_ARGUMENTS = [
   '--lc_messages=C',
   '--log_min_messages=warning',
   '--log_error_verbosity=default',
@@ -27,7 +27,7 @@ export const PLAIN_WORDS = [
   '--log_destination=stderr',
 ];
 
-/** Returns its path, which is another one for other lines. */
+/** Returns the path, which depends on the contents. */
 export async function putFile({ dir, options }: TrialPlace, name: string, lines: readonly string[]): Promise<string> {
   const text = `${lines.join('\n')}\n`;
   const path = join(dir, `${createHash('sha256').update(text).digest('hex').slice(0, 8)}-${name}`);
@@ -35,7 +35,9 @@ export async function putFile({ dir, options }: TrialPlace, name: string, lines:
   return path;
 }
 
-/** `postgres -C`: reads the file as a start would, and tells what one parameter comes to. Rejects where it says neither yes nor no. */
+/**
+ * Runs `postgres -C`, which reads the file as a start would and prints one parameter. Rejects if it gives no verdict.
+ */
 export async function askPostgres(
   place: TrialPlace,
   confPath: string,
@@ -45,7 +47,7 @@ export async function askPostgres(
   const { dir, options, binaries, deadline } = place;
   const result = await runProgram({
     program: programIn(binaries.dir, 'postgres', options),
-    args: ['-C', name, '-D', dir, `--config-file=${confPath}`, ...PLAIN_WORDS, ...more],
+    args: ['-C', name, '-D', dir, `--config-file=${confPath}`, ...PLAIN_LOG_ARGUMENTS, ...more],
     runAs: options.runAs,
     deadline: atMost(deadline, ANSWER_MS),
   });
@@ -53,7 +55,7 @@ export async function askPostgres(
   throw new JobFailure(POSTGRES_ERRORS.trialFailed({ detail: programFailure('postgres -C', result) }));
 }
 
-/** undefined: it does not tell. */
+/** Returns undefined if the value cannot be determined. */
 export async function valueIn(...question: Parameters<typeof askPostgres>): Promise<string | undefined> {
   const { code, stdout } = await askPostgres(...question);
   return code === 0 ? stdout.trimEnd() : undefined;

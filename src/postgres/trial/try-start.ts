@@ -1,4 +1,4 @@
-// Whether PostgreSQL would start with a whole set of settings, by one means after the other until one of them refuses.
+// Tests whether PostgreSQL would start with a set of settings, running one check after another until one fails.
 import { join, resolve } from 'node:path';
 import { sizeText } from '../../core/model/size-text.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
@@ -11,10 +11,10 @@ import { confLine } from '../conf/postgresql-conf.ts';
 import type { Catalogue } from './catalogue.ts';
 import { lockedOut } from './locked-out.ts';
 import { memoryBytes } from './memory.ts';
-import { slotsInTheWay, tlsFiles, unbindable, unreadable, unwritable } from './needs.ts';
+import { slotConflict, tlsFiles, unbindable, unreadable, unwritable } from './needs.ts';
 import {
-  apartArguments,
-  complaintOf,
+  isolatingArguments,
+  startErrorOf,
   makeScratch,
   SCRATCH_HBA,
   type ScratchOutcome,
@@ -22,7 +22,7 @@ import {
 } from './scratch-cluster.ts';
 import { askPostgres, putFile, type TrialPlace, valueIn } from './trial-place.ts';
 
-/** All that a server in one role would be started with. */
+/** The complete settings of a server in one role. */
 export interface Candidate {
   readonly options: PostgresOptions;
   readonly sharedParameters: SettingMap;
@@ -34,7 +34,7 @@ type Parameters = ReadonlyMap<string, ServerParameter>;
 
 const BLOCK_BYTES = 8_192;
 const MIB = 1024 * 1024;
-/** What takes the memory. */
+/** Small values for the settings that use the most memory. */
 const SMALL = [
   '--shared_buffers=16MB',
   '--wal_buffers=1MB',
@@ -44,7 +44,7 @@ const SMALL = [
   '--max_prepared_transactions=0',
 ];
 
-/** `former` is in use: what fails in the same way with it is no fault of the change. */
+/** `former` is the current configuration. A check that fails in the same way with it is not blamed on the change. */
 export async function tryStart(
   place: TrialPlace,
   catalogue: Catalogue | undefined,
@@ -53,7 +53,7 @@ export async function tryStart(
 ): Promise<readonly TrialLine[]> {
   if (isHarmless(place, catalogue, wanted, former))
     return [
-      verdict('postgres -C', await unread(place, await putConf(place, wanted))),
+      verdict('postgres -C', await parseError(place, await putConf(place, wanted))),
       { means: 'scratch start', outcome: 'skipped', text: 'the changed settings cannot prevent a start' },
     ];
   const lines: TrialLine[] = [];
@@ -82,10 +82,10 @@ async function checksOf(
   const files = { ...(await tlsFiles(place, confPath)), ...elsewhere };
   const buffersBytes = Number((await valueIn(place, confPath, 'shared_buffers')) ?? 0) * BLOCK_BYTES;
   const named = Object.entries({ ...files, ...(await putAccessFiles(place, candidate)) });
-  const args = [...named.map(([name, path]) => `--${name}=${path}`), ...apartArguments(place)];
+  const args = [...named.map(([name, path]) => `--${name}=${path}`), ...isolatingArguments(place)];
   return [
-    () => verdict('rules', (catalogue && slotsInTheWay(catalogue, parameters)) ?? lockedOut(hba, options)),
-    async () => verdict('postgres -C', await unread(place, confPath)),
+    () => verdict('rules', (catalogue && slotConflict(catalogue, parameters)) ?? lockedOut(hba, options)),
+    async () => verdict('postgres -C', await parseError(place, confPath)),
     async () =>
       verdict(
         'files',
@@ -105,9 +105,9 @@ async function scratchStart(
 ): Promise<ScratchOutcome> {
   const obstacle = await makeScratch(place);
   if (obstacle !== undefined) return { outcome: 'skipped', text: obstacle };
-  // Told from version 15 on, and not where the start would fail before it takes any.
-  const told = await valueIn(place, confPath, 'shared_memory_size', args).catch(() => undefined);
-  const bytes = told === undefined ? buffersBytes : Number(told) * MIB;
+  // Available from version 15, unless the start would fail before allocating shared memory.
+  const megabytes = await valueIn(place, confPath, 'shared_memory_size', args).catch(() => undefined);
+  const bytes = megabytes === undefined ? buffersBytes : Number(megabytes) * MIB;
   const tooMuch = aboveMemory('shared memory', bytes);
   if (tooMuch !== undefined) return { outcome: 'refused', text: tooMuch };
   if (bytes <= memoryBytes().spare) return startScratch(place, confPath, args);
@@ -130,25 +130,25 @@ function verdict(means: Means, why: string | undefined): TrialLine {
   return { means, outcome: why === undefined ? 'passed' : 'refused', text: why ?? '' };
 }
 
-async function unread(place: TrialPlace, confPath: string): Promise<string | undefined> {
+async function parseError(place: TrialPlace, confPath: string): Promise<string | undefined> {
   const { code, stderr } = await askPostgres(place, confPath, 'port');
-  return code === 1 ? complaintOf(stderr) : undefined;
+  return code === 1 ? startErrorOf(stderr) : undefined;
 }
 
-/** Nothing differs but what any session could set for itself. */
+/** Whether the only changes are to parameters that any session could set. */
 function isHarmless(
   place: TrialPlace,
   catalogue: Catalogue | undefined,
   wanted: Candidate,
   former: Candidate,
 ): boolean {
-  const weighty = (candidate: Candidate): string => {
+  const startRelevant = (candidate: Candidate): string => {
     const parameters = [...parametersFor(place, candidate)]
       .filter(([name]) => catalogue?.parameters.get(name)?.context !== 'user' || name.endsWith('_libraries'))
       .map(([name, { text }]) => [name, text]);
     return JSON.stringify([parameters, accessLines(candidate), candidate.options.customConf]);
   };
-  return weighty(wanted) === weighty(former);
+  return startRelevant(wanted) === startRelevant(former);
 }
 
 function parametersFor({ binaries }: TrialPlace, { options, sharedParameters, role }: Candidate): Parameters {
@@ -162,15 +162,15 @@ function parametersFor({ binaries }: TrialPlace, { options, sharedParameters, ro
   return parametersOf(options, settings, binaries.majorVersion, role.parameters).parameters;
 }
 
-/** Between the files that the real one has beneath and above it. */
+/** Includes the base file before the settings and postgresql.auto.conf after them, as the real configuration does. */
 function putConf(place: TrialPlace, candidate: Candidate): Promise<string> {
   const { options } = candidate;
   const all = [...parametersFor(place, candidate).values()];
   const lines = (onCommandLine: boolean): readonly string[] =>
     all.filter((each) => each.onCommandLine === onCommandLine).map(({ name, text }) => confLine(name, text));
-  const beneath = resolve(configDirOf(options), options.customConf ?? confNamesOf(options).base);
+  const basePath = resolve(configDirOf(options), options.customConf ?? confNamesOf(options).base);
   return putFile(place, 'postgresql.conf', [
-    confLine(options.customConf === undefined ? 'include_if_exists' : 'include', beneath),
+    confLine(options.customConf === undefined ? 'include_if_exists' : 'include', basePath),
     ...lines(false),
     confLine('include_if_exists', join(options.dataDir, 'postgresql.auto.conf')),
     ...lines(true),
@@ -182,7 +182,7 @@ function accessLines({ options, role }: Candidate): readonly [hba: readonly stri
 }
 
 async function putAccessFiles(place: TrialPlace, candidate: Candidate): Promise<Readonly<Record<string, string>>> {
-  // Files that a line names are looked for beside the one that it stands in.
+  // Lines that refer to other files are skipped, because those paths are relative to the real file.
   const [hba = [], ident = []] = accessLines(candidate).map((lines) =>
     lines.filter((line) => !/[\s,]@|^\s*include/.test(line)),
   );
@@ -192,7 +192,7 @@ async function putAccessFiles(place: TrialPlace, candidate: Candidate): Promise<
   };
 }
 
-/** One that the user keeps elsewhere must be there. */
+/** A custom hba_file must exist. */
 function ownAccessFiles({ options }: Candidate, parameters: Parameters): Readonly<Record<string, string>> {
   const path = parameters.get('hba_file')?.text;
   return path === undefined || path === join(configDirOf(options), 'pg_hba.conf') ? {} : { hba_file: path };

@@ -9,7 +9,7 @@ import type { TrialPlace } from './trial-place.ts';
 
 const TRIAL_MS = 120_000;
 
-/** Makes `dir` for one trial and removes it afterwards. Rejects where nothing can be tried. */
+/** Creates `dir` for one trial and removes it afterwards. Rejects if no trial is possible. */
 export async function withTrialPlace<T>(
   options: PostgresOptions,
   dir: string,
@@ -20,7 +20,7 @@ export async function withTrialPlace<T>(
   if (found.kind === 'missing') throw new JobFailure(found.problem);
   const place = { dir, options, binaries: found.binaries, deadline };
   const remove = (): Promise<void> => rm(dir, { recursive: true, force: true, maxRetries: 3 });
-  // Of an agent that died at it.
+  // Left by an agent that died during a trial.
   if (await exists(dir)) await endScratch(place).then(remove);
   await ensureDirectory(dir, options.runAs);
   try {

@@ -12,8 +12,8 @@ const ALL_SEGMENTS_MS = 600_000;
 const TRIES = 2;
 
 /**
- * Archives what a server that ended had not archived yet: after a rewind nobody else may have that WAL, and the archive would
- * have a gap. Stops at the first segment that will not go, and says so; what is left stays for the archiver where it can.
+ * Archives the WAL that a stopped server had not archived. After a rewind no other server may have it, and the archive
+ * would have a gap. Stops with a warning at the first failure, and leaves the rest for the archiver.
  */
 export async function archiveReady(context: JobContext): Promise<void> {
   const { options } = context;
@@ -42,8 +42,8 @@ export async function archiveReady(context: JobContext): Promise<void> {
 }
 
 /**
- * The server archives no segment that is not full: without the last one nobody who follows the archive alone would come to the
- * shutdown checkpoint.
+ * Archives the last, partial segment, which the server does not. Without it, a standby that reads only the archive
+ * would never reach the shutdown checkpoint.
  */
 export async function archiveEnd(context: JobContext, at: WalPosition): Promise<void> {
   await archiveReady(context);
@@ -83,7 +83,7 @@ async function runShell({ options, deadline }: JobContext, text: string): Promis
   return `the command ${{ notStarted: 'could not be started', timedOut: 'timed out', cancelled: 'was cancelled' }[result.kind]}`;
 }
 
-/** Fetches one file from the archive into pg_wal. False: the archive does not have it, or there is none. */
+/** Fetches one file from the archive into pg_wal. Returns false if the file or the archive is missing. */
 export async function fetchFromArchive(context: JobContext, name: string): Promise<boolean> {
   const command = await serverSetting(context, 'restore_command');
   if (command === undefined || command === '') return false;
@@ -92,7 +92,7 @@ export async function fetchFromArchive(context: JobContext, name: string): Promi
   return (await runShell(context, filled(command, { p: path, f: name, r: name }))) === undefined;
 }
 
-/** What the files of a stopped server come to; undefined: it does not tell. */
+/** Reads a setting from the files of a stopped server. Returns undefined if that fails. */
 export async function serverSetting(context: JobContext, name: string): Promise<string | undefined> {
   const { options, binaries, deadline } = context;
   const args = ['-C', name, '-D', options.dataDir, `--config-file=${confPathOf(options)}`];

@@ -5,9 +5,9 @@ import { LSN_ZERO, lsnFromText, type Lsn } from '../../core/model/lsn.ts';
 import { isDefined } from '../../system/is-defined.ts';
 
 /**
- * Stands for a timeline number that somebody else may have used. PostgreSQL takes the first number above an unbroken run of
- * history files, so such files make it skip numbers. This one names no parent: a running standby sees that it is not its own
- * future and leaves it alone. It must stay on the new primary, because standbys fetch every number in between.
+ * The history file for a timeline number that another member may have used. PostgreSQL picks the first number after an
+ * unbroken run of history files, so these files make it skip numbers. A placeholder names no parent, so a running
+ * standby ignores it. It must stay on the new primary, because standbys fetch every number in between.
  */
 export const PLACEHOLDER = '# kornak: this number may have been used by another member\n';
 
@@ -27,7 +27,7 @@ export function historyFromText(text: string): readonly HistoryEntry[] {
     .filter(isDefined);
 }
 
-/** Where the timeline with this history began: the end of its parent; 0/0 for the first one. */
+/** Where the timeline with this history begins: at the end of its parent, or at 0/0 for the first timeline. */
 export function beginOf(history: readonly HistoryEntry[]): Lsn {
   return history.at(-1)?.lsn ?? LSN_ZERO;
 }

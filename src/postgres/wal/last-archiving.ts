@@ -8,23 +8,23 @@ import { killServer } from '../control/kill-server.ts';
 import type { PostgresOptions } from '../options.ts';
 import { allProcesses, isAlive, isRunning, title } from '../../system/process-table.ts';
 
-const LOOK_EVERY_MS = 50;
+const POLL_MS = 50;
 const CONTROL_MS = 1_000;
 const KILL_MS = 1_000;
-/** What is not archived by then is archived no sooner than this member leads again. */
+/** WAL that is not archived by then waits until this member is the leader again. */
 const ARCHIVING_MS = 120_000;
-/** Where there is no leader beside this member. */
+/** The wait when there is no other leader, so that this member must start soon. */
 const ALONE_MS = 1_000;
 
-/** With `cluster_name` before it, or without. */
+/** Matches with or without `cluster_name`. */
 const ARCHIVER = /^postgres: (?:.*: )?archiver(?: (?:archiving|last was|failed on) \S+)?$/;
-/** What else stays to the end of a shutdown, and writes no WAL in it. */
+/** Other processes that run until the end of a shutdown, and write no WAL then. */
 const BYSTANDER = /^postgres: (?:.*: )?(?:logger|checkpointer|io worker \d+)$/;
 
 /**
- * The shutdown checkpoint is written, the standbys have been sent it, and nothing is left of the server but what archives the
- * last segments: from there it never serves again. An archiver runs only in a server that has come up, so that this is none
- * that is just starting.
+ * Whether the shutdown checkpoint is written and sent to the standbys, and only the archiver still has work. Such a
+ * server never serves clients again. An archiver runs only after startup has finished, so a starting server cannot
+ * match.
  */
 export async function isOnlyArchiving(context: JobContext, postmaster: PostmasterId): Promise<boolean> {
   const children = allProcesses().filter((each) => each.parentPid === postmaster.pid && isRunning(each));
@@ -41,7 +41,7 @@ function patienceMs(job: Job): number {
   return isAlone ? ALONE_MS : ARCHIVING_MS;
 }
 
-/** Before anything is done to a directory whose server was left to its archiver: that may end first, within reason. */
+/** Before a job uses the directory, gives the archiver of the stopped server a limited time to finish. */
 export async function endArchiving(context: JobContext, job: Job): Promise<void> {
   const left = context.postmaster.left();
   if (left === undefined) return;
@@ -50,7 +50,7 @@ export async function endArchiving(context: JobContext, job: Job): Promise<void>
   await awaitOrKill(options, left, atMost(deadline, Math.min(patienceMs(job), remainingMs(deadline) / 2)));
 }
 
-/** Before the agent ends: nobody else would know that such a server only archives, nor end it. */
+/** Runs before the agent exits, because nothing else would know that this server is only archiving, or kill it. */
 export async function endArchivingAtExit(options: PostgresOptions, left: PostmasterId | undefined): Promise<void> {
   if (left === undefined) return;
   options.note?.('waiting until the stopped PostgreSQL has archived its WAL');
@@ -58,7 +58,7 @@ export async function endArchivingAtExit(options: PostgresOptions, left: Postmas
 }
 
 async function awaitOrKill(options: PostgresOptions, left: PostmasterId, patient: Deadline): Promise<void> {
-  if ((await poll(() => (isAlive(left) ? undefined : true), LOOK_EVERY_MS, patient)) === true) return;
+  if ((await poll(() => (isAlive(left) ? undefined : true), POLL_MS, patient)) === true) return;
   if (patient.signal.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelled());
   options.note?.(`PostgreSQL in ${options.dataDir} did not finish archiving in time; sending SIGKILL`, 'WARNING');
   if (await killServer(options.dataDir, left, deadlineIn(patient.clock, KILL_MS))) return;

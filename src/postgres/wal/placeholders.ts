@@ -6,12 +6,12 @@ import { JobFailure } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
 import { syncDirectory, writeFileIfChanged } from '../../system/write-file.ts';
 
-/** Far more promotions than a cluster sees between two of one member; a larger gap is a mistake somewhere. */
+/** Far more than the promotions in a cluster between two of the same member. A larger gap indicates an error. */
 const NUMBERS_MAX = 10_000;
 
 /**
- * Makes the next promotion choose the timeline after `above`: fills the numbers between the current one and it. Refuses where a
- * promotion has begun a higher one here: PostgreSQL would choose a number that nobody claimed.
+ * Makes the next promotion choose the timeline after `above`, by filling the numbers up to it with placeholders. Throws
+ * if a higher timeline has already begun here, because PostgreSQL would then choose an unclaimed number.
  */
 export async function putPlaceholders(options: PostgresOptions, current: number, above: number): Promise<void> {
   if (above - current > NUMBERS_MAX) {
@@ -28,9 +28,9 @@ export async function putPlaceholders(options: PostgresOptions, current: number,
 }
 
 /**
- * Removes placeholders that no real history file stands above: left by a promotion that did not happen, or fetched by a
- * receiver that was cut off in between. A standby that starts takes the highest number in an unbroken run for its target and
- * would refuse to start on one that is not its future.
+ * Removes placeholders above the highest real history file. They are left by a promotion that did not happen, or by a
+ * WAL receiver that was stopped while fetching them. A starting standby targets the highest number in an unbroken run,
+ * and refuses to start if that timeline does not descend from its own.
  */
 export async function removeIdlePlaceholders(dataDir: string): Promise<void> {
   let hasRemoved = false;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { lsn, type Lsn } from '../../core/model/lsn.ts';
 
 /** Part of one timeline: from `begin` up to, not including, `end`. */
-export interface WalStretch {
+export interface WalRange {
   readonly timeline: number;
   readonly begin: Lsn;
   readonly end: Lsn;
@@ -16,14 +16,14 @@ export function segmentName(timeline: number, at: bigint, segmentBytes: bigint):
   return hex(BigInt(timeline)) + hex(number / perFile) + hex(number % perFile);
 }
 
-/** All of a directory's segments have one size; undefined where it has none. */
+/** The size of the WAL segments in a directory, or undefined if it has none. */
 export async function segmentSize(walDir: string): Promise<bigint | undefined> {
   const sample = (await readdir(walDir)).find((entry) => /^[0-9A-F]{24}$/.test(entry));
   return sample === undefined ? undefined : BigInt((await stat(join(walDir, sample))).size);
 }
 
-/** Names of the segments that hold a stretch, in the order of their positions. */
-export function segmentsOf({ timeline, begin, end }: WalStretch, segmentBytes: bigint): readonly string[] {
+/** The names of the segments that hold a WAL range, in order. */
+export function segmentsOf({ timeline, begin, end }: WalRange, segmentBytes: bigint): readonly string[] {
   const names: string[] = [];
   for (let at = begin - (begin % segmentBytes); at < end; at += segmentBytes)
     names.push(segmentName(timeline, at, segmentBytes));
@@ -31,14 +31,14 @@ export function segmentsOf({ timeline, begin, end }: WalStretch, segmentBytes: b
 }
 
 const PAGE_BYTES = 8_192n;
-/** Headers of a page, and of the first page of a segment, as 64-bit machines align them. */
+/** The header sizes of a page and of a segment's first page, with 64-bit alignment. */
 const SHORT_HEADER_BYTES = 24n;
 const LONG_HEADER_BYTES = 40n;
 const ALIGNMENT = 8n;
 
 /**
- * Where the record at a position ends, by its own length: nothing of what pg_waldump says, which changes from version to version,
- * is gone by. undefined: it cannot be read.
+ * The end of the record at a position, computed from its length field, because pg_waldump's output differs between
+ * versions. Returns undefined if the record cannot be read.
  */
 export async function recordEnd(walDir: string, timeline: number, at: Lsn): Promise<Lsn | undefined> {
   try {
@@ -58,7 +58,7 @@ export async function recordEnd(walDir: string, timeline: number, at: Lsn): Prom
   }
 }
 
-/** A record goes on behind the header of each page that it crosses into. */
+/** A record continues after the header of each page that it crosses into. */
 export function endOf(at: bigint, bytes: bigint, segmentBytes: bigint): Lsn {
   let position = at;
   let left = (bytes + ALIGNMENT - 1n) & ~(ALIGNMENT - 1n);

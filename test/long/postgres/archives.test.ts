@@ -38,28 +38,25 @@ async function archived(statement: string): Promise<void> {
 test.each([
   ['none', {}],
   ['another', { restore_command: 'false' }],
-])(
-  'a standby cluster that is promoted first takes all from the other’s archive, its own being %s',
-  async (own, more) => {
-    const settings = withParameters(more);
-    const recovery = { restore_command: `cp ${archive}/%f %p`, recovery_min_apply_delay: '1h' };
-    const member = await copyOf(own, { ...settings, recovery });
-    await archived(`CREATE TABLE of_${own} (n int)`);
-    await archived(`INSERT INTO of_${own} VALUES (1)`);
-    // The section is gone from the configuration from here on.
-    await member.server.applySettings(settings, 5_000);
-    member.restartAgent();
-    await member.done({ kind: 'cutOff', settings });
-    await member.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings });
-    expect(await member.sql(`SELECT n FROM of_${own}`)).toEqual([{ n: 1 }]);
-    await member.server.applySettings(settings, 5_000);
-    await eventually('the other’s archive is forgotten', async () => {
-      return (await member.sql('SHOW restore_command'))[0]?.['restore_command'] === '';
-    });
-  },
-);
+])('a promoted standby cluster first replays the whole remote archive (own restore_command: %s)', async (own, more) => {
+  const settings = withParameters(more);
+  const recovery = { restore_command: `cp ${archive}/%f %p`, recovery_min_apply_delay: '1h' };
+  const member = await copyOf(own, { ...settings, recovery });
+  await archived(`CREATE TABLE of_${own} (n int)`);
+  await archived(`INSERT INTO of_${own} VALUES (1)`);
+  // From here on, the configuration has no standby_cluster section.
+  await member.server.applySettings(settings, 5_000);
+  member.restartAgent();
+  await member.done({ kind: 'cutOff', settings });
+  await member.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings });
+  expect(await member.sql(`SELECT n FROM of_${own}`)).toEqual([{ n: 1 }]);
+  await member.server.applySettings(settings, 5_000);
+  await eventually('the remote restore_command is removed', async () => {
+    return (await member.sql('SHOW restore_command'))[0]?.['restore_command'] === '';
+  });
+});
 
-test('a promotion for which that archive takes too long is tried again with it', async () => {
+test('a promotion that times out on the remote archive keeps that archive for the next attempt', async () => {
   const slow = `${archive}/slow`;
   const restore_command = `while [ -e ${slow} ]; do sleep 0.1; done; cp '${archive}/%f' %p # the other site`;
   const member = await copyOf('late', { ...SETTINGS, recovery: { restore_command } });
@@ -74,7 +71,7 @@ test('a promotion for which that archive takes too long is tried again with it',
   expect(await member.sql('SELECT n FROM late')).toEqual([{ n: 1 }]);
 });
 
-test('one whose command ends as ssh to a lost site does keeps no server from starting', async () => {
+test('a remote restore_command that exits with 255 does not prevent a start', async () => {
   const member = await bench.member('lost');
   const settings = { ...SETTINGS, recovery: { restore_command: 'exit 255' } };
   await member.done({ kind: 'clone', from: a.asTarget(undefined), settings });
@@ -83,7 +80,7 @@ test('one whose command ends as ssh to a lost site does keeps no server from sta
   expect((await member.primaryStatus()).timeline).toBe(2);
 });
 
-test('a member tagged nostream, which follows nobody, forgets it at once', async () => {
+test('a nostream member drops the remote restore_command at once', async () => {
   const member = await bench.member('nostream', { isNostream: true });
   const settings = { ...SETTINGS, recovery: { restore_command: 'false' } };
   await member.done({ kind: 'clone', from: a.asTarget(undefined), settings });
@@ -91,7 +88,7 @@ test('a member tagged nostream, which follows nobody, forgets it at once', async
   expect(await member.sql('SHOW restore_command')).toEqual([{ restore_command: '' }]);
 });
 
-test('a standby is known to have replayed all though its archive fails too slowly for it ever to rest', async () => {
+test('a standby reports that it has replayed everything although its restore_command fails slowly', async () => {
   const settings = withParameters({ restore_command: 'sleep 0.3; false %f', wal_retrieve_retry_interval: '100ms' });
   const member = await copyOf('slow', settings);
   await eventually('all is replayed', async () => (await member.standbyStatus()).replayedAll);

@@ -1,4 +1,4 @@
-// Data directories that cannot simply be moved aside: tablespaces elsewhere, mount points; and copies that broke off.
+// Setting data aside with tablespaces, mount points and interrupted clones.
 import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
@@ -20,7 +20,7 @@ import { removeAside } from '../../../src/postgres/data/linked-directories.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 
-/** Why nothing can be mounted here; undefined: it can. */
+/** Why mounting is impossible here, or undefined if it works. */
 function mountsRefused(): string | undefined {
   if (userInfo().uid !== 0) return 'not root';
   const dir = join(tmpdir(), `kornak-mount-${process.pid}`);
@@ -39,7 +39,7 @@ function mountsRefused(): string | undefined {
 const refused = mountsRefused();
 if (refused !== undefined) process.stderr.write(`mount points are not tried: ${refused}\n`);
 
-describe('data that are put aside', () => {
+describe('setting data aside', () => {
   const bench = new PostgresBench();
   const mounted: string[] = [];
   let a: PostgresMember;
@@ -52,14 +52,14 @@ describe('data that are put aside', () => {
     if (bench.account !== undefined) chownSync(path, bench.account.uid, bench.account.gid);
     return path;
   };
-  /** A directory bound onto itself: the same device as its parent, and yet it cannot be renamed. */
+  /** Bind-mounts a directory onto itself. It stays on its parent's device, but cannot be renamed. */
   const mount = (path: string): void => {
     execFileSync('mount', ['--bind', path, path], { stdio: 'pipe' });
     mounted.push(path);
   };
   const asideOf = (member: PostgresMember): readonly string[] =>
     readdirSync(join(member.options.dataDir, '..')).filter((name) => name.startsWith('data.'));
-  /** Names tell moments to the second, and the tests are faster. */
+  /** The names have one-second resolution, and the tests run faster than that. */
   const clear = async (): Promise<void> => {
     for (const name of asideOf(b)) await removeAside(join(homeOf('b'), name));
   };
@@ -85,7 +85,7 @@ describe('data that are put aside', () => {
     await bench.close();
   });
 
-  test('take their tablespaces along, and can be cloned again and again (known failure 76)', async () => {
+  test('moves the tablespaces too, so that the member can be cloned repeatedly (known failure 76)', async () => {
     for (const work of ['diverged', 'rewind'] as const) {
       await b.done(copy());
       await b.done({ kind: 'startStandby', follow: a.asTarget(undefined), settings: SETTINGS });
@@ -96,21 +96,21 @@ describe('data that are put aside', () => {
       expect(readdirSync(space)).toEqual([]);
       expect(asideOf(b).filter((name) => name.startsWith(`data.${work}-`))).toHaveLength(1);
     }
-    // What went aside is whole: its link leads to its own tablespace.
+    // The old directory is complete: its link points to its own tablespace.
     const links = join(homeOf('b'), asideOf(b)[0] ?? '', 'pg_tblspc');
     const target = readlinkSync(join(links, readdirSync(links)[0] ?? ''));
     expect(target.startsWith(`${space}.diverged-`)).toBe(true);
     expect(readdirSync(target)[0]).toMatch(/^PG_15_/);
   });
 
-  test('are moved aside instead of removed if no divergence record shows that their WAL was saved', async () => {
+  test('keeps the data if no divergence record shows that its WAL was saved', async () => {
     await clear();
     await b.done(copy());
     await b.done({ kind: 'setAside', work: 'diverged', remove: true });
     expect(asideOf(b).filter((name) => name.startsWith('data.diverged-'))).toHaveLength(1);
   });
 
-  test('are removed with their tablespaces if the leader has all of their WAL', async () => {
+  test('deletes the data and its tablespaces if the leader has all of its WAL', async () => {
     await clear();
     await b.done(copy());
     await b.done({ kind: 'startStandby', follow: a.asTarget(undefined), settings: SETTINGS });
@@ -128,13 +128,13 @@ describe('data that are put aside', () => {
     expect([readdirSync(b.options.dataDir), readdirSync(space)]).toEqual([[], []]);
   });
 
-  test('stay where they are, tablespaces too, where they cannot all go', async () => {
+  test('leaves the data and its tablespaces in place if any part cannot be moved', async () => {
     await b.done(copy());
     const spaces = join(space, '..');
     const beside = `${b.options.dataDir}.diverged-`;
     const clock = { ...b.options.clock, wallAt: () => '2030-01-01T00:00:00.000+00:00' };
     const other = await bench.member('other', { ...b.options, memberName: 'other', clock });
-    // Somebody has taken the name that the data directory is to have.
+    // The destination name is already taken.
     const taken = `${beside}2030-01-01T000000`;
     await clear();
     mkdirSync(taken);
@@ -149,9 +149,9 @@ describe('data that are put aside', () => {
     await clear();
   });
 
-  test('a copy that broke off leaves nothing in the way of the next, though no link tells of its tablespace yet (known failure 76)', async () => {
+  test('cleans a tablespace that an interrupted clone filled before creating its link (known failure 76)', async () => {
     await b.done(copy());
-    // As an agent and its pg_basebackup leave it that died while the tablespace was copied, before anything else.
+    // Simulates an agent and its pg_basebackup that died while copying the tablespace, which comes first.
     rmSync(join(b.options.dataDir, 'pg_tblspc'), { recursive: true });
     writeFileSync(join(b.options.stateDir, 'unfinished'), 'clone\n');
     writeFileSync(join(b.options.stateDir, 'clone-tablespaces'), space);
@@ -163,7 +163,7 @@ describe('data that are put aside', () => {
     await clear();
   });
 
-  test('nor does one whose agent died between clearing the data directory and clearing the tablespace', async () => {
+  test('cleans a tablespace if the agent died after clearing only the data directory', async () => {
     mkdirSync(join(space, 'PG_15_half'));
     writeFileSync(join(b.options.stateDir, 'unfinished'), 'clone\n');
     writeFileSync(join(b.options.stateDir, 'clone-tablespaces'), space);
@@ -173,7 +173,7 @@ describe('data that are put aside', () => {
     await clear();
   });
 
-  test('a copy that did not end in time takes back what it left in a tablespace', async () => {
+  test('a clone that times out removes its files from a tablespace', async () => {
     const slow = await bench.member('slow', { basebackupOptions: [...b.options.basebackupOptions, '--max-rate=32'] });
     const cut = slow.run(copy(), { withinMs: 4_000 });
     await eventually('the tablespace is being filled', () => readdirSync(space).length > 0);
@@ -183,7 +183,7 @@ describe('data that are put aside', () => {
     expect((await slow.observe()).data).toEqual({ kind: 'empty' });
   });
 
-  test('what was in the directory of a tablespace before is kept, and named', async () => {
+  test('existing files in a tablespace directory are kept, and the error names the directory', async () => {
     writeFileSync(join(space, 'precious'), 'kept');
     const { code, hint } = await b.problem(copy());
     expect(code).toBe(POSTGRES_ERRORS.cloneDirectoryNotEmpty.code);
@@ -205,7 +205,7 @@ describe('data that are put aside', () => {
   describe.skipIf(refused !== undefined)(`on mount points (${refused ?? 'bind mounts'})`, () => {
     let m: PostgresMember;
 
-    test('data that cannot be kept and may be the only copy stay in place, and the error says what to do', async () => {
+    test('data that cannot be moved and may be the only copy stays in place', async () => {
       directory('m');
       chmodSync(homeOf('m'), 0o755);
       mkdirSync(join(homeOf('m'), 'data'), { mode: 0o700 });
@@ -225,7 +225,7 @@ describe('data that are put aside', () => {
       expect(message).toContain(m.options.dataDir);
       expect(readdirSync(m.options.dataDir).toSorted()).toEqual(before);
       expect(readdirSync(space)[0]).toMatch(/^PG_15_/);
-      // What an interrupted copy left goes in place.
+      // The files of an interrupted clone are deleted in place; those of a rewind are not.
       writeFileSync(join(m.options.stateDir, 'unfinished'), 'rewind\n');
       expect((await m.problem({ kind: 'setAside', work: 'rewind' })).code).toBe(POSTGRES_ERRORS.noRoomToKeep.code);
       writeFileSync(join(m.options.stateDir, 'unfinished'), 'clone\n');
@@ -237,13 +237,13 @@ describe('data that are put aside', () => {
       await m.streams();
     });
 
-    test('what cannot be kept for want of room is held until people discard it, then rewound', async () => {
+    test('diverged WAL that is too large to save holds the rewind until an operator discards it', async () => {
       const { options } = m;
       await m.done({ kind: 'cutOff', settings: SETTINGS });
       await m.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings: SETTINGS });
       await m.sql('INSERT INTO there VALUES (666)');
       await m.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
-      // A tenth of it is less than one segment of WAL.
+      // A tenth of this volume is less than one WAL segment.
       const owner = bench.account === undefined ? '' : `,uid=${bench.account.uid},gid=${bench.account.gid}`;
       execFileSync('mount', ['-t', 'tmpfs', '-o', `size=64m,mode=700${owner}`, 'tmpfs', options.stateDir]);
       mounted.push(options.stateDir);

@@ -1,4 +1,4 @@
-// Copies that something cuts short: the end of the agent, a full disk, a power cut.
+// Clones and copies that are interrupted by the agent's exit, a full disk or a power failure.
 import { execFileSync, spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -38,8 +38,8 @@ function clonedBy(name: string, script: string): Promise<PostgresMember> {
   return bench.member(name, { replicaMethods: [{ name, words, extras: [], withParams: false, needsNoLeader: true }] });
 }
 
-describe('a program of the user’s that fills the data directory', () => {
-  test('and has outlived its agent is ended before the directory is used again', async () => {
+describe('a user’s program that fills the data directory', () => {
+  test('is killed before the directory is reused, if it has outlived its agent', async () => {
     const member = await clonedBy(
       'orphan',
       'mkdir "$1"; echo $$ > "$1/pid.new"; mv "$1/pid.new" "$1/pid"; exec sleep 60',
@@ -53,8 +53,8 @@ describe('a program of the user’s that fills the data directory', () => {
         .map((pair) => [pair.slice(0, pair.indexOf('=')), pair.slice(pair.indexOf('=') + 1)] as const),
     );
     await member.server.kill(2_000);
-    await eventually('the copy is taken back', () => !existsSync(join(member.options.stateDir, 'unfinished')));
-    // The same once more, as nobody's child: no agent is there to take it back.
+    await eventually('the partial clone is removed', () => !existsSync(join(member.options.stateDir, 'unfinished')));
+    // The same again with an orphan, which no agent cleans up.
     const orphan = spawn('sleep', ['60'], { env, stdio: 'ignore' });
     const bystander = spawn('sleep', ['60'], { stdio: 'ignore' });
     onTestFinished(() => [orphan, bystander].forEach((each) => each.kill('SIGKILL')));
@@ -66,7 +66,7 @@ describe('a program of the user’s that fills the data directory', () => {
     expect([orphan, bystander].map(({ pid }) => title(pid ?? 0))).toEqual(['', 'sleep 60']);
   });
 
-  test('and fails leaves nothing at work, and no hidden file that was not there', async () => {
+  test('leaves no process and no new hidden file when it fails', async () => {
     const script = 'touch "$1/.copied"; setsid sleep 60 >/dev/null 2>&1 & echo "pid $!"; exit 1';
     const member = await clonedBy('failing', script);
     const dataDir = bench.directory('failing/data');
@@ -78,12 +78,12 @@ describe('a program of the user’s that fills the data directory', () => {
   });
 });
 
-describe.skipIf(refused !== undefined)(`on disks of their own (${refused ?? 'loop devices'})`, () => {
+describe.skipIf(refused !== undefined)(`on separate disks (${refused ?? 'loop devices'})`, () => {
   const diskAt = (name: string): LoopDisk => {
     const image = join(bench.dir, `${disks.length}.img`);
     const disk = new LoopDisk(image, join(bench.dir, name), 'postgres');
     disks.push(disk);
-    // By default ext4 writes out some files that nobody asked it to; no file system has to.
+    // By default ext4 flushes some files without an fsync, which no file system guarantees.
     execFileSync('mount', ['-o', 'remount,noauto_da_alloc', disk.path]);
     return disk;
   };
@@ -111,7 +111,7 @@ describe.skipIf(refused !== undefined)(`on disks of their own (${refused ?? 'loo
     await diverged.done(STOP);
   });
 
-  test('a copy by cp that counts as whole outlasts a power cut', async () => {
+  test('a completed clone by cp survives a power failure', async () => {
     const disk = diskAt('copied');
     const member = await clonedBy('copied', `cp -a ${cold}/. "$1"`);
     await member.done(BY_METHOD);
@@ -120,7 +120,7 @@ describe.skipIf(refused !== undefined)(`on disks of their own (${refused ?? 'loo
     expect(kept.equals(readFileSync(join(cold, catalog)))).toBe(true);
   });
 
-  test('WAL that is recorded as kept outlasts a power cut, and what an earlier try left is gone', async () => {
+  test('saved WAL survives a power failure, and partial copies of earlier attempts are removed', async () => {
     const left = join(diverged.options.stateDir, 'divergence/20200101T000000.partial');
     mkdirSync(left, { recursive: true });
     await diverged.done(recording());
@@ -131,7 +131,7 @@ describe.skipIf(refused !== undefined)(`on disks of their own (${refused ?? 'loo
     expect(kept.equals(readFileSync(join(diverged.options.dataDir, 'pg_wal', segment)))).toBe(true);
   });
 
-  test('own files that a full disk cut short are not restored over the next copy', async () => {
+  test('saved configuration files that a full disk truncated are not restored over the next clone', async () => {
     const record = (await diverged.done(recording())).recorded?.id ?? '';
     const [own, source] = [diverged, a].map(({ options }) => join(options.dataDir, 'large.conf'));
     writeFileSync(source ?? '', '#'.repeat(15_000_000));

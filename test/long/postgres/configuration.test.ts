@@ -1,4 +1,4 @@
-// What PostgreSQL is run with, on real servers.
+// Tests the generated configuration on real servers.
 import { chmodSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -15,14 +15,14 @@ describe('configuration of a server', () => {
   });
   afterAll(() => bench.close());
 
-  test('a new cluster whose configuration lies in a directory of its own starts, with the access rules of bootstrap', async () => {
+  test('a new cluster with a separate configuration directory starts with bootstrap.pg_hba', async () => {
     const settings = { ...SETTINGS, pgHba: undefined };
     await source.done({ kind: 'bootstrap', settings });
     await source.done({ kind: 'startPrimary', settings });
     expect(await source.sql('SHOW hba_file')).toEqual([{ hba_file: join(bench.dir, 'etc/pg_hba.conf') }]);
   });
 
-  test('a cluster made of a copy writes nothing into the archive of its source, whatever ALTER SYSTEM said there', async () => {
+  test('a cluster bootstrapped from a copy never writes to its source’s archive, despite ALTER SYSTEM', async () => {
     const archive = bench.directory('archive');
     await source.sql(
       "ALTER SYSTEM SET archive_mode = 'on'",

@@ -7,7 +7,7 @@ import { eventually, realClock } from '../../support/real-clock.ts';
 const bench = new PostgresBench();
 afterAll(() => bench.close());
 
-test('a server that has no connection left, not even for superusers, counts as one that answers, for a minute', async () => {
+test('a server without free connections, even for superusers, counts as responsive for a minute', async () => {
   const a = await bench.primary('a', { ...SETTINGS, parameters: { ...SETTINGS.parameters, max_connections: 25 } });
   const { postmaster } = await a.observe();
   const isFull = (): Promise<boolean> =>
@@ -28,5 +28,5 @@ test('a server that has no connection left, not even for superusers, counts as o
   await eventually('it is turned away again', () => probe.health() !== first);
   expect(probe.health().answeredMs).toBe(first.answeredMs);
   probe.noteAnswer();
-  await eventually('the minute begins anew', () => probe.health().answeredMs !== first.answeredMs);
+  await eventually('the minute starts again', () => probe.health().answeredMs !== first.answeredMs);
 });

@@ -5,7 +5,7 @@ import { receiverProcesses } from '../../../src/postgres/status/receiver-process
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually, sleep } from '../../support/real-clock.ts';
 
-describe('cutting the receiver off', () => {
+describe('stopping the WAL receiver', () => {
   const bench = new PostgresBench();
   let a: PostgresMember;
   let b: PostgresMember;
@@ -29,22 +29,22 @@ describe('cutting the receiver off', () => {
     await b.streams();
   };
 
-  test('one that streams ends, and its end is told', async () => {
+  test('a streaming receiver exits, and its exit is reported', async () => {
     await b.standbyStatus();
     b.changes.length = 0;
     await b.done(cutOff);
     expect(await receivers()).toEqual([]);
-    await eventually('the end is told', () => b.changes.includes('the WAL receiver exited'));
+    await eventually('the exit is reported', () => b.changes.includes('the WAL receiver exited'));
     await a.sql('INSERT INTO t VALUES (0)');
     await sleep(1_200); // Longer than wal_retrieve_retry_interval: it would be back by now.
     expect(await receivers()).toEqual([]);
   });
 
-  test('settings written afterwards do not bring it back', async () => {
+  test('settings written afterwards do not restart it', async () => {
     expect(
       await b.server.applySettings({ ...SETTINGS, parameters: { ...SETTINGS.parameters, work_mem: '5MB' } }, 3_000),
     ).toEqual({ kind: 'done', facts: {} });
-    await eventually('the setting is in force', async () => (await b.sql('SHOW work_mem'))[0]?.['work_mem'] === '5MB');
+    await eventually('the setting is in effect', async () => (await b.sql('SHOW work_mem'))[0]?.['work_mem'] === '5MB');
     expect(await receivers()).toEqual([]);
     expect((await b.standbyStatus()).upstream).toBeUndefined();
     await again();
@@ -52,7 +52,7 @@ describe('cutting the receiver off', () => {
     expect((await b.standbyStatus()).upstream).toEqual({ host: '127.0.0.1', port: a.options.port });
   });
 
-  test('started by its files it follows whom it followed, and nobody once it was cut off, or under another name', async () => {
+  test('keepUpstream keeps the upstream, unless the receiver was stopped or the member name differs', async () => {
     const stop = { kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'a test' } as const;
     const start = { kind: 'startStandby', follow: undefined, keepUpstream: true, settings: SETTINGS } as const;
     await b.done(stop);
@@ -75,7 +75,7 @@ describe('cutting the receiver off', () => {
     await again();
   });
 
-  test('one that is still connecting to a frozen upstream ends too', async () => {
+  test('a receiver that is still connecting to a frozen upstream exits too', async () => {
     const frozen = await postmasterOf(a);
     process.kill(frozen.pid, 'SIGSTOP');
     try {
@@ -94,7 +94,7 @@ describe('cutting the receiver off', () => {
     await again();
   });
 
-  test('one ends although replay waits on a conflict', async () => {
+  test('the receiver exits although replay is waiting on a conflict', async () => {
     const reader = await b.connect();
     try {
       await b.sql("ALTER SYSTEM SET max_standby_streaming_delay = '-1'").catch(() => {});
@@ -118,7 +118,7 @@ describe('cutting the receiver off', () => {
       await a.sql('INSERT INTO t VALUES (2)');
       expect(await receivers()).toEqual([]);
       await reader.query('ROLLBACK');
-      await eventually('replay goes on to the end', async () => {
+      await eventually('replay reaches the end', async () => {
         const status = await b.standbyStatus();
         return status.replayedLsn === before.receivedLsn;
       });
@@ -146,7 +146,7 @@ describe('cutting the receiver off', () => {
     await again();
   });
 
-  test('a receiver that does not end fails the job by its deadline', async () => {
+  test('a receiver that does not exit fails the job at its deadline', async () => {
     const [receiver] = await receivers();
     if (receiver === undefined) throw new Error('no receiver');
     process.kill(receiver.pid, 'SIGSTOP');

@@ -7,9 +7,7 @@ const ONE_WAY_MS = 100;
 const bench = new PostgresBench();
 afterAll(() => bench.close());
 
-test('a receiver that a distant upstream refuses again and again is not told as streaming while it asks', async ({
-  onTestFinished,
-}) => {
+test('a receiver that a distant upstream keeps refusing is not reported as streaming', async ({ onTestFinished }) => {
   const a = await bench.primary('a');
   await a.sql('ALTER SYSTEM SET wal_keep_size = 0', 'SELECT pg_reload_conf()');
   const b = await bench.standby('b', a);
@@ -27,7 +25,7 @@ test('a receiver that a distant upstream refuses again and again is not told as 
   const asks = async (): Promise<boolean> =>
     (await b.sql("SELECT pid FROM pg_stat_wal_receiver WHERE status = 'streaming'")).length > 0;
   await eventually('that receiver is gone', async () => !(await asks()));
-  await eventually('the server tells the next one as streaming', asks);
+  await eventually('the server reports the next one as streaming', asks);
   const seen = await b.observe();
   expect(seen.sql).not.toMatchObject({ value: { receiver: { status: 'streaming' } } });
   expect(seen.trouble?.kind).toBe('walRemoved');

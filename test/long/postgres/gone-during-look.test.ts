@@ -17,7 +17,7 @@ beforeAll(async () => {
 });
 afterAll(() => bench.close());
 
-/** PostgreSQL's programs, of which pg_controldata does not begin before `gate` is there. */
+/** A copy of PostgreSQL's program directory in which pg_controldata waits until `gate` exists. */
 async function gatedPrograms(gate: string): Promise<string> {
   const found = await findBinaries({}, deadlineIn(realClock, 5_000));
   if (found.kind === 'missing') throw new Error(found.why);
@@ -30,7 +30,7 @@ async function gatedPrograms(gate: string): Promise<string> {
   return dir;
 }
 
-test('what a server said that goes during the look is not told as its answer', async () => {
+test('the status of a server that exits during an observation is not reported', async () => {
   const { postmaster } = await a.observe();
   if (postmaster === undefined) throw new Error('PostgreSQL does not run');
   a.server.close();

@@ -31,7 +31,7 @@ describe('the timeline of the last WAL record held', () => {
   });
   afterAll(() => bench.close());
 
-  /** What c would tell, with what it received and from where as given, over files of WAL as given. */
+  /** The WAL position that c would report with the given receiver state and WAL files. */
   const heldBy = async (files: readonly string[], given: Pick<StatusAnswer, 'receiver'> & { receivedLsn: bigint }) => {
     const dataDir = mkdtempSync(join(bench.dir, 'files-'));
     mkdirSync(join(dataDir, 'pg_wal'));
@@ -41,7 +41,7 @@ describe('the timeline of the last WAL record held', () => {
     return timeline.held({ ...answer, ...given, receivedLsn: lsn(given.receivedLsn) }, deadlineIn(realClock, 2_000));
   };
 
-  test('where the shutdown checkpoint ends is worked out from the record itself, so that nothing is rewound for it (known failure 44)', async () => {
+  test('the end of the shutdown checkpoint is read from its record, so that it causes no rewind (known failure 44)', async () => {
     const { data } = await a.observe();
     expect(data).toMatchObject({ kind: 'cluster', control: { state: 'shut down', checkpointEndLsn: fork } });
     const local = data.kind === 'cluster' ? localEndOf(data.control) : undefined;
@@ -50,7 +50,7 @@ describe('the timeline of the last WAL record held', () => {
     expect(local === undefined ? undefined : judgeDivergence(local, line)).toEqual({ kind: 'none' });
   });
 
-  test('a receiver that names a timeline of which nothing has come is not believed (known failure 50)', async () => {
+  test('the receiver’s timeline is ignored until WAL has arrived on it (known failure 50)', async () => {
     const receiver = {
       status: 'streaming',
       host: '127.0.0.1',
@@ -64,7 +64,7 @@ describe('the timeline of the last WAL record held', () => {
     expect(held).toEqual({ timeline: 1, lsn: fork, isCertain: true });
   });
 
-  test('what was received on the next one counts, though replay has not come to it and the receiver is gone', async () => {
+  test('WAL received on the next timeline counts before it is replayed, even without a receiver', async () => {
     const received = (await b.server.flushLsn(1_000)) ?? LSN_ZERO;
     const file = segmentName(2, received - 1n, 16n * 1024n * 1024n);
     const given = { receiver: null, receivedLsn: received };
@@ -73,7 +73,7 @@ describe('the timeline of the last WAL record held', () => {
     expect(await heldBy([file], given)).toEqual({ timeline: 1, lsn: fork, isCertain: false });
   });
 
-  test('once it follows, it holds what it receives, and keeps that when it is cut off', async () => {
+  test('the timeline advances with received WAL, and stays when the receiver is stopped', async () => {
     expect(await c.standbyStatus()).toMatchObject({ timeline: 1, receivedLsn: fork, replayedAll: true });
     await c.done({ kind: 'follow', follow: b.asTarget('c'), settings: SETTINGS });
     await eventually('c receives on timeline 2', async () => (await c.standbyStatus()).timeline === 2);

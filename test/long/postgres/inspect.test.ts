@@ -5,7 +5,7 @@ import { eventually } from '../../support/real-clock.ts';
 const bench = new PostgresBench();
 afterAll(() => bench.close());
 
-test('an inspection tells a running, a frozen and a stopped server apart', async () => {
+test('an inspection distinguishes a running, a frozen and a stopped server', async () => {
   const a = await bench.primary('a');
   const b = await bench.member('b');
   const inspect = (budgetMs = 5_000) => b.server.inspect(a.asTarget(undefined).upstream, budgetMs);

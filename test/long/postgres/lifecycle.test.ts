@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 
-describe('one server, then a copy of it', () => {
+describe('the lifecycle of a primary and its replica', () => {
   const bench = new PostgresBench();
   let a: PostgresMember;
   let b: PostgresMember;
@@ -13,7 +13,7 @@ describe('one server, then a copy of it', () => {
   });
   afterAll(() => bench.close());
 
-  test('an empty directory is told as such', async () => {
+  test('an empty directory is reported as empty', async () => {
     const seen = await a.observe();
     expect(seen.data).toEqual({ kind: 'empty' });
     expect(seen.postmaster).toBeUndefined();
@@ -43,7 +43,7 @@ describe('one server, then a copy of it', () => {
     ]);
   });
 
-  test('a copy streams through its own slot', async () => {
+  test('a clone streams through its own slot', async () => {
     expect(await a.server.createSlot('b', 3_000)).toEqual({ kind: 'done', facts: {} });
     expect(await a.server.createSlot('b', 3_000)).toEqual({ kind: 'done', facts: {} });
     const progress: string[] = [];
@@ -64,23 +64,23 @@ describe('one server, then a copy of it', () => {
     expect(primary.slots).toMatchObject([{ name: 'b', kind: 'physical', active: true }]);
   });
 
-  test('an agent started again adopts the server and sees its end', async () => {
+  test('a restarted agent adopts the server and notices its exit', async () => {
     b.restartAgent();
     expect((await b.observe()).postmaster).toBeDefined();
     b.changes.length = 0;
     await b.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
-    await eventually('the end is told', () => b.changes.includes('the postmaster exited'));
+    await eventually('the exit is reported', () => b.changes.includes('the postmaster exited'));
     expect((await b.observe()).data).toMatchObject({ kind: 'cluster', control: { state: 'shut down in recovery' } });
   });
 
-  test('a clean stop tells where the WAL ends', async () => {
+  test('a clean stop reports where the WAL ends', async () => {
     const facts = await a.done({ kind: 'stop', mode: 'fast', checkpointFirst: true, why: 'test' });
     const { data } = await a.observe();
     expect(data).toMatchObject({ kind: 'cluster', control: { state: 'shut down', checkpointLsn: facts.shutdownLsn } });
   });
 });
 
-test('a start that a fence has ended leaves the directory to come up read-only', async ({ onTestFinished }) => {
+test('a start that a fence interrupts leaves standby.signal in place', async ({ onTestFinished }) => {
   const bench = new PostgresBench();
   onTestFinished(() => bench.close());
   const member = await bench.member('a');

@@ -6,7 +6,7 @@ import { Postmaster } from '../../../src/postgres/control/postmaster.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually, sleep } from '../../support/real-clock.ts';
 
-describe('what is told about a running server', () => {
+describe('observing a running server', () => {
   const bench = new PostgresBench();
   let a: PostgresMember;
   let b: PostgresMember;
@@ -20,7 +20,7 @@ describe('what is told about a running server', () => {
 
   const isIdle = async (): Promise<boolean> => (await a.primaryStatus()).sync.checkpointerIdleSinceReload;
 
-  test('a server runs although an agent that has just started cannot read its pid file, or has no programs', async () => {
+  test('a new agent finds the running server without reading its pid file, and without the programs', async () => {
     const running = (await a.server.observe(3_000)).postmaster;
     expect(running).toBeDefined();
     const unread = new Postmaster(a.options, () => undefined);
@@ -46,7 +46,7 @@ describe('what is told about a running server', () => {
     const busy = await a.connect();
     process.kill(checkpointer, 'SIGSTOP');
     try {
-      // An idle one that does not run shows the very event of idleness, with the signal waiting for it.
+      // A suspended checkpointer still shows the idle wait event, while the signal is pending.
       await a.server.applySettings({ ...SETTINGS, syncNames: '"b"' }, 3_000);
       await eventually('the new list is shown', async () => (await a.primaryStatus()).sync.names === '"b"');
       for (let look = 0; look < 5; look += 1) expect(await isIdle()).toBe(false);
@@ -57,7 +57,7 @@ describe('what is told about a running server', () => {
     await busy.end();
   });
 
-  test('a walsender counts as having read the settings only once it has: its place in the list may tell nothing', async () => {
+  test('a walsender counts as having read the settings only once it has, whatever its sync priority shows', async () => {
     const rowOfB = async () => (await a.primaryStatus()).senders.find(({ name }) => name === 'b');
     const hasRead = async (): Promise<boolean> => (await rowOfB())?.hasReadSettings === true;
     await a.server.applySettings({ ...SETTINGS, syncNames: 'ANY 1 (b,c)' }, 3_000);
@@ -81,7 +81,7 @@ describe('what is told about a running server', () => {
     await eventually('no list', async () => (await a.primaryStatus()).sync.names === '');
   });
 
-  test('one that never rests is seen to have read them, too', async () => {
+  test('a constantly busy walsender is also seen to have read the settings', async () => {
     const client = await a.connect();
     await a.server.applySettings({ ...SETTINGS, syncNames: 'b' }, 3_000);
     const writer = { isOver: false };
@@ -106,7 +106,7 @@ describe('what is told about a running server', () => {
     await eventually('no list', async () => (await a.primaryStatus()).sync.names === '');
   });
 
-  test('what is told with that proof is above every commit that did not wait before it', async () => {
+  test('the position reported with the proof covers every commit that did not wait for a standby', async () => {
     const checkpointer = Number(
       (await a.sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"))[0]?.['pid'],
     );
@@ -139,7 +139,7 @@ describe('what is told about a running server', () => {
     await client.end();
   });
 
-  test('during a forced checkpoint it stays unproven', async () => {
+  test('the reload stays unproven during an immediate checkpoint', async () => {
     await a.server.applySettings(SETTINGS, 3_000);
     await eventually('no list', async () => (await a.primaryStatus()).sync.names === '' && (await isIdle()));
     const client = await a.connect();
@@ -160,17 +160,17 @@ describe('what is told about a running server', () => {
     await eventually('no list', async () => (await a.primaryStatus()).sync.names === '');
   });
 
-  test('an ALTER SYSTEM of whom commits wait for does not last where that is ours to say', async () => {
+  test('ALTER SYSTEM of synchronous_standby_names is removed only while the agent manages that setting', async () => {
     await a.sql('ALTER SYSTEM SET synchronous_standby_names = DEFAULT');
     await a.sql("ALTER SYSTEM SET synchronous_standby_names = ''");
     await a.server.applySettings({ ...SETTINGS, syncNames: '"b"' }, 3_000);
-    await eventually('ours is in force', async () => (await a.primaryStatus()).sync.names === '"b"');
+    await eventually('the agent’s value is in effect', async () => (await a.primaryStatus()).sync.names === '"b"');
     await a.server.applySettings(SETTINGS, 3_000);
     await eventually('no list', async () => (await a.primaryStatus()).sync.names === '');
     const client = await a.connect();
     await client.query("ALTER SYSTEM SET synchronous_standby_names = 'mine'");
     await a.server.applySettings({ ...SETTINGS, managesSync: false }, 3_000);
-    await eventually("the user's own stays where it is not ours", async () => {
+    await eventually('the user’s value stays in effect', async () => {
       return (await a.primaryStatus()).sync.names === 'mine';
     });
     await client.query('ALTER SYSTEM RESET synchronous_standby_names');
@@ -179,7 +179,7 @@ describe('what is told about a running server', () => {
     await client.end();
   });
 
-  test('a standby that was started again does not know what it had until it has replayed it', async () => {
+  test('a restarted standby does not know the end of its WAL until it has replayed it', async () => {
     const before = await b.standbyStatus();
     expect(before.replayedAll).toBe(true);
     await b.sql('SELECT pg_wal_replay_pause()');
@@ -207,7 +207,7 @@ describe('what is told about a running server', () => {
     await b.streams();
   });
 
-  test('a slot is told with the connection that holds it', async () => {
+  test('a slot is reported with the connection that uses it', async () => {
     const status = await a.primaryStatus();
     expect(status.senders.map(({ name, slot }) => ({ name, slot }))).toEqual([{ name: 'b', slot: 'b' }]);
     expect(await a.server.dropSlot('absent', 1_000)).toMatchObject({ kind: 'done' });
@@ -230,11 +230,11 @@ describe('what is told about a running server', () => {
     await eventually('known again', async () => (await a.observe()).sql.kind === 'seen');
   });
 
-  test('a lost connection is told at once', async () => {
+  test('a lost connection is reported at once', async () => {
     await a.primaryStatus();
     a.changes.length = 0;
     await a.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'Kornak heartbeat'");
-    await eventually('it is told', () => a.changes.includes('the connection to the server was lost'));
+    await eventually('the loss is reported', () => a.changes.includes('the connection to the server was lost'));
     expect((await a.observe()).sql.kind).toBe('seen');
   });
 });

@@ -23,12 +23,12 @@ describe('promotion', () => {
   });
   afterAll(() => bench.close());
 
-  test('a standby whose receiver runs is not promoted', async () => {
+  test('a standby with a running WAL receiver is not promoted', async () => {
     expect((await b.problem(promote(1))).code).toBe(POSTGRES_ERRORS.receiverRunning.code);
     expect((await b.standbyStatus()).receiver?.status).toBe('streaming');
   });
 
-  test('cut off, it knows what it holds', async () => {
+  test('a standby reports its final position once its receiver is stopped', async () => {
     await b.done({ kind: 'cutOff', settings: SETTINGS });
     const status = await b.standbyStatus();
     expect(status).toMatchObject({
@@ -40,7 +40,7 @@ describe('promotion', () => {
     });
   });
 
-  test('without leadership nothing happens, now or later', async () => {
+  test('without leadership the standby is not promoted, now or later', async () => {
     const { code } = await b.problem(promote(4), { mayPromote: () => Promise.resolve(false) });
     expect(code).toBe(POSTGRES_ERRORS.leadershipUnconfirmed.code);
     expect(existsSync(join(b.options.dataDir, 'promote'))).toBe(false);
@@ -48,14 +48,14 @@ describe('promotion', () => {
     expect((await b.standbyStatus()).kind).toBe('standby');
   });
 
-  test('an answer that does not come counts as no', async () => {
+  test('a leadership check that times out counts as a refusal', async () => {
     const never = new Promise<boolean>(() => {});
     const { code } = await b.problem(promote(1), { mayPromote: () => never, withinMs: 1_500 });
     expect(code).toBe(POSTGRES_ERRORS.leadershipUnconfirmed.code);
     expect((await b.standbyStatus()).kind).toBe('standby');
   });
 
-  test('it takes a number above the claimed one, and a follower goes along', async () => {
+  test('the new timeline is above the claimed one, and a replica follows it', async () => {
     const asked: string[] = [];
     const mayPromote = async (): Promise<boolean> => {
       asked.push((await b.standbyStatus()).kind);
@@ -75,7 +75,7 @@ describe('promotion', () => {
     await eventually('c has both rows', async () => (await c.sql('SELECT n FROM kept')).length === 2);
   });
 
-  test('a follower that starts again is not led astray by the numbers in between', async () => {
+  test('a restarted replica ignores the placeholder timelines', async () => {
     await c.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
     expect(readFileSync(join(c.options.dataDir, 'pg_wal/00000004.history'), 'utf8')).toBe(PLACEHOLDER);
     await c.done({ kind: 'startStandby', follow: undefined, settings: SETTINGS });
@@ -84,13 +84,13 @@ describe('promotion', () => {
     await c.streams();
   });
 
-  test('a number that has begun here is not promoted to again, nor past', async () => {
+  test('promotion is refused if the claimed timeline has already begun locally', async () => {
     await c.done({ kind: 'cutOff', settings: SETTINGS });
     expect(await c.problem(promote(4))).toEqual(POSTGRES_ERRORS.timelineInUse({ timeline: 5, used: 5 }));
     expect((await c.standbyStatus()).kind).toBe('standby');
   });
 
-  test('commits wait for whom the settings name from the first moment', async () => {
+  test('synchronous_standby_names applies from the first commit', async () => {
     expect(await c.done(promote(5, '"nobody"'))).toMatchObject({ timeline: 6 });
     const status = await c.primaryStatus();
     expect(status.sync).toMatchObject({ names: '"nobody"', checkpointerIdleSinceReload: true });
@@ -108,11 +108,11 @@ describe('promotion', () => {
   });
 });
 
-describe('a promotion that does not end in time', () => {
+describe('a promotion that times out', () => {
   const bench = new PostgresBench();
   afterAll(() => bench.close());
 
-  test('does not end later either, when nobody asks any more whether it may', async () => {
+  test('cannot complete later without a leadership check', async () => {
     const a = await bench.primary('a');
     const b = await bench.standby('b', a);
     await b.done({ kind: 'cutOff', settings: SETTINGS });
@@ -125,7 +125,7 @@ describe('a promotion that does not end in time', () => {
     expect(await b.standbyStatus()).toMatchObject({ kind: 'standby' });
   });
 
-  test('ends with the server though its file is still there: that may have been seen already', async () => {
+  test('kills the server even if the promote file still exists, because it may have been read', async () => {
     const c = await bench.standby('c', await bench.primary('other'));
     await c.done({ kind: 'cutOff', settings: SETTINGS });
     const [{ pid } = {}] = await c.sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'");

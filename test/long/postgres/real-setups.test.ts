@@ -199,7 +199,7 @@ describe('directory layouts', () => {
       expect((await member.observe()).data.kind).toBe('cluster');
     });
 
-    test('a replica is cloned again; its old data are copied if small, and deleted if the leader has them', async () => {
+    test('a replica is cloned again; its old data is copied if small, and deleted if the leader has it', async () => {
       const wal = join(bench.dir, 'second-wal');
       const member = await bench.member('second', { basebackupOptions: ['--no-sync', `--waldir=${wal}`] });
       for (const path of [dataDirOf('second'), wal]) volume(path);
@@ -252,7 +252,7 @@ describe('a standby that logs nothing', () => {
     await member.done(STOP);
   });
 
-  test('also if it never becomes consistent', async () => {
+  test('is found to lack WAL even if it never becomes consistent', async () => {
     const member = await bench.member('closed', {
       replicaMethods: [method(`cp -a ${cold} "$1"; rm "$1"/pg_wal/0*`, 'closed')],
     });

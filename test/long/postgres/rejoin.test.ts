@@ -24,7 +24,7 @@ const readyIn = (member: PostgresMember): readonly string[] =>
     .filter((name) => name.endsWith('.ready'))
     .map((name) => name.slice(0, -'.ready'.length));
 
-describe('a former primary comes back', () => {
+describe('a former primary rejoins', () => {
   const bench = new PostgresBench();
   let a: PostgresMember;
   let b: PostgresMember;
@@ -55,7 +55,7 @@ describe('a former primary comes back', () => {
   });
   afterAll(() => bench.close());
 
-  test('a rewind needs a clean shutdown, and says so without harm', async () => {
+  test('a rewind without a record or a clean shutdown fails and changes nothing', async () => {
     const unrecorded = await a.problem({ kind: 'rewind', from: b.asTarget('a'), settings: SETTINGS, record: 'none' });
     expect(unrecorded.code).toBe(POSTGRES_ERRORS.divergenceNotRecorded.code);
     const { recorded } = await a.done(recording(b));
@@ -66,7 +66,7 @@ describe('a former primary comes back', () => {
     expect((await a.observe()).data.kind).toBe('cluster');
   });
 
-  test('a source that is away is told apart from a rewind that cannot be done (chaos --net --mode quorum, seed 1)', async () => {
+  test('an unreachable source is distinguished from a failed rewind', async () => {
     const record = (await a.done(recording(b))).recorded?.id ?? '';
     const from = { ...b.asTarget('a'), upstream: a.asTarget(undefined).upstream };
     const outcome = await a.run({ kind: 'rewind', from, settings: SETTINGS, record });
@@ -85,7 +85,7 @@ describe('a former primary comes back', () => {
     expect((await a.observe()).data).toMatchObject({ kind: 'cluster', control: { state: 'shut down' } });
   });
 
-  test('started on its own WAL it holds its own timeline, though it has learnt of the newer one', async () => {
+  test('as a standby it reports its own timeline, although it has the history of a newer one', async () => {
     const wal = join(a.options.dataDir, 'pg_wal');
     await a.done({ kind: 'startStandby', follow: b.asTarget('a'), settings: SETTINGS });
     await eventually('it has the history of timeline 2', () => existsSync(join(wal, '00000002.history')));
@@ -94,7 +94,7 @@ describe('a former primary comes back', () => {
     await a.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
   });
 
-  test('it is rewound, what is thrown away being recorded first', async () => {
+  test('it is rewound after its diverged WAL has been recorded', async () => {
     const { recorded } = await a.done(recording(b));
     expect(recorded).toMatchObject({ verdict: 'diverged', isHeld: false });
     const again = await a.done(recording(b));
@@ -126,7 +126,7 @@ describe('a former primary comes back', () => {
     for (const path of own) expect(readFileSync(path, 'utf8')).toContain('by hand');
   });
 
-  test('a rewind whose source is lost midway is never started, and is set aside whole (known failure 64)', async () => {
+  test('a directory whose rewind lost its source is never started, and is set aside intact (known failure 64)', async () => {
     await a.done({ kind: 'cutOff', settings: SETTINGS });
     await a.done({ kind: 'promote', term: 3, aboveTimeline: 2, settings: SETTINGS });
     await a.sql('INSERT INTO kept VALUES (667)');
@@ -150,7 +150,7 @@ describe('a former primary comes back', () => {
     expect(aside).toHaveLength(1);
   });
 
-  test('foreign data that are put aside are not entered into an older record, with which they would be discarded', async () => {
+  test('unrelated data that is set aside is not added to an older record, whose discard would delete it', async () => {
     const before = await a.server.divergences();
     expect(before.map(({ setAside }) => setAside)).toEqual(
       expect.arrayContaining([null, expect.stringContaining('data.rewind-')]),
@@ -160,7 +160,7 @@ describe('a former primary comes back', () => {
     expect(await a.server.divergences()).toEqual(before);
   });
 
-  test('a clone with a wrong password names it and leaves the directory empty', async () => {
+  test('a clone with a wrong password names the setting and leaves the directory empty', async () => {
     const other = await bench.member('other', {
       replication: { username: 'replicator', password: new Redacted('wrong') },
     });
@@ -170,7 +170,7 @@ describe('a former primary comes back', () => {
     expect((await other.observe()).data).toEqual({ kind: 'empty' });
   });
 
-  test('a clone that fails leaves what stood there before it', async () => {
+  test('a failed clone keeps the files that existed before it', async () => {
     const other = await bench.member('dotted');
     mkdirSync(other.options.dataDir, { mode: 0o700 });
     writeFileSync(join(other.options.dataDir, '.mine'), 'kept');
@@ -181,7 +181,7 @@ describe('a former primary comes back', () => {
     expect((await other.observe()).data).toEqual({ kind: 'empty' });
   });
 
-  test('a clone into a directory that holds something is refused', async () => {
+  test('a clone into a non-empty directory is refused', async () => {
     const clone = { kind: 'clone', from: a.asTarget(undefined), settings: SETTINGS } as const;
     expect((await b.problem(clone)).code).toBe(POSTGRES_ERRORS.stillRunning.code);
     await b.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
@@ -189,20 +189,20 @@ describe('a former primary comes back', () => {
     await b.done({ kind: 'startPrimary', settings: SETTINGS });
   });
 
-  test('a port in use is named with what the log says', async () => {
+  test('a port that is in use is reported with the server’s log', async () => {
     const rival = await bench.member('rival', { port: b.options.port });
     await rival.done({ kind: 'bootstrap', settings: SETTINGS });
     const problem = await rival.problem({ kind: 'startPrimary', settings: SETTINGS }, { withinMs: 5_000 });
     expect(problem.code).toBe(POSTGRES_ERRORS.addressInUse.code);
     expect(problem.message).toContain('Address already in use');
     expect((await rival.observe()).lastError).toBe(withHint(problem));
-    // A new copy has not failed to start.
+    // A new clone clears the start error.
     await rival.done({ kind: 'setAside', work: 'diverged' });
     await rival.done({ kind: 'clone', from: b.asTarget(undefined), settings: SETTINGS });
     expect((await rival.observe()).lastError).toBeUndefined();
   });
 
-  test('a superuser password that is not the cluster’s is named', async () => {
+  test('a wrong superuser password is reported', async () => {
     await b.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
     const stranger = await bench.member('stranger', {
       ...b.options,
@@ -218,7 +218,7 @@ describe('a former primary comes back', () => {
   });
 });
 
-describe('one timeline number, taken twice from one position', () => {
+describe('two timelines with the same number and the same start', () => {
   const bench = new PostgresBench();
   let b: PostgresMember;
   let c: PostgresMember;
@@ -229,7 +229,7 @@ describe('one timeline number, taken twice from one position', () => {
     b = await bench.standby('b', a);
     c = await bench.standby('c', a);
     await a.sql('CREATE TABLE kept (n int)');
-    // A clean shutdown waits until both have all of it.
+    // A clean shutdown waits until both standbys have all of the WAL.
     await a.done(stop);
     for (const [index, member] of [b, c].entries()) {
       await member.done({ kind: 'cutOff', settings: SETTINGS });
@@ -240,7 +240,7 @@ describe('one timeline number, taken twice from one position', () => {
   });
   afterAll(() => bench.close());
 
-  test('is seen by the WAL itself, and what is given up is kept', async () => {
+  test('are distinguished by their WAL, and the diverged WAL is saved', async () => {
     const { data } = await b.observe();
     expect(data).toMatchObject({ control: { state: 'shut down', checkpointTimeline: 2 } });
     expect((await c.primaryStatus()).timeline).toBe(2);
@@ -256,7 +256,7 @@ describe('one timeline number, taken twice from one position', () => {
     });
   });
 
-  test('a cold copy of the leader is none: its end is in the leader’s WAL', async () => {
+  test('a cold copy of the leader has not diverged, because its last record is in the leader’s WAL', async () => {
     const copied = await bench.member('copied');
     await c.done(stop);
     // -a keeps the owner.

@@ -1,4 +1,4 @@
-// Slots as PostgreSQL itself has them: told, lost, moved, and copied as files.
+// Replication slots on real servers: reporting, invalidating, advancing and copying them.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -39,7 +39,7 @@ describe('slots', () => {
   });
   afterAll(() => bench.close());
 
-  test('a logical slot is made beside everything else, and not waited for while a transaction runs (known failure 59)', async () => {
+  test('a logical slot is created in the background while a transaction is running (known failure 59)', async () => {
     const client = await a.connect();
     await client.query('BEGIN; CREATE TABLE held (n int)');
     a.server.tendLogicalSlots([{ ...DECO, to: undefined }]);
@@ -56,18 +56,18 @@ describe('slots', () => {
     });
   });
 
-  test('feedback is given where it is asked for', async () => {
+  test('hot_standby_feedback is turned on when requested', async () => {
     expect(await b.sql('SHOW hot_standby_feedback')).toEqual([{ hot_standby_feedback: 'on' }]);
   });
 
-  test('a slot that is defined otherwise is not copied, and the standby runs on (known failure 65)', async () => {
+  test('a slot that differs from its configuration is not copied, and the standby keeps running (known failure 65)', async () => {
     const started = (await b.standbyStatus()).startedAt;
     const job = { ...copying(), slots: [{ ...DECO, plugin: 'pgoutput', isThere: false }] } as Job;
     expect((await b.problem(job)).message).toContain("the leader's slot deco is for test_decoding in postgres");
     expect((await b.standbyStatus()).startedAt).toBe(started);
   });
 
-  test('a copied slot stands where the leader’s does, and moves on as far as is replayed and no further (known failure 23)', async () => {
+  test('a copied slot advances, but not beyond the replayed position (known failure 23)', async () => {
     await b.done(copying());
     await b.streams();
     expect(readdirSync(join(b.options.dataDir, 'pg_replslot'))).toEqual(['deco']);
@@ -84,7 +84,7 @@ describe('slots', () => {
     expect((await slotOf(b, 'deco'))?.confirmedFlushLsn).toBeLessThanOrEqual(to);
   });
 
-  test('a physical slot is moved on, and nothing happens to one that is in use', async () => {
+  test('a physical slot is advanced unless it is in use', async () => {
     const { flushLsn } = await a.primaryStatus();
     await b.server.createSlot('x', 3_000);
     expect(await a.server.advanceSlots({ b: flushLsn }, 3_000)).toMatchObject({ kind: 'done' });
@@ -96,14 +96,14 @@ describe('slots', () => {
     expect(await b.server.dropSlot('x', 3_000)).toMatchObject({ kind: 'done' });
   });
 
-  test('one that was made without keeping WAL is told apart (known failure 17)', async () => {
+  test('a slot that reserves no WAL is reported without a position (known failure 17)', async () => {
     await a.sql("SELECT pg_create_physical_replication_slot('idle')");
     expect(await slotOf(a, 'idle')).toMatchObject({ restartLsn: undefined, hasXmin: false, isLost: false });
     const { flushLsn } = await a.primaryStatus();
     expect(await a.server.advanceSlots({ idle: flushLsn }, 3_000)).toMatchObject({ kind: 'failed' });
   });
 
-  test('one whose WAL is gone is told as lost, and can be made anew (known failure 4)', async () => {
+  test('a slot whose WAL is gone is reported as lost, and can be re-created (known failure 4)', async () => {
     await a.server.createSlot('gone', 3_000);
     const from = (await slotOf(a, 'gone'))?.restartLsn;
     expect(from === undefined ? '' : lsnToText(from)).toMatch(/^0\//);
@@ -116,7 +116,7 @@ describe('slots', () => {
     expect((await slotOf(a, 'gone'))?.isLost).toBe(false);
   });
 
-  test('a copy whose WAL is gone is told as broken, with the reason, until the server is started anew (known failure 38)', async () => {
+  test('a copied slot whose WAL is gone is reported as broken or lost (known failure 38)', async () => {
     await eventually('b has forgotten the WAL of deco', async () => {
       await a.sql('INSERT INTO held VALUES (1)', 'SELECT pg_switch_wal()', 'CHECKPOINT');
       const to = (await b.standbyStatus()).replayedLsn;
@@ -127,7 +127,7 @@ describe('slots', () => {
     });
   });
 
-  test('and is not copied again before the leader’s begins with WAL that is here', async () => {
+  test('a broken slot is not copied again until the standby has the WAL that the leader’s slot needs', async () => {
     const started = (await b.standbyStatus()).startedAt;
     const job: Job = { ...copying(), slots: [{ ...DECO, isThere: true }] };
     expect((await b.problem(job)).message).toContain('the slot deco needs WAL');
@@ -160,19 +160,19 @@ describe('slots that cannot all be copied', () => {
   });
   afterAll(() => bench.close());
 
-  test('one that cannot be keeps no other from it', async () => {
+  test('a slot that cannot be copied does not block the others', async () => {
     expect(await b.problem(copying('absent', 'one'))).toEqual(
       POSTGRES_ERRORS.slotsNotCopied({ detail: 'copied: one; the leader has no logical slot absent yet' }),
     );
     expect(await slotOf(b, 'one')).toMatchObject({ kind: 'logical' });
   });
 
-  test('a first copy that lacks its WAL is made, and told at once', async () => {
+  test('a first copy that lacks its WAL is made, and reported at once', async () => {
     expect((await b.problem(copying('early'))).message).toContain('the slot early needs WAL');
     expect(await slotOf(b, 'early')).toMatchObject({ kind: 'logical' });
   });
 
-  test('no more are copied than the standby can start with', async () => {
+  test('no more slots are copied than the standby can start with', async () => {
     for (const name of ['x', 'y']) await b.server.createSlot(name, 3_000);
     expect((await b.problem(copying('two', 'three'))).message).toContain(
       'copied: two; there is no room for the slot three',

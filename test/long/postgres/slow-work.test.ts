@@ -1,4 +1,4 @@
-// What takes minutes on a large database, brought about on a small one.
+// Simulates work that takes minutes on a large database.
 import { appendFileSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
@@ -22,7 +22,7 @@ async function signalled(member: PostgresMember, type: string, name: 'SIGSTOP' |
   return pid;
 }
 
-/** A slow disk: the stopped process gets to write a little now and then, and in the end all. */
+/** Simulates a slow disk: the suspended process may write a little at intervals, and runs freely after `forMs`. */
 function trickle(pid: number, forMs: number): void {
   const endMs = performance.now() + forMs;
   const pace = setInterval(() => {
@@ -35,7 +35,7 @@ function trickle(pid: number, forMs: number): void {
   onTestFinished(() => clearInterval(pace));
 }
 
-test('a shutdown checkpoint that gets on is waited for', async () => {
+test('a shutdown waits for a checkpoint that makes progress', async () => {
   const a = await primaryWith('slow', { shared_buffers: '256MB', bgwriter_lru_maxpages: 0 });
   await a.sql(
     'CREATE TABLE t (x text) WITH (fillfactor = 10)',
@@ -48,14 +48,14 @@ test('a shutdown checkpoint that gets on is waited for', async () => {
 test.each([
   ['idle', { idleMs: 500, totalMs: 600_000 }],
   ['overdue', { idleMs: 600_000, totalMs: 500 }],
-])('one that is %s is killed', async (name, patience) => {
+])('a shutdown that is %s ends with SIGKILL', async (name, patience) => {
   const a = await bench.primary(name);
   await signalled(a, 'checkpointer', 'SIGSTOP');
   expect(await stop(a, patience)).toEqual({});
   expect((await a.observe()).postmaster).toBeUndefined();
 });
 
-test('a postmaster that outlives the crash of a process is seen to recover', async () => {
+test('crash recovery after a child process dies is reported', async () => {
   const a = await bench.primary('crash');
   const holdsUp = await signalled(a, 'background writer', 'SIGSTOP');
   await signalled(a, 'walwriter', 'SIGKILL');
@@ -65,7 +65,7 @@ test('a postmaster that outlives the crash of a process is seen to recover', asy
   expect((await a.observe()).recovers).toBe(false);
 });
 
-test('crash recovery leaves the archived WAL that a rewind will read', async () => {
+test('crash recovery keeps the archived WAL that a rewind will read', async () => {
   const a = await primaryWith('kept', { archive_mode: 'on', archive_command: 'true', wal_keep_size: '16MB' });
   const first = (await a.sql('SELECT pg_walfile_name(pg_current_wal_lsn()) AS file'))[0]?.['file'];
   for (const n of [1, 2, 3, 4]) await a.sql(`CREATE TABLE t${n} ()`, 'SELECT pg_switch_wal()');
@@ -74,7 +74,7 @@ test('crash recovery leaves the archived WAL that a rewind will read', async () 
   expect(readdirSync(join(a.options.dataDir, 'pg_wal'))).toContain(first);
 });
 
-test('WAL that was missing is held neither against a server that gets it, nor against a new copy', async () => {
+test('a missing-WAL diagnosis is cleared when the WAL arrives or the member is cloned', async () => {
   const [a, b] = [await bench.primary('source'), await bench.member('copy')];
   mkdirSync(b.options.stateDir, { recursive: true });
   const troubleAfter = async (line: string) => {

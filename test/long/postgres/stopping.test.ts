@@ -11,7 +11,7 @@ import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/post
 import { binDirOf } from '../../support/postgres-versions.ts';
 import { eventually } from '../../support/real-clock.ts';
 
-describe('ending a server', () => {
+describe('stopping a server', () => {
   const bench = new PostgresBench();
   let a: PostgresMember;
 
@@ -36,7 +36,7 @@ describe('ending a server', () => {
     await eventually('all are busy', async () => (await a.sql(running)).length === count);
   };
 
-  test('kill leaves no process, busy ones neither, and a directory that comes up read-only', async () => {
+  test('kill leaves no process, not even a busy one, and creates standby.signal', async () => {
     await busy(3);
     const program = await a.connect();
     program.query("COPY (SELECT 1) TO PROGRAM 'cd / && sleep 1000'").catch(() => {});
@@ -50,24 +50,24 @@ describe('ending a server', () => {
     expect(a.changes).toContain('the postmaster exited');
   });
 
-  test('crash recovery in single-user mode makes a clean shutdown of it', async () => {
+  test('crash recovery in single-user mode leaves a cleanly shut down cluster', async () => {
     await a.done({ kind: 'recoverCrash' });
     const { data } = await a.observe();
     expect(data).toMatchObject({ kind: 'cluster', standbySignal: true, control: { state: 'shut down' } });
   });
 
-  test('a start ends what a killed postmaster left', async () => {
+  test('a start kills the orphans of a killed postmaster', async () => {
     await start();
     await busy(1);
     const { postmaster } = await a.observe();
     process.kill(postmaster?.pid ?? 0, 'SIGKILL');
-    await eventually('the end is told', async () => (await a.observe()).postmaster === undefined);
+    await eventually('the exit is reported', async () => (await a.observe()).postmaster === undefined);
     expect(processesIn(a.options.dataDir).length).toBeGreaterThan(0);
     await start();
     expect((await a.primaryStatus()).kind).toBe('primary');
   });
 
-  test('what does not stop when asked is killed by the deadline', async () => {
+  test('a server that does not stop is killed by the deadline', async () => {
     const { postmaster } = await a.observe();
     process.kill(postmaster?.pid ?? 0, 'SIGSTOP');
     const facts = await a.done(
@@ -78,7 +78,7 @@ describe('ending a server', () => {
     expect(processesIn(a.options.dataDir)).toEqual([]);
   });
 
-  test('an immediate stop is no clean one', async () => {
+  test('an immediate stop reports no shutdown position', async () => {
     await start();
     await busy(1);
     const facts = await a.done({ kind: 'stop', mode: 'immediate', checkpointFirst: false, why: 'test' });
@@ -86,7 +86,7 @@ describe('ending a server', () => {
     await start();
   });
 
-  test('a stop that is asked for twice is done', async () => {
+  test('a repeated stop succeeds', async () => {
     const stop = { kind: 'stop', mode: 'fast', checkpointFirst: true, why: 'test' } as const;
     const { shutdownLsn } = await a.done(stop);
     expect(await a.done(stop)).toEqual({ shutdownLsn, timeline: 1 });
@@ -122,7 +122,7 @@ describe('ending a server', () => {
     expect(changes).toContainEqual({ data: 'table public.unconfirmed: INSERT: n[integer]:1' });
   });
 
-  test('a server whose program the guard would not know does not stay', async () => {
+  test('a server whose program the guard would not recognize is killed', async () => {
     const dir = bench.directory('renamed');
     const real = binDirOf(15) ?? '';
     execFileSync('cp', ['-as', real, join(dir, 'bin')]);
@@ -138,9 +138,9 @@ describe('ending a server', () => {
     expect(processesIn(renamed.options.dataDir)).toEqual([]);
   });
 
-  test('what is killed while it starts stays down', async () => {
+  test('a server that is killed while it starts stays down', async () => {
     const starting = a.run({ kind: 'startPrimary', settings: SETTINGS });
-    // Stopped at first sight, so that it cannot be ready before it is killed.
+    // Suspended as soon as it appears, so that it cannot become ready before it is killed.
     await eventually('it has begun', async () => {
       const pids = processesIn(a.options.dataDir);
       for (const pid of pids) process.kill(pid, 'SIGSTOP');
@@ -154,7 +154,7 @@ describe('ending a server', () => {
     expect(processesIn(a.options.dataDir)).toEqual([]);
   });
 
-  test('a stop that may leave the archiver is done once the WAL is whole; a standby waits for it, a primary does not (known failure 68)', async () => {
+  test('a stop can leave the archiver running; a start as standby waits for it, and a start as primary does not (known failure 68)', async () => {
     const archive = bench.directory('archive');
     const slow = join(archive, 'slow');
     const archive_command = `while [ -e ${slow} ]; do sleep 0.1; done; cp %p ${archive}/%f`;
@@ -168,7 +168,7 @@ describe('ending a server', () => {
     expect(seen).toMatchObject({ data: { control: { state: 'shut down', checkpointLsn: shutdownLsn } } });
     expect([seen.postmaster, seen.health.leftovers]).toEqual([undefined, 0]);
     expect(processesIn(a.options.dataDir).length).toBeGreaterThan(0);
-    // Whoever leads on cannot wait.
+    // A member that stays the leader cannot wait.
     await a.done({ kind: 'startPrimary', settings });
     expect(segments()).toEqual([]);
     await a.done(stop);
@@ -185,7 +185,7 @@ describe('ending a server', () => {
     expect((await a.standbyStatus()).kind).toBe('standby');
   });
 
-  test('an archiver that still hangs when the agent has waited for it at its end is killed', async () => {
+  test('a hung archiver is killed after the agent has waited for it at exit', async () => {
     const parameters = { ...SETTINGS.parameters, archive_mode: 'on', archive_command: 'sleep 600' };
     const hung = await bench.primary('hung');
     await hung.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
@@ -209,7 +209,7 @@ describe('ending a server', () => {
   test.each([
     ['another program', () => Promise.resolve(process.pid)],
     ['the PostgreSQL of another directory', async () => (await postmasterOf(await bench.primary('other'))).pid],
-  ] as const)('a pid file whose number has gone to %s is stale (known failure 85)', async (_, pidOf) => {
+  ] as const)('a pid file whose pid now belongs to %s is stale (known failure 85)', async (_, pidOf) => {
     const pid = await pidOf();
     const path = join(a.options.dataDir, 'postmaster.pid');
     if ((await a.observe()).postmaster !== undefined)

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { conninfo, conninfoPairs, upstreamFromConninfo } from '../../../src/postgres/sql/conninfo.ts';
 import { pgpassText } from '../../../src/postgres/conf/pgpass.ts';
 
-test('what libpq treats specially is escaped, and read back', () => {
+test('special characters are escaped and parsed back', () => {
   const text = conninfo({
     user: 'a b',
     passfile: String.raw`/x'y\z`,
@@ -25,9 +25,9 @@ test.each([
   ['user=x application_name=y', undefined],
   ['host=10.0.0.1 port=5433', { host: '10.0.0.1', port: 5433 }],
   ["user = 'a b' host = 'h'", { host: 'h', port: 5432 }],
-])('%s leads to %o', (text, upstream) => expect(upstreamFromConninfo(text)).toEqual(upstream));
+])('%s is parsed as %o', (text, upstream) => expect(upstreamFromConninfo(text)).toEqual(upstream));
 
-test('a line of pgpass', () => {
+test('pgpass lines are escaped and cover every host', () => {
   expect(pgpassText({ host: '10.0.0.1', port: 5432 }, 'u', String.raw`a:b\c`)).toBe(
     String.raw`10.0.0.1:5432:*:u:a\:b\\c` + '\n',
   );

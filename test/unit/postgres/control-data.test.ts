@@ -20,7 +20,7 @@ max_locks_per_xact setting:           64
 Data page checksum version:           0
 `;
 
-test('what pg_controldata says', () => {
+test('the output of pg_controldata is parsed', () => {
   const file = controlDataFromText(TEXT);
   expect(file?.control).toMatchObject({
     state: 'in archive recovery',
@@ -44,6 +44,6 @@ test.each([
   expect(controlDataFromText(text)?.control.rewindable).toBe(expected),
 );
 
-test('a state that is not known is no answer', () => {
+test('an unknown cluster state is rejected', () => {
   expect(controlDataFromText(TEXT.replace('in archive recovery', 'in a hurry'))).toBeUndefined();
 });

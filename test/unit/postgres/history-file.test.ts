@@ -8,7 +8,7 @@ const at = (text: string): Lsn => lsnFromText(text) ?? LSN_ZERO;
 const rows = (...ends: readonly (readonly [number, string])[]) =>
   ends.map(([timeline, end]) => ({ timeline, lsn: at(end), reason: '' }));
 
-test('rows of a history file', () => {
+test('a history file is parsed', () => {
   const text = '1\t0/3000060\tno recovery target specified\n\n# remark\n2\t0/5000000\tbefore 2026-11-24\n';
   expect(historyFromText(text)).toEqual([
     { timeline: 1, lsn: at('0/3000060'), reason: 'no recovery target specified' },
@@ -18,7 +18,7 @@ test('rows of a history file', () => {
   expect(historyFromText(PLACEHOLDER)).toEqual([]);
 });
 
-test('names of files in pg_wal', () => {
+test('history files and segments get PostgreSQL’s names', () => {
   expect(historyFileName(26)).toBe('0000001A.history');
   expect(segmentName(2, at('1/FF000028'), 16n * 1024n * 1024n)).toBe('0000000200000001000000FF');
   expect(segmentName(2, at('1/40000000'), 1024n * 1024n * 1024n)).toBe('000000020000000100000001');
@@ -26,23 +26,23 @@ test('names of files in pg_wal', () => {
 
 test.each([
   [
-    'it went on, the other left',
+    'only the upstream switched timelines',
     rows([1, '0/9']),
     { timeline: 2, history: rows([1, '0/5']) },
     { timeline: 1, lsn: at('0/5') },
   ],
   [
-    'both left',
+    'both switched timelines',
     rows([1, '0/5'], [2, '0/9']),
     { timeline: 3, history: rows([1, '0/6']) },
     { timeline: 1, lsn: at('0/5') },
   ],
   [
-    'the other left later',
+    'the upstream switched again later',
     rows([1, '0/5'], [2, '0/9']),
     { timeline: 3, history: rows([1, '0/5'], [2, '0/7']) },
     { timeline: 2, lsn: at('0/7') },
   ],
   ['nothing in common', rows([2, '0/5']), { timeline: 1, history: [] }, undefined],
-  ['the other has not left', rows([1, '0/9']), { timeline: 1, history: [] }, { timeline: 1, lsn: at('0/9') }],
-])('where two histories part: %s', (_, one, other, fork) => expect(forkOf(one, other)).toEqual(fork));
+  ['the upstream has not switched', rows([1, '0/9']), { timeline: 1, history: [] }, { timeline: 1, lsn: at('0/9') }],
+])('the fork of two histories: %s', (_, one, other, fork) => expect(forkOf(one, other)).toEqual(fork));

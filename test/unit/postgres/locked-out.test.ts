@@ -26,11 +26,11 @@ test.each([
   'host all all 192.0.2.0/24 md5',
   'host all all all reject',
   '# host all all all md5',
-])('%s does not', (line) => {
+])('%s locks the agent out', (line) => {
   expect(lockedOut([line, STREAMS], WHO)).toBe('pg_hba: no line lets the agent in, as boss at localhost');
 });
 
-test('all databases are not replication', () => {
+test('the database keyword all does not match replication connections', () => {
   expect(lockedOut(['local all all peer', 'host all all all md5'], { ...WHO, usesSocket: true })).toBe(
     'pg_hba: no line lets copy stream',
   );

@@ -20,7 +20,7 @@ async function follow(format: string) {
     appendFileSync(join(dir, file), text);
     return reader.look(deadlineIn(realClock, 15_000));
   };
-  // From before the first look.
+  // Messages from before the first call are ignored.
   expect(await log(`${STAMP} PANIC:  could not locate a valid checkpoint record\n`)).toBeUndefined();
   return log;
 }
@@ -35,7 +35,7 @@ test.each([
 });
 
 test.each([`ERROR:  ${REMOVED}`, `LOG:  statement: select '${REMOVED}'`, `STATEMENT:  select 'FATAL:  ${REMOVED}'`])(
-  'what concerns a client or another standby is ignored: %s',
+  'a message about a client or another standby is ignored: %s',
   async (line) => {
     expect(await (await follow('stderr'))(`${STAMP} ${line}\n`)).toBeUndefined();
   },

@@ -8,7 +8,7 @@ const TEXT = [
   '',
 ].join('\n');
 
-test('mount points, bind mounts and blanks in their names included', () => {
+test('mount points are parsed, including bind mounts and names with spaces', () => {
   expect(mountPointsFromText(TEXT)).toEqual(['/', '/srv/pg data', '/srv/a/pg_wal']);
 });
 
@@ -17,6 +17,6 @@ test.each([
   ['/srv/a', '/srv/a/pg_wal'],
   ['/srv/pg', undefined],
   ['/srv/pg data/below', undefined],
-])('what is in the way of moving %s', (path, mount) => {
+])('finds the mount point that prevents moving %s', (path, mount) => {
   expect(mountInTheWay(mountPointsFromText(TEXT), path)).toBe(mount);
 });

@@ -1,4 +1,4 @@
-// The files beside PostgreSQL's data that people wrote: none is lost to what the agent writes.
+// The agent never loses a hand-written configuration file.
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -47,14 +47,14 @@ const write = (more: Partial<PostgresOptions> = {}, pgHba?: readonly string[]): 
     role: { kind: 'primary' },
   });
 
-test('postgresql.conf of people becomes the file that ours includes', async () => {
+test('a hand-written postgresql.conf becomes the included base file', async () => {
   put('data/postgresql.conf', 'work_mem = 5MB\n');
   await write();
   expect(textOf('data/postgresql.base.conf')).toBe('work_mem = 5MB\n');
   expect(textOf('data/postgresql.conf')).toContain("include 'postgresql.base.conf'");
 });
 
-test('a generated postgresql.conf never includes itself, though the file beneath it is gone', async () => {
+test('a generated postgresql.conf never includes itself, even if the base file is gone', async () => {
   put('data/postgresql.conf', '# ours\n');
   await write();
   rmSync(join(home, 'data/postgresql.base.conf'));
@@ -63,12 +63,12 @@ test('a generated postgresql.conf never includes itself, though the file beneath
   expect(notes.join()).toContain('postgresql.base.conf is missing');
 });
 
-test('a copy without any configuration gets one instead of being thrown away', async () => {
+test('a clone without configuration files gets new ones', async () => {
   await write();
   expect(textOf('data/postgresql.conf')).toContain('port = ');
 });
 
-test('a configuration in a directory of its own takes over what initdb made in the data directory', async () => {
+test('a separate configuration directory gets the files that initdb created', async () => {
   put('data/postgresql.conf', 'work_mem = 5MB\n');
   put('data/pg_hba.conf', 'local all all peer\n');
   put('data/pg_ident.conf', '');
@@ -82,7 +82,7 @@ test('a configuration in a directory of its own takes over what initdb made in t
   expect(textOf('config/pg_hba.conf')).toBe('local all all peer\n');
 });
 
-test('a pg_hba.conf of people is kept before the configured lines replace it, once', async () => {
+test('a hand-written pg_hba.conf is saved once, before the configured lines replace it', async () => {
   put('data/pg_hba.conf', 'host all all 10.0.0.0/8 md5 # the old application\n');
   await write({}, ['local all all trust']);
   await write({}, ['local all all peer']);
@@ -93,7 +93,7 @@ test('a pg_hba.conf of people is kept before the configured lines replace it, on
   expect(notes.join()).toContain('the old file is kept as');
 });
 
-test('what an agent that died had begun to write is in nobody’s way', async () => {
+test('temporary files of an agent that died do not block a write', async () => {
   put('data/postgresql.conf', '');
   for (let count = 0; count < 300; count += 1) put(`data/.kornak-${process.pid}-${count}.tmp`, 'half');
   await write();

@@ -9,7 +9,7 @@ const conf = {
   ] as const,
 };
 
-test('ours goes after what it includes, sorted and quoted', () => {
+test('generated settings follow the include, sorted and quoted', () => {
   const lines = confText({ ...conf, recoveryLines: [] })
     .split('\n')
     .filter((line) => !line.startsWith('#') && line !== '');
@@ -26,7 +26,7 @@ test('the recovery block is read back as it was written', () => {
   expect(recoveryLinesOf("primary_conninfo = 'of somebody else'\n")).toEqual([]);
 });
 
-test('only what is unwanted leaves postgresql.auto.conf', () => {
+test('only unwanted settings are removed from postgresql.auto.conf', () => {
   const text = "# primary_conninfo\n  Primary_Conninfo = 'x'\nwork_mem = '1MB'\n\nprimary_conninfo_x = 1\n";
   const isUnwanted = (name: string): boolean => name.toLowerCase() === 'primary_conninfo';
   expect(withoutSettings(text, isUnwanted)).toBe("# primary_conninfo\nwork_mem = '1MB'\n\nprimary_conninfo_x = 1\n");

@@ -13,14 +13,14 @@ test('a name in /proc/PID/stat may hold spaces and parentheses', () => {
   expect(processStatFromText('nonsense')).toBeUndefined();
 });
 
-test('a process is told from another that got its number', () => {
+test('a process is distinguished from another with the same pid', () => {
   const own = readProcess(process.pid);
   expect(own?.parentPid).toBe(process.ppid);
   expect(own === undefined ? false : isAlive(own)).toBe(true);
   expect(isAlive({ pid: process.pid, startTicks: (own?.startTicks ?? 0) + 1 })).toBe(false);
 });
 
-// A container shows none, and its number 2 may be anybody's.
+// A container shows no kernel threads, and its pid 2 may be any process.
 const showsKernel = readProcess(2)?.parentPid === 0;
 
 test('the table has every program', () => {
@@ -28,7 +28,7 @@ test('the table has every program', () => {
 });
 
 test.runIf(showsKernel)('the table leaves out the threads of the kernel', () => {
-  // The kernel starts workers at any time; those of its boot have the lowest numbers.
+  // The kernel starts workers at any time. Those started at boot have the lowest pids.
   expect(allProcesses().filter(({ pid, parentPid }) => parentPid === 2 && pid < 20)).toEqual([]);
 });
 

@@ -61,13 +61,13 @@ test('a hook runs in the agent’s working directory and sees PGDATA', async () 
   expect(why).toContain(`${process.cwd()} /some/data`);
 });
 
-test('another account is taken by a prefix that keeps its groups', () => {
+test('switching the user keeps its supplementary groups', () => {
   expect(asAccount(undefined, 'p', ['x'])).toEqual(['p', ['x']]);
   const [program, args] = asAccount({ user: 'postgres', uid: 101, gid: 102 }, 'p', ['x']);
   expect([program, ...args]).toEqual(['setpriv', '--reuid=101', '--regid=102', '--init-groups', '--', 'p', 'x']);
 });
 
-test('a program that does not end is ended with its children', async () => {
+test('a program that times out is killed with its children', async () => {
   const deadline = deadlineIn(realClock, 200);
   const run = { program: '/bin/sh', args: ['-c', 'echo begun >&2; sleep 60 & sleep 60'], runAs: undefined, deadline };
   const result = await runProgram(run);
@@ -75,7 +75,7 @@ test('a program that does not end is ended with its children', async () => {
   expect(programFailure('sh', result)).toContain('timed out');
 });
 
-test('also with one that ignores the request and holds no pipe', async () => {
+test('a child that ignores SIGTERM and holds no pipe is killed too', async () => {
   const cancel = new AbortController();
   const child = `(trap '' TERM; sh -c 'echo $$; exec sleep 60 >/dev/null 2>&1' & exec >/dev/null 2>&1; wait) & wait`;
   const { stdout } = await runProgram({
@@ -100,7 +100,7 @@ test('a hook that no signal reaches is not waited for', async () => {
   expect(await runHook('pre_promote', hook, deadlineIn(realClock, 60_000))).toContain('could not be killed');
 });
 
-test('a program that leaves something in the background has ended, and that runs on', async () => {
+test('a program counts as exited while its background process keeps running', async () => {
   const deadline = deadlineIn(realClock, 15_000);
   const args = ['-c', 'sleep 20 & echo $!; echo said >&2; exit 3'];
   const result = await runProgram({ program: '/bin/sh', args, runAs: undefined, deadline });
@@ -108,7 +108,7 @@ test('a program that leaves something in the background has ended, and that runs
   expect(process.kill(Number(result.stdout), 'SIGKILL')).toBe(true);
 });
 
-test('it has ended also where what it left never stops talking', async () => {
+test('a program counts as exited even if its background process never stops writing', async () => {
   const args = ['-c', 'timeout 60 sh -c "while sleep 0.01; do echo more; done" >&2 & echo $!'];
   const result = await runProgram({
     program: '/bin/sh',
@@ -120,7 +120,7 @@ test('it has ended also where what it left never stops talking', async () => {
   expect(process.kill(Number(result.stdout), 'SIGTERM')).toBe(true);
 });
 
-test('a program that is not there, one that the system cannot start, and one that fails', async () => {
+test('missing, unstartable and failing programs are described', async () => {
   const deadline = deadlineIn(realClock, 2_000);
   const long = ['x'.repeat(300_000)];
   const refused = await runProgram({ program: '/bin/true', args: long, runAs: undefined, deadline });
@@ -139,12 +139,12 @@ test.each([
   ['mysql 8', undefined],
 ])('the major version of %s is %s', (text, version) => expect(majorVersionFromText(text)).toBe(version));
 
-test('progress of pg_basebackup', () => {
+test('the progress of pg_basebackup is parsed', () => {
   expect(percentFromText('  1234/45678 kB (2%), 0/1 tablespace\r 40000/45678 kB (87%), 0/1 tablespace\r')).toBe(87);
   expect(percentFromText('waiting for checkpoint')).toBeUndefined();
 });
 
-test('a moment in the name of a file', () => {
+test('a timestamp is formatted for a file name', () => {
   expect(fileTime('2026-11-24T03:25:23.983Z')).toBe('2026-11-24T032523');
   expect(fileTime('2026-11-24T03:25:23+02:00')).toBe('2026-11-24T032523');
 });

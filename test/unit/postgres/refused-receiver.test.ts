@@ -9,32 +9,29 @@ const STREAMING = standbyStatus({
   receiver: { status: 'streaming', upstream: undefined, slot: undefined, timeline: 1 },
 });
 
-/** What is believed of a receiver that is told as streaming at each of these moments, the log's last word being as given. */
-function believed(...looks: readonly (readonly [atMs: number, said: ServerTroubleKind | undefined])[]) {
+/** The filtered status of a receiver that is reported as streaming at each time, given the last error in the log. */
+function statusesAt(...looks: readonly (readonly [atMs: number, output: ServerTroubleKind | undefined])[]) {
   let nowMs = 0;
   const receiver = new RefusedReceiver({ ...realClock, bootMs: () => nowMs });
   return looks.map(([atMs, kind]) => {
     nowMs = atMs;
-    const sql = receiver.believed(seen(STREAMING, atMs), kind && { kind, text: '' });
+    const sql = receiver.filter(seen(STREAMING, atMs), kind && { kind, text: '' });
     return sql.kind === 'seen' && sql.value.kind === 'standby' ? sql.value.receiver?.status : undefined;
   });
 }
 
-test.each(['walRemoved', 'diverged'] as const)(
-  'after %s a receiver is believed once it has streamed for 2 s',
-  (said) => {
-    expect(believed([0, said], [1_999, said], [2_000, said])).toEqual(['starting', 'starting', 'streaming']);
-  },
-);
+test.each(['walRemoved', 'diverged'] as const)('after %s a receiver counts as streaming only after 2 s', (output) => {
+  expect(statusesAt([0, output], [1_999, output], [2_000, output])).toEqual(['starting', 'starting', 'streaming']);
+});
 
-test('each refusal is doubted anew', () => {
-  expect(believed([0, 'diverged'], [1_000, undefined], [2_500, 'diverged'])).toEqual([
+test('each refusal restarts the delay', () => {
+  expect(statusesAt([0, 'diverged'], [1_000, undefined], [2_500, 'diverged'])).toEqual([
     'starting',
     'streaming',
     'starting',
   ]);
 });
 
-test('one that could not log in before is believed at once', () => {
-  expect(believed([0, 'credentials'])).toEqual(['streaming']);
+test('after a failed login a receiver counts as streaming at once', () => {
+  expect(statusesAt([0, 'credentials'])).toEqual(['streaming']);
 });

@@ -14,7 +14,7 @@ import { realClock } from '../../support/real-clock.ts';
 const stamp = '2026-11-26 04:10:00.123 UTC [4711] ';
 const troubleFromLine = (line: string) => messagesIn(line, 'stderr').map((message) => troubleFrom(message))[0];
 
-describe('what a server’s log says about why it does not follow', () => {
+describe('classifying log messages about replication and startup', () => {
   test.each([
     [
       'walRemoved',
@@ -51,27 +51,27 @@ describe('what a server’s log says about why it does not follow', () => {
   });
 
   test.each(['LOG:  database system is ready to accept connections', 'STATEMENT:  select 1', ''])(
-    'nothing: %s',
+    'ignores %s',
     (line) => {
       expect(troubleFromLine(stamp + line)).toBeUndefined();
     },
   );
 });
 
-describe('where a WAL record ends, by its own length', () => {
+describe('computing the end of a WAL record from its length', () => {
   const SEGMENT = 16n * 1024n * 1024n;
   test.each([
     ['within a page', 0x3000028n, 114n, 0x30000a0n],
     ['right at the end of a page', 0x3001f88n, 120n, 0x3002000n],
-    ['across a page: behind its short header', 0x3001fc0n, 114n, 0x3002000n + 24n + 56n],
-    ['across a segment: behind its long header', 0x3ffffc0n, 114n, 0x4000000n + 40n + 56n],
+    ['across a page, after its short header', 0x3001fc0n, 114n, 0x3002000n + 24n + 56n],
+    ['across a segment, after its long header', 0x3ffffc0n, 114n, 0x4000000n + 40n + 56n],
     ['across several pages', 0x3001fc0n, 8_400n, 0x3004000n + 24n + (8_400n - 64n - 8_168n)],
   ])('%s', (_, at, bytes, end) => {
     expect(endOf(at, bytes, SEGMENT)).toBe(end);
   });
 });
 
-test('a summary counts transactions and relations over lines that come in pieces', () => {
+test('a summary counts transactions and relations in chunked output', () => {
   const summary = new WalSummary();
   const lines = [
     'rmgr: Heap        len (rec/tot):     54/   150, tx:        745, lsn: 0/0155B3C8, prev 0/0155B388, desc: INSERT off 1 flags 0x08, blkref #0: rel 1663/5/16384 blk 0 FPW',
@@ -103,21 +103,21 @@ test.each([
   expect(programOn(line, '/d/data')).toBe(program);
 });
 
-test('a disk without room reads the same with every try', () => {
+test('a full disk gives the same diagnosis at every attempt', () => {
   const said = (pid: number) =>
     troubleFromLine(`${stamp}FATAL:  could not write to file "pg_wal/xlogtemp.${pid}": No space left on device`);
   expect(said(1)?.kind).toBe('noSpace');
   expect(said(1)).toEqual(said(2));
 });
 
-test('a log that cannot be opened holds up no look: what it said last stands', async () => {
+test('a log that hangs does not delay an observation, and the last diagnosis is kept', async () => {
   const stateDir = mkdtempSync(join(tmpdir(), 'kornak-log-'));
   const log = join(stateDir, 'postgres.log');
   const reader = new TroubleReader({ stateDir, dataDir: stateDir }, () => undefined);
   await reader.look(deadlineIn(realClock, 5_000));
   appendFileSync(log, `${stamp}PANIC:  could not locate a valid checkpoint record\n`);
   await reader.look(deadlineIn(realClock, 5_000));
-  // Opening a pipe waits for its other end, as opening a file waits for a disk that hangs.
+  // Opening a FIFO blocks, like opening a file on a hung disk.
   rmSync(log);
   execFileSync('mkfifo', [log]);
   onTestFinished(() => {

@@ -56,7 +56,7 @@ test.each([
   expect(answer.slots[0]).toMatchObject(expected);
 });
 
-test('what is NULL there is undefined here', () => {
+test('NULL becomes undefined', () => {
   const answer = statusAnswerFromText(JSON.stringify(ANSWER));
   expect(answer).toMatchObject({ conninfo: '', replayedLsn: 0x3000060n });
   expect(answer.receivedLsn).toBeUndefined();
@@ -69,7 +69,7 @@ test('an answer of another shape is refused', () => {
   expect(() => statusAnswerFromText(JSON.stringify({ ...ANSWER, version: '15' }))).toThrow();
 });
 
-test('a literal cannot be left', () => {
+test('a literal escapes quotes and backslashes', () => {
   expect(literal("it's")).toBe("'it''s'");
   expect(literal(String.raw`\'; DROP`)).toBe(String.raw` E'\\''; DROP'`);
 });

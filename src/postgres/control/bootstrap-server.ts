@@ -12,21 +12,21 @@ import { isOnlyArchiving } from '../wal/last-archiving.ts';
 import { readIfPresent } from '../../system/write-file.ts';
 import { type JobContext, tool } from '../jobs/job-context.ts';
 
-const LOOK_EVERY_MS = 200;
+const POLL_MS = 200;
 const STOP_MS = 60_000;
 const KILL_MS = 10_000;
 
-export interface Apart {
+export interface BootstrapServer {
   /** Arguments after the data directory. */
   readonly args: readonly string[];
-  /** What it means where the server ends by itself. */
+  /** The error to report if the server exits or does not become ready. */
   readonly notReady: ErrorDefinition<'log'>;
 }
 
-/** Starts the server of a cluster that is being made, does the work once it is ready, and shuts it down cleanly whatever comes of that. */
-export async function serverApart(
+/** Starts a temporary server for a bootstrap, runs `work` once it is ready, and always shuts it down cleanly. */
+export async function withBootstrapServer(
   context: JobContext,
-  { args, notReady }: Apart,
+  { args, notReady }: BootstrapServer,
   work: () => Promise<void> = () => Promise.resolve(),
 ): Promise<void> {
   const { options, deadline } = context;
@@ -37,7 +37,7 @@ export async function serverApart(
     return isReady(await readIfPresent(join(options.dataDir, 'postmaster.pid'))) ? 'ready' : undefined;
   };
   try {
-    if ((await poll(look, LOOK_EVERY_MS, deadline)) !== 'ready')
+    if ((await poll(look, POLL_MS, deadline)) !== 'ready')
       throw new JobFailure(notReady({ log: await startupLog(options.dataDir, started) }));
     await work();
   } finally {
@@ -45,14 +45,14 @@ export async function serverApart(
   }
 }
 
-/** Has its own time: a job that is over must not leave a server behind. */
+/** Uses its own deadline, because a cancelled or timed-out job must not leave a server running. */
 async function shutDown(context: JobContext, { postmaster }: StartedServer): Promise<void> {
   const { options, deadline } = context;
   const isDown = (): true | undefined => (isAlive(postmaster) ? undefined : true);
   if (isDown() === true) return;
   signal(postmaster.pid, 'SIGINT');
   const own = deadlineIn(deadline.clock, STOP_MS + KILL_MS);
-  if ((await poll(isDown, LOOK_EVERY_MS, atMost(own, STOP_MS))) === true) return;
+  if ((await poll(isDown, POLL_MS, atMost(own, STOP_MS))) === true) return;
   // A slow archive does not fail the bootstrap: the next start archives the rest.
   const isClean = await isOnlyArchiving(context, postmaster);
   if ((await killServer(options.dataDir, postmaster, own)) && isClean) return;
