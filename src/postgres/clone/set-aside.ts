@@ -7,6 +7,7 @@ import { emptyTablespaces, forgetTablespaces } from './clone-tablespaces.ts';
 import { killDataWriters } from './copy-programs.ts';
 import { isEmptyDirectory } from '../data/data-directory.ts';
 import { isOurs, readRecords, writeRecord } from '../rewind/divergence-archive.ts';
+import { isExpendable } from '../rewind/expendable.ts';
 import { fileTime } from '../../system/file-time.ts';
 import { realPath } from '../control/find-postmaster.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
@@ -170,14 +171,6 @@ async function moveAll(
     for (const revert of undo.toReversed()) await revert();
     throw new JobFailure(POSTGRES_ERRORS.moveFailed({ from: data.from, to: data.to, detail: reasonOf(error) }));
   }
-}
-
-/** The leader has all of this member's history, or the WAL that it lacks was saved, or an operator discarded the record. */
-function isExpendable(record: DivergenceRecord | undefined): boolean {
-  if (record === undefined) return false;
-  // The WAL of data that could not be recovered ("reclone") may extend beyond what was saved.
-  const isWalSaved = record.kept !== null && record.cause !== 'reclone';
-  return record.verdict === 'none' || record.state === 'discarded' || isWalSaved;
 }
 
 function noRoom(options: PostgresOptions, paths: readonly string[], record: DivergenceRecord | undefined): JobFailure {
