@@ -5,11 +5,11 @@ function modifiedMs(path) {
   return statSync(path, { throwIfNoEntry: false })?.mtimeMs;
 }
 
-/** Why dist/ is not what src/ says, or undefined. An installed package has no src/ that it could differ from. */
+/** Returns why dist/ is out of date, or undefined. An installed package has no src/ to compare with. */
 export function buildProblem(root) {
   const src = join(root, 'src');
   if (!existsSync(src)) return undefined;
-  // The stamp carries the time when the build began: what was written during the build counts as newer.
+  // The stamp has the start time of the build, so files changed during the build count as newer.
   const builtMs = modifiedMs(join(root, 'dist/.built'));
   if (builtMs === undefined) return 'Kornak is not built: dist/ is missing';
   const sources = readdirSync(src, { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.ts'));

@@ -1,4 +1,4 @@
-// Runs a program of dist/ in this very process, because the signals must reach the agent itself.
+// Runs a program from dist/ in this process, because signals must reach the agent itself.
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { buildProblem } from './build-problem.mjs';
@@ -19,7 +19,7 @@ function ignoreWasmOutOfMemory() {
     );
 }
 
-/** Ends the process with the program's exit code, whatever the program left open. */
+/** Exits with the program's exit code, even if it left handles open. */
 export async function runBuilt(program, args) {
   const main = new URL(`../dist/${program}/main.js`, import.meta.url);
   const problem = buildProblem(root) ?? (existsSync(main) ? undefined : `dist/${program}/main.js is missing`);

@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util';
+import { AGENT_ERRORS } from '../errors/agent.ts';
 import { WrongUsage } from '../system/refusal.ts';
 
 export type Arguments =
@@ -10,7 +11,7 @@ export type Arguments =
       readonly ignoresPorts: boolean;
       readonly prints: boolean;
     }
-  /** From a running server, unless it is a sample; to `file`, or to stdout. */
+  /** Generated from a running server unless `isSample` is set. Written to `file`, or to stdout. */
   | {
       readonly kind: 'generate';
       readonly isSample: boolean;
@@ -18,31 +19,36 @@ export type Arguments =
       readonly file: string | undefined;
     }
   | { readonly kind: 'run'; readonly paths: readonly string[] }
-  /** `agentArgs`: those of the agent that is run as a child. */
+  /** `agentArgs` are the arguments of the child agent. */
   | { readonly kind: 'supervise'; readonly agentArgs: readonly string[] };
 
 const MODES = ['supervise', 'validate-config', 'generate-sample-config', 'generate-config'] as const;
 
 export const usage = `usage: kornak FILE.yml [FILE.yml | DIRECTORY]...
 
-Runs beside one PostgreSQL and keeps it highly available. The configuration is a Patroni YAML file; files named later go
-before earlier ones, and the environment (PATRONI_*, KORNAK_*) before all. Without a file: PATRONI_CONFIGURATION.
+Manages one PostgreSQL server and keeps its cluster highly available.
+The configuration is a Patroni YAML file. Later files override earlier ones, and
+environment variables (PATRONI_*, KORNAK_*) override all files. Without a file,
+the configuration is read from PATRONI_CONFIGURATION.
 
-  --supervise                 for hosts without a service manager: start the agent again when it crashes, at once and then
-                              less and less often (at most 30 s apart); not when it was stopped or refused to start
-  --validate-config           say what is wrong with the configuration and exit: 0 nothing, 1 an error
-  --strict                    with it: unknown keys and parameters, and what cannot be reached from here, are errors too
-  --ignore-listen-port, -i    with it: do not look whether the ports are free
-  --print, -p                 with it: print what files and environment come to, secrets as ***
-  --generate-sample-config    print a configuration to begin with, or write it to FILE.yml
-  --generate-config           the same for a PostgreSQL that runs on this machine
-  --dsn DSN                   with it: how to reach that one as a superuser; else by PGHOST, PGPORT, PGUSER and PGPASSWORD
+  --supervise                 restart the agent when it crashes, for hosts without a
+                              service manager: at once, then with a delay of up to
+                              30 s; not after a clean stop or a refused start
+  --validate-config           check the configuration and exit: 0 valid, 1 invalid
+    --strict                  also fail on unknown keys and parameters, and on
+                              anything that is not reachable from this host
+    --ignore-listen-port, -i  do not check whether the ports are free
+    --print, -p               print the merged configuration, with secrets as ***
+  --generate-sample-config    print a sample configuration, or write it to FILE.yml
+  --generate-config           the same, for a PostgreSQL that is running on this host
+    --dsn DSN                 superuser connection string for that server; defaults
+                              to PGHOST, PGPORT, PGUSER and PGPASSWORD
   --version                   print the version and exit
-  --help                      print this and exit
+  --help                      print this help and exit
 
-Signals: TERM and INT stop PostgreSQL and hand leadership over, HUP reads the configuration again; with --supervise they go
-on to the agent.
-Exit codes: 0 stopped, 1 refused to start, 2 wrong usage, 70 an invariant broke.
+Signals: TERM and INT stop PostgreSQL and release the leader lock. HUP reloads the
+configuration. --supervise forwards signals to the agent.
+Exit codes: 0 stopped, 1 refused to start, 2 invalid usage, 70 internal error.
 `;
 
 export function readArguments(args: readonly string[]): Arguments {
@@ -50,16 +56,15 @@ export function readArguments(args: readonly string[]): Arguments {
   if (values.help === true) return { kind: 'help' };
   if (values.version === true) return { kind: 'version' };
   const [mode, other] = MODES.filter((each) => values[each] === true);
-  if (other !== undefined)
-    throw new WrongUsage(`--${mode} and --${other} do not go together: give one of them.\n\n${usage}`);
+  if (other !== undefined) throw new WrongUsage(AGENT_ERRORS.conflictingModes({ mode: String(mode), other }));
   const isStrict = values.strict === true;
   const prints = values.print === true;
   if (mode === 'validate-config')
     return { kind: 'validate', paths, isStrict, ignoresPorts: values['ignore-listen-port'] === true, prints };
-  // Whoever only wanted to look must not get an agent that runs.
-  if (isStrict || prints) throw new WrongUsage(`--strict and --print go with --validate-config.\n\n${usage}`);
+  // A user who meant to validate must not start an agent by accident.
+  if (isStrict || prints) throw new WrongUsage(AGENT_ERRORS.needsValidateConfig());
   if (mode === undefined) return { kind: 'run', paths };
-  // Behind `--` a path may begin with a dash.
+  // After `--`, a path may begin with a dash.
   if (mode === 'supervise') return { kind: 'supervise', agentArgs: ['--', ...paths] };
   return { kind: 'generate', isSample: mode === 'generate-sample-config', dsn: values.dsn, file: paths[0] };
 }
@@ -83,6 +88,8 @@ function parsed(args: readonly string[]) {
       },
     });
   } catch (error) {
-    throw new WrongUsage(`${error instanceof Error ? error.message : String(error)}\n\n${usage}`);
+    throw new WrongUsage(
+      AGENT_ERRORS.invalidArguments({ detail: error instanceof Error ? error.message : String(error) }),
+    );
   }
 }

@@ -1,4 +1,4 @@
-// Which adapter goes where: the only place that knows all of them.
+// Wires the adapters together. No other module knows all of them.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiSettings } from '../api/api-settings.ts';
 import { type ApiClientOptions, trust } from '../api/client.ts';
@@ -10,6 +10,7 @@ import { decide } from '../core/decide/decide.ts';
 import { keysBelow } from '../core/layout/keys.ts';
 import type { LocalPostgres } from '../core/model/local-postgres.ts';
 import type { SettingMap } from '../core/settings/read-settings.ts';
+import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { ConfigApi } from '../ports/config-api.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
@@ -48,20 +49,20 @@ import type { HandOver } from './renew-first.ts';
 
 export interface Agent {
   readonly runtime: Runtime;
-  /** Waits for the store, refuses a name or a server that is not ours to use, listens, and begins. */
+  /** Waits for etcd, checks the member name and the PostgreSQL login, starts the REST API and then the HA loop. */
   start(isOver: () => boolean): Promise<void>;
   /** Wraps a reload, so that a restart waits for it. */
   readonly duringReload: SettingsGate['duringReload'];
-  /** Puts the own file in force as it was read again. Rejects where that cannot be done, and then nothing has changed. */
+  /** Applies a reloaded local configuration. If it rejects, nothing has changed. */
   readonly reconfigure: (document: ConfigDocument) => Promise<void>;
-  /** After a shutdown, which releases the key without waiting for the archive. */
+  /** Called after a shutdown, which releases the leader lock without waiting for the archiver. */
   awaitArchiver(): Promise<void>;
-  /** Lets go of everything; PostgreSQL and the guard go on as they are. */
+  /** Releases all resources. PostgreSQL and the guard keep running. */
   close(): Promise<void>;
 }
 
 const firstLookMs = 5_000;
-/** What a callback of the last stop may still take when the agent ends. */
+/** How long an exiting agent waits for its last callbacks. */
 const callbacksEndMs = 10_000;
 
 export interface Owner {
@@ -69,10 +70,10 @@ export interface Owner {
   readonly onReload: () => void;
 }
 
-/** What is there before anything is put together. */
+/** The parts that exist before `compose` runs. */
 export interface InitialState {
   readonly live: LiveConfig;
-  /** What the store is given where it has no dynamic configuration. */
+  /** Written to etcd if it has no dynamic configuration. */
   readonly initialConfig: SettingMap;
   readonly store: EtcdStore;
   readonly clock: Clock;
@@ -90,7 +91,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
     live,
     tried,
     log: log.of('config'),
-    wake: () => runtime.wake('settings were tried'),
+    wake: () => runtime.wake('settings were tested'),
   });
   const ports = portsOf(
     initial,
@@ -119,9 +120,9 @@ export function compose(initial: InitialState, owner: Owner): Agent {
       await refuseWithoutWatchdog(live.now);
       const found = await ports.postgres.observe(firstLookMs);
       refuseLogin(found);
-      // Under a promise it was a member seconds ago, and a leader without the store waits for its answer.
+      // An agent with an active failsafe grant was a member seconds ago, and a leader without etcd is waiting for its response.
       const isAwaited = await hasGranted(ports.grantFile, clock);
-      if (!isAwaited) await askStore(initial, ports.peers.access, isOver);
+      if (!isAwaited) await checkEtcd(initial, ports.peers.access, isOver);
       await gate.begin(found, isAwaited);
       if (isOver()) return;
       await listen(api, live.now);
@@ -157,11 +158,14 @@ function apiOf({ live, store, log }: InitialState, runtimeApi: RuntimeApi, confi
 }
 
 function portsOf({ live, store, clock, place: { dataDir, stateDir }, log }: InitialState, options: PostgresOptions) {
-  const note = (text: string, level: 'WARNING' | 'ERROR' = 'WARNING'): void => log.of('watchdog').log(level, text);
+  const watchdogLog = log.of('watchdog');
+  const note = (text: string): void => watchdogLog.log('WARNING', text);
   return {
     store,
     postgres: new LocalServer(options),
-    guard: new GuardClient({ dataDir, stateDir, program: guardProgram }, note),
+    guard: new GuardClient({ dataDir, stateDir, program: guardProgram }, (text, level, fields) =>
+      watchdogLog.log(level, text, fields),
+    ),
     grantFile: new GrantStateFile(stateDir),
     peers: new HttpPeers(clock, checkedAccess(live.now)),
     clock,
@@ -172,8 +176,8 @@ function portsOf({ live, store, clock, place: { dataDir, stateDir }, log }: Init
   };
 }
 
-/** Whether the name is free, and what the dynamic configuration has become. */
-async function askStore(
+/** Checks that the member name is free, and loads the current dynamic configuration. */
+async function checkEtcd(
   { live, store, log }: InitialState,
   access: ApiClientOptions,
   isOver: () => boolean,
@@ -184,7 +188,7 @@ async function askStore(
   if (shared !== undefined) live.take({ shared });
 }
 
-/** What may fail comes first. */
+/** The steps that can fail come first. */
 async function putInEffect(
   { live, store, log }: InitialState,
   document: ConfigDocument,
@@ -201,14 +205,14 @@ async function putInEffect(
   for (const text of live.outcome.warnings) log.of('config').log('WARNING', text);
 }
 
-/** Names in certificates are not compared, as the contract has it: members are known by their addresses. */
+/** As in Patroni, host names in certificates are not verified: members are identified by their addresses. */
 function checkedAccess({ ctl }: LocalConfig): ApiClientOptions {
   const access = { ...ctl, caFile: ctl.certFile && ctl.caFile, isInsecure: true };
   try {
     trust(access);
     return access;
   } catch (error) {
-    throw new Refusal(`ctl.certfile, ctl.keyfile and ctl.cacert cannot be used: ${reasonOf(error)}`);
+    throw new Refusal(AGENT_ERRORS.clientTlsUnusable({ detail: reasonOf(error) }));
   }
 }
 
@@ -222,27 +226,26 @@ async function listen(api: ApiServer, { restapi }: LocalConfig): Promise<void> {
     await api.start();
   } catch (error) {
     const { host, port } = restapi.listen;
-    const remedy = /^(listen|getaddrinfo) /.test(reasonOf(error))
-      ? 'Free the port, or change restapi.listen'
-      : 'Check restapi.certfile, keyfile, keyfile_password and ciphers';
-    throw new Refusal(`The REST API cannot listen on ${host}:${port}: ${reasonOf(error)}\n${remedy}.`);
+    const detail = reasonOf(error);
+    const isSocketError =
+      error instanceof Error && 'syscall' in error && (error.syscall === 'listen' || error.syscall === 'getaddrinfo');
+    throw new Refusal(
+      isSocketError
+        ? AGENT_ERRORS.apiListenFailed({ address: `${host}:${port}`, detail })
+        : AGENT_ERRORS.apiTlsUnusable({ detail }),
+    );
   }
 }
 
-/** Where no device could ever be used, this member could never lead. */
+/** A member that requires a watchdog but can never use one could never become leader. */
 async function refuseWithoutWatchdog({ watchdog }: LocalConfig): Promise<void> {
   if (watchdog.mode !== 'required' || watchdog.driver === 'testing') return;
   const ioctl = await loadIoctl();
-  if (typeof ioctl === 'string')
-    throw new Refusal(`watchdog.mode is required, but ${ioctl}\nInstall it, or set watchdog.mode to automatic.`);
+  if (typeof ioctl === 'string') throw new Refusal(AGENT_ERRORS.watchdogUnavailable({ reason: ioctl }));
 }
 
-/** A server that runs already and does not let us in: found out now, not when it is to be led. */
-function refuseLogin({ postmaster, sql }: LocalPostgres): void {
-  if (postmaster === undefined || sql.kind === 'seen') return;
-  if (!/password authentication failed|no pg_hba\.conf entry|role ".*" does not exist/.test(sql.why)) return;
-  throw new Refusal(
-    `The PostgreSQL that runs here does not let the agent in: ${sql.why}\n` +
-      `Correct postgresql.authentication.superuser, or its line in pg_hba.conf.`,
-  );
+/** Detects a rejected login on a running server at startup, before this member is needed as leader. */
+function refuseLogin({ loginRefused, sql }: LocalPostgres): void {
+  if (loginRefused !== undefined && sql.kind !== 'seen')
+    throw new Refusal(AGENT_ERRORS.postgresLoginRefused({ detail: sql.why }));
 }

@@ -1,11 +1,13 @@
-// Keeps the store's endpoints in step with etcd's membership, so that an agent survives the replacement of etcd members.
+// Keeps the etcd endpoints in step with etcd's membership, so that an agent survives the replacement of etcd members.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
 import { withMembers } from '../store/discovery.ts';
 import { type EtcdAccess, etcdOptionsOf } from '../store/etcd-access.ts';
 import type { EtcdStore } from '../store/etcd-store.ts';
 import { systemAuthorities } from '../system/trust-store.ts';
+import { logProblem } from './log/log-problem.ts';
 
 const LIST_EVERY_MS = 30_000;
 /** While the membership is unchanged, SRV records and configured endpoints are checked only in every tenth round. */
@@ -22,7 +24,7 @@ export interface MemberFollowing {
   readonly everyMs?: number;
 }
 
-/** Reads etcd's member list now and then periodically, until `isOver`. */
+/** Reads etcd's member list at once and then periodically, until `isOver`. */
 export async function followMembers(following: MemberFollowing): Promise<void> {
   const { store, etcd, isOver, everyMs = LIST_EVERY_MS } = following;
   let members: unknown;
@@ -40,7 +42,7 @@ export async function followMembers(following: MemberFollowing): Promise<void> {
   }
 }
 
-/** Updates `memberIds` and the store's endpoints. */
+/** Updates `memberIds` and the endpoints of the etcd client. */
 async function chooseEndpoints(
   { store, etcd, clock, log }: MemberFollowing,
   members: unknown,
@@ -59,12 +61,6 @@ async function chooseEndpoints(
   );
   store.useEndpoints(endpoints);
   const discovered = endpoints.slice(configured.length);
-  if (memberIds.size === 0 && discovered.length > 0) log.log('WARNING', outdated(discovered));
-}
-
-function outdated(discovered: readonly string[]): string {
-  return (
-    `no configured etcd endpoint answers; using the discovered members ${discovered.join(', ')}. ` +
-    'Update the etcd3 section before you restart this agent'
-  );
+  if (memberIds.size === 0 && discovered.length > 0)
+    logProblem(log, 'WARNING', AGENT_ERRORS.etcdEndpointsOutdated({ endpoints: discovered.join(', ') }));
 }

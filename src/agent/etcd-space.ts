@@ -1,18 +1,14 @@
 // Reports a full etcd. An idle cluster writes nothing, so it would otherwise find out only when a failover fails.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { Log } from '../ports/log.ts';
 import type { EtcdStore } from '../store/etcd-store.ts';
+import { logProblem } from './log/log-problem.ts';
 
 const CHECK_EVERY_MS = 10_000;
 const ANSWER_MS = 3_000;
 /** The error is repeated about once a minute. */
 const CHECKS_PER_ERROR = 6;
-
-const FULL =
-  'etcd is full (database space exceeded) and refuses all writes: no failover or switchover is possible. ' +
-  'A running primary keeps running; do not restart it. To fix this, run "etcdctl compact REVISION" with the revision from ' +
-  '"etcdctl endpoint status -w json", then "etcdctl defrag --cluster" and "etcdctl alarm disarm". ' +
-  'Start etcd with --auto-compaction-retention=1h to prevent it';
 
 export interface SpaceWatch {
   readonly store: Pick<EtcdStore, 'isFull'>;
@@ -23,14 +19,14 @@ export interface SpaceWatch {
   readonly everyMs?: number;
 }
 
-/** Checks now and then every few seconds, until `isOver`. */
+/** Checks at once and then every few seconds, until `isOver`. */
 export async function watchEtcdSpace(watch: SpaceWatch): Promise<void> {
   const { store, ownKey, log, isOver, everyMs = CHECK_EVERY_MS } = watch;
   let fullChecks = 0;
   while (!isOver()) {
     const isFull = await store.isFull(ownKey, { budgetMs: ANSWER_MS });
     if (isFull === true) {
-      if (fullChecks % CHECKS_PER_ERROR === 0) log.log('ERROR', FULL);
+      if (fullChecks % CHECKS_PER_ERROR === 0) logProblem(log, 'ERROR', AGENT_ERRORS.etcdFull());
       fullChecks += 1;
     } else if (isFull === false && fullChecks > 0) {
       log.log('INFO', 'etcd accepts writes again; failover is possible');

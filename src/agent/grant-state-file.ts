@@ -1,4 +1,4 @@
-// Promises to leaders without the store, in the agent's own directory.
+// Saves failsafe grants in the state directory.
 import { join } from 'node:path';
 import { isRecord } from '../core/model/json-record.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -20,7 +20,7 @@ export class GrantStateFile implements GrantFile {
       if (text === undefined) return { kind: 'absent' };
       const grants = grantsFrom(JSON.parse(text));
       return grants === undefined
-        ? { kind: 'unreadable', why: `${this.#path} holds no promises` }
+        ? { kind: 'unreadable', why: `${this.#path} is not a valid file of failsafe grants` }
         : { kind: 'read', grants };
     } catch (error) {
       return { kind: 'unreadable', why: `${this.#path}: ${String(error)}` };
@@ -39,7 +39,7 @@ export class GrantStateFile implements GrantFile {
   }
 }
 
-/** An earlier agent of this member has given a promise that still runs. */
+/** Whether a previous agent of this member gave a failsafe grant that is still active. */
 export async function hasGranted(file: GrantFile, clock: Clock): Promise<boolean> {
   const found = await file.read();
   const nowMs = clock.bootMs();

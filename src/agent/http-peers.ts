@@ -21,7 +21,7 @@ export type HttpAnswer =
   | { readonly kind: 'ok'; readonly status: number; readonly body: string }
   | { readonly kind: 'silent'; readonly why: string };
 
-/** GET within `budgetMs`, whatever the status. Sends no password: what is asked is open to everybody who may connect. */
+/** GET with a timeout, for any status. Sends no password, because these endpoints need none. */
 export function httpGet(
   url: string,
   budgetMs: number,
@@ -30,7 +30,7 @@ export function httpGet(
   return new Promise((resolve) => {
     const silent = (why: string): void => resolve({ kind: 'silent', why });
     const target = httpUrlFrom(url);
-    if (target === undefined) return silent(`${url} is no URL of a REST API`);
+    if (target === undefined) return silent(`${url} is not a valid REST API URL`);
     const options = { agent: false, signal: patienceOf(budgetMs), ...trust(access) };
     const send = target.protocol === 'https:' ? requestTls : requestPlain;
     const request = send(target, options, (response) => {
@@ -38,7 +38,7 @@ export function httpGet(
       response.setEncoding('utf8');
       response.on('data', (chunk: string) => {
         body += chunk;
-        if (body.length > bodyBytesMax) request.destroy(new Error('the answer is too long'));
+        if (body.length > bodyBytesMax) request.destroy(new Error('the response is too large'));
       });
       response.on('error', (error) => silent(error.message));
       response.on('end', () => resolve({ kind: 'ok', status: response.statusCode ?? 0, body }));
@@ -52,7 +52,7 @@ export function httpGet(
 
 export class HttpPeers implements Peers {
   readonly #clock: Clock;
-  /** To the cluster's REST listeners; replaced by a reload. */
+  /** Credentials and TLS options for other members. A reload replaces them. */
   access: ApiClientOptions;
 
   constructor(clock: Clock, access: ApiClientOptions) {
@@ -61,18 +61,20 @@ export class HttpPeers implements Peers {
   }
 
   async probe(apiUrl: string, budgetMs: number): Promise<Seen<PeerStatus>> {
-    // A fact is as old as the question: what was true when it was answered may be over by now.
+    // Date the result by the request: the state may have changed since the response was sent.
     const askedMs = this.#clock.bootMs();
     const answer = await httpGet(apiUrl, budgetMs, this.access);
     if (answer.kind === 'silent') return unknown(answer.why);
-    // The status code says what the member is fit for, which is not what is asked here.
+    // Ignore the status code, which is only the result of a health check.
     const status = peerStatusFrom(answer.body);
-    return status === undefined ? unknown(`the answer of ${apiUrl} holds no status`) : seen(status, askedMs);
+    return status === undefined
+      ? unknown(`the response from ${apiUrl} is not a status document`)
+      : seen(status, askedMs);
   }
 
   async askFailsafe(apiUrl: string, request: GrantRequest, budgetMs: number): Promise<GrantAnswer> {
     const url = withPath(apiUrl, '/failsafe');
-    if (url === undefined) return { kind: 'refused', why: `${apiUrl} is no URL of a REST API` };
+    if (url === undefined) return { kind: 'refused', why: `${apiUrl} is not a valid REST API URL` };
     const reply = await apiClient(this.access)({ method: 'POST', url, body: grantBody(request), budgetMs });
     if (reply.kind !== 'answered') return { kind: 'refused', why: reply.why };
     if (reply.status === 200 && reply.body === 'Accepted') return { kind: 'accepted', reachedLsn: lsnFrom(reply.lsn) };

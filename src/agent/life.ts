@@ -1,8 +1,12 @@
-// From a prepared place to the exit code: what signals do, and what happens when something breaks.
+// Runs a prepared agent until it exits, and handles signals and uncaught errors.
+import { AGENT_ERRORS } from '../errors/agent.ts';
+import { KornakError } from '../errors/kornak-error.ts';
+import { problemFields } from '../errors/problem.ts';
 import type { AgentLog } from './log/agent-log.ts';
 import { reasonOf } from '../postgres/job-failure.ts';
 import { type Agent, compose, type InitialState } from './compose.ts';
 import { dismissGuard } from './guard/dismiss-guard.ts';
+import { logProblem } from './log/log-problem.ts';
 import { notifyService } from './notify-service.ts';
 import { oneAfterAnother } from './one-after-another.ts';
 import { leavePlace } from './prepare.ts';
@@ -14,10 +18,10 @@ const exitLeftBehind = 1;
 const exitBroken = 70;
 const flushMs = 1_000;
 
-/** Resolves with the exit code; rejects with a Refusal where the agent must not start. `paths` are read again by a reload. */
+/** Resolves with the exit code. Rejects with a Refusal if the agent must not start. A reload reads `paths` again. */
 export async function live(paths: readonly string[], initial: InitialState): Promise<number> {
   const { place, log } = initial;
-  dieOfTheUnexpected(log);
+  exitOnUncaughtError(log);
   const ended = promised<number>();
   const started = promised<undefined>();
   const readAgain = oneAfterAnother(
@@ -28,23 +32,28 @@ export async function live(paths: readonly string[], initial: InitialState): Pro
         await reload(paths, agent.reconfigure, log.of('config')).finally(() => void notify('READY=1', log));
       });
     },
-    (error) => log.log('ERROR', `the configuration was not reloaded: ${reasonOf(error)}`),
+    (error) =>
+      logProblem(
+        log,
+        'ERROR',
+        error instanceof KornakError ? error.problem : AGENT_ERRORS.reloadFailed({ detail: reasonOf(error) }),
+      ),
   );
   const agent: Agent = compose(initial, { onExit: ended.resolve, onReload: readAgain });
   const stopping = stopOnSignals(agent, log, () => ended.resolve(exitStopped));
   process.on('SIGHUP', readAgain);
   process.on('SIGUSR2', () => agent.runtime.requestUpgrade());
-  // Not once the store answers: a service manager would give up on an agent that only waits.
+  // Report readiness without waiting for etcd. Otherwise the service manager would time out during an etcd outage.
   void notify('READY=1', log);
   try {
-    // Whoever waits for a silent store can still be asked to stop.
+    // An agent that is waiting for etcd can still be stopped.
     await Promise.race([agent.start(() => stopping.isAsked), ended.promise]);
     stopping.isStarted = true;
     started.resolve(undefined);
     const code = await ended.promise;
-    // A reload would have what is closed listen again; without any listener the signal would end the wait for the archiver.
+    // A reload would reopen the closed REST listener. Without any handler, SIGHUP would end the wait for the archiver.
     process.on('SIGHUP', () => undefined).off('SIGHUP', readAgain);
-    // The agent that follows a broken one is to be there within the leader lease: nothing is waited for.
+    // After an internal error, exit without waiting: the next agent must start within the leader lease.
     if (code !== exitBroken) await agent.close();
     if (code !== exitStopped) return code;
     const finalCode = await afterArchiving(agent, log);
@@ -63,28 +72,31 @@ async function afterArchiving(agent: Agent, log: AgentLog): Promise<number> {
     await agent.awaitArchiver();
     return exitStopped;
   } catch (error) {
-    log.log('ERROR', `${reasonOf(error)} It accepts no writes; mend the disk or restart this machine before kornak`);
+    logProblem(log, 'ERROR', AGENT_ERRORS.postgresLeftRunning({ detail: reasonOf(error) }));
     return exitLeftBehind;
   }
 }
 
 async function notify(state: string, log: AgentLog): Promise<void> {
   await notifyService(state).catch((error: unknown) =>
-    log.log('WARNING', `the service manager was not told: ${reasonOf(error)}`),
+    log.log('WARNING', `could not notify the service manager: ${reasonOf(error)}`),
   );
 }
 
 interface Stopping {
   isAsked: boolean;
-  /** The loop runs, and it is for it to stop PostgreSQL. */
+  /** The HA loop is running, and is responsible for stopping PostgreSQL. */
   isStarted: boolean;
 }
 
-/** The first signal asks; further ones only say so again. Nobody kills PostgreSQL by impatience. */
+/** The first signal starts the shutdown. Further signals are only logged, so that repeating one cannot kill PostgreSQL. */
 function stopOnSignals(agent: Agent, log: AgentLog, stopNow: () => void): Stopping {
   const stopping: Stopping = { isAsked: false, isStarted: false };
   const stop = (signal: string): void => {
-    log.log('INFO', stopping.isAsked ? `${signal}: stopping already` : `${signal}: stopping`);
+    log.log(
+      'INFO',
+      stopping.isAsked ? `received ${signal}; already shutting down` : `received ${signal}; shutting down`,
+    );
     if (stopping.isAsked) return;
     stopping.isAsked = true;
     void notify('STOPPING=1', log);
@@ -95,10 +107,11 @@ function stopOnSignals(agent: Agent, log: AgentLog, stopNow: () => void): Stoppi
   return stopping;
 }
 
-/** An error that nobody foresaw: nothing is renewed any more, and the guard ends PostgreSQL unless another agent adopts it. */
-function dieOfTheUnexpected(log: AgentLog): void {
+/** After an uncaught error the lease is no longer renewed. The guard fences PostgreSQL unless a new agent adopts it. */
+function exitOnUncaughtError(log: AgentLog): void {
   const die = async (error: unknown): Promise<void> => {
-    log.log('ERROR', `unexpected: ${reasonOf(error)}`, { error });
+    const problem = AGENT_ERRORS.internal({ detail: reasonOf(error) });
+    log.log('ERROR', problem.message, { ...problemFields(problem), error });
     await log.end(flushMs);
     process.exit(exitBroken);
   };

@@ -1,5 +1,5 @@
-// The agent's life from its arguments to its exit code.
-// What only some of it needs is loaded there: the supervisor stays small, and the agent that it starts does not load twice.
+// The entry point of the agent. Each mode loads its modules on demand, so that the supervisor stays small and starts quickly.
+import { formatProblem } from '../errors/problem.ts';
 import { AgentLog } from './log/agent-log.ts';
 import { readArguments, usage } from './arguments.ts';
 import type { Arguments } from './arguments.ts';
@@ -16,24 +16,24 @@ const noReaper =
   'WARNING: as process 1, kornak cannot reap orphaned processes here: that needs /bin/sh, and either Node.js 22.15 or perl. ' +
   'Start it with `tini -- kornak` or `docker run --init`\n';
 
-/** The exit code. The caller ends the process with it, whatever is still open. */
+/** Returns the exit code. The caller exits with it, even if handles are still open. */
 export async function main(args: readonly string[]): Promise<number> {
-  // Unheard, it would open Node's debugger to every user of the machine.
+  // Without a handler, SIGUSR1 would open the Node.js debugger to every local user.
   process.on('SIGUSR1', () => undefined);
   try {
     const wanted = readArguments(args);
     const isProcessOne = process.pid === 1 && (wanted.kind === 'run' || wanted.kind === 'supervise');
     const reaped = isProcessOne ? runBelowReaper(ownCommand(args)) : undefined;
     if (isProcessOne && reaped === undefined) process.stderr.write(noReaper);
-    return await (reaped ?? obey(wanted));
+    return await (reaped ?? dispatch(wanted));
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    process.stderr.write(`${error.message}\n`);
+    process.stderr.write(`${formatProblem(error.problem)}\n`);
     return error instanceof WrongUsage ? exitUsage : exitRefused;
   }
 }
 
-async function obey(wanted: Arguments): Promise<number> {
+async function dispatch(wanted: Arguments): Promise<number> {
   if (wanted.kind === 'help') process.stdout.write(usage);
   if (wanted.kind === 'version') process.stdout.write(`kornak ${ownVersion()}\n`);
   if (wanted.kind === 'validate') return (await import('./validate.ts')).validate(wanted);
@@ -52,7 +52,7 @@ function ownCommand(args: readonly string[]): readonly [string, ...string[]] {
 async function superviseAgent(agentArgs: readonly string[]): Promise<number> {
   const log = new AgentLog();
   const command = ownCommand(agentArgs);
-  const code = await supervise({ command, signals: process, say: (text) => log.log('WARNING', text) });
+  const code = await supervise({ command, signals: process, warn: (text) => log.log('WARNING', text) });
   await log.end(flushMs);
   return code;
 }

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 
 /**
- * The Patroni version whose contract our member data and REST answers keep: what other members and tools read as ours. They
- * treat anything below 4.0 as in need of the old layout.
+ * The Patroni version that the member key and the REST API report and are compatible with. Other members and tools assume the
+ * old key layout for any version below 4.0.
  */
 export const contractVersion = '4.1.4';
 

@@ -6,7 +6,7 @@ const MSG_DONTWAIT = 0x40;
 
 type Call = (...args: readonly (number | Buffer)[]) => number;
 
-/** Does nothing where no service manager listens. Rejects where it could not be sent. */
+/** Does nothing without a service manager. Rejects if the message cannot be sent. */
 export async function notifyService(state: string, path = process.env['NOTIFY_SOCKET']): Promise<void> {
   if (path === undefined || path === '') return;
   const library = (await import('koffi')).default.load(null);
@@ -18,5 +18,5 @@ export async function notifyService(state: string, path = process.env['NOTIFY_SO
   const fd = socket(AF_UNIX, SOCK_DGRAM, 0);
   const sent = sendTo(fd, message, message.length, MSG_DONTWAIT, address, address.length);
   close(fd);
-  if (sent < 0) throw new Error(`nobody takes messages at ${path}`);
+  if (sent < 0) throw new Error(`could not send to the socket ${path}`);
 }

@@ -1,6 +1,6 @@
 /**
- * Starts `work`, or has it begin once more after the run that is under way, however often it is asked for meanwhile: the last run
- * sees what was there when it was last asked for, and none overtakes another. `onFailure` is told what a run threw.
+ * Returns a function that runs `work`, never concurrently. Any number of calls during a run cause one more run after it, so the
+ * last run sees the latest state. `onFailure` receives the error of a failed run.
  */
 export function oneAfterAnother(work: () => Promise<void>, onFailure: (error: unknown) => void): () => void {
   let isRunning = false;

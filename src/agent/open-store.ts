@@ -1,4 +1,4 @@
-// Opens the store that the section etcd3 describes.
+// Creates the etcd client from the `etcd3` section.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EtcdConfig, LocalConfig } from '../config/local-config.ts';
 import { recordFromJson } from '../core/layout/fields.ts';
@@ -13,19 +13,19 @@ import { systemAuthorities } from '../system/trust-store.ts';
 
 const AGAIN_MS = 5_000;
 
-/** Where only SRV records name members it waits for those, as long as it takes. Connects to nothing yet. */
+/** If only SRV records are configured, waits for them without a time limit. Does not connect yet. */
 export async function openStore(etcd: EtcdConfig, clock: Clock, log: Log): Promise<EtcdStore> {
-  // A leader's agent that starts anew has no time for a name service that hangs; the records are added afterwards.
+  // A restarted leader cannot wait for a hanging DNS server. The SRV records are added later.
   const srv = etcd.endpoints.length > 0 && !etcd.isFixed ? undefined : etcd.srv;
   for (;;) {
     const options = await etcdOptionsOf({ ...etcd, srv }, clock, systemAuthorities);
     if (options.endpoints.length > 0) return new EtcdStore(options);
-    log.log('WARNING', `waiting on etcd: no SRV record of ${etcd.srv ?? ''} names a member`);
+    log.log('WARNING', `waiting on etcd: found no SRV records for ${etcd.srv ?? ''}`);
     await sleep(AGAIN_MS);
   }
 }
 
-/** /config; undefined: there is none that can be used, or no answer in time. */
+/** Reads /config. Undefined if it is missing or invalid, or if etcd does not respond in time. */
 export async function storedConfig(
   store: EtcdStore,
   { storePrefix }: LocalConfig,

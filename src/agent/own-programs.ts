@@ -1,4 +1,4 @@
-// These paths hold from dist/agent/ and from dist/bundle/ alike: this file must not move deeper.
+// These paths are valid from both dist/agent/ and dist/bundle/, so this file must not move to a subfolder.
 import { fileURLToPath } from 'node:url';
 
 export const guardProgram = fileURLToPath(new URL('../guard/main.js', import.meta.url));

@@ -4,6 +4,7 @@ import { findBinDir } from '../config/checks/find-bin-dir.ts';
 import { type Finding, finding, formatFinding } from '../config/finding.ts';
 import { loadAtStart, type Loaded } from '../config/load.ts';
 import type { LocalConfig } from '../config/local-config.ts';
+import { AGENT_ERRORS } from '../errors/agent.ts';
 import { assertNoPendingRestore, assertRecoverable } from '../postgres/conf/pending-restore.ts';
 import { unfinishedWork } from '../postgres/data/unfinished-mark.ts';
 import { JobFailure } from '../postgres/job-failure.ts';
@@ -17,20 +18,20 @@ import { Refusal } from '../system/refusal.ts';
 import { accountFor } from './run-as.ts';
 import { canonicalPath, chooseStateDir, lockDataDir, makeStateDir } from './state-dir.ts';
 
-/** What this machine gives the agent to work with: found, checked and locked. */
+/** The local directories and account of the agent, after they have been checked and locked. */
 export interface Place {
   readonly dataDir: string;
   readonly stateDir: string;
   readonly binDir: string | undefined;
   readonly runAs: SystemAccount | undefined;
   readonly warnings: readonly Finding[];
-  /** Of a server that runs with a configuration that no agent of ours has written: by hand, or by Patroni. */
+  /** The pid of a running server that Kornak has not configured: one started by hand or by Patroni. */
   readonly unmanagedPid: number | undefined;
-  /** This start made the state directory. */
+  /** This start created the state directory. */
   readonly isNew: boolean;
 }
 
-/** Shown at once; a file with more errors than this has one cause. */
+/** More errors than this usually have a single cause. */
 const errorsShown = 15;
 
 export async function loadConfig(paths: readonly string[]): Promise<Loaded & { readonly config: LocalConfig }> {
@@ -40,12 +41,12 @@ export async function loadConfig(paths: readonly string[]): Promise<Loaded & { r
   return { ...loaded, config };
 }
 
-/** Changes nothing until all is found well; then makes the state directory and locks the data directory. */
+/** Runs all checks first. Only then creates the state directory and locks the data directory. */
 export async function prepare({ config, place }: Loaded & { readonly config: LocalConfig }): Promise<Place> {
   const dataDir = canonicalPath(config.postgresql.dataDir);
   const stateDir = canonicalPath(stateDirOf(config));
   const isNew = !existsSync(stateDir);
-  // A second agent would otherwise be told of ports in use, which is true and does not help.
+  // Lock first. A second agent would otherwise report ports in use, which hides the real cause.
   if (!isNew) lockDataDir(stateDir, dataDir);
   await requireOversight(dataDir);
   const found = await checkEnvironment(config, { env: process.env, isStrict: false, ignoresPorts: false, place });
@@ -80,7 +81,7 @@ async function refusePendingRestore(
   // recovery.conf does not affect a running server, which must not be left without an agent because of it.
   const check = postmasterAtWork(where.dataDir) === undefined ? assertRecoverable : assertNoPendingRestore;
   await check(postgresql).catch((error: unknown) => {
-    if (error instanceof JobFailure) throw new Refusal(`${error.message}.`);
+    if (error instanceof JobFailure) throw new Refusal(error.problem);
   });
 }
 
@@ -94,7 +95,7 @@ function layoutWarnings(config: LocalConfig, dataDir: string): readonly Finding[
     warn(
       ['kornak', 'state_dir'],
       `is not set and ${kornak.stateDir} cannot be created; using ${stateDir}`,
-      'if that does not last as long as the data directory, set kornak.state_dir',
+      'set kornak.state_dir if that directory is less durable than the data directory',
     );
   const debianDir = dataDir.replace(/^\/var\/lib\/postgresql\//, '/etc/postgresql/');
   const hasConf = (dir: string): boolean => existsSync(`${dir}/${postgresql.configBaseName}.conf`);
@@ -117,7 +118,7 @@ async function unmanagedPid({ postgresql }: LocalConfig, dataDir: string): Promi
   return conf === undefined || isWrittenByUs(conf) ? undefined : postmasterAtWork(dataDir)?.pid;
 }
 
-/** A start that was refused after all leaves no trace. */
+/** Removes the state directory that a refused start has created. */
 export function leavePlace({ isNew, stateDir }: Place): void {
   if (isNew) rmSync(stateDir, { recursive: true, force: true });
 }
@@ -131,7 +132,5 @@ export function requireBootstrapSection(findings: readonly Finding[]): void {
 function refusalFor(findings: readonly Finding[]): Refusal {
   const errors = findings.filter(({ severity }) => severity === 'error').map(formatFinding);
   const more = errors.length > errorsShown ? [`and ${errors.length - errorsShown} more errors`] : [];
-  return new Refusal(
-    ['Kornak does not start with this configuration:', ...errors.slice(0, errorsShown), ...more].join('\n'),
-  );
+  return new Refusal(AGENT_ERRORS.invalidConfig({ findings: [...errors.slice(0, errorsShown), ...more].join('\n') }));
 }

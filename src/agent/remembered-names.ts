@@ -1,20 +1,20 @@
-// Renewals and failsafe calls open connections with less time than a name server that is away takes (ADR 28).
+// A DNS cache. Lease renewals and failsafe requests time out sooner than a lookup on an unreachable name server (ADR 28).
 import dns, { type LookupAddress, type LookupAllOptions } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';
 
-/** A name service that is well has answered by then. */
-const PATIENCE_MS = 100;
+/** A healthy name server responds within this time. */
+const LOOKUP_WAIT_MS = 100;
 const NAMES_MAX = 256;
 
 type Resolve = (host: string, options: LookupAllOptions) => Promise<LookupAddress[]>;
 
 interface Name {
   last?: LookupAddress[] | undefined;
-  /** What the lookup under way comes to for those who ask. */
+  /** The result of the running lookup, shared by all callers. */
   answer?: Promise<LookupAddress[]> | undefined;
 }
 
-/** One lookup per name at a time. What was last said holds where it is late or fails, but not where the name is said to be gone. */
+/** Runs one lookup per name at a time. Uses the last result if a lookup is slow or fails, unless the name no longer exists. */
 class RememberedNames {
   readonly #resolve: Resolve;
   readonly #names = new Map<string, Name>();
@@ -35,7 +35,7 @@ class RememberedNames {
 
 function answerOf(name: Name, lookup: Promise<LookupAddress[]>): Promise<LookupAddress[]> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => name.last !== undefined && resolve(name.last), PATIENCE_MS);
+    const timer = setTimeout(() => name.last !== undefined && resolve(name.last), LOOKUP_WAIT_MS);
     const onFailure = (error: NodeJS.ErrnoException): void => {
       if (error.code === 'ENOTFOUND') name.last = undefined;
       if (name.last === undefined) reject(error);
@@ -50,15 +50,15 @@ function answerOf(name: Name, lookup: Promise<LookupAddress[]>): Promise<LookupA
   });
 }
 
-/** From now on every socket of this process asks there, those of libraries too: Node.js has no other place to say so. */
+/** Replaces `dns.lookup` for every socket in this process, including those of libraries. Node.js has no other global hook. */
 export function rememberNames(resolve: Resolve = dns.promises.lookup): void {
   const names = new RememberedNames(resolve);
   const lookup: LookupFunction = (host, options, done) => {
-    const tell = (found: LookupAddress[]): void =>
+    const deliver = (found: LookupAddress[]): void =>
       options.all === true ? done(null, found) : done(null, found[0]?.address ?? '', found[0]?.family);
-    // Outside of the promise: what a listener throws is no failure of the lookup.
+    // Call back outside the promise, so that an exception in a listener is not treated as a failed lookup.
     names.addresses(host, { ...options, all: true }).then(
-      (found) => process.nextTick(tell, found),
+      (found) => process.nextTick(deliver, found),
       (error: unknown) => process.nextTick(done, error),
     );
   };

@@ -1,25 +1,23 @@
 import { execFileSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { SystemAccount } from '../system/as-account.ts';
 import { Refusal } from '../system/refusal.ts';
 
 /**
- * PostgreSQL refuses to run as root. An agent that is root runs it as the owner of the data directory; before there is one, as
- * the owner of what it is to be made in; else as `postgres`. undefined: as the agent itself.
+ * PostgreSQL refuses to run as root. An agent that is root uses the owner of the data directory, then the owner of its parent,
+ * then `postgres`. Undefined if the agent is not root, and PostgreSQL runs under the same account.
  */
 export function accountFor(dataDir: string): SystemAccount | undefined {
   if (process.getuid?.() !== 0) return undefined;
   const owner = ownerOf(dataDir) ?? ownerOf(dirname(dataDir)) ?? 'postgres';
   const account = lookUp(owner);
   if (account !== undefined) return account;
-  throw new Refusal(
-    `PostgreSQL cannot run as root, and there is no system account ${owner}.\n` +
-      `Create one (useradd --system ${owner}), or give ${dataDir} to the account that is to own it, or start kornak as that account.`,
-  );
+  throw new Refusal(AGENT_ERRORS.noSystemAccount({ owner, dataDir }));
 }
 
-/** undefined: there is no such directory, or it is root's. */
+/** Undefined if the directory does not exist or belongs to root. */
 function ownerOf(path: string): string | undefined {
   const uid = statSync(path, { throwIfNoEntry: false })?.uid;
   return uid === undefined || uid === 0 ? undefined : String(uid);

@@ -1,12 +1,13 @@
 // Runs the agent, from its configuration to its exit code.
 import { existsSync } from 'node:fs';
-import { formatFinding } from '../config/finding.ts';
+
 import type { LocalConfig } from '../config/local-config.ts';
 import { READ_AT_START } from '../config/settings/catalog.ts';
 import { postgresqlOf } from '../config/sources/with-shared.ts';
 import { readSharedConfig } from '../postgres/conf/shared-config-file.ts';
 import { AgentLog } from './log/agent-log.ts';
 import { live } from './life.ts';
+import { logFinding } from './log/log-problem.ts';
 import { LiveConfig } from './settings/live-config.ts';
 import { ownVersion } from './member-version.ts';
 import { openStore, storedConfig } from './open-store.ts';
@@ -30,17 +31,17 @@ export async function run(paths: readonly string[]): Promise<number> {
     const handOver = await renewFirst(config, store, clock);
     const kept = await readSharedConfig({ ...config.postgresql, stateDir: stateDirOf(config) }).catch(() => undefined);
     const initialConfig = kept ?? config.bootstrap?.dcs ?? {};
-    // Who has run before may have a lease to renew, and waits for the store here only for what is read once.
+    // A restarted agent may have a lease to renew, so it waits for etcd here only for settings that are read once at startup.
     const mayBeStale =
       kept === undefined || Object.keys(postgresqlOf(kept)).some((key) => READ_AT_START.includes(`postgresql.${key}`));
     const stored = mayBeStale ? await storedConfig(store, config, firstReadMs) : undefined;
     if ((stored ?? kept) === undefined) requireBootstrapSection(findings);
     const inEffect = new LiveConfig(loaded.document, stored ?? initialConfig);
-    // An error stands alone on the screen: the warnings come once there is none.
+    // Log the warnings only after all checks have passed, so that they cannot hide an error.
     const place = await prepare({ ...loaded, config: withOwnCommands(inEffect.now, config) });
-    for (const found of [...findings, ...place.warnings]) log.log('WARNING', formatFinding(found));
+    for (const found of [...findings, ...place.warnings]) logFinding(log, found);
     for (const text of inEffect.outcome.warnings) log.log('WARNING', text);
-    warnOfOldNode(log);
+    noteOldNode(log);
     const who = `member ${config.name} of ${config.scope}, data directory ${place.dataDir}`;
     log.log('INFO', `kornak ${ownVersion()}: ${who}`);
     return await live(paths.filter(existsSync), { live: inEffect, initialConfig, store, clock, place, log, handOver });
@@ -49,13 +50,13 @@ export async function run(paths: readonly string[]): Promise<number> {
   }
 }
 
-/** A program that the store names and this machine lacks is told of later, and keeps no agent from starting. */
+/** A program that /config names and this host lacks does not prevent the start. It is reported later. */
 function withOwnCommands(all: LocalConfig, own: LocalConfig): LocalConfig {
   const { callbacks, prePromote, beforeStop } = own.postgresql;
   return { ...all, postgresql: { ...all.postgresql, callbacks, prePromote, beforeStop } };
 }
 
-function warnOfOldNode(log: AgentLog): void {
+function noteOldNode(log: AgentLog): void {
   if (Number.parseInt(process.versions.node, 10) >= nodeMajorMin) return;
-  log.log('WARNING', `Node.js ${process.versions.node} gets no security fixes any more: use version 24`);
+  log.log('INFO', `Node.js ${process.versions.node} no longer receives security fixes; upgrade to version 24`);
 }

@@ -11,6 +11,7 @@ import {
 } from 'node:fs';
 import { userInfo } from 'node:os';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
+import { AGENT_ERRORS } from '../errors/agent.ts';
 import { takeLock } from '../guard/exclusive-lock.ts';
 import type { SystemAccount } from '../system/as-account.ts';
 import { Refusal } from '../system/refusal.ts';
@@ -19,7 +20,7 @@ const LINKS_MAX = 8;
 /** Short, because the state directory holds Unix sockets, whose paths are limited to 107 bytes. */
 const HASH_CHARS = 12;
 
-/** The path without symbolic links, as the kernel tells working directories; also of a directory that is still to be made. */
+/** Resolves symbolic links, as the kernel does for working directories. The path does not have to exist. */
 export function canonicalPath(path: string, linksLeft = LINKS_MAX): string {
   if (existsSync(path)) return realpathSync(path);
   const parent = dirname(path);
@@ -62,18 +63,16 @@ function attempt<T>(read: () => T): T | undefined {
   }
 }
 
-/** Makes the agent's own directory beside the data directory, for the account that PostgreSQL runs as. */
+/** Creates the state directory, owned by the account that PostgreSQL runs as. */
 export function makeStateDir(stateDir: string, account: SystemAccount | undefined): void {
   let first: string | undefined;
   try {
     first = mkdirSync(stateDir, { recursive: true, mode: 0o700 });
   } catch (error) {
-    throw new Refusal(
-      `${stateDir} cannot be made: ${String(error)}\nGive this user the right to, or set kornak.state_dir.`,
-    );
+    throw new Refusal(AGENT_ERRORS.stateDirNotCreated({ stateDir, detail: String(error) }));
   }
   if (first === undefined || account === undefined) return;
-  // Every directory that had to be made on the way is for that account too, or it could not make the data directory there.
+  // That account also needs the newly created parents, to create the data directory in them.
   const below = relative(first, stateDir)
     .split(sep)
     .filter((part) => part !== '');
@@ -84,14 +83,11 @@ export function makeStateDir(stateDir: string, account: SystemAccount | undefine
 
 const lockedDirs = new Set<string>();
 
-/** Keeps a second agent off the data directory. It lasts until this process ends, however that is. */
+/** Keeps a second agent out of the data directory. The lock is released when this process exits, for any reason. */
 export function lockDataDir(stateDir: string, dataDir: string): void {
   if (lockedDirs.has(stateDir)) return;
   const lock = takeLock(join(stateDir, 'agent.lock'));
   if (lock.kind === 'taken') return void lockedDirs.add(stateDir);
-  if (lock.kind === 'failed') throw new Refusal(`The data directory ${dataDir} cannot be locked: ${lock.why}`);
-  throw new Refusal(
-    `Another agent (pid ${lock.byPid}) works on the data directory ${dataDir}.\n` +
-      `Stop it first, or give this agent another postgresql.data_dir.`,
-  );
+  if (lock.kind === 'failed') throw new Refusal(AGENT_ERRORS.lockFailed({ dataDir, detail: lock.why }));
+  throw new Refusal(AGENT_ERRORS.dataDirInUse({ pid: lock.byPid, dataDir }));
 }

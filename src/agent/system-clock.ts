@@ -5,9 +5,8 @@ import type { CancelTimer, Clock } from '../ports/clock.ts';
 const delayMsMax = 2_147_483_647;
 
 /**
- * Boot time to a fraction of a millisecond. /proc/uptime is cut off to 10 ms; between its steps Node's monotonic clock, which
- * runs at the same rate but stops while the machine sleeps, carries it on. The difference of the two is only ever learnt from
- * below, so the result is never ahead of boot time.
+ * Boot time with sub-millisecond resolution. /proc/uptime has steps of 10 ms, so this interpolates with the monotonic clock,
+ * which runs at the same rate but stops during suspend. The offset is a lower bound, so the result is never ahead of boot time.
  */
 export class SystemClock implements Clock {
   readonly #uptimeMs = openUptimeClock();
@@ -16,7 +15,7 @@ export class SystemClock implements Clock {
   bootMs(): number {
     const uptimeMs = this.#uptimeMs();
     const monotonicMs = performance.now();
-    // Without boot time no deadline can be kept: infinity passes them all.
+    // Without boot time no deadline can be enforced. Infinity makes all of them expire.
     if (!Number.isFinite(uptimeMs)) return uptimeMs;
     this.#aheadOfMonotonicMs = Math.max(this.#aheadOfMonotonicMs, uptimeMs - monotonicMs);
     return monotonicMs + this.#aheadOfMonotonicMs;

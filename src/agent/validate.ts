@@ -29,7 +29,7 @@ export async function validate(wanted: Extract<Arguments, { kind: 'validate' }>)
 
 export async function validated(wanted: Omit<ValidateArguments, 'env'>): Promise<Loaded> {
   const loaded = await validateConfig({ ...wanted, env: process.env });
-  // What keeps them from being looked at is among the other findings.
+  // If the parameters cannot be checked, the other findings already contain the cause.
   const ofParameters = await parameterFindings(loaded, wanted.isStrict ? 'error' : 'warning').catch(() => []);
   return { ...loaded, findings: [...loaded.findings, ...sharedFindings(loaded), ...ofParameters] };
 }
@@ -43,7 +43,7 @@ function sharedFindings({ config, document }: Loaded): readonly Finding[] {
   );
 }
 
-/** What the installed PostgreSQL says of each parameter. No server is started or asked. */
+/** Checks each parameter with the installed PostgreSQL, without starting or querying a server. */
 async function parameterFindings(
   { config, document, place }: Loaded,
   severity: Finding['severity'],
@@ -71,9 +71,15 @@ async function parameterFindings(
       (corrected[which] ?? [])
         .filter(({ means }) => means !== 'rules')
         .map(({ text }) => {
-          const [name = '', ...said] = text.split(': ');
+          const [name = '', ...reason] = text.split(': ');
           const path = [...SECTIONS[which], 'parameters', name];
-          return finding({ kind: 'invalidParameter', path, reason: said.join(': '), location: place(path), severity });
+          return finding({
+            kind: 'invalidParameter',
+            path,
+            reason: reason.join(': '),
+            location: place(path),
+            severity,
+          });
         }),
     );
   } finally {

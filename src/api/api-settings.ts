@@ -5,32 +5,32 @@ import type { BasicAuthentication } from './security/access.ts';
 
 export interface ApiTls {
   readonly certFile: string;
-  /** undefined: the key is in the certificate's file. */
+  /** Undefined if the key is in the certificate file. */
   readonly keyFile: string | undefined;
   readonly keyPassword: Redacted<string> | undefined;
-  /** What certificates of clients are checked against. */
+  /** The CA that client certificates are verified against. */
   readonly caFile?: string | undefined;
   readonly ciphers?: string | undefined;
-  /** optional: who changes something shows a certificate. required: everybody does. */
+  /** `optional` requires a certificate for requests that change something, `required` for all requests. */
   readonly verifyClient?: 'none' | 'optional' | 'required';
 }
 
-/** All of it may change while the listener runs. */
+/** All settings can be changed while the listener runs. */
 export interface ApiSettings {
-  /** Host '' or '*': every address of the machine. Port 0: any that is free. */
+  /** Host '' or '*' means all addresses. Port 0 picks a free port. */
   readonly listen: { readonly host: string; readonly port: number };
   readonly authentication?: BasicAuthentication | undefined;
   readonly tls?: ApiTls | undefined;
-  /** Hosts, addresses and networks that may change something. */
+  /** Hosts, addresses and networks that may send modifying requests. */
   readonly allowlist?: readonly string[] | undefined;
   readonly allowsMembers?: boolean;
-  /** Of every answer. */
+  /** Added to every response. */
   readonly extraHeaders?: Readonly<Record<string, string>>;
-  /** Connections that wait to be accepted. */
+  /** The listen backlog. */
   readonly requestQueueSize?: number | undefined;
 }
 
-/** What the files hold now. Rejects where they cannot be read, or do not belong together. */
+/** Reads the TLS files. Rejects if they are unreadable or do not match. */
 export async function tlsMaterial({
   certFile,
   keyFile,
@@ -42,7 +42,7 @@ export async function tlsMaterial({
     cert: await readFile(certFile),
     key: await readFile(keyFile ?? certFile),
     passphrase: keyPassword?.reveal(),
-    // Never those that the system trusts: anybody can buy a certificate of theirs.
+    // Never fall back to the system's CAs: anyone can get a certificate from them.
     ca: caFile === undefined ? [] : await readFile(caFile),
     ciphers,
   };

@@ -1,4 +1,4 @@
-// Calls another agent's REST API. What went wrong on the way is a value: who calls decides what it means.
+// Calls the REST API of another agent. Network errors are returned as values, for the caller to interpret.
 import { readFileSync } from 'node:fs';
 import { type ClientRequest, request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http';
 import { request as httpsRequest } from 'node:https';
@@ -10,14 +10,14 @@ import type { BasicAuthentication } from './security/access.ts';
 import { systemAuthorities } from '../system/trust-store.ts';
 
 export interface ApiClientOptions {
-  /** Who asks, for the audit of the member that is asked. */
+  /** Identifies the caller in the audit log of the receiving member. */
   readonly userAgent?: string;
   readonly authentication?: BasicAuthentication | undefined;
-  /** undefined: the certificates that the system trusts. */
+  /** Defaults to the system's CAs. */
   readonly caFile?: string | undefined;
-  /** Take any certificate; where we show one ourselves, any name in it. */
+  /** Accept any server certificate. With a client certificate, only the host name check is skipped. */
   readonly isInsecure?: boolean;
-  /** Shown to the listener. The key may be in the same file. */
+  /** The client certificate. The key may be in the same file. */
   readonly certFile?: string | undefined;
   readonly keyFile?: string | undefined;
   readonly keyPassword?: Redacted<string> | undefined;
@@ -32,7 +32,7 @@ export type ApiReply =
       readonly lsn?: string;
       readonly code?: string;
     }
-  /** No connection, or it broke: the request may have arrived, unless `isUnsent`. */
+  /** The connection failed or broke. The request may have arrived, unless `isUnsent` is set. */
   | { readonly kind: 'unreachable'; readonly why: string; readonly isUnsent?: boolean }
   | { readonly kind: 'late'; readonly why: string };
 
@@ -44,7 +44,7 @@ export interface ApiCall {
 }
 
 const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
-/** Some work takes minutes, but a machine that is there takes a connection at once. */
+/** An operation can take minutes, but a live host accepts a connection at once. */
 const CONNECT_MS = 5_000;
 
 /** Never rejects. */
@@ -55,13 +55,13 @@ export function apiClient(options: ApiClientOptions): CallApi {
     callOnce(call, options).catch((error: unknown) => ({ kind: 'unreachable', why: String(error) }) as const);
 }
 
-/** The same agent's address with another path: an api_url ends in /patroni. undefined: it is no address of a REST API. */
+/** Replaces the path of an api_url, which ends in /patroni. Undefined if the URL is invalid. */
 export function withPath(apiUrl: string, path: string): string | undefined {
   const base = httpUrlFrom(apiUrl);
   return base && new URL(path, base).href;
 }
 
-/** undefined: nothing that could be asked. Whoever writes the store may have written anything. */
+/** Undefined unless the text is an HTTP or HTTPS URL. Values from etcd cannot be trusted to be valid. */
 export function httpUrlFrom(text: string): URL | undefined {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   return url?.protocol === 'http:' || url?.protocol === 'https:' ? url : undefined;
@@ -79,7 +79,7 @@ function settingsOf(method: ApiCall['method'], bodyBytes: number, options: ApiCl
   };
 }
 
-/** A request without a body, begun on a connection of its own, with what the options say of access. */
+/** Starts a GET request on a new connection, with the configured credentials and TLS options. */
 export function beginRequest(target: URL, options: ApiClientOptions): ClientRequest {
   const settings = settingsOf('GET', 0, options);
   return target.protocol === 'https:'
@@ -89,7 +89,7 @@ export function beginRequest(target: URL, options: ApiClientOptions): ClientRequ
 
 function callOnce({ method, url, body, budgetMs }: ApiCall, options: ApiClientOptions): Promise<ApiReply> {
   const target = httpUrlFrom(url);
-  if (target === undefined) return Promise.resolve({ kind: 'unreachable', why: `${url} is no URL of a REST API` });
+  if (target === undefined) return Promise.resolve({ kind: 'unreachable', why: `${url} is not a valid REST API URL` });
   const bytes = body === undefined ? undefined : Buffer.from(compactJson(body), 'utf8');
   const isTls = target.protocol === 'https:';
   const settings = settingsOf(method, bytes?.length ?? 0, options);
@@ -129,11 +129,11 @@ async function replyFrom(answer: IncomingMessage): Promise<ApiReply> {
     for await (const chunk of answer) {
       if (!Buffer.isBuffer(chunk)) continue;
       length += chunk.length;
-      if (length > ANSWER_BYTES_MAX) return { kind: 'unreachable', why: 'the answer is too long' };
+      if (length > ANSWER_BYTES_MAX) return { kind: 'unreachable', why: 'the response is too large' };
       chunks.push(chunk);
     }
   } catch (error) {
-    return { kind: 'unreachable', why: error instanceof Error ? error.message : 'the answer broke off' };
+    return { kind: 'unreachable', why: error instanceof Error ? error.message : 'the response is incomplete' };
   }
   const { lsn, 'x-kornak-error-code': code } = answer.headers;
   const body = Buffer.concat(chunks).toString('utf8');
@@ -146,7 +146,7 @@ async function replyFrom(answer: IncomingMessage): Promise<ApiReply> {
   };
 }
 
-/** Several addresses refused at once come as an error without a text. */
+/** When all addresses of a host refuse the connection, Node.js reports an error with an empty message. */
 function codeOf(error: Error): string {
   return 'code' in error ? String(error.code) : 'no connection';
 }
@@ -159,7 +159,7 @@ function credentials(authentication: BasicAuthentication | undefined): Record<st
 
 const trusted = new WeakMap<ApiClientOptions, ConnectionOptions>();
 
-/** The files are read once for one object of options: a disk that hangs later holds no request up. Throws where they are of no use. */
+/** Reads the TLS files once per options object, so a disk that stalls later delays no request. Throws if they are unusable. */
 export function trust(options: ApiClientOptions): ConnectionOptions {
   const known = trusted.get(options);
   if (known !== undefined) return known;

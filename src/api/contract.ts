@@ -1,4 +1,4 @@
-// The REST contract as data: whatever answers, checks access or documents it reads this table.
+// The table of REST endpoints. Routing, access control and documentation all read it.
 import { text } from './http/answer.ts';
 import { getEffectiveConfig, patchConfig, postTrial, putConfig } from './operations/config-handlers.ts';
 import type { Endpoint } from './endpoint.ts';
@@ -20,44 +20,50 @@ import { deleteRestart, postReload, postRestart } from './operations/restart-han
 import { deleteSwitchover, postFailover, postSwitchover } from './switchover/switchover-handlers.ts';
 
 const OPEN = { isUnsafe: false, body: 'none' } as const;
-/** Who routes connections by the answer asks every second or two. */
+/** Load balancers check every second or two. */
 const CHECK_AGE_MS = 1_000;
 const DOCUMENT_AGE_MS = 500;
 const CHECK = { ...OPEN, maxAgeMs: CHECK_AGE_MS } as const;
 const DOCUMENT = { ...OPEN, maxAgeMs: DOCUMENT_AGE_MS } as const;
 const COSTLY = { ...DOCUMENT, isCostly: true } as const;
 const UNSAFE = { isUnsafe: true, body: 'required' } as const;
-/** Judged by what the cluster is now, after whatever was asked for before. */
+/** Switchover requests are validated against a recent snapshot, which includes the effect of earlier requests. */
 const REQUEST_AGE_MS = 500;
 
 const CITUS = {
   method: 'POST',
   ...UNSAFE,
-  doc: 'Acknowledged and not acted on, as by any member that is no coordinator of Citus.',
+  doc: 'Accepted and ignored, as on any Patroni member that is not a Citus coordinator.',
   handle: () => text(200, 'OK'),
 } as const;
 
-/** What HEAD and OPTIONS always ask, and a GET of any path without a line of its own. */
+/** Handles every HEAD and OPTIONS request, and GET for any path that is not in the table. */
 export const HEALTH_CHECK: Endpoint = {
   method: 'GET',
   path: '/',
   ...CHECK,
-  doc: 'Health check: 200 where the path names what this member is now (primary, leader, replica, read-only, health, sync, …), else 503. Takes lag=SIZE, replication_state=STATE and tag_NAME=VALUE.',
+  doc: 'Health check: 200 if the member has the role or state that the path names (primary, leader, replica, read-only, health, sync, …), otherwise 503. Accepts lag=SIZE, replication_state=STATE and tag_NAME=VALUE.',
   handle: getHealth,
 };
 
 const ENDPOINTS = [
   { method: 'GET', path: '/patroni', ...DOCUMENT, doc: 'The status document of this member.', handle: getStatus },
   { method: 'GET', path: '/cluster', ...COSTLY, doc: 'All members with role, state and lag.', handle: getCluster },
-  { method: 'GET', path: '/history', ...COSTLY, doc: 'The timelines that ended, and why.', handle: getHistory },
-  { method: 'GET', path: '/config', ...COSTLY, doc: 'The dynamic configuration, secrets as ***.', handle: getConfig },
+  { method: 'GET', path: '/history', ...COSTLY, doc: 'The timeline history.', handle: getHistory },
+  {
+    method: 'GET',
+    path: '/config',
+    ...COSTLY,
+    doc: 'The dynamic configuration, with secrets shown as ***.',
+    handle: getConfig,
+  },
   { method: 'GET', path: '/metrics', ...COSTLY, doc: 'Metrics for Prometheus.', handle: getMetrics },
-  { method: 'GET', path: '/liveness', ...OPEN, doc: '200 while the agent makes decisions.', handle: getLiveness },
+  { method: 'GET', path: '/liveness', ...OPEN, doc: '200 while the HA loop is running.', handle: getLiveness },
   {
     method: 'GET',
     path: '/readiness',
     ...CHECK,
-    doc: '200 where this member leads, or streams with no more than lag=SIZE. mode=write counts what is received.',
+    doc: '200 on the leader, and on a replica that streams with a lag of at most lag=SIZE. mode=write measures received WAL instead of replayed WAL.',
     handle: getReadiness,
   },
   {
@@ -65,7 +71,7 @@ const ENDPOINTS = [
     path: '/kornak/heartbeat',
     isUnsafe: true,
     body: 'none',
-    doc: 'For the other members: while this one leads, a line of JSON four times a second, {"v":1,"reign":N,"state":"leads"|"stopping"|"withheld","renewMs":N}, until it does not. 503 where it does not lead.',
+    doc: 'Used between members. The leader sends a JSON line four times a second: {"v":1,"reign":N,"state":"leads"|"stopping"|"withheld","renewMs":N}. The stream ends when it loses leadership. Other members return 503.',
     isForMembers: true,
     handle: getHeartbeat,
   },
@@ -73,14 +79,14 @@ const ENDPOINTS = [
     method: 'GET',
     path: '/failsafe',
     ...OPEN,
-    doc: 'The members that may lead, and must agree when the leader goes on without the store.',
+    doc: 'The members that can become leader. All of them must confirm a leader in failsafe mode.',
     handle: getFailsafe,
   },
   {
     method: 'POST',
     path: '/failsafe',
     ...UNSAFE,
-    doc: 'Asked by the leader while the store does not answer: `Accepted` promises neither to lead nor to pledge.',
+    doc: 'Sent by the leader while etcd is unreachable. `Accepted` is a failsafe grant: the member will neither become leader nor vote.',
     isForMembers: true,
     handle: postFailsafe,
   },
@@ -88,7 +94,7 @@ const ENDPOINTS = [
     method: 'DELETE',
     path: '/failsafe',
     ...UNSAFE,
-    doc: 'Takes back what a leader asked for, once it leads through the store again.',
+    doc: 'Sent by the leader to withdraw its failsafe requests once etcd is reachable again.',
     isForMembers: true,
     handle: deleteFailsafe,
   },
@@ -96,7 +102,7 @@ const ENDPOINTS = [
     method: 'PATCH',
     path: '/config',
     ...UNSAFE,
-    doc: 'Merges the body into the dynamic configuration; null deletes. Answers with the whole of it.',
+    doc: 'Merges the body into the dynamic configuration; null deletes a key. Returns the complete configuration.',
     handle: patchConfig,
   },
   { method: 'PUT', path: '/config', ...UNSAFE, doc: 'Replaces the dynamic configuration.', handle: putConfig },
@@ -105,7 +111,7 @@ const ENDPOINTS = [
     path: '/kornak/config',
     isUnsafe: true,
     body: 'none',
-    doc: 'Every value that is in force on this member, and where it comes from; secrets as ***.',
+    doc: 'Every setting in effect on this member and its source, with secrets shown as ***.',
     handle: getEffectiveConfig,
   },
   {
@@ -113,7 +119,7 @@ const ENDPOINTS = [
     path: '/kornak/trial',
     ...UNSAFE,
     isPatient: true,
-    doc: 'Tries the body as dynamic configuration on this member, and tells what each means found. Changes nothing.',
+    doc: 'Tests the body as the dynamic configuration on this member, and returns the result of each check. Changes nothing.',
     handle: postTrial,
   },
   {
@@ -122,7 +128,7 @@ const ENDPOINTS = [
     ...UNSAFE,
     maxAgeMs: REQUEST_AGE_MS,
     isPatient: true,
-    doc: 'Hands leadership from `leader` to `candidate` or the best member, now or at `scheduled_at`.',
+    doc: 'Transfers leadership from `leader` to `candidate` or the best member, now or at `scheduled_at`.',
     handle: postSwitchover,
   },
   {
@@ -131,7 +137,7 @@ const ENDPOINTS = [
     ...UNSAFE,
     maxAgeMs: REQUEST_AGE_MS,
     isPatient: true,
-    doc: 'Makes `candidate` the leader, also where nobody leads.',
+    doc: 'Makes `candidate` the leader, even if the cluster has no leader.',
     handle: postFailover,
   },
   {
@@ -140,7 +146,7 @@ const ENDPOINTS = [
     isUnsafe: true,
     body: 'none',
     maxAgeMs: REQUEST_AGE_MS,
-    doc: 'Takes a scheduled switchover back.',
+    doc: 'Cancels a scheduled switchover.',
     handle: deleteSwitchover,
   },
   {
@@ -149,7 +155,7 @@ const ENDPOINTS = [
     isUnsafe: true,
     body: 'optional',
     isPatient: true,
-    doc: 'Restarts PostgreSQL on this member, now or at `schedule`, if `role`, `postgres_version` and `restart_pending` hold.',
+    doc: 'Restarts PostgreSQL on this member, now or at `schedule`, if the conditions `role`, `postgres_version` and `restart_pending` are met.',
     handle: postRestart,
   },
   {
@@ -158,7 +164,7 @@ const ENDPOINTS = [
     isUnsafe: true,
     body: 'none',
     isPatient: true,
-    doc: 'Takes a scheduled restart back.',
+    doc: 'Cancels a scheduled restart.',
     handle: deleteRestart,
   },
   {
@@ -166,7 +172,7 @@ const ENDPOINTS = [
     path: '/reload',
     isUnsafe: true,
     body: 'none',
-    doc: "Reads the member's own file again and tells PostgreSQL what has changed.",
+    doc: 'Reloads the local configuration file and applies the changes to PostgreSQL.',
     handle: postReload,
   },
   {
@@ -175,7 +181,7 @@ const ENDPOINTS = [
     isUnsafe: true,
     body: 'none',
     isPatient: true,
-    doc: 'Initialises the cluster on this member. 202 once it has begun, 409 with the reason where it may not.',
+    doc: 'Initializes the cluster on this member. Returns 202 once started, or 409 with the reason for a refusal.',
     handle: postBootstrap,
   },
   {
@@ -184,7 +190,7 @@ const ENDPOINTS = [
     isUnsafe: true,
     body: 'optional',
     isPatient: true,
-    doc: 'Clones this member anew, its data being moved aside. `force` cancels what is under way, `from_leader` copies from the leader.',
+    doc: 'Moves the data directory aside and clones this member again. `force` cancels the running operation, and `from_leader` copies from the leader.',
     handle: postReinitialize,
   },
   {
@@ -192,7 +198,7 @@ const ENDPOINTS = [
     path: '/kornak/divergence',
     ...OPEN,
     isCostly: true,
-    doc: 'What this member has given up, one record each; below it /ID, one record whole.',
+    doc: 'Lists the divergence records of this member. Append /ID to get one complete record.',
     handle: getDivergence,
   },
   {
@@ -201,14 +207,14 @@ const ENDPOINTS = [
     isUnsafe: true,
     body: 'none',
     isPatient: true,
-    doc: 'With /ID below it: deletes what is kept of that record; what was held may then be given up.',
+    doc: 'Deletes the files kept for the record that /ID names. A repair that was on hold can then discard the diverged data.',
     handle: deleteDivergence,
   },
   {
     method: 'GET',
     path: '/kornak/recovery',
     ...DOCUMENT,
-    doc: 'What this member could lead from: the facts of pg_control, and how far its WAL reaches.',
+    doc: 'The pg_control data and the WAL position of this member, for choosing a leader after an outage.',
     handle: getRecovery,
   },
   {
@@ -216,7 +222,7 @@ const ENDPOINTS = [
     path: '/kornak/explain',
     ...OPEN,
     isCostly: true,
-    doc: 'Why this member does what it does: rule, timers, job, its own events and those of the cluster.',
+    doc: 'Explains the last decision of this member: rule, error code, timers, job, and the events of the member and the cluster.',
     handle: getExplain,
   },
   {
@@ -224,7 +230,7 @@ const ENDPOINTS = [
     path: '/sigterm',
     isUnsafe: true,
     body: 'none',
-    doc: 'Acknowledged and not acted on, as by Patroni on Linux: send the signal.',
+    doc: 'Accepted and ignored, as by Patroni on Linux. Send the signal instead.',
     handle: () => text(202, 'shutdown scheduled'),
   },
   { path: '/citus', ...CITUS },
@@ -233,12 +239,12 @@ const ENDPOINTS = [
 
 type RouteOf<Line> = Line extends Endpoint ? Pick<Line, 'method' | 'path'> : never;
 
-/** What there is to ask for: a client that asks for anything else does not compile. */
+/** The valid methods and paths. A client that uses any other does not compile. */
 export type Route = RouteOf<(typeof ENDPOINTS)[number]>;
 
 export const CONTRACT: readonly (Endpoint & Route)[] = ENDPOINTS;
 
-/** undefined: the method has no handler at this path. */
+/** Undefined if the method is not supported at this path. */
 export function endpointFor(method: string, path: string): Endpoint | undefined {
   if (method === 'HEAD' || method === 'OPTIONS') return HEALTH_CHECK;
   const segments = path.split('/');

@@ -9,11 +9,11 @@ import type { Situation } from './status/situation.ts';
 export interface ApiRequest {
   readonly path: string;
   readonly query: Query;
-  /** {} where the endpoint takes no body or an optional one was not sent. */
+  /** Empty if the endpoint takes no body, or if an optional body was not sent. */
   readonly body: JsonObject;
 }
 
-/** What handlers answer from. */
+/** The data available to a handler. */
 export interface HandlerContext {
   readonly runtimeApi: RuntimeApi;
   readonly configApi: ConfigApi;
@@ -21,25 +21,25 @@ export interface HandlerContext {
   readonly name: string;
   readonly startedMs: number;
   readonly meter: Meter;
-  /** undefined until the first cycle has ended. */
+  /** Undefined until the first HA cycle has completed. */
   readonly situation: Situation | undefined;
 }
 
-/** One line of the contract. */
+/** One entry in the table of endpoints. */
 export interface Endpoint {
   readonly method: 'GET' | 'POST' | 'PATCH' | 'PUT' | 'DELETE';
-  /** Matched by its segments, from the left; what follows them is ignored. */
+  /** Matched as a prefix, segment by segment. */
   readonly path: string;
-  /** It changes something: who asks must be known where authentication is configured. */
+  /** Requires authentication, if that is configured. */
   readonly isUnsafe: boolean;
-  /** Members ask it of each other, and must be heard whether the allowlist names them or not. */
+  /** Members call it on each other, so they are admitted even if the allowlist omits them. */
   readonly isForMembers?: true;
   readonly body: 'none' | 'optional' | 'required';
-  /** How old a snapshot it may answer from; the answer waits a little for a newer one. Without it any will do. */
+  /** Maximum age of the snapshot. The handler waits briefly for a newer one. If unset, any snapshot is used. */
   readonly maxAgeMs?: number;
-  /** Longer than others may take, because people wait for an outcome. Bounds itself. */
+  /** Exempt from the common timeout, because the caller waits for an outcome. The handler has its own deadline. */
   readonly isPatient?: true;
-  /** Its answer may be long, and waits its turn. */
+  /** The response can be large, so such requests are served one at a time. */
   readonly isCostly?: true;
   /** One sentence for the reference. */
   readonly doc: string;

@@ -1,9 +1,10 @@
-// One request from its first line to its answer, apart from the socket.
+// Routes, authorizes and handles one request. The socket is handled in server.ts.
 import type { IncomingMessage } from 'node:http';
+import { API_ERRORS } from '../errors/api.ts';
 import type { ConfigApi } from '../ports/config-api.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
 import type { Admission } from './http/admission.ts';
-import { type Answer, page, text } from './http/answer.ts';
+import { type Answer, errorText, page } from './http/answer.ts';
 import type { Audit } from './security/audit.ts';
 import { endpointFor } from './contract.ts';
 import type { Endpoint, HandlerContext } from './endpoint.ts';
@@ -25,17 +26,17 @@ export interface Responder {
   readonly startedMs: number;
 }
 
-/** For everything but waiting for an outcome on purpose. */
+/** Timeout for all handlers except those marked `isPatient`. */
 const ANSWER_MS = 10_000;
 
-/** What an answer may take longer to be a fresh one. */
+/** Maximum wait for a fresh snapshot. */
 const FRESH_MS = 200;
 
 export async function respond(request: IncomingMessage, responder: Responder): Promise<Answer> {
   const { path } = splitTarget(request.url ?? '/');
   const method = request.method ?? '';
   const endpoint = endpointFor(method, path);
-  if (endpoint === undefined) return page(501, `Server does not support this operation (${method})`);
+  if (endpoint === undefined) return page(501, API_ERRORS.unsupportedMethod({ method }));
   const refused = endpoint.isUnsafe ? await responder.admission.refusal(request, endpoint) : undefined;
   if (refused !== undefined) responder.audit.denied(request, endpoint, refused);
   return refused ?? answerOf(endpoint, request, responder);
@@ -63,20 +64,20 @@ async function handle(
   const { runtimeApi, configApi, scope, name, startedMs, meter, turnstile } = responder;
   const { maxAgeMs } = endpoint;
   if (maxAgeMs !== undefined) await runtimeApi.fresh(maxAgeMs, FRESH_MS);
-  if (endpoint.isCostly === true && !(await turnstile.pass(from))) return text(429, 'too many requests wait');
+  if (endpoint.isCostly === true && !(await turnstile.pass(from))) return errorText(429, API_ERRORS.tooManyRequests());
   const snapshot = runtimeApi.snapshot();
   const situation = snapshot && situationOf(snapshot, runtimeApi.nowMs());
   const context: HandlerContext = { runtimeApi, configApi, scope, name, startedMs, meter, situation };
   return endpoint.handle(request, context);
 }
 
-/** A length of 0 says that there is none. */
+/** A Content-Length of 0 means no body. */
 function hasBody({ headers }: IncomingMessage): boolean {
   const length = headers['content-length'];
   return (length !== undefined && Number(length) > 0) || headers['transfer-encoding'] !== undefined;
 }
 
-/** The query is cut off first; a proxy may send the whole URL. */
+/** Splits the path from the query. A proxy may send an absolute URL. */
 function splitTarget(target: string): { readonly path: string; readonly search: string } {
   const local = target.replace(/^https?:\/\/[^/?]*/i, '');
   const [path = '', ...rest] = local.split('?');
@@ -87,7 +88,7 @@ async function within(budgetMs: number, work: Promise<Answer>): Promise<Answer> 
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<Answer>((resolve) => {
     timer = setTimeout(() => {
-      resolve(text(503, `no answer within ${budgetMs / 1000} seconds`));
+      resolve(errorText(503, API_ERRORS.timedOut({ seconds: budgetMs / 1000 })));
     }, budgetMs);
   });
   try {

@@ -1,11 +1,13 @@
-// The REST listener. It never talks to the store or to PostgreSQL: it answers from the last snapshot and hands requests in.
+// The REST server. It never contacts etcd or PostgreSQL: it reads the last snapshot and passes requests to the HA loop.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AuditEntry } from '../core/model/audit-entry.ts';
+import { API_ERRORS } from '../errors/api.ts';
+import { problemFields } from '../errors/problem.ts';
 import type { ConfigApi } from '../ports/config-api.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
 import type { Log, LogBacklog } from '../ports/log.ts';
 import { Admission } from './http/admission.ts';
-import { type Answer, text } from './http/answer.ts';
+import { type Answer, errorText } from './http/answer.ts';
 import type { ApiSettings } from './api-settings.ts';
 import { Audit } from './security/audit.ts';
 import { LineStreams } from './http/line-stream.ts';
@@ -20,18 +22,18 @@ export interface ApiOptions extends ApiSettings {
   readonly configApi: ConfigApi;
   readonly log: Log;
   readonly logBacklog?: () => LogBacklog;
-  /** For what is to be kept beyond the log. */
+  /** Stores an audit entry, in addition to the log line. */
   readonly onAudit?: (entry: AuditEntry) => void;
 }
 
 export interface ApiServer {
-  /** Rejects with the error of the system where the address cannot be listened on or the certificate cannot be read. */
+  /** Rejects with the system error if it cannot bind the address or read the certificate. */
   start(): Promise<void>;
-  /** Reads certificates again, and listens elsewhere if need be. Rejects as `start` does, and then nothing has changed. */
+  /** Reloads the certificates, and rebinds if necessary. Rejects like `start`, and then nothing has changed. */
   reconfigure(settings: ApiSettings): Promise<void>;
-  /** Ends all connections. */
+  /** Closes all connections. */
   close(): Promise<void>;
-  /** Where it listens; undefined while it does not. */
+  /** The bound address. Undefined while it is not listening. */
   address(): ApiSettings['listen'] | undefined;
 }
 
@@ -58,7 +60,11 @@ export function createApiServer(runtimeApi: RuntimeApi, options: ApiOptions): Ap
   const listener = new Listener((request, response) => {
     for (const header of Object.entries(settings.extraHeaders ?? {})) response.setHeader(...header);
     serve(request, response, responder, { log, streams }).catch((error: unknown) => {
-      log.log('ERROR', 'API answer failed', { method: request.method, why: String(error) });
+      log.log('ERROR', 'could not send an API response', {
+        method: request.method,
+        error,
+        ...problemFields(API_ERRORS.internal()),
+      });
       response.destroy();
     });
   }, log);
@@ -88,33 +94,45 @@ async function serve(
   if (answer === undefined) return;
   send(request, response, answer);
   responder.meter.countAnswer(answer.status);
-  const tookMs = Math.round(performance.now() - startedMs);
-  log.log('DEBUG', 'API request', { method: request.method, target: request.url, status: answer.status, tookMs });
+  const durationMs = Math.round(performance.now() - startedMs);
+  log.log('DEBUG', 'API request', {
+    method: request.method,
+    target: request.url,
+    status: answer.status,
+    duration_ms: durationMs,
+  });
 }
 
-/** A handler that fails must not take the agent with it. */
+/** A failing handler must not crash the agent. */
 async function answered(request: IncomingMessage, responder: Responder, log: Log): Promise<Answer> {
   try {
     return await respond(request, responder);
   } catch (error) {
-    log.log('ERROR', 'API request failed', { method: request.method, target: request.url, error });
-    return text(500, 'the request failed; the log of the agent has the reason');
+    const problem = API_ERRORS.internal();
+    log.log('ERROR', 'API request failed', {
+      method: request.method,
+      target: request.url,
+      error,
+      ...problemFields(problem),
+    });
+    return errorText(500, problem);
   }
 }
 
 function send(
   request: IncomingMessage,
   response: ServerResponse,
-  { status, contentType, body, headers }: Answer,
+  { status, contentType, body, code, headers }: Answer,
 ): void {
   const bytes = Buffer.from(body ?? '', 'utf8');
-  // What of the request was not read would be taken for the next one.
+  // Unread request bytes would be parsed as the next request.
   if (!request.complete) response.setHeader('Connection', 'close');
-  // Who does not take the answer is cut off; Node sets the time for an idle connection once it is taken.
+  // Disconnect a client that does not read the response. Node.js switches to the keep-alive timeout once it is sent.
   response.socket?.setTimeout(TRANSFER_MS);
   response.writeHead(status, {
     ...(contentType === undefined ? {} : { 'Content-Type': contentType }),
     'Content-Length': bytes.length,
+    ...(code === undefined ? {} : { 'X-Kornak-Error-Code': code }),
     ...headers,
   });
   response.end(bytes);

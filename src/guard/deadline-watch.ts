@@ -1,15 +1,15 @@
-// The guard's one duty: past the deadline, nothing works in the data directory. Every entry into the guard, be it a timer,
-// a request or a signal, goes through check() first, so that a guard that was stopped itself kills before it listens.
+// Ensures that no PostgreSQL process runs in the data directory after the deadline. Every timer, request and signal calls
+// check() first, so a guard that was suspended fences PostgreSQL before it accepts a new deadline.
 import type { KillTarget } from './kill-directory.ts';
 import type { Order, WatchState } from './protocol.ts';
 
 export interface WatchParts {
   readonly dataDir: string;
   readonly nowMs: () => number;
-  /** How far the clock's reading may be behind. */
+  /** How far the clock can lag behind the real time. */
   readonly clockLagMs: number;
   readonly killRound: (target: KillTarget) => number;
-  /** The kill without the signals: keeps its code and what it reads in memory. */
+  /** A dry run of the kill, which keeps its code and data in memory. */
   readonly rehearse: (target: KillTarget) => void;
   readonly leaveStandbySignal: (dataDir: string) => Promise<void>;
   readonly log: (text: string) => void;
@@ -17,7 +17,7 @@ export interface WatchParts {
 
 const tickMsMax = 250;
 const lookAgainMs = 20;
-/** Looks at the short pace; then only state D is left, and nothing but patience helps. */
+/** The number of rapid scans. Processes that remain after them are in state D, and can only be waited for. */
 const quickLooks = 100;
 const rehearseMs = 30_000;
 const gapMs = 1_000;
@@ -28,7 +28,7 @@ export class DeadlineWatch {
   #timer: NodeJS.Timeout | undefined;
   #checkedMs: number;
   #rehearsedMs = Number.NEGATIVE_INFINITY;
-  /** Kill rounds or the signal file are still under way. */
+  /** Killing, or writing standby.signal, is still in progress. */
   #acting = false;
 
   constructor(parts: WatchParts) {
@@ -45,7 +45,7 @@ export class DeadlineWatch {
     return this.#state.kind !== 'armed' && !this.#acting;
   }
 
-  /** Fires if the deadline has passed. To be called before anything else is done, and whenever time may have gone by. */
+  /** Fences PostgreSQL if the deadline has passed. Call it before any other work, and whenever time may have passed. */
   check(): void {
     const nowMs = this.#parts.nowMs();
     const awayMs = nowMs - this.#checkedMs;
@@ -55,19 +55,20 @@ export class DeadlineWatch {
     const leftMs = state.order.deadlineMs - nowMs - this.#parts.clockLagMs;
     if (leftMs <= 0) this.#fire(state.order);
     else this.#wait(leftMs, nowMs, state.order);
-    if (awayMs > tickMsMax + gapMs) this.#parts.log(`did not run for ${awayMs} ms`);
+    if (awayMs > tickMsMax + gapMs) this.#parts.log(`the guard was stalled for ${awayMs} ms`);
   }
 
-  /** Puts an order in force; returns why it was refused. A deadline that has passed already fires at once. */
+  /** Applies an order, or returns why it was refused. A deadline in the past fires at once. */
   arm(order: Order): string | undefined {
     const state = this.#state;
     if (this.#acting) return 'the last deadline is still being enforced';
     if (state.kind === 'fired' && order.term <= state.term)
-      return `reign ${order.term} is over: its deadline has passed`;
-    if (state.kind === 'armed' && order.term < state.order.term) return `reign ${state.order.term} is in force`;
+      return `the deadline of term ${order.term} has already passed`;
+    if (state.kind === 'armed' && order.term < state.order.term)
+      return `already armed for the later term ${state.order.term}`;
     const isNew = state.kind !== 'armed' || state.order.term !== order.term;
     this.#state = { kind: 'armed', order };
-    if (isNew) this.#parts.log(`armed for reign ${order.term}`);
+    if (isNew) this.#parts.log(`armed for term ${order.term}`);
     this.check();
     return undefined;
   }
@@ -95,20 +96,22 @@ export class DeadlineWatch {
     const left = this.#round(target);
     this.#state = { kind: 'fired', term, left };
     const lateMs = Math.max(0, this.#checkedMs - deadlineMs);
-    this.#parts.log(`the deadline of reign ${term} passed ${lateMs} ms ago: SIGKILL to ${left} processes`);
+    this.#parts.log(
+      `the deadline of term ${term} passed ${Math.round(lateMs)} ms ago; fencing PostgreSQL: sent SIGKILL to ${left} processes`,
+    );
     const signal = this.#parts.leaveStandbySignal(target.dataDir).then(
-      () => this.#parts.log('left standby.signal'),
-      (error: unknown) => this.#parts.log(`no standby.signal: ${String(error)}`),
+      () => this.#parts.log('created standby.signal'),
+      (error: unknown) => this.#parts.log(`could not create standby.signal: ${String(error)}`),
     );
     this.#lookAgain(target, term, signal, 1);
   }
 
-  /** A round that failed leaves somebody alive, for all we know. */
+  /** After a failed round, assume that a process is still alive. */
   #round(target: KillTarget): number {
     try {
       return this.#parts.killRound(target);
     } catch (error) {
-      this.#parts.log(`could not look: ${String(error)}`);
+      this.#parts.log(`could not scan the process table: ${String(error)}`);
       return 1;
     }
   }
@@ -119,11 +122,12 @@ export class DeadlineWatch {
         const left = this.#round(target);
         this.#state = { kind: 'fired', term, left };
         if (left > 0) {
-          if (looks === quickLooks) this.#parts.log(`${left} processes do not die: waiting for the kernel`);
+          if (looks === quickLooks)
+            this.#parts.log(`${left} processes are still running after SIGKILL; they are probably blocked on disk I/O`);
           this.#lookAgain(target, term, signal, looks + 1);
           return;
         }
-        this.#parts.log('nothing works in the data directory');
+        this.#parts.log('all PostgreSQL processes have exited');
         void signal.then(() => (this.#acting = false));
       },
       looks < quickLooks ? lookAgainMs : tickMsMax,

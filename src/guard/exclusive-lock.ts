@@ -7,12 +7,12 @@ export type LockOutcome =
   | { readonly kind: 'failed'; readonly why: string };
 
 const lockWaitMs = 5_000;
-/** No link is followed: root must not be led to another file by the account that owns the directory. */
+/** Symbolic links are not followed, so the owner of the directory cannot redirect root to another file. */
 const ownFile = constants.O_RDWR | constants.O_CREAT | constants.O_APPEND | constants.O_NOFOLLOW;
 
 /**
- * Takes the kernel's lock on a file; it lasts as long as this process, however that ends, so it can never be stale.
- * Node cannot call flock(2). flock(1) locks the open file that it is handed, and the lock stays with our descriptor.
+ * Takes a kernel lock that lasts until this process exits, so it can never be stale. Node.js cannot call flock(2), so flock(1)
+ * locks the inherited descriptor, and the lock stays with our copy of it.
  */
 export function takeLock(path: string): LockOutcome {
   let fd: number;
@@ -37,12 +37,12 @@ export function takeLock(path: string): LockOutcome {
   };
 }
 
-/** For people and messages: a full disk must not keep anybody from the lock. */
+/** The pid is only informational, so a full disk must not prevent locking. */
 function reportPid(fd: number): void {
   try {
     ftruncateSync(fd);
     writeSync(fd, `${process.pid}\n`);
   } catch {
-    // The lock holds all the same.
+    // The lock is still held.
   }
 }

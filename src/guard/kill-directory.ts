@@ -4,13 +4,13 @@ import type { WatchedPostmaster } from './protocol.ts';
 
 export interface KillTarget {
   readonly dataDir: string;
-  /** undefined: whatever works in the data directory. */
+  /** If undefined, every PostgreSQL process in the data directory is the target. */
   readonly postmaster: WatchedPostmaster | undefined;
 }
 
 /**
- * One round: stops the postmaster, so that it forks no more, then sends SIGKILL to all that works in the data directory and
- * to all that descends from the postmaster. Returns how many lived; the caller looks again until that is 0.
+ * Stops the postmaster so that it cannot fork, then sends SIGKILL to its descendants and to all PostgreSQL processes in the data
+ * directory. Returns how many were alive; the caller repeats until that is 0.
  */
 export function killRound(target: KillTarget): number {
   const { postmaster } = target;
@@ -20,7 +20,7 @@ export function killRound(target: KillTarget): number {
   return found.length;
 }
 
-/** Who would be killed. Backends are in process groups of their own, so only the working directory shows them all. */
+/** The processes to kill. Backends have their own process groups, so only the working directory identifies them all. */
 export function findKillTarget({ dataDir, postmaster }: KillTarget): readonly ProcessEntry[] {
   const living = readProcesses().filter((entry) => !entry.dead && entry.pid !== process.pid);
   const working = living.filter((entry) => isServerIn(entry, dataDir));
@@ -30,14 +30,14 @@ export function findKillTarget({ dataDir, postmaster }: KillTarget): readonly Pr
 
 function withDescendants(roots: readonly ProcessEntry[], living: readonly ProcessEntry[]): readonly ProcessEntry[] {
   const family = new Set(roots);
-  // A set hands out what is added to it while it is being walked.
+  // Iterating over a Set also visits the entries that are added during the loop.
   for (const parent of family) {
     for (const entry of living) if (entry.parentPid === parent.pid) family.add(entry);
   }
   return [...family];
 }
 
-/** A pid that came back as another process is not touched, and let go on if it slipped in between look and signal. */
+/** Never stops a process that has reused the pid. If the pid was reused between the check and the signal, resumes it. */
 function stopIfRight(postmaster: WatchedPostmaster, dataDir: string): void {
   const isRight = (): boolean => {
     const entry = readProcess(postmaster.pid);
@@ -56,6 +56,6 @@ function signal(pid: number, name: NodeJS.Signals): void {
   try {
     process.kill(pid, name);
   } catch {
-    // Gone meanwhile, or not ours: the next look tells.
+    // The process has exited or belongs to another user. The next scan shows which.
   }
 }

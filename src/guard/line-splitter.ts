@@ -1,12 +1,12 @@
 import { lineBytesMax } from './protocol.ts';
 
-/** Cuts a stream of bytes into lines and holds at most one unfinished line. */
+/** Splits a byte stream into lines, and buffers at most one incomplete line. */
 export class LineSplitter {
   #rest = '';
 
-  /** The lines completed by `chunk`; undefined: a line is longer than any of ours, so hang up. */
+  /** The lines that `chunk` completes. Undefined if a line is too long; the caller then closes the connection. */
   push(chunk: Buffer): readonly string[] | undefined {
-    // latin1 is one character a byte, so a chunk may end inside a character.
+    // latin1 maps one byte to one character, so a chunk can safely end inside a UTF-8 sequence.
     const lines = (this.#rest + chunk.toString('latin1')).split('\n');
     this.#rest = lines.pop() ?? '';
     if (this.#rest.length > lineBytesMax || lines.some((line) => line.length > lineBytesMax)) return undefined;

@@ -1,5 +1,5 @@
-// The guard: told a data directory and a deadline, it kills PostgreSQL there unless the deadline is moved in time. It asks
-// nobody, needs no network, and imports nothing of ours outside this folder. Usage: main.js DATA_DIR STATE_DIR
+// The guard kills the PostgreSQL in a data directory unless its deadline is extended in time. It needs no network, and imports
+// no Kornak code from outside this folder. Usage: main.js DATA_DIR STATE_DIR
 import { writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { join } from 'node:path';
@@ -19,11 +19,15 @@ function main(dataDir: string, stateDir: string): void {
   const log = openQuietLog();
   const lock = takeLock(join(stateDir, 'guard.lock'));
   if (lock.kind !== 'taken') {
-    log(lock.kind === 'held' ? `another guard (pid ${lock.byPid}) watches ${dataDir}` : `no lock: ${lock.why}`);
+    log(
+      lock.kind === 'held'
+        ? `another guard (pid ${lock.byPid}) is already watching ${dataDir}`
+        : `could not lock guard.lock: ${lock.why}`,
+    );
     process.exitCode = lock.kind === 'held' ? ALREADY_RUNNING_EXIT_CODE : 1;
     return;
   }
-  // Not the directory of whoever started us: it may be one that we are to clear, or one to be unmounted.
+  // Leave the inherited working directory: it may be the data directory, or a file system that must be unmounted.
   process.chdir('/');
   raisePriority();
   const nowMs = openUptimeClock();
@@ -41,7 +45,7 @@ function main(dataDir: string, stateDir: string): void {
   surviveWhileArmed(watch, log);
   server.listen(
     stateDir,
-    () => log(`watches ${dataDir}`),
+    () => log(`watching ${dataDir}`),
     (error) => {
       log(`cannot listen: ${error.message}`);
       if (watch.isIdle) process.exit(1);
@@ -60,7 +64,7 @@ function exitIfSafe(watch: DeadlineWatch, dataDir: string): string {
   return process.exit(0);
 }
 
-/** The last to be killed and the first to run. Refused without the rights to it, which is no reason to stop. */
+/** Protects the guard from the OOM killer and raises its CPU priority, if it has the privileges. */
 function raisePriority(): void {
   for (const score of ['-900', '-1000']) attempt(() => writeFileSync('/proc/self/oom_score_adj', score));
   attempt(() => setPriority(-10));
@@ -75,7 +79,7 @@ function attempt(action: () => void): void {
 }
 
 function surviveWhileArmed(watch: DeadlineWatch, log: (text: string) => void): void {
-  // Unheeded, SIGUSR1 would open Node's debugger on a port, and the others would end us.
+  // Without handlers, SIGUSR1 would open the Node.js debugger, and the other signals would terminate the guard.
   for (const name of ['SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGALRM', 'SIGPIPE'] as const)
     process.on(name, () => watch.check());
   for (const name of ['SIGTERM', 'SIGINT', 'SIGQUIT'] as const) {
@@ -87,7 +91,7 @@ function surviveWhileArmed(watch: DeadlineWatch, log: (text: string) => void): v
   }
   process.on('uncaughtException', (error) => {
     watch.check();
-    log(`unexpected: ${error.stack ?? error.message}`);
+    log(`internal error: ${error.stack ?? error.message}`);
   });
 }
 

@@ -4,18 +4,18 @@ export interface ProcessEntry {
   readonly pid: number;
   readonly parentPid: number;
   readonly startTicks: number;
-  /** Z or X: dead already. */
+  /** State Z or X: the process has already exited. */
   readonly dead: boolean;
 }
 
-/** One for all: a buffer of its own for each file of /proc costs 64 KiB a process, and the guard is to stay small. */
+/** Shared by all reads. A buffer per /proc file would cost 64 KiB per process, and the guard must stay small. */
 const statBytes = Buffer.alloc(1_024);
 
-/** undefined: there is no such process. Reads nothing but /proc, so a stalled disk cannot hold it up. */
+/** Undefined if the process does not exist. Reads only /proc, so a stalled disk cannot block it. */
 export function readProcess(pid: number): ProcessEntry | undefined {
   const stat = readProc(() => readStat(pid));
   if (stat === undefined) return undefined;
-  // The name, in parentheses, may itself hold spaces and parentheses; field 3 stands behind the last one.
+  // The name is in parentheses and may contain spaces and parentheses. Field 3 follows the last closing one.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const [state = 'X'] = fields;
   return {
@@ -41,15 +41,15 @@ export function readProcesses(): readonly ProcessEntry[] {
 }
 
 /**
- * Whether the process is one of PostgreSQL's at work in that directory: not the shell of somebody who looks around there. Where
- * it has mounts of its own, an equal path may be another directory, and another path the same one.
+ * Whether this is a PostgreSQL process in that directory, and not, for example, a user's shell. In another mount namespace paths
+ * cannot be compared, so the inodes are.
  */
 export function isServerIn(entry: ProcessEntry, dir: string): boolean {
   const program = readProc(() => readlinkSync(`/proc/${entry.pid}/exe`));
   if (program !== undefined && !/postgres[^/]*$/.test(program)) return false;
   const mounts = readProc(() => readlinkSync(`/proc/${entry.pid}/ns/mnt`));
   if (mounts !== undefined && mounts !== ownMounts()) return isSameDirectory(`/proc/${entry.pid}/cwd`, dir);
-  // undefined: not ours to see, or a zombie.
+  // Undefined for a zombie, or without permission.
   const workDir = readProc(() => readlinkSync(`/proc/${entry.pid}/cwd`));
   return workDir === dir || workDir === `${dir} (deleted)`;
 }

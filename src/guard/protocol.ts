@@ -1,5 +1,5 @@
-// What agent and guard say to each other: one JSON object a line, each request answered by a reply of the same id.
-// The types mirror ports/guard.ts; the guard imports nothing of ours, so that no other change can touch it.
+// The protocol between the agent and the guard: one JSON object per line, and each reply has the id of its request. The types
+// duplicate ports/guard.ts, so that no change outside this folder can affect the guard.
 
 /** Exit code of a guard that finds another guard running for its data directory (EX_TEMPFAIL). */
 export const ALREADY_RUNNING_EXIT_CODE = 75;
@@ -26,7 +26,7 @@ export type Request = { readonly id: number } & (
   { readonly op: 'arm'; readonly order: Order } | { readonly op: 'disarm' | 'state' | 'exit' }
 );
 
-/** `refused`: why the request changed nothing; the state is told all the same. */
+/** `refused` is the reason why the request changed nothing. The state is always included. */
 export interface Reply {
   readonly id: number;
   readonly dataDir: string;
@@ -51,7 +51,7 @@ function parse(line: string): Fields | undefined {
   }
 }
 
-function isWhole(value: unknown): value is number {
+function isCount(value: unknown): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 
@@ -59,12 +59,12 @@ function orderFrom(value: unknown): Order | undefined {
   const fields = fieldsOf(value);
   if (fields === undefined) return undefined;
   const { reign: term, leaseId, deadlineMs, postmaster } = fields;
-  if (!isWhole(term) || typeof leaseId !== 'string') return undefined;
+  if (!isCount(term) || typeof leaseId !== 'string') return undefined;
   if (typeof deadlineMs !== 'number' || !Number.isFinite(deadlineMs)) return undefined;
   if (postmaster === undefined || postmaster === null) return { postmaster: undefined, term, leaseId, deadlineMs };
   const { pid, startTicks } = fieldsOf(postmaster) ?? {};
-  // Pid 0 and 1 name process groups and init: never a postmaster.
-  if (!isWhole(pid) || pid < 2 || !isWhole(startTicks)) return undefined;
+  // Pid 0 means a process group and pid 1 is init; neither can be a postmaster.
+  if (!isCount(pid) || pid < 2 || !isCount(startTicks)) return undefined;
   return { postmaster: { pid, startTicks }, term, leaseId, deadlineMs };
 }
 
@@ -82,7 +82,7 @@ export function encodeMessage(message: Request | Reply): string {
 
 export function requestFrom(line: string): Request | undefined {
   const fields = parse(line);
-  if (fields === undefined || !isWhole(fields['id'])) return undefined;
+  if (fields === undefined || !isCount(fields['id'])) return undefined;
   const { id, op } = fields;
   if (op === 'disarm' || op === 'state' || op === 'exit') return { id, op };
   const order = op === 'arm' ? orderFrom(fields['order']) : undefined;
@@ -92,7 +92,7 @@ export function requestFrom(line: string): Request | undefined {
 function stateFrom(value: unknown): WatchState | undefined {
   const fields = fieldsOf(value);
   if (fields?.['kind'] === 'disarmed') return { kind: 'disarmed' };
-  if (fields?.['kind'] === 'fired' && isWhole(fields['reign']) && isWhole(fields['left'])) {
+  if (fields?.['kind'] === 'fired' && isCount(fields['reign']) && isCount(fields['left'])) {
     return { kind: 'fired', term: fields['reign'], left: fields['left'] };
   }
   const order = fields?.['kind'] === 'armed' ? orderFrom(fields['order']) : undefined;
@@ -102,7 +102,7 @@ function stateFrom(value: unknown): WatchState | undefined {
 export function replyFrom(line: string): Reply | undefined {
   const fields = parse(line);
   const state = stateFrom(fields?.['state']);
-  if (fields === undefined || state === undefined || !isWhole(fields['id'])) return undefined;
+  if (fields === undefined || state === undefined || !isCount(fields['id'])) return undefined;
   const { id, dataDir, refused } = fields;
   if (typeof dataDir !== 'string') return undefined;
   return { id, dataDir, state, ...(typeof refused === 'string' && { refused }) };

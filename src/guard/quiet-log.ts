@@ -1,9 +1,9 @@
 import { write } from 'node:fs';
 
-/** Lines that wait while the disk is slow. What is beyond is lost: the guard has better things to do. */
+/** Lines queued while the disk is slow. Further lines are dropped. */
 const waitingMax = 20;
 
-/** Writes to standard error without ever waiting for the disk that it is on. */
+/** Writes to standard error without blocking on the disk. */
 export function openQuietLog(): (text: string) => void {
   const waiting: string[] = [];
   let writing = false;

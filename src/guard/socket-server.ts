@@ -10,8 +10,8 @@ import type { Reply, Request } from './protocol.ts';
 export const socketName = 'guard.sock';
 
 /**
- * How to reach the socket whatever the length of its directory's path: the kernel allows 107 bytes, and a path through an
- * open descriptor of the directory is always shorter. Keep the descriptor open for as long as the path is used.
+ * A socket path that fits the kernel's limit of 107 bytes, because it goes through an open descriptor of the directory. Keep the
+ * descriptor open while the path is in use.
  */
 export function shortSocketPath(stateDirFd: number): string {
   return `/proc/self/fd/${stateDirFd}/${socketName}`;
@@ -24,7 +24,7 @@ export function openStateDir(stateDir: string): number {
 const connectionsMax = 8;
 const unsentBytesMax = 65_536;
 
-/** Answers requests about one watch. Holding the lock of the state directory, so a socket found there is a dead guard's. */
+/** Serves the requests for one watch. The caller holds guard.lock, so an existing socket was left by a dead guard. */
 export class SocketServer {
   readonly #watch: DeadlineWatch;
   readonly #dataDir: string;
@@ -46,20 +46,20 @@ export class SocketServer {
     rmSync(join(stateDir, socketName), { force: true });
     const server = createServer((socket) => this.#serve(socket));
     server.on('error', onError);
-    // The mode is that of the file from its first moment on.
+    // The umask gives the socket mode 0600 from the moment it is created.
     const mask = process.umask(0o177);
     server.listen(shortSocketPath(openStateDir(stateDir)), onListening);
     process.umask(mask);
   }
 
-  /** Since when nobody is connected. */
+  /** How long no client has been connected. */
   aloneMs(): number {
     return this.#connections.size > 0 ? 0 : this.#nowMs() - this.#lastSeenMs;
   }
 
   #serve(socket: Socket): void {
     this.#watch.check();
-    // The oldest goes first: connections that somebody forgot must not keep the agent out.
+    // Close the oldest connection, so that leaked connections cannot lock the agent out.
     if (this.#connections.size >= connectionsMax) [...this.#connections][0]?.destroy();
     this.#connections.add(socket);
     const lines = new LineSplitter();
@@ -79,7 +79,7 @@ export class SocketServer {
   #answer(line: string): string {
     const request = requestFrom(line);
     if (request === undefined) return '{"refused":"not a request"}';
-    const refused = this.#obey(request);
+    const refused = this.#execute(request);
     const reply: Reply = {
       id: request.id,
       dataDir: this.#dataDir,
@@ -89,7 +89,7 @@ export class SocketServer {
     return encodeMessage(reply);
   }
 
-  #obey(request: Request): string | undefined {
+  #execute(request: Request): string | undefined {
     if (request.op === 'arm') return this.#watch.arm(request.order);
     if (request.op === 'exit') return this.#exit();
     return request.op === 'disarm' ? this.#watch.disarm() : undefined;

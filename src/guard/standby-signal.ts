@@ -2,12 +2,12 @@ import { constants } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-// A guard that is root writes where another account may have put a link: it must not be led to another file.
+// Symbolic links are not followed: the guard may run as root while another account owns the directory.
 const createOnly = constants.O_WRONLY | constants.O_CREAT | constants.O_NOFOLLOW;
 
 /**
- * A PostgreSQL started by hand or by the distribution's unit then comes up read-only. Only in a directory that holds a
- * cluster. Asynchronous: a stalled disk must not keep the guard from looking again.
+ * Creates standby.signal, so that a PostgreSQL started by hand or by the distribution's unit is read-only. Does nothing if the
+ * directory has no cluster. Asynchronous, because a stalled disk must not delay the next scan.
  */
 export async function leaveStandbySignal(dataDir: string): Promise<void> {
   const owner = await stat(join(dataDir, 'PG_VERSION'));

@@ -1,11 +1,11 @@
 import { openSync, readSync } from 'node:fs';
 
-/** /proc/uptime is cut off to this; true boot time is at most this much later than what was read. */
+/** The resolution of /proc/uptime. The true boot time is at most this much later than the reading. */
 export const uptimeStepMs = 10;
 
 /**
- * Reads boot time in milliseconds: it counts while the machine sleeps, which Node's own clock does not.
- * Infinity when it cannot be read: whoever waits for a deadline then takes it as passed.
+ * Reads boot time in milliseconds. Unlike the clock of Node.js, it keeps counting during suspend. Returns Infinity if it cannot
+ * be read, so that every deadline counts as passed.
  */
 export function openUptimeClock(path = '/proc/uptime'): () => number {
   const fd = openSync(path, 'r');

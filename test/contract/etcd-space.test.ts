@@ -92,11 +92,14 @@ test('a full etcd is logged as an error with the fix, and so is its recovery', a
   let isOver = false;
   onTestFinished(() => void (isOver = true));
   expect(await store.isFull(keys.events, budget)).toBe(false);
-  const log = { log: (level: string, text: string) => void lines.push(`${level} ${text}`) };
+  const log = {
+    log: (level: string, text: string, fields?: object) =>
+      void lines.push(`${level} ${text} ${JSON.stringify(fields)}`),
+  };
   void watchEtcdSpace({ store, ownKey: keys.events, log, isOver: () => isOver, everyMs: 50 });
   await fill(store);
   await eventually('the error is logged', () => Promise.resolve(lines.length > 0));
-  expect(lines[0]).toMatch(/^ERROR etcd is full.*no failover.*etcdctl alarm disarm/);
+  expect(lines[0]).toMatch(/^ERROR etcd is full.*no failover.*KN1302.*etcdctl alarm disarm/);
   const { alarms } = await post('maintenance/alarm', { action: 'GET' });
   for (const alarm of alarms as object[]) await post('maintenance/alarm', { ...alarm, action: 'DEACTIVATE' });
   await eventually('the recovery is logged', () => Promise.resolve(lines.at(-1)?.startsWith('INFO') === true));

@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
+import { AGENT_ERRORS } from '../../src/errors/agent.ts';
 import { LEAST } from '../unit/config/written-config.ts';
 
 const root = resolve(import.meta.dirname, '../..');
@@ -31,7 +32,7 @@ const RELOAD = `
 
 test.each([
   ['', 'v1499'],
-  ['  c: *missing\n', 'it has errors'],
+  ['  c: *missing\n', AGENT_ERRORS.reloadInvalid().message],
 ])('a reload parses 1500 anchors outside the thread that renews the lease (%j)', async (last, expected) => {
   const tags = Array.from({ length: 1500 }, (_, i) => `  a${i}: &a${i} v${i}\n  b${i}: *a${i}\n`).join('');
   writeFileSync(file, `${LEAST}tags:\n${tags}${last}`);

@@ -4,7 +4,7 @@ import type { Log } from '../../ports/log.ts';
 import type { LiveConfig } from '../settings/live-config.ts';
 import { CallbackSlot } from './callback-slot.ts';
 
-/** Calls the programs that the local file names, as it is at that moment. A reload has a slot of its own. */
+/** Runs the callbacks of the current configuration. `on_reload` has its own slot, so it never kills another callback. */
 export class CallbackRunner implements Callbacks {
   readonly #live: LiveConfig;
   readonly #changes: CallbackSlot;
@@ -28,7 +28,7 @@ export class CallbackRunner implements Callbacks {
     });
   }
 
-  /** Gives what runs a little time to end. */
+  /** Waits up to `withinMs` for running callbacks. */
   async close(withinMs: number): Promise<void> {
     await Promise.all([this.#changes.close(withinMs), this.#reloads.close(withinMs)]);
   }

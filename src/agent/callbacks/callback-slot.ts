@@ -6,28 +6,28 @@ import { spawned } from '../../system/spawned.ts';
 import { killTree } from './kill-tree.ts';
 
 export interface CallbackProgram {
-  /** on_start, on_stop … with the role, for the log. */
+  /** The action and the role, for the log. */
   readonly title: string;
   readonly words: readonly string[];
   readonly timeoutMs: number;
 }
 
-/** Kept of what a program writes, from its end. */
+/** Only the end of a program's output is kept. */
 const OUTPUT_CHARS_MAX = 2_000;
-/** What it left open may hold its output for ever. */
+/** A background child of the program can keep the output pipe open forever. */
 const OUTPUT_WAIT_MS = 200;
-/** What SIGKILL has not ended by then hangs on a disk, or is another user's. */
+/** A process that survives SIGKILL for this long is blocked on a disk or belongs to another user. */
 const KILL_MS = 1_000;
 
 interface Running {
   readonly title: string;
   readonly pid: number | undefined;
-  /** Why it was ended; undefined: it was not. */
+  /** Why it was killed; undefined if it was not. */
   ended: string | undefined;
   readonly giveUp: () => void;
 }
 
-/** Runs one program at a time: the next ends the one before it, and waits a moment until that is gone. */
+/** Runs one program at a time. A new call kills the running program, and waits briefly for it to exit. */
 export class CallbackSlot {
   readonly #log: Log;
   #running: Running | undefined;
@@ -40,13 +40,13 @@ export class CallbackSlot {
 
   call(program: CallbackProgram): void {
     if (this.#next !== undefined)
-      this.#log.log('WARNING', `callback ${this.#next.title}: left out for ${program.title}`);
+      this.#log.log('WARNING', `callback ${this.#next.title}: skipped in favor of ${program.title}`);
     this.#next = program;
     if (this.#running === undefined) this.#startNext();
-    else this.#end(`ended for ${program.title}`);
+    else this.#end(`killed to run ${program.title}`);
   }
 
-  /** Resolves once nothing runs; what still does after `withinMs` is ended, and not waited for. */
+  /** Resolves when no program is running. After `withinMs`, kills the program and resolves without waiting. */
   async close(withinMs: number): Promise<void> {
     if (this.#running === undefined) return;
     const idle = new Promise<void>((resolve) => this.#onIdle.push(resolve));
@@ -56,7 +56,7 @@ export class CallbackSlot {
     });
     await Promise.race([idle, late]);
     clearTimeout(timer);
-    this.#end('ended with the agent');
+    this.#end('killed because the agent is stopping');
   }
 
   #end(why: string): void {
@@ -87,17 +87,17 @@ export class CallbackSlot {
       return this.#startNext();
     }
     const giveUp = (): void =>
-      settle(`could not be ended (pid ${child.pid}); it is not waited for any more. ${UNKILLABLE}`, false);
+      settle(`could not be killed (pid ${child.pid}); no longer waiting for it. ${UNKILLABLE}`, false);
     const running: Running = { title, pid: child.pid, ended: undefined, giveUp };
     this.#running = running;
-    this.#log.log('INFO', `callback ${title}: starts`, { program: command });
-    let said = '';
+    this.#log.log('INFO', `callback ${title}: started`, { program: command });
+    let tail = '';
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', (chunk: string) => {
-        said = (said + chunk).slice(-OUTPUT_CHARS_MAX);
+        tail = (tail + chunk).slice(-OUTPUT_CHARS_MAX);
       });
     }
-    const timer = setTimeout(() => this.#end(`ended after ${timeoutMs} ms, its time`), timeoutMs);
+    const timer = setTimeout(() => this.#end(`timed out after ${timeoutMs} ms`), timeoutMs);
     let isOver = false;
     const settle = (result: string, isGood: boolean): void => {
       if (isOver) return;
@@ -105,9 +105,12 @@ export class CallbackSlot {
       clearTimeout(timer);
       child.stdout.destroy();
       child.stderr.destroy();
-      const tookMs = Math.round(performance.now() - startedMs);
-      const output = said.trim() === '' ? {} : { said: said.trim() };
-      this.#log.log(isGood ? 'INFO' : 'WARNING', `callback ${title}: ${result}`, { tookMs, ...output });
+      const durationMs = Math.round(performance.now() - startedMs);
+      const output = tail.trim() === '' ? {} : { output: tail.trim() };
+      this.#log.log(isGood ? 'INFO' : 'WARNING', `callback ${title}: ${result}`, {
+        duration_ms: durationMs,
+        ...output,
+      });
       this.#running = undefined;
       this.#startNext();
     };

@@ -1,19 +1,19 @@
 import { signal } from '../../postgres/control/kill-server.ts';
 import { allProcesses } from '../../system/process-table.ts';
 
-/** Ends a process with its descendants: stopped first, so that none of them starts another meanwhile. */
+/** Kills a process and its descendants. They are stopped first, so that none can fork in the meantime. */
 export function killTree(pid: number): void {
   signal(pid, 'SIGSTOP');
-  const doomed = new Set([pid]);
-  for (let before = 0; before !== doomed.size;) {
-    before = doomed.size;
+  const tree = new Set([pid]);
+  for (let before = 0; before !== tree.size;) {
+    before = tree.size;
     for (const found of allProcesses()) {
-      if (doomed.has(found.pid) || !doomed.has(found.parentPid)) continue;
-      doomed.add(found.pid);
+      if (tree.has(found.pid) || !tree.has(found.parentPid)) continue;
+      tree.add(found.pid);
       signal(found.pid, 'SIGSTOP');
     }
   }
-  for (const each of doomed) signal(each, 'SIGKILL');
-  // Those that left the tree but not the group.
+  for (const each of tree) signal(each, 'SIGKILL');
+  // Also kill processes that have left the tree but are still in the process group.
   signal(-pid, 'SIGKILL');
 }

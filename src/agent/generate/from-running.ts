@@ -1,10 +1,12 @@
-// The configuration with which an agent takes over a PostgreSQL that runs on this machine, as it is.
+// Generates a configuration for taking over a running local PostgreSQL without changing it.
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { Redacted } from '../../core/model/redacted.ts';
 import { controlledParameter } from '../../core/settings/controlled-parameters.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
+import { AGENT_ERRORS } from '../../errors/agent.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { deadlineIn } from '../../system/deadline.ts';
 import { pidFrom } from '../../postgres/control/find-postmaster.ts';
@@ -14,15 +16,15 @@ import { placeFromDsn } from './place-from-dsn.ts';
 import { UNKNOWN } from './sample.ts';
 
 const ANSWER_MS = 10_000;
-/** What this session has set for itself hides what the files say. */
+/** Session settings hide the values from the files, so those are read from pg_file_settings. */
 const QUERY = `SELECT s.name, CASE WHEN s.source IN ('client', 'session') THEN f.setting ELSE current_setting(s.name) END AS value,
     s.source IN ('configuration file', 'command line', 'environment variable') OR f.setting IS NOT NULL AS given
   FROM pg_settings s LEFT JOIN pg_file_settings f ON f.name = s.name AND f.applied AND s.source IN ('client', 'session')
   WHERE s.context <> 'internal' AND s.setting <> '(disabled)' ORDER BY s.name`;
-/** They become other keys, or are the agent's to set. */
+/** Parameters that map to other configuration keys, or that the agent sets itself. */
 const ELSEWHERE =
   /^(data_directory|config_file|cluster_name|listen_addresses|port|recovery_target.*|primary_conninfo|primary_slot_name)$/;
-/** Of this machine, or with secrets in them. */
+/** Parameters that are specific to this host or may contain secrets. */
 const LOCAL = /_command$|^(hba|ident|external_pid)_file$/;
 
 export async function fromRunning(address: string, dsn: string | undefined, clock: Clock): Promise<SettingMap> {
@@ -66,7 +68,7 @@ function settingsOf(place: SqlPlace, clock: Clock) {
   const deadline = deadlineIn(clock, ANSWER_MS);
   return withConnection(place, 'generator', deadline, async (sql) => {
     if ((await sql.value('SHOW is_superuser', 'is_superuser', deadline)) !== 'on')
-      throw new Error(`${place.login.username} is no superuser`);
+      throw new KornakError(AGENT_ERRORS.notSuperuser({ user: place.login.username }));
     const rows = await sql.query(QUERY, deadline);
     return rows.map(({ name, value, given }) => ({
       name: String(name),
@@ -76,11 +78,11 @@ function settingsOf(place: SqlPlace, clock: Clock) {
   });
 }
 
-/** Asked for where none is given and somebody is there; what is typed is not shown. */
+/** Prompts for a missing password on a terminal, without echo. */
 async function withPassword(place: SqlPlace): Promise<SqlPlace> {
   if (place.login.password !== undefined || !process.stdin.isTTY) return place;
   const reader = createInterface({ input: process.stdin, terminal: true });
-  process.stderr.write(`Password of ${place.login.username}: `);
+  process.stderr.write(`Password for user ${place.login.username}: `);
   const typed = await reader.question('').finally(() => reader.close());
   process.stderr.write('\n');
   return typed === '' ? place : { ...place, login: { ...place.login, password: new Redacted(typed) } };
@@ -89,10 +91,10 @@ async function withPassword(place: SqlPlace): Promise<SqlPlace> {
 async function binDirOf(dataDir: string): Promise<string> {
   const program = executable(pidFrom(await readFile(join(dataDir, 'postmaster.pid'), 'utf8').catch(() => '')) ?? 0);
   if (program !== undefined) return dirname(program);
-  throw new Error(`no server is seen in ${dataDir}: run this on its machine, as its account or as root`);
+  throw new KornakError(AGENT_ERRORS.serverNotLocal({ dataDir }));
 }
 
-/** undefined: the file lies elsewhere and is left alone, or says nothing. */
+/** Undefined if the file is empty, or if it is in a custom location, where it stays unmanaged. */
 async function linesOf(path: string, usual: string): Promise<readonly string[] | undefined> {
   if (path !== usual) return undefined;
   const lines = (await readFile(path, 'utf8'))

@@ -9,6 +9,8 @@ import { postgresqlOf } from '../../config/sources/with-shared.ts';
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
+import { AGENT_ERRORS } from '../../errors/agent.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
 import { deadlineIn, within } from '../../system/deadline.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import type { Arguments } from '../arguments.ts';
@@ -32,11 +34,11 @@ const ORDER = [
   'kornak',
 ];
 const ABOUT_BOOTSTRAP =
-  '# Read only while the store has no configuration of this cluster; afterwards: kornakctl edit-config.\n';
-const WITHOUT_STORE = `# ${UNKNOWN.slice(1)}: where etcd is.\n# etcd3:\n#   hosts: [ADDRESS:2379]`;
+  '# Used only until etcd has a configuration for this cluster. After that, use kornakctl edit-config.\n';
+const ETCD_PLACEHOLDER = `# ${UNKNOWN.slice(1)}: add the etcd endpoints.\n# etcd3:\n#   hosts: [ADDRESS:2379]`;
 const LOOKUP_MS = 3_000;
 
-/** Throws Refusal where it cannot be made or written. A file that is there is not replaced. */
+/** Throws a Refusal if the configuration cannot be generated or written. Never overwrites a file. */
 export async function generate({ isSample, dsn, file }: Extract<Arguments, { kind: 'generate' }>): Promise<void> {
   try {
     const clock = new SystemClock();
@@ -48,11 +50,13 @@ export async function generate({ isSample, dsn, file }: Extract<Arguments, { kin
     await mkdir(dirname(file), { recursive: true });
     await writeFile(file, text, { mode: 0o600, flag: 'wx' });
   } catch (error) {
-    throw new Refusal(`No configuration was generated: ${reasonOf(error)}`);
+    throw new Refusal(
+      error instanceof KornakError ? error.problem : AGENT_ERRORS.notGenerated({ detail: reasonOf(error) }),
+    );
   }
 }
 
-/** As it stands before a port. */
+/** The address of this host, with brackets if it is IPv6. */
 async function ownAddress(): Promise<string | undefined> {
   const [first] = (await lookup(hostname(), { all: true }).catch(() => [])).toSorted((a, b) => a.family - b.family);
   return first?.family === 6 ? `[${first.address}]` : first?.address;
@@ -79,7 +83,7 @@ function frame(address: string): SettingMap {
 
 function textOf(config: SettingMap): string {
   const sections = ORDER.flatMap((key) => {
-    if (config[key] === undefined) return key === 'etcd3' ? [WITHOUT_STORE] : [];
+    if (config[key] === undefined) return key === 'etcd3' ? [ETCD_PLACEHOLDER] : [];
     return [(key === 'bootstrap' ? ABOUT_BOOTSTRAP : '') + yamlLines({ [key]: config[key] })];
   });
   return `${sections.join('\n\n')}\n`;

@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { Redacted } from '../../core/model/redacted.ts';
+import { AGENT_ERRORS } from '../../errors/agent.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
 import { conninfoPairs } from '../../postgres/sql/conninfo.ts';
 import type { SqlPlace } from '../../postgres/sql/sql-connection.ts';
 
@@ -15,27 +17,27 @@ const OPTIONS = [
   'channel_binding',
   'sslnegotiation',
 ];
-/** Where libpq looks for a socket, as Debian and Red Hat build it and as it comes. */
+/** The default socket directories of libpq: on Debian and Red Hat, and upstream. */
 const SOCKET_DIRECTORIES = ['/var/run/postgresql', '/tmp'];
 
-/** Keywords or a URL; what it does not say, libpq's variables do. */
+/** Parses a keyword or URL connection string. Missing values come from libpq's environment variables. */
 export function placeFromDsn(dsn: string, env: NodeJS.ProcessEnv): SqlPlace {
   const pairs = /^postgres(ql)?:\/\//.test(dsn) ? urlPairs(new URL(dsn)) : conninfoPairs(dsn);
-  if (dsn !== '' && pairs.size === 0) throw new Error('--dsn must be like "host=localhost user=postgres", or a URL');
-  const said = (key: string): string | undefined =>
+  if (dsn !== '' && pairs.size === 0) throw new KornakError(AGENT_ERRORS.invalidDsn());
+  const setting = (key: string): string | undefined =>
     pairs.get(key) ?? env[`PG${key === 'dbname' ? 'DATABASE' : key.replace('_', '').toUpperCase()}`];
-  const port = Number(said('port') ?? 5432);
-  const [password, sslPassword] = [said('password'), said('sslpassword')].map((text) =>
+  const port = Number(setting('port') ?? 5432);
+  const [password, sslPassword] = [setting('password'), setting('sslpassword')].map((text) =>
     text === undefined ? undefined : new Redacted(text),
   );
   const options = Object.fromEntries(
-    OPTIONS.map((key) => [key, said(key) ?? ''] as const).filter(([, text]) => text !== ''),
+    OPTIONS.map((key) => [key, setting(key) ?? ''] as const).filter(([, text]) => text !== ''),
   );
   return {
-    host: said('host') ?? SOCKET_DIRECTORIES.find((dir) => existsSync(`${dir}/.s.PGSQL.${port}`)) ?? 'localhost',
+    host: setting('host') ?? SOCKET_DIRECTORIES.find((dir) => existsSync(`${dir}/.s.PGSQL.${port}`)) ?? 'localhost',
     port,
-    database: said('dbname') ?? 'postgres',
-    login: { username: said('user') ?? userInfo().username, password, sslPassword, options },
+    database: setting('dbname') ?? 'postgres',
+    login: { username: setting('user') ?? userInfo().username, password, sslPassword, options },
   };
 }
 

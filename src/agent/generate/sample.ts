@@ -5,12 +5,12 @@ import type { Clock } from '../../ports/clock.ts';
 import { findBinaries } from '../../postgres/control/binaries.ts';
 import { deadlineIn } from '../../system/deadline.ts';
 
-/** Stands for what only people know. */
+/** Placeholder for a value that the user must fill in. */
 export const UNKNOWN = '#FIXME';
 const METHOD = 'scram-sha-256';
 const ANSWER_MS = 5_000;
 
-/** For a new cluster of the PostgreSQL that is installed. `given`: the section `postgresql` as the environment has it. */
+/** A configuration for a new cluster on the installed PostgreSQL. `given` is the `postgresql` section from the environment. */
 export async function sample(address: string, given: SettingMap, clock: Clock): Promise<SettingMap> {
   const textAt = (...path: string[]): string | undefined => {
     const value = valueAt({ map: given, places: new Map() }, path);

@@ -3,6 +3,8 @@ import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { patienceOf } from '../../api/http/after-reading.ts';
+import { AGENT_ERRORS } from '../../errors/agent.ts';
+import { problemFields } from '../../errors/problem.ts';
 import { LineSplitter } from '../../guard/line-splitter.ts';
 import { encodeMessage, replyFrom } from '../../guard/protocol.ts';
 import type { Reply, Request } from '../../guard/protocol.ts';
@@ -11,35 +13,35 @@ import type { Guard, GuardAnswer, GuardOrder } from '../../ports/guard.ts';
 import { startGuard } from './start-guard.ts';
 import type { GuardPlace } from './start-guard.ts';
 
-type Question = { readonly op: 'arm'; readonly order: GuardOrder } | { readonly op: 'disarm' | 'state' };
-type TroubleReporter = (text: string, level: 'WARNING' | 'ERROR') => void;
+type Command = { readonly op: 'arm'; readonly order: GuardOrder } | { readonly op: 'disarm' | 'state' };
+type ErrorReporter = (text: string, level: 'WARNING' | 'ERROR', fields?: Readonly<Record<string, unknown>>) => void;
 
 /** Without a program, the client only talks to a guard that is already running. */
 type ClientPlace = Omit<GuardPlace, 'program'> & { readonly program: string | undefined };
 
 const connectAgainMs = 20;
-/** A guard takes a tenth of a second to start; one that ends at once must not be started in a circle. */
+/** A guard starts in about 100 ms. One that exits at once must not be restarted in a tight loop. */
 const startAgainMs = 2_000;
-/** For another guard to be started, and to take the order of the one that died. */
+/** Time allowed to start a new guard and arm it with the order of the one that died. */
 const successorMs = 5_000;
 const unsentBytesMax = 16_384;
 
-/** Talks to this data directory's guard over one connection, and starts a guard where none answers. */
+/** Talks to the guard of this data directory over one connection, and starts a guard if none responds. */
 export class GuardClient implements Guard {
   readonly #place: ClientPlace;
   readonly #stateDirFd: number;
-  readonly #onTrouble: TroubleReporter;
+  readonly #onError: ErrorReporter;
   readonly #waiting = new Map<number, (reply: Reply) => void>();
   #socket: Socket | undefined;
   #startedAt = Number.NEGATIVE_INFINITY;
   #isStarting = false;
   #lastId = 0;
-  /** What the guard has said that it enforces; undefined also while it is being told something else. */
+  /** The order that the guard has confirmed. Undefined while a new order is being sent. */
   #inEffect: GuardOrder | undefined;
 
-  constructor(place: ClientPlace, onTrouble: TroubleReporter) {
+  constructor(place: ClientPlace, onError: ErrorReporter) {
     this.#place = place;
-    this.#onTrouble = onTrouble;
+    this.#onError = onError;
     this.#stateDirFd = openStateDir(place.stateDir);
   }
 
@@ -61,64 +63,63 @@ export class GuardClient implements Guard {
     return this.#ask({ op: 'state' }, budgetMs);
   }
 
-  /** Hangs up; the guard goes on. */
+  /** Closes the connection. The guard keeps running. */
   close(): void {
     this.#inEffect = undefined;
     this.#socket?.destroy();
     closeSync(this.#stateDirFd);
   }
 
-  async #ask(question: Question, budgetMs: number): Promise<GuardAnswer> {
-    const patience = patienceOf(budgetMs);
-    const socket = await this.#connected(patience);
+  async #ask(command: Command, budgetMs: number): Promise<GuardAnswer> {
+    const timeout = patienceOf(budgetMs);
+    const socket = await this.#connected(timeout);
     if (socket === undefined)
       return { kind: 'unanswered', why: `the guard could not be reached within ${budgetMs} ms` };
-    const reply = await this.#exchange(socket, question, patience);
-    if (reply === undefined) return { kind: 'unanswered', why: `the guard gave no answer within ${budgetMs} ms` };
-    if (reply.dataDir !== this.#place.dataDir) return { kind: 'unanswered', why: this.#ofAnother(reply.dataDir) };
-    if (reply.refused !== undefined)
-      this.#onTrouble(`the guard refused to ${question.op}: ${reply.refused}`, 'WARNING');
+    const reply = await this.#exchange(socket, command, timeout);
+    if (reply === undefined) return { kind: 'unanswered', why: `the guard did not respond within ${budgetMs} ms` };
+    if (reply.dataDir !== this.#place.dataDir) return { kind: 'unanswered', why: this.#wrongDirectory(reply.dataDir) };
+    if (reply.refused !== undefined) this.#onError(`the guard refused to ${command.op}: ${reply.refused}`, 'WARNING');
     return { kind: 'ok', state: reply.state };
   }
 
-  #ofAnother(dataDir: string): string {
-    return `the guard here watches ${dataDir}; if no agent uses that any more, end it: its pid is in ${this.#place.stateDir}/guard.lock`;
+  #wrongDirectory(dataDir: string): string {
+    return `the running guard watches another data directory, ${dataDir}; if no agent uses that directory, stop the guard: its pid is in ${this.#place.stateDir}/guard.lock`;
   }
 
-  /** A guard that died leaves PostgreSQL to one without orders; an agent that freezes now would be fenced by nobody. */
-  async #reportSuccessor(order: GuardOrder): Promise<void> {
-    const patience = patienceOf(successorMs);
-    const socket = await this.#connected(patience);
-    // Another order may have been given meanwhile, and must stay the last.
+  /** The replacement of a dead guard starts disarmed. Until it is armed, nothing would fence PostgreSQL if the agent froze. */
+  async #armSuccessor(order: GuardOrder): Promise<void> {
+    const timeout = patienceOf(successorMs);
+    const socket = await this.#connected(timeout);
+    // Do not overwrite a newer order that was sent in the meantime.
     if (socket === undefined || this.#inEffect !== order) return;
-    await this.#exchange(socket, { op: 'arm', order }, patience);
+    await this.#exchange(socket, { op: 'arm', order }, timeout);
   }
 
-  #exchange(socket: Socket, question: Question, patience: AbortSignal): Promise<Reply | undefined> {
+  #exchange(socket: Socket, command: Command, timeout: AbortSignal): Promise<Reply | undefined> {
     this.#lastId += 1;
-    const request: Request = { id: this.#lastId, ...question };
+    const request: Request = { id: this.#lastId, ...command };
     return new Promise((resolve) => {
       const end = (reply: Reply | undefined): void => {
         this.#waiting.delete(request.id);
-        patience.removeEventListener('abort', giveUp);
+        timeout.removeEventListener('abort', giveUp);
         socket.off('close', giveUp);
         resolve(reply);
       };
       const giveUp = (): void => end(undefined);
-      patience.addEventListener('abort', giveUp);
+      timeout.addEventListener('abort', giveUp);
       socket.once('close', giveUp);
       this.#waiting.set(request.id, end);
       // A guard that does not read must not fill our memory.
       if (socket.writableLength > unsentBytesMax) socket.destroy();
       else socket.write(`${encodeMessage(request)}\n`);
-      if (patience.aborted) giveUp();
+      if (timeout.aborted) giveUp();
     });
   }
 
-  async #connected(patience: AbortSignal): Promise<Socket | undefined> {
-    while (!patience.aborted) {
+  async #connected(timeout: AbortSignal): Promise<Socket | undefined> {
+    while (!timeout.aborted) {
       if (this.#socket !== undefined && !this.#socket.destroyed) return this.#socket;
-      const socket = await this.#connect(patience);
+      const socket = await this.#connect(timeout);
       if (socket !== undefined) return socket;
       this.#start();
       await sleep(connectAgainMs);
@@ -126,24 +127,24 @@ export class GuardClient implements Guard {
     return undefined;
   }
 
-  #connect(patience: AbortSignal): Promise<Socket | undefined> {
+  #connect(timeout: AbortSignal): Promise<Socket | undefined> {
     return new Promise((resolve) => {
       const socket = connect({ path: shortSocketPath(this.#stateDirFd) });
       const giveUp = (): void => void socket.destroy();
-      patience.addEventListener('abort', giveUp);
+      timeout.addEventListener('abort', giveUp);
       socket.on('error', () => socket.destroy());
       socket.on('close', () => {
-        patience.removeEventListener('abort', giveUp);
+        timeout.removeEventListener('abort', giveUp);
         resolve(undefined);
       });
       socket.on('connect', () => {
-        patience.removeEventListener('abort', giveUp);
+        timeout.removeEventListener('abort', giveUp);
         resolve(this.#adopt(socket));
       });
     });
   }
 
-  /** The connection to use: two questions at once may have opened two. */
+  /** Returns the connection to use. Two concurrent requests may have opened two. */
   #adopt(socket: Socket): Socket {
     if (this.#socket !== undefined && !this.#socket.destroyed) {
       socket.destroy();
@@ -157,7 +158,7 @@ export class GuardClient implements Guard {
       else for (const line of complete) this.#deliver(line);
     });
     socket.on('close', () => {
-      if (this.#inEffect !== undefined) void this.#reportSuccessor(this.#inEffect);
+      if (this.#inEffect !== undefined) void this.#armSuccessor(this.#inEffect);
     });
     return socket;
   }
@@ -173,8 +174,10 @@ export class GuardClient implements Guard {
     if (program === undefined || this.#isStarting || now - this.#startedAt < startAgainMs) return;
     this.#startedAt = now;
     this.#isStarting = true;
-    const report = (why: string): void =>
-      this.#onTrouble(`the guard could not be started, so this member cannot become primary: ${why}`, 'ERROR');
+    const report = (why: string): void => {
+      const problem = AGENT_ERRORS.guardNotStarted({ detail: why });
+      this.#onError(problem.message, 'ERROR', problemFields(problem));
+    };
     startGuard({ ...this.#place, program }, report)
       .catch((error: unknown) => report(String(error)))
       .finally(() => (this.#isStarting = false));

@@ -1,6 +1,8 @@
 import { write } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DEFAULT_LOG, type LogConfig } from '../../config/sections/log.ts';
+import { AGENT_ERRORS } from '../../errors/agent.ts';
+import { problemFields } from '../../errors/problem.ts';
 import type { Log, LogBacklog, LogLevel } from '../../ports/log.ts';
 import { appendToLog } from './log-file.ts';
 import { LEVEL_NUMBERS, logLine } from './log-line.ts';
@@ -8,23 +10,23 @@ import { LEVEL_NUMBERS, logLine } from './log-line.ts';
 type Fields = Readonly<Record<string, unknown>>;
 
 const writeAgainMs = 20;
-/** Parts are named as `log.loggers` of people's files name them. */
+/** Logger names match those that Patroni configurations use in `log.loggers`. */
 const ROOT = 'patroni';
 const HEARTBEAT = /^(PAUSE: )?no action/;
 
 /**
- * Lines in a file or on a descriptor, written outside the event loop: a disk or a reader that stands still never makes the agent wait.
- * What does not fit into the queue is counted, and the count is told once lines get through again.
+ * Writes log lines to a file or descriptor off the event loop, so a stalled disk or reader never blocks the agent. Lines that
+ * overflow the queue are counted, and the count is logged when writing resumes.
  */
 export class AgentLog implements Log {
   readonly #fd: number;
   #settings: LogConfig;
   #lastHeartbeat: string | undefined;
-  /** Why the file did not take the last lines. */
-  #fileTrouble: string | undefined;
+  /** Why the last write to the log file failed. */
+  #fileError: string | undefined;
   #waiting: string[] = [];
   #isWriting = false;
-  /** A thread is in the kernel with our bytes. */
+  /** A worker thread is inside a write call. */
   #isInKernel = false;
   #dropped = 0;
   #lost = 0;
@@ -42,7 +44,7 @@ export class AgentLog implements Log {
     this.#take(ROOT, level, text, fields);
   }
 
-  /** For a part that may have a level of its own. */
+  /** A logger for one component, which can have its own level. */
   of(part: 'ha' | 'api' | 'postgresql' | 'config' | 'dcs' | 'watchdog'): Log {
     const name = `${ROOT}.${part}`;
     return { log: (level, text, fields = {}) => this.#take(name, level, text, fields) };
@@ -52,15 +54,15 @@ export class AgentLog implements Log {
     return { waiting: this.#waiting.length, lost: this.#lost };
   }
 
-  /** Until all is written, at most for so long. */
+  /** Waits until all lines are written, for at most `budgetMs`. */
   async flush(budgetMs: number): Promise<void> {
     const endMs = performance.now() + budgetMs;
     while (this.#isWriting && performance.now() < endMs) await sleep(5);
   }
 
   /**
-   * Before the process ends. A thread that waits for a reader who does not read would keep it from ending, and the next agent from
-   * the data directory: such a process is killed here.
+   * Call this before exiting. A thread that is blocked in a write would keep the process alive, and with it the lock on the data
+   * directory. In that case the process kills itself.
    */
   async end(budgetMs: number): Promise<void> {
     await this.flush(budgetMs);
@@ -90,8 +92,8 @@ export class AgentLog implements Log {
     const { error, ...fields } = all;
     if (!(error instanceof Error)) return logLine(record, this.#settings);
     const hasStack = this.#settings.tracebackLevel === 'ERROR' || this.#levelOf(name) === 'DEBUG';
-    const told = hasStack ? { stack: error.stack } : { text: `${text}, DETAIL: '${error.message}'` };
-    return logLine({ ...record, fields, ...told }, this.#settings);
+    const detail = hasStack ? { stack: error.stack } : { text: `${text}, DETAIL: '${error.message}'` };
+    return logLine({ ...record, fields, ...detail }, this.#settings);
   }
 
   #writeNext(): void {
@@ -107,14 +109,15 @@ export class AgentLog implements Log {
     else void this.#append(dir, lines);
   }
 
-  /** What the file does not take goes to the descriptor. */
+  /** If the file cannot be written, the lines go to the descriptor. */
   async #append(dir: string, lines: readonly string[]): Promise<void> {
-    const before = this.#fileTrouble;
+    const before = this.#fileError;
     this.#isInKernel = true;
-    this.#fileTrouble = await appendToLog(dir, lines, this.#settings).then(() => undefined, String);
+    this.#fileError = await appendToLog(dir, lines, this.#settings).then(() => undefined, String);
     this.#isInKernel = false;
-    if (this.#fileTrouble === undefined) return this.#writeNext();
-    const news = before === undefined ? this.#line(ROOT, 'ERROR', `log.dir takes no lines: ${this.#fileTrouble}`) : '';
+    if (this.#fileError === undefined) return this.#writeNext();
+    const problem = AGENT_ERRORS.logFileUnwritable({ detail: this.#fileError });
+    const news = before === undefined ? this.#line(ROOT, 'ERROR', problem.message, problemFields(problem)) : '';
     this.#write(Buffer.from(news + lines.join('')));
   }
 
@@ -123,7 +126,7 @@ export class AgentLog implements Log {
     write(this.#fd, bytes, (error, written) => {
       this.#isInKernel = false;
       const rest = error === null ? bytes.subarray(written) : bytes;
-      // A pipe that somebody made non-blocking is full; any other error: nobody reads this any more.
+      // EAGAIN means that a non-blocking pipe is full. Any other error means that the reader is gone.
       if (error !== null && error.code === 'EAGAIN') setTimeout(() => this.#write(rest), writeAgainMs);
       else if (error === null && rest.length > 0) this.#write(rest);
       else this.#writeNext();

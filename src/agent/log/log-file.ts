@@ -3,10 +3,10 @@ import { open, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LogConfig } from '../../config/sections/log.ts';
 
-/** No link is followed: the agent may be root, and the directory another account's. */
+/** Symbolic links are not followed: the agent may run as root while another account owns the directory. */
 const APPEND = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NOFOLLOW;
 
-/** To DIR/patroni.log, which becomes patroni.log.1 when it is full. Opened for each writing, so that others may move it away too. */
+/** Appends to DIR/patroni.log, and rotates it when it is full. Reopens it for every write, so external rotation works too. */
 export async function appendToLog(
   dir: string,
   lines: readonly string[],
@@ -30,7 +30,7 @@ export async function appendToLog(
 async function append(path: string, text: string, mode: number | undefined): Promise<void> {
   const file = await open(path, APPEND, mode);
   try {
-    // One that belongs to somebody else keeps the mode it has.
+    // A file that another user owns keeps its mode.
     if (mode !== undefined) await file.chmod(mode).catch(() => undefined);
     await file.writeFile(text);
   } finally {

@@ -1,4 +1,4 @@
-// A record as a line. Formats name attributes as Python's logging does, because that is what people's files have.
+// Formats a log record. Attribute names are those of Python's logging module, as in Patroni configurations.
 import type { LogConfig } from '../../config/sections/log.ts';
 import { masked } from '../../core/settings/mask.ts';
 import type { LogLevel } from '../../ports/log.ts';
@@ -7,7 +7,7 @@ import { timeText } from './time-text.ts';
 export interface LogRecord {
   readonly at: Date;
   readonly level: LogLevel;
-  /** Of the part that speaks, such as `patroni.ha`. */
+  /** The logger name, such as `patroni.ha`. */
   readonly name: string;
   readonly text: string;
   readonly fields: Readonly<Record<string, unknown>>;
@@ -27,7 +27,7 @@ export const LEVEL_NUMBERS = {
 /** `%(name)-8.3s`: attribute, flags, width, precision, kind. */
 const PLACEHOLDER = /%%|%\((\w+)\)([-0 +#]*)(\d{0,3})(?:\.(\d{1,2}))?([a-z])/g;
 
-/** With its line break. In a plain line fields follow the text as `key=value`, in JSON the configured keys. */
+/** Includes the newline. Fields follow the text as `key=value` in a plain line, and follow the configured keys in JSON. */
 export function logLine(record: LogRecord, config: LogConfig): string {
   return `${config.type === 'json' ? jsonLine(record, config) : plainLine(record, config)}\n`;
 }
@@ -63,7 +63,7 @@ function jsonLine(record: LogRecord, config: LogConfig): string {
   const attributes = attributesOf(record, config);
   const named = Object.fromEntries(config.fields.map(({ attribute, key }) => [key, attributes.get(attribute) ?? null]));
   const configured = { ...named, ...config.staticFields };
-  // Twice: they come first, and no field replaces one.
+  // Spread twice, so that the configured keys come first and no field overrides them.
   return jsonText({ ...configured, ...record.fields, ...configured, exc_info: record.stack });
 }
 

@@ -28,7 +28,7 @@ const LETTERS: Readonly<Record<string, (at: Date) => string | number>> = {
   '%': () => '%',
 };
 
-/** Local time as strftime writes it in the C locale; a letter that is not known here stays as it is. */
+/** Formats local time like strftime in the C locale. Unknown directives are left unchanged. */
 export function timeText(at: Date, format: string): string {
   return format.replaceAll(/%(.)/g, (whole, letter: string) => String(LETTERS[letter]?.(at) ?? whole));
 }

@@ -1,4 +1,4 @@
-// What has been tried and taken, in the state directory: an agent that starts anew does not start PostgreSQL with what was refused.
+// Saves the tested settings in the state directory, so that a restarted agent never gives PostgreSQL rejected settings.
 import { join } from 'node:path';
 import { z } from 'zod';
 import { directoryVersion } from '../../postgres/data/data-directory.ts';
@@ -14,7 +14,7 @@ const file = z.object({
 });
 
 type Kept = z.output<typeof file>;
-/** For the own file and for the store: what was written, what is used of it, and why those differ. */
+/** For the local and the dynamic configuration: the requested settings, the settings in use, and why they differ. */
 export type Accepted = Kept['accepted'];
 export type Refusals = Kept['refusals'];
 
@@ -23,7 +23,7 @@ interface Where {
   readonly stateDir: string;
 }
 
-/** undefined: there is none. `fitsData`: it is about the version of PostgreSQL that the data directory has. */
+/** Undefined if there is no valid file. `fitsData` is true if it was written for the major version of the data directory. */
 export async function readAccepted(where: Where): Promise<(Kept & { readonly fitsData: boolean }) | undefined> {
   try {
     const kept = file.parse(JSON.parse((await readIfPresent(pathOf(where))) ?? ''));

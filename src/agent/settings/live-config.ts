@@ -10,27 +10,27 @@ import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 
-/** What the own file, and what the store, says for the server. */
+/** The PostgreSQL settings from the local and from the dynamic configuration. */
 export type Layers = Readonly<Record<'local' | 'shared', SettingMap>>;
 
 export interface Sources {
-  /** The own files and the environment; it was decoded without an error. */
+  /** The local files and the environment, already validated. */
   readonly document: ConfigDocument;
   /** The dynamic configuration. */
   readonly shared: SettingMap;
-  /** What has been tried, in place of what those two say for the server. */
+  /** The tested PostgreSQL settings, which replace those in `document` and `shared`. */
   readonly layers: Layers;
 }
 
 export interface Outcome extends InEffect {
   readonly sharedParameters: SettingMap;
-  /** What is written and not in force, and why. */
+  /** Configured settings that are not in effect, with the reason. */
   readonly warnings: readonly string[];
 }
 
-/** The configuration in force: replaced as a whole, read at the moment of use by whoever holds it. */
+/** The configuration in effect. It is replaced atomically, and holders read it each time they use it. */
 export class LiveConfig {
-  /** For what is read once. */
+  /** The sources at startup, for settings that are read only once. */
   readonly #first: Sources;
   readonly #isRoot: boolean;
   #sources: Sources;
@@ -57,13 +57,13 @@ export class LiveConfig {
     return this.#sources;
   }
 
-  /** Throws where it is of no use, and then nothing has changed. */
+  /** Throws if the result is invalid, and then nothing has changed. */
   take(change: Partial<Sources>): void {
     this.#outcome = this.outcomeOf(change);
     this.#sources = { ...this.#sources, ...change };
   }
 
-  /** What would be in force after that change. */
+  /** The configuration that would be in effect after the change. */
   outcomeOf(change: Partial<Sources>): Outcome {
     const sources = { ...this.#sources, ...change };
     if (this.#last === undefined || differs(this.#last.sources, sources))
@@ -81,7 +81,7 @@ export class LiveConfig {
     const document = { ...written, map: withLayer(own.map, layers.local) };
     const shared = withLayer(common.map, layers.shared);
     const { config, taken, warnings } = withShared(document, postgresqlOf(shared), this.#isRoot);
-    if (config === undefined) throw new Error('it does not fit what only a restart of the agent changes');
+    if (config === undefined) throw new Error('it conflicts with settings that only a restart of the agent can change');
     const late = [...own.changed, ...common.changed].join(', ');
     const { parameters } = layers.shared;
     return {
@@ -92,13 +92,13 @@ export class LiveConfig {
       sharedParameters: isRecord(parameters) ? parameters : {},
       warnings: [
         ...warnings.map((text) => `/config: ${text}`),
-        ...(late === '' ? [] : [`not in force before a restart of the agent: ${late}`]),
+        ...(late === '' ? [] : [`these changes require a restart of the agent: ${late}`]),
       ],
     };
   }
 }
 
-/** As they are written. */
+/** The layers as configured, before testing. */
 export function layersOf({ document, shared }: Omit<Sources, 'layers'>): Layers {
   return { local: serverLayer(postgresqlOf(document.map)), shared: serverLayer(postgresqlOf(shared)) };
 }

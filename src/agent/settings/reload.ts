@@ -1,9 +1,12 @@
 import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { type Finding, formatFinding } from '../../config/finding.ts';
+import type { Finding } from '../../config/finding.ts';
 import type { ConfigDocument } from '../../config/sources/config-document.ts';
+import { AGENT_ERRORS } from '../../errors/agent.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
 import type { Log } from '../../ports/log.ts';
+import { logFinding } from '../log/log-problem.ts';
 import { reloadProgram } from '../own-programs.ts';
 
 export interface Reread {
@@ -25,9 +28,8 @@ export async function reload(
 ): Promise<void> {
   const { document, findings } = await readInWorker(paths);
   await nextTurn();
-  for (const found of findings.slice(0, FINDINGS_MAX))
-    log.log(found.severity === 'error' ? 'ERROR' : 'WARNING', formatFinding(found));
-  if (document === undefined) throw new Error('it has errors');
+  for (const found of findings.slice(0, FINDINGS_MAX)) logFinding(log, found);
+  if (document === undefined) throw new KornakError(AGENT_ERRORS.reloadInvalid());
   await nextTurn();
   await apply(document);
   log.log('INFO', 'the configuration was reloaded');

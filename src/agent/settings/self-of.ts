@@ -4,15 +4,15 @@ import type { LiveConfig, Outcome } from './live-config.ts';
 import type { SettingsGate } from './settings-gate.ts';
 import { viewOf } from './view-of.ts';
 
-/** Who the core is told that this agent is, as the configuration has it at that moment. */
+/** The core's view of this member. It always reflects the current configuration. */
 export function selfOf(
   live: LiveConfig,
   gate: SettingsGate,
   found: Pick<Self, 'initialConfig' | 'unmanagedPid'>,
 ): Self {
   return viewOf(
-    () => [live.outcome, gate.told],
-    () => ({ ...configured(live.outcome), ...gate.told, ...found }),
+    () => [live.outcome, gate.published],
+    () => ({ ...configured(live.outcome), ...gate.published, ...found }),
   );
 }
 
@@ -38,7 +38,7 @@ function configured(outcome: Outcome) {
   };
 }
 
-/** No lines rather than none said: the core would take those of /config, which may be untried. */
+/** Missing pg_hba and pg_ident lines become empty lists. Otherwise the core would use those in /config, which may be untested. */
 function overridesOf({ config: { postgresql, kornak }, sharedParameters: parameters }: Outcome): Self['overrides'] {
   const {
     usePgRewind,

@@ -17,12 +17,12 @@ export interface ServerSurroundings {
   readonly log: Log;
 }
 
-/** What the PostgreSQL adapter is told of a configuration. */
+/** Converts a configuration to the options of the PostgreSQL adapter. */
 export function serverOptions(config: LocalConfig, around: ServerSurroundings, leadsStandby = false): PostgresOptions {
   const { postgresql } = config;
   const { dataDir, stateDir, binDir, runAs, served, clock, log } = around;
   return {
-    // What is called the same in both.
+    // Options that have the same name in both.
     ...postgresql,
     dataDir,
     configDir: postgresql.configDir === postgresql.dataDir ? dataDir : postgresql.configDir,
@@ -34,7 +34,7 @@ export function serverOptions(config: LocalConfig, around: ServerSurroundings, l
     isNostream: config.tags['nostream'] === true,
     prePromote: hookOf(config, 'prePromote'),
     beforeStop: hookOf(config, 'beforeStop'),
-    // Whether to rewind is decided before: here it is only done.
+    // The core decides whether to run pg_rewind; the adapter only runs it.
     usePgRewind: true,
     basebackupOptions: postgresql.basebackupArguments,
     replicaMethod: (method) => methodNamed(config, method),

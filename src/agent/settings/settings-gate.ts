@@ -1,22 +1,24 @@
-// Between what people write and what PostgreSQL is given. It works beside the loop and holds up no decision: the core sees
-// settings only once they have passed (docs/adr/0024).
+// Tests changed settings before PostgreSQL gets them. It runs outside the HA loop and delays no decision: the core sees settings
+// only after they have passed (docs/adr/0024).
 import { isDeepStrictEqual } from 'node:util';
 import type { SettingsStatus } from '../../core/model/cluster.ts';
 import type { LocalPostgres } from '../../core/model/local-postgres.ts';
 import { known } from '../../core/model/seen.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
 import { type Turn, turnOf } from '../../core/settings/settings-trial.ts';
+import { AGENT_ERRORS } from '../../errors/agent.ts';
+import { problemFields } from '../../errors/problem.ts';
 import type { Log } from '../../ports/log.ts';
 import { oneAfterAnother } from '../one-after-another.ts';
 import type { LiveConfig } from './live-config.ts';
 import type { TriedSettings } from './tried-settings.ts';
 
-/** What the core is told; another object whenever something of it changes. */
-export interface Told {
+/** The state that the core sees. Every change creates a new object. */
+export interface PublishedSettings {
   readonly localRevision: number;
   readonly settings: SettingsStatus | undefined;
   readonly isTestingLocal: boolean;
-  /** Where the server listens now, which is not where it is to until it is restarted. */
+  /** The address that the server listens on now. A new address applies only after a restart. */
   readonly connUrl: string;
 }
 
@@ -27,20 +29,20 @@ interface GateParts {
   readonly wake: () => void;
 }
 
-/** Who is to try first and says nothing for so long is not waited for. */
+/** Maximum wait for the member that tests a change first. */
 const FIRST_MS = 60_000;
 const REPORTED_LENGTH_MAX = 300;
 
 export class SettingsGate {
-  told: Told;
-  /** The role that only the loop knows of. */
+  published: PublishedSettings;
+  /** Whether this member is the standby leader, which only the HA loop knows. */
   leadsStandby = false;
   readonly #parts: GateParts;
   readonly #work: () => void;
   #snapshot: Snapshot | undefined;
   /** The revision of /config that was read last, and when. */
   #read: { readonly revision: number; readonly atMs: number } | undefined;
-  /** The server is to be told its settings, whether they have changed or not. */
+  /** Reload the server even if its settings have not changed. */
   #isAsked = false;
   #isReadingLocal = false;
   #isLocalUntested = false;
@@ -49,7 +51,7 @@ export class SettingsGate {
 
   constructor(parts: GateParts) {
     this.#parts = parts;
-    this.told = {
+    this.published = {
       localRevision: 0,
       settings: undefined,
       isTestingLocal: false,
@@ -57,26 +59,30 @@ export class SettingsGate {
     };
     this.#work = oneAfterAnother(
       () => this.#settle(),
-      (error) => parts.log.log('ERROR', 'changed settings could not be tried', { error }),
+      (error) =>
+        parts.log.log('ERROR', 'could not test the changed settings', {
+          ...problemFields(AGENT_ERRORS.internal({ detail: String(error) })),
+          error,
+        }),
     );
   }
 
-  /** Before the loop begins. A server that is yet to be started gets what was changed meanwhile, unless somebody waits for this agent. */
+  /** Runs before the HA loop starts. A stopped server gets the latest settings, unless a leader is waiting for this agent. */
   async begin({ postmaster, data }: LocalPostgres, isAwaited: boolean): Promise<void> {
     const { tried, live } = this.#parts;
     await tried.begin();
     for (const which of postmaster === undefined && !isAwaited ? (['local', 'shared', 'local'] as const) : [])
       await tried.settle(which, data.kind === 'cluster');
-    this.told = { ...this.told, connUrl: live.now.postgresql.connUrl };
+    this.published = { ...this.published, connUrl: live.now.postgresql.connUrl };
   }
 
-  /** After each cycle of the loop. */
+  /** Called after each HA cycle. */
   look(snapshot: Snapshot): void {
     this.#snapshot = snapshot;
     this.#noteShared(snapshot);
     this.#noteServer(snapshot);
     if (!this.#hasServed && snapshot.member?.state === 'running') {
-      // Whoever started this agent may have brought what an earlier one lacked.
+      // A library or file that was missing may have been installed since the previous agent ran.
       [this.#hasServed, this.#isSettled] = [true, false];
       this.#parts.tried.reconsider();
     }
@@ -86,16 +92,16 @@ export class SettingsGate {
   /** Runs a reload of the local file. A restart that is requested meanwhile waits for its outcome. */
   async duringReload(reload: () => Promise<void>): Promise<void> {
     this.#isReadingLocal = true;
-    this.#tell({});
+    this.#publish({});
     try {
       await reload();
     } finally {
       this.#isReadingLocal = false;
-      this.#tell({});
+      this.#publish({});
     }
   }
 
-  /** The own file was read again. */
+  /** Called after the local configuration has been reloaded. */
   reloaded(): void {
     this.#parts.tried.reconsider();
     this.#isAsked = true;
@@ -117,19 +123,19 @@ export class SettingsGate {
 
   #noteServer({ observation, member }: Snapshot): void {
     const { connUrl, port, listenAddresses, byRole } = this.#parts.live.now.postgresql;
-    if (connUrl !== this.told.connUrl) {
+    if (connUrl !== this.published.connUrl) {
       const running = new Map(known(observation.postgres.sql)?.startup?.map(({ name, value }) => [name, value]));
       const isThere = running.get('port') === String(port) && running.get('listen_addresses') === listenAddresses;
-      if (isThere || observation.postgres.postmaster === undefined) this.#tell({ connUrl });
+      if (isThere || observation.postgres.postmaster === undefined) this.#publish({ connUrl });
     }
     const leadsStandby = member?.role === 'standby_leader';
     if (leadsStandby === this.leadsStandby || member?.state !== 'running') return;
     this.leadsStandby = leadsStandby;
     if (!isDeepStrictEqual(byRole.replica, byRole.standby_leader))
-      this.#tell({ localRevision: this.told.localRevision + 1 });
+      this.#publish({ localRevision: this.published.localRevision + 1 });
   }
 
-  /** Tells the core once for all that has passed, so that the server is reloaded once. */
+  /** Publishes all accepted changes together, so that the server is reloaded only once. */
   async #settle(): Promise<void> {
     const { tried } = this.#parts;
     const hasData = this.#snapshot?.observation.postgres.data.kind === 'cluster';
@@ -138,12 +144,12 @@ export class SettingsGate {
     isChanged = (await tried.settle('local', hasData)) || isChanged;
     if (this.#turn().kind === 'go') isChanged = (await tried.settle('shared', hasData)) || isChanged;
     this.#isSettled = !tried.isDue('local') && !tried.isDue('shared');
-    // The file may have been read once more in the meantime.
+    // The file may have been reloaded again in the meantime.
     this.#isLocalUntested = this.#isAsked;
-    this.#tell({ localRevision: this.told.localRevision + Number(isChanged), settings: this.#standing() });
+    this.#publish({ localRevision: this.published.localRevision + Number(isChanged), settings: this.#status() });
   }
 
-  /** A member whose server does not run waits for nobody: the change may be what it needs. */
+  /** A member whose server is down does not wait for its turn, because the change may be the fix. */
   #turn(): Turn {
     const { lastCluster, member, observation, atMs = 0 } = this.#snapshot ?? {};
     if (lastCluster === undefined || observation === undefined) return { kind: 'go' };
@@ -152,7 +158,7 @@ export class SettingsGate {
     return turn.kind === 'wait' && !isPatient ? { kind: 'go' } : turn;
   }
 
-  #standing(): SettingsStatus | undefined {
+  #status(): SettingsStatus | undefined {
     const { tried } = this.#parts;
     if (this.#read === undefined) return undefined;
     const { local, shared } = tried.accepted;
@@ -164,18 +170,18 @@ export class SettingsGate {
     };
   }
 
-  /** Until /config is settled, what was last said of it stands. */
+  /** The last status stays published until the new /config has been tested. */
   #ofShared(revision: number): SettingsStatus {
     const { tried } = this.#parts;
     if (!tried.isDue('shared')) return { revision, refused: shortened(tried.refusal('shared')) };
     const turn = this.#turn();
-    return turn.kind === 'refused' ? { revision, refused: turn.why } : (this.told.settings ?? { revision: 0 });
+    return turn.kind === 'refused' ? { revision, refused: turn.why } : (this.published.settings ?? { revision: 0 });
   }
 
-  #tell(change: Partial<Told>): void {
-    const told = { ...this.told, ...change, isTestingLocal: this.#isReadingLocal || this.#isLocalUntested };
-    if (isDeepStrictEqual(told, this.told)) return;
-    this.told = told;
+  #publish(change: Partial<PublishedSettings>): void {
+    const published = { ...this.published, ...change, isTestingLocal: this.#isReadingLocal || this.#isLocalUntested };
+    if (isDeepStrictEqual(published, this.published)) return;
+    this.published = published;
     this.#parts.wake();
   }
 }

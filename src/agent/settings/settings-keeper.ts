@@ -1,9 +1,11 @@
 import { checkCommands } from '../../config/checks/check-commands.ts';
 import { known } from '../../core/model/seen.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
+import { AGENT_ERRORS } from '../../errors/agent.ts';
 import type { Log } from '../../ports/log.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { writeSharedConfig } from '../../postgres/conf/shared-config-file.ts';
+import { logProblem } from '../log/log-problem.ts';
 import { oneAfterAnother } from '../one-after-another.ts';
 import type { Place } from '../prepare.ts';
 import { writeAccepted } from './accepted-file.ts';
@@ -11,8 +13,8 @@ import type { LiveConfig } from './live-config.ts';
 import type { TriedSettings } from './tried-settings.ts';
 
 /**
- * Keeps on disk what the next agent begins with, after each change and each start of the server. Only while that answers: then
- * nobody empties or moves its directory.
+ * Saves the settings for the next agent, after each change and each server start. Writes only while the server answers queries,
+ * because no job empties or moves the data directory then.
  */
 export function settingsKeeper(
   live: LiveConfig,
@@ -25,11 +27,11 @@ export function settingsKeeper(
     async () => {
       await writeSharedConfig(place, live.sources.shared);
       await writeAccepted(place, tried);
-      // The store may have named programs that this machine does not have.
+      // /config may name programs that this host lacks.
       for (const { path, reason } of await checkCommands(live.now, process.env))
-        log.log('ERROR', `${path.join('.')}: ${reason}`);
+        logProblem(log, 'ERROR', AGENT_ERRORS.commandUnusable({ setting: path.join('.'), reason }));
     },
-    (error) => log.log('WARNING', `the configuration in force is not kept on disk: ${reasonOf(error)}`),
+    (error) => logProblem(log, 'WARNING', AGENT_ERRORS.settingsNotSaved({ detail: reasonOf(error) })),
   );
   return ({ observation: { postgres, cluster, job } }) => {
     if (postgres.sql.kind !== 'seen' || job !== undefined || known(cluster)?.config.value === undefined) return;

@@ -1,17 +1,19 @@
-// What the server is given of what is written for it: only what has passed a trial here.
+// Tracks which configured settings have passed a test on this member. PostgreSQL gets only those.
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { trialLineToText, type TrialLine } from '../../core/settings/settings-trial.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
+import { AGENT_ERRORS } from '../../errors/agent.ts';
 import type { Log } from '../../ports/log.ts';
+import { logProblem } from '../log/log-problem.ts';
 import { type Accepted, readAccepted, type Refusals } from './accepted-file.ts';
 import { type Layers, layersOf, type LiveConfig } from './live-config.ts';
 import type { ServerSurroundings } from './server-options.ts';
-import { type Question, tryLayers, type Verdict } from './try-layers.ts';
+import { type TrialRequest, tryLayers, type Verdict } from './try-layers.ts';
 
 type Which = keyof Layers;
 
-const NAMES = { local: 'the own file', shared: '/config' } as const;
+const NAMES = { local: 'the local configuration', shared: '/config' } as const;
 const AGAIN_MS = 15_000;
 const NOTHING = { asked: {}, used: {}, corrected: [] };
 
@@ -21,9 +23,9 @@ export class TriedSettings {
   readonly #live: LiveConfig;
   readonly #around: ServerSurroundings;
   readonly #log: Log;
-  /** Of these, parameters that were corrected are to be looked at once more. */
-  readonly #doubted = new Set<Which>();
-  /** After a trial that could not be made. */
+  /** The layers whose corrected parameters must be tested again. */
+  readonly #toRetest = new Set<Which>();
+  /** Earliest retry after a test that could not run. */
   #notBeforeMs = 0;
 
   constructor(live: LiveConfig, around: ServerSurroundings, log: Log) {
@@ -32,7 +34,7 @@ export class TriedSettings {
     this.#log = log;
   }
 
-  /** With what an earlier agent had accepted; where there was none, the first start is the trial. */
+  /** Starts from the settings that the previous agent accepted. Without those, the first server start is the test. */
   async begin(): Promise<void> {
     const read = await readAccepted(this.#around);
     const kept = read !== undefined && this.#isUsable(read.accepted) ? read : undefined;
@@ -45,29 +47,29 @@ export class TriedSettings {
     this.#accept(asked, await this.#try({ asked, depth: 'first' }));
   }
 
-  /** What is written there is neither accepted nor refused. */
+  /** Whether the layer has changes that are neither accepted nor rejected. */
   isDue(which: Which): boolean {
     return !isDeepStrictEqual(this.#written(which), this.accepted[which].asked) && this.refusal(which) === undefined;
   }
 
-  /** Why what is written there now was refused. */
+  /** Why the current content of the layer was rejected. */
   refusal(which: Which): string | undefined {
     const refused = this.refusals[which];
     return isDeepStrictEqual(this.#written(which), refused?.asked) ? refused?.why : undefined;
   }
 
-  /** What was refused or corrected is tried again: the library, file or locale that it lacked may be there by now. */
+  /** Tests rejected and corrected settings again: a missing library, file or locale may exist by now. */
   reconsider(): void {
     this.refusals = {};
     this.#notBeforeMs = 0;
     for (const which of ['local', 'shared'] as const)
-      if (this.accepted[which].corrected.length > 0) this.#doubted.add(which);
+      if (this.accepted[which].corrected.length > 0) this.#toRetest.add(which);
   }
 
-  /** Tries it where that is due. Whether the server is to get something else now. Without data nothing can be started. */
+  /** Tests the layer if it has changed. Returns whether the server's settings change. A test start needs a data directory. */
   async settle(which: Which, hasData: boolean): Promise<boolean> {
     const { clock } = this.#around;
-    if (clock.bootMs() < this.#notBeforeMs || !(this.#doubted.delete(which) || this.isDue(which))) return false;
+    if (clock.bootMs() < this.#notBeforeMs || !(this.#toRetest.delete(which) || this.isDue(which))) return false;
     const asked = this.#written(which);
     const verdict = await this.#try({ asked: { [which]: asked }, depth: this.#depth(hasData) });
     const refused = verdict.lines.find(({ outcome }) => outcome === 'refused');
@@ -76,34 +78,31 @@ export class TriedSettings {
       .map(trialLineToText)
       .join('; ');
     if (verdict.isUntried === true) {
-      this.#log.log('WARNING', `the settings of ${NAMES[which]} wait: ${report}`);
+      logProblem(this.#log, 'WARNING', AGENT_ERRORS.settingsUntested({ source: NAMES[which], report }));
       this.#notBeforeMs = clock.bootMs() + AGAIN_MS;
       return false;
     }
     if (refused !== undefined) {
-      this.#log.log(
-        'ERROR',
-        `the settings of ${NAMES[which]} are refused, and PostgreSQL keeps those it has: ${report}`,
-      );
+      logProblem(this.#log, 'ERROR', AGENT_ERRORS.settingsRejected({ source: NAMES[which], report }));
       this.refusals = { ...this.refusals, [which]: { asked, why: `${refused.text} (${refused.means})` } };
       return false;
     }
-    this.#log.log('INFO', `the settings of ${NAMES[which]} were tried: ${report}`);
+    this.#log.log('INFO', `tested the settings in ${NAMES[which]}: ${report}`);
     const isChanged = !isDeepStrictEqual(verdict.layers[which], this.accepted[which].used);
     this.#accept({ [which]: asked }, verdict);
-    // One may have been refused for want of the other.
+    // One layer may have been rejected because it depends on the other.
     if (isChanged) this.refusals = {};
     return isChanged;
   }
 
-  /** What would come of that dynamic configuration, beyond what has come of the one in use. */
+  /** Tests a dynamic configuration without applying it. Omits the corrections that the current one already has. */
   async tryOut(shared: SettingMap): Promise<readonly TrialLine[]> {
     const asked = { shared: layersOf({ ...this.#live.sources, shared }).shared };
     const { lines } = await this.#try({ asked, depth: this.#depth(true) }, 'asked');
     return lines.filter(({ text }) => !this.accepted.shared.corrected.includes(text));
   }
 
-  #depth(hasData: boolean): Question['depth'] {
+  #depth(hasData: boolean): TrialRequest['depth'] {
     return hasData && this.#live.now.kornak.triesSettings ? 'start' : 'parameters';
   }
 
@@ -111,8 +110,8 @@ export class TriedSettings {
     return layersOf(this.#live.sources)[which];
   }
 
-  #try(question: Omit<Question, 'dir'>, name = 'trial'): Promise<Verdict> {
-    return tryLayers(this.#live, this.#around, { ...question, dir: join(this.#around.stateDir, name) });
+  #try(request: Omit<TrialRequest, 'dir'>, name = 'trial'): Promise<Verdict> {
+    return tryLayers(this.#live, this.#around, { ...request, dir: join(this.#around.stateDir, name) });
   }
 
   #accept(asked: Partial<Layers>, verdict: Verdict): void {

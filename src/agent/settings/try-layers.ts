@@ -1,4 +1,4 @@
-// One trial: what the own file or the store says for the server, against what is in use.
+// Tests the PostgreSQL settings of the local or dynamic configuration against those in use.
 import { isDeepStrictEqual } from 'node:util';
 import { controlledParameter, isFixedParameter } from '../../core/settings/controlled-parameters.ts';
 import { isRecord } from '../../core/model/json-record.ts';
@@ -16,40 +16,43 @@ import { withTrialPlace } from '../../postgres/trial/with-trial-place.ts';
 import type { Layers, LiveConfig, Outcome } from './live-config.ts';
 import { serverOptions, type ServerSurroundings } from './server-options.ts';
 
-export interface Question {
+export interface TrialRequest {
   readonly asked: Partial<Layers>;
-  /** first: nothing is in use yet. parameters: each by itself, and nothing is refused. start: whether the server would start, too. */
+  /**
+   * `first`: no settings are in use yet. `parameters`: check each parameter, and reject nothing. `start`: also check that the
+   * server would start.
+   */
   readonly depth: 'first' | 'parameters' | 'start';
-  /** Made for it, and removed. */
+  /** A scratch directory, which the test creates and removes. */
   readonly dir: string;
 }
 
 export interface Verdict {
-  /** Both, as they are to be used unless a line refuses. */
+  /** Both layers as they will be used, unless a line rejects them. */
   readonly layers: Layers;
   readonly lines: readonly TrialLine[];
-  /** It says nothing about the settings: the disk is full, or a program did not answer. */
+  /** The test could not run, for example because the disk is full or a program timed out. */
   readonly isUntried?: true;
-  /** Of the lines, those about single parameters. */
+  /** The lines about individual parameters. */
   readonly corrected: Partial<Record<keyof Layers, readonly TrialLine[]>>;
 }
 
 const OF_PARAMETERS = /^(parameters|recovery_conf)/;
 
-/** Never rejects: where nothing can be tried, that is the verdict. */
-export async function tryLayers(live: LiveConfig, around: ServerSurroundings, question: Question): Promise<Verdict> {
+/** Never rejects. If the test cannot run, the verdict has `isUntried`. */
+export async function tryLayers(live: LiveConfig, around: ServerSurroundings, request: TrialRequest): Promise<Verdict> {
   try {
-    return await withTrialPlace(serverOptions(live.now, around), question.dir, async (place) => {
-      const catalogue = question.depth === 'first' ? undefined : await readCatalogue(place);
-      const verdict = await correctLayers(place, catalogue, live.sources.layers, question);
-      if (question.depth !== 'start' || isRefused(verdict.lines)) return verdict;
+    return await withTrialPlace(serverOptions(live.now, around), request.dir, async (place) => {
+      const catalogue = request.depth === 'first' ? undefined : await readCatalogue(place);
+      const verdict = await correctLayers(place, catalogue, live.sources.layers, request);
+      if (request.depth !== 'start' || isRefused(verdict.lines)) return verdict;
       const wanted = live.outcomeOf({ layers: verdict.layers });
       const started = await tryRoles(place, catalogue, [wanted, live.outcome], around);
       return { ...verdict, lines: [...verdict.lines, ...started] };
     });
   } catch (error) {
-    const line = { means: 'files', outcome: 'skipped', text: `nothing can be tried: ${reasonOf(error)}` } as const;
-    return { layers: { ...live.sources.layers, ...question.asked }, lines: [line], corrected: {}, isUntried: true };
+    const line = { means: 'files', outcome: 'skipped', text: `could not run the test: ${reasonOf(error)}` } as const;
+    return { layers: { ...live.sources.layers, ...request.asked }, lines: [line], corrected: {}, isUntried: true };
   }
 }
 
@@ -61,7 +64,7 @@ async function correctLayers(
   place: TrialPlace,
   catalogue: Catalogue | undefined,
   inUse: Layers,
-  { asked, depth }: Question,
+  { asked, depth }: TrialRequest,
 ): Promise<Verdict> {
   const layers = { ...inUse };
   const corrected: Verdict['corrected'] = {};
@@ -87,23 +90,27 @@ async function correctLayers(
 }
 
 function catalogueLines(catalogue: Catalogue | undefined, found: readonly TrialLine[]): readonly TrialLine[] {
-  if (catalogue === undefined) return [{ means: 'catalogue', outcome: 'skipped', text: 'no server was asked' }];
+  if (catalogue === undefined)
+    return [{ means: 'catalogue', outcome: 'skipped', text: 'no running server was queried' }];
   return found.some(({ means }) => means === 'catalogue') ? [] : [{ means: 'catalogue', outcome: 'passed', text: '' }];
 }
 
-/** Of the parameters that the agent controls. A new wal_level that is none does not fall back to a lower one than is in use. */
+/**
+ * Checks the parameters that the agent controls. A new, invalid wal_level is rejected, since its fallback could be lower than
+ * the level in use.
+ */
 function ruleLines(layer: SettingMap, which: keyof Layers, inUse: SettingMap): readonly TrialLine[] {
   const parameters = mapOf(layer['parameters']);
-  const nobody = { listenAddresses: '', port: 0, clusterName: '', majorVersion: 0 };
+  const placeholder = { listenAddresses: '', port: 0, clusterName: '', majorVersion: 0 };
   const { problems } =
     which === 'shared'
-      ? serverParameters({}, { parameters }, nobody)
-      : serverParameters(parameters, { parameters: {} }, nobody);
+      ? serverParameters({}, { parameters }, placeholder)
+      : serverParameters(parameters, { parameters: {} }, placeholder);
   const ofAll = problems.map(({ path, value, reason }): TrialLine => {
     const name = path.at(-1) ?? '';
     const isFatal = name === 'wal_level' && value !== mapOf(inUse['parameters'])[name];
     const why = isFatal
-      ? 'must be replica or logical: PostgreSQL does not start with less while there are WAL senders'
+      ? 'must be replica or logical: PostgreSQL does not start with a lower level while max_wal_senders is above 0'
       : reason;
     return {
       means: 'rules',
@@ -116,12 +123,12 @@ function ruleLines(layer: SettingMap, which: keyof Layers, inUse: SettingMap): r
     .map((name): TrialLine => ({
       means: 'rules',
       outcome: 'corrected',
-      text: `${name}: must not differ by role; left out`,
+      text: `${name}: must not differ by role; ignored`,
     }));
   return [...ofAll, ...ofRoles];
 }
 
-/** Every role, since a failover leaves no time to try. */
+/** Tests every role, because a failover leaves no time for a test. */
 async function tryRoles(
   place: TrialPlace,
   catalogue: Catalogue | undefined,

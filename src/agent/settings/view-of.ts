@@ -1,6 +1,6 @@
 /**
- * One object for good, whose fields are always those of what `make` returns; that is made anew when one of `sources` is another
- * than before. `make` must name every field every time.
+ * Returns a stable object whose fields always reflect the result of `make`, which runs again when one of `sources` changes.
+ * `make` must return the same keys every time.
  */
 export function viewOf<T extends object>(sources: () => readonly unknown[], make: () => T): T {
   let last = { sources: sources(), value: make() };

@@ -1,5 +1,5 @@
-// Runs the agent as a child and starts it again when it crashes, soon enough to be back within its leader lease. It knows
-// nothing of the cluster: PostgreSQL, its guard and the lease are found by the agent that comes next.
+// Runs the agent as a child, and restarts it after a crash within its leader lease. The supervisor knows nothing about the
+// cluster: the new agent finds PostgreSQL, the guard and the lease by itself.
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,25 +9,28 @@ import { restartDelayMs, steadyMs } from './restart-delay.ts';
 export interface Supervision {
   /** The agent's program and its arguments. */
   readonly command: readonly [string, ...string[]];
-  /** Where the signals that we get are told. */
+  /** Emits the signals that this process receives. */
   readonly signals: Pick<EventEmitter, 'on'>;
-  readonly say: (text: string) => void;
+  readonly warn: (text: string) => void;
 }
 
-/** How a process ended: by itself, by a signal, or before it began. */
+/** How a process ended: with an exit code, by a signal, or without having started. */
 type End =
   | { readonly kind: 'code'; readonly code: number }
   | { readonly kind: 'signal'; readonly signal: string }
   | { readonly kind: 'unstarted'; readonly why: string };
 
-/** Stopped in order, or refused to start: what was wrong then will be wrong again. */
+/** A clean stop or a refused start. A restart would be refused again. */
 const finalCodes: readonly number[] = [0, 1];
 const exitBroken = 70;
 const passedSignals = ['SIGHUP', 'SIGUSR2'] as const;
 const stopSignals = ['SIGTERM', 'SIGINT'] as const;
 
-/** The exit code: that of the last agent, 70 where it has none. Signals are the agent's; one that stops also ends the wait for the next. */
-export async function supervise({ command, signals, say }: Supervision): Promise<number> {
+/**
+ * Returns the exit code of the last agent, or 70 if it has none. Signals are forwarded; a stop signal also cancels a pending
+ * restart.
+ */
+export async function supervise({ command, signals, warn }: Supervision): Promise<number> {
   const stopping = new AbortController();
   let agent: ChildProcess | undefined;
   const onStop = (signal: NodeJS.Signals): void => {
@@ -46,10 +49,10 @@ export async function supervise({ command, signals, say }: Supervision): Promise
     if (isUpgrade(end)) continue;
     crashes = performance.now() - startedMs >= steadyMs ? 1 : crashes + 1;
     const delayMs = restartDelayMs(crashes);
-    say(`The agent ${textOf(end)}: starting it again${delayMs === 0 ? '' : ` in ${delayMs} ms`}`);
+    warn(`the agent ${textOf(end)}; restarting it${delayMs === 0 ? '' : ` in ${delayMs} ms`}`);
     await sleep(delayMs, undefined, { signal: stopping.signal }).catch(() => undefined);
     if (!stopping.signal.aborted) continue;
-    say('Asked to stop while no agent runs: if PostgreSQL does, its guard ends it once the leader lease is over');
+    warn('stopping while no agent is running; the guard will kill a running primary when its leader lease expires');
     return exitBroken;
   }
 }
@@ -58,7 +61,7 @@ function isUpgrade(end: End): boolean {
   return end.kind === 'code' && end.code === EXIT_UPGRADE;
 }
 
-/** In a session of its own: what a terminal sends to all that it started reaches the agent once, from us. */
+/** Uses a new session, so that a signal from the terminal reaches the agent only once, through the supervisor. */
 function startAgent([program, ...args]: Supervision['command']): ChildProcess {
   return spawn(program, args, { detached: true, stdio: ['ignore', 'inherit', 'inherit'] });
 }
@@ -72,13 +75,13 @@ function endOf(agent: ChildProcess): Promise<End> {
   });
 }
 
-/** An agent that the signal reached before it listened has nothing to stop yet. */
+/** An agent that was killed before it installed its signal handlers had nothing to stop, so that is a clean exit. */
 function codeWhenStopped(end: End, sent: unknown): number {
   if (end.kind === 'code') return end.code;
   return end.kind === 'signal' && end.signal === sent ? 0 : exitBroken;
 }
 
 function textOf(end: End): string {
-  if (end.kind === 'code') return `ended with exit code ${end.code}`;
-  return end.kind === 'signal' ? `was ended by ${end.signal}` : `could not be started (${end.why})`;
+  if (end.kind === 'code') return `exited with code ${end.code}`;
+  return end.kind === 'signal' ? `was terminated by ${end.signal}` : `could not be started (${end.why})`;
 }

@@ -5,7 +5,7 @@ import type { WatchdogIoctl } from './native-ioctl.ts';
 
 export interface WatchdogDevice {
   readonly device: string;
-  /** testing: a file or FIFO that is written what a device would be told. */
+  /** `testing` writes the commands to a file or FIFO instead of a device. */
   readonly driver: 'default' | 'testing';
 }
 
@@ -16,9 +16,9 @@ interface Open extends WatchdogDevice {
 }
 
 export interface DeviceWatchdogParts {
-  /** As configured now. */
+  /** The device in the current configuration. */
   readonly wanted: () => WatchdogDevice;
-  /** Why there is none is the other answer. */
+  /** Resolves with the reason if ioctl is unavailable. */
   readonly ioctl: () => Promise<WatchdogIoctl | string>;
   readonly note: (text: string) => void;
 }
@@ -41,7 +41,7 @@ export class DeviceWatchdog implements Watchdog {
   state(): WatchdogState {
     const { device } = this.#parts.wanted();
     const open = this.#open;
-    // Also where another one is wanted now: only what is told as armed is kept alive, and put away.
+    // Report the open device even if another is now configured: only an armed device gets keepalives and is disarmed.
     if (open !== undefined) return { kind: 'armed', timeoutS: open.timeoutS };
     if (this.#refused !== undefined && performance.now() - this.#refused.atMs < TRY_AGAIN_MS)
       return this.#refused.state;
@@ -54,7 +54,7 @@ export class DeviceWatchdog implements Watchdog {
     const ioctl = wanted.driver === 'testing' ? undefined : await this.#parts.ioctl();
     if (typeof ioctl === 'string') return this.#refuse(ioctl);
     try {
-      this.#open = told(this.#open?.fd ?? openDevice(wanted), wanted, timeoutS, ioctl);
+      this.#open = setTimeoutOn(this.#open?.fd ?? openDevice(wanted), wanted, timeoutS, ioctl);
     } catch (error) {
       if (BUSY_CODES.has(reason(error))) {
         const why = `${wanted.device} is in use by another process (${reason(error)}); stop that process, and it is armed automatically`;
@@ -65,13 +65,13 @@ export class DeviceWatchdog implements Watchdog {
     return this.#settle(this.#open, timeoutS);
   }
 
-  /** A device that has made more of the timeout than it was told protects nobody. */
+  /** A device that chose a longer timeout than requested would reset the machine too late. */
   #settle({ device, canDisarm, timeoutS: actualS }: Open, wantedS: number): WatchdogState {
     if (!(actualS >= 1 && actualS <= wantedS)) {
       this.disarm();
       return this.#refuse(`${device} cannot be set to ${wantedS} s`);
     }
-    if (!canDisarm) this.#parts.note(`${device} cannot be disarmed: when it is let go, it resets the machine`);
+    if (!canDisarm) this.#parts.note(`${device} cannot be disarmed: closing it will reset the machine`);
     this.#refused = undefined;
     this.keepAlive();
     return this.state();
@@ -84,13 +84,14 @@ export class DeviceWatchdog implements Watchdog {
   disarm(): WatchdogState {
     const open = this.#open;
     if (open === undefined) return { kind: 'idle' };
-    if (!open.canDisarm) this.#parts.note(`${open.device} is let go without being disarmed; it will reset the machine`);
+    if (!open.canDisarm)
+      this.#parts.note(`${open.device} was closed without being disarmed; it will reset the machine`);
     this.#write(open.canDisarm ? 'V' : '1');
     this.#open = undefined;
     try {
       closeSync(open.fd);
     } catch (error) {
-      this.#parts.note(`${open.device} was not closed: ${reason(error)}`);
+      this.#parts.note(`could not close ${open.device}: ${reason(error)}`);
     }
     return this.state();
   }
@@ -113,12 +114,12 @@ export class DeviceWatchdog implements Watchdog {
 }
 
 function openDevice({ device, driver }: WatchdogDevice): number {
-  // A FIFO without a reader would keep a writer waiting, and the agent with it.
+  // Opening a FIFO write-only would wait for a reader, and block the agent.
   const mode = driver === 'testing' ? constants.O_RDWR | constants.O_APPEND : constants.O_WRONLY;
   return openSync(device, mode | constants.O_NONBLOCK);
 }
 
-function told(fd: number, wanted: WatchdogDevice, timeoutS: number, ioctl: WatchdogIoctl | undefined): Open {
+function setTimeoutOn(fd: number, wanted: WatchdogDevice, timeoutS: number, ioctl: WatchdogIoctl | undefined): Open {
   if (ioctl === undefined) {
     writeSync(fd, `Ctimeout=${timeoutS}\n`);
     return { ...wanted, fd, timeoutS, canDisarm: true };

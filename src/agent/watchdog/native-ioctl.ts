@@ -1,14 +1,14 @@
-// Calls into the C library: Node.js has no ioctl. Without a device everything works without it.
+// Calls the C library, because Node.js has no ioctl. It is needed only for a watchdog device.
 import type { LibraryHandle } from 'koffi';
 
 export interface WatchdogIoctl {
   /** The device can be closed without resetting the machine (the "magic close"). */
   canDisarm(fd: number): boolean;
-  /** Sets the timeout in seconds, and tells what the device has made of it; undefined: it refused. */
+  /** Sets the timeout in seconds. Returns the value that the device chose, or undefined if it refused. */
   setTimeout(fd: number, timeoutS: number): number | undefined;
 }
 
-/** linux/watchdog.h. Most processors number ioctls alike; those that do not are not served. */
+/** From linux/watchdog.h. Most architectures share these numbers; the others are not supported. */
 const GET_SUPPORT = 0x80285700;
 const SET_TIMEOUT = 0xc0045706;
 const GET_TIMEOUT = 0x80045707;
@@ -18,7 +18,7 @@ const ARCHITECTURES: readonly string[] = ['x64', 'ia32', 'arm64', 'arm', 'riscv6
 
 type Call = (fd: number, request: number, argument: Buffer) => number;
 
-/** Why there is no ioctl here is the other answer. */
+/** Resolves with the reason if ioctl is unavailable. */
 export async function loadIoctl(): Promise<WatchdogIoctl | string> {
   if (process.platform !== 'linux') return 'watchdog devices are supported on Linux only';
   if (!ARCHITECTURES.includes(process.arch)) return `watchdog devices are not supported on ${process.arch}`;
@@ -28,7 +28,7 @@ export async function loadIoctl(): Promise<WatchdogIoctl | string> {
     return ioctlBy(library.func('int ioctl(int fd, unsigned long request, void *argument)') as Call);
   } catch (error) {
     const why = error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error);
-    return `the optional package koffi, which speaks to watchdog devices, cannot be used: ${why}`;
+    return `the optional package koffi, which is needed for watchdog devices, could not be loaded: ${why}`;
   }
 }
 

@@ -1,10 +1,11 @@
-// Who may ask: by address, by certificate, by password, in the order of the contract.
+// Access control. Checks the address, the certificate and then the password, in Patroni's order.
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
+import { API_ERRORS } from '../../errors/api.ts';
 import type { RuntimeApi } from '../../ports/runtime-api.ts';
 import { refusal } from '../security/access.ts';
 import { Allowlist } from '../security/allowlist.ts';
-import { type Answer, text } from './answer.ts';
+import { type Answer, errorText } from './answer.ts';
 import type { ApiSettings } from '../api-settings.ts';
 import type { Endpoint } from '../endpoint.ts';
 
@@ -18,26 +19,26 @@ export class Admission {
     this.#settings = settings;
   }
 
-  /** For what changes something. undefined: the request may go on. */
+  /** Checks a modifying request. Returns the refusal, or undefined if the request is allowed. */
   async refusal({ socket, headers }: IncomingMessage, endpoint: Endpoint): Promise<Answer | undefined> {
     const { tls, authentication } = this.#settings();
     const allowed = this.#allowed(endpoint);
     if (allowed !== undefined && !(await this.#allowlist.has(allowed, socket.remoteAddress)))
-      return text(403, 'Access is denied');
-    // Node.js 20 calls a resumed session authorized even where no certificate was ever shown.
+      return errorText(403, API_ERRORS.accessDenied());
+    // Node.js 20 reports a resumed session as authorized even if the client never sent a certificate.
     const isKnown = socket instanceof TLSSocket && socket.authorized && 'raw' in socket.getPeerCertificate();
-    if ((tls?.verifyClient ?? 'none') !== 'none' && !isKnown) return text(403, 'client certificate required');
+    if ((tls?.verifyClient ?? 'none') !== 'none' && !isKnown) return errorText(403, API_ERRORS.certificateRequired());
     return refusal(authentication, headers.authorization);
   }
 
-  /** undefined: everybody. */
+  /** Undefined if all addresses are allowed. */
   #allowed({ isForMembers }: Endpoint): readonly string[] | undefined {
     const { allowlist, allowsMembers } = this.#settings();
     if (isForMembers === true) return allowlist && [...allowlist, ...this.#memberHosts()];
     return allowsMembers === true ? [...(allowlist ?? []), ...this.#memberHosts()] : allowlist;
   }
 
-  /** While the store is away, an agent that has just started knows only whom it has promised something. */
+  /** While etcd is unreachable, a newly started agent knows only the leader that holds its failsafe grant. */
   #memberHosts(): readonly string[] {
     const { lastCluster, observation } = this.#runtimeApi.snapshot() ?? {};
     const granted = observation?.grant.kind === 'given' ? [observation.grant.connUrl] : [];

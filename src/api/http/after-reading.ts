@@ -1,6 +1,6 @@
 /**
- * A timer that does not come before what has arrived by then was read. A process that was kept from running finds its timers due
- * before it looks at its connections: an answer that came in time would be taken for none. Returns what cancels it.
+ * A timer that fires only after pending socket input has been read. After a stall, Node.js runs expired timers before it polls
+ * sockets, so a response that arrived in time would look like a timeout. Returns a function that cancels the timer.
  */
 export function afterReading(delayMs: number, fire: () => void): () => void {
   let reading: NodeJS.Immediate | undefined;
@@ -13,7 +13,7 @@ export function afterReading(delayMs: number, fire: () => void): () => void {
   };
 }
 
-/** Aborted after this time, but not before what has arrived by then was read. */
+/** Like `AbortSignal.timeout`, but pending socket input is read first. */
 export function patienceOf(delayMs: number): AbortSignal {
   const ending = new AbortController();
   afterReading(delayMs, () => ending.abort());

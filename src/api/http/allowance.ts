@@ -1,4 +1,4 @@
-/** So many at once, and then one every so often. */
+/** A rate limiter: allows an initial burst, then one event per interval. */
 export class Allowance {
   readonly #burst: number;
   readonly #everyMs: number;
@@ -10,7 +10,7 @@ export class Allowance {
     this.#everyMs = everyMs;
   }
 
-  /** undefined: not now. Else how many were denied since the last one. */
+  /** Undefined if the limit is reached. Otherwise the number of events denied since the last allowed one. */
   take(nowMs: number): number | undefined {
     if (this.#paidUntilMs > nowMs + (this.#burst - 1) * this.#everyMs) {
       this.#denied += 1;

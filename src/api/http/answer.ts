@@ -1,19 +1,22 @@
 import { STATUS_CODES } from 'node:http';
+import type { ErrorCode, Problem } from '../../errors/problem.ts';
 import { spacedJson } from '../../core/layout/compact-json.ts';
 
-/** Where the lines of a stream go. */
+/** Receives the lines of a streaming response. */
 export interface LineSink {
-  /** May drop it, where the other side does not take what it was sent. */
+  /** May drop the line if the client is not reading. */
   write(line: string): void;
   end(): void;
 }
 
-/** What goes back to a client. `body` undefined: only the status line counts. */
+/** An HTTP response. Without `body`, only the status is sent. */
 export interface Answer {
   readonly status: number;
   readonly contentType?: string;
   readonly body?: string;
-  /** Begins to write lines and returns how to stop that, or what to answer instead. `body` is not sent then. */
+  /** Sent in the X-Kornak-Error-Code header. */
+  readonly code?: ErrorCode;
+  /** Starts streaming in place of `body`. Returns a function that stops it, or a response to send instead. */
   readonly stream?: (lines: LineSink) => (() => void) | Answer;
   readonly headers?: Readonly<Record<string, string>>;
 }
@@ -22,28 +25,33 @@ export function json(status: number, value: unknown): Answer {
   return { status, contentType: 'application/json', body: spacedJson(value) };
 }
 
-/** Plain text under the type that clients of the contract know. */
+/** Plain text, labeled text/html as Patroni does. */
 export function text(status: number, body: string): Answer {
   return { status, contentType: 'text/html', body };
+}
+
+/** A plain-text error. The body is only the message, because Patroni's clients compare it. */
+export function errorText(status: number, { code, message }: Problem): Answer {
+  return { ...text(status, message), code };
 }
 
 export function bare(isGood: boolean): Answer {
   return { status: isGood ? 200 : 503 };
 }
 
-/** For requests that no handler answers, or whose key in the store is missing. Clients look at the explanation. */
-export function page(status: number, explanation: string): Answer {
+/** An HTML error page, used where Patroni sends one. Its clients search it for the explanation. */
+export function page(status: number, { code, message }: Problem): Answer {
   const title = `${status} ${STATUS_CODES[status] ?? ''}`.trim();
   const body = [
     '<!DOCTYPE html>',
     `<html lang="en"><head><meta charset="utf-8"><title>${title}</title></head>`,
     `<body><h1>${title}</h1>`,
     `<p>Error code: ${status}</p>`,
-    `<p>Error code explanation: ${escaped(explanation)}.</p>`,
+    `<p>Error code explanation: ${escaped(message)}.</p>`,
     '</body></html>',
     '',
   ].join('\n');
-  return { status, contentType: 'text/html;charset=utf-8', body };
+  return { status, contentType: 'text/html;charset=utf-8', body, code };
 }
 
 function escaped(value: string): string {

@@ -1,9 +1,10 @@
-// Room for who comes next. Turning newcomers away would let a few hundred silent sockets hide a primary from its load balancer.
+// Limits connections by evicting old ones. If new ones were refused instead, a few hundred idle sockets could hide a primary
+// from its load balancer.
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
 const CONNECTIONS_MAX = 200;
-/** One packet holds thousands of requests: answered in a row, they would keep the loop from its lease. */
+/** One packet can hold thousands of pipelined requests. Serving them all in a row would delay the lease renewal. */
 const PIPELINED_MAX = 4;
 
 interface Connection {
@@ -13,7 +14,7 @@ interface Connection {
 }
 
 export class Connections {
-  /** Who has not asked for longest comes first. */
+  /** Ordered by last request, oldest first. */
   readonly #all = new Map<string, Connection>();
 
   add(socket: Socket): void {
@@ -24,7 +25,7 @@ export class Connections {
     if (this.#all.size > CONNECTIONS_MAX) this.#makeRoom();
   }
 
-  /** False: the connection is ended, and this is not to be answered. */
+  /** Returns false if the connection was closed, and the request must not be served. */
   begin(response: ServerResponse): boolean {
     const { socket } = response.req;
     const key = keyOf(socket);
@@ -44,7 +45,7 @@ export class Connections {
     for (const { socket } of this.#all.values()) socket.destroy();
   }
 
-  /** At the cost of the address that has most, and of its connections the oldest that does not wait for us. */
+  /** Picks the address with the most connections, and closes its oldest one that is not waiting for a response. */
   #makeRoom(): void {
     const counts = new Map<string | undefined, number>();
     for (const { address } of this.#all.values()) counts.set(address, (counts.get(address) ?? 0) + 1);
@@ -56,7 +57,7 @@ export class Connections {
   }
 }
 
-/** Node parses what it has read even of a destroyed socket, and has no public way to stop that. A test holds this one. */
+/** Node.js keeps parsing buffered input after a socket is destroyed, and has no public way to stop it. A test covers this. */
 function cutOff(socket: Socket): void {
   if ('parser' in socket && socket.parser instanceof Object) Object.assign(socket.parser, { onIncoming: () => -1 });
   socket.destroy();
@@ -66,7 +67,7 @@ function isOwed({ req, writableEnded }: ServerResponse): boolean {
   return req.complete && !writableEnded;
 }
 
-/** With TLS a request has another object for its socket than the listener saw. */
+/** With TLS, a request's socket is a different object from the one that the listener accepted. */
 function keyOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
 }

@@ -1,10 +1,11 @@
-// An answer without an end: lines, until one of the two sides has had enough. Who does not take them gets only the newest, then none.
+// Streams lines until either side closes. A slow reader gets only the newest line, and a stuck one is disconnected.
 import type { ServerResponse } from 'node:http';
-import type { Answer, LineSink } from './answer.ts';
+import { API_ERRORS } from '../../errors/api.ts';
+import { type Answer, errorText, type LineSink } from './answer.ts';
 
-/** Who takes nothing for so long is gone. */
+/** A client that reads nothing for this long is disconnected. */
 const STUCK_MS = 10_000;
-/** Streams at a time: far more than a cluster has members, and far fewer than the listener takes connections. */
+/** Far more than a cluster has members, and far fewer than the connection limit. */
 const STREAMS_MAX = 64;
 
 export class LineStreams {
@@ -15,12 +16,12 @@ export class LineStreams {
     this.stuckMs = stuckMs;
   }
 
-  /** What to answer instead; undefined: the stream is under way. */
+  /** Returns a response to send instead, or undefined if the stream has started. */
   begin(response: ServerResponse, { status, contentType, stream, headers }: Answer): Answer | undefined {
     if (stream === undefined) return undefined;
-    // Behind another answer, or on a connection that is gone, its end would never be told.
+    // A response that is pipelined behind another, or whose socket is closed, would never emit `close`.
     if (this.open >= STREAMS_MAX || response.socket?.destroyed !== false)
-      return { status: 503, contentType: 'text/html', body: 'too many streams' };
+      return errorText(503, API_ERRORS.tooManyStreams());
     const lines = new Lines(response, this.stuckMs);
     const stop = stream(lines);
     if (typeof stop !== 'function') return stop;
@@ -38,12 +39,12 @@ export class LineStreams {
   }
 }
 
-/** One line is on its way at a time, and one waits: the newest, as an older one would only be older when it comes. */
+/** Writes one line at a time, and keeps only the newest of the lines that wait. */
 class Lines implements LineSink {
   private readonly response: ServerResponse;
   private readonly stuckMs: number;
   private isBegun = false;
-  private isOnItsWay = false;
+  private isWriting = false;
   private next: string | undefined;
   private timer: NodeJS.Timeout | undefined;
 
@@ -73,13 +74,13 @@ class Lines implements LineSink {
 
   private send(): void {
     const { next, response } = this;
-    if (!this.isBegun || this.isOnItsWay || next === undefined) return;
+    if (!this.isBegun || this.isWriting || next === undefined) return;
     if (response.writableEnded || response.destroyed) return;
     this.next = undefined;
-    this.isOnItsWay = true;
+    this.isWriting = true;
     this.giveUpLater();
     response.write(next, () => {
-      this.isOnItsWay = false;
+      this.isWriting = false;
       clearTimeout(this.timer);
       this.send();
     });

@@ -1,13 +1,15 @@
-// The socket that the REST API listens on, with TLS or without. It is changed under way, and stays as it was where that fails.
+// The listening socket of the REST API, with or without TLS. If a change of settings fails, the old ones stay in effect.
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { SecureContextOptions } from 'node:tls';
+import { API_ERRORS } from '../../errors/api.ts';
+import { problemFields } from '../../errors/problem.ts';
 import type { Log } from '../../ports/log.ts';
 import { type ApiSettings, tlsMaterial } from '../api-settings.ts';
 import { Connections } from './connections.ts';
 
-/** For a request to arrive, and for its answer to be taken. */
+/** Timeout for receiving a request, and for sending its response. */
 export const TRANSFER_MS = 10_000;
 const TCP_KEEPALIVE_MS = 3_000;
 const LIMITS = {
@@ -15,7 +17,7 @@ const LIMITS = {
   requestTimeout: TRANSFER_MS,
   keepAliveTimeout: 5_000,
   connectionsCheckingInterval: 1_000,
-  // Load balancers leave it out.
+  // Load balancers omit the Host header.
   requireHostHeader: false,
   maxHeaderSize: 16 * 1024,
 };
@@ -37,7 +39,7 @@ export class Listener {
     this.#log = log;
   }
 
-  /** Answers under way go on, heartbeats among them. Rejects with the error of the system. */
+  /** Running responses continue, including heartbeat streams. Rejects with the system error. */
   async listen(settings: ApiSettings): Promise<void> {
     const material = settings.tls && (await tlsMaterial(settings.tls));
     const before = this.#bound;
@@ -79,23 +81,26 @@ export class Listener {
     const server = material === undefined ? createServer(LIMITS) : createTlsServer({ ...LIMITS, ...tls, ...material });
     const serve: RequestListener = (request, response) => {
       if (!this.#connections.begin(response)) return;
-      // A connection that was let in by earlier rules ends with its answer.
+      // A connection that was accepted under earlier settings is closed after this response.
       if (server !== this.#bound?.server) response.setHeader('Connection', 'close');
       this.#serve(request, response);
     };
-    // What Node answers by itself is under no limit of ours.
+    // Handle Expect headers too: the automatic replies of Node.js would bypass the pipelining limit.
     server.on('request', serve).on('checkExpectation', serve);
     server.on('connection', (socket: Socket) => {
       socket.setKeepAlive(true, TCP_KEEPALIVE_MS);
       this.#connections.add(socket);
     });
     await listening(server, settings);
-    server.on('error', (error) => this.#log.log('ERROR', 'the API listener failed', { why: error.message }));
+    server.on('error', (error) => {
+      const problem = API_ERRORS.listenerFailed({ detail: error.message });
+      this.#log.log('ERROR', problem.message, problemFields(problem));
+    });
     this.#bound = { server, settings, material };
   }
 }
 
-/** What a listener cannot change without beginning anew. */
+/** The settings that cannot change without a new socket. */
 function socketOf({ listen, tls, requestQueueSize }: ApiSettings): string {
   return JSON.stringify([listen, tls && (tls.verifyClient ?? 'none'), requestQueueSize]);
 }

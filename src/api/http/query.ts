@@ -1,9 +1,9 @@
 import { integerFromText } from '../../core/settings/quantity.ts';
 import type { Tags } from '../../core/model/cluster.ts';
 
-/** What a health check may be asked besides its path. */
+/** The query parameters of a health check. */
 export interface Query {
-  /** First value of each parameter that is not empty. */
+  /** The first non-empty value of each parameter. */
   readonly values: ReadonlyMap<string, string>;
 }
 
@@ -15,14 +15,14 @@ export function queryFrom(text: string): Query {
   return { values };
 }
 
-/** `lag=10MB` in bytes; undefined where there is none or it means nothing. */
+/** `lag=10MB` in bytes. Undefined if it is missing or invalid. */
 export function lagLimit({ values }: Query): bigint | undefined {
   const written = values.get('lag');
   const bytes = written === undefined ? undefined : integerFromText(written, 'B');
   return bytes === undefined || !Number.isSafeInteger(bytes) ? undefined : BigInt(bytes);
 }
 
-/** Each `tag_NAME=VALUE` must be a tag of this member. Texts compare exactly, everything else as lower-case text. */
+/** Each `tag_NAME=VALUE` must match a tag. Strings are compared exactly, other values as lower-case JSON. */
 export function tagsMatch({ values }: Query, tags: Tags): boolean {
   return [...values].every(([name, wanted]) => {
     if (!name.startsWith('tag_')) return true;

@@ -1,5 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { isRecord } from '../../core/model/json-record.ts';
+import { API_ERRORS } from '../../errors/api.ts';
+import type { Problem } from '../../errors/problem.ts';
 import { type Answer, page } from './answer.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
@@ -10,21 +12,19 @@ export type ReadBody =
 const BYTES_MAX = 1024 * 1024;
 const DEPTH_MAX = 32;
 
-/** The request's content as a JSON object, whatever its content type says; `mayBeEmpty`: one without members will do. */
+/** Reads the body as a JSON object, regardless of its content type. `mayBeEmpty` allows `{}`. */
 export async function readBody(request: IncomingMessage, mayBeEmpty: boolean): Promise<ReadBody> {
   const length = request.headers['content-length'];
-  if (length === undefined) return refused(411, 'Content-Length is required');
-  if (Number(length) > BYTES_MAX) return refused(413, `The body may have ${BYTES_MAX} bytes at most`);
+  if (length === undefined) return refused(411, API_ERRORS.lengthRequired());
+  if (Number(length) > BYTES_MAX) return refused(413, API_ERRORS.bodyTooLarge({ bytes: BYTES_MAX }));
   const bytes = await readBytes(request);
-  if (bytes === undefined) return refused(400, 'The body ended too soon');
+  if (bytes === undefined) return refused(400, API_ERRORS.bodyIncomplete());
   const value = objectFrom(bytes.toString('utf8'), mayBeEmpty);
-  if (isDeeper(value, DEPTH_MAX)) return refused(400, `The body may be nested ${DEPTH_MAX} deep at most`);
-  return value === undefined
-    ? refused(400, 'The body must be a JSON object that is not empty')
-    : { kind: 'body', value };
+  if (isDeeper(value, DEPTH_MAX)) return refused(400, API_ERRORS.bodyTooDeep({ depth: DEPTH_MAX }));
+  return value === undefined ? refused(400, API_ERRORS.bodyNotObject()) : { kind: 'body', value };
 }
 
-/** undefined: the client went away. Node sees to it that no more arrives than was announced. */
+/** Undefined if the client disconnected. Node.js never delivers more than Content-Length. */
 async function readBytes(request: IncomingMessage): Promise<Buffer | undefined> {
   const chunks: Buffer[] = [];
   try {
@@ -49,6 +49,6 @@ function isDeeper(value: unknown, depth: number): boolean {
   return depth === 0 || Object.values(value).some((inner) => isDeeper(inner, depth - 1));
 }
 
-function refused(status: number, explanation: string): ReadBody {
-  return { kind: 'refused', answer: page(status, explanation) };
+function refused(status: number, problem: Problem): ReadBody {
+  return { kind: 'refused', answer: page(status, problem) };
 }

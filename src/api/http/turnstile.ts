@@ -1,16 +1,16 @@
 const OF_ADDRESS_MAX = 64;
 const ADDRESSES_MAX = 64;
-/** So that what passes takes a third of the time at most. */
+/** Limits the queued work to a third of the event loop's time. */
 const REST_FACTOR = 2;
 const REST_MAX_MS = 100;
 
-/** For long answers that anybody may ask for: one at a time, and between two of them health checks and the loop have their turn. */
+/** Runs expensive requests one at a time, and pauses between them for health checks and the HA loop. */
 export class Turnstile {
-  /** Addresses take turns. */
+  /** One queue per client address, served round-robin. */
   readonly #waiting = new Map<string, readonly (() => void)[]>();
   #isTurning = false;
 
-  /** False: too many wait. */
+  /** Resolves when it is the caller's turn, or with false if the queue is full. */
   pass(address = ''): Promise<boolean> {
     const before = this.#waiting.get(address) ?? [];
     if (before.length >= OF_ADDRESS_MAX || this.#waiting.size >= ADDRESSES_MAX) return Promise.resolve(false);

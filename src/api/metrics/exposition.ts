@@ -14,11 +14,11 @@ export interface Metric<From> {
   readonly type: 'gauge' | 'counter' | 'histogram';
   readonly help: string;
   readonly comment?: string;
-  /** undefined: left out. */
+  /** Undefined omits the metric. */
   readonly read: (from: From) => Value | readonly Sample[] | undefined;
 }
 
-/** Makes the metrics of one type and one prefix. */
+/** Returns a constructor for metrics of one type and prefix. */
 export function metricsOf<From>(prefix: string, type: Metric<From>['type']) {
   return (name: string, help: string, read: Metric<From>['read']): Metric<From> => ({
     name: `${prefix}_${name}`,

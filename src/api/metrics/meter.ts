@@ -40,7 +40,7 @@ class Durations {
   }
 }
 
-/** What has been counted since the agent began. Every label is of a closed set: no client adds to it. */
+/** Counters since the agent started. All labels come from fixed sets, so clients cannot add series. */
 export class Meter {
   readonly decisions = new Counts();
   readonly events = new Counts();

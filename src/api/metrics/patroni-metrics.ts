@@ -1,4 +1,4 @@
-// The metrics that dashboards and alert rules made for Patroni look for: names, types and order are the contract's.
+// The metrics that Patroni dashboards and alerts use. Names, types and order match Patroni.
 import type { StandbyStatus } from '../../core/model/local-postgres.ts';
 import { failoverPriority } from '../../core/model/tags.ts';
 import type { Situation } from '../status/situation.ts';
@@ -7,7 +7,7 @@ import { type Metric, metricsOf } from './exposition.ts';
 const gauge = metricsOf<Situation>('patroni', 'gauge');
 const counter = metricsOf<Situation>('patroni', 'counter');
 
-/** In the order of their numbers. */
+/** The position of each state is its metric value. */
 const STATES = {
   initdb: 'initializing new cluster',
   initdb_failed: 'initdb failed',
@@ -27,44 +27,60 @@ const STATES = {
 };
 
 export const PATRONI_METRICS: readonly Metric<Situation>[] = [
-  gauge('version', 'Version of Patroni whose contract is kept, two digits a part.', ({ observation }) =>
+  gauge('version', 'Compatible Patroni version, with two digits for each part.', ({ observation }) =>
     observation.self.version
       .split('.')
       .map((part) => part.padStart(2, '0'))
       .join(''),
   ),
-  gauge('postgres_running', '1 while PostgreSQL runs and answers.', ({ state }) => state === 'running'),
+  gauge('postgres_running', '1 if PostgreSQL is running and answers queries.', ({ state }) => state === 'running'),
   gauge('postmaster_start_time', 'When PostgreSQL started, in epoch seconds.', ({ sql }) => epochS(sql?.startedAt)),
   gauge('primary', '1 on a primary.', ({ role }) => role === 'primary'),
-  counter('xlog_location', 'How far a primary has flushed WAL.', ({ sql }) =>
+  counter('xlog_location', 'Flushed WAL position of a primary.', ({ sql }) =>
     sql?.kind === 'primary' ? sql.flushLsn : 0,
   ),
   gauge('standby_leader', '1 on the leader of a standby cluster.', ({ role }) => role === 'standby_leader'),
   gauge('replica', '1 on a replica.', ({ role }) => role === 'replica'),
   gauge('sync_standby', '1 on a synchronous standby.', ({ syncStandby }) => syncStandby === 'sync_standby'),
-  gauge('quorum_standby', '1 on a standby of the quorum.', ({ syncStandby }) => syncStandby === 'quorum_standby'),
-  counter('xlog_received_location', 'How far a standby has received WAL.', (it) => standby(it)?.receivedLsn ?? 0),
-  counter('xlog_replayed_location', 'How far a standby has replayed WAL.', (it) => standby(it)?.replayedLsn ?? 0),
-  gauge('xlog_replayed_timestamp', 'The last replayed commit, in epoch seconds.', (it) =>
+  gauge('quorum_standby', '1 on a quorum standby.', ({ syncStandby }) => syncStandby === 'quorum_standby'),
+  counter('xlog_received_location', 'Received WAL position of a standby.', (it) => standby(it)?.receivedLsn ?? 0),
+  counter('xlog_replayed_location', 'Replayed WAL position of a standby.', (it) => standby(it)?.replayedLsn ?? 0),
+  gauge('xlog_replayed_timestamp', 'Commit time of the last replayed transaction, in epoch seconds.', (it) =>
     epochS(standby(it)?.replayedAt),
   ),
   gauge('xlog_paused', '1 while replay is paused.', (it) => standby(it)?.replayPaused === true),
-  gauge('postgres_streaming', '1 while it streams.', (it) => it.sql && it.replicationState === 'streaming'),
+  gauge(
+    'postgres_streaming',
+    '1 if PostgreSQL is streaming WAL.',
+    (it) => it.sql && it.replicationState === 'streaming',
+  ),
   gauge(
     'postgres_in_archive_recovery',
-    '1 while it takes WAL from the archive.',
+    '1 if PostgreSQL is restoring WAL from the archive.',
     (it) => it.sql && it.replicationState === 'in archive recovery',
   ),
-  gauge('postgres_server_version', 'As in server_version_num.', ({ sql }) => sql?.serverVersion ?? 0),
+  gauge(
+    'postgres_server_version',
+    'PostgreSQL version, as in server_version_num.',
+    ({ sql }) => sql?.serverVersion ?? 0,
+  ),
   gauge('cluster_unlocked', '1 while no leader is known.', ({ view }) => view?.leader === undefined),
-  gauge('failsafe_mode_is_active', '1 while promises carry the lead without the store.', (it) => it.isFailsafe),
-  gauge('failsafe_mode_enabled', '1 where failsafe_mode is set.', ({ config }) => config.failsafeMode),
-  gauge('failsafe_member', '1 where /failsafe names this member.', ({ lastView, observation }) =>
+  gauge(
+    'failsafe_mode_is_active',
+    '1 while failsafe mode keeps the primary running without etcd.',
+    (it) => it.isFailsafe,
+  ),
+  gauge('failsafe_mode_enabled', '1 if failsafe_mode is enabled.', ({ config }) => config.failsafeMode),
+  gauge('failsafe_member', '1 if the failsafe key lists this member.', ({ lastView, observation }) =>
     Object.hasOwn(lastView?.failsafe.value ?? {}, observation.self.name),
   ),
   gauge('postgres_timeline', 'Timeline of PostgreSQL.', ({ sql }) => sql?.timeline ?? 0),
-  gauge('dcs_last_seen', 'When the store last answered, in epoch seconds.', (it) => it.storeSeenAtS),
-  gauge('pending_restart', '1 while parameters wait for a restart.', ({ member }) => member?.pendingRestart === true),
+  gauge('dcs_last_seen', 'When etcd last answered, in epoch seconds.', (it) => it.storeSeenAtS),
+  gauge(
+    'pending_restart',
+    '1 if changed parameters require a restart.',
+    ({ member }) => member?.pendingRestart === true,
+  ),
   gauge('is_paused', '1 in maintenance mode.', ({ isPaused }) => isPaused),
   {
     ...gauge('postgres_state', 'State of PostgreSQL; -1 unknown.', (it) => Object.values(STATES).indexOf(it.state)),
@@ -72,7 +88,9 @@ export const PATRONI_METRICS: readonly Metric<Situation>[] = [
       .map((name, index) => `${index}=${name}`)
       .join(', ')}`,
   },
-  gauge('failover_priority', 'By the tags; 0 never leads.', (it) => failoverPriority(it.observation.self.tags)),
+  gauge('failover_priority', 'Failover priority from the tags; 0 means never promoted.', (it) =>
+    failoverPriority(it.observation.self.tags),
+  ),
 ];
 
 function standby({ sql }: Situation): StandbyStatus | undefined {

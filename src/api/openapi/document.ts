@@ -4,24 +4,32 @@ import type { Endpoint } from '../endpoint.ts';
 import { componentSchemas, type JsonSchema, schemaOrReference } from './json-schema.ts';
 import { HEALTH_SHAPE, type Shape, SHAPES } from './shapes.ts';
 
-/** By the names that are in use; src/api/status/health.ts takes more. */
+/** The commonly used names. src/api/status/health.ts accepts more. */
 const CHECKS =
   'primary master read-write leader standby-leader replica read-only health sync quorum async read-only-sync read-only-quorum'.split(
     ' ',
   );
 const TEXT = { type: 'string' };
+const ERROR_HEADERS = { 'X-Kornak-Error-Code': { $ref: '#/components/headers/ErrorCode' } };
 
 function shapeOf({ method, path }: Endpoint): Shape {
   return SHAPES[`${method} ${path}`] ?? HEALTH_SHAPE;
 }
 
-/** Every status that it answers with, short of a defect. */
+/** Every status that the endpoint returns, except for internal errors. */
 export function answersOf(endpoint: Endpoint): Shape['answers'] {
   return {
-    503: 'Not now; the text says why.',
-    ...(endpoint.isUnsafe && { 401: 'No password, or a wrong one.', 403: 'Not from this address or certificate.' }),
-    ...(endpoint.body !== 'none' && { 400: 'The body is wrong.', 411: 'No Content-Length.', 413: 'More than 1 MiB.' }),
-    ...(endpoint.isCostly && { 429: 'Too many such requests wait.' }),
+    503: 'Temporarily unavailable; the body has the reason.',
+    ...(endpoint.isUnsafe && {
+      401: 'The credentials are missing or wrong.',
+      403: 'The address or certificate of the client is not allowed.',
+    }),
+    ...(endpoint.body !== 'none' && {
+      400: 'The body is invalid.',
+      411: 'Content-Length is missing.',
+      413: 'The body exceeds 1 MiB.',
+    }),
+    ...(endpoint.isCostly && { 429: 'Too many expensive requests are waiting.' }),
     ...shapeOf(endpoint).answers,
   };
 }
@@ -48,12 +56,13 @@ export function openApiDocument(version: string): JsonSchema {
         ...line,
       };
   }
+  const headers = { ErrorCode: { description: 'A code from docs/reference/errors.md.', schema: TEXT } };
   const securitySchemes = { basic: { type: 'http', scheme: 'basic' } };
   return {
     openapi: '3.1.0',
     info: { title: 'Kornak', version },
     paths,
-    components: { schemas: componentSchemas(), securitySchemes },
+    components: { schemas: componentSchemas(), headers, securitySchemes },
   };
 }
 
@@ -82,5 +91,6 @@ function response(
   if (mediaType === null) return { description };
   if (typeof answer !== 'string')
     return { description, content: { 'application/json': { schema: schemaOrReference(answer) } } };
-  return { description, content: { [status === '200' ? mediaType : 'text/html']: {} } };
+  const headers = Number(status) >= 400 ? ERROR_HEADERS : undefined;
+  return { description, headers, content: { [status === '200' ? mediaType : 'text/html']: {} } };
 }

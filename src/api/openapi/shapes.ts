@@ -1,4 +1,4 @@
-// What each line of the contract takes and answers. A new line does not compile without its shape.
+// The request and response shapes of each endpoint. An endpoint without a shape does not compile.
 import { z } from 'zod';
 import type { Route } from '../contract.ts';
 import { boolean, clusterSchema, configSchema, explainSchema, map, statusSchema, string } from './schemas.ts';
@@ -6,26 +6,30 @@ import { boolean, clusterSchema, configSchema, explainSchema, map, statusSchema,
 export interface Shape {
   readonly query?: Readonly<Record<string, string>>;
   readonly takes?: z.ZodType;
-  /** By status: the schema of JSON, or what the text means. Beside those that follow from the line itself. */
+  /** For each status, the JSON schema or the meaning of the text. `answersOf` adds the common statuses. */
   readonly answers: Readonly<Record<number, z.ZodType | string>>;
-  /** Of a good answer that is neither JSON nor a message; null: it has no body. */
+  /** Media type of a successful response that is neither JSON nor a message. Null if it has no body. */
   readonly mediaType?: string | null;
-  /** A segment below the path names a record. */
+  /** The path is followed by the ID of a record. */
   readonly id?: 'optional' | 'required';
 }
 
 type NameOf<Each> = Each extends Route ? `${Each['method']} ${Each['path']}` : never;
 
-const lag = 'Bytes, or with kB, MB, GB or TB: how far a replica may be behind.';
-const CHANGED = { 200: configSchema, 409: 'Somebody else changed it at the same time.' };
-const HANDED = { 200: 'Another member leads.', 412: 'The cluster does not allow it.', 503: 'Failed, or unknown.' };
-const WHO = z.object({ leader: string('Who leads now.'), candidate: string('Who is to lead.') });
-const TIME = string('ISO 8601, with a zone.');
-const BAD_TIME = 'The time is past, or none.';
+const lag = 'Maximum lag of a replica, in bytes or with the unit kB, MB, GB or TB.';
+const CHANGED = { 200: configSchema, 409: 'Another client changed the configuration at the same time.' };
+const LEADER_CHANGED = {
+  200: 'The leader has changed.',
+  412: 'A precondition is not met.',
+  503: 'The operation failed, or its outcome is unknown.',
+};
+const MEMBERS = z.object({ leader: string('The current leader.'), candidate: string('The member to promote.') });
+const TIME = string('ISO 8601, with a time zone.');
+const BAD_TIME = 'The time is invalid or in the past.';
 const CITUS = { takes: map('An event of a worker.'), answers: { 200: '`OK`' } };
 
 export const HEALTH_SHAPE: Shape = {
-  query: { lag, replication_state: 'What it must be on a replica.' },
+  query: { lag, replication_state: 'Required replication state of a replica.' },
   answers: { 200: statusSchema, 503: statusSchema },
 };
 
@@ -35,74 +39,82 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   'GET /history': {
     answers: { 200: z.array(z.array(z.unknown()).describe('Timeline, LSN, reason, time, new leader.')) },
   },
-  'GET /config': { answers: { 200: configSchema, 502: 'There is none.' } },
+  'GET /config': { answers: { 200: configSchema, 502: 'There is no valid configuration.' } },
   'GET /metrics': { mediaType: 'text/plain', answers: { 200: 'The text format of Prometheus.' } },
-  'GET /liveness': { mediaType: null, answers: { 200: 'It decides.', 503: 'It has not for too long.' } },
+  'GET /liveness': { mediaType: null, answers: { 200: 'The HA loop is running.', 503: 'The HA loop has stalled.' } },
   'GET /readiness': {
-    query: { lag, mode: '`write`: what is received counts, not what is replayed.' },
+    query: { lag, mode: '`write`: measure the lag of received WAL instead of replayed WAL.' },
     mediaType: null,
     answers: { 200: 'Ready.', 503: 'Not ready.' },
   },
-  'GET /failsafe': { answers: { 200: map('By name, the api_url.'), 502: 'There is no such key.' } },
+  'GET /failsafe': { answers: { 200: map('The api_url of each member, by name.'), 502: 'There is no failsafe key.' } },
   'POST /failsafe': {
     takes: z.object({
-      name: string('The leader.'),
-      conn_url: string('Its PostgreSQL.').optional(),
-      api_url: string('Its API.').optional(),
-      slots: map('By name, the LSN.').optional(),
+      name: string('Name of the leader.'),
+      conn_url: string('URL of its PostgreSQL.').optional(),
+      api_url: string('URL of its REST API.').optional(),
+      slots: map('The LSN of each replication slot, by name.').optional(),
     }),
-    answers: { 200: '`Accepted`', 500: 'Not promised.', 502: 'Failsafe mode is off.' },
+    answers: { 200: '`Accepted`', 500: 'The failsafe grant was refused.', 502: 'Failsafe mode is off.' },
   },
-  'DELETE /failsafe': { takes: map('Which leader, and which of its requests.'), answers: { 200: '`Forgotten`' } },
+  'DELETE /failsafe': {
+    takes: map('The leader, and the last of its requests to withdraw.'),
+    answers: { 200: '`Forgotten`' },
+  },
   'PATCH /config': { takes: configSchema, answers: CHANGED },
-  'PUT /config': { takes: configSchema, answers: { ...CHANGED, 502: 'Not written, or unknown.' } },
+  'PUT /config': { takes: configSchema, answers: { ...CHANGED, 502: 'The write failed, or its outcome is unknown.' } },
   'POST /switchover': {
-    takes: WHO.partial({ candidate: true }).extend({ scheduled_at: TIME.optional() }),
-    answers: { ...HANDED, 202: 'Scheduled.', 422: BAD_TIME },
+    takes: MEMBERS.partial({ candidate: true }).extend({ scheduled_at: TIME.optional() }),
+    answers: { ...LEADER_CHANGED, 202: 'Scheduled.', 422: BAD_TIME },
   },
-  'POST /failover': { takes: WHO.partial({ leader: true }), answers: HANDED },
-  'DELETE /switchover': { answers: { 200: 'Taken back.', 404: 'None is scheduled.', 409: 'Changed meanwhile.' } },
+  'POST /failover': { takes: MEMBERS.partial({ leader: true }), answers: LEADER_CHANGED },
+  'DELETE /switchover': {
+    answers: { 200: 'Cancelled.', 404: 'Nothing is scheduled.', 409: 'Another client changed it at the same time.' },
+  },
   'POST /restart': {
     takes: z
       .object({
         schedule: TIME,
         role: z.enum(['primary', 'standby_leader', 'replica']),
-        postgres_version: string('Only below this one.'),
-        restart_pending: boolean('Where the key is there at all: only if parameters wait.'),
+        postgres_version: string('Restart only if PostgreSQL is older than this version.'),
+        restart_pending: boolean('If present, with any value: restart only if a restart is pending.'),
         timeout: z.union([z.number(), z.string()]).describe('Seconds, or with a unit.'),
       })
       .partial(),
     answers: {
       200: 'Restarted.',
       202: 'Scheduled.',
-      409: 'Another is scheduled.',
+      409: 'Another restart is already scheduled.',
       422: BAD_TIME,
-      500: 'Nothing is scheduled in pause.',
+      500: 'A restart cannot be scheduled in maintenance mode.',
     },
   },
-  'DELETE /restart': { answers: { 200: 'Taken back.', 404: 'None is scheduled.' } },
+  'DELETE /restart': { answers: { 200: 'Cancelled.', 404: 'Nothing is scheduled.' } },
   'POST /reload': { answers: { 202: '`reload scheduled`' } },
   'POST /reinitialize': {
     takes: z
-      .object({ force: boolean('Cancel what is under way.'), from_leader: boolean('Copy from the leader.') })
+      .object({ force: boolean('Cancel the running operation.'), from_leader: boolean('Copy from the leader.') })
       .partial(),
-    answers: { 200: 'Begun.' },
+    answers: { 200: 'Started.' },
   },
   'POST /sigterm': { answers: { 202: '`shutdown scheduled`' } },
   'POST /citus': CITUS,
   'POST /mpp': CITUS,
-  'GET /kornak/heartbeat': { mediaType: 'application/x-ndjson', answers: { 200: 'Lines without an end.' } },
+  'GET /kornak/heartbeat': { mediaType: 'application/x-ndjson', answers: { 200: 'A stream of JSON lines.' } },
   'GET /kornak/config': { answers: { 200: z.array(map('`key`, `value` and `source`.')) } },
   'POST /kornak/trial': {
     takes: configSchema,
-    answers: { 200: z.array(map('`means`, `outcome` and `text`.')), 409: 'Another is being tried.' },
+    answers: { 200: z.array(map('`means`, `outcome` and `text`.')), 409: 'Another configuration is being tested.' },
   },
-  'POST /kornak/bootstrap': { answers: { 202: 'Begun.', 409: 'It may not.' } },
-  'GET /kornak/divergence': { id: 'optional', answers: { 200: map('`divergences`, or one.'), 404: 'No such record.' } },
+  'POST /kornak/bootstrap': { answers: { 202: 'Started.', 409: 'The bootstrap was refused.' } },
+  'GET /kornak/divergence': {
+    id: 'optional',
+    answers: { 200: map('A list in `divergences`, or a single record.'), 404: 'No such record.' },
+  },
   'DELETE /kornak/divergence': {
     id: 'required',
-    answers: { 200: 'Discarded.', 400: 'None is named.', 404: 'No such record.' },
+    answers: { 200: 'Discarded.', 400: 'The ID is missing.', 404: 'No such record.' },
   },
-  'GET /kornak/recovery': { answers: { 200: map('What `kornakctl recover` plans from.') } },
+  'GET /kornak/recovery': { answers: { 200: map('The input of `kornakctl recover`.') } },
   'GET /kornak/explain': { answers: { 200: explainSchema } },
 } satisfies Record<NameOf<Route>, Shape>;

@@ -1,6 +1,8 @@
 // Endpoints that Patroni does not have.
+import { API_ERRORS } from '../../errors/api.ts';
 import { problemFields } from '../../errors/problem.ts';
-import { type Answer, json, text } from '../http/answer.ts';
+import { type Answer, errorText, json, text } from '../http/answer.ts';
+import { problemOf } from './outcome-problem.ts';
 import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import { known } from '../../core/model/seen.ts';
 import { recoveryDocument } from '../status/recovery-document.ts';
@@ -10,13 +12,12 @@ import { leaderLeaseMs } from '../../core/settings/leader-lease.ts';
 export async function postBootstrap(_: ApiRequest, { runtimeApi }: HandlerContext): Promise<Answer> {
   const outcome = await runtimeApi.bootstrap();
   if (outcome.kind === 'done') return text(202, outcome.value);
-  if (outcome.kind === 'unknown') return text(503, outcome.why);
-  return text(409, outcome.kind === 'conflict' ? 'somebody else was faster' : outcome.why);
+  return errorText(outcome.kind === 'unknown' ? 503 : 409, problemOf(outcome, API_ERRORS.bootstrapRefused));
 }
 
 export function getExplain(_: ApiRequest, { runtimeApi, situation, scope, name }: HandlerContext): Answer {
   const snapshot = runtimeApi.snapshot();
-  if (situation === undefined || snapshot === undefined) return text(503, 'the first cycle has not ended yet');
+  if (situation === undefined || snapshot === undefined) return errorText(503, API_ERRORS.starting());
   const nowMs = runtimeApi.nowMs();
   return json(200, {
     scope,
@@ -43,7 +44,7 @@ export function getExplain(_: ApiRequest, { runtimeApi, situation, scope, name }
 
 export function getRecovery(_: ApiRequest, { runtimeApi, situation, scope, name }: HandlerContext): Answer {
   const snapshot = runtimeApi.snapshot();
-  if (situation === undefined || snapshot === undefined) return text(503, 'the first cycle has not ended yet');
+  if (situation === undefined || snapshot === undefined) return errorText(503, API_ERRORS.starting());
   const { rule, why } = snapshot;
   return json(200, recoveryDocument(situation, { scope, name, rule, why }));
 }
@@ -89,7 +90,7 @@ function jobFields({ observation }: Situation, nowMs: number): unknown {
   };
 }
 
-/** undefined: the store carries the lead. */
+/** Undefined unless failsafe mode is active. */
 function failsafeFields({ observation, isFailsafe }: Situation, nowMs: number): unknown {
   const { lease, grant } = observation;
   if (!isFailsafe) return undefined;
@@ -98,7 +99,7 @@ function failsafeFields({ observation, isFailsafe }: Situation, nowMs: number): 
   return { leads: false, leader: grant.leader, promised_ms: Math.round(grant.untilMs - nowMs) };
 }
 
-/** Of the leader that this member listens to; undefined: of none. */
+/** The leader's heartbeat. Undefined if this member listens to none. */
 function heartbeatFields({ observation }: Situation, nowMs: number): unknown {
   const { leaderSigns } = observation;
   if (leaderSigns === undefined) return undefined;
@@ -113,7 +114,7 @@ function heartbeatFields({ observation }: Situation, nowMs: number): unknown {
   };
 }
 
-/** What in this member acts by time, with what is left of it. */
+/** The configured timeouts, and the remaining time of the lease and the guard. */
 function timerFields({ observation, config }: Situation, nowMs: number): Readonly<Record<string, unknown>> {
   const { lease, guard } = observation;
   return {

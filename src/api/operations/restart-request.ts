@@ -1,57 +1,60 @@
-// What a request for a restart asks for, and the first reason in it why it cannot be had.
+// Parses and validates the body of a restart request.
 import type { RestartWish } from '../../core/model/restart.ts';
 import { durationMsFromText } from '../../core/settings/quantity.ts';
 import { serverVersionFrom } from '../../core/settings/server-version.ts';
-import { type Answer, text } from '../http/answer.ts';
+import { API_ERRORS } from '../../errors/api.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { type Answer, errorText } from '../http/answer.ts';
 import type { JsonObject } from '../http/request-body.ts';
 import { type Now, timeRefusal } from './scheduled-time.ts';
 
 export interface WantedRestart {
   readonly wish: RestartWish;
-  /** undefined: now. */
+  /** Undefined means now. */
   readonly schedule: string | undefined;
 }
 
-type Read = (value: unknown) => RestartWish | string;
+type Read = (value: unknown) => RestartWish | Problem;
 
 const READERS: Readonly<Record<string, Read>> = {
   role: (value) => {
     const role = value === 'master' ? 'primary' : value;
     return role === 'primary' || role === 'standby_leader' || role === 'replica'
       ? { role }
-      : 'PostgreSQL role should be either primary, standby_leader, or replica';
+      : API_ERRORS.restartRoleInvalid();
   },
   postgres_version: (value) => {
     const isVersion = typeof value === 'string' && serverVersionFrom(value) !== undefined;
-    const expected = 'it should be X.Y (10 and later) or X.Y.Z';
-    return isVersion ? { postgresVersion: value } : `Invalid PostgreSQL version ${JSON.stringify(value)}: ${expected}`;
+    return isVersion
+      ? { postgresVersion: value }
+      : API_ERRORS.restartVersionInvalid({ version: JSON.stringify(value) });
   },
   timeout: (value) => {
     const timeoutMs = durationMsFromText(value);
-    return timeoutMs === undefined || timeoutMs <= 0 ? 'Timeout should be a positive number of seconds' : { timeoutMs };
+    return timeoutMs === undefined || timeoutMs <= 0 ? API_ERRORS.restartTimeoutInvalid() : { timeoutMs };
   },
-  // Patroni goes by whether the key is there, whatever it holds.
+  // Patroni checks only that the key is present, and ignores its value.
   restart_pending: () => ({ restartPending: true }),
 };
 
 export function wantedRestart(body: JsonObject, now: Now): WantedRestart | Answer {
   const wish = wishFrom(body);
-  if (typeof wish === 'string') return text(400, wish);
+  if ('code' in wish) return errorText(400, wish);
   const schedule = Object.hasOwn(body, 'schedule') ? body['schedule'] : undefined;
   if (schedule === undefined || schedule === null || schedule === '') return { wish, schedule: undefined };
-  if (now.isPaused) return text(500, "Can't schedule restart in the paused state");
+  if (now.isPaused) return errorText(500, API_ERRORS.scheduledInPause({ action: 'restart' }));
   const at = typeof schedule === 'string' ? schedule : JSON.stringify(schedule);
   return timeRefusal('restart', at, now.wallMs) ?? { wish, schedule: at };
 }
 
-/** The conditions, or what is wrong with the first that cannot be one. */
-function wishFrom(body: JsonObject): RestartWish | string {
+/** Returns the conditions, or the error for the first invalid one. */
+function wishFrom(body: JsonObject): RestartWish | Problem {
   let wish: RestartWish = {};
   for (const [key, value] of Object.entries(body)) {
     if (key === 'schedule') continue;
     const read = Object.hasOwn(READERS, key) ? READERS[key] : undefined;
-    const part = read === undefined ? `Unknown filter for the scheduled restart: ${key}` : read(value);
-    if (typeof part === 'string') return part;
+    const part = read === undefined ? API_ERRORS.restartFilterUnknown({ key }) : read(value);
+    if ('code' in part) return part;
     wish = { ...wish, ...part };
   }
   return wish;

@@ -1,10 +1,12 @@
-// The bodies of POST and DELETE /failsafe: Patroni's fields, and ours below `kornak`.
+// The bodies of POST and DELETE /failsafe: Patroni's fields, plus Kornak's under `kornak`.
 import { isRecord } from '../../core/model/json-record.ts';
 import { lsn, type Lsn } from '../../core/model/lsn.ts';
+import { API_ERRORS } from '../../errors/api.ts';
+import type { Problem } from '../../errors/problem.ts';
 import type { ForgetRequest, OwnGrantRequest, GrantRequest } from '../../ports/peers.ts';
 import type { JsonObject } from '../http/request-body.ts';
 
-/** Names and addresses are far shorter; who asks is kept on disk. */
+/** Real names and URLs are far shorter. The limit matters because they are saved to disk. */
 const TEXT_MAX = 1024;
 
 export function grantBody({ name, connUrl, apiUrl, slots, own }: GrantRequest): JsonObject {
@@ -27,12 +29,11 @@ export function forgetBody({ name, scope, to, term, upTo }: ForgetRequest): Json
   return { name, kornak: { scope, to, reign: term, number: upTo } };
 }
 
-/** Or what is wrong with it. */
-export function grantFrom(body: JsonObject): GrantRequest | string {
+export function grantFrom(body: JsonObject): GrantRequest | Problem {
   const name = textAt(body, 'name');
-  if (name === undefined) return 'name must be the name of the member that asks';
+  if (name === undefined) return invalid('name', 'the name of the leader');
   const own = body['kornak'] === undefined ? undefined : ownFrom(body['kornak']);
-  if (typeof own === 'string') return own;
+  if (own !== undefined && 'code' in own) return own;
   return {
     name,
     connUrl: textAt(body, 'conn_url'),
@@ -42,35 +43,35 @@ export function grantFrom(body: JsonObject): GrantRequest | string {
   };
 }
 
-/** Or what is wrong with it. */
-export function forgetFrom(body: JsonObject): ForgetRequest | string {
+export function forgetFrom(body: JsonObject): ForgetRequest | Problem {
   const name = textAt(body, 'name');
-  if (name === undefined) return 'name must be the name of the member that asked';
+  if (name === undefined) return invalid('name', 'the name of the leader');
   const order = orderFrom(body['kornak']);
-  if (typeof order === 'string') return order;
+  if ('code' in order) return order;
   const { scope, to, term, number } = order;
   return { name, scope, to, term, upTo: number };
 }
 
-function ownFrom(value: unknown): OwnGrantRequest | string {
+function ownFrom(value: unknown): OwnGrantRequest | Problem {
   const order = orderFrom(value);
-  if (typeof order === 'string') return order;
+  if ('code' in order) return order;
   const grantMs = isRecord(value) ? countAt(value, 'promise_ms') : undefined;
-  return grantMs === undefined ? 'kornak.promise_ms must be a number of milliseconds' : { ...order, grantMs };
+  return grantMs === undefined ? invalid('kornak.promise_ms', 'a number of milliseconds') : { ...order, grantMs };
 }
 
-function orderFrom(value: unknown): Omit<OwnGrantRequest, 'grantMs'> | string {
-  if (!isRecord(value)) return 'kornak must be an object';
+function orderFrom(value: unknown): Omit<OwnGrantRequest, 'grantMs'> | Problem {
+  if (!isRecord(value)) return invalid('kornak', 'an object');
   const scope = textAt(value, 'scope');
   const to = textAt(value, 'to');
   const term = countAt(value, 'reign');
   const number = countAt(value, 'number');
-  if (scope === undefined || to === undefined) return 'kornak.scope and kornak.to must say who is asked';
-  if (term === undefined || number === undefined) return 'kornak.reign and kornak.number must be numbers';
+  if (scope === undefined || to === undefined)
+    return invalid('kornak.scope and kornak.to', 'the cluster and the name of the receiver');
+  if (term === undefined || number === undefined) return invalid('kornak.reign and kornak.number', 'numbers');
   return { scope, to, term, number };
 }
 
-/** Positions are numbers or their text; what is neither is left out. */
+/** A position is a number or a numeric string. Other entries are ignored. */
 function slotsFrom(value: unknown): Readonly<Record<string, Lsn>> {
   if (!isRecord(value)) return {};
   const slots = Object.entries(value).flatMap(([name, position]) => {
@@ -78,6 +79,10 @@ function slotsFrom(value: unknown): Readonly<Record<string, Lsn>> {
     return isPosition && /^\d{1,19}$/.test(String(position)) ? [[name, lsn(BigInt(position))] as const] : [];
   });
   return Object.fromEntries(slots);
+}
+
+function invalid(field: string, expected: string): Problem {
+  return API_ERRORS.invalidField({ field, expected });
 }
 
 function textAt(record: JsonObject, key: string): string | undefined {

@@ -1,4 +1,4 @@
-// One beat as a line of the stream: short, and readable by older and newer versions.
+// Encodes a heartbeat as one short line that older and newer versions can read.
 import { compactJson } from '../../core/layout/compact-json.ts';
 import { countField, recordFromJson, textField } from '../../core/layout/fields.ts';
 import type { Beat, BeatState } from '../../core/model/leader-signs.ts';
@@ -11,8 +11,8 @@ export function beatLine({ term, state, renewMs }: Beat): string {
 }
 
 /**
- * undefined: it is no beat. A later version may say more, which is ignored; a state that is not known here is no promise to lead
- * on, and counts as a stop on purpose, after which the lease decides.
+ * Undefined if the line is not a heartbeat. Unknown fields are ignored. An unknown state does not mean that the leader
+ * continues, so it is treated as a planned stop, and the lease decides.
  */
 export function beatFrom(line: string): Beat | undefined {
   const record = recordFromJson(line);
@@ -21,6 +21,6 @@ export function beatFrom(line: string): Beat | undefined {
   const renewMs = record && countField(record, 'renewMs');
   if (record === undefined || version === undefined || version < 1 || term === undefined || term < 1) return undefined;
   if (renewMs === undefined || renewMs < 1) return undefined;
-  const said = textField(record, 'state');
-  return { term, renewMs, state: STATES.find((state) => state === said) ?? 'stopping' };
+  const reported = textField(record, 'state');
+  return { term, renewMs, state: STATES.find((state) => state === reported) ?? 'stopping' };
 }

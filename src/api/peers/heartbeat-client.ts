@@ -1,5 +1,4 @@
-// Listens to another member's heartbeat. Whatever comes over the stream, only whole lines that are beats count, and a stream that
-// cannot be one is ended.
+// Reads the heartbeat stream of another member. Only complete, valid lines count, and an invalid stream is closed.
 import type { IncomingMessage } from 'node:http';
 import { StringDecoder } from 'node:string_decoder';
 import type { BeatSink } from '../../ports/peers.ts';
@@ -7,12 +6,12 @@ import { afterReading } from '../http/after-reading.ts';
 import { type ApiClientOptions, beginRequest, withPath } from '../client.ts';
 import { beatFrom } from './heartbeat-body.ts';
 
-/** Far more than a beat has. */
+/** Far longer than any heartbeat line. */
 const LINE_CHARS_MAX = 1_024;
-/** Of one stream, before it is taken for something else. */
-const NONSENSE_MAX = 20;
+/** A stream with more invalid lines than this is closed. */
+const INVALID_LINES_MAX = 20;
 
-/** The other machine's kernel or its agent says so; everything else may as well be said by what is in between, or by nobody. */
+/** These errors come from the peer's kernel or agent. Any other error may be caused by the network. */
 const REFUSALS: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPIPE']);
 
 export interface HeartbeatStream {
@@ -37,7 +36,7 @@ class Listening implements HeartbeatStream {
   private readonly sink: BeatSink;
   private readonly decoder = new StringDecoder('utf8');
   private rest = '';
-  private nonsense = 0;
+  private invalidLines = 0;
   private isOver = false;
   private isBegun = false;
   private destroy: () => void = () => undefined;
@@ -50,7 +49,7 @@ class Listening implements HeartbeatStream {
   begin(apiUrl: string, budgetMs: number, options: ApiClientOptions): void {
     const url = withPath(apiUrl, '/kornak/heartbeat');
     if (url === undefined) {
-      this.end('silent', `${apiUrl} is no URL of a REST API`);
+      this.end('silent', `${apiUrl} is not a valid REST API URL`);
       return;
     }
     const request = beginRequest(new URL(url), options);
@@ -58,7 +57,7 @@ class Listening implements HeartbeatStream {
     this.cancelTimer = afterReading(budgetMs, () => this.end('silent', `no heartbeat within ${budgetMs} ms`));
     request.on('response', (answer) => this.answered(answer));
     request.on('error', (error) => this.end(isRefusal(error) ? 'refused' : 'silent', error.message));
-    // What went wrong on this side, or on the way, is an error and comes before.
+    // A local or network failure emits `error` before `close`.
     request.on('close', () => this.end(this.isBegun ? 'refused' : 'silent', 'the connection was closed'));
     request.end();
   }
@@ -69,7 +68,7 @@ class Listening implements HeartbeatStream {
     this.destroy();
   }
 
-  /** Told after the caller has got the stream, whatever goes wrong how early. */
+  /** Notifies asynchronously, so that the caller has the stream object even if it fails at once. */
   end(how: 'refused' | 'silent', why: string): void {
     if (this.isOver) return;
     this.close();
@@ -80,14 +79,14 @@ class Listening implements HeartbeatStream {
     this.cancelTimer();
     const type = answer.headers['content-type'] ?? '';
     if (answer.statusCode !== 200 || !type.startsWith('application/x-ndjson')) {
-      this.end('silent', `answered with ${answer.statusCode ?? 'nothing'}, which is no heartbeat`);
+      this.end('silent', `the response (status ${answer.statusCode ?? 'unknown'}) is not a heartbeat stream`);
       return;
     }
     this.isBegun = true;
     answer.on('data', (chunk: Buffer) => this.take(chunk));
-    // Whoever ends it says so by its kernel, as one that is killed does.
-    answer.on('end', () => this.end('refused', 'the other side ended the heartbeat'));
-    // Its reason is told to the request.
+    // A clean end comes from the peer's kernel, as it does when the agent is killed.
+    answer.on('end', () => this.end('refused', 'the peer closed the heartbeat stream'));
+    // The request's own handlers report the cause.
     answer.on('error', () => undefined);
   }
 
@@ -97,11 +96,11 @@ class Listening implements HeartbeatStream {
     for (const line of lines) {
       if (this.isOver) return;
       const beat = line.length > LINE_CHARS_MAX ? undefined : beatFrom(line);
-      if (beat === undefined) this.nonsense += 1;
+      if (beat === undefined) this.invalidLines += 1;
       else this.sink.onBeat(beat);
     }
-    if (this.rest.length > LINE_CHARS_MAX) this.end('silent', 'a line is longer than any beat');
-    if (this.nonsense > NONSENSE_MAX) this.end('silent', 'the stream holds no beats');
+    if (this.rest.length > LINE_CHARS_MAX) this.end('silent', 'a heartbeat line is too long');
+    if (this.invalidLines > INVALID_LINES_MAX) this.end('silent', 'too many invalid heartbeat lines');
   }
 }
 

@@ -1,8 +1,9 @@
-import { type Answer, text } from '../http/answer.ts';
+import { API_ERRORS } from '../../errors/api.ts';
+import { type Answer, errorText } from '../http/answer.ts';
 import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import { beatLine } from './heartbeat-body.ts';
 
-/** Lines of beats for as long as this member leads and somebody listens. */
+/** Streams heartbeats until this member loses leadership or the client disconnects. */
 export function getHeartbeat(_: ApiRequest, { runtimeApi }: HandlerContext): Answer {
   return {
     status: 200,
@@ -12,7 +13,7 @@ export function getHeartbeat(_: ApiRequest, { runtimeApi }: HandlerContext): Ans
         if (beat === undefined) lines.end();
         else lines.write(beatLine(beat));
       });
-      return stop ?? text(503, 'this member does not lead');
+      return stop ?? errorText(503, API_ERRORS.notLeader());
     },
   };
 }

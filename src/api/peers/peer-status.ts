@@ -4,11 +4,11 @@ import type { JsonRecord } from '../../core/model/json-record.ts';
 import type { Tags } from '../../core/model/cluster.ts';
 import type { PeerStatus } from '../../core/model/observation.ts';
 
-/** Reads Patroni's status document; undefined where it tells no position, which is as good as no answer. */
+/** Parses Patroni's status document. Undefined if it has no WAL position, which counts as no answer. */
 export function peerStatusFrom(text: string): PeerStatus | undefined {
   const document = recordFromJson(text);
   if (document === undefined) return undefined;
-  // Before PostgreSQL 10 was common the field was called xlog, and it still is; `wal` is what a few versions wrote.
+  // The field kept the name `xlog` from before PostgreSQL 10. A few Patroni versions wrote `wal`.
   const xlog = fieldOf(document, 'xlog') ?? fieldOf(document, 'wal');
   if (!isRecord(xlog)) return undefined;
   const role = textField(document, 'role') ?? 'uninitialized';
@@ -26,6 +26,6 @@ export function peerStatusFrom(text: string): PeerStatus | undefined {
 
 export function tagsFrom(document: JsonRecord): Tags {
   const tags = fieldOf(document, 'tags');
-  // What came out of JSON.parse is a tag value all the way down.
+  // Any result of JSON.parse is a valid tag value.
   return isRecord(tags) ? (tags as Tags) : {};
 }

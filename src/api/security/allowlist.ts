@@ -7,8 +7,8 @@ const LOOKUP_MS = 1_000;
 const NAMES_MAX = 256;
 
 /**
- * Tells whether an address is among hosts, addresses and networks. Names are looked up one at a time, so that a name service
- * which hangs takes one thread, and what it last said holds meanwhile.
+ * Checks an address against hosts, addresses and networks. Names are resolved one at a time, so a hanging DNS server blocks only
+ * one thread. The last result is used in the meantime.
  */
 export class Allowlist {
   readonly #names = new Map<string, { addresses?: readonly string[]; dueMs: number }>();
@@ -21,7 +21,7 @@ export class Allowlist {
     return this.#knows(entries, address);
   }
 
-  /** An IPv4 client of a listener for both families comes as ::ffff:a.b.c.d, which BlockList takes for what it is. */
+  /** On a dual-stack listener an IPv4 client appears as ::ffff:a.b.c.d, which BlockList matches as IPv4. */
   #knows(entries: readonly string[], address: string): boolean {
     const list = new BlockList();
     for (const entry of entries) {

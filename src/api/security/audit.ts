@@ -1,4 +1,4 @@
-// Who asked for a change. Nobody fills the store by asking often, and nobody the log without being let in.
+// Records who requested each change. Rate limits keep clients from filling etcd, and denied clients from filling the log.
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { compactJson } from '../../core/layout/compact-json.ts';
@@ -13,7 +13,7 @@ import type { ApiRequest, Endpoint } from '../endpoint.ts';
 export interface AuditParts {
   readonly name: string;
   readonly log: Log;
-  /** Whose password a request that is let in has shown. */
+  /** The user that an admitted request has authenticated as. */
   readonly user: () => string | undefined;
   readonly keep: (entry: AuditEntry) => void;
 }
@@ -29,54 +29,58 @@ export class Audit {
     this.#parts = parts;
   }
 
-  denied({ socket }: IncomingMessage, { method, path }: Endpoint, { body = '' }: Answer): void {
-    const untold = this.#denials.take(performance.now());
-    if (untold === undefined) return;
-    this.#parts.log.log('WARNING', `${method} ${path} is denied: ${body}`, { from: socket.remoteAddress, untold });
+  denied({ socket }: IncomingMessage, { method, path }: Endpoint, { body = '', code }: Answer): void {
+    const suppressed = this.#denials.take(performance.now());
+    if (suppressed === undefined) return;
+    this.#parts.log.log('WARNING', `${method} ${path} was denied: ${body}`, {
+      code,
+      from: socket.remoteAddress,
+      suppressed,
+    });
   }
 
-  /** Returns what is to be told of the answer. */
+  /** Returns a function that records the response. */
   asked(message: IncomingMessage, endpoint: Endpoint, request: ApiRequest): (answer: Answer) => void {
     if (endpoint.method === 'GET' || endpoint.isForMembers === true) return () => undefined;
     const actor = actorOf(message, this.#parts.user());
-    const what = plain(`${endpoint.method} ${request.path} ${wishOf(endpoint, request)}`);
-    // What takes long stands before the events that it causes, and is on record if the agent dies of it.
-    if (endpoint.isPatient === true) this.#tell('request.asked', what, actor);
+    const what = plain(`${endpoint.method} ${request.path} ${bodySummary(endpoint, request)}`);
+    // Record a slow request at once, so that it precedes the events it causes and is on record if the agent crashes.
+    if (endpoint.isPatient === true) this.#record('request.asked', what, actor);
     return ({ status, contentType, body = '' }) => {
-      const said = contentType === 'text/html' ? body : '';
-      this.#tell('request.answered', `${what}: ${plain(`${status} ${said}`)}`, actor);
+      const reply = contentType === 'text/html' ? body : '';
+      this.#record('request.answered', `${what}: ${plain(`${status} ${reply}`)}`, actor);
     };
   }
 
-  #tell(kind: AuditEntry['kind'], text: string, actor: AuditEntry['evidence']): void {
+  #record(kind: AuditEntry['kind'], text: string, actor: AuditEntry['evidence']): void {
     const { name: member, log, keep } = this.#parts;
     log.log('INFO', text, { event: kind, ...actor });
-    const untold = this.#writes.take(performance.now());
-    if (untold === undefined) return;
-    const evidence = untold === 0 ? actor : { ...actor, only_in_the_log: String(untold) };
+    const suppressed = this.#writes.take(performance.now());
+    if (suppressed === undefined) return;
+    const evidence = suppressed === 0 ? actor : { ...actor, only_in_the_log: String(suppressed) };
     keep({ kind, member, wallAt: new Date().toISOString(), text, evidence });
   }
 }
 
-function wishOf({ path }: Endpoint, { body }: ApiRequest): string {
+function bodySummary({ path }: Endpoint, { body }: ApiRequest): string {
   if (path === '/config' || path === '/kornak/trial') return changedPaths({}, body).join(', ');
   return Object.keys(body).length === 0 ? '' : compactJson(withoutSecrets(body));
 }
 
 function actorOf({ socket, headers }: IncomingMessage, user: string | undefined): AuditEntry['evidence'] {
   const isProven = socket instanceof TLSSocket && socket.authorized;
-  const told = {
+  const actor = {
     from: socket.remoteAddress?.replace(/^::ffff:/, ''),
     user,
     certificate: isProven ? socket.getPeerCertificate()?.subject?.CN : undefined,
     claims: headers['user-agent'],
   };
   return Object.fromEntries(
-    Object.entries(told).flatMap(([name, value]) => (typeof value === 'string' ? [[name, plain(value)]] : [])),
+    Object.entries(actor).flatMap(([name, value]) => (typeof value === 'string' ? [[name, plain(value)]] : [])),
   );
 }
 
-/** A client wrote it, and a terminal will show it. */
+/** Sanitizes text from a client for display in a terminal. */
 function plain(text: string): string {
   return text
     .slice(0, TEXT_MAX)

@@ -3,7 +3,7 @@ import { type Lsn, lsnToText } from '../../core/model/lsn.ts';
 
 export type MemberRoleShown = 'leader' | 'standby_leader' | 'sync_standby' | 'quorum_standby' | 'replica';
 
-/** `unknown` where the member has not told. */
+/** `unknown` if the member has not published its position. */
 export type LagShown = { readonly lag: bigint; readonly lsn: string } | 'unknown';
 
 /** One member as `GET /cluster` and `kornakctl list` show it. */
@@ -14,11 +14,11 @@ export interface ShownMember {
   readonly data: MemberData;
   readonly host: string | undefined;
   readonly port: number | undefined;
-  /** undefined: it leads, and is behind nobody. */
+  /** Undefined for the leader. */
   readonly lags: { readonly receive: LagShown; readonly replay: LagShown; readonly any: LagShown } | undefined;
 }
 
-/** By name. */
+/** Sorted by name. */
 export function shownMembers(view: ClusterView): readonly ShownMember[] {
   return view.members.map((member) => shownMember(member, view));
 }

@@ -1,9 +1,8 @@
-// Health checks: which of them are good for this member, by path. Load balancers in the wild ask odd paths, so most are found
-// by what they contain, first match wins.
+// Health checks, by path. Load balancers use many variants, so most checks match a substring. The first match wins.
 import { lagLimit, type Query, tagsMatch } from '../http/query.ts';
 import { isServingPrimary, leaderPosition, type Situation } from './situation.ts';
 
-/** Whether the health check at `path` is good. */
+/** Whether the health check at `path` passes. */
 export function isHealthy(path: string, query: Query, situation: Situation): boolean {
   const check = CHECKS.find(({ matches }) => matches(path));
   if (check === undefined) return false;
@@ -68,7 +67,7 @@ function isReplica(situation: Situation, query: Query): boolean {
   return (wanted === undefined || wanted === replicationState) && !isLagging(situation, query);
 }
 
-/** Behind the leader by more than is asked for. */
+/** Whether the lag exceeds the `lag` parameter. */
 function isLagging({ view, sql }: Situation, query: Query): boolean {
   const limit = lagLimit(query);
   const reference = leaderPosition({ view, sql });

@@ -1,8 +1,8 @@
-// Liveness and readiness, as container platforms ask them.
+// Liveness and readiness probes for container platforms.
 import { lagLimit, type Query } from '../http/query.ts';
 import { leaderPosition, type Situation, TTL_DEFAULT_MS } from './situation.ts';
 
-/** The loop still turns. Before its first cycle has ended, the time since the start counts. */
+/** Whether the HA loop is running. Until the first cycle completes, the time is counted from the start. */
 export function isAlive(situation: Situation | undefined, nowMs: number, startedMs: number): boolean {
   if (situation === undefined) return nowMs - startedMs < 2 * TTL_DEFAULT_MS;
   if (situation.isPaused) return true;
@@ -10,7 +10,7 @@ export function isAlive(situation: Situation | undefined, nowMs: number, started
   return nowMs - situation.lastCycleMs < (situation.role === 'primary' ? ttlMs : 2 * ttlMs);
 }
 
-/** Leads, or streams and is not further behind than `lag`; `mode=write`: has received, else replayed. */
+/** True for the leader, and for a replica that streams within `lag`. `mode=write` measures received instead of replayed WAL. */
 export function isReady(situation: Situation, query: Query): boolean {
   const { leads, state, replicationState, sql, view, config, isFailsafe } = situation;
   if (leads) return true;

@@ -1,6 +1,7 @@
 import { historyRow } from '../../core/layout/history-key.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
-import { type Answer, bare, json, page, text } from '../http/answer.ts';
+import { API_ERRORS } from '../../errors/api.ts';
+import { type Answer, bare, errorText, json, page } from '../http/answer.ts';
 import { clusterDocument } from './cluster-document.ts';
 import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import { isHealthy } from './health.ts';
@@ -29,29 +30,29 @@ export function getReadiness({ query }: ApiRequest, { situation }: HandlerContex
 }
 
 export function getCluster(_: ApiRequest, { situation, scope }: HandlerContext): Answer {
-  if (situation?.view === undefined) return storeSilent();
+  if (situation?.view === undefined) return etcdUnreachable();
   return json(200, clusterDocument(situation.view, scope));
 }
 
 export function getHistory(_: ApiRequest, { situation }: HandlerContext): Answer {
-  if (situation?.view === undefined) return storeSilent();
+  if (situation?.view === undefined) return etcdUnreachable();
   return json(200, (situation.view.history.value ?? []).map(historyRow));
 }
 
 export function getConfig(_: ApiRequest, { situation }: HandlerContext): Answer {
-  if (situation?.view === undefined) return storeSilent();
+  if (situation?.view === undefined) return etcdUnreachable();
   const { raw } = situation.view.config;
-  return raw === undefined ? page(502, 'There is no valid config key') : json(200, withoutSecrets(raw));
+  return raw === undefined ? page(502, API_ERRORS.noConfig()) : json(200, withoutSecrets(raw));
 }
 
 export function getMetrics(_: ApiRequest, { situation, meter, scope, name }: HandlerContext): Answer {
-  if (situation === undefined) return text(503, 'the first cycle has not ended yet');
+  if (situation === undefined) return errorText(503, API_ERRORS.starting());
   const body = exposition([...PATRONI_METRICS, ...OWN_METRICS], readingOf(situation, meter), { scope, name });
   return { status: 200, contentType: 'text/plain', body };
 }
 
-export function storeSilent(): Answer {
-  return text(503, 'the store does not answer');
+export function etcdUnreachable(): Answer {
+  return errorText(503, API_ERRORS.etcdUnreachable());
 }
 
 function documentOf({ situation, name, scope, meter }: HandlerContext): Readonly<Record<string, unknown>> {

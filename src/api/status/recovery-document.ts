@@ -5,7 +5,7 @@ import type { ControlData } from '../../core/model/local-postgres.ts';
 import type { Observation } from '../../core/model/observation.ts';
 import type { Situation } from './situation.ts';
 
-/** What is there to lead from: pg_control's facts, and how far the WAL reaches as far as anybody can tell. Changes nothing. */
+/** The pg_control data and the best known WAL position, for choosing a leader after an outage. */
 export function recoveryDocument(
   situation: Situation,
   who: { readonly scope: string; readonly name: string; readonly rule: string; readonly why: string },
@@ -63,7 +63,7 @@ interface Reach {
   readonly isExact: boolean;
 }
 
-/** A stopped standby, and a crashed server, may have more WAL on disk than pg_control tells. */
+/** A stopped standby or a crashed server may have more WAL on disk than pg_control shows. */
 function reachOf({ sql }: Situation, control: ControlData | undefined): Reach | undefined {
   if (sql?.kind === 'primary') return { position: { timeline: sql.timeline, lsn: sql.flushLsn }, isExact: true };
   if (sql?.kind === 'standby')

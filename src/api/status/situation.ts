@@ -1,4 +1,4 @@
-// The facts that answers are made of, from the last snapshot. What is not known is undefined here and never guessed.
+// The facts for API responses, derived from the last snapshot. An unknown value is undefined, and is never guessed.
 import type { ClusterView, MemberData } from '../../core/model/cluster.ts';
 import type { Healing } from '../../core/model/healing.ts';
 import { stateOfJob } from '../../core/model/state-of-job.ts';
@@ -12,15 +12,15 @@ import { isStandbyCluster as followsAnother } from '../../core/settings/is-stand
 
 export interface Situation {
   readonly observation: Observation;
-  /** undefined: the store does not answer, or the last answer is older than `ttl`. */
+  /** Undefined if etcd is unreachable, or if the last read is older than `ttl`. */
   readonly view: ClusterView | undefined;
-  /** What the cluster was when the store last answered; its roles and names, for want of better. */
+  /** The cluster as last read from etcd, however long ago. A fallback for roles and names. */
   readonly lastView: ClusterView | undefined;
   /** The events of all members as last seen in etcd, oldest first. */
   readonly clusterEvents: () => readonly unknown[];
-  /** In force, whether the store answers or not. */
+  /** The configuration in effect, even while etcd is unreachable. */
   readonly config: DynamicConfig;
-  /** undefined: SQL does not answer. */
+  /** Undefined if PostgreSQL does not answer queries. */
   readonly sql: SqlStatus | undefined;
   /** This member holds the leader lease now. */
   readonly leads: boolean;
@@ -30,17 +30,17 @@ export interface Situation {
   readonly syncStandby: 'sync_standby' | 'quorum_standby' | undefined;
   readonly isStandbyCluster: boolean;
   readonly isPaused: boolean;
-  /** The members' promises carry the lead without the store: this member leads by them, or has given one. */
+  /** Failsafe mode is active: this member is the leader through failsafe grants, or has given one. */
   readonly isFailsafe: boolean;
-  /** Since this was looked at. */
+  /** Age of the observation. */
   readonly ageMs: number;
   readonly lastCycleMs: number;
   readonly storeSeenAtS: number;
-  /** What is being done about this member while it does not follow. */
+  /** The repair in progress, if this member is not replicating. */
   readonly healing: Healing | undefined;
-  /** Copied logical slots that are not known to be good for a failover; undefined: there are no copies here. */
+  /** Copied logical slots that are not known to be ready for a failover. Undefined if this member has no copies. */
   readonly unreadySlots: readonly string[] | undefined;
-  /** What this member says of itself in the store. */
+  /** The data that this member publishes in etcd. */
   readonly member: MemberData | undefined;
 }
 
@@ -87,7 +87,7 @@ function isFailsafe({ lease, grant }: Observation, nowMs: number): boolean {
   return grant.kind === 'given' && grant.untilMs > nowMs;
 }
 
-/** In pause a primary stays one while the store is silent: then what PostgreSQL is counts as leading. */
+/** In maintenance mode a primary keeps running while etcd is unreachable, so the role of PostgreSQL decides. */
 function ledWhenPaused({ observation, config, lastCluster }: Snapshot, isStandbyCluster: boolean): boolean {
   const { lease, postgres, self } = observation;
   if (!config.paused || lastCluster === undefined || lease.kind === 'lost') return false;
@@ -97,15 +97,15 @@ function ledWhenPaused({ observation, config, lastCluster }: Snapshot, isStandby
   );
 }
 
-/** Whether clients that write may be sent here. Clients cannot write before promotion has ended: docs/adr/0006. */
+/** Whether writes may be routed here. They are not possible until promotion has finished: docs/adr/0006. */
 export function isServingPrimary({ leads, isStandbyCluster, sql, state, role, observation }: Situation): boolean {
   if (!leads || isStandbyCluster) return false;
   if (sql !== undefined) return sql.kind === 'primary';
-  // A primary that is too busy to answer is one still.
+  // A primary that is too busy to answer is still the primary.
   return state === 'unknown' && role === 'primary' && observation.job?.job.kind !== 'promote';
 }
 
-/** Where /config cannot be used, with what is in force instead. */
+/** The current view of the cluster. An invalid /config is replaced by the configuration in effect. */
 function currentView({ observation, lastCluster, config }: Snapshot, nowMs: number): ClusterView | undefined {
   if (observation.cluster.kind === 'unknown' || lastCluster === undefined) return undefined;
   if (nowMs - lastCluster.atMs >= config.ttlMs) return undefined;
@@ -113,14 +113,14 @@ function currentView({ observation, lastCluster, config }: Snapshot, nowMs: numb
   return view.config.value === undefined ? { ...view, config: { ...view.config, value: config } } : view;
 }
 
-/** How far the leader's WAL reaches, as it last published or told this standby; 0 where neither is known. */
+/** The leader's WAL position, as published in etcd or reported to this standby. 0 if neither is known. */
 export function leaderPosition({ view, sql }: Pick<Situation, 'view' | 'sql'>): bigint {
   const published = view?.status.optime ?? 0n;
-  const told = (sql?.kind === 'standby' ? sql.receiver?.latestEndLsn : undefined) ?? 0n;
-  return told > published ? told : published;
+  const received = (sql?.kind === 'standby' ? sql.receiver?.latestEndLsn : undefined) ?? 0n;
+  return received > published ? received : published;
 }
 
-/** No look at the server shows these: the core remembers them. */
+/** These states cannot be observed on the server; the core remembers them. */
 const REMEMBERED: ReadonlySet<MemberData['state']> = new Set([
   'crashed',
   'stop failed',
@@ -140,7 +140,7 @@ function stateOf({ observation, isReinitializing, member }: Snapshot): string {
   return postgres.lastError === undefined ? 'stopped' : 'start failed';
 }
 
-/** Without SQL, what this member last published, as far as is known; before it published anything, what its data directory tells. */
+/** Without SQL, uses the role that this member last published. If there is none, uses the data directory. */
 function roleOf({ postgres, self }: Observation, view: ClusterView | undefined, isStandbyLeader: boolean): string {
   const sql = known(postgres.sql);
   if (sql?.kind === 'primary') return 'primary';

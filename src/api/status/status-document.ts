@@ -5,7 +5,7 @@ import type { Sender, SqlStatus } from '../../core/model/local-postgres.ts';
 import type { LogBacklog } from '../../ports/log.ts';
 import type { Situation } from './situation.ts';
 
-/** The document of `GET /patroni` and of every health check. The order of its members is part of the contract. */
+/** The document of `GET /patroni` and of every health check. The order of its fields matches Patroni. */
 export function statusDocument(
   situation: Situation,
   { waiting, lost }: LogBacklog = { waiting: 0, lost: 0 },
@@ -47,7 +47,7 @@ function positions(sql: SqlStatus): Readonly<Record<string, unknown>> {
   };
 }
 
-/** As PostgreSQL writes it, which is what clients of the contract parse. */
+/** PostgreSQL's timestamp format, which Patroni's clients parse. */
 function shownTime(iso: string): string {
   return iso.replace('T', ' ');
 }
@@ -63,7 +63,7 @@ function senderFields(sender: Sender): Readonly<Record<string, unknown>> {
   };
 }
 
-/** Ours, beside the contract's: only while there is something to say. */
+/** Kornak's own fields. They are omitted if there is nothing to report. */
 function healingFields({ healing, observation }: Situation): unknown {
   const { progress } = observation.job ?? {};
   const job = progress === undefined ? undefined : { progress: progress.text, percent: progress.percent };
@@ -73,9 +73,10 @@ function healingFields({ healing, observation }: Situation): unknown {
   return { healing: healing === undefined ? undefined : { rung, try: tries, why }, job, settings };
 }
 
-function settingsTrouble(told: SettingsStatus | undefined): unknown {
-  if (told === undefined || (told.refused ?? told.refusedLocal ?? told.corrected) === undefined) return undefined;
-  return settingsFields(told);
+function settingsTrouble(status: SettingsStatus | undefined): unknown {
+  if (status === undefined || (status.refused ?? status.refusedLocal ?? status.corrected) === undefined)
+    return undefined;
+  return settingsFields(status);
 }
 
 function clusterFields({
@@ -102,13 +103,13 @@ function clusterFields({
   };
 }
 
-/** When the server was started is between this member and itself. */
+/** Omits `postmaster_start_time`, which is only for the member's own use. */
 function plannedRestart(member: MemberData | undefined): unknown {
   const { postmaster_start_time: _, ...planned } = member?.scheduledRestart ?? {};
   return member?.scheduledRestart === undefined ? undefined : planned;
 }
 
-/** Before the first cycle has ended nothing is known but who is asked. */
+/** The status before the first HA cycle, when only the name and the scope are known. */
 export function unknownStatus(name: string, scope: string): Readonly<Record<string, unknown>> {
   return {
     state: 'starting',

@@ -2,7 +2,7 @@ import type { StoredEvent } from '../../core/explain/failover-chain.ts';
 import { textField } from '../../core/layout/fields.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 
-/** In the order of time, each once. What is no event is left out: anybody can write anything. */
+/** Sorted by time, without duplicates. Invalid entries are skipped, because etcd can hold anything. */
 export function storedEventsOf(lists: readonly (readonly unknown[])[]): readonly StoredEvent[] {
   const unique = new Map<string, StoredEvent>();
   for (const value of lists.flat()) {

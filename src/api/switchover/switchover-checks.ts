@@ -1,14 +1,16 @@
-// What the cluster has to say to a request for a switchover or failover before it is written: steps 9 to 14 of the contract's
-// evaluation order. Positions are not compared here; the leader does that when it steps down.
+// Validates a switchover or failover request against the cluster, in Patroni's order. WAL positions are not compared here; the
+// leader does that when it steps down.
 import { unlistedBar } from '../../core/explain/candidates.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import type { DynamicConfig } from '../../core/settings/dynamic-config.ts';
+import { API_ERRORS } from '../../errors/api.ts';
+import type { Problem } from '../../errors/problem.ts';
 import type { RuntimeApi } from '../../ports/runtime-api.ts';
-import { type Answer, text } from '../http/answer.ts';
+import { type Answer, errorText } from '../http/answer.ts';
 import type { Wanted } from './switchover-request.ts';
 
-/** undefined: the request may be written. */
+/** Undefined if the request may be written to etcd. */
 export async function clusterRefusal(
   wanted: Wanted,
   view: ClusterView,
@@ -16,29 +18,29 @@ export async function clusterRefusal(
 ): Promise<Answer | undefined> {
   const isSynchronous = isPriorityMode(view.config.value);
   const refusal = namesRefusal(wanted, view, isSynchronous) ?? failsafeRefusal(wanted, view);
-  if (refusal !== undefined) return text(412, refusal);
+  if (refusal !== undefined) return errorText(412, refusal);
   const eligible = eligibleMembers(wanted, view, isSynchronous);
-  if (eligible.length === 0) return text(412, `${wanted.action} is not possible: ${nobody(wanted, isSynchronous)}`);
+  if (eligible.length === 0) return errorText(412, noEligibleMember(wanted, isSynchronous));
   const answers = await Promise.all(eligible.map((member) => canLead(member, runtimeApi)));
   if (answers.includes(true)) return undefined;
-  return text(412, `${wanted.action} is not possible: no good candidates have been found`);
+  return errorText(412, API_ERRORS.noGoodCandidate({ action: wanted.action }));
 }
 
-function namesRefusal(wanted: Wanted, view: ClusterView, isSynchronous: boolean): string | undefined {
+function namesRefusal(wanted: Wanted, view: ClusterView, isSynchronous: boolean): Problem | undefined {
   const { leader, candidate, scheduledAt, action } = wanted;
   if (scheduledAt === undefined && leader !== undefined && leader !== view.leader?.name)
-    return 'leader name does not match';
+    return API_ERRORS.leaderMismatch();
   if (candidate === undefined) return undefined;
   if (action === 'switchover' && isSynchronous && !isVoter(view, candidate))
-    return 'candidate name does not match with sync_standby';
-  return view.members.some(({ name }) => name === candidate) ? undefined : 'candidate does not exists';
+    return API_ERRORS.candidateNotSynchronous();
+  return view.members.some(({ name }) => name === candidate) ? undefined : API_ERRORS.noSuchCandidate();
 }
 
-/** Only while nobody leads: a leader that hands over takes /failsafe away with its key. */
-function failsafeRefusal({ action, candidate, scheduledAt }: Wanted, view: ClusterView): string | undefined {
+/** Applies only while the cluster has no leader. In a switchover, the leader deletes /failsafe with its leader key. */
+function failsafeRefusal({ action, candidate, scheduledAt }: Wanted, view: ClusterView): Problem | undefined {
   if (candidate === undefined || view.leader !== undefined || scheduledAt !== undefined) return undefined;
   const bar = unlistedBar(view, candidate);
-  return bar === undefined ? undefined : `${action} is not possible: ${candidate} is ${bar}`;
+  return bar === undefined ? undefined : API_ERRORS.candidateNotInFailsafe({ action, candidate, reason: bar });
 }
 
 function eligibleMembers({ candidate }: Wanted, view: ClusterView, isSynchronous: boolean): readonly Member[] {
@@ -47,10 +49,10 @@ function eligibleMembers({ candidate }: Wanted, view: ClusterView, isSynchronous
   return isSynchronous ? others.filter(({ name }) => isVoter(view, name)) : others;
 }
 
-function nobody({ candidate }: Wanted, isSynchronous: boolean): string {
+function noEligibleMember({ action, candidate }: Wanted, isSynchronous: boolean): Problem {
   return isSynchronous && candidate === undefined
-    ? 'can not find sync_standby'
-    : 'cluster does not have members except leader';
+    ? API_ERRORS.noSynchronousStandby({ action })
+    : API_ERRORS.noReplica({ action });
 }
 
 async function canLead({ data }: Member, runtimeApi: RuntimeApi): Promise<boolean> {

@@ -1,7 +1,8 @@
-import { type Answer, page, text } from '../http/answer.ts';
+import { API_ERRORS } from '../../errors/api.ts';
+import { type Answer, errorText, page, text } from '../http/answer.ts';
 import { awaitLeader } from './await-leader.ts';
 import type { ApiRequest, HandlerContext } from '../endpoint.ts';
-import { storeSilent } from '../status/read-handlers.ts';
+import { etcdUnreachable } from '../status/read-handlers.ts';
 import { clusterRefusal } from './switchover-checks.ts';
 import { type Action, failoverRequest, wantedFrom } from './switchover-request.ts';
 
@@ -16,7 +17,7 @@ export function postFailover(request: ApiRequest, context: HandlerContext): Prom
 }
 
 async function ask(path: Action, { body }: ApiRequest, { runtimeApi, situation }: HandlerContext): Promise<Answer> {
-  if (situation?.view === undefined) return storeSilent();
+  if (situation?.view === undefined) return etcdUnreachable();
   const { view, config, isPaused, observation } = situation;
   const wallMs = observation.wallMs + runtimeApi.nowMs() - observation.nowMs;
   const wanted = wantedFrom(path, body, { wallMs, isPaused });
@@ -25,20 +26,19 @@ async function ask(path: Action, { body }: ApiRequest, { runtimeApi, situation }
   if (refusal !== undefined) return refusal;
   const revision = view.failover.revision;
   const written = await runtimeApi.writeFailover(failoverRequest(wanted));
-  if (written.kind !== 'done' && written.kind !== 'unknown') return text(503, 'failed to write failover key into DCS');
+  if (written.kind !== 'done' && written.kind !== 'unknown') return errorText(503, API_ERRORS.failoverKeyNotWritten());
   if (wanted.scheduledAt !== undefined) {
-    return written.kind === 'done'
-      ? text(202, 'Switchover scheduled')
-      : text(503, 'Switchover status unknown: whether it was scheduled could not be learnt from DCS');
+    return written.kind === 'done' ? text(202, 'Switchover scheduled') : errorText(503, API_ERRORS.scheduleUnknown());
   }
   const budgetMs = 2 * Math.max(WAIT_MIN_MS, config.loopWaitMs);
   return awaitLeader(runtimeApi, { wanted, leader: view.leader?.name, revision, budgetMs });
 }
 
 export async function deleteSwitchover(_: ApiRequest, { runtimeApi, situation }: HandlerContext): Promise<Answer> {
-  if (situation?.view === undefined) return storeSilent();
-  if (situation.view.failover.value?.scheduledAt === undefined) return text(404, 'no switchover is scheduled');
+  if (situation?.view === undefined) return etcdUnreachable();
+  if (situation.view.failover.value?.scheduledAt === undefined)
+    return errorText(404, API_ERRORS.noScheduledSwitchover());
   const written = await runtimeApi.writeFailover(undefined);
   if (written.kind === 'done') return text(200, 'scheduled switchover deleted');
-  return page(409, 'The scheduled switchover was changed by somebody else at the same time, or DCS did not answer');
+  return page(409, API_ERRORS.switchoverNotCancelled());
 }

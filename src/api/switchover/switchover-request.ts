@@ -1,13 +1,14 @@
-// What a request for a switchover or failover asks for, and the first reason in it why it cannot be had.
+// Parses and validates the body of a switchover or failover request.
 import type { FailoverRequest } from '../../core/model/cluster.ts';
-import { type Answer, page, text } from '../http/answer.ts';
+import { API_ERRORS } from '../../errors/api.ts';
+import { type Answer, errorText, page } from '../http/answer.ts';
 import type { JsonObject } from '../http/request-body.ts';
 import { type Now, timeRefusal } from '../operations/scheduled-time.ts';
 
 export type Action = 'switchover' | 'failover';
 
 export interface Wanted {
-  /** As clients read it in answers. */
+  /** The name of the operation in responses. */
   readonly action: Action;
   readonly leader: string | undefined;
   readonly candidate: string | undefined;
@@ -16,10 +17,10 @@ export interface Wanted {
 
 const FIELDS = ['leader', 'candidate', 'member', 'scheduled_at'] as const;
 
-/** Steps 1 to 8 of the contract's evaluation order, as far as the request alone tells. */
+/** The checks that need only the request, in Patroni's order. */
 export function wantedFrom(path: Action, body: JsonObject, now: Now): Wanted | Answer {
   if (FIELDS.some((name) => !isTextOrNull(fieldOf(body, name))))
-    return page(400, 'leader, candidate and scheduled_at must be texts');
+    return page(400, API_ERRORS.invalidField({ field: 'leader, candidate and scheduled_at', expected: 'strings' }));
   const wanted = {
     leader: textOf(body, 'leader'),
     candidate: textOf(body, 'candidate') ?? textOf(body, 'member'),
@@ -37,7 +38,7 @@ function isTextOrNull(value: unknown): boolean {
   return value === undefined || value === null || typeof value === 'string';
 }
 
-/** Clients send null or '' for what they do not ask for. */
+/** Clients send null or '' for unused fields. */
 function textOf(body: JsonObject, name: string): string | undefined {
   const value = fieldOf(body, name);
   return typeof value === 'string' && value !== '' ? value : undefined;
@@ -56,21 +57,16 @@ function firstRefusal(
   { leader, candidate, scheduledAt }: Omit<Wanted, 'action'>,
   now: Now,
 ): Answer | undefined {
-  if (path === 'failover' && candidate === undefined)
-    return text(400, 'Failover could be performed only to a specific candidate');
-  if (path === 'switchover' && leader === undefined)
-    return text(400, 'Switchover could be performed only from a specific leader');
+  if (path === 'failover' && candidate === undefined) return errorText(400, API_ERRORS.failoverNeedsCandidate());
+  if (path === 'switchover' && leader === undefined) return errorText(400, API_ERRORS.switchoverNeedsLeader());
   const refusal = scheduledAt === undefined ? undefined : scheduleRefusal(path, scheduledAt, now);
   if (refusal !== undefined) return refusal;
-  if (now.isPaused && candidate === undefined)
-    return text(400, 'Switchover is possible only to a specific candidate in a paused state');
-  return leader !== undefined && leader === candidate
-    ? text(400, 'Switchover target and source are the same')
-    : undefined;
+  if (now.isPaused && candidate === undefined) return errorText(400, API_ERRORS.pausedNeedsCandidate());
+  return leader !== undefined && leader === candidate ? errorText(400, API_ERRORS.candidateIsLeader()) : undefined;
 }
 
 function scheduleRefusal(path: Action, scheduledAt: string, { isPaused, wallMs }: Now): Answer | undefined {
-  if (path === 'failover') return text(400, "Failover can't be scheduled");
-  if (isPaused) return text(400, "Can't schedule switchover in the paused state");
+  if (path === 'failover') return errorText(400, API_ERRORS.failoverScheduled());
+  if (isPaused) return errorText(400, API_ERRORS.scheduledInPause({ action: 'switchover' }));
   return timeRefusal('switchover', scheduledAt, wallMs);
 }

@@ -127,7 +127,7 @@ export class GuardRig {
 
   /** Until an agent has its first order in force. */
   async armed(): Promise<void> {
-    await until(() => this.log.includes('armed for reign') || undefined);
+    await until(() => this.log.includes('armed for term') || undefined);
   }
 
   /** Asks until the guard has ended what it does about an earlier deadline. */

@@ -61,7 +61,7 @@ describe('the deadline', () => {
     kill(rig.guardPid, 'SIGCONT');
     expect(await late).toMatchObject({ kind: 'ok', state: { kind: 'fired' } });
     await dead();
-    await until(() => rig.log.includes('did not run for') || undefined);
+    await until(() => rig.log.includes('was stalled for') || undefined);
   });
 
   test('in the past fires at once', async () => {
@@ -153,7 +153,7 @@ describe('the guard', () => {
     kill(first, 'SIGKILL');
     await dead();
     expect(rig.guardPid).not.toBe(first);
-    expect(rig.log).toContain(`guard ${rig.guardPid}: the deadline of reign 7 passed`);
+    expect(rig.log).toContain(`guard ${rig.guardPid}: the deadline of term 7 passed`);
   });
 
   test('ignores SIGTERM and SIGHUP while armed, and ends on SIGTERM when disarmed', async () => {

@@ -68,7 +68,7 @@ const LINES: readonly (readonly [string, string, number, string | undefined, Reg
   ['POST /kornak/trial', '{"ttl":30}', 200, JSON_TYPE, /"outcome": "passed"/],
   ['POST /kornak/bootstrap', '', 409, TEXT, /\w/],
   ['GET /kornak/divergence', '', 200, JSON_TYPE, /^{"divergences": \[]}$/],
-  ['DELETE /kornak/divergence/x', '', 404, TEXT, /no divergence x/],
+  ['DELETE /kornak/divergence/x', '', 404, TEXT, /record x does not exist/],
   ['GET /kornak/recovery', '', 200, JSON_TYPE, /"scope": "demo"/],
   ['GET /kornak/explain', '', 200, JSON_TYPE, /"lease_left_ms": \d/],
 ];
@@ -112,7 +112,7 @@ test('whatever is no GET wants the password, by any spelling of its path', async
         expect(await sent(requestText(method, spelled, '{"pause":true}', headers))).toMatch(
           /^HTTP\/1.1 401 [^]*Basic realm="Patroni"/,
         );
-  expect(await member.log()).toMatch(/is denied: not authenticated.*127\.0\.0\.1/);
+  expect(await member.log()).toMatch(/was denied: not authenticated.*127\.0\.0\.1/);
 });
 
 test.each([

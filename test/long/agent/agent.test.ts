@@ -88,12 +88,12 @@ test('refuses a data directory that another agent works on, and a name that a li
   await serves(member);
   const same = await rig.run(member.file).ended;
   expect(same).toMatchObject({ code: 1 });
-  expect(same.stderr).toContain('Another agent (pid ');
+  expect(same.stderr).toContain('KN1105: another agent (pid ');
   const namesake = await rig.member('one', { dataDir: join(rig.root, 'data', 'other') });
   const twin = await rig.run(namesake.file).ended;
   expect(twin).toMatchObject({ code: 1 });
   expect(twin.stderr).toMatch(/^.{23} CRITICAL: Can't start; there is already a node named 'one' running$/m);
-  expect(twin.stderr).toContain('A member called one is alive already');
+  expect(twin.stderr).toContain('KN1112: a member named one ');
   expect(readdirSync(join(rig.root, 'data')).toSorted()).toEqual(['one', 'one.kornak']);
 });
 
@@ -117,7 +117,9 @@ test.runIf(process.getuid?.() === 0)(
     const askAs = (group: string) =>
       ran([process.execPath, '--input-type=module', '-e', ASK_OVERSIGHT, '--', group, member.dataDir]);
     expect(await askAs('postgres')).toMatchObject({ code: 0 });
-    expect((await askAs('nogroup')).stderr).toContain(`PostgreSQL runs with pid ${postmasterPid(member)}, but`);
+    expect((await askAs('nogroup')).stderr).toContain(
+      `KN1108: PostgreSQL is running with pid ${postmasterPid(member)}, but`,
+    );
   },
 );
 

@@ -37,7 +37,10 @@ test('the sample is refused until it is filled in, and then printed without its 
 test('a usage error exits with 2, and an unreachable server with 1', async () => {
   expect((await runKornak(['--generate-config', '--validate-config'])).code).toBe(2);
   const { code, stderr } = await runKornak(['--generate-config', '--dsn', 'postgres://u:hunter2@127.0.0.1:1/db']);
-  expect([code, stderr]).toEqual([1, 'No configuration was generated: connect ECONNREFUSED 127.0.0.1:1\n']);
+  expect([code, stderr]).toEqual([
+    1,
+    expect.stringMatching(/^error KN1005: .*connect ECONNREFUSED 127\.0\.0\.1:1\n {2}hint: .*\n$/),
+  ]);
 });
 
 test('a manually configured server is adopted without a restart and keeps its settings', async () => {

@@ -60,10 +60,10 @@ test('custom_conf is included, and manual edits to the generated file are backed
 test('a reload with an error changes nothing; a valid one applies log and API settings and reports those that need a restart', async () => {
   const change = { namespace: 'other', tags: { zone: 'x' }, log: { dir: a.dir, type: 'json' } };
   await reloaded(a, { ...change, restapi: { certfile: a.file, server_tokens: 'ProductOnly' } });
-  await holds(a.logFile, 'the configuration was not reloaded');
+  await holds(a.logFile, 'code=KN1201');
   expect((await a.api('/patroni')).json['tags']).toBeUndefined();
   await reloaded(a, { restapi: { certfile: null } });
-  await holds(join(a.dir, 'patroni.log'), '"message":"not in force before a restart of the agent: namespace"');
+  await holds(join(a.dir, 'patroni.log'), '"message":"these changes require a restart of the agent: namespace"');
   await a.edit({ namespace: null });
   expect((await fetch(`http://127.0.0.1:${a.apiPort}/`)).headers.get('server')).toBe('Patroni');
   await until('the tag is published', async () => (await a.api('/patroni')).text.includes('"zone"'));

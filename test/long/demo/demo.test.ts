@@ -9,7 +9,7 @@ test('a killed agent is started again; a kept cluster is resumed with what was w
   const first = await demo.run('--keep', '--script', 'wait 1; kill-agent; wait 3; quit');
   expect(first.code, first.text).toBe(0);
   const logs = [1, 2, 3].map((number) => readFileSync(join(demo.dir, `node-${number}.log`), 'utf8'));
-  expect(logs.filter((text) => text.includes('was ended by SIGKILL: starting it again'))).toHaveLength(1);
+  expect(logs.filter((text) => text.includes('was terminated by SIGKILL; restarting it'))).toHaveLength(1);
   expect(demo.leftProcesses()).toEqual([]);
   const passwords = readFileSync(join(demo.dir, 'pgpass'), 'utf8');
   const second = await demo.run('--script', 'kill-postgres; wait 1; quit');

@@ -75,7 +75,7 @@ describe('agent and guard are stopped past the deadline, then go on', () => {
     for (const pid of Object.values(pids)) kill(pid, 'SIGCONT');
     await dead();
     expect(await rig.fired()).toMatchObject({ state: { kind: 'fired', term: 7 } });
-    expect(rig.log).toContain('did not run for');
+    expect(rig.log).toContain('was stalled for');
   });
 });
 
@@ -94,7 +94,7 @@ describe.skipIf(noDisks !== undefined)(`a process in state D (${noDisks ?? 'on a
       await until(() => stateOf(postmaster.pid) === 'D' || undefined);
       const order = rig.order(postmaster, 200);
       await rig.client.arm(order, 5_000);
-      await until(() => rig.log.includes('do not die: waiting for the kernel') || undefined, 40_000);
+      await until(() => rig.log.includes('still running after SIGKILL') || undefined, 40_000);
       expect(await rig.client.state(5_000)).toMatchObject({ state: { kind: 'fired', left: 1 } });
       // It must not be given a new order while the last one is not done.
       expect(await rig.client.arm(rig.order(postmaster, 60_000, 8), 5_000)).toMatchObject({ state: { kind: 'fired' } });

@@ -230,7 +230,7 @@ describe('a change of roles', () => {
     await leader.killNode();
     expect(await cluster.primary()).toBe(replica);
     await until('the callback that hung until then is ended', async () =>
-      /callback on_restart.*: ended for on_role_change/.test(await replica.log()),
+      /callback on_restart.*: killed to run on_role_change/.test(await replica.log()),
     );
     await rm(join(replica.dir, 'hang'));
     replica.signal('SIGTERM');

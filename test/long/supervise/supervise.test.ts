@@ -76,7 +76,7 @@ describe('a synchronous cluster of supervised agents', () => {
     expect(await writer.lost()).toEqual([]);
     expect({ postmaster: await startOf(leader), timeline: await timelineOf(leader) }).toEqual(before);
     expect(await cluster.streaming()).toBe(leader);
-    expect(await leader.log()).toMatch(/WARNING: The agent was ended by SIGKILL: starting it again$/m);
+    expect(await leader.log()).toMatch(/WARNING: the agent was terminated by SIGKILL; restarting it$/m);
     expect(await leader.log()).toContain('continues as leader after an agent restart');
   });
 
@@ -90,7 +90,7 @@ describe('a synchronous cluster of supervised agents', () => {
     expect(await served(leader)).toBe(true);
     leader.start(SUPERVISED);
     expect(await leader.exited()).toBe(1);
-    expect(await leader.log()).toContain(`Another agent (pid ${agent}) works on the data directory`);
+    expect(await leader.log()).toContain(`KN1105: another agent (pid ${agent})`);
     expect({ agent: agentPid(leader), start: await startOf(leader) }).toEqual({ agent, start: before });
     // Killed between two supervisors: the next one's agent adopts what runs.
     process.kill(agent, 'SIGKILL');

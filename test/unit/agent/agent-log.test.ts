@@ -109,7 +109,7 @@ test('what the file does not take goes to the descriptor, with the reason once',
   for (const text of ['one', 'two']) log.log('INFO', text);
   await log.flush(10_000);
   closeSync(fd);
-  expect(readFileSync(join(dir, 'stderr'), 'utf8')).toMatch(/^log.dir takes no lines: .*ENOENT.*\none\ntwo\n$/);
+  expect(readFileSync(join(dir, 'stderr'), 'utf8')).toMatch(/^.*ENOENT.* code=KN1304 .*\none\ntwo\n$/);
 });
 
 test('what is below the level is left out, also after a change of level', async () => {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { readArguments, usage } from '../../../src/agent/arguments.ts';
+import { AGENT_ERRORS } from '../../../src/errors/agent.ts';
 
 test('--supervise is for us: the agent gets the files, also one that begins with a dash', () => {
   expect(readArguments(['--supervise', 'a.yml', 'b'])).toEqual({ kind: 'supervise', agentArgs: ['--', 'a.yml', 'b'] });
@@ -8,8 +9,10 @@ test('--supervise is for us: the agent gets the files, also one that begins with
 });
 
 test('what does not go with --supervise is refused, and --help tells of it', () => {
-  expect(() => readArguments(['--supervise', '--validate-config', 'a.yml'])).toThrow('give one of them');
-  expect(() => readArguments(['--supervise', '--strict', 'a.yml'])).toThrow('go with --validate-config');
+  expect(() => readArguments(['--supervise', '--validate-config', 'a.yml'])).toThrow(
+    AGENT_ERRORS.conflictingModes({ mode: 'supervise', other: 'validate-config' }).message,
+  );
+  expect(() => readArguments(['--supervise', '--strict', 'a.yml'])).toThrow(AGENT_ERRORS.needsValidateConfig().message);
   expect(readArguments(['--supervise', '--help'])).toEqual({ kind: 'help' });
   expect(usage).toContain('--supervise');
 });

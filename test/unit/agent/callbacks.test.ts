@@ -63,7 +63,7 @@ test('a program gets its arguments; its exit code and its last words go to the l
   expect(await written('args')).toBe('on_start primary batman\n');
   expect(lines.find(({ text }) => text.includes('exit code 3'))).toMatchObject({
     level: 'WARNING',
-    fields: { said: 'no address' },
+    fields: { output: 'no address' },
   });
 });
 
@@ -74,13 +74,13 @@ test('the next one ends the one before it, with its children, and starts after i
   const child = await until('its child runs', async () => Number(await written('child')) || undefined);
   call('on_role_change replica', [next]);
   await until('the next one has run', async () => (await written('next-ran')) !== '');
-  expect(says('on_stop demoted: ended for on_role_change replica')).toBe(true);
+  expect(says('on_stop demoted: killed to run on_role_change replica')).toBe(true);
   await until('the child of the first is gone', () => !isAlive(child));
 });
 
 test('one that hangs is ended when its time is up', async () => {
   call('on_start replica', [await script('hangs', 'sleep 600')], 100);
-  await until('it is ended', () => says('ended after 100 ms'));
+  await until('it is ended', () => says('timed out after 100 ms'));
 });
 
 test('one that is not there is told of and keeps nothing from running', async () => {
@@ -93,7 +93,7 @@ test('one that is not there is told of and keeps nothing from running', async ()
 test('what a program writes without end is not kept', async () => {
   call('on_start replica', [await script('chatty', 'head -c 3000000 /dev/zero | tr "\\\\0" x; exit 1')]);
   await until('it ends', () => says('exit code 1'));
-  const said = lines.find(({ text }) => text.includes('exit code 1'))?.fields?.['said'];
+  const said = lines.find(({ text }) => text.includes('exit code 1'))?.fields?.['output'];
   expect(String(said).length).toBe(2_000);
 });
 
@@ -114,5 +114,5 @@ test('one that no signal reaches does not keep the next from being called', asyn
   call('on_start', ['sleep', '60']);
   call('on_stop', ['true']);
   await until('the next has run', () => Promise.resolve(says('callback on_stop: exit code 0')), 10_000);
-  expect(says('callback on_start: could not be ended')).toBe(true);
+  expect(says('callback on_start: could not be killed')).toBe(true);
 });

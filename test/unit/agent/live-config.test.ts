@@ -22,7 +22,7 @@ test('what only a restart brings into force is named by its key, and stays as it
     shared: { postgresql: { database: 'x' } },
   });
   expect(live.outcome.warnings).toEqual([
-    'not in force before a restart of the agent: name, etcd3.host, etcd3.hosts, postgresql.database',
+    'these changes require a restart of the agent: name, etcd3.host, etcd3.hosts, postgresql.database',
   ]);
   expect(live.now).toEqual(before);
 });
@@ -53,9 +53,7 @@ describe('postgresql of the dynamic configuration', () => {
   test('chooses no program for an agent that is root', () => {
     const live = new LiveConfig(own(), { postgresql }, true);
     expect(live.now.postgresql.callbacks).toEqual({});
-    expect(live.outcome.warnings).toEqual([
-      expect.stringContaining('postgresql.callbacks: is ignored in /config'),
-    ]);
+    expect(live.outcome.warnings).toEqual([expect.stringContaining('postgresql.callbacks: is ignored in /config')]);
   });
 
   test('loses only the keys that are wrong', () => {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { checkName } from '../../../src/agent/name-check.ts';
+import { AGENT_ERRORS } from '../../../src/errors/agent.ts';
 import { Refusal } from '../../../src/system/refusal.ts';
 import { FakeClock, FakeLog, FakeStore } from '../../support/runtime-ports.ts';
 
@@ -23,6 +24,7 @@ describe('the name of a new member', () => {
   test.each(['Node-1', 'node_1', 'node.1'])('%s is refused beside node-1: they would share a slot', async (name) => {
     const refusal = await startAs(name, ['other', 'node-1']);
     expect(refusal).toBeInstanceOf(Refusal);
+    expect(refusal).toMatchObject({ problem: { code: AGENT_ERRORS.slotNameInUse.code } });
     expect(String(refusal)).toContain('node-1');
   });
 

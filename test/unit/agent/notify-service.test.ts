@@ -8,7 +8,7 @@ const MANAGER = String.raw`use Socket; $| = 1; socket(S, AF_UNIX, SOCK_DGRAM, 0)
 
 test('a service manager gets the datagram', async () => {
   const name = `kornak-test-${process.pid}`;
-  await expect(notifyService('READY=1', `@${name}`)).rejects.toThrow('nobody takes messages');
+  await expect(notifyService('READY=1', `@${name}`)).rejects.toThrow('could not send to the socket');
   const { stdout } = spawn('perl', ['-e', MANAGER, name], { timeout: 10_000 });
   await once(stdout, 'data');
   const told = once(stdout, 'data');

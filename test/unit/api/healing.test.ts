@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type ApiServer, createApiServer } from '../../../src/api/server.ts';
 import type { DivergenceRecord } from '../../../src/core/model/divergence-record.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
+import { API_ERRORS } from '../../../src/errors/api.ts';
 import type { RequestOutcome } from '../../../src/ports/runtime-api.ts';
 import { discardRecord, readRecords, walDirOf, writeRecord } from '../../../src/postgres/rewind/divergence-archive.ts';
 import type { PostgresOptions } from '../../../src/postgres/options.ts';
@@ -180,7 +181,7 @@ describe('POST /reinitialize', () => {
     [{ kind: 'notDone', why: 'I am the leader, can not reinitialize' }, 'I am the leader, can not reinitialize'],
     [{ kind: 'notDone', why: 'clone already in progress' }, 'clone already in progress'],
     [{ kind: 'unknown', why: 'not in time' }, 'not in time'],
-    [{ kind: 'conflict' }, 'somebody else was faster'],
+    [{ kind: 'conflict' }, API_ERRORS.conflict().message],
   ])('%j is told with 503', async (outcome, text) => {
     runtimeApi.reinitializing = outcome;
     expect(await ask('/reinitialize', { method: 'POST', headers: PASSWORD })).toEqual({ status: 503, body: text });
@@ -246,7 +247,7 @@ describe('/kornak/divergence', () => {
     'DELETE %s says which one is missing',
     async (path) => {
       const answer = await ask(path, { method: 'DELETE', headers: PASSWORD });
-      expect(answer).toEqual({ status: 400, body: 'say which one: /kornak/divergence/ID' });
+      expect(answer).toEqual({ status: 400, body: API_ERRORS.divergenceIdMissing().message });
       expect(runtimeApi.asked).toEqual([]);
     },
   );

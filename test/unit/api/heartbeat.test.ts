@@ -174,12 +174,14 @@ test('the end of the lead ends the stream, and the end of the listener the liste
 });
 
 test('whoever does not lead has no heartbeat, which is no refusal of its machine', async () => {
-  expect(await listen(await api(new FakeDesk())).ended).toBe('silent: answered with 503, which is no heartbeat');
+  expect(await listen(await api(new FakeDesk())).ended).toBe(
+    'silent: the response (status 503) is not a heartbeat stream',
+  );
 });
 
 test('access is asked for where the API is configured with it', async () => {
   const url = await api(leading(), true);
-  expect(await listen(url).ended).toBe('silent: answered with 401, which is no heartbeat');
+  expect(await listen(url).ended).toBe('silent: the response (status 401) is not a heartbeat stream');
   const heard = listen(url, { password: true });
   await heard.count(1);
   expect(heard.beats).toEqual([BEAT]);
@@ -200,7 +202,9 @@ test('more listeners than any cluster has members are sent away', async () => {
   const url = await api(runtimeApi);
   const all = Array.from({ length: 64 }, () => listen(url, { budgetMs: 10_000 }));
   for (const each of all) await each.count(1);
-  expect(await listen(url, { budgetMs: 10_000 }).ended).toBe('silent: answered with 503, which is no heartbeat');
+  expect(await listen(url, { budgetMs: 10_000 }).ended).toBe(
+    'silent: the response (status 503) is not a heartbeat stream',
+  );
   all[0]?.close();
   await expect.poll(() => runtimeApi.beatListeners.size).toBe(63);
   await listen(url).count(1);
@@ -291,7 +295,7 @@ test('over TLS as well, with the access that the API is configured with', async 
   const runtimeApi = leading();
   const url = await api(runtimeApi, true, { certFile: serverCert, keyFile: serverKey, keyPassword: undefined });
   expect(url.startsWith('https:')).toBe(true);
-  expect(await listen(url).ended).toBe('silent: answered with 401, which is no heartbeat');
+  expect(await listen(url).ended).toBe('silent: the response (status 401) is not a heartbeat stream');
   const heard = listen(url, { password: true });
   await heard.count(1);
   tell(runtimeApi, { ...BEAT, state: 'stopping' });
@@ -335,7 +339,7 @@ test.each<{ name: string; answer: (response: ServerResponse) => void; end: strin
       response.writeHead(200, NDJSON);
       response.write('x'.repeat(100_000));
     },
-    end: 'silent: a line is longer than any beat',
+    end: 'silent: a heartbeat line is too long',
   },
   {
     name: 'nonsense without an end',
@@ -343,7 +347,7 @@ test.each<{ name: string; answer: (response: ServerResponse) => void; end: strin
       response.writeHead(200, NDJSON);
       response.write('nonsense\n'.repeat(1_000));
     },
-    end: 'silent: the stream holds no beats',
+    end: 'silent: too many invalid heartbeat lines',
   },
   {
     name: 'a page with status 200, as an older agent has for a path that it does not know',
@@ -351,7 +355,7 @@ test.each<{ name: string; answer: (response: ServerResponse) => void; end: strin
       response.writeHead(200, { 'Content-Type': 'application/json' });
       response.end('{}');
     },
-    end: 'silent: answered with 200, which is no heartbeat',
+    end: 'silent: the response (status 200) is not a heartbeat stream',
   },
   {
     name: 'nothing, ever',

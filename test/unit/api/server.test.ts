@@ -4,6 +4,7 @@ import { afterEach, expect, test } from 'vitest';
 import { CONTRACT } from '../../../src/api/contract.ts';
 import { type ApiServer, createApiServer } from '../../../src/api/server.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
+import { API_ERRORS } from '../../../src/errors/api.ts';
 import { configApi, FakeDesk } from './fake-runtime.ts';
 import { aPrimary, aSnapshot, aStandby, aView, HELD, TWO } from './snapshots.ts';
 
@@ -156,7 +157,7 @@ test('before the first cycle every check is bad, and who is asked is told', asyn
   const status = await ask(port, '/patroni');
   expect(status).toMatchObject({ status: 200 });
   expect(status.body).toContain('"patroni": {"scope": "batman", "name": "postgresql0"}');
-  expect(await ask(port, '/cluster')).toMatchObject({ status: 503, body: 'the store does not answer' });
+  expect(await ask(port, '/cluster')).toMatchObject({ status: 503, body: API_ERRORS.etcdUnreachable().message });
   expect(await ask(port, '/kornak/explain')).toMatchObject({ status: 503 });
   expect(await ask(port, '/liveness')).toMatchObject({ status: 200 });
 });

@@ -5,6 +5,7 @@ import { queryFrom } from '../../../src/api/http/query.ts';
 import { Meter } from '../../../src/api/metrics/meter.ts';
 import { situationOf } from '../../../src/api/status/situation.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
+import { API_ERRORS } from '../../../src/errors/api.ts';
 import { configApi, FakeDesk, PEER } from './fake-runtime.ts';
 import { aPrimary, aSnapshot, aView, HELD, NOW_MS, TWO } from './snapshots.ts';
 
@@ -311,6 +312,9 @@ test.each([
 
 test('without the store nothing is begun', async () => {
   const runtimeApi = new FakeDesk(aSnapshot({ sql: aPrimary() }));
-  expect(await ask(runtimeApi, '/switchover', FROM)).toMatchObject({ status: 503, body: 'the store does not answer' });
+  expect(await ask(runtimeApi, '/switchover', FROM)).toMatchObject({
+    status: 503,
+    code: API_ERRORS.etcdUnreachable.code,
+  });
   expect(runtimeApi.asked).toEqual([]);
 });

@@ -22,7 +22,7 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }));
 function run(script: string): Promise<number> {
   const file = join(dir, 'starts');
   const shell = `cd ${dir}; echo start >> ${file}; n=$(wc -l < ${file}); ${script}`;
-  return supervise({ command: ['/bin/sh', '-c', shell], signals, say: (text) => said.push(text) });
+  return supervise({ command: ['/bin/sh', '-c', shell], signals, warn: (text) => said.push(text) });
 }
 
 function starts(): number {
@@ -46,8 +46,8 @@ describe('an agent', () => {
     expect(await run('[ $n = 1 ] && exit 70; [ $n = 2 ] && kill -9 $$; exit 0')).toBe(0);
     expect(starts()).toBe(3);
     expect(said).toEqual([
-      'The agent ended with exit code 70: starting it again',
-      'The agent was ended by SIGKILL: starting it again in 100 ms',
+      'the agent exited with code 70; restarting it',
+      'the agent was terminated by SIGKILL; restarting it in 100 ms',
     ]);
   });
 
@@ -57,11 +57,11 @@ describe('an agent', () => {
   });
 
   test('whose program is not there is tried again and again, until we are asked to stop', async () => {
-    const ended = supervise({ command: ['/nonexistent/kornak'], signals, say: (text) => said.push(text) });
+    const ended = supervise({ command: ['/nonexistent/kornak'], signals, warn: (text) => said.push(text) });
     await eventually('it was tried twice', () => said.length >= 2);
     signals.emit('SIGTERM', 'SIGTERM');
     expect(await ended).toBe(70);
-    expect(said[0]).toMatch(/could not be started \(.*ENOENT.*\): starting it again$/);
+    expect(said[0]).toMatch(/could not be started \(.*ENOENT.*\); restarting it$/);
   });
 });
 
