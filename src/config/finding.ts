@@ -2,7 +2,7 @@ import { oneLine } from '../core/layout/one-line.ts';
 import { masked } from '../core/settings/mask.ts';
 import { shownValue } from '../core/settings/setting-problem.ts';
 import { CONFIG_ERRORS } from '../errors/config.ts';
-import type { ErrorCode, Problem } from '../errors/problem.ts';
+import type { ErrorCode } from '../errors/problem.ts';
 
 /** The kind of mistake, by its name in the error catalog. */
 export type FindingKind = keyof typeof CONFIG_ERRORS;
@@ -72,19 +72,11 @@ export function locationToText(location: Location): string {
   return `${location.file} line ${location.line} column ${location.column}`;
 }
 
-/** One line: `path: value: reason; remedy (file line N column N) [code]`. */
-export function formatFinding(found: Finding): string {
-  return `${describe(found, found.remedy)} [${found.code}]`;
-}
-
-/** The finding as a catalog error, for output that shows the hint separately. */
-export function findingProblem(found: Finding): Problem {
-  const problem = CONFIG_ERRORS[found.kind]({ detail: describe(found) });
-  return { ...problem, hint: oneLine(found.remedy ?? problem.hint) };
-}
-
-function describe({ path, value, reason, location }: Finding, remedy?: string): string {
-  const parts = [path, value, remedy === undefined ? reason : `${reason}; ${remedy}`];
-  const text = parts.filter((part) => part !== '').join(': ');
-  return oneLine(location === undefined ? text : `${text} (${locationToText(location)})`);
+/** One line: `path: value: reason; remedy (file line N column N) [code]`. An error without a remedy shows the catalog's hint. */
+export function formatFinding({ kind, code, path, value, reason, remedy, location, severity }: Finding): string {
+  const hint = remedy ?? (severity === 'error' ? CONFIG_ERRORS[kind].template.hint : undefined);
+  const text = [path, value, hint === undefined ? reason : `${reason}; ${hint}`]
+    .filter((part) => part !== '')
+    .join(': ');
+  return `${oneLine(location === undefined ? text : `${text} (${locationToText(location)})`)} [${code}]`;
 }

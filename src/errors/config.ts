@@ -1,5 +1,5 @@
-// KN3xxx: configuration. There is one code for each kind of mistake. `{detail}` names the setting, the reason and the position.
-// A finding that knows a more specific remedy shows that instead of the hint.
+// KN3xxx: configuration. There is one code for each kind of mistake, and the message names that kind in the reference. A finding prints
+// `{detail}` (the setting, the reason and the position), its own remedy or else the hint, and the code.
 import { defineError } from './problem.ts';
 
 export const CONFIG_ERRORS = {

@@ -197,7 +197,7 @@ test('a correct file has no findings', async () => {
 test('a file that cannot be read', async () => {
   symlinkSync('loop.yml', join(dir, 'loop.yml'));
   expect(await output(join(dir, 'loop.yml'))).toMatch(/^error: loop\.yml: .*symbolic link.*\[KN3001]$/);
-  expect(await output(join(dir, 'none.yml'))).toBe('error: none.yml: there is no such file [KN3001]');
+  expect(await output(join(dir, 'none.yml'))).toMatch(/^error: none\.yml: .*no such file.*\[KN3001]$/);
 });
 
 test.each([`${GOOD}nmae: x`, below('postgresql', 'parameters: {bogus: 1}')])(

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { decodeDynamicConfig } from '../../../src/core/settings/dynamic-config.ts';
-import { finding, findingProblem, formatFinding } from '../../../src/config/finding.ts';
+import { finding, formatFinding } from '../../../src/config/finding.ts';
+import { CONFIG_ERRORS } from '../../../src/errors/config.ts';
 
 const at = { kind: 'file', file: 'f.yml', line: 3, column: 5 } as const;
 
@@ -15,11 +16,11 @@ test('a finding is one line with its path, value, reason, remedy, position and c
     severity: 'error',
   });
   expect(formatFinding(found)).toBe('a.b: x\\ny: is wrong; write z (f.yml line 3 column 5) [KN3102]');
-  expect(findingProblem(found)).toEqual({
-    code: 'KN3102',
-    message: 'invalid value: a.b: x\\ny: is wrong (f.yml line 3 column 5)',
-    hint: 'write z',
-  });
+});
+
+test('an error without a remedy shows the hint from the catalog', () => {
+  const found = finding({ kind: 'missingKey', path: ['a'], reason: 'is required', severity: 'error' });
+  expect(formatFinding(found)).toBe(`a: is required; ${CONFIG_ERRORS.missingKey.template.hint} [KN3101]`);
 });
 
 const HIDDEN: readonly (readonly [readonly string[], unknown])[] = [

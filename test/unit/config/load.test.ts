@@ -336,6 +336,6 @@ describe('files', () => {
 
   test('a missing file is an error even if variables are set', async () => {
     const loaded = await load([join(directory, 'nowhere.yml')], { PATRONI_NAME: 'a' });
-    expect(errors(loaded)).toEqual([expect.stringMatching(/nowhere\.yml: there is no such file \[KN3001]$/)]);
+    expect(errors(loaded)).toEqual([expect.stringMatching(/nowhere\.yml: there is no such file.*\[KN3001]$/)]);
   });
 });
