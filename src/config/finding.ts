@@ -1,5 +1,5 @@
 import { oneLine } from '../core/layout/one-line.ts';
-import { masked } from '../core/settings/mask.ts';
+import { maskedForMessage, maskedKey } from '../core/settings/mask.ts';
 import { shownValue } from '../core/settings/setting-problem.ts';
 import { CONFIG_ERRORS } from '../errors/config.ts';
 import type { ErrorCode } from '../errors/problem.ts';
@@ -53,11 +53,11 @@ export function finding(details: FindingDetails): Finding {
   return {
     kind,
     code: CONFIG_ERRORS[kind].code,
-    path: shortened(path.join('.')),
+    path: shortened(path.map(maskedKey).join('.')),
     value: value === null ? '' : shownValue(path, value),
-    reason: masked(shortened(reason)),
+    reason: maskedForMessage(shortened(reason)),
     severity,
-    ...(remedy === undefined ? {} : { remedy: masked(shortened(remedy)) }),
+    ...(remedy === undefined ? {} : { remedy: maskedForMessage(shortened(remedy)) }),
     ...(location === undefined ? {} : { location }),
   };
 }

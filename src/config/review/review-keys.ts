@@ -94,7 +94,7 @@ function isAllowed({ path, siblings }: Unknown): boolean {
 function reportUnknown(unknown: readonly Unknown[], kind: 'unknownKey' | 'unknownSecurityKey', report: Report): void {
   const reason = kind === 'unknownKey' ? UNKNOWN_KEY : UNKNOWN_SECURITY_KEY;
   for (const { path, siblings } of unknown.slice(0, NAMED_MAX)) {
-    const remedy = suggestedKey(path.at(-1) ?? '', siblings, KNOWN_KEYS);
+    const remedy = suggestedKey(path, siblings, KNOWN_KEYS);
     // Omit the value, which may be a password under a misspelled key.
     const location = locate(report.document, path);
     report.findings.push(finding({ kind, path, reason, remedy, location, severity: 'warning' }));

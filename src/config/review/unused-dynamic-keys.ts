@@ -1,4 +1,5 @@
 import { isRecord } from '../../core/model/json-record.ts';
+import { maskedKey } from '../../core/settings/mask.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { NAMED_MAX } from './first-few.ts';
 import { DYNAMIC_KEYS, type KeyTree, LOCAL_ONLY } from '../settings/known-keys.ts';
@@ -38,10 +39,10 @@ function unknownAt(path: readonly string[], value: unknown, siblings: KeyTree): 
     return [() => line(path, "has no effect in /config; set it in each member's file", undefined)];
   const isMethod = isOfPostgresql && isRecord(value) && Object.hasOwn(value, 'command');
   const reason = looksLikeSecurity(key, value) ? UNKNOWN_SECURITY_KEY : UNKNOWN_KEY;
-  return isMethod ? [] : [() => line(path, reason, suggestedKey(key, siblings, DYNAMIC_KEYS))];
+  return isMethod ? [] : [() => line(path, reason, suggestedKey(path, siblings, DYNAMIC_KEYS))];
 }
 
 function line(path: readonly string[], reason: string, hint: string | undefined): string {
-  const shown = path.join('.').replaceAll(/\p{C}/gu, '?').slice(0, SHOWN_KEY_LENGTH_MAX);
+  const shown = path.map(maskedKey).join('.').replaceAll(/\p{C}/gu, '?').slice(0, SHOWN_KEY_LENGTH_MAX);
   return [`${shown}: ${reason}`, ...(hint === undefined ? [] : [hint])].join('; ');
 }

@@ -11,6 +11,21 @@ export function masked(text: string): string {
   return text.replaceAll(IN_URL, `$1${HIDDEN}@`).replaceAll(AFTER_NAME, `$1${HIDDEN}`);
 }
 
+/** `{password:x}` and `{password x}` are valid YAML, in which the secret is part of the key. */
+const IN_KEY = /((?:pass|pwd|secret|token|auth)\w{0,32}[\s:=])[^]+/i;
+/** `user:password@host` without a URL scheme. */
+const BEFORE_HOST = /:(?!\/\/)[^\s'",@]{1,256}@/g;
+
+/** A key as a message shows it. */
+export function maskedKey(key: string): string {
+  return key.replace(IN_KEY, `$1${HIDDEN}`);
+}
+
+/** Like `masked`, but stricter. A message is never written back, so masking too much does no harm. */
+export function maskedForMessage(text: string): string {
+  return masked(text).replaceAll(BEFORE_HOST, `:${HIDDEN}@`);
+}
+
 /** Keys whose value is or contains a secret. The path of a password file is not a secret. */
 const SECRET_KEY = /pass(?!file$)|secret|token|auth_data|^auth(entication)?$|conninfo|^https?_extra_headers$/i;
 const NO_SECRET = /^(pgpass|server_tokens|password_encryption)$/;

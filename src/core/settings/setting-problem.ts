@@ -1,5 +1,5 @@
 import { oneLine } from '../layout/one-line.ts';
-import { isSecretPath, masked } from './mask.ts';
+import { isSecretPath, maskedForMessage, maskedKey } from './mask.ts';
 
 /** A problem with one value of a configuration document. The caller adds the file position. */
 export interface SettingProblem {
@@ -20,11 +20,13 @@ export function shownValue(path: readonly string[], value: unknown): string {
   if (value === null) return 'null';
   if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'boolean') return '';
   if (isSecretPath(path)) return '***';
-  const quoted = JSON.stringify(masked(String(value).slice(0, READ_LENGTH_MAX)));
+  const quoted = JSON.stringify(maskedForMessage(String(value).slice(0, READ_LENGTH_MAX)));
   const text = quoted.slice(1, -1).replaceAll('\\"', '"');
   return text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}…` : text;
 }
 
 export function settingProblemToText({ path, value, reason }: SettingProblem): string {
-  return oneLine([path.join('.'), shownValue(path, value), reason].filter((part) => part !== '').join(': '));
+  return oneLine(
+    [path.map(maskedKey).join('.'), shownValue(path, value), reason].filter((part) => part !== '').join(': '),
+  );
 }

@@ -73,3 +73,23 @@ test("Patroni's other spellings are read", () => {
   );
   expect([config?.etcd.caFile, config?.restapi.allowlist]).toEqual(['/ca', ['10.0.0.0/20']]);
 });
+
+test.each([
+  'ctl: {keyfile_password:hunter2}',
+  'restapi: {authentication: {username: a, password hunter2}}',
+  'bootstrap: {dcs: {postgresql: {parameters: {password=hunter2}}}}',
+  'etcd3: {hosts: "root:hunter2@10.0.0.9:2379"}',
+])('%s is reported without the password', (text) => {
+  const { findings } = decodeOver(text);
+  expect(findings).not.toEqual([]);
+  expect(JSON.stringify(findings)).not.toContain('hunter2');
+});
+
+test('a password inside a key of /config is masked', () => {
+  expect(unusedDynamicKeys({ 'password:hunter2': 1 })).toEqual([expect.stringMatching(/^password:\*\*\*: /)]);
+});
+
+test('credentials that are indented too little are directed to their own section', () => {
+  const { findings } = decodeOver('restapi: {authentication: null, username: a}');
+  expect(findings.map(({ remedy }) => remedy)).toEqual([expect.stringContaining('restapi.authentication.username')]);
+});
