@@ -38,7 +38,8 @@ async function primaryIdentity(member: Member): Promise<unknown> {
 }
 
 async function runOnce(cluster: BenchCluster, disturbance: Disturbance, watchMs: number): Promise<Run> {
-  const primary = await cluster.ready();
+  // Patroni 3.0 may leave its standbys asynchronous after a restart of the leader's agent.
+  const primary = await (cluster.order.product === 'patroni' ? cluster.healthy() : cluster.ready());
   const before = await primaryIdentity(primary);
   const writer = new CountingWriter(cluster);
   await writer.start();

@@ -40,8 +40,8 @@ async function dispatch(wanted: Arguments): Promise<number> {
   if (wanted.kind === 'generate') await (await import('./generate/generate.ts')).generate(wanted);
   if (wanted.kind === 'supervise') return superviseAgent(wanted.agentArgs);
   if (wanted.kind !== 'run') return exitStopped;
-  const { run } = await import('./run.ts');
-  return run(wanted.paths);
+  const { start } = await import('./start.ts');
+  return start(wanted.paths);
 }
 
 /** The same launcher under the same Node.js. */

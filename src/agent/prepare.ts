@@ -1,10 +1,8 @@
 import { existsSync, rmSync } from 'node:fs';
 import { checkEnvironment } from '../config/checks/check-environment.ts';
 import { findBinDir } from '../config/checks/find-bin-dir.ts';
-import { type Finding, finding, formatFinding } from '../config/finding.ts';
-import { loadAtStart, type Loaded } from '../config/load.ts';
+import { type Finding, finding } from '../config/finding.ts';
 import type { LocalConfig } from '../config/local-config.ts';
-import { AGENT_ERRORS } from '../errors/agent.ts';
 import { assertNoPendingRestore, assertRecoverable } from '../postgres/conf/pending-restore.ts';
 import { unfinishedWork } from '../postgres/data/unfinished-mark.ts';
 import { JobFailure } from '../postgres/job-failure.ts';
@@ -16,7 +14,8 @@ import { readIfPresent } from '../system/write-file.ts';
 import { requireOversight } from './oversight.ts';
 import { Refusal } from '../system/refusal.ts';
 import { accountFor } from './run-as.ts';
-import { canonicalPath, chooseStateDir, lockDataDir, makeStateDir } from './state-dir.ts';
+import { canonicalPath, lockDataDir, makeStateDir } from './state-dir.ts';
+import { type LoadedConfig, refusalFor, stateDirOf } from './load-config.ts';
 
 /** The local directories and account of the agent, after they have been checked and locked. */
 export interface Place {
@@ -31,18 +30,8 @@ export interface Place {
   readonly isNew: boolean;
 }
 
-/** More errors than this usually have a single cause. */
-const errorsShown = 15;
-
-export async function loadConfig(paths: readonly string[]): Promise<Loaded & { readonly config: LocalConfig }> {
-  const loaded = await loadAtStart(paths, process.env);
-  const { config, findings } = loaded;
-  if (config === undefined) throw refusalFor(findings);
-  return { ...loaded, config };
-}
-
 /** Runs all checks first. Only then creates the state directory and locks the data directory. */
-export async function prepare({ config, place }: Loaded & { readonly config: LocalConfig }): Promise<Place> {
+export async function prepare({ config, place }: LoadedConfig): Promise<Place> {
   const dataDir = canonicalPath(config.postgresql.dataDir);
   const stateDir = canonicalPath(stateDirOf(config));
   const isNew = !existsSync(stateDir);
@@ -65,10 +54,6 @@ export async function prepare({ config, place }: Loaded & { readonly config: Loc
     isNew,
     unmanagedPid: await unmanagedPid(config, dataDir),
   };
-}
-
-export function stateDirOf({ kornak, postgresql }: LocalConfig): string {
-  return chooseStateDir(kornak.stateDir, postgresql.dataDir, process.env);
 }
 
 /** Before anything is written to etcd or to the data directory. */
@@ -127,10 +112,4 @@ export function leavePlace({ isNew, stateDir }: Place): void {
 export function requireBootstrapSection(findings: readonly Finding[]): void {
   const errors = bootstrapErrors(findings).map((found): Finding => ({ ...found, severity: 'error' }));
   if (errors.length > 0) throw refusalFor(errors);
-}
-
-function refusalFor(findings: readonly Finding[]): Refusal {
-  const errors = findings.filter(({ severity }) => severity === 'error').map(formatFinding);
-  const more = errors.length > errorsShown ? [`and ${errors.length - errorsShown} more errors`] : [];
-  return new Refusal(AGENT_ERRORS.invalidConfig({ findings: [...errors.slice(0, errorsShown), ...more].join('\n') }));
 }

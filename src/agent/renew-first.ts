@@ -10,11 +10,11 @@ import type { Store } from '../ports/store.ts';
 import { postmasterAtWork } from '../postgres/control/find-postmaster.ts';
 import { EarlyRenewal } from '../runtime/lease/early-renewal.ts';
 import { GuardClient } from './guard/guard-client.ts';
-import { stateDirOf } from './prepare.ts';
+import { stateDirOf } from './load-config.ts';
 import { canonicalPath, lockDataDir } from './state-dir.ts';
 
-/** The start waits this long for the first renewal. If etcd is down, a leader in failsafe mode needs the HA loop instead. */
-const FIRST_RENEWAL_MS = 300;
+/** The start waits this long for the first renewal, which cannot run while the rest of the program is being loaded. */
+const FIRST_RENEWAL_MS = 2_000;
 /**
  * An empty file that exists from the first early renewal until the HA loop runs. If it is already there, the previous start failed.
  * An agent that is restarted again and again without ever checking PostgreSQL must not keep the lease alive.
@@ -38,7 +38,7 @@ export async function renewFirst(config: LocalConfig, store: Store, clock: Clock
     () => renewal.start(),
     () => undefined,
   );
-  await Promise.race([first, sleep(FIRST_RENEWAL_MS)]);
+  await Promise.race([first, sleep(FIRST_RENEWAL_MS, undefined, { ref: false })]);
   return async () => {
     await renewal.stop();
     guard.close();

@@ -1,53 +1,44 @@
-// Runs the agent, from its configuration to its exit code.
+// Checks the host and runs the agent, once start.ts has read the configuration and secured the lease.
 import { existsSync } from 'node:fs';
 
 import type { LocalConfig } from '../config/local-config.ts';
 import { READ_AT_START } from '../config/settings/catalog.ts';
 import { postgresqlOf } from '../config/sources/with-shared.ts';
 import { readSharedConfig } from '../postgres/conf/shared-config-file.ts';
-import { AgentLog } from './log/agent-log.ts';
+import type { AgentLog } from './log/agent-log.ts';
 import { live } from './life.ts';
 import { logFinding } from './log/log-problem.ts';
 import { LiveConfig } from './settings/live-config.ts';
 import { ownVersion } from './member-version.ts';
-import { openStore, storedConfig } from './open-store.ts';
-import { loadConfig, prepare, requireBootstrapSection, stateDirOf } from './prepare.ts';
-import { rememberNames } from './remembered-names.ts';
-import { SystemClock } from './system-clock.ts';
-import { renewFirst } from './renew-first.ts';
+import { storedConfig } from './open-store.ts';
+import { prepare, requireBootstrapSection } from './prepare.ts';
+import type { InitialState } from './compose.ts';
+import { type LoadedConfig, stateDirOf } from './load-config.ts';
 
-const flushMs = 1_000;
 const firstReadMs = 1_000;
 const nodeMajorMin = 22;
 
-export async function run(paths: readonly string[]): Promise<number> {
-  rememberNames();
-  const loaded = await loadConfig(paths);
+type Started = Pick<InitialState, 'store' | 'clock' | 'log' | 'handOver'>;
+
+export async function run(paths: readonly string[], loaded: LoadedConfig, started: Started): Promise<number> {
   const { config, findings } = loaded;
-  const log = new AgentLog(config.log);
-  try {
-    const clock = new SystemClock();
-    const store = await openStore(config.etcd, clock, log.of('dcs'));
-    const handOver = await renewFirst(config, store, clock);
-    const kept = await readSharedConfig({ ...config.postgresql, stateDir: stateDirOf(config) }).catch(() => undefined);
-    const initialConfig = kept ?? config.bootstrap?.dcs ?? {};
-    // A restarted agent may have a lease to renew, so it waits for etcd here only for settings that are read once at startup.
-    const mayBeStale =
-      kept === undefined || Object.keys(postgresqlOf(kept)).some((key) => READ_AT_START.includes(`postgresql.${key}`));
-    const stored = mayBeStale ? await storedConfig(store, config, firstReadMs) : undefined;
-    if ((stored ?? kept) === undefined) requireBootstrapSection(findings);
-    const inEffect = new LiveConfig(loaded.document, stored ?? initialConfig);
-    // Log the warnings only after all checks have passed, so that they cannot hide an error.
-    const place = await prepare({ ...loaded, config: withOwnCommands(inEffect.now, config) });
-    for (const found of [...findings, ...place.warnings]) logFinding(log, found);
-    for (const text of inEffect.outcome.warnings) log.log('WARNING', text);
-    noteOldNode(log);
-    const who = `member ${config.name} of ${config.scope}, data directory ${place.dataDir}`;
-    log.log('INFO', `kornak ${ownVersion()}: ${who}`);
-    return await live(paths.filter(existsSync), { live: inEffect, initialConfig, store, clock, place, log, handOver });
-  } finally {
-    await log.end(flushMs);
-  }
+  const { store, log } = started;
+  const kept = await readSharedConfig({ ...config.postgresql, stateDir: stateDirOf(config) }).catch(() => undefined);
+  const initialConfig = kept ?? config.bootstrap?.dcs ?? {};
+  // A restarted agent may have a lease to renew, so it waits for etcd here only for settings that are read once at startup.
+  const mayBeStale =
+    kept === undefined || Object.keys(postgresqlOf(kept)).some((key) => READ_AT_START.includes(`postgresql.${key}`));
+  const stored = mayBeStale ? await storedConfig(store, config, firstReadMs) : undefined;
+  if ((stored ?? kept) === undefined) requireBootstrapSection(findings);
+  const inEffect = new LiveConfig(loaded.document, stored ?? initialConfig);
+  // Log the warnings only after all checks have passed, so that they cannot hide an error.
+  const place = await prepare({ ...loaded, config: withOwnCommands(inEffect.now, config) });
+  for (const found of [...findings, ...place.warnings]) logFinding(log, found);
+  for (const text of inEffect.outcome.warnings) log.log('WARNING', text);
+  noteOldNode(log);
+  const who = `member ${config.name} of ${config.scope}, data directory ${place.dataDir}`;
+  log.log('INFO', `kornak ${ownVersion()}: ${who}`);
+  return await live(paths.filter(existsSync), { ...started, live: inEffect, initialConfig, place });
 }
 
 /** A program that /config names and this host lacks does not prevent the start. It is reported later. */
