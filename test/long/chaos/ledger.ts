@@ -52,7 +52,7 @@ interface Entry {
   readonly needless?: number;
   /** Without synchronous replication: of the log, behind a fork, and what of it was promised at most. */
   readonly lostBytes?: number;
-  readonly grantedBytes?: number;
+  readonly allowedLossBytes?: number;
   /** Primaries that began further behind than that. */
   readonly beyond?: number;
 }
@@ -75,7 +75,7 @@ export type Findings = Pick<
   | 'unexplained'
   | 'needless'
   | 'lostBytes'
-  | 'promisedBytes'
+  | 'allowedLossBytes'
   | 'beyond'
 >;
 

@@ -79,7 +79,9 @@ describe('who may join', () => {
     await writeFile(member.file, right.replace(PASSWORDS.superuser, 'not-the-one'));
     member.start();
     expect(await member.exited()).toBe(1);
-    expect(await member.log()).toMatch(/password authentication failed.*postgresql\.authentication\.superuser/);
+    expect(await member.log()).toMatch(
+      /password authentication failed.*\s+hint.*postgresql\.authentication\.superuser/,
+    );
     expect(await member.postgresPids()).toEqual([]);
     await writeFile(member.file, right);
     member.start();

@@ -75,6 +75,7 @@ describe('three etcd members, without failsafe mode', () => {
       'initialize',
       'sync',
       'kornak/events',
+      'kornak/events/x',
       'unknown/key',
     ]) {
       await put(key, '\u0000{nonsense');

@@ -179,6 +179,8 @@ describe('three members', () => {
     await writer.start();
     await etcd().kill();
     await carried();
+    const logSizes = new Map<TestMember, number>();
+    for (const member of cluster.members) logSizes.set(member, (await member.log()).length);
     await leader.killNode();
     await cluster.etcd.heal();
     const winner = await cluster.primary(40_000, leader);
@@ -186,7 +188,7 @@ describe('three members', () => {
     await sleep(GRANTED_MS);
     await writer.acknowledges();
     expect(await cluster.primary(5_000, leader)).toBe(winner);
-    expect(await winner.log()).not.toContain('second primary: the leader lease was lost: the members');
+    expect((await winner.log()).slice(logSizes.get(winner))).not.toContain('event=postgres.fenced');
     leader.start();
     await back();
     await writer.stop();

@@ -48,11 +48,11 @@ describe('what goes without synchronous replication', () => {
 
   test('is measured from the fork to the last acknowledged row behind it', () => {
     const told = asyncLoss([fork], [place(1, 4_200n), place(2, 6_000n), place(3, 9_000n, 1)], 1_000);
-    expect(told).toEqual({ lostBytes: 2_000, grantedBytes: 2_000, beyond: [] });
+    expect(told).toEqual({ lostBytes: 2_000, allowedLossBytes: 2_000, beyond: [] });
   });
 
   test('is nothing when nothing was lost', () => {
-    expect(asyncLoss([fork], [], 1_000)).toEqual({ lostBytes: 0, grantedBytes: 1_000, beyond: [] });
+    expect(asyncLoss([fork], [], 1_000)).toEqual({ lostBytes: 0, allowedLossBytes: 1_000, beyond: [] });
   });
 
   test('is more than was promised when the new primary was too far behind', () => {

@@ -21,7 +21,7 @@ const GOOD: NetRoundResult = {
   bothAcceptMs: 0,
   mayMove: true,
   roles: { changes: [], unexplained: [] },
-  loss: { lostBytes: 0, grantedBytes: 0, beyond: [] },
+  loss: { lostBytes: 0, allowedLossBytes: 0, beyond: [] },
 };
 const overlap = (isHeld: boolean) => ({
   first: { id: 7, member: 'a', atMs: 1 },

@@ -28,7 +28,7 @@ export interface AsyncLoss {
   /** Of the log, from a fork to the last acknowledged row behind it; the largest of all forks. */
   readonly lostBytes: number;
   /** What was promised for that fork: the largest lag that may lead, and what was written after the publication. */
-  readonly grantedBytes: number;
+  readonly allowedLossBytes: number;
   /** One sentence each: begun further behind than was promised. */
   readonly beyond: readonly string[];
 }
@@ -58,7 +58,7 @@ export function asyncLoss(forks: readonly Fork[], lost: readonly PlacedRow[], ma
   const worst = losses.toSorted((a, b) => b.lostBytes - a.lostBytes)[0];
   return {
     lostBytes: worst?.lostBytes ?? 0,
-    grantedBytes: worst?.grantedBytes ?? 0,
+    allowedLossBytes: worst?.allowedLossBytes ?? 0,
     beyond: forks.flatMap((fork) => beyond(fork, maximumLag)),
   };
 }
@@ -72,7 +72,7 @@ function lossAt(
     .filter((row) => row.timeline === timeline && row.lsn > forkLsn)
     .reduce((latest, { lsn }) => (lsn > latest ? lsn : latest), forkLsn);
   const unpublished = publishedLsn === undefined || last < publishedLsn ? 0 : Number(last - publishedLsn);
-  return { lostBytes: Number(last - forkLsn), grantedBytes: maximumLag + unpublished };
+  return { lostBytes: Number(last - forkLsn), allowedLossBytes: maximumLag + unpublished };
 }
 
 function beyond({ timeline, forkLsn, publishedLsn }: Fork, maximumLag: number): readonly string[] {

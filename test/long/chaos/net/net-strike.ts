@@ -143,7 +143,7 @@ const STRIKES: Readonly<Record<NetFaultKind, Strike>> = {
     await victim.damageDisk();
     return () => victim.repairDisk();
   },
-  'cpu-starvation': starveCpu,
+  'cpu-starvation': () => starveCpu(),
   'etcd-leader-kill': killStoreLeader,
   'etcd-majority-kill': async (blow) => {
     const victims = storeMajority(blow);

@@ -126,7 +126,7 @@ function findings(mode: SyncMode, result: NetRoundResult): Findings {
   return {
     unequal: unequal.length + changedSince.length,
     ...(mode === 'off'
-      ? { lostBytes: loss.lostBytes, grantedBytes: loss.grantedBytes, beyond: loss.beyond.length }
+      ? { lostBytes: loss.lostBytes, allowedLossBytes: loss.allowedLossBytes, beyond: loss.beyond.length }
       : {}),
     resurrected: resurrected.length,
     listFaults: lists.length,
@@ -147,7 +147,7 @@ function roundToText(result: NetRoundResult): string {
     `load ${machineLoad()}`,
     ...(lost.length > 0
       ? [
-          `${result.loss.lostBytes} bytes lost of ${result.loss.grantedBytes} that may be without synchronous replication`,
+          `${result.loss.lostBytes} bytes lost of ${result.loss.allowedLossBytes} that may be without synchronous replication`,
         ]
       : []),
     ...(result.bothAcceptMs > 0 ? [`two took writes for ${Math.round(result.bothAcceptMs)} ms`] : []),
