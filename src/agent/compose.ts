@@ -1,7 +1,7 @@
 // Wires the adapters together. No other module knows all of them.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiSettings } from '../api/api-settings.ts';
-import { type ApiClientOptions, trust } from '../api/client.ts';
+import { type ApiClientOptions, loadTrust, trust } from '../api/client.ts';
 import { type ApiServer, createApiServer } from '../api/server.ts';
 import type { ConfigDocument } from '../config/sources/config-document.ts';
 import type { LocalConfig } from '../config/local-config.ts';
@@ -196,7 +196,8 @@ async function putInEffect(
   peers: HttpPeers,
 ): Promise<void> {
   const { config } = live.outcomeOf({ document });
-  const access = checkedAccess(config);
+  const access = accessOf(config);
+  await loadTrust(access).catch(refuseClientTls);
   await api.reconfigure(apiSettings(config));
   live.take({ document });
   peers.access = access;
@@ -206,14 +207,23 @@ async function putInEffect(
 }
 
 /** As in Patroni, host names in certificates are not verified: members are identified by their addresses. */
-function checkedAccess({ ctl }: LocalConfig): ApiClientOptions {
-  const access = { ...ctl, caFile: ctl.certFile && ctl.caFile, isInsecure: true };
+function accessOf({ ctl }: LocalConfig): ApiClientOptions {
+  return { ...ctl, caFile: ctl.certFile && ctl.caFile, isInsecure: true };
+}
+
+/** Reads the TLS files synchronously, so it is for startup only. */
+function checkedAccess(config: LocalConfig): ApiClientOptions {
+  const access = accessOf(config);
   try {
     trust(access);
     return access;
   } catch (error) {
-    throw new Refusal(AGENT_ERRORS.clientTlsUnusable({ detail: reasonOf(error) }));
+    return refuseClientTls(error);
   }
+}
+
+function refuseClientTls(error: unknown): never {
+  throw new Refusal(AGENT_ERRORS.clientTlsUnusable({ detail: reasonOf(error) }));
 }
 
 function apiSettings({ restapi }: LocalConfig): ApiSettings {

@@ -1,5 +1,6 @@
 // Calls the REST API of another agent. Network errors are returned as values, for the caller to interpret.
 import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { type ClientRequest, request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
@@ -161,12 +162,29 @@ const trusted = new WeakMap<ApiClientOptions, ConnectionOptions>();
 
 /** Reads the TLS files once per options object, so a disk that stalls later delays no request. Throws if they are unusable. */
 export function trust(options: ApiClientOptions): ConnectionOptions {
-  const known = trusted.get(options);
-  if (known !== undefined) return known;
-  const { caFile, certFile, keyFile = certFile, keyPassword, isInsecure } = options;
-  const [named, cert, key] = [caFile, certFile, keyFile].map((path) =>
-    path === undefined ? undefined : readFileSync(path),
+  return (
+    trusted.get(options) ??
+    buildTrust(
+      options,
+      tlsPaths(options).map((path) => (path === undefined ? undefined : readFileSync(path))),
+    )
   );
+}
+
+/** Prepares `trust` without blocking the event loop on the disk. Rejects if the files are unusable. */
+export async function loadTrust(options: ApiClientOptions): Promise<void> {
+  buildTrust(
+    options,
+    await Promise.all(tlsPaths(options).map(async (path) => (path === undefined ? undefined : readFile(path)))),
+  );
+}
+
+function tlsPaths({ caFile, certFile, keyFile = certFile }: ApiClientOptions): readonly (string | undefined)[] {
+  return [caFile, certFile, keyFile];
+}
+
+function buildTrust(options: ApiClientOptions, [named, cert, key]: readonly (Buffer | undefined)[]): ConnectionOptions {
+  const { certFile, keyPassword, isInsecure } = options;
   const rejectUnauthorized = isInsecure !== true || certFile !== undefined;
   const ca = named ?? (rejectUnauthorized ? systemAuthorities() : undefined);
   const made = {

@@ -31,6 +31,10 @@ const ANSWER_MS = 10_000;
 
 /** Maximum wait for a fresh snapshot. */
 const FRESH_MS = 200;
+/** Larger bodies are processed one at a time. Many of them in one turn of the event loop would delay the lease renewal. */
+const SMALL_BODY_BYTES = 2 * 1024;
+/** A failsafe request lists the replication slots, and should not have to queue. */
+const SMALL_MEMBER_BODY_BYTES = 16 * 1024;
 
 export async function respond(request: IncomingMessage, responder: Responder): Promise<Answer> {
   const { path } = splitTarget(request.url ?? '/');
@@ -45,7 +49,10 @@ export async function respond(request: IncomingMessage, responder: Responder): P
 async function answerOf(endpoint: Endpoint, request: IncomingMessage, responder: Responder): Promise<Answer> {
   const { path, search } = splitTarget(request.url ?? '/');
   const isSent = endpoint.body === 'required' || (endpoint.body === 'optional' && hasBody(request));
-  const read = isSent ? await readBody(request, endpoint.body === 'optional') : undefined;
+  const smallBytes = endpoint.isForMembers === true ? SMALL_MEMBER_BODY_BYTES : SMALL_BODY_BYTES;
+  const awaitTurn = async (bytes: number): Promise<boolean> =>
+    bytes <= smallBytes || responder.turnstile.pass(request.socket.remoteAddress);
+  const read = isSent ? await readBody(request, endpoint.body === 'optional', awaitTurn) : undefined;
   if (read?.kind === 'refused') return read.answer;
   const asked = { path, query: queryFrom(search), body: read?.value ?? {} };
   const record = responder.audit.asked(request, endpoint, asked);

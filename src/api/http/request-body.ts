@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { isRecord } from '../../core/model/json-record.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { type Answer, page } from './answer.ts';
+import { type Answer, errorText, page } from './answer.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -12,13 +12,22 @@ export type ReadBody =
 const BYTES_MAX = 1024 * 1024;
 const DEPTH_MAX = 32;
 
-/** Reads the body as a JSON object, regardless of its content type. `mayBeEmpty` allows `{}`. */
-export async function readBody(request: IncomingMessage, mayBeEmpty: boolean): Promise<ReadBody> {
+/**
+ * Reads the body as a JSON object, regardless of its content type. `mayBeEmpty` allows `{}`.
+ * Parsing waits for `awaitTurn`, which resolves with false if the server is too busy.
+ */
+export async function readBody(
+  request: IncomingMessage,
+  mayBeEmpty: boolean,
+  awaitTurn: (bytes: number) => Promise<boolean>,
+): Promise<ReadBody> {
   const length = request.headers['content-length'];
   if (length === undefined) return refused(411, API_ERRORS.lengthRequired());
   if (Number(length) > BYTES_MAX) return refused(413, API_ERRORS.bodyTooLarge({ bytes: BYTES_MAX }));
   const bytes = await readBytes(request);
   if (bytes === undefined) return refused(400, API_ERRORS.bodyIncomplete());
+  if (!(await awaitTurn(bytes.length)))
+    return { kind: 'refused', answer: errorText(429, API_ERRORS.tooManyRequests()) };
   const value = objectFrom(bytes.toString('utf8'), mayBeEmpty);
   if (isDeeper(value, DEPTH_MAX)) return refused(400, API_ERRORS.bodyTooDeep({ depth: DEPTH_MAX }));
   return value === undefined ? refused(400, API_ERRORS.bodyNotObject()) : { kind: 'body', value };

@@ -29,7 +29,9 @@ export function answersOf(endpoint: Endpoint): Shape['answers'] {
       411: 'Content-Length is missing.',
       413: 'The body exceeds 1 MiB.',
     }),
-    ...(endpoint.isCostly && { 429: 'Too many expensive requests are waiting.' }),
+    ...((endpoint.isCostly === true || endpoint.body !== 'none') && {
+      429: 'Too many expensive requests are waiting.',
+    }),
     ...shapeOf(endpoint).answers,
   };
 }

@@ -3,6 +3,7 @@ import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { createApiServer } from '../../../src/api/server.ts';
 import { Turnstile } from '../../../src/api/http/turnstile.ts';
+import { API_ERRORS } from '../../../src/errors/api.ts';
 import { exchanged } from '../../support/random-requests.ts';
 import { configApi, FakeDesk } from './fake-runtime.ts';
 import { aPrimary, aSnapshot, aView, HELD, TWO } from './snapshots.ts';
@@ -35,7 +36,7 @@ test.each(['Host: x', 'Host: x\r\nExpect: more', 'No: host'])(
   },
 );
 
-test('heartbeats that are asked for in a row leave no stream behind', async () => {
+test('pipelined heartbeat requests leave no stream open', async () => {
   const { runtimeApi, port } = await listening();
   runtimeApi.beat = { term: 1, state: 'leads', renewMs: 1 };
   const socket = connect(port, '127.0.0.1').on('data', () => socket.destroy());
@@ -43,7 +44,7 @@ test('heartbeats that are asked for in a row leave no stream behind', async () =
   await expect.poll(() => [socket.destroyed, runtimeApi.beatListeners.size], { timeout: 10_000 }).toEqual([true, 0]);
 });
 
-test('who asks for long answers by the hundred keeps no other address waiting', async () => {
+test('hundreds of expensive requests from one address do not delay another', async () => {
   const turnstile = new Turnstile();
   const passed: string[] = [];
   await Promise.all(
@@ -52,7 +53,40 @@ test('who asks for long answers by the hundred keeps no other address waiting', 
   expect([passed.indexOf('one'), passed.length]).toEqual([2, 66]);
 });
 
-test('what is left of a section standby_cluster does not hide a primary', async () => {
+test('large bodies that arrive together are processed in separate turns of the event loop', async () => {
+  const { runtimeApi, port } = await listening();
+  let isSameTurn = false;
+  const sharedTurn: boolean[] = [];
+  runtimeApi.changeConfig = () => {
+    sharedTurn.push(isSameTurn);
+    isSameTurn = true;
+    setImmediate(() => (isSameTurn = false));
+    return Promise.resolve(runtimeApi.config);
+  };
+  const body = JSON.stringify({ padding: 'x'.repeat(4_000) });
+  const request = `PATCH /config HTTP/1.1\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+  const socket = connect(port, '127.0.0.1').resume();
+  onTestFinished(() => void socket.destroy());
+  socket.write(request.repeat(4));
+  await expect.poll(() => sharedTurn, { timeout: 10_000 }).toEqual([false, false, false, false]);
+});
+
+test('an error response has its code in a header, and only the message in its body', async () => {
+  const { port } = await listening();
+  const response = await fetch(`http://127.0.0.1:${port}/switchover`, { method: 'DELETE' });
+  expect(response.headers.get('x-kornak-error-code')).toBe(API_ERRORS.noScheduledSwitchover.code);
+  expect(await response.text()).toBe('no switchover is scheduled');
+});
+
+test('/kornak/explain has the code and hint of the last decision', async () => {
+  const { runtimeApi, port } = await listening();
+  const problem = API_ERRORS.etcdUnreachable();
+  runtimeApi.show({ ...aSnapshot({ view: aView(TWO), sql: aPrimary() }), problem });
+  const response = await fetch(`http://127.0.0.1:${port}/kornak/explain`);
+  expect(await response.json()).toMatchObject({ code: problem.code, hint: problem.hint });
+});
+
+test('a leftover standby_cluster section does not hide a primary', async () => {
   const { port } = await listening({ config: '{"standby_cluster":{"create_replica_methods":["basebackup"]}}' });
   expect(await exchanged(port, 'HEAD /primary HTTP/1.0\r\n\r\n')).toContain(' 200 ');
 });
