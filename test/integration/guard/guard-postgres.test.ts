@@ -61,7 +61,7 @@ test('kills a busy server with all its sessions, and leaves it read-only', async
     return client;
   });
   await until(() => rig.working() >= sessions + 5 || undefined);
-  // The guard runs before the deadline is told: on a busy machine its start takes a while.
+  // Start the guard before setting a deadline: on a busy machine it takes a while to start.
   await rig.client.state(20_000);
   const order = rig.order(postmaster(), 3_000);
   expect(await rig.client.arm(order, 5_000)).toMatchObject({ state: { kind: 'armed' } });
@@ -76,7 +76,7 @@ test('kills a busy server with all its sessions, and leaves it read-only', async
   expect(Number(sql('select count(*) from written'))).toBeGreaterThan(0);
 }, 60_000);
 
-test('leaves a server alone whose deadline is moved in time', async () => {
+test('leaves a server running if its deadline is extended in time', async () => {
   const { pid } = postmaster();
   await rig.client.state(20_000);
   for (let push = 0; push < 10; push += 1) {

@@ -25,7 +25,7 @@ export const program = fileURLToPath(new URL('../../../dist/guard/main.js', impo
 const agentFixture = fileURLToPath(new URL('fixtures/pushing-agent.mjs', import.meta.url));
 export const bootMs = openUptimeClock();
 
-/** What else the agent does: nothing, one push only, or what ends in an exhausted heap or an exhausted machine. */
+/** The agent's behavior: keep extending the deadline, arm only once, or exhaust its heap or the machine's memory. */
 export type AgentMode = 'push' | 'once' | 'fill-heap' | 'fill-memory';
 
 /** A data directory with a guard of its own, and everything that a test started for it. */
@@ -60,7 +60,7 @@ export class GuardRig {
     return pid;
   }
 
-  /** A directory as PostgreSQL leaves it, as far as the guard looks. */
+  /** Creates the files of a data directory that the guard checks. */
   holdsCluster(): void {
     writeFileSync(join(this.dataDir, 'PG_VERSION'), '15\n');
   }
@@ -69,7 +69,10 @@ export class GuardRig {
     return existsSync(join(this.dataDir, 'standby.signal'));
   }
 
-  /** A shell by PostgreSQL's name in the data directory, with children there and elsewhere: a stand-in for a postmaster. `before` it waits for them it does that. */
+  /**
+   * A fake postmaster: a shell named postgres in the data directory, with children there and elsewhere. It runs `before`, then
+   * waits for them.
+   */
   startTree(children = 3, before = ':'): PostmasterId {
     const server = join(this.#root, 'postgres');
     const sleeper = join(this.#root, 'postgres-child');
@@ -79,7 +82,7 @@ export class GuardRig {
     return this.#start(server, ['-c', `${inside} (cd / && exec sleep 600) & ${before}; wait`], this.dataDir);
   }
 
-  /** One more in the data directory, which descends from no tree; after `startTree`. */
+  /** Another process in the data directory, outside any tree. Call it after `startTree`. */
   startAnother(): PostmasterId {
     return this.#start(join(this.#root, 'postgres-child'), ['600'], this.dataDir);
   }
@@ -125,12 +128,12 @@ export class GuardRig {
     return findKillTarget({ dataDir: this.dataDir, postmaster: undefined }).length;
   }
 
-  /** Until an agent has its first order in force. */
+  /** Waits until the guard is armed for the first time. */
   async armed(): Promise<void> {
     await until(() => this.log.includes('armed for term') || undefined);
   }
 
-  /** Asks until the guard has ended what it does about an earlier deadline. */
+  /** Retries until the guard has finished enforcing an earlier deadline. */
   async armedFor(order: GuardOrder): Promise<void> {
     await until(async () => {
       const answer = await this.client.arm(order, 1_000);
@@ -188,7 +191,7 @@ export async function until<T>(look: () => T | undefined | Promise<T | undefined
   throw new Error('waited in vain');
 }
 
-/** Printed for people: no test depends on how fast it was. */
+/** For information only: no test depends on the duration. */
 export function printReaction(what: string, deadlineMs: number): void {
   process.stdout.write(`${what}: nothing left ${Math.round(bootMs() - deadlineMs)} ms after the deadline\n`);
 }

@@ -12,7 +12,7 @@ let rig: GuardRig;
 beforeEach(async () => {
   rig = new GuardRig();
   rig.holdsCluster();
-  // It runs before any deadline is told: on a busy machine its start takes a while.
+  // Start the guard before setting a deadline: on a busy machine it takes a while to start.
   await rig.client.state(20_000);
 });
 afterEach(() => rig.dispose());
@@ -20,7 +20,7 @@ afterEach(() => rig.dispose());
 const dead = () => until(() => rig.working() === 0 || undefined);
 
 describe('the deadline', () => {
-  test('passes with the agent connected and idle: everything dies, standby.signal is left', async () => {
+  test('passes with the agent connected and idle: all processes are killed and standby.signal is created', async () => {
     const order = rig.order(rig.startTree(), 500);
     expect(await rig.client.arm(order, 5_000)).toEqual({ kind: 'ok', state: { kind: 'armed', order } });
     expect(rig.working()).toBeGreaterThan(4);
@@ -41,7 +41,7 @@ describe('the deadline', () => {
     await rig.fired();
   });
 
-  test('pushed in time keeps everything alive, whatever its length', async () => {
+  test('extended in time keeps all processes alive, regardless of its length', async () => {
     const postmaster = rig.startTree();
     for (let push = 0; push < 8; push += 1) {
       const answer = await rig.client.arm(rig.order(postmaster, 600), 5_000);
@@ -51,7 +51,7 @@ describe('the deadline', () => {
     expect(rig.working()).toBeGreaterThan(4);
   });
 
-  test('passed while the guard itself was stopped: it kills before it reads what waits on its socket', async () => {
+  test('that passed while the guard was suspended fires before pending requests are read', async () => {
     const postmaster = rig.startTree();
     await rig.client.arm(rig.order(postmaster, 700), 5_000);
     kill(rig.guardPid, 'SIGSTOP');
@@ -70,13 +70,13 @@ describe('the deadline', () => {
     await dead();
   });
 
-  test('without a postmaster kills whatever works in the directory', async () => {
+  test('without a postmaster kills every server process in the directory', async () => {
     rig.startTree();
     await rig.client.arm(rig.order(undefined, 300), 5_000);
     await dead();
   });
 
-  test('spares a process that came by the pid, and one that works elsewhere', async () => {
+  test('spares a process that reused the pid, and one in another directory', async () => {
     const stranger = rig.startStranger();
     await rig.client.arm(rig.order({ ...stranger, startTicks: stranger.startTicks - 1 }, 300), 5_000);
     await rig.fired();
@@ -85,7 +85,7 @@ describe('the deadline', () => {
     expect(isAlive(stranger.pid)).toBe(true);
   });
 
-  test('leaves no signal file where no cluster is', async () => {
+  test('creates no standby.signal in a directory without a cluster', async () => {
     const bare = new GuardRig();
     await bare.client.arm(bare.order(bare.startTree(), 100), 5_000);
     await bare.fired();
@@ -104,7 +104,7 @@ describe('orders', () => {
     expect(rig.working()).toBeGreaterThan(4);
   });
 
-  test('of a reign that has fired are refused, of a later one obeyed', async () => {
+  test('for a term that has fired are refused, and for a later term accepted', async () => {
     await rig.client.arm(rig.order(rig.startTree(), 100), 5_000);
     await rig.fired();
     expect(await rig.client.arm(rig.order(undefined, 60_000), 5_000)).toMatchObject({ state: { kind: 'fired' } });
@@ -124,7 +124,7 @@ describe('orders', () => {
 });
 
 describe('the guard', () => {
-  test('is one: a second one of the same directory ends by itself', async () => {
+  test('is unique: a second guard for the same directory exits', async () => {
     await rig.client.state(5_000);
     const first = rig.guardPid;
     const second = spawn(process.execPath, [program, rig.dataDir, rig.stateDir], {
@@ -136,7 +136,7 @@ describe('the guard', () => {
     expect(await rig.client.state(5_000)).toMatchObject({ kind: 'ok' });
   });
 
-  test('is started again where it died, also beside the socket that it left, and told nothing that is over', async () => {
+  test('is restarted after it died, despite its stale socket, and gets no expired order', async () => {
     await rig.client.arm(rig.order(rig.startTree(), 60_000), 5_000);
     await rig.client.disarm(5_000);
     const first = rig.guardPid;
@@ -147,7 +147,7 @@ describe('the guard', () => {
     expect(rig.guardPid).not.toBe(first);
   });
 
-  test('that takes the place of one that died while armed is told the same deadline, without being asked anything', async () => {
+  test('that replaces an armed one gets the same deadline automatically', async () => {
     await rig.client.arm(rig.order(rig.startTree(), 6_000), 5_000);
     const first = rig.guardPid;
     kill(first, 'SIGKILL');
@@ -166,7 +166,7 @@ describe('the guard', () => {
     await until(() => !isAlive(rig.guardPid) || undefined);
   });
 
-  test('bears garbage, half lines, endless lines and many connections', async () => {
+  test('tolerates garbage, partial lines, endless lines and many connections', async () => {
     const postmaster = rig.startTree();
     await rig.client.arm(rig.order(postmaster, 60_000), 5_000);
     const path = join(rig.stateDir, 'guard.sock');
@@ -185,26 +185,26 @@ describe('the guard', () => {
         .write(text);
     const many = Array.from({ length: 20 }, () => connect(path).on('error', () => {}));
     await sleep(300);
-    // Our own connection was the oldest and had to go; asking opens another.
+    // Our connection was the oldest and was evicted. The next request opens a new one.
     expect(await rig.client.state(5_000)).toMatchObject({ kind: 'ok', state: { kind: 'armed' } });
     expect(rig.working()).toBeGreaterThan(4);
     for (const socket of many) socket.destroy();
   });
 
-  test('answers below a path longer than a socket address may be', async () => {
+  test('works in a directory whose path exceeds the limit for socket addresses', async () => {
     const long = new GuardRig(true);
     expect(await long.client.state(5_000)).toEqual({ kind: 'ok', state: { kind: 'disarmed' } });
     await long.dispose();
   });
 
-  test('that is stopped leaves a question unanswered', async () => {
+  test('that is suspended leaves a request unanswered', async () => {
     await rig.client.state(5_000);
     kill(rig.guardPid, 'SIGSTOP');
     expect(await rig.client.arm(rig.order(undefined, 60_000), 300)).toMatchObject({ kind: 'unanswered' });
     kill(rig.guardPid, 'SIGCONT');
   });
 
-  test('of another directory is not taken for ours', async () => {
+  test('of another data directory is not used', async () => {
     await rig.client.state(5_000);
     const other = new GuardClient({ dataDir: '/elsewhere', stateDir: rig.stateDir, program }, () => {});
     expect(await other.state(5_000)).toMatchObject({ kind: 'unanswered' });

@@ -13,7 +13,7 @@ afterEach(async () => {
   await rig.dispose();
 });
 
-test('the postmaster is stopped before anybody is killed, so that it forks nobody who is missed', async () => {
+test('the postmaster is stopped before any process is killed, so it cannot fork unnoticed', async () => {
   const postmaster = rig.startTree();
   await until(() => rig.working() > 3 || undefined);
   const sent = vi.spyOn(process, 'kill');
@@ -22,14 +22,14 @@ test('the postmaster is stopped before anybody is killed, so that it forks nobod
   await until(() => rig.working() === 0 || undefined);
 });
 
-test('a process that came by the pid gets no signal, not even to stop', () => {
+test('a process that reused the pid gets no signal, not even SIGSTOP', () => {
   const stranger = rig.startStranger();
   const sent = vi.spyOn(process, 'kill');
   killRound({ dataDir: rig.dataDir, postmaster: { ...stranger, startTicks: stranger.startTicks - 1 } });
   expect(sent.mock.calls).toEqual([]);
 });
 
-test('another server of this directory that came by the pid is killed like any there, but not taken for the postmaster', () => {
+test('another server in this directory that reused the pid is killed, but not treated as the postmaster', () => {
   const other = rig.startTree(0);
   const sent = vi.spyOn(process, 'kill');
   killRound({ dataDir: rig.dataDir, postmaster: { ...other, startTicks: other.startTicks - 1 } });
@@ -37,7 +37,7 @@ test('another server of this directory that came by the pid is killed like any t
   expect(sent.mock.calls).not.toContainEqual([other.pid, 'SIGSTOP']);
 });
 
-test('who comes to work in the directory during the first round is killed by the next', async () => {
+test('a process that appears during the first round is killed in the next', async () => {
   const order = rig.order(rig.startTree(), 50);
   const late: number[] = [];
   const watch = new DeadlineWatch({

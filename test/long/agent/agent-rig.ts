@@ -8,7 +8,7 @@ import { type EtcdCluster, startEtcd } from '../../support/etcd-cluster.ts';
 import { freePorts } from '../../support/free-ports.ts';
 
 const mainUrl = new URL('../../../dist/agent/main.js', import.meta.url).href;
-/** What bin/kornak does, without its look at the age of the build. */
+/** Like bin/kornak, without the check for an outdated build. */
 const launch = `const { main } = await import(${JSON.stringify(mainUrl)}); process.exit(await main(process.argv.slice(1)));`;
 
 export interface Ended {

@@ -1,4 +1,4 @@
-// One real agent with a real PostgreSQL and etcd: how its life begins, is interrupted and ends.
+// Starts, interrupts and stops one real agent with a real PostgreSQL and etcd.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -38,7 +38,7 @@ test('bootstraps, is adopted after kill -9, and stops cleanly on SIGTERM', async
   expect(works(member)).toBe(false);
 });
 
-test('a local file that was changed is in force after SIGHUP: its parameters on the server, its tags in the answers', async () => {
+test('SIGHUP applies a changed local file: parameters on the server, and tags in the API', async () => {
   const member = await rig.member('one');
   const { process: agent } = rig.run(member.file);
   await serves(member);
@@ -47,10 +47,10 @@ test('a local file that was changed is in force after SIGHUP: its parameters on 
   agent.kill('SIGHUP');
   const conf = join(member.dataDir, 'postgresql.conf');
   await eventually('the parameter is written', () => readFileSync(conf, 'utf8').includes('7MB'));
-  await eventually('the tags are told', async () => (await statusOf(member)).includes('"tags": {"zone": "east"}'));
+  await eventually('the tags are published', async () => (await statusOf(member)).includes('"tags": {"zone": "east"}'));
 });
 
-test('killed and not replaced, leaves it to the guard to end PostgreSQL; started again, it leads again', async () => {
+test('the guard fences PostgreSQL after the agent is killed, and a restarted agent becomes leader again', async () => {
   const member = await rig.member('one');
   const first = rig.run(member.file);
   await serves(member);
@@ -61,7 +61,7 @@ test('killed and not replaced, leaves it to the guard to end PostgreSQL; started
   await serves(member);
 });
 
-test('a primary that Patroni has left running is taken over as it is, though the store knows nothing of it', async () => {
+test('a primary that Patroni left running is adopted unchanged, even if etcd has no record of it', async () => {
   const member = await rig.member('one', { leaderTtl: 15 });
   const first = rig.run(member.file);
   await serves(member);
@@ -82,7 +82,7 @@ test('a primary that Patroni has left running is taken over as it is, though the
   expect(postmasterPid(member)).toBe(postmaster);
 });
 
-test('refuses a data directory that another agent works on, and a name that a living member has (B7)', async () => {
+test('refuses a data directory that another agent uses, and the name of a running member (B7)', async () => {
   const member = await rig.member('one');
   rig.run(member.file);
   await serves(member);
@@ -113,7 +113,7 @@ test.runIf(process.getuid?.() === 0)(
     const member = await rig.member('one');
     rig.run(member.file);
     await serves(member);
-    // The kernel hides the directory of a process from whoever has another group.
+    // The kernel hides a process's working directory from callers with another group.
     const askAs = (group: string) =>
       ran([process.execPath, '--input-type=module', '-e', ASK_OVERSIGHT, '--', group, member.dataDir]);
     expect(await askAs('postgres')).toMatchObject({ code: 0 });
@@ -123,7 +123,7 @@ test.runIf(process.getuid?.() === 0)(
   },
 );
 
-test('refuses what is wrong on one screen, with the place, and changes nothing', async () => {
+test('reports errors on one screen with their location, and changes nothing', async () => {
   const foreign = await rig.member('foreign');
   mkdirSync(foreign.dataDir);
   writeFileSync(join(foreign.dataDir, 'letter.txt'), '');

@@ -1,4 +1,4 @@
-// The guard where little is left to it: memory used up, everybody stopped, a disk that does not answer, and its own size.
+// The guard under stress: exhausted memory, suspended processes and a stalled disk. Also checks its own memory use.
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ const noLimits = await memoryGroupsRefused();
 for (const why of [noDisks, noLimits]) if (why !== undefined) process.stderr.write(`not all is tried: ${why}\n`);
 
 describe('memory', () => {
-  test('an agent whose heap is full dies of it; the guard does not, and acts', async () => {
+  test('the guard still fences after the agent runs out of heap', async () => {
     const agent = rig.startAgent(rig.startTree(), 2_000, 'fill-heap');
     const ended = once(agent, 'exit');
     await rig.armed();
@@ -48,7 +48,7 @@ describe('memory', () => {
     },
   );
 
-  test('the guard itself stays small, however often it is asked', async () => {
+  test("the guard's memory does not grow with requests", async () => {
     const postmaster = rig.startTree();
     await rig.client.state(20_000);
     for (let push = 0; push < 500; push += 1) await rig.client.arm(rig.order(postmaster, 60_000), 5_000);
@@ -61,26 +61,29 @@ describe('memory', () => {
   });
 });
 
-describe('agent and guard are stopped past the deadline, then go on', () => {
-  test.each(['agent', 'guard'] as const)('the %s first: the guard acts before it is told anything', async (first) => {
-    const agent = rig.startAgent(rig.startTree(), 1_500);
-    await rig.armed();
-    const pids = { agent: present(agent.pid), guard: rig.guardPid };
-    for (const pid of Object.values(pids)) kill(pid, 'SIGSTOP');
-    const stoppedMs = bootMs();
-    await until(() => bootMs() > stoppedMs + 2_000 || undefined);
-    expect(rig.working()).toBeGreaterThan(4);
-    kill(pids[first], 'SIGCONT');
-    if (first === 'agent') await pushed(agent);
-    for (const pid of Object.values(pids)) kill(pid, 'SIGCONT');
-    await dead();
-    expect(await rig.fired()).toMatchObject({ state: { kind: 'fired', term: 7 } });
-    expect(rig.log).toContain('was stalled for');
-  });
+describe('agent and guard are suspended past the deadline, then resumed', () => {
+  test.each(['agent', 'guard'] as const)(
+    'the %s first: the guard fences before it accepts a new order',
+    async (first) => {
+      const agent = rig.startAgent(rig.startTree(), 1_500);
+      await rig.armed();
+      const pids = { agent: present(agent.pid), guard: rig.guardPid };
+      for (const pid of Object.values(pids)) kill(pid, 'SIGSTOP');
+      const stoppedMs = bootMs();
+      await until(() => bootMs() > stoppedMs + 2_000 || undefined);
+      expect(rig.working()).toBeGreaterThan(4);
+      kill(pids[first], 'SIGCONT');
+      if (first === 'agent') await pushed(agent);
+      for (const pid of Object.values(pids)) kill(pid, 'SIGCONT');
+      await dead();
+      expect(await rig.fired()).toMatchObject({ state: { kind: 'fired', term: 7 } });
+      expect(rig.log).toContain('was stalled for');
+    },
+  );
 });
 
 describe.skipIf(noDisks !== undefined)(`a process in state D (${noDisks ?? 'on a frozen disk'})`, () => {
-  test('is tried again and again and reported, until it is gone', async () => {
+  test('is killed repeatedly and reported until it exits', async () => {
     const disk = new LoopDisk(`${rig.dataDir}.img`, rig.dataDir, 'root', { sizeMiB: 32 });
     try {
       rig.holdsCluster();
@@ -96,7 +99,7 @@ describe.skipIf(noDisks !== undefined)(`a process in state D (${noDisks ?? 'on a
       await rig.client.arm(order, 5_000);
       await until(() => rig.log.includes('still running after SIGKILL') || undefined, 40_000);
       expect(await rig.client.state(5_000)).toMatchObject({ state: { kind: 'fired', left: 1 } });
-      // It must not be given a new order while the last one is not done.
+      // The guard refuses a new order while it is still enforcing the last one.
       expect(await rig.client.arm(rig.order(postmaster, 60_000, 8), 5_000)).toMatchObject({ state: { kind: 'fired' } });
       await disk.thaw();
       await rig.fired();

@@ -30,7 +30,7 @@ const RECORD = {
   fields: {},
 } as const;
 
-test('a plain line is shaped as Patroni shapes it, with fields behind', () => {
+test("a plain line has Patroni's format, followed by the fields", () => {
   const record = { ...RECORD, text: 'two\nlines', fields: { rule: 'P90', why: 'a b', lsn: 5n, gone: null } };
   expect(logLine(record, settings(''))).toBe(
     '2026-11-03 16:05:06,078 INFO: two\n\tlines rule=P90 why="a b" lsn=5 gone=null\n',
@@ -51,12 +51,12 @@ test.each([
   expect(logLine(RECORD, settings(section))).toBe(`${line}\n`);
 });
 
-test('a JSON line holds fields behind the text, and none in its place', () => {
+test('a JSON line has the fields after the message, and no field overrides it', () => {
   const line = logLine({ ...RECORD, fields: { lsn: 5n, message: 'other' } }, settings('type: json, format: [message]'));
   expect(line).toBe('{"message":"x","lsn":"5"}\n');
 });
 
-test.each(['plain', 'json'])('a password that some program has said gets into no %s line', (type) => {
+test.each(['plain', 'json'])("a password in a program's output is masked in a %s line", (type) => {
   const record = { ...RECORD, text: 'PGPASSWORD=hunter2 failed', fields: { why: 'https://u:hunter2@h' } };
   expect(logLine(record, settings(`type: ${type}`))).not.toContain('hunter2');
 });
@@ -68,7 +68,7 @@ async function written(section: string, say: (log: AgentLog) => void): Promise<s
   return readFileSync(join(dir, 'patroni.log'), 'utf8');
 }
 
-test('the file is rotated at its size, so many are kept, and all have the mode', async () => {
+test('the file is rotated by size, with the configured count and mode', async () => {
   const last = await written('file_size: 20, file_num: 2, mode: 0640', (log) => {
     for (let line = 0; line < 9; line += 1) log.log('INFO', `line no ${line}`);
   });
@@ -78,7 +78,7 @@ test('the file is rotated at its size, so many are kept, and all have the mode',
   expect(readdirSync(dir).map((name) => statSync(join(dir, name)).mode & 0o777)).toEqual([0o640, 0o640, 0o640]);
 });
 
-test('a part has the level that loggers gives it', async () => {
+test('log.loggers sets the level of a component', async () => {
   const text = await written('loggers: {patroni.api: DEBUG, patroni.ha: ERROR}', (log) => {
     for (const part of ['api', 'ha', 'dcs'] as const)
       for (const level of ['DEBUG', 'INFO'] as const) log.of(part).log(level, `${part} ${level}`);
@@ -86,7 +86,7 @@ test('a part has the level that loggers gives it', async () => {
   expect(text).toBe('api DEBUG\napi INFO\ndcs INFO\n');
 });
 
-test('a heartbeat equal to the line before is left out, and nothing else', async () => {
+test('only a repeated status line is deduplicated', async () => {
   const text = await written('deduplicate_heartbeat_logs: true', (log) => {
     for (const line of ['no action. a', 'no action. a', 'b', 'b', 'no action. a']) log.log('INFO', line);
   });
@@ -103,7 +103,7 @@ test.each([
   expect(text).toMatch(expected);
 });
 
-test('what the file does not take goes to the descriptor, with the reason once', async () => {
+test('lines go to the descriptor if the file is unwritable, and the cause is logged once', async () => {
   const fd = openSync(join(dir, 'stderr'), 'w');
   const log = new AgentLog(settings(`dir: ${dir}/gone, format: '%(message)s'`), fd);
   for (const text of ['one', 'two']) log.log('INFO', text);
@@ -112,7 +112,7 @@ test('what the file does not take goes to the descriptor, with the reason once',
   expect(readFileSync(join(dir, 'stderr'), 'utf8')).toMatch(/^.*ENOENT.* code=KN1304 .*\none\ntwo\n$/);
 });
 
-test('what is below the level is left out, also after a change of level', async () => {
+test('lines below the level are omitted, also after the level changes', async () => {
   const path = join(dir, 'log');
   const fd = openSync(path, 'w');
   const log = new AgentLog({ level: 'WARN', type: 'plain' }, fd);
@@ -125,7 +125,7 @@ test('what is below the level is left out, also after a change of level', async 
   expect(readFileSync(path, 'utf8').replaceAll(/^\S+ \S+ /gm, '')).toBe('WARNING: second\nDEBUG: third\n');
 });
 
-test('a reader that does not read costs lines, counted, and never time', async () => {
+test('a stalled reader never blocks logging, and dropped lines are counted', async () => {
   const path = join(dir, 'pipe');
   execFileSync('mkfifo', [path]);
   const fd = openSync(path, 'r+');
@@ -144,11 +144,11 @@ test('a reader that does not read costs lines, counted, and never time', async (
   closeSync(fd);
 });
 
-test('an agent whose log nobody reads can end', async () => {
+test('an agent can exit while its log reader is stalled', async () => {
   const source = new URL('../../../src/agent/log/agent-log.ts', import.meta.url).href;
   const script = `
     const { AgentLog } = await import(${JSON.stringify(source)});
-    // Whatever touches process.stderr makes it non-blocking, and then no write hangs.
+    // Any use of process.stderr makes it non-blocking, and then no write would hang.
     process.stderr._handle.setBlocking(true);
     const log = new AgentLog({ level: 'INFO', type: 'plain' });
     for (let line = 0; line < 900; line += 1) log.log('INFO', 'x'.repeat(2_000));

@@ -1,4 +1,4 @@
-// Real programs: what the agent's callbacks do to them, and what they cannot do to the agent.
+// Runs real programs as callbacks, and checks that they cannot block the agent.
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -47,7 +47,7 @@ function isAlive(pid: number): boolean {
   }
 }
 
-test('a program that the system refuses to start at all is left out, and the next one is called', async () => {
+test('a program that cannot be spawned is skipped, and the next one runs', async () => {
   const path = await script('cb', `echo "$@" > ${dir}/args`);
   call('on_start primary', [path, 'x'.repeat(300_000)]);
   call('on_stop primary', [path, 'on_stop']);
@@ -56,7 +56,7 @@ test('a program that the system refuses to start at all is left out, and the nex
   expect(await written('args')).toBe('on_stop\n');
 });
 
-test('a program gets its arguments; its exit code and its last words go to the log', async () => {
+test('a program gets its arguments, and its exit code and last output are logged', async () => {
   const path = await script('cb', `echo "$@" > ${dir}/args; echo no address >&2; exit 3`);
   call('on_start primary', [path, 'on_start', 'primary', 'batman']);
   await until('it ends', () => says('exit code 3'));
@@ -67,7 +67,7 @@ test('a program gets its arguments; its exit code and its last words go to the l
   });
 });
 
-test('the next one ends the one before it, with its children, and starts after it', async () => {
+test('a new callback kills the running one and its children before it starts', async () => {
   const hangs = await script('hangs', `sleep 600 & echo $! > ${dir}/child; trap '' TERM; wait`);
   const next = await script('next', `echo done > ${dir}/next-ran`);
   call('on_stop demoted', [hangs]);
@@ -78,33 +78,33 @@ test('the next one ends the one before it, with its children, and starts after i
   await until('the child of the first is gone', () => !isAlive(child));
 });
 
-test('one that hangs is ended when its time is up', async () => {
+test('a hanging callback is killed at its timeout', async () => {
   call('on_start replica', [await script('hangs', 'sleep 600')], 100);
   await until('it is ended', () => says('timed out after 100 ms'));
 });
 
-test('one that is not there is told of and keeps nothing from running', async () => {
+test('a missing program is logged and does not block later callbacks', async () => {
   call('on_start replica', [join(dir, 'nothing')]);
-  await until('it is told of', () => says('could not be started'));
+  await until('it is logged', () => says('could not be started'));
   call('on_stop replica', [await script('cb', `echo ran > ${dir}/ran`)]);
   await until('the next runs', async () => (await written('ran')) !== '');
 });
 
-test('what a program writes without end is not kept', async () => {
+test('only the end of a long output is kept', async () => {
   call('on_start replica', [await script('chatty', 'head -c 3000000 /dev/zero | tr "\\\\0" x; exit 1')]);
   await until('it ends', () => says('exit code 1'));
   const said = lines.find(({ text }) => text.includes('exit code 1'))?.fields?.['output'];
   expect(String(said).length).toBe(2_000);
 });
 
-test('closing ends what runs after a bounded wait', async () => {
+test('closing kills a running callback after a bounded wait', async () => {
   call('on_stop primary', [await script('hangs', `echo $$ > ${dir}/pid; sleep 600`)]);
   const pid = await until('it runs', async () => Number(await written('pid')) || undefined);
   await slot.close(50);
   await until('it is gone', () => !isAlive(pid));
 });
 
-test('one that no signal reaches does not keep the next from being called', async () => {
+test('an unkillable callback does not block the next one', async () => {
   const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
   onTestFinished(() => {
     const [group] = kill.mock.lastCall ?? [];

@@ -1,5 +1,4 @@
-// The device's adapter on a file that stands in for one: there is no /dev/watchdog where these tests run, so what the kernel
-// would be told by ioctl is told to a recorder instead.
+// Tests the watchdog adapter on a regular file with a recorded ioctl, because the test hosts have no /dev/watchdog.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -35,7 +34,7 @@ afterEach(async () => {
 
 const written = (): Promise<string> => readFile(wanted.device, 'utf8');
 
-test('the stand-in is told the timeout, each keepalive, and the end', async () => {
+test('the test device receives the timeout, each keepalive and the magic close', async () => {
   expect(watchdog.state()).toEqual({ kind: 'idle' });
   expect(await watchdog.arm(16)).toEqual({ kind: 'armed', timeoutS: 16 });
   expect(watchdog.keepAlive()).toBeUndefined();
@@ -44,19 +43,19 @@ test('the stand-in is told the timeout, each keepalive, and the end', async () =
   expect(await written()).toBe('Ctimeout=16\n11Ctimeout=15\n1V');
 });
 
-test('a pipe that nobody reads is no device, and does not hold up the agent', async () => {
+test('a FIFO without a reader is unusable, and does not block the agent', async () => {
   wanted = { device: join(dir, 'pipe'), driver: 'default' };
   execFileSync('mkfifo', [wanted.device]);
   expect(await watchdog.arm(16)).toEqual({ kind: 'unusable', why: `${wanted.device} cannot be opened: ENXIO` });
 });
 
-test('one that cannot be opened is unusable, and says why', async () => {
+test('a device that cannot be opened is unusable, with the reason', async () => {
   wanted = { device: join(dir, 'none'), driver: 'testing' };
   expect(watchdog.state()).toMatchObject({ kind: 'unusable' });
   expect(await watchdog.arm(16)).toEqual({ kind: 'unusable', why: `${join(dir, 'none')} cannot be opened: ENOENT` });
 });
 
-test('without ioctl a device is unusable, and the reason is told once', async () => {
+test('without ioctl a device is unusable, and the reason is logged once', async () => {
   wanted = { ...wanted, driver: 'default' };
   ioctl = 'the optional package koffi cannot be used';
   expect(await watchdog.arm(4)).toEqual({ kind: 'unusable', why: ioctl });
@@ -64,20 +63,20 @@ test('without ioctl a device is unusable, and the reason is told once', async ()
   expect(notes).toEqual([`the watchdog cannot be used: ${ioctl}`]);
 });
 
-test('a device that makes more of the timeout is put away again', async () => {
+test('a device that chooses a longer timeout is disarmed', async () => {
   wanted = { ...wanted, driver: 'default' };
   ioctl = { canDisarm: () => true, setTimeout: () => 60 };
   expect(await watchdog.arm(4)).toMatchObject({ kind: 'unusable' });
   expect(await written()).toBe('V');
 });
 
-test('a device that makes less of it is used as it is', async () => {
+test('a device that chooses a shorter timeout is used', async () => {
   wanted = { ...wanted, driver: 'default' };
   ioctl = { canDisarm: () => true, setTimeout: () => 3 };
   expect(await watchdog.arm(4)).toEqual({ kind: 'armed', timeoutS: 3 });
 });
 
-test('one that cannot be disarmed gets a last keepalive, and that is told', async () => {
+test('a device that cannot be disarmed gets a last keepalive and a warning', async () => {
   wanted = { ...wanted, driver: 'default' };
   ioctl = { canDisarm: () => false, setTimeout: (_fd, timeoutS) => timeoutS };
   await watchdog.arm(4);
@@ -86,7 +85,7 @@ test('one that cannot be disarmed gets a last keepalive, and that is told', asyn
   expect(notes.at(-1)).toMatch(/will reset the machine/);
 });
 
-test('a device stays armed, and so is kept alive, when another is configured; that is opened next time', async () => {
+test('the open device stays armed when another is configured, which is used next time', async () => {
   await watchdog.arm(4);
   const first = wanted.device;
   wanted = { device: join(dir, 'other'), driver: 'testing' };
@@ -98,7 +97,7 @@ test('a device stays armed, and so is kept alive, when another is configured; th
   expect(await written()).toBe('Ctimeout=4\n1');
 });
 
-test('the C library is reached where koffi is installed: a file is no watchdog, and says so', async () => {
+test('ioctl works through koffi, and rejects a regular file', async () => {
   const native = await loadIoctl();
   if (typeof native === 'string') throw new Error(native);
   wanted = { ...wanted, driver: 'default' };

@@ -5,7 +5,7 @@ import { decodeOver } from '../config/written-config.ts';
 
 const own = (text = 'tags: {}', env = {}) => decodeOver(text, env).document;
 
-test('a reload changes what the agent is at once, and what the server gets only once it is tried', () => {
+test('a reload applies agent settings at once, and server settings only after a test', () => {
   const live = new LiveConfig(own(), {});
   live.take({ document: own('{tags: {nofailover: true}, postgresql: {parameters: {work_mem: 8MB}}}') });
   expect([live.now.tags, live.now.postgresql.parameters]).toEqual([{ nofailover: true }, {}]);
@@ -14,7 +14,7 @@ test('a reload changes what the agent is at once, and what the server gets only 
   expect(live.outcome.warnings).toEqual([]);
 });
 
-test('what only a restart brings into force is named by its key, and stays as it was', () => {
+test('settings that need an agent restart are named and left unchanged', () => {
   const live = new LiveConfig(own(), {});
   const before = live.now;
   live.take({
@@ -36,7 +36,7 @@ describe('postgresql of the dynamic configuration', () => {
     data_dir: '/elsewhere',
   };
 
-  test('counts where the own file says nothing, but for what only that may say', () => {
+  test('applies where the local file is silent, except for local-only keys', () => {
     expect(new LiveConfig(own(), { postgresql }, false).now.postgresql).toMatchObject({
       callbacks: { on_start: ['/bin/a'] },
       recoveryConf: { restore_command: 'fetch %f' },
@@ -50,13 +50,13 @@ describe('postgresql of the dynamic configuration', () => {
     expect(live.now.postgresql.callbacks).toEqual({ on_stop: ['/bin/c'] });
   });
 
-  test('chooses no program for an agent that is root', () => {
+  test('cannot name a program if the agent runs as root', () => {
     const live = new LiveConfig(own(), { postgresql }, true);
     expect(live.now.postgresql.callbacks).toEqual({});
     expect(live.outcome.warnings).toEqual([expect.stringContaining('postgresql.callbacks: is ignored in /config')]);
   });
 
-  test('loses only the keys that are wrong', () => {
+  test('loses only its invalid keys', () => {
     const live = new LiveConfig(
       own(),
       { postgresql: { pg_hba: 5, create_replica_methods: 5, krbsrvname: 'k' } },
@@ -94,12 +94,12 @@ describe('where a value comes from', () => {
     expect(values.filter((each) => each.key === key)).toEqual([{ key, value, source }]);
   });
 
-  test('is told without secrets, even under a misspelt key', () => {
+  test('is reported without secrets, even under a misspelled key', () => {
     expect(JSON.stringify(values)).not.toMatch(/hunter2|secret-/);
   });
 });
 
-test('a layer from the state directory names no program', () => {
+test('a layer from the state directory cannot name a program', () => {
   const live = new LiveConfig(own(), {}, true);
   const { local, shared } = live.sources.layers;
   live.take({ layers: { local: { ...local, pre_promote: '/tmp/evil' }, shared } });

@@ -28,7 +28,7 @@ describe('the name of a new member', () => {
     expect(String(refusal)).toContain('node-1');
   });
 
-  test('its own key of an earlier life and names that differ are no obstacle', async () => {
+  test('its own stale key and unrelated names are accepted', async () => {
     expect(await startAs('node-1', ['node-1', 'node-2', 'node-10'])).toBeUndefined();
   });
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { oneAfterAnother } from '../../../src/agent/one-after-another.ts';
 
-test('what is asked for during a run begins after it, once, also when the run failed', async () => {
+test('calls during a run cause one more run, even if the run failed', async () => {
   const ends: (() => void)[] = [];
   const failures: unknown[] = [];
   let runs = 0;

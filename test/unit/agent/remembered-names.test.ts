@@ -10,7 +10,7 @@ const at = (address: string) => (): Promise<LookupAddress[]> => Promise.resolve(
 const failing = (code: string) => (): Promise<never> => Promise.reject(Object.assign(new Error(code), { code }));
 const hanging = (): Promise<never> => new Promise(() => {});
 
-/** Asks a listener on 127.0.0.1 by a name, for which the name service does these things in turn. */
+/** Connects to a listener on 127.0.0.1 by name. The resolver behaves in the given ways, in order. */
 async function askingBy(...turns: readonly (() => Promise<LookupAddress[]>)[]) {
   const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -31,12 +31,12 @@ test('a member is reached while the name service hangs, and lookups do not pile 
   expect(service.lookups).toBe(2);
 });
 
-test('and while it fails, but not once it has said that the name is gone', async () => {
+test('a cached address is used while DNS fails, but not after the name was deleted', async () => {
   const { ask } = await askingBy(at('127.0.0.1'), failing('EAI_AGAIN'), failing('ENOTFOUND'), failing('EAI_AGAIN'));
   expect([await ask(), await ask(), await ask(), await ask()]).toEqual(['ok', 'ok', 'silent', 'silent']);
 });
 
-test('an address that has changed counts at once', async () => {
+test('a changed address is used at once', async () => {
   const { ask } = await askingBy(at('127.0.0.2'), at('127.0.0.1'));
   expect([await ask(), await ask()]).toEqual(['silent', 'ok']);
 });

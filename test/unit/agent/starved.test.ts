@@ -1,4 +1,4 @@
-// A process that was kept from running takes what came meanwhile, although the time for it is over.
+// After a stall, a process reads the responses that arrived in the meantime, even though their timeout has passed.
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { type AddressInfo, createServer as createSocketServer } from 'node:net';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
@@ -31,7 +31,7 @@ async function listening(respond: RequestListener): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test('of the store', async () => {
+test('from etcd', async () => {
   const gateway = await fakeGateway((_, response) => {
     json(response, 200, { header, kvs: [] });
     standStill();
@@ -42,7 +42,7 @@ test('of the store', async () => {
   await gateway.close();
 });
 
-test('of the API of a member', async () => {
+test('from the REST API of a member', async () => {
   const url = await listening((_, response) => {
     response.end('{}');
     standStill();
@@ -50,7 +50,7 @@ test('of the API of a member', async () => {
   expect(await httpGet(url, BUDGET_MS)).toEqual({ kind: 'ok', status: 200, body: '{}' });
 });
 
-test('of a member that was asked for its promise', async () => {
+test('from a member that was asked for a failsafe grant', async () => {
   const url = await listening((_, response) => {
     response.end('Accepted');
     standStill();
@@ -62,7 +62,7 @@ test('of a member that was asked for its promise', async () => {
   });
 });
 
-test('of a leader whose heartbeat it listens to', async () => {
+test('from the heartbeat stream of a leader', async () => {
   const url = await listening((_, response) => {
     response.writeHead(200, { 'content-type': 'application/x-ndjson' });
     response.write(beatLine({ term: 7, state: 'leads', renewMs: 1_000 }));
@@ -76,7 +76,7 @@ test('of a leader whose heartbeat it listens to', async () => {
   expect(heard).toMatchObject({ term: 7, state: 'leads' });
 });
 
-test("of a leader's PostgreSQL", async () => {
+test('from the PostgreSQL of a leader', async () => {
   const server = createSocketServer((socket) => {
     socket.once('data', () => {
       socket.write('N');
@@ -91,7 +91,7 @@ test("of a leader's PostgreSQL", async () => {
   server.close();
 });
 
-test('and no answer is still none in time', async () => {
+test('but a missing response still times out', async () => {
   const url = await listening(() => undefined);
   expect(await httpGet(url, BUDGET_MS)).toEqual({ kind: 'silent', why: `no answer within ${BUDGET_MS} ms` });
 });

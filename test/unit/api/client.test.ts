@@ -24,7 +24,7 @@ function serving(listener: RequestListener): Promise<string> {
   });
 }
 
-test('a call carries body, length and credentials, and brings back what was answered', async () => {
+test('a call sends body, length and credentials, and returns the response', async () => {
   const url = await serving((request, response) => {
     let body = '';
     request.on('data', (chunk: Buffer) => {
@@ -49,7 +49,7 @@ test('a call carries body, length and credentials, and brings back what was answ
   });
 });
 
-test('no answer in time, no listener, a broken answer and no URL are values', async () => {
+test('timeouts, refused connections, broken responses and invalid URLs are returned as values', async () => {
   const call = apiClient({});
   const silent = await serving(() => undefined);
   expect(await call({ method: 'GET', url: silent, budgetMs: 50 })).toMatchObject({ kind: 'late' });
@@ -69,7 +69,7 @@ test('no answer in time, no listener, a broken answer and no URL are values', as
   expect(withPath('nonsense', '/x')).toBeUndefined();
 });
 
-test('a machine that takes no connection is not waited for as long as its work may take', async () => {
+test('connecting has a shorter timeout than the request', async () => {
   const mute = createTcpServer();
   closing.push(() => mute.close());
   await new Promise<void>((resolve) => {
@@ -88,14 +88,14 @@ test('a machine that takes no connection is not waited for as long as its work m
 });
 
 test.each(['ftp://a/patroni', 'foo:bar', 'file:///etc/passwd', 'http://[::1', 'a b', ''])(
-  '%j, as anybody may write it into the store, is an address that does not answer',
+  'the invalid URL %j from etcd counts as unreachable',
   async (url) => {
     expect(withPath(url, '/failsafe')).toBeUndefined();
     expect(await apiClient({})({ method: 'GET', url, budgetMs: 1_000 })).toMatchObject({ kind: 'unreachable' });
   },
 );
 
-test('certificates that cannot be read are a reason, not an end', async () => {
+test('unreadable certificates are reported, not thrown', async () => {
   const call = apiClient({ caFile: '/nowhere/ca.pem' });
   const reply = await call({ method: 'GET', url: 'https://127.0.0.1:1/', budgetMs: 1_000 });
   expect(reply).toMatchObject({ kind: 'unreachable', why: expect.stringContaining('/nowhere/ca.pem') as unknown });

@@ -24,13 +24,13 @@ function documentOf(told: Told): string {
   return spacedJson(statusDocument(situationOf(aSnapshot(told), NOW_MS)));
 }
 
-test('the status document of a leader is the one of the contract', () => {
+test('the status document of a leader matches Patroni', () => {
   expect(documentOf({ view: aView(TWO), sql: aPrimary({ senders: [SENDER] }), lease: HELD })).toBe(
     '{"state": "running", "postmaster_start_time": "2026-11-23 06:34:44.230980+00:00", "role": "primary", "server_version": 150018, "xlog": {"location": 67393056}, "timeline": 1, "replication": [{"usename": "replicator", "application_name": "postgresql1", "client_addr": "127.0.0.1", "state": "streaming", "sync_state": "async", "sync_priority": 0}], "dcs_last_seen": 1795415784, "database_system_identifier": "7711251641445478941", "patroni": {"version": "4.1.4", "scope": "batman", "name": "postgresql0"}}',
   );
 });
 
-test('the status document of a replica is the one of the contract', () => {
+test('the status document of a replica matches Patroni', () => {
   expect(documentOf({ name: 'postgresql1', view: aView(TWO), sql: aStandby() })).toBe(
     '{"state": "running", "postmaster_start_time": "2026-11-23 06:35:21.788241+00:00", "role": "replica", "server_version": 150018, "xlog": {"received_location": 67393056, "replayed_location": 67393056, "replayed_timestamp": "2026-11-23 06:36:14.369565+00:00", "paused": false}, "timeline": 1, "replication_state": "streaming", "dcs_last_seen": 1795415784, "database_system_identifier": "7711251641445478941", "patroni": {"version": "4.1.4", "scope": "batman", "name": "postgresql1"}}',
   );
@@ -98,13 +98,13 @@ test.each<{ readonly name: string; readonly told: Told; readonly part: string }>
   expect(documentOf(told)).toContain(part);
 });
 
-test('the cluster document is the one of the contract', () => {
+test('the cluster document matches Patroni', () => {
   expect(spacedJson(clusterDocument(aView(TWO), 'batman'))).toBe(
     '{"members": [{"name": "postgresql0", "role": "leader", "state": "running", "api_url": "http://127.0.0.1:38008/patroni", "host": "127.0.0.1", "port": 35430, "timeline": 1}, {"name": "postgresql1", "role": "replica", "state": "streaming", "api_url": "http://127.0.0.1:38009/patroni", "host": "127.0.0.1", "port": 35431, "timeline": 1, "receive_lag": 0, "receive_lsn": "0/4045620", "replay_lag": 0, "replay_lsn": "0/4045620", "lag": 0, "lsn": "0/4045620"}], "scope": "batman"}',
   );
 });
 
-test('the cluster document tells pause, a scheduled switchover, synchronous standbys and unknown lags', () => {
+test('the cluster document shows pause, a scheduled switchover, synchronous standbys and unknown lags', () => {
   const document = clusterDocument(
     aView({
       config: '{"pause":true,"synchronous_mode":"on"}',

@@ -1,4 +1,4 @@
-// GET, POST and DELETE /failsafe, and who says that failsafe mode carries the cluster.
+// GET, POST and DELETE /failsafe, and which members report failsafe mode as active.
 import { describe, expect, test } from 'vitest';
 import type { Answer } from '../../../src/api/http/answer.ts';
 import { endpointFor } from '../../../src/api/contract.ts';
@@ -31,20 +31,20 @@ async function ask(
 }
 
 describe('GET /failsafe', () => {
-  test('tells the map, also as last read while the store is silent', async () => {
+  test('returns the members as last read, even while etcd is unreachable', async () => {
     const lastCluster = { view: aView({ ...TWO, failsafe: MAP }), atMs: NOW_MS - 60_000 };
     const answer = await ask('GET', {}, { snapshot: { lastCluster } });
     expect(answer).toMatchObject({ status: 200, body: '{"postgresql0": "http://127.0.0.1:38008/patroni"}' });
   });
 
-  test('is a 502 page where there is none', async () => {
+  test('returns a 502 page if the key is missing', async () => {
     const lastCluster = { view: aView(TWO), atMs: NOW_MS };
     expect(await ask('GET', {}, { snapshot: { lastCluster } })).toMatchObject({ status: 502 });
   });
 });
 
 describe('POST /failsafe', () => {
-  test("Patroni's request is answered with Patroni's words and the position", async () => {
+  test("Patroni's request gets Patroni's response and the WAL position", async () => {
     const runtimeApi = new FakeDesk();
     const answer = await ask('POST', ASKED, { sql: aStandby() }, runtimeApi);
     expect(answer).toMatchObject({ status: 200, body: 'Accepted', headers: { lsn: '67393056' } });
@@ -59,7 +59,7 @@ describe('POST /failsafe', () => {
     ]);
   });
 
-  test('our own request says whom it is for, for how long and in which order', async () => {
+  test("Kornak's request has the recipient, the duration and the sequence number", async () => {
     const runtimeApi = new FakeDesk();
     const own = { scope: 'batman', to: 'postgresql1', grantMs: 3_000, term: 12, number: 7 };
     const request = { name: 'postgresql0', connUrl: 'c', apiUrl: 'a', slots: {}, own };
@@ -67,13 +67,13 @@ describe('POST /failsafe', () => {
     expect(runtimeApi.asked).toEqual([request]);
   });
 
-  test('a running primary answers 500 in the words that Patroni knows', async () => {
+  test("a running primary returns 500 with Patroni's text", async () => {
     const runtimeApi = new FakeDesk();
     runtimeApi.given = { kind: 'refused', status: 500, why: 'Running as a leader' };
     expect(await ask('POST', ASKED, {}, runtimeApi)).toMatchObject({ status: 500, body: 'Running as a leader' });
   });
 
-  test('502 is a page where the mode is off', async () => {
+  test('returns a 502 page if failsafe mode is off', async () => {
     const runtimeApi = new FakeDesk();
     runtimeApi.given = { kind: 'refused', status: 502, why: 'failsafe_mode is off' };
     const answer = await ask('POST', ASKED, {}, runtimeApi);
@@ -89,7 +89,7 @@ describe('POST /failsafe', () => {
     ['nobody asked', { name: 'a', kornak: { reign: 1, number: 1, promise_ms: 1 } }],
     ['no length', { name: 'a', kornak: { scope: 's', to: 'b', reign: 1, number: 1 } }],
     ['no order', { name: 'a', kornak: { scope: 's', to: 'b', promise_ms: 1 } }],
-  ])('a body with %s is refused with the field, and nothing is promised', async (_, body) => {
+  ])('a body with %s is refused with the field name, and no grant is given', async (_, body) => {
     const runtimeApi = new FakeDesk();
     const answer = await ask('POST', body, {}, runtimeApi);
     expect(answer).toMatchObject({ status: 400 });
@@ -97,14 +97,14 @@ describe('POST /failsafe', () => {
     expect(runtimeApi.asked).toEqual([]);
   });
 
-  test('asks for the password, as all that change something do', () => {
+  test('requires the password, like all modifying requests', () => {
     expect(endpointFor('POST', '/failsafe')?.isUnsafe).toBe(true);
     expect(endpointFor('DELETE', '/failsafe')?.isUnsafe).toBe(true);
     expect(endpointFor('GET', '/failsafe')?.isUnsafe).toBe(false);
   });
 });
 
-test('DELETE /failsafe hands in what is to be forgotten', async () => {
+test('DELETE /failsafe submits the withdrawal', async () => {
   const runtimeApi = new FakeDesk();
   const request = { name: 'postgresql0', scope: 'batman', to: 'postgresql1', term: 12, upTo: 9 };
   expect(await ask('DELETE', forgetBody(request), {}, runtimeApi)).toMatchObject({ status: 200 });
@@ -117,18 +117,18 @@ describe('failsafe_mode_is_active', () => {
     statusDocument(situationOf(aSnapshot(told), NOW_MS))['failsafe_mode_is_active'];
   const given = { kind: 'given', leader: 'postgresql0', connUrl: undefined, sinceMs: NOW_MS - 1_000 } as const;
 
-  test('on a leader that leads by promises', () => {
+  test('on a leader that runs on failsafe grants', () => {
     const lease = { ...HELD, failsafeSinceMs: NOW_MS - 1_000 };
     expect(shown({ sql: aPrimary(), lease })).toBe(true);
     expect(shown({ sql: aPrimary(), lease: HELD })).toBeUndefined();
   });
 
-  test('on a replica whose promise runs', () => {
+  test('on a replica with an active grant', () => {
     expect(shown({ sql: aStandby(), observation: { grant: { ...given, untilMs: NOW_MS + 1 } } })).toBe(true);
     expect(shown({ sql: aStandby(), observation: { grant: { ...given, untilMs: NOW_MS } } })).toBeUndefined();
   });
 
-  test('a streaming replica that knows nothing of its leader is ready while it is', () => {
+  test('a streaming replica without a leader position is ready in failsafe mode', () => {
     const ready = (untilMs: number): boolean =>
       isReady(
         situationOf(aSnapshot({ sql: aStandby(), observation: { grant: { ...given, untilMs } } }), NOW_MS),

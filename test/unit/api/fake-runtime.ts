@@ -22,7 +22,7 @@ export const PEER: PeerStatus = {
   watchdogFailed: false,
 };
 
-/** A desk whose answers are set by the test, and which keeps what it was asked. */
+/** A runtime API that returns what the test sets, and records its requests. */
 export class FakeDesk implements RuntimeApi {
   last: Snapshot | undefined;
   readonly asked: unknown[] = [];
@@ -40,7 +40,7 @@ export class FakeDesk implements RuntimeApi {
     this.last = last;
   }
 
-  /** The next cycle has ended so. */
+  /** Publishes the snapshot of a completed cycle. */
   show(snapshot: Snapshot): void {
     this.last = snapshot;
     for (const listener of this.#listeners) listener(snapshot);
@@ -112,7 +112,7 @@ export class FakeDesk implements RuntimeApi {
     this.asked.push('reload');
   }
 
-  /** undefined: this member does not lead. */
+  /** Undefined if this member is not the leader. */
   beat: Beat | undefined;
   readonly beatListeners = new Set<(beat: Beat | undefined) => void>();
 
@@ -140,5 +140,5 @@ export class FakeDesk implements RuntimeApi {
   }
 }
 
-/** Of a member that has nothing to tell. */
+/** A configuration API that reports no settings. */
 export const configApi: ConfigApi = { effective: () => [], tryOut: () => Promise.resolve([]) };

@@ -99,7 +99,7 @@ interface Ask {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** The path goes out as it is written here. */
+/** Sends the path without normalizing it. */
 async function ask(path: string, { method, body, headers = {} }: Ask): Promise<{ status: number; body: string }> {
   server ??= createApiServer(runtimeApi, {
     configApi,
@@ -129,7 +129,7 @@ async function ask(path: string, { method, body, headers = {} }: Ask): Promise<{
 /** Everything below the test's own directory. */
 const everything = (): readonly string[] => readdirSync(home, { recursive: true }).map(String).toSorted();
 
-describe('what changes something', () => {
+describe('modifying requests', () => {
   test.each([
     ['POST', '/reinitialize'],
     ['DELETE', `/kornak/divergence/${ID}`],
@@ -143,7 +143,7 @@ describe('what changes something', () => {
   });
 
   test.each([
-    // What is no endpoint is a check of who leads.
+    // An unknown path is treated as a health check.
     ['GET', '/reinitialize', 503],
     ['PUT', '/reinitialize', 501],
     ['DELETE', '/reinitialize', 501],
@@ -182,27 +182,27 @@ describe('POST /reinitialize', () => {
     [{ kind: 'notDone', why: 'clone already in progress' }, 'clone already in progress'],
     [{ kind: 'unknown', why: 'not in time' }, 'not in time'],
     [{ kind: 'conflict' }, API_ERRORS.conflict().message],
-  ])('%j is told with 503', async (outcome, text) => {
+  ])('%j returns 503', async (outcome, text) => {
     runtimeApi.reinitializing = outcome;
     expect(await ask('/reinitialize', { method: 'POST', headers: PASSWORD })).toEqual({ status: 503, body: text });
   });
 });
 
 describe('/kornak/divergence', () => {
-  test('lists without a password, and shows one whole', async () => {
+  test('lists records without a password, and returns a complete record', async () => {
     const list = await ask('/kornak/divergence', { method: 'GET' });
     expect(JSON.parse(list.body)).toMatchObject({ divergences: [{ id: ID, relations: 1, kept_bytes: 3 }] });
     const one = await ask(`/kornak/divergence/${ID}`, { method: 'GET' });
     expect(JSON.parse(one.body)).toEqual(record());
   });
 
-  test('what cannot be read is told', async () => {
+  test('reports unreadable records', async () => {
     runtimeApi.divergences = () => Promise.reject(new Error('EIO'));
     const answer = await ask('/kornak/divergence', { method: 'GET' });
     expect([answer.status, answer.body]).toEqual([503, expect.stringContaining('EIO')]);
   });
 
-  test('discards what is kept, a line of it stays, and a second time nothing more happens', async () => {
+  test('deletes the saved files, keeps a summary, and is idempotent', async () => {
     const gone = { status: 200, body: `divergence ${ID} is discarded` };
     expect(await ask(`/kornak/divergence/${ID}`, { method: 'DELETE', headers: PASSWORD })).toEqual(gone);
     expect(existsSync(walDirOf(options, ID))).toBe(false);
@@ -214,7 +214,7 @@ describe('/kornak/divergence', () => {
     expect(JSON.parse(one.body)).toMatchObject({ state: 'discarded', kept: null, setAside: null });
   });
 
-  test('two who discard at once do no harm', async () => {
+  test('concurrent discards are safe', async () => {
     const given = { method: 'DELETE', headers: PASSWORD };
     const answers = await Promise.all([1, 2, 3].map(() => ask(`/kornak/divergence/${ID}`, given)));
     expect(answers.map(({ status }) => status)).toEqual([200, 200, 200]);
@@ -252,7 +252,7 @@ describe('/kornak/divergence', () => {
     },
   );
 
-  test('a record that names a directory of somebody else for moved data has nothing of it deleted', async () => {
+  test('never deletes a foreign directory that a record names as its moved data', async () => {
     const foreign = join(home, 'precious');
     mkdirSync(foreign);
     await writeRecord(options, { ...record(), setAside: foreign });
@@ -260,7 +260,7 @@ describe('/kornak/divergence', () => {
     expect(existsSync(foreign)).toBe(true);
   });
 
-  test('what fails is told', async () => {
+  test('reports a failure', async () => {
     runtimeApi.discardDivergence = () => Promise.reject(new Error('EROFS'));
     const answer = await ask(`/kornak/divergence/${ID}`, { method: 'DELETE', headers: PASSWORD });
     expect([answer.status, answer.body]).toEqual([503, expect.stringContaining('EROFS')]);

@@ -91,7 +91,7 @@ test.each<{ readonly name: string; readonly told: Told; readonly primary: number
     primary: 503,
     leader: 200,
   },
-  { name: 'the store is silent, the lease holds', told: { ...LEADER, view: undefined }, primary: 200, leader: 200 },
+  { name: 'etcd is unreachable, the lease is valid', told: { ...LEADER, view: undefined }, primary: 200, leader: 200 },
 ])('$name', ({ told, primary, leader }) => {
   expect(status('/primary', told)).toBe(primary);
   expect(status('/leader', told)).toBe(leader);
@@ -117,7 +117,7 @@ test.each([
   expect(status('/async', BEHIND, query)).toBe(expected);
 });
 
-test('without a reference nobody lags', () => {
+test('without a leader position no replica counts as lagging', () => {
   expect(status('/replica', { ...BEHIND, view: aView({ leader: 'postgresql0' }) }, 'lag=1')).toBe(200);
 });
 
@@ -139,7 +139,7 @@ test.each([
   expect(status('/health', TAGGED, query)).toBe(expected);
 });
 
-test('what must be asked with tags does not keep a leader from answering', () => {
+test('tag filters do not apply to leader checks', () => {
   expect(status('/primary', LEADER, 'tag_zone=A')).toBe(200);
   expect(status('/read-only', LEADER, 'tag_zone=A')).toBe(503);
 });
@@ -149,7 +149,7 @@ test('noloadbalance hides a replica', () => {
   expect(status('/replica', { ...REPLICA, tags: { noloadbalance: false } })).toBe(200);
 });
 
-test('while the store is silent, what rests on it is not good', () => {
+test('checks that depend on etcd fail while it is unreachable', () => {
   const silent = { ...REPLICA, view: undefined };
   expect(['/replica', '/read-only', '/health'].map((path) => status(path, silent))).toEqual([200, 200, 200]);
   expect(['/sync', '/async', '/quorum', '/read-only-sync'].map((path) => status(path, silent))).toEqual([

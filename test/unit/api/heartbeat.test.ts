@@ -1,4 +1,4 @@
-// The stream of heartbeats, as it is served and as it is listened to, over real sockets.
+// The heartbeat server and client, over real sockets.
 import { once } from 'node:events';
 import {
   createServer,
@@ -114,7 +114,7 @@ function portOf(server: Server | TcpServer): number {
 
 const NDJSON = { 'Content-Type': 'application/x-ndjson' };
 
-test('a beat is a line of at most 200 bytes that reads back, whatever the numbers', () => {
+test('a heartbeat is a line of at most 200 bytes that can be parsed back', () => {
   const longest: Beat = { term: Number.MAX_SAFE_INTEGER, state: 'withheld', renewMs: 3_600_000 };
   expect(Buffer.byteLength(beatLine(longest))).toBeLessThanOrEqual(200);
   for (const beat of [BEAT, longest]) expect(beatFrom(beatLine(beat))).toEqual(beat);
@@ -139,8 +139,8 @@ test.each<{ name: string; line: string; beat: Beat | undefined }>([
   },
   { name: 'no version', line: '{"reign":5,"state":"leads","renewMs":500}', beat: undefined },
   { name: 'version 0', line: '{"v":0,"reign":5,"state":"leads","renewMs":500}', beat: undefined },
-  { name: 'no reign', line: '{"v":1,"state":"leads","renewMs":500}', beat: undefined },
-  { name: 'a reign that is no number', line: '{"v":1,"reign":"5","state":"leads","renewMs":500}', beat: undefined },
+  { name: 'no term', line: '{"v":1,"state":"leads","renewMs":500}', beat: undefined },
+  { name: 'a term that is not a number', line: '{"v":1,"reign":"5","state":"leads","renewMs":500}', beat: undefined },
   { name: 'no pace', line: '{"v":1,"reign":5,"state":"leads"}', beat: undefined },
   { name: 'a pace of nothing', line: '{"v":1,"reign":5,"state":"leads","renewMs":0}', beat: undefined },
   { name: 'no JSON', line: '<html>', beat: undefined },
@@ -150,7 +150,7 @@ test.each<{ name: string; line: string; beat: Beat | undefined }>([
   expect(beatFrom(line)).toEqual(beat);
 });
 
-test('a leader tells its first beat at once and each further one as it comes', async () => {
+test('a leader sends the first heartbeat at once, and each later one as it occurs', async () => {
   const runtimeApi = leading();
   const heard = listen(await api(runtimeApi));
   await heard.count(1);
@@ -159,7 +159,7 @@ test('a leader tells its first beat at once and each further one as it comes', a
   expect(heard.beats).toEqual([BEAT, { ...BEAT, state: 'stopping' }]);
 });
 
-test('the end of the lead ends the stream, and the end of the listener the listening', async () => {
+test('losing leadership ends the stream, and disconnecting ends the subscription', async () => {
   const runtimeApi = leading();
   const url = await api(runtimeApi);
   const heard = listen(url);
@@ -173,13 +173,13 @@ test('the end of the lead ends the stream, and the end of the listener the liste
   await expect.poll(() => runtimeApi.beatListeners.size).toBe(0);
 });
 
-test('whoever does not lead has no heartbeat, which is no refusal of its machine', async () => {
+test('a replica has no heartbeat, which does not count as a refused connection', async () => {
   expect(await listen(await api(new FakeDesk())).ended).toBe(
     'silent: the response (status 503) is not a heartbeat stream',
   );
 });
 
-test('access is asked for where the API is configured with it', async () => {
+test('the stream requires credentials if the API does', async () => {
   const url = await api(leading(), true);
   expect(await listen(url).ended).toBe('silent: the response (status 401) is not a heartbeat stream');
   const heard = listen(url, { password: true });
@@ -187,7 +187,7 @@ test('access is asked for where the API is configured with it', async () => {
   expect(heard.beats).toEqual([BEAT]);
 });
 
-test('the end of the agent is a refusal, and so is nobody at the port', async () => {
+test('a stopped agent and a closed port both count as refused', async () => {
   const runtimeApi = leading();
   const url = await api(runtimeApi);
   const heard = listen(url);
@@ -197,7 +197,7 @@ test('the end of the agent is a refusal, and so is nobody at the port', async ()
   expect(await listen(url).ended).toContain('refused');
 });
 
-test('more listeners than any cluster has members are sent away', async () => {
+test('streams beyond the limit are refused', async () => {
   const runtimeApi = leading();
   const url = await api(runtimeApi);
   const all = Array.from({ length: 64 }, () => listen(url, { budgetMs: 10_000 }));
@@ -210,7 +210,7 @@ test('more listeners than any cluster has members are sent away', async () => {
   await listen(url).count(1);
 });
 
-test('a reader that takes nothing is sent no more than its connection holds, and keeps nobody else waiting', async () => {
+test('a stalled reader gets only what its socket buffers, and delays no other reader', async () => {
   const runtimeApi = leading();
   const url = new URL(await api(runtimeApi));
   const slow = connect(Number(url.port), OWN);
@@ -231,7 +231,7 @@ test('a reader that takes nothing is sent no more than its connection holds, and
   await heard.count(2);
 });
 
-/** A server that tells lines for as long as somebody listens, and a reader that never reads. */
+/** A server that streams lines until the client disconnects, and a client that never reads. */
 async function stuck(reportFew: (lines: LineSink) => void): Promise<{ readonly cut: Promise<void> }> {
   const streams = new LineStreams(300);
   const server = createServer((_, response) => {
@@ -264,12 +264,12 @@ async function stuck(reportFew: (lines: LineSink) => void): Promise<{ readonly c
 /** More than kernels hold for a connection. */
 const MUCH = `${'x'.repeat(64 * 1024 * 1024)}\n`;
 
-test('a reader that takes nothing has no connection any more', async () => {
+test('a stalled reader is disconnected', async () => {
   const { cut } = await stuck((lines) => lines.write(MUCH));
   await cut;
 });
 
-test('nor when the end of the stream is what it does not take', async () => {
+test('a reader that stalls at the end of the stream is disconnected', async () => {
   const { cut } = await stuck((lines) => {
     lines.write(MUCH);
     lines.end();
@@ -277,7 +277,7 @@ test('nor when the end of the stream is what it does not take', async () => {
   await cut;
 });
 
-test('a line that must wait for another is not lost, and of two only the newer one comes', async () => {
+test('a waiting line is delivered, and of two waiting lines only the newer one', async () => {
   const runtimeApi = leading();
   const heard = listen(await api(runtimeApi));
   await heard.count(1);
@@ -318,7 +318,7 @@ test('HEAD and OPTIONS are answered as everywhere, without a stream', async () =
   expect(status).toBe(503);
 });
 
-test('half lines wait for their other half; nonsense between beats is skipped', async () => {
+test('partial lines are buffered, and invalid lines are skipped', async () => {
   let response: ServerResponse | undefined;
   const url = await odd((answer) => {
     answer.writeHead(200, NDJSON);
@@ -362,11 +362,11 @@ test.each<{ name: string; answer: (response: ServerResponse) => void; end: strin
     answer: () => undefined,
     end: 'silent: no heartbeat within 200 ms',
   },
-])('a listener ends what cannot be a heartbeat: $name', async ({ answer, end }) => {
+])('the client closes a stream that is not a heartbeat: $name', async ({ answer, end }) => {
   expect(await listen(await odd(answer), { budgetMs: 200 }).ended).toBe(end);
 });
 
-test('a stream that goes on after its budget and tells nothing stays open: what that means is not for the listener to say', async () => {
+test('an established stream stays open while silent, and the caller interprets that', async () => {
   const url = await odd((response) => {
     response.writeHead(200, NDJSON);
     response.write(beatLine(BEAT));
@@ -405,6 +405,6 @@ test('PostgreSQL answers, refuses, hangs up or is silent', async () => {
   await expect.poll(() => probePostgres({ host: OWN, port: answers }, 2_000)).toBe('refused');
 });
 
-test('no way to it is silence: that is said by this machine, and not by the other', async () => {
+test('an unreachable network counts as silence, not as a refusal by the peer', async () => {
   expect(await probePostgres({ host: 'no-such-host.invalid', port: 5432 }, 2_000)).toBe('silent');
 });

@@ -12,7 +12,7 @@ const samples = (told: Told) =>
     .match(/(?<=^patroni_).*/gm)
     ?.map((it) => it.replace('{}', ''));
 
-test('the metrics of the contract, in its order', () => {
+test("Patroni's metrics are present, in Patroni's order", () => {
   expect(samples({ sql: aPrimary(), lease: HELD })?.map((line) => line.split(' ')[0])).toEqual(
     `version postgres_running postmaster_start_time primary xlog_location standby_leader replica sync_standby
     quorum_standby xlog_received_location xlog_replayed_location xlog_replayed_timestamp xlog_paused
@@ -40,7 +40,7 @@ test.each<[string, Told, string[]]>([
   ],
 ])('%s', (_, told, some) => expect(samples(told)).toEqual(expect.arrayContaining(some)));
 
-test('whether it streams is not told while SQL fails', () => expect(samples({})?.join()).not.toContain('streaming'));
+test('the streaming metric is omitted while SQL fails', () => expect(samples({})?.join()).not.toContain('streaming'));
 
 test('labels are escaped', () => {
   expect(exposition(PATRONI_METRICS, situation({}), { name: 'a"\\\n' })).toContain(String.raw`{name="a\"\\\n"}`);

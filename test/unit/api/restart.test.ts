@@ -73,7 +73,7 @@ test.each<[RequestOutcome<string>, Record<string, unknown>, number]>([
   expect((await call('POST', '/restart', body, aDesk(outcome))).status).toBe(status);
 });
 
-test('a scheduled restart is taken back', async () => {
+test('a scheduled restart is cancelled', async () => {
   const deleted = aDesk({ kind: 'done', value: 'scheduled restart deleted' });
   expect(await call('DELETE', '/restart', {}, deleted)).toMatchObject({
     status: 200,
@@ -83,7 +83,7 @@ test('a scheduled restart is taken back', async () => {
   expect(await call('DELETE', '/restart', {}, none)).toMatchObject({ status: 404, body: 'no restarts are scheduled' });
 });
 
-test('a reload is taken note of', async () => {
+test('a reload is accepted', async () => {
   const runtimeApi = aDesk();
   expect(await call('POST', '/reload', {}, runtimeApi)).toMatchObject({ status: 202, body: 'reload scheduled' });
   expect(runtimeApi.asked).toEqual(['reload']);

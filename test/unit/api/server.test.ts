@@ -91,7 +91,7 @@ function ask(port: number, path: string, { method = 'GET', body, headers = {} }:
   });
 }
 
-/** What comes back for these very bytes until the server closes. */
+/** Sends these raw bytes, and returns everything received until the server closes. */
 function raw(port: number, bytes: string): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1');
@@ -151,7 +151,7 @@ test.each<{
   if (body !== undefined) expect(reply.body).toBe(body);
 });
 
-test('before the first cycle every check is bad, and who is asked is told', async () => {
+test('before the first cycle every health check fails, and the member is still named', async () => {
   const { port } = await started(new FakeDesk());
   expect(await ask(port, '/primary')).toMatchObject({ status: 503 });
   const status = await ask(port, '/patroni');
@@ -175,7 +175,7 @@ test.each([
   expect(reply.body).toContain('Server does not support this operation');
 });
 
-test('PATCH /config hands the change in, whatever its content type', async () => {
+test('PATCH /config submits the change, regardless of its content type', async () => {
   const { runtimeApi, port } = await started();
   const headers = { 'Content-Type': 'application/x-www-form-urlencoded' };
   const reply = await ask(port, '/config', { method: 'PATCH', body: '{"ttl":30,"x":null}', headers });
@@ -214,7 +214,7 @@ test.each([
     warning: '299 kornak "pause: ?\\\\n\\"\\\\\\\\: must be true or false; false is used"',
   },
   { name: 'nothing', config: { ttl: 30 }, warning: undefined },
-])('a configuration is accepted as the contract has it, and warned of for $name', async ({ config, warning }) => {
+])('a configuration is accepted as in Patroni, with a warning for $name', async ({ config, warning }) => {
   const { runtimeApi, port } = await started();
   runtimeApi.config = { kind: 'done', value: config };
   const reply = await ask(port, '/config', { method: 'PUT', body: JSON.stringify(config) });
@@ -291,7 +291,7 @@ test.each([
   { name: 'another password', headers: { Authorization: `Basic ${btoa('admin:wrong')}` }, body: 'not authenticated' },
   { name: 'another scheme', headers: { Authorization: 'Bearer x' }, body: 'not authenticated' },
   { name: 'an empty header', headers: { Authorization: '' }, body: 'not authenticated' },
-])('what changes something asks for the password: $name', async ({ headers, body }) => {
+])('modifying requests need the password: $name', async ({ headers, body }) => {
   const { runtimeApi, port } = await started(new FakeDesk(LEADER), true);
   const changing = CONTRACT.filter(({ method }) => method !== 'GET');
   expect(changing.length).toBeGreaterThan(12);
@@ -302,7 +302,7 @@ test.each([
   expect(runtimeApi.asked).toEqual([]);
 });
 
-test('with the password it goes on, and reading needs none', async () => {
+test('a request with the password is accepted, and reading needs none', async () => {
   const { runtimeApi, port, logged } = await started(new FakeDesk(LEADER), true);
   const token = Buffer.from('admin:s3cret:ü').toString('base64');
   const headers = { Authorization: `Basic ${token}` };
@@ -323,7 +323,7 @@ test.each([
   expect(await ask(port, '/kornak/bootstrap', { method: 'POST' })).toMatchObject({ status, body });
 });
 
-test('explain tells rule, timers and events', async () => {
+test('explain returns the rule, timers and events', async () => {
   const event = {
     kind: 'leader.acquired',
     member: 'postgresql0',
@@ -344,7 +344,7 @@ test('explain tells rule, timers and events', async () => {
   });
 });
 
-test('recovery tells the facts of pg_control, and how far the WAL surely reaches', async () => {
+test('recovery returns the pg_control data and the known WAL position', async () => {
   const ended = { sql: undefined, lease: { kind: 'none' } } as const;
   const { port } = await started(new FakeDesk(aSnapshot({ ...ended, postgres: { postmaster: undefined } })));
   expect(JSON.parse((await ask(port, '/kornak/recovery')).body)).toMatchObject({
@@ -365,7 +365,7 @@ test('recovery tells the facts of pg_control, and how far the WAL surely reaches
   });
 });
 
-test('a handler that throws is answered by 500 and the listener lives on', async () => {
+test('a handler that throws returns 500, and the server keeps running', async () => {
   const { runtimeApi, port, logged } = await started();
   runtimeApi.changeConfig = () => Promise.reject(new Error('broken'));
   expect(await ask(port, '/config', { method: 'PATCH', body: '{"a":1}' })).toMatchObject({ status: 500 });
@@ -379,7 +379,7 @@ test.each([
   '\u0016\u0003\u0001\u0002\u0000\u0001\u0000\u0001\u00fc\u0003\u0003',
   'GET / HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n',
   `GET / HTTP/1.1\r\nHost: x\r\nX: ${'y'.repeat(20_000)}\r\n\r\n`,
-])('hostile bytes %j are refused and the listener lives on', async (bytes) => {
+])('malformed input %j is refused, and the server keeps running', async (bytes) => {
   const { port } = await started();
   expect(await raw(port, bytes)).not.toContain(' 200 ');
   expect(await ask(port, '/primary')).toMatchObject({ status: 200 });
@@ -390,7 +390,7 @@ test('a probe of HTTP/1.0 is answered', async () => {
   expect(await raw(port, 'OPTIONS / HTTP/1.0\r\n\r\n')).toMatch(/^HTTP\/1\.\d 200 OK\r\n/);
 });
 
-test('silent connections beyond 200 make room for a health check', async () => {
+test('idle connections beyond 200 are evicted for a health check', async () => {
   const { port } = await started();
   const opened = await Promise.all(Array.from({ length: 210 }, () => opening(port)));
   expect((await ask(port, '/primary')).status).toBe(200);
@@ -421,7 +421,7 @@ function isKept(socket: Socket): Promise<boolean> {
   });
 }
 
-test('a port in use is told as such', async () => {
+test('a port in use is reported', async () => {
   const { runtimeApi, port } = await started();
   const log = { log: () => undefined };
   const second = createApiServer(runtimeApi, {
@@ -464,7 +464,7 @@ test('a configuration with a value that cannot be used is shown as it is', async
   expect(await ask(port, '/config')).toMatchObject({ status: 200, body: '{"ttl": "soon"}' });
 });
 
-test('a configuration that is no JSON object is none', async () => {
+test('a configuration that is not a JSON object counts as missing', async () => {
   const view = aView({ ...TWO, config: '[1]' });
   const { port } = await started(new FakeDesk(aSnapshot({ view, sql: aPrimary(), lease: HELD })));
   expect(await ask(port, '/config')).toMatchObject({ status: 502 });

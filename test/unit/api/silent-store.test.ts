@@ -1,4 +1,4 @@
-// What is answered while the store does not: from what was last known, and from PostgreSQL itself.
+// Responses while etcd is unreachable, based on the last known state and on PostgreSQL itself.
 import { expect, test } from 'vitest';
 import { clusterDocument } from '../../../src/api/status/cluster-document.ts';
 import { isHealthy } from '../../../src/api/status/health.ts';
@@ -34,7 +34,7 @@ const streaming = aStandby({
   },
 });
 
-test('a standby stays good for reading, and is nobody in particular', () => {
+test('a standby stays available for reads, but is neither sync nor async', () => {
   const situation = silent({ name: 'postgresql1', sql: streaming });
   const good = ['/replica', '/read-only', '/health'].map((path) => status(path, situation));
   const bad = ['/sync', '/async', '/quorum', '/read-only-sync', '/primary'].map((path) => status(path, situation));
@@ -43,7 +43,7 @@ test('a standby stays good for reading, and is nobody in particular', () => {
   expect(statusDocument(situation)).toMatchObject({ cluster_unlocked: true, role: 'replica' });
 });
 
-test('a streaming standby is ready by what its sender told it, and unready where it is behind that', () => {
+test('readiness of a streaming standby uses the position from its WAL sender', () => {
   const ready = (replayedLsn: bigint, query = ''): boolean =>
     isReady(silent({ sql: { ...streaming, replayedLsn: lsn(replayedLsn) } }), queryFrom(query));
   expect(ready(67393056n)).toBe(true);
@@ -52,7 +52,7 @@ test('a streaming standby is ready by what its sender told it, and unready where
   expect(isReady(silent({ sql: aStandby() }), queryFrom(''))).toBe(false);
 });
 
-test('lag counts from what the sender told where that is ahead of what the leader published', () => {
+test("lag uses the WAL sender's position if that is ahead of the published one", () => {
   const told = { name: 'postgresql1', view: aView({ ...TWO, status: '{"optime":1}' }) };
   const behind = { ...streaming, replayedLsn: lsn(67390000) };
   const situation = situationOf(aSnapshot({ ...told, sql: behind }), NOW_MS);
@@ -85,17 +85,17 @@ test.each<{ readonly name: string; readonly told: Told; readonly codes: readonly
     told: { name: 'postgresql1', sql: streaming, snapshot: { config: STANDBY_CLUSTER } },
     codes: [503, 503, 503],
   },
-])('in pause the store is not needed to know who leads: $name', ({ told, codes }) => {
+])('in maintenance mode the leader is known without etcd: $name', ({ told, codes }) => {
   const situation = silent({ lease: NONE, ...told });
   expect(['/leader', '/primary', '/standby-leader'].map((path) => status(path, situation))).toEqual(codes);
 });
 
-test('without SQL, the role last published is told', () => {
+test('without SQL, the last published role is reported', () => {
   expect(silent({ name: 'postgresql1', sql: undefined }).role).toBe('replica');
   expect(silent({ sql: undefined }).role).toBe('primary');
 });
 
-test('a reading that nothing has confirmed for ttl is none', () => {
+test('a view that was not confirmed within ttl is discarded', () => {
   const view = aView(TWO);
   const at = (atMs: number): unknown =>
     situationOf(aSnapshot({ view, sql: aPrimary(), lease: HELD, snapshot: { lastCluster: { view, atMs } } }), NOW_MS)
@@ -104,7 +104,7 @@ test('a reading that nothing has confirmed for ttl is none', () => {
   expect(at(NOW_MS - 30_000)).toBeUndefined();
 });
 
-test('a /config that cannot be used leaves the one in force in the answers', () => {
+test('responses use the configuration in effect while /config is invalid', () => {
   const view = aView({ ...TWO, config: '{"ttl":"soon"}' });
   const situation = situationOf(aSnapshot({ view, sql: aPrimary(), snapshot: { config: PAUSED } }), NOW_MS);
   expect(situation.view && clusterDocument(situation.view, 'batman')).toMatchObject({ pause: true });

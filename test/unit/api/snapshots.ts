@@ -47,7 +47,7 @@ export function aStandby(change: Partial<StandbyStatus> = {}): StandbyStatus {
 export interface Told {
   readonly name?: string;
   readonly tags?: Tags;
-  /** undefined: the store does not answer. */
+  /** Undefined if etcd is unreachable. */
   readonly view?: ClusterView | undefined;
   readonly sql?: SqlStatus | undefined;
   readonly postgres?: Partial<LocalPostgres>;
@@ -138,7 +138,7 @@ function aLocalPostgres({ sql, postgres }: Told): LocalPostgres {
   };
 }
 
-/** The two members of the contract's example. */
+/** The two members of Patroni's example cluster. */
 export const TWO: Readonly<Record<string, string>> = {
   config: '{"ttl":30}',
   leader: 'postgresql0',

@@ -277,7 +277,7 @@ test.each<{
   expect(runtimeApi.listenerCount).toBe(0);
 });
 
-test('a request that nothing comes of is answered when the time is up', async () => {
+test('a request without an outcome is answered at the timeout', async () => {
   vi.useFakeTimers();
   try {
     const runtimeApi = new FakeDesk(showing({ ...TWO, config: '{"loop_wait":15,"ttl":60}' }));
@@ -304,13 +304,13 @@ test.each([
     status: 200,
   },
   { failover: `{"leader":"a","scheduled_at":"${LATER}"}`, outcome: { kind: 'conflict' } as const, status: 409 },
-])('taking back $failover answers $status', async ({ failover, outcome, status }) => {
+])('cancelling $failover returns $status', async ({ failover, outcome, status }) => {
   const runtimeApi = new FakeDesk(showing(failover === undefined ? TWO : { ...TWO, failover }));
   runtimeApi.failover = outcome;
   expect(await ask(runtimeApi, '/switchover', {}, 'DELETE')).toMatchObject({ status });
 });
 
-test('without the store nothing is begun', async () => {
+test('nothing is started while etcd is unreachable', async () => {
   const runtimeApi = new FakeDesk(aSnapshot({ sql: aPrimary() }));
   expect(await ask(runtimeApi, '/switchover', FROM)).toMatchObject({
     status: 503,

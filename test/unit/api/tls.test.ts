@@ -45,12 +45,12 @@ async function started(
   return { server, port: server.address()?.port ?? 0 };
 }
 
-test('the listener ends at once, though somebody has connected and never shakes hands', async () => {
+test('the listener closes at once, even with an unfinished TLS handshake', async () => {
   const { server, port } = await started();
   const silent = connect(port, '127.0.0.1');
   silent.on('error', () => undefined);
   await once(silent, 'connect');
-  // The answer to a second connection tells that the first was taken.
+  // A response on a second connection shows that the first was accepted.
   await expect(fetch(`https://127.0.0.1:${port}/`)).rejects.toThrow('fetch failed');
   const closed = server.close().then(() => 'closed');
   const late = new Promise((resolve) => setTimeout(resolve, 3_000, 'late'));
@@ -84,7 +84,7 @@ test.each([
   strange.remove();
 });
 
-test('a resumed session in which no certificate was shown changes nothing', async () => {
+test('a resumed session without a client certificate cannot modify anything', async () => {
   const { port } = await started({ tls: tlsOf(certificates, { verifyClient: 'optional' }) });
   const agent = new Agent({ ca: readFileSync(certificates.ca) });
   const post = () =>
@@ -106,7 +106,7 @@ test.each([
   [{ allowlist: ['localhost'] }, 202],
   [{ allowlist: ['127.0.0.0/8'], listen: { host: '*', port: 0 } }, 202],
   [{ allowlist: ['192.0.2.1'], allowsMembers: true }, 202],
-])('%j answers a change with %d, and a question always', async (settings, status) => {
+])('%j answers a modifying request with %d, and always allows reading', async (settings, status) => {
   expect(await statuses((await started(settings)).port)).toEqual([200, status]);
 });
 
@@ -124,7 +124,7 @@ test('a new certificate is used at once, and one that does not fit its key chang
   next.remove();
 });
 
-test('a listener that cannot move stays, and one that can has its new headers', async () => {
+test('a failed rebind keeps the old listener, and a successful one applies the new headers', async () => {
   const [{ server, port }, other] = [await started(), await started()];
   await server.reconfigure({ listen: { ...listen, port }, extraHeaders: { 'X-Site': 'a' } });
   await expect(server.reconfigure({ listen: { ...listen, port: other.port } })).rejects.toThrow('EADDRINUSE');

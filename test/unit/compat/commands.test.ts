@@ -33,7 +33,7 @@ function optionsOnConnect(line: string): Promise<GlobalOptions> {
 test.each(Object.entries(kornakctl.commands))('kornakctl %s runs with each of its flags', async (command, flags) => {
   for (const flag of ['', ...flags]) {
     // A rolling restart takes no member names.
-    const line = /^--(rolling|anew)$/.test(flag) ? `restart cluster ${flag}` : `${command} ${flag}`;
+    const line = /^(--rolling|--anew)$/.test(flag) ? `restart cluster ${flag}` : `${command} ${flag}`;
     await expect(optionsOnConnect(line), line).resolves.toBeDefined();
   }
 });

@@ -1,4 +1,4 @@
-// Real processes in the place of the agent: what becomes of each way to end, and of each signal.
+// Supervises real processes in place of the agent, covering each kind of exit and each signal.
 import { EventEmitter } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +18,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-/** A shell in the place of the agent, which notes each of its starts; in `script`, $n is the number of this one. */
+/** A shell in place of the agent, which records each start. In `script`, $n is the number of this start. */
 function run(script: string): Promise<number> {
   const file = join(dir, 'starts');
   const shell = `cd ${dir}; echo start >> ${file}; n=$(wc -l < ${file}); ${script}`;
@@ -29,20 +29,20 @@ function starts(): number {
   return existsSync(join(dir, 'starts')) ? readFileSync(join(dir, 'starts'), 'utf8').split('\n').length - 1 : 0;
 }
 
-/** Waits until `file` is there: the shell has come so far. */
+/** Waits until the shell has created `file`. */
 const came = (file: string): Promise<void> => eventually(`${file} is there`, () => existsSync(join(dir, file)));
 
 describe('an agent', () => {
   test.each([
     { how: 'stopped in order', code: 0 },
     { how: 'refused to start', code: 1 },
-  ])('that $how is not started again, and its exit code is ours', async ({ code }) => {
+  ])('that $how is not restarted, and its exit code is passed on', async ({ code }) => {
     expect(await run(`exit ${code}`)).toBe(code);
     expect(starts()).toBe(1);
     expect(said).toEqual([]);
   });
 
-  test('that crashed is started again: an invariant broke, or it was killed', async () => {
+  test('is restarted after an internal error or a kill', async () => {
     expect(await run('[ $n = 1 ] && exit 70; [ $n = 2 ] && kill -9 $$; exit 0')).toBe(0);
     expect(starts()).toBe(3);
     expect(said).toEqual([
@@ -56,7 +56,7 @@ describe('an agent', () => {
     expect(starts()).toBe(2);
   });
 
-  test('whose program is not there is tried again and again, until we are asked to stop', async () => {
+  test('whose program is missing is retried until the supervisor is stopped', async () => {
     const ended = supervise({ command: ['/nonexistent/kornak'], signals, warn: (text) => said.push(text) });
     await eventually('it was tried twice', () => said.length >= 2);
     signals.emit('SIGTERM', 'SIGTERM');
@@ -80,7 +80,7 @@ describe('signals', () => {
     },
   );
 
-  test('SIGHUP goes on to the agent, which goes on', async () => {
+  test('SIGHUP is forwarded, and the agent keeps running', async () => {
     const ended = run(`trap 'touch again' HUP; trap 'exit 0' TERM; touch ready; while :; do sleep 0.05; done`);
     await came('ready');
     signals.emit('SIGHUP', 'SIGHUP');
@@ -90,7 +90,7 @@ describe('signals', () => {
     expect(starts()).toBe(1);
   });
 
-  test('an agent that is killed while it stops is not started again, and that is no success', async () => {
+  test('an agent killed during shutdown is not restarted, and the exit code shows a failure', async () => {
     const ended = run(`trap 'kill -9 $$' TERM; touch ready; while :; do sleep 0.05; done`);
     await came('ready');
     signals.emit('SIGTERM', 'SIGTERM');
@@ -98,7 +98,7 @@ describe('signals', () => {
     expect(starts()).toBe(1);
   });
 
-  test('SIGTERM before the agent listens ends it as it would have ended by itself', async () => {
+  test('SIGTERM before the agent has signal handlers counts as a clean stop', async () => {
     const ended = run('touch ready; while :; do sleep 0.05; done');
     await came('ready');
     signals.emit('SIGTERM', 'SIGTERM');
