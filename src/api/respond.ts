@@ -49,9 +49,8 @@ export async function respond(request: IncomingMessage, responder: Responder): P
 async function answerOf(endpoint: Endpoint, request: IncomingMessage, responder: Responder): Promise<Answer> {
   const { path, search } = splitTarget(request.url ?? '/');
   const isSent = endpoint.body === 'required' || (endpoint.body === 'optional' && hasBody(request));
-  const smallBytes = endpoint.isForMembers === true ? SMALL_MEMBER_BODY_BYTES : SMALL_BODY_BYTES;
   const awaitTurn = async (bytes: number): Promise<boolean> =>
-    bytes <= smallBytes || responder.turnstile.pass(request.socket.remoteAddress);
+    isSmallBody(endpoint, bytes) || responder.turnstile.pass(request.socket.remoteAddress);
   const read = isSent ? await readBody(request, endpoint.body === 'optional', awaitTurn) : undefined;
   if (read?.kind === 'refused') return read.answer;
   const asked = { path, query: queryFrom(search), body: read?.value ?? {} };
@@ -76,6 +75,10 @@ async function handle(
   const situation = snapshot && situationOf(snapshot, runtimeApi.nowMs());
   const context: HandlerContext = { runtimeApi, configApi, scope, name, startedMs, meter, situation };
   return endpoint.handle(request, context);
+}
+
+function isSmallBody({ isForMembers }: Endpoint, bytes: number): boolean {
+  return bytes <= (isForMembers === true ? SMALL_MEMBER_BODY_BYTES : SMALL_BODY_BYTES);
 }
 
 /** A Content-Length of 0 means no body. */
