@@ -83,7 +83,10 @@ export function decisionLines(
     fields: { rule, ...(problem && problemFields(problem)) },
   };
   const eventLines = events.map((event) => eventLine(event, decision));
-  const lines = events.some(({ text }) => text === why) ? eventLines : [own, ...eventLines];
+  // The end of a job that an earlier rule started happened before this decision.
+  const earlier = eventLines.filter(({ fields }) => fields['rule'] !== rule);
+  const later = eventLines.filter(({ fields }) => fields['rule'] === rule);
+  const lines = events.some(({ text }) => text === why) ? eventLines : [...earlier, own, ...later];
   if (isDue) return { lines, last: { identity: identityOf(decision), atMs: nowMs } };
   // After a failure that only an event reported, the next status line shows the recovery and is not a repeat.
   const hasFailed = decision.level === 'DEBUG' && eventLines.some(({ level }) => isAbove(level, 'INFO'));

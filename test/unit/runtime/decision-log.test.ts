@@ -89,3 +89,8 @@ describe('logging events', () => {
     });
   });
 });
+
+it('logs the end of a job before the decision that follows it', () => {
+  const events = [event({ rule: 'L40', text: 'promoted' }), event({ rule: STATUS.rule, text: 'consequence' })];
+  expect(logged([{ ...STATUS, events }]).map(({ text }) => text)).toEqual(['promoted', STATUS.why, 'consequence']);
+});

@@ -94,6 +94,7 @@ function restartCrashed(ctx: Context): Ruling | undefined {
     };
   }
   if (ctx.nowMs < mem.holdOffMs) return { ...asError(startFailure(ctx)), wakeInMs: mem.holdOffMs - ctx.nowMs };
+  if (mem.startTries > 0) return startPrimary(ctx, `starting PostgreSQL as primary again (try ${mem.startTries + 1})`);
   const problem = REPLICATION_ERRORS.primaryCrashed();
   const ruling = startPrimary(ctx, problem.message);
   return {
