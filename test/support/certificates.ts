@@ -10,7 +10,7 @@ export interface Certificates {
   readonly serverKey: string;
   readonly clientCert: string;
   readonly clientKey: string;
-  /** Makes the client's anew, signed by the same authority, in the same files. */
+  /** Reissues the client certificate from the same authority, into the same files. */
   renewClient(): void;
   remove(): void;
 }

@@ -1,8 +1,8 @@
 import { type TestMember, until } from './kornak-cluster.ts';
 
-/** Waits until the member's last decision is by this rule, and tells why it was taken; fails with what it is ruled by instead. */
+/** Waits until the member's last decision comes from this rule, and returns its reason. A timeout reports the actual rule. */
 export async function decides(member: TestMember, rule: string, withinMs = 30_000): Promise<string> {
-  let last = 'it has told nothing';
+  let last = 'no response';
   return await until(
     `${member.name} decides by ${rule}`,
     async () => {
@@ -12,6 +12,6 @@ export async function decides(member: TestMember, rule: string, withinMs = 30_00
     },
     withinMs,
   ).catch((error: unknown) => {
-    throw new Error(`${member.name} does not come to ${rule}; last ${last}`, { cause: error });
+    throw new Error(`${member.name} did not reach rule ${rule}; last decision: ${last}`, { cause: error });
   });
 }

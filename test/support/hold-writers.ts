@@ -6,7 +6,7 @@ const READ_LEASE = `$| = 1; $SIG{IO} = sub { print "waited for" };
 open(F, "<", $ARGV[0]) && fcntl(F, 1024, 0) or die $!; print "held"; <STDIN>`;
 const PATIENCE_MS = 30_000;
 
-/** Whoever opens the file to write waits until it is released, 45 s at most; readers do not. */
+/** Blocks writers of the file until it is released, for at most 45 s. Readers are not blocked. */
 export async function holdWriters(path: string): Promise<{ waitedFor: Promise<unknown>; release: () => void }> {
   const holder = spawn('perl', ['-e', READ_LEASE, path], { stdio: ['pipe', 'pipe', 'inherit'] });
   const word = (): Promise<unknown> => once(holder.stdout, 'data', { signal: AbortSignal.timeout(PATIENCE_MS) });

@@ -1,4 +1,4 @@
-// What an agent holds: memory after its garbage was collected, descriptors, and what keeps its event loop going.
+// An agent's resource use: memory after garbage collection, file descriptors and event loop handles.
 import { readdir, readFile, readlink, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { memoryOf } from '../../bench/cost/process-cost.ts';
@@ -7,7 +7,7 @@ import { type AgentCommand, kornakCommand, type TestMember, until } from './korn
 export interface Holding {
   readonly rssMiB: number;
   readonly heapMiB: number;
-  /** Of the heap: what V8 has compiled. It grows with the paths that have run, and is bounded by the program. */
+  /** Compiled code on the heap. It grows with the code paths that have run, and is bounded by the program's size. */
   readonly codeMiB: number;
   /** By kind: sockets, pipes, files. */
   readonly descriptors: Readonly<Record<string, number>>;
@@ -23,7 +23,7 @@ function told(dir: string): string {
   return join(dir, 'witness.json');
 }
 
-/** An agent that can be asked. */
+/** The command for an agent that can report its resource use. */
 export const witnessedCommand: AgentCommand = (...args) => [
   'env',
   `NODE_OPTIONS=--import=file://${WITNESS}`,

@@ -1,4 +1,4 @@
-// Ports behind which nothing happens, for tests of the runtime: each says what it needs to be otherwise.
+// Inert ports for the runtime's tests. Each test overrides what it needs.
 import type { Keys } from '../../src/core/layout/keys.ts';
 import type { TakeOver } from '../../src/core/model/plan.ts';
 import type { FakeStore } from './runtime-ports.ts';

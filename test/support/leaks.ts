@@ -1,11 +1,11 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** Tables and WAL, and what is there to hold passwords. */
+/** Table data, WAL, and files that are meant to contain passwords. */
 const PASSED_OVER = /^(base|global|pg_wal|pg_tblspc|[0-9A-F]{24}.*|.*\.yml|.*pgpass.*|initdb-password)$/;
 const BYTES_MAX = 64 * 1024 * 1024;
 
-/** Where below `dir`, and in which command lines that name it, one of the secrets stands. */
+/** The files below `dir`, and the command lines that mention `dir`, that contain one of the secrets. */
 export async function leaksIn(
   dir: string,
   commandLines: string,

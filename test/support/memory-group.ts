@@ -1,4 +1,4 @@
-// A limit of a test's own on the memory of some processes: past it the kernel's out-of-memory killer chooses among them.
+// A memory cgroup for a test. Above its limit, the kernel's OOM killer chooses among its processes.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ export class MemoryGroup {
     return ['/bin/sh', '-c', `echo $$ > ${this.#dir}/cgroup.procs && exec "$@"`, 'sh'];
   }
 
-  /** Once nobody is left in it; one that was killed stays until somebody has reaped it. */
+  /** Removes the group once it is empty. A killed process stays in it until it is reaped. */
   async dispose(): Promise<void> {
     await eventually('the memory group is empty', () => {
       try {
@@ -35,7 +35,7 @@ export class MemoryGroup {
   }
 }
 
-/** Why there are no such limits here; undefined: there are. */
+/** The reason why memory limits are unavailable here, or undefined if they work. */
 export async function memoryGroupsRefused(): Promise<string | undefined> {
   let group: MemoryGroup;
   try {
@@ -45,7 +45,7 @@ export async function memoryGroupsRefused(): Promise<string | undefined> {
   }
   try {
     const [shell, ...rest] = [...group.command, process.execPath, '-e', EAT];
-    // Where nothing is enforced it must not eat the machine.
+    // Keep the allocation bounded in case the limit is not enforced.
     const { signal } = spawnSync(shell, rest, { timeout: 20_000, killSignal: 'SIGTERM', stdio: 'ignore' });
     return signal === 'SIGKILL' ? undefined : 'the kernel does not enforce the limit of a memory cgroup';
   } finally {

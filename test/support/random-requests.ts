@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import * as fc from 'fast-check';
 import { CONTRACT } from '../../src/api/contract.ts';
 
-/** All that comes back on a connection of its own, until the other side ends it. */
+/** Sends the request on a new connection, and returns everything received until the server closes it. */
 export function exchanged(port: number, request: string): Promise<string> {
   return new Promise((resolve) => {
     let answer = '';
@@ -58,7 +58,7 @@ const route = fc.oneof(
   }),
 );
 
-/** Near enough to the contract to get far. */
+/** Close enough to valid requests to reach the handlers. */
 export function randomRequests(numRuns: number, seed: number): string[] {
   const parts = fc.tuple(
     route,

@@ -1,4 +1,4 @@
-// The machine's own time for tests on real things; it stands still while the machine sleeps, which no test waits for.
+// The real clock, for tests with real servers. It does not advance while the machine is suspended.
 import type { Clock } from '../../src/ports/clock.ts';
 
 export const realClock: Clock = {
@@ -16,7 +16,7 @@ export function sleep(delayMs: number): Promise<void> {
   });
 }
 
-/** Waits for something that must come true, and says what did not. */
+/** Waits until a condition is true, and names it on a timeout. */
 export async function eventually(
   what: string,
   condition: () => boolean | Promise<boolean>,

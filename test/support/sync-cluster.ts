@@ -7,7 +7,7 @@ export interface SyncKey {
   readonly sync_standby: string | null;
 }
 
-/** The value of a key below the cluster's prefix; undefined: it is not there. */
+/** The value of a key below the cluster's prefix, or undefined if it does not exist. */
 async function valueOf(cluster: TestCluster, key: string): Promise<string | undefined> {
   const start = `/service/${cluster.scope}/${key} `;
   const line = (await cluster.storeDump()).split('\n').find((each) => each.startsWith(start));
@@ -23,13 +23,13 @@ export async function historyText(cluster: TestCluster): Promise<string> {
   return (await valueOf(cluster, 'history')) ?? '';
 }
 
-/** What the server makes commits wait for. */
+/** The server's `synchronous_standby_names`. */
 export async function waitsFor(member: TestMember): Promise<string> {
   const rows = await member.sql('show synchronous_standby_names');
   return String(rows[0]?.['synchronous_standby_names']);
 }
 
-/** Waits until /sync and the setting of the leader are so; tells how they were if they do not come to it. */
+/** Waits until /sync and `synchronous_standby_names` have these values. A timeout reports the actual values. */
 export async function settled(
   cluster: TestCluster,
   leader: TestMember,
@@ -46,7 +46,7 @@ export async function settled(
   });
 }
 
-/** As an operator: the file is changed, and the agent told to read it. */
+/** Changes the tags in the configuration file and sends SIGHUP. */
 export async function retag(member: TestMember, tags: Readonly<Record<string, unknown>>): Promise<void> {
   const file = JSON.parse(await readFile(member.file, 'utf8')) as Record<string, unknown>;
   await writeFile(member.file, JSON.stringify({ ...file, tags }), { mode: 0o600 });
@@ -58,7 +58,7 @@ export async function patchConfig(member: TestMember, change: Readonly<Record<st
   if (status !== 200) throw new Error(`PATCH /config: ${status} ${text}`);
 }
 
-/** A member answers from its own last look at the store, which may be a moment old. */
+/** Waits for a status code, because a member's view of etcd may be slightly out of date. */
 export async function answers(member: TestMember, path: string, status: number): Promise<void> {
   await until(`${member.name} answers ${path} with ${status}`, async () => (await member.api(path)).status === status);
 }

@@ -1,9 +1,9 @@
-// Preloaded into an agent: on SIGWINCH it collects garbage and tells what is left, in the file that SOAK_WITNESS names.
+// Preloaded into an agent. On SIGWINCH it collects garbage and writes its resource use to the file named by SOAK_WITNESS.
 import { renameSync, writeFileSync } from 'node:fs';
 import { getHeapCodeStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** What the agent starts inherits the options, and has nothing to tell. */
+/** Child processes inherit the options, but must not report. */
 if (process.argv[1]?.endsWith('/bin/kornak')) {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc');

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { LONG_LEASE, ownCluster, shareCluster, startMembers, startWriter } from '../../support/cluster-fixtures.ts';
 import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 
-describe('a synchronous cluster of three loses nothing it acknowledged', () => {
+describe('a synchronous cluster of three loses no acknowledged commit', () => {
   let cluster: TestCluster;
   // A busy machine can stall for longer than the default lease.
   shareCluster({ dcs: { synchronous_mode: true, kornak: { leader_ttl: 10 } } }, async (created) => {
@@ -11,7 +11,7 @@ describe('a synchronous cluster of three loses nothing it acknowledged', () => {
     await cluster.synchronous();
   });
 
-  /** One fault to the leader under writes; then everybody is back and nothing is missing. */
+  /** Injects one fault into the leader under write load, repairs it, and checks that no commit is lost. */
   async function survives(
     fault: (leader: TestMember) => Promise<void>,
     repair: (leader: TestMember) => void,
@@ -56,7 +56,7 @@ describe('a synchronous cluster of three loses nothing it acknowledged', () => {
     expect(await old.log()).toContain('is releasing the leader lock after the crash');
   });
 
-  test('when only the agent dies: its guard ends PostgreSQL by the deadline', async () => {
+  test('when only the agent dies: its guard kills PostgreSQL by the deadline', async () => {
     await survives(
       async (leader) => {
         await leader.killAgent();
@@ -77,11 +77,11 @@ describe('a synchronous cluster of three loses nothing it acknowledged', () => {
     );
   });
 
-  test('divergence: what the old primary alone had is rewound, after it was recorded', async () => {
+  test("the old primary's diverged WAL is recorded and then rewound", async () => {
     const old = await cluster.streaming();
     await cluster.synchronous();
     for (const replica of cluster.others(old)) await replica.freeze();
-    // Not waited for by the session, so that the WAL has something that nobody else has.
+    // An asynchronous commit, so that the WAL has a record that no replica has.
     await old
       .sql('set synchronous_commit = off; create table only_here (n int); select pg_switch_wal()')
       .catch(() => undefined);
@@ -96,7 +96,7 @@ describe('a synchronous cluster of three loses nothing it acknowledged', () => {
   });
 });
 
-test('an agent restarted within its lease carries on: same leader, same PostgreSQL (known failure 82)', async () => {
+test('an agent restarted within its lease stays the leader and keeps PostgreSQL running (known failure 82)', async () => {
   const cluster = await ownCluster({ members: ['a', 'b'], dcs: { synchronous_mode: true, kornak: LONG_LEASE } });
   const [leader] = await startMembers(cluster);
   await cluster.synchronous();

@@ -16,7 +16,7 @@ describe('an asynchronous cluster of three', () => {
     expect(roles).toEqual(['postgres', 'replicator', 'rewinder'].map((rolname) => ({ rolname, scram: true })));
   });
 
-  test('answers as HAProxy would ask', async () => {
+  test('answers HAProxy health checks', async () => {
     const primary = await cluster.streaming();
     const codes = async (path: string) =>
       await Promise.all(cluster.members.map(async (member) => (await member.api(path)).status));

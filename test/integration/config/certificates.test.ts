@@ -1,11 +1,11 @@
-// A cluster in which nothing is let in without a certificate: PostgreSQL's three roles, and the REST API.
+// A cluster that requires client certificates for PostgreSQL's three roles and for the REST API.
 import { execFileSync } from 'node:child_process';
 import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { makeCertificates } from '../../support/certificates.ts';
 import { prepareCluster, until } from '../../support/kornak-cluster.ts';
 
-test('is cloned, streams, fails over and is rewound, with a key that has a passphrase', async () => {
+test('cloning, streaming, failover and pg_rewind work with client certificates and an encrypted key', async () => {
   const files = makeCertificates();
   const cluster = await prepareCluster({ members: ['a', 'b'], dcs: { synchronous_mode: true } });
   onTestFinished(() => cluster.stop().finally(() => files.remove()));

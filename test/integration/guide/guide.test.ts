@@ -6,11 +6,11 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { until } from '../../support/kornak-cluster.ts';
 import { namespacesMissing, Network } from '../../../src/lab/network/namespaces.ts';
 
-const HOUSE = resolve(import.meta.dirname, '../../..');
+const REPOSITORY = resolve(import.meta.dirname, '../../..');
 const GUIDE = resolve(import.meta.dirname, '../../fixtures/guide/patroni.yml');
 const ADDRESSES = ['10.20.0.10', '10.20.0.11', '10.20.0.12'] as const;
 const VERSION = '/var/lib/postgresql/15';
-/** Where Debian's PostgreSQL puts its socket: hosts of their own have one each. */
+/** Debian's socket directory. Each simulated host gets its own. */
 const SOCKETS = '/var/run/postgresql';
 const missing = namespacesMissing();
 if (missing !== undefined) process.stderr.write(`skipped: the guide's three hosts: ${missing}\n`);
@@ -33,7 +33,7 @@ describe.skipIf(missing !== undefined)("the guide's file on its three addresses"
     return stdout.trim();
   };
   const kornakctl = (index: number, ...args: string[]) =>
-    network.run(host(index), [process.execPath, join(HOUSE, 'bin/kornakctl'), '-c', file(index), ...args]);
+    network.run(host(index), [process.execPath, join(REPOSITORY, 'bin/kornakctl'), '-c', file(index), ...args]);
 
   beforeEach(async () => {
     dir = await mkdtemp(join(tmpdir(), 'kornak-guide-'));
@@ -43,7 +43,7 @@ describe.skipIf(missing !== undefined)("the guide's file on its three addresses"
     network = await Network.create(`kg${process.pid}`, ADDRESSES);
     const text = await readFile(GUIDE, 'utf8');
     for (const [index, address] of ADDRESSES.entries()) {
-      // The name and the own address are changed, nothing else; etcd stays where the guide has it.
+      // Only the member's name and address are changed. The etcd address stays as in the guide.
       const own = text
         .replace('name: patroni-1', `name: patroni-${index + 1}`)
         .replace('connect_address: 10.20.0.10:8008', `connect_address: ${address}:8008`)
@@ -72,7 +72,7 @@ describe.skipIf(missing !== undefined)("the guide's file on its three addresses"
     for (const index of ADDRESSES.keys()) {
       network.start(
         host(index),
-        [process.execPath, join(HOUSE, 'bin/kornak'), file(index)],
+        [process.execPath, join(REPOSITORY, 'bin/kornak'), file(index)],
         join(dir, `agent-${index}.log`),
         { [join(dir, `postgresql-${index}`)]: VERSION, [join(dir, `sockets-${index}`)]: SOCKETS },
       );
@@ -89,7 +89,7 @@ describe.skipIf(missing !== undefined)("the guide's file on its three addresses"
     );
 
     const { code, stdout, stderr } = await kornakctl(0, 'bootstrap', 'saleor-cluster');
-    expect({ code, said: stdout + stderr }).toMatchObject({ code: 0 });
+    expect({ code, output: stdout + stderr }).toMatchObject({ code: 0 });
     await until(
       'two standbys stream',
       async () =>

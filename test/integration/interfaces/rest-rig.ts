@@ -5,7 +5,7 @@ import { PASSWORDS, type TestCluster } from '../../support/kornak-cluster.ts';
 import { answers } from '../../support/sync-cluster.ts';
 
 /** The headers of an authenticated request. */
-export const KNOWN = [`Authorization: Basic ${btoa(`admin:${PASSWORDS.rewind}`)}`];
+export const AUTHENTICATED = [`Authorization: Basic ${btoa(`admin:${PASSWORDS.rewind}`)}`];
 
 export const statusOf = (answer: string) => Number(answer.slice(9, 12));
 

@@ -1,4 +1,4 @@
-// The listener of a real agent: each line of the contract, and then whatever somebody without the password can send.
+// The REST API of a real agent: every endpoint, then authentication and malformed requests.
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CONTRACT, endpointFor, HEALTH_CHECK } from '../../../src/api/contract.ts';
@@ -7,7 +7,7 @@ import { clusterSchema, statusSchema } from '../../../src/api/openapi/schemas.ts
 import { holdingOf } from '../../support/holding.ts';
 import type { TestCluster, TestMember } from '../../support/kornak-cluster.ts';
 import { exchanged, requestText } from '../../support/random-requests.ts';
-import { KNOWN, shareRestMember, statusOf } from './rest-rig.ts';
+import { AUTHENTICATED, shareRestMember, statusOf } from './rest-rig.ts';
 
 const [JSON_TYPE, TEXT, PAGE] = ['application/json', 'text/html', 'text/html;charset=utf-8'];
 const GUARDED = CONTRACT.filter(({ isUnsafe }) => isUnsafe);
@@ -77,11 +77,12 @@ test.for(LINES)('%s %s: %i', async ([line, body, status, type, text]) => {
   const [method = '', path = ''] = line.split(' ');
   if (path === '/restart') {
     // These lines depend on whether a restart is scheduled.
-    await sent(requestText('DELETE', path, '', KNOWN));
-    if (status === 409 || method === 'DELETE') await sent(requestText('POST', path, `{"schedule":${LATER}}`, KNOWN));
+    await sent(requestText('DELETE', path, '', AUTHENTICATED));
+    if (status === 409 || method === 'DELETE')
+      await sent(requestText('POST', path, `{"schedule":${LATER}}`, AUTHENTICATED));
   }
-  const [head = '', said] = (await sent(requestText(method, path, body, KNOWN))).split('\r\n\r\n');
-  expect([statusOf(head), /Content-Type: (\S+)/.exec(head)?.[1], said]).toEqual([
+  const [head = '', output] = (await sent(requestText(method, path, body, AUTHENTICATED))).split('\r\n\r\n');
+  expect([statusOf(head), /Content-Type: (\S+)/.exec(head)?.[1], output]).toEqual([
     status,
     type,
     expect.stringMatching(text),
@@ -90,7 +91,7 @@ test.for(LINES)('%s %s: %i', async ([line, body, status, type, text]) => {
   expect(answersOf(endpointFor(method, path) ?? HEALTH_CHECK)).toHaveProperty(String(status));
 });
 
-test('those were all, but for the stream of heartbeats', () => {
+test('the cases above cover every endpoint except the heartbeat stream', () => {
   const untried = CONTRACT.filter(({ method, path }) => !LINES.some(([line]) => line.startsWith(`${method} ${path}`)));
   expect(untried.map(({ path }) => path)).toEqual(['/kornak/heartbeat']);
 });
@@ -98,13 +99,13 @@ test('those were all, but for the stream of heartbeats', () => {
 test.each([
   ['/patroni', statusSchema],
   ['/cluster', clusterSchema],
-])('%s is as OpenAPI has it', async (path, schema) => {
+])('%s matches its OpenAPI schema', async (path, schema) => {
   const { json } = await member.api(path);
   // Parsing drops the fields that the schema lacks.
   expect(schema.parse(json)).toEqual(json);
 });
 
-test('whatever is no GET wants the password, by any spelling of its path', async () => {
+test('every method except GET requires the password, however the path is spelled', async () => {
   expect(CONTRACT.filter(({ method, isUnsafe }) => method !== 'GET' && !isUnsafe)).toEqual([]);
   for (const { method, path } of GUARDED)
     for (const spelled of [path, `${path}/../health`, `${path}?/health`, `http://x${path}`])
@@ -116,17 +117,25 @@ test('whatever is no GET wants the password, by any spelling of its path', async
 });
 
 test.each([
-  ['a body of two MiB', 413, `PUT /config HTTP/1.1\r\nHost: x\r\n${KNOWN[0]}\r\nContent-Length: 2097152\r\n\r\n{`],
+  [
+    'a body of two MiB',
+    413,
+    `PUT /config HTTP/1.1\r\nHost: x\r\n${AUTHENTICATED[0]}\r\nContent-Length: 2097152\r\n\r\n{`,
+  ],
   [
     'a body without an end',
     411,
-    `PUT /config HTTP/1.1\r\nHost: x\r\n${KNOWN[0]}\r\nTransfer-Encoding: chunked\r\n\r\nffffff\r\n{`,
+    `PUT /config HTTP/1.1\r\nHost: x\r\n${AUTHENTICATED[0]}\r\nTransfer-Encoding: chunked\r\n\r\nffffff\r\n{`,
   ],
-  ['a body nested deep', 400, requestText('PATCH', '/config', `${'{"a":'.repeat(9_000)}1${'}'.repeat(9_000)}`, KNOWN)],
+  [
+    'a body nested deep',
+    400,
+    requestText('PATCH', '/config', `${'{"a":'.repeat(9_000)}1${'}'.repeat(9_000)}`, AUTHENTICATED),
+  ],
   ['a flood of headers', 431, requestText('GET', '/', '', Array<string>(1_500).fill('X-More: 0123456789'))],
 ])('%s: %i', async (_, status, request) => expect(statusOf(await sent(request))).toBe(status));
 
-test('nonsense from who has the password is refused, and its audit stays small', async () => {
+test('invalid authenticated requests are refused, and the audit log stays small', async () => {
   const names = fc.constantFrom(
     'leader',
     'candidate',
@@ -141,7 +150,7 @@ test('nonsense from who has the password is refused, and its audit stays small',
   for (const body of fc.sample(fc.dictionary(names, fc.jsonValue()), { numRuns: 100, seed: 1 }))
     for (const path of ['/switchover', '/failover', '/restart', '/reinitialize', '/failsafe'])
       expect(
-        statusOf(await sent(requestText('POST', path, JSON.stringify({ ...body, role: 'replica' }), KNOWN))),
+        statusOf(await sent(requestText('POST', path, JSON.stringify({ ...body, role: 'replica' }), AUTHENTICATED))),
       ).toBeGreaterThanOrEqual(400);
   expect(await member.log()).not.toContain('API request failed');
   expect((await cluster.storeDump()).match(/"user":"admin"/g)?.length).toBeLessThan(70);

@@ -3,7 +3,7 @@ import { ownCluster, startMembers, startWriter } from '../../support/cluster-fix
 import { until } from '../../support/kornak-cluster.ts';
 import { settled, syncKey } from '../../support/sync-cluster.ts';
 
-test('a failover loses nothing that was acknowledged, and the winner goes on with the voters that are left', async () => {
+test('a failover loses no acknowledged commit, and the new leader continues with the remaining voters', async () => {
   const members = ['postgres-0', 'postgres-1', 'postgres-2'];
   const cluster = await ownCluster({ members, dcs: { synchronous_mode: 'quorum', loop_wait: 2 } });
   const [leader, ...replicas] = await startMembers(cluster);

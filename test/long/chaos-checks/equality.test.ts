@@ -30,7 +30,7 @@ test.each([
   expect(await digest()).not.toBe(before);
 });
 
-test('two servers are equal whatever way their rows came about', async () => {
+test('two servers with the same rows are equal, however the rows were written', async () => {
   const before = await digest();
   await server.sql(
     'create table copy as select * from chaos',

@@ -1,4 +1,4 @@
-// What is kept of a round that did not go as it should.
+// Saves the logs of a failed round.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { logTime } from './round.ts';
@@ -14,13 +14,13 @@ export interface Witness {
   log(): Promise<string>;
 }
 
-/** What the members decided since then, in the order of time: how it came to take that long. */
+/** The members' log lines since then, sorted by time, to explain a slow recovery. */
 export async function chainOf(
   witnesses: readonly Witness[],
   since: string,
   linesMax = CHAIN_MAX,
 ): Promise<readonly string[]> {
-  // An agent whose clock jumped ahead has left lines of days to come.
+  // An agent whose clock jumped ahead has logged lines with future dates.
   const now = logTime(new Date(Date.now() + READING_MS));
   const isMeant = (at: string): boolean => at >= since && at <= now;
   const logs = await Promise.all(
@@ -36,7 +36,7 @@ export async function chainOf(
   return logs.flat().toSorted().slice(0, linesMax);
 }
 
-/** Returns where. `more`: further files by their names. */
+/** Returns the directory. `more` holds additional files by name. */
 export async function keepLogs(
   name: string,
   witnesses: readonly Witness[],

@@ -11,8 +11,8 @@ import { slowestLinks } from './slowest-links.ts';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 export const LEDGER = resolve(ROOT, 'build/chaos/ledger.jsonl');
-/** Whole again within this time where nothing must be cloned. */
-export const WHOLE_MS_AIM = 8_000;
+/** The target recovery time for rounds without a clone. */
+export const HEALTHY_MS_AIM = 8_000;
 
 interface Entry {
   readonly at: string;
@@ -24,40 +24,40 @@ interface Entry {
   readonly faults: readonly string[];
   readonly acknowledged: number;
   readonly lost: number;
-  /** Of answers that the survivor does not hold. */
+  /** Overlapping acknowledgements of which the survivor lacks a row. */
   readonly overlaps: number;
   readonly heldOverlaps: number;
   readonly outageMs: number;
   readonly wholeMs: number;
   readonly cloned: boolean;
-  /** Of the machine, over the last minute: times of a machine with other things to do say little. */
+  /** The one-minute load average. Times measured on a busy machine mean little. */
   readonly load?: number;
-  /** Members that differ from the primary, and earlier rounds whose rows have changed; absent in rows of before it was written down. */
+  /** Members that differ from the primary, plus earlier rounds whose rows have changed. Absent in older entries. */
   readonly unequal?: number;
-  /** Of a round that was whole later than it should: where the time went. */
+  /** The longest delays, for a round that recovered too slowly. */
   readonly slowest?: readonly string[];
-  /** The round did not come to its count: its zeros say nothing. */
+  /** The round failed before it was checked, so its counts are meaningless. */
   readonly failed?: string;
-  /** On hosts of their own. What follows is told of those only. */
+  /** A `--net` round. The following fields apply only to those. */
   readonly net?: true;
-  /** The one kind of fault that was asked for; a seed means something else with it. */
+  /** The value of `--only`. It changes which faults a seed produces. */
   readonly only?: NetFaultKind;
   readonly resurrected?: number;
-  /** Of what the lists do not tell alike. */
+  /** The number of consistency violations in the lists. */
   readonly listFaults?: number;
   readonly bothAcceptMs?: number;
   readonly roleChanges?: number;
   readonly unexplained?: number;
-  /** Role changes although no fault had struck the leader, or none that should move it. */
+  /** Role changes that no fault justified. */
   readonly needless?: number;
-  /** Without synchronous replication: of the log, behind a fork, and what of it was promised at most. */
+  /** In asynchronous mode: the bytes of WAL lost after a fork, and the allowed maximum. */
   readonly lostBytes?: number;
   readonly allowedLossBytes?: number;
   /** Primaries that began further behind than that. */
   readonly beyond?: number;
 }
 
-/** Which rounds: those of one kind count their seeds together. */
+/** A kind of round. Each kind has its own sequence of seeds. */
 export interface RoundsOf {
   readonly mode: SyncMode;
   readonly net: boolean;
@@ -125,9 +125,9 @@ export function appendResult(state: SourceState, which: RoundsOf, result: RoundR
   append(entry);
 }
 
-/** Nothing for a round that was whole in time. */
+/** Empty for a round that recovered in time. */
 export async function lateness(witnesses: readonly Witness[], { wholeMs, healedAt }: RoundResult): Promise<Findings> {
-  return wholeMs > WHOLE_MS_AIM
+  return wholeMs > HEALTHY_MS_AIM
     ? { slowest: slowestLinks(await chainOf(witnesses, healedAt, Infinity), healedAt) }
     : {};
 }
@@ -192,22 +192,22 @@ export function totals(): readonly string[] {
 
 function summary(list: readonly Entry[]): string {
   const sum = (of: (entry: Entry) => number): number => list.reduce((total, entry) => total + of(entry), 0);
-  const late = list.filter((entry) => !entry.cloned && entry.wholeMs > WHOLE_MS_AIM);
+  const late = list.filter((entry) => !entry.cloned && entry.wholeMs > HEALTHY_MS_AIM);
   return [
     `${list.length} rounds`,
     `${sum((entry) => entry.faults.length)} faults`,
     `${sum((entry) => entry.acknowledged)} acknowledged`,
     `${sum((entry) => entry.lost)} lost`,
-    `${sum((entry) => entry.overlaps)} overlaps (${sum((entry) => entry.heldOverlaps)} of held answers)`,
-    `${late.length} later than ${WHOLE_MS_AIM / 1000} s (seeds ${late.map((entry) => entry.seed).join(', ') || 'none'})`,
+    `${sum((entry) => entry.overlaps)} overlaps (${sum((entry) => entry.heldOverlaps)} without loss)`,
+    `${late.length} later than ${HEALTHY_MS_AIM / 1000} s (seeds ${late.map((entry) => entry.seed).join(', ') || 'none'})`,
     `${list.filter((entry) => entry.failed !== undefined).length} failed and not counted`,
-    `${sum((entry) => entry.unequal ?? 0)} unequal in ${list.filter((entry) => entry.unequal !== undefined).length} rounds that tell`,
+    `${sum((entry) => entry.unequal ?? 0)} unequal in ${list.filter((entry) => entry.unequal !== undefined).length} checked rounds`,
     ...(list.some((entry) => entry.net === true)
       ? [
           `${sum((entry) => entry.resurrected ?? 0)} resurrected`,
-          `${sum((entry) => entry.listFaults ?? 0)} faults of lists`,
-          `${sum((entry) => entry.roleChanges ?? 0)} role changes (${sum((entry) => entry.unexplained ?? 0)} unexplained, ${sum((entry) => entry.needless ?? 0)} without need)`,
-          `${list.filter((entry) => (entry.lostBytes ?? 0) > 0).length} rounds with a loss, of ${Math.max(0, ...list.map((entry) => entry.lostBytes ?? 0))} bytes at most, ${sum((entry) => entry.beyond ?? 0)} beyond what is promised`,
+          `${sum((entry) => entry.listFaults ?? 0)} list violations`,
+          `${sum((entry) => entry.roleChanges ?? 0)} role changes (${sum((entry) => entry.unexplained ?? 0)} unexplained, ${sum((entry) => entry.needless ?? 0)} unnecessary)`,
+          `${list.filter((entry) => (entry.lostBytes ?? 0) > 0).length} rounds with a loss, of ${Math.max(0, ...list.map((entry) => entry.lostBytes ?? 0))} bytes at most, ${sum((entry) => entry.beyond ?? 0)} above the allowed loss`,
         ]
       : []),
   ].join(', ');

@@ -11,7 +11,7 @@ import {
   sourceState,
   summaryOfThisRun,
   totals,
-  WHOLE_MS_AIM,
+  HEALTHY_MS_AIM,
 } from './ledger.ts';
 import { chainOf, keepLogs } from './evidence.ts';
 import { runNet } from './net/run-net.ts';
@@ -76,7 +76,7 @@ function roundToText(result: RoundResult): string {
   const parts = [
     `seed ${seed}: ${faults.join('; ')}`,
     `${acknowledged} acknowledged, ${lost.length} lost, ${bad} overlaps (${overlaps.length - bad} held)`,
-    `longest silence ${(outageMs / 1000).toFixed(2)} s, whole after ${(wholeMs / 1000).toFixed(2)} s${hasCloned ? ' with a clone' : ''}`,
+    `longest outage ${(outageMs / 1000).toFixed(2)} s, healthy after ${(wholeMs / 1000).toFixed(2)} s${hasCloned ? ' with a clone' : ''}`,
     ...unequal,
   ];
   return parts.join(' · ');
@@ -88,12 +88,12 @@ async function keepAll(cluster: Cluster, seed: number): Promise<string> {
 }
 
 function isBroken(mode: SyncMode, { lost, overlaps, unequal }: RoundResult): boolean {
-  // Without synchronous replication what was written last may go with its primary: told, not held against it.
+  // Asynchronous mode may lose the latest commits. That is reported, but does not fail the round.
   const hasLost = mode !== 'off' && (lost.length > 0 || overlaps.some(({ isHeld }) => !isHeld));
   return hasLost || unequal.length > 0;
 }
 
-async function standUp(mode: SyncMode): Promise<Cluster> {
+async function startCluster(mode: SyncMode): Promise<Cluster> {
   const cluster = await prepareCluster({ etcdMembers: 3, scope: 'chaos', dcs: syncModeSettings(mode) });
   try {
     cluster.startAll();
@@ -108,7 +108,7 @@ async function standUp(mode: SyncMode): Promise<Cluster> {
 }
 
 async function runAll(mode: SyncMode, seeds: Seeds, state: SourceState): Promise<boolean> {
-  const cluster = await standUp(mode);
+  const cluster = await startCluster(mode);
   let last = 0;
   const ids = (): number => (last += 1);
   try {
@@ -128,7 +128,7 @@ async function runOne(cluster: Cluster, how: RoundOrder, state: SourceState): Pr
     appendResult(state, { mode, net: false, only: undefined }, result, findings);
     process.stdout.write(`${roundToText(result)}\n`);
     const isGood = !isBroken(mode, result);
-    if (!isGood || result.wholeMs > WHOLE_MS_AIM) {
+    if (!isGood || result.wholeMs > HEALTHY_MS_AIM) {
       const chain = await chainOf(cluster.members, result.healedAt);
       process.stdout.write(`${chain.join('\n')}\n  logs: ${await keepAll(cluster, seed)}\n`);
     }
@@ -151,7 +151,7 @@ function seedsOf(state: SourceState, which: RoundsOf): Seeds | undefined {
   return isValid ? new Seeds(first, values.seed === undefined ? rounds : 1, minutes) : undefined;
 }
 
-/** undefined: what was asked for makes no sense. */
+/** Returns undefined if the options are invalid. */
 function orderOf(state: SourceState): { readonly which: RoundsOf; readonly seeds: Seeds } | undefined {
   const { mode, net, only } = values;
   if (!isSyncMode(mode)) return undefined;

@@ -1,4 +1,4 @@
-// One round: writers at every member, faults by their times, everything undone, whole again, and what was promised is counted.
+// One round: start writers on every member, inject the scheduled faults, undo them, wait for recovery and check the data.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster } from '../../../src/lab/cluster/cluster.ts';
 import type { SyncMode } from '../../../src/lab/cluster/member-config.ts';
@@ -14,24 +14,24 @@ export interface RoundResult {
   readonly seed: number;
   readonly faults: readonly string[];
   readonly acknowledged: number;
-  /** Acknowledged, and not on the primary once all is whole. */
+  /** Acknowledged, but missing on the primary after recovery. */
   readonly lost: readonly number[];
   readonly overlaps: readonly Overlap[];
   readonly outageMs: number;
-  /** When the last fault was undone, by the clock of the logs. */
+  /** When the last fault was undone, as a log timestamp. */
   readonly healedAt: string;
-  /** From the end of the last fault until three members are one cluster again. */
+  /** From the end of the last fault until the cluster is healthy. */
   readonly wholeMs: number;
   readonly hasCloned: boolean;
-  /** What a member lacks of the rows of this round; empty when all are equal. */
+  /** Differences between the members' rows. Empty if all are equal. */
   readonly unequal: readonly string[];
 }
 
-const WHOLE_MS_MAX = 120_000;
+const HEALTHY_MS_MAX = 120_000;
 const CALM_MS = 300;
-const UNDER_WAY = "select from pg_stat_activity where query like 'insert into chaos%'";
+const RUNNING_INSERTS = "select from pg_stat_activity where query like 'insert into chaos%'";
 
-/** As the agents begin their lines. */
+/** The timestamp format of the agents' logs. */
 export function logTime(at: Date): string {
   return new Date(at.getTime() - at.getTimezoneOffset() * 60_000)
     .toISOString()
@@ -48,7 +48,7 @@ async function inject(cluster: Cluster, fault: PlannedFault, mode: SyncMode, beg
   return `${faultToText(fault)} (${victim})`;
 }
 
-/** Whatever a fault has left behind: stopped processes, agents that ended. */
+/** Resumes stopped processes and restarts agents that have exited. */
 async function repair(cluster: Cluster): Promise<void> {
   await cluster.etcd.heal();
   for (const member of cluster.members) {
@@ -86,12 +86,12 @@ async function unequalMembers(cluster: Cluster, primary: Member): Promise<readon
   return unequal;
 }
 
-/** An insert whose writer has hung up may commit between the two looks: only what stays unequal is. */
+/** An abandoned insert may commit between the two reads, so only a lasting difference counts. */
 async function lastinglyUnequal(cluster: Cluster, primary: Member): Promise<readonly string[]> {
   const first = await unequalMembers(cluster, primary);
   if (first.length === 0) return first;
-  process.stdout.write(`at first sight ${first.join('; ')}\n`);
-  await until('no insert is under way', async () => (await primary.sql(UNDER_WAY)).length === 0, 30_000);
+  process.stdout.write(`first comparison: ${first.join('; ')}\n`);
+  await until('no insert is running', async () => (await primary.sql(RUNNING_INSERTS)).length === 0, 30_000);
   return unequalMembers(cluster, primary);
 }
 
@@ -110,10 +110,10 @@ async function hasClonedSince(cluster: Cluster, sizes: ReadonlyMap<Member, numbe
 
 export interface RoundOrder {
   readonly seed: number;
-  /** Counts the rounds of this cluster. */
+  /** The number of this round within its cluster. */
   readonly round: number;
   readonly mode: SyncMode;
-  /** Numbers that no round before has used. */
+  /** Ids that no earlier round has used. */
   readonly ids: () => number;
 }
 
@@ -125,12 +125,12 @@ export async function runRound(cluster: Cluster, how: RoundOrder): Promise<Round
   for (const writer of writers) writer.start();
   const beganMs = performance.now();
   try {
-    await until('a first insert is answered', () => ledger.count > 0, 30_000);
+    await until('the first insert is acknowledged', () => ledger.count > 0, 30_000);
     const faults = await Promise.all(scheduleOf(seed).map((fault) => inject(cluster, fault, mode, beganMs)));
     await repair(cluster);
     const healedMs = performance.now();
     const healedAt = logTime(new Date());
-    const primary = await cluster.healthy(WHOLE_MS_MAX);
+    const primary = await cluster.healthy(HEALTHY_MS_MAX);
     const wholeMs = performance.now() - healedMs;
     await sleep(CALM_MS);
     await Promise.all(writers.map((writer) => writer.stop()));

@@ -1,6 +1,6 @@
 import { Chance } from '../../../src/sim/time/chance.ts';
 
-/** What a round can do to a cluster of three members and three etcd. */
+/** Faults for a cluster of three members and three etcd members. */
 export const FAULT_KINDS = [
   'node-kill',
   'node-freeze',
@@ -24,13 +24,13 @@ export type FaultKind = (typeof FAULT_KINDS)[number];
 
 export interface PlannedFault<Kind extends string = FaultKind> {
   readonly kind: Kind;
-  /** Whom it strikes among members, or among the etcd members: 0 is the leader of the moment, 1 and 2 the others by name. */
+  /** The target member or etcd member: 0 is the current leader, 1 and 2 are the others sorted by name. */
   readonly victim: 0 | 1 | 2;
   /** From the beginning of the round. */
   readonly atMs: number;
   /** Until it is undone. */
   readonly lengthMs: number;
-  /** In [0, 1): what else is left to chance, such as the setting that changes. */
+  /** A random number in [0, 1) for other choices, such as which setting changes. */
   readonly choice: number;
 }
 
@@ -76,7 +76,7 @@ function fault<Kind extends string>(
 
 /** How many faults may come together. */
 export interface Company {
-  /** In [0, 1]: how likely each is followed by one more, which may come while it lasts. */
+  /** The probability that a fault is followed by another, possibly overlapping one. */
   readonly share: number;
   readonly most: number;
 }

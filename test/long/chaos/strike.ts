@@ -4,7 +4,7 @@ import type { Member } from '../../../src/lab/cluster/member.ts';
 import type { EtcdMember } from '../../../src/lab/etcd/etcd-member.ts';
 import type { PlannedFault } from './schedule.ts';
 
-interface Blow {
+interface FaultContext {
   readonly cluster: Cluster;
   readonly fault: PlannedFault;
   readonly victim: Member;
@@ -13,7 +13,7 @@ interface Blow {
 
 type Undo = () => Promise<void> | void;
 
-/** The leader of the moment first, then the others by name. */
+/** The current leader first, then the others sorted by name. */
 async function victimOf(cluster: Cluster, fault: PlannedFault): Promise<Member> {
   const leader = await cluster.primary(2_000).catch(() => undefined);
   const others = cluster.members.filter((member) => member !== leader);
@@ -21,14 +21,14 @@ async function victimOf(cluster: Cluster, fault: PlannedFault): Promise<Member> 
   return victim ?? others[0] ?? cluster.member('a');
 }
 
-function etcdOf({ cluster, fault }: Blow): EtcdMember {
+function etcdOf({ cluster, fault }: FaultContext): EtcdMember {
   const member = cluster.etcd.members[fault.victim];
   if (member === undefined) throw new Error('three etcd members are needed');
   return member;
 }
 
-/** Settings that may change at any time, each with what it must never make worse. */
-function settingsOf({ fault, mode }: Blow): Record<string, unknown> {
+/** Settings that may change at any time without weakening the mode's guarantees. */
+function settingsOf({ fault, mode }: FaultContext): Record<string, unknown> {
   const choices: readonly Record<string, unknown>[] = [
     { synchronous_node_count: fault.choice < 0.5 ? 2 : 1 },
     { loop_wait: 3 + Math.floor(fault.choice * 7) },
@@ -38,34 +38,34 @@ function settingsOf({ fault, mode }: Blow): Record<string, unknown> {
   return choices[Math.floor((fault.choice * 97) % choices.length)] ?? {};
 }
 
-async function changeConfig(blow: Blow): Promise<void> {
-  const body = settingsOf(blow);
-  for (const member of blow.cluster.members) {
+async function changeConfig(context: FaultContext): Promise<void> {
+  const body = settingsOf(context);
+  for (const member of context.cluster.members) {
     const answer = await member.api('/config', { method: 'PATCH', body }).catch(() => undefined);
     if (answer?.status === 200) return;
   }
 }
 
-async function switchOver({ cluster, victim }: Blow): Promise<void> {
-  // Refused, or nobody there to ask: both are answers.
+async function switchOver({ cluster, victim }: FaultContext): Promise<void> {
+  // A refusal or an unreachable member is an acceptable outcome.
   const leader = await cluster.primary(1_000).catch(() => undefined);
   const candidate = victim === leader ? [] : ['--candidate', victim.name];
   await cluster.ctl('switchover', cluster.scope, '--leader', leader?.name ?? victim.name, ...candidate, '--force');
 }
 
-async function failOver({ cluster, victim }: Blow): Promise<void> {
+async function failOver({ cluster, victim }: FaultContext): Promise<void> {
   await cluster.ctl('failover', cluster.scope, '--candidate', victim.name, '--force');
 }
 
-async function reinitialize({ cluster, victim }: Blow): Promise<void> {
+async function reinitialize({ cluster, victim }: FaultContext): Promise<void> {
   await cluster.ctl('reinit', cluster.scope, victim.name, '--force');
 }
 
-async function restartServer({ cluster, victim }: Blow): Promise<void> {
+async function restartServer({ cluster, victim }: FaultContext): Promise<void> {
   await cluster.ctl('restart', cluster.scope, victim.name, '--force');
 }
 
-async function restartAgent({ victim }: Blow): Promise<Undo> {
+async function restartAgent({ victim }: FaultContext): Promise<Undo> {
   victim.signal('SIGTERM');
   return async () => {
     await victim.exited(60_000);
@@ -77,14 +77,14 @@ function signalPostgres(victim: Member, signal: NodeJS.Signals): Promise<void> {
   return victim.killPostgres(signal);
 }
 
-function freezeStore({ cluster }: Blow): Undo {
+function freezeEtcd({ cluster }: FaultContext): Undo {
   for (const member of cluster.etcd.members) member.freeze();
   return () => {
     for (const member of cluster.etcd.members) member.thaw();
   };
 }
 
-const STRIKES: Readonly<Record<PlannedFault['kind'], (blow: Blow) => Promise<Undo | void> | Undo | void>> = {
+const STRIKES: Readonly<Record<PlannedFault['kind'], (context: FaultContext) => Promise<Undo | void> | Undo | void>> = {
   'node-kill': async ({ victim }) => {
     await victim.killNode();
     return () => victim.start();
@@ -112,13 +112,13 @@ const STRIKES: Readonly<Record<PlannedFault['kind'], (blow: Blow) => Promise<Und
   reinit: reinitialize,
   restart: restartServer,
   'config-change': changeConfig,
-  'store-member-kill': async (blow) => {
-    const member = etcdOf(blow);
+  'store-member-kill': async (context) => {
+    const member = etcdOf(context);
     await member.kill();
     return () => member.start();
   },
-  'store-member-freeze': (blow) => {
-    const member = etcdOf(blow);
+  'store-member-freeze': (context) => {
+    const member = etcdOf(context);
     member.freeze();
     return () => member.thaw();
   },
@@ -128,17 +128,17 @@ const STRIKES: Readonly<Record<PlannedFault['kind'], (blow: Blow) => Promise<Und
       for (const member of cluster.etcd.members) member.start();
     };
   },
-  'store-freeze': freezeStore,
+  'store-freeze': freezeEtcd,
 };
 
-/** Does it, and tells how it ends; whom it struck is for the record. */
+/** Injects the fault. Returns its target and a function that undoes it. */
 export async function strike(
   cluster: Cluster,
   fault: PlannedFault,
   mode: SyncMode,
 ): Promise<{ readonly victim: string; readonly undo: Undo }> {
   const victim = await victimOf(cluster, fault);
-  // A member whose agent is down already is struck once only.
+  // A member whose agent is already down gets no second fault.
   const isDown = victim.exitCode !== undefined;
   const takesAgent = fault.kind.startsWith('agent') || fault.kind.startsWith('node');
   if (isDown && takesAgent) return { victim: victim.name, undo: () => undefined };

@@ -1,10 +1,10 @@
 import type { Ack } from '../../../src/lab/writer/ledger.ts';
 
-/** Two members that answered an insert within the same time slice. */
+/** Two members that acknowledged an insert within the same time slice. */
 export interface Overlap {
   readonly first: Ack;
   readonly second: Ack;
-  /** Both rows are on the survivor: seen by two writers, but nothing that one of them did not know. */
+  /** The survivor has both rows, so nothing was lost. */
   readonly isHeld: boolean;
 }
 

@@ -1,4 +1,4 @@
-// n2 streams from n1, which keeps no WAL for anybody; the leader keeps plenty.
+// n2 streams from n1, which retains no WAL. The leader retains plenty.
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { upstreamOf } from '../../support/slots-of.ts';
@@ -25,7 +25,7 @@ async function streamsFrom(member: TestMember, upstream: TestMember): Promise<vo
   await until(`${member.name} streams from ${upstream.name}`, isSo, LATE_MS);
 }
 
-test('WAL that its upstream has removed a member of a cascade takes from the leader, and is not cloned', async () => {
+test('a cascading replica streams from the leader instead of being cloned when its upstream has removed WAL', async () => {
   const [n0, n1, n2] = cluster.members as [TestMember, TestMember, TestMember];
   await streamsFrom(n2, n1);
   const [{ segment } = {}] = await n0.sql('select pg_walfile_name(pg_current_wal_lsn()) as segment');

@@ -1,4 +1,4 @@
-// A cluster made by a program of the user's: a copy of another one, and one restored from a backup to a later point.
+// Custom bootstrap methods: copying another cluster, and restoring a backup with archive recovery.
 import { execFileSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
@@ -64,12 +64,12 @@ describe('another cluster, with passwords of its own', () => {
     await bench.close();
   });
 
-  test('K1: is copied by a custom method; a replica falls through to the method that works', async () => {
+  test('K1: is copied by a custom method, and a replica tries its methods until one works', async () => {
     const command = script('copy.sh', `export PATH=/usr/lib/postgresql/15/bin:$PATH\n${copyOf('"$D"')}`);
-    const told = join(bench.dir, 'told');
-    writeFileSync(told, '');
-    owned(told);
-    const tell = script('tell.sh', `echo "$@" > ${told}\nexit 1`);
+    const argsFile = join(bench.dir, 'told');
+    writeFileSync(argsFile, '');
+    owned(argsFile);
+    const tell = script('tell.sh', `echo "$@" > ${argsFile}\nexit 1`);
     const made = await cluster(
       {
         scope: 'copied',
@@ -88,13 +88,13 @@ describe('another cluster, with passwords of its own', () => {
     expect(await primary.sql('select n from theirs')).toEqual([{ n: 1 }]);
     expect(await primary.sql('select timeline_id from pg_control_checkpoint()')).toEqual([{ timeline_id: 1 }]);
     await made.streaming(1, LATE_MS);
-    expect(readFileSync(told, 'utf8')).toMatch(
+    expect(readFileSync(argsFile, 'utf8')).toMatch(
       /^--level=3 --scope=copied --role=replica --datadir=.*\/b\/data --connstring=dbname=postgres user=replicator host=127\.0\.0\.1 port=\d+\n$/,
     );
     expect(await made.member('b').log()).toContain('create_replica_methods: broken failed');
   });
 
-  test('the state tells how far a custom bootstrap is', async () => {
+  test('the member state shows the progress of a custom bootstrap', async () => {
     const gate = (name: string) => `until [ -e ${bench.dir}/${name} ]; do sleep 0.1; done`;
     const command = script('gated.sh', `${gate('copy')}\nPATH=/usr/lib/postgresql/15/bin:$PATH\n${copyOf('"$D"')}`);
     const bootstrap = { method: 'copy', copy: { command }, post_init: script('after.sh', gate('end')), dcs: DCS };
@@ -110,11 +110,11 @@ describe('another cluster, with passwords of its own', () => {
     await made.primary(LATE_MS);
   });
 
-  test('without a leader only a program that needs none fills the directory, and is told of none', async () => {
-    const told = join(bench.dir, 'alone-told');
-    writeFileSync(told, '');
-    owned(told);
-    const text = `export PATH=/usr/lib/postgresql/15/bin:$PATH\necho "$@ [$PGPASSFILE]" > ${told}\n${copyOf('"$D"')}`;
+  test('without a leader only a no_leader method runs, and it gets an empty connection string', async () => {
+    const argsFile = join(bench.dir, 'alone-told');
+    writeFileSync(argsFile, '');
+    owned(argsFile);
+    const text = `export PATH=/usr/lib/postgresql/15/bin:$PATH\necho "$@ [$PGPASSFILE]" > ${argsFile}\n${copyOf('"$D"')}`;
     const method = { extras: ['--no_leader=True'], withParams: true };
     const from = await bench.member('alone', {
       replicaMethods: [
@@ -124,7 +124,7 @@ describe('another cluster, with passwords of its own', () => {
       ],
     });
     await from.done({ kind: 'clone', from: undefined, settings: SETTINGS });
-    expect(readFileSync(told, 'utf8')).toBe(
+    expect(readFileSync(argsFile, 'utf8')).toBe(
       `--no_leader=True --scope=bench --role=replica --datadir=${from.options.dataDir} --connstring= []\n`,
     );
     expect((await from.observe()).data).toMatchObject({ kind: 'cluster', standbySignal: true });
@@ -132,13 +132,13 @@ describe('another cluster, with passwords of its own', () => {
     expect(await none.failure({ kind: 'clone', from: undefined, settings: SETTINGS })).toContain('no_leader');
   });
 
-  /** Writes what it was told and what it finds; fails the first time. */
-  const postInit = (told: string): string => {
+  /** Records its arguments and the existing roles. Fails on its first run. */
+  const postInit = (argsFile: string): string => {
     const path = join(bench.dir, 'post-init.sh');
     const roles = `psql -XAtw "$1" -c "select string_agg(rolname, ' ' order by rolname) from pg_roles where rolname !~ '^pg_'"`;
     const lines = [
-      `echo "$1 | $PGOPTIONS | $(${roles}) | $(cat "$PGPASSFILE" | wc -l)" >> ${told}`,
-      `[ $(wc -l < ${told}) -gt 1 ] || exit 3`,
+      `echo "$1 | $PGOPTIONS | $(${roles}) | $(cat "$PGPASSFILE" | wc -l)" >> ${argsFile}`,
+      `[ $(wc -l < ${argsFile}) -gt 1 ] || exit 3`,
       `psql -Xqw "$1" -c 'create role app' -c 'create table made_by_post_init ()'`,
     ];
     writeFileSync(path, `#!/bin/bash\nset -e\n${lines.join('\n')}\n`);
@@ -146,10 +146,10 @@ describe('another cluster, with passwords of its own', () => {
     return path;
   };
 
-  test('K2: is restored from a backup, with recovery settings and further keys as arguments; post_init decides whether it stands', async () => {
-    const told = join(bench.dir, 'post-init-told');
-    writeFileSync(told, '');
-    owned(told);
+  test('K2: is restored from a backup with recovery settings and extra arguments, and is discarded if post_init fails', async () => {
+    const argsFile = join(bench.dir, 'post-init-told');
+    writeFileSync(argsFile, '');
+    owned(argsFile);
     await source.sql('DROP OWNED BY rewinder', 'DROP ROLE rewinder');
     const backup = join(bench.dir, 'backup');
     const asPostgres = bench.account === undefined ? [] : ['runuser', '-u', 'postgres', '--'];
@@ -182,7 +182,7 @@ describe('another cluster, with passwords of its own', () => {
                   backup,
                   recovery_conf: { restore_command: `cp ${archive}/%f %p`, recovery_target_timeline: 'latest' },
                 },
-                post_init: postInit(told),
+                post_init: postInit(argsFile),
                 dcs: DCS,
               }
             : undefined,
@@ -191,7 +191,7 @@ describe('another cluster, with passwords of its own', () => {
     const a = made.member('a');
     expect(await a.exited(LATE_MS)).toBe(1);
     expect(await a.log()).toContain('post_bootstrap failed (exit code 3)');
-    // Undone whole, and nothing thrown away.
+    // The bootstrap is rolled back completely, and its data is kept.
     const left = await readdir(a.dir);
     expect(left.filter((name) => name === 'data.failed')).toHaveLength(1);
     expect(await readdir(a.dataDir)).toEqual([]);
@@ -206,8 +206,8 @@ describe('another cluster, with passwords of its own', () => {
     expect(await primary.sql('select timeline_id from pg_control_checkpoint()')).toEqual([{ timeline_id: 2 }]);
     await made.streaming(1, LATE_MS);
     expect(await primary.sql('select count(*)::int as n from made_by_post_init')).toEqual([{ n: 0 }]);
-    // A connection string without a password, before the roles of this cluster are there, and the configured address.
-    const [, second = ''] = readFileSync(told, 'utf8').split('\n');
+    // The script gets the configured address without a password, and runs before this cluster's roles are created.
+    const [, second = ''] = readFileSync(argsFile, 'utf8').split('\n');
     expect(second).toMatch(
       /^dbname=postgres user=postgres host=localhost port=\d+ \| -c synchronous_commit=local -c statement_timeout=0 \| [a-z ]*postgres[a-z ]* \| \d+$/,
     );

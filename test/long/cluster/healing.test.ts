@@ -1,4 +1,4 @@
-// How a member comes back: cloned anew on request or because its WAL is gone, rewound, or given up by its leader.
+// Repairing a member: reinitialize, cloning after removed WAL, pg_rewind, and recovery from a crash.
 import { existsSync, readdirSync } from 'node:fs';
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
@@ -24,7 +24,7 @@ function aside(member: TestMember): readonly string[] {
 
 const LATE_MS = 90_000;
 
-/** The leader, once every other member follows it; a base backup streams too and is no follower. */
+/** Waits until every other member streams from the leader, not counting base backups, and returns the leader. */
 async function followed(cluster: TestCluster): Promise<TestMember> {
   const leader = await until(
     'every member follows the leader',
@@ -68,7 +68,7 @@ describe('an asynchronous cluster with a replica to clone from', () => {
     return found;
   };
 
-  test('C1: reinitialise copies from the replica that offers itself, and moves the old data aside', async () => {
+  test('C1: reinitialize clones from the clonefrom replica and moves the old data aside', async () => {
     const member = await replica();
     const leader = await followed(cluster);
     const refused = await leader.api('/reinitialize', { method: 'POST', body: { force: true } });
@@ -102,7 +102,7 @@ describe('an asynchronous cluster with a replica to clone from', () => {
     expect(rows).toEqual([{ timeline_id: 1 }]);
   });
 
-  test('a replica whose WAL the leader has removed says so and is cloned anew', async () => {
+  test('a replica that needs removed WAL logs the cause and is cloned again', async () => {
     const member = await replica();
     await member.killNode();
     const leader = await cluster.primary(30_000, member);
@@ -118,10 +118,10 @@ describe('an asynchronous cluster with a replica to clone from', () => {
     expect((await records(cluster)).filter((each) => each.cause === 'reclone')).toHaveLength(1);
   });
 
-  test('B6: what the old primary alone had is recorded, described and kept, and rewound (known failure 9)', async () => {
+  test("B6: the old primary's diverged WAL is recorded, described and saved before pg_rewind (known failure 9)", async () => {
     const old = await followed(cluster);
     for (const other of cluster.others(old)) await other.freeze();
-    // What is in the sockets of the frozen would reach them after all.
+    // Otherwise the frozen replicas would still receive the WAL from their socket buffers.
     await old.sql('select pg_terminate_backend(pid) from pg_stat_replication');
     await old.sql('create table only_here (n int)');
     await old.sql('insert into only_here select generate_series(1, 10)');
@@ -134,21 +134,21 @@ describe('an asynchronous cluster with a replica to clone from', () => {
     const record = (await records(cluster)).findLast((each) => each.cause === 'rewind');
     expect(record).toMatchObject({ member: old.name, state: 'recorded' });
     const { stdout } = await cluster.ctl('divergence', 'show', cluster.scope, old.name, record?.id ?? '', '--json');
-    const whole = JSON.parse(stdout) as {
+    const details = JSON.parse(stdout) as {
       transactions: { committed: number };
       kept: { directory: string };
       mayBeAcknowledged: boolean;
       relations: { name: string }[];
     };
-    expect(whole.transactions.committed).toBeGreaterThanOrEqual(2);
-    expect(whole.mayBeAcknowledged).toBe(true);
-    expect(existsSync(whole.kept.directory)).toBe(true);
-    expect(whole.kept.directory.startsWith(`${old.dataDir}/`)).toBe(false);
-    expect(basename(whole.kept.directory)).toBe(record?.id);
-    expect(whole.relations.length).toBeGreaterThan(0);
+    expect(details.transactions.committed).toBeGreaterThanOrEqual(2);
+    expect(details.mayBeAcknowledged).toBe(true);
+    expect(existsSync(details.kept.directory)).toBe(true);
+    expect(details.kept.directory.startsWith(`${old.dataDir}/`)).toBe(false);
+    expect(basename(details.kept.directory)).toBe(record?.id);
+    expect(details.relations.length).toBeGreaterThan(0);
   });
 
-  test('V3: a leader whose PostgreSQL cannot be started gives up, and comes back once it can', async () => {
+  test('V3: a leader whose PostgreSQL cannot start releases the lock, and rejoins once it can start', async () => {
     const old = await followed(cluster);
     const auto = join(old.dataDir, 'postgresql.auto.conf');
     const before = await readFile(auto, 'utf8');
@@ -167,8 +167,8 @@ describe('an asynchronous cluster with a replica to clone from', () => {
       const known = await Promise.all(cluster.members.map(async (each) => (await each.api('/config')).json));
       return known.every((config) => config['primary_start_timeout'] === 0);
     });
-    // A leader that knows of nobody who could lead starts again instead.
-    await until('every member has told that it is near enough', async () => {
+    // A leader that knows of no failover candidate restarts PostgreSQL instead.
+    await until('every replica reports no lag', async () => {
       const { members } = (await old.api('/cluster')).json as {
         members: { role: string; state: string; lag?: number }[];
       };

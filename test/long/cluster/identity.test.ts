@@ -5,7 +5,7 @@ import { freePorts } from '../../support/free-ports.ts';
 import { mkdir, chown, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-describe('who may join', () => {
+describe('joining a cluster', () => {
   let cluster: TestCluster;
   beforeAll(async () => {
     cluster = await prepareCluster({ members: ['a', 'b'], seed: false });
@@ -14,7 +14,7 @@ describe('who may join', () => {
   });
   afterAll(() => cluster.stop());
 
-  /** Another member's file and directory, beside the others, with the given changes. */
+  /** Creates the configuration file and directory of an additional member. */
   async function stranger(
     dirName: string,
     name: string,
@@ -55,7 +55,7 @@ describe('who may join', () => {
     await cluster.streaming();
   });
 
-  test('data of another cluster are refused', async () => {
+  test('a data directory of another cluster is refused', async () => {
     const foreigner = await stranger('foreigner', 'f', (file) => {
       file['scope'] = 'elsewhere';
     });
@@ -71,7 +71,7 @@ describe('who may join', () => {
     await cluster.streaming();
   });
 
-  test('a password that the cluster does not have is refused with the remedy, and PostgreSQL is down as before', async () => {
+  test('a wrong superuser password is refused with a hint, and PostgreSQL stays stopped', async () => {
     const member = cluster.member('b');
     member.signal('SIGTERM');
     expect(await member.exited()).toBe(0);

@@ -8,7 +8,7 @@ import { PASSWORDS, prepareCluster, type TestCluster, type TestMember, until } f
 describe('an asynchronous cluster of three', () => {
   let cluster: TestCluster;
   beforeAll(async () => {
-    // The archive takes everything at once, but not while a member has a file `hold` beside its data.
+    // archive_command succeeds at once, but blocks while a file named `hold` exists beside the data directory.
     const parameters = {
       wal_log_hints: 'on',
       archive_mode: 'on',
@@ -26,11 +26,11 @@ describe('an asynchronous cluster of three', () => {
     return await cluster.primary();
   }
 
-  test('who was promoted needs no restart when settings change', async () => {
+  test('a promoted replica needs no restart when settings change', async () => {
     const leader = await switchOver();
     const body = { postgresql: { parameters: { work_mem: '6MB' } } };
     expect((await leader.api('/config', { method: 'PATCH', body })).status).toBe(200);
-    await until('the setting is in force', async () => (await leader.sql('show work_mem'))[0]?.['work_mem'] === '6MB');
+    await until('the setting is in effect', async () => (await leader.sql('show work_mem'))[0]?.['work_mem'] === '6MB');
     expect(await leader.sql('select name from pg_settings where pending_restart')).toEqual([]);
   });
 
@@ -45,7 +45,7 @@ describe('an asynchronous cluster of three', () => {
     expect(await writer.lost()).toEqual([]);
   });
 
-  test('a stopped leader releases its key, and another leads at once', async () => {
+  test('a stopped leader releases the lock, and another member takes over at once', async () => {
     const before = await cluster.streaming();
     before.signal('SIGTERM');
     expect(await before.exited()).toBe(0);
@@ -55,7 +55,7 @@ describe('an asynchronous cluster of three', () => {
     await cluster.streaming();
   });
 
-  test('also while its archive hangs, for which its agent then waits', async () => {
+  test('a stopped leader releases the lock while its archiver hangs, and then waits for the archiver', async () => {
     const before = await cluster.streaming();
     const hold = join(before.dir, 'hold');
     await writeFile(hold, '');
@@ -75,7 +75,7 @@ describe('an asynchronous cluster of three', () => {
     await cluster.streaming();
   });
 
-  test('tells its history and why it changed hands', async () => {
+  test('reports its history and explains the last failover', async () => {
     const primary = await cluster.streaming();
     const history = await until('the history names the new leader', async () => {
       const entries = JSON.parse((await primary.api('/history')).text) as unknown[][];
@@ -91,11 +91,11 @@ describe('an asynchronous cluster of three', () => {
     expect(chain.leader).toBe(primary.name);
     const names = chain.links.map(({ link }) => link);
     expect(names.slice(-4)).toEqual(['key gone', 'key taken', 'promote sent', 'writable']);
-    // What one clock told cannot run backwards.
+    // Durations measured on one clock cannot be negative.
     expect(chain.links.slice(-3).filter(({ after_ms: afterMs }) => (afterMs ?? -1) < 0)).toEqual([]);
   });
 
-  test('tells no password: not in a log, an answer, the store or the process list', async () => {
+  test('exposes no password in logs, responses, etcd or the process list', async () => {
     const primary = await cluster.streaming();
     const answers = await Promise.all(
       ['/config', '/patroni', '/cluster', '/history', '/kornak/explain'].map(

@@ -18,13 +18,13 @@ describe('three etcd members, without failsafe mode', () => {
   });
   afterAll(() => cluster.stop());
 
-  test('one of them is lost: nothing happens', async () => {
+  test('losing one etcd member changes nothing', async () => {
     const leader = await cluster.streaming();
     const timeline = await leader.sql('select timeline_id from pg_control_checkpoint()');
     await cluster.etcd.members[0]?.kill();
     const writer = new CountingWriter(cluster);
     await writer.start();
-    // Longer than any lease of a leader: what had to happen would have happened.
+    // Longer than the leader lease, so a failover would have happened by now.
     await sleep(12_000);
     await writer.acknowledges();
     await writer.stop();
@@ -34,7 +34,7 @@ describe('three etcd members, without failsafe mode', () => {
     await cluster.etcd.heal();
   });
 
-  test('all of them are lost for a while: the leader steps down by its deadline, and serves again soon after', async () => {
+  test('losing all etcd members stops writes by the deadline, and writes resume when etcd returns', async () => {
     const leader = await cluster.streaming();
     const writer = new CountingWriter(cluster);
     await writer.start();
@@ -57,7 +57,7 @@ describe('three etcd members, without failsafe mode', () => {
     expect(await writer.lost()).toEqual([]);
   });
 
-  test('nonsense in its keys does no harm', async () => {
+  test('invalid values in etcd keys do no harm', async () => {
     const leader = await cluster.streaming();
     const put = async (key: string, value: string) => {
       const base64 = (text: string) => Buffer.from(text).toString('base64');
@@ -84,7 +84,7 @@ describe('three etcd members, without failsafe mode', () => {
     await writer.start();
     await writer.acknowledges();
     await until(
-      'the identity is told again',
+      'the system identifier is written again',
       async () => (await cluster.ctl('list')).stdout.match(/\(\d{10,}\)/) !== null,
     );
     await writer.acknowledges();

@@ -1,4 +1,4 @@
-// Sick disks and servers under a whole cluster: who notices, who leads then, and what of the acknowledged is still there.
+// Disk and server faults in a real cluster: detection, failover, and survival of acknowledged commits.
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFailed, test } from 'vitest';
@@ -50,7 +50,7 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
     await cluster.streaming();
     await cluster.synchronous();
     await writer.acknowledges();
-    // What is acknowledged while this looks may be later than what it sees.
+    // Ignore rows that are acknowledged after the check has read the table.
     const settled = new Set(writer.acknowledged);
     const lost = (await writer.lost()).filter((number) => settled.has(number));
     expect(lost).toEqual([]);
@@ -66,14 +66,14 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
       process.stderr.write(`${await cluster.lastWords()}\n`);
     });
 
-  test('a frozen disk under the leader: another leads, and the old one is not fenced before it is gone', async () => {
+  test('a frozen leader disk causes a failover, and the old leader reports that it is not fenced', async () => {
     reportOnFailure();
     const before = await cluster.streaming();
     await diskOf(before).freeze();
     const after = await cluster.primary(30_000, before);
     expect(after.name).not.toBe(before.name);
     await writer.acknowledges();
-    // The agent answers, and tells that what it killed is still there.
+    // The agent still responds, and reports that the killed processes have not exited.
     await until('it says that it is not fenced', async () => {
       const { health } = (await explained(before)) as { health?: { unfenced?: number } };
       return (health?.unfenced ?? 0) > 0 && (await memberValue(before)).includes('"unfenced":');
@@ -84,7 +84,7 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
     expect(listed.stdout).toContain('not fenced');
     await diskOf(before).thaw();
     await nothingLost();
-    await until('nothing is told against it any more', async () => !(await memberValue(before)).includes('unf'));
+    await until('its member key reports no fault', async () => !(await memberValue(before)).includes('unf'));
   }, 90_000);
 
   test('a frozen disk under a replica does not disturb the leader', async () => {
@@ -93,7 +93,7 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
     const [replica] = cluster.others(leader);
     if (replica === undefined) throw new Error('no replica');
     await diskOf(replica).freeze();
-    await until('its disk is told of', async () => (await memberValue(replica)).includes('"unfit":"stalled"'));
+    await until('the stalled disk is reported', async () => (await memberValue(replica)).includes('"unfit":"stalled"'));
     await writer.acknowledges();
     expect((await replica.api('/liveness')).status).toBe(200);
     await diskOf(replica).thaw();
@@ -101,13 +101,13 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
     expect((await cluster.primary()).name).toBe(leader.name);
   }, 90_000);
 
-  test('a frozen postmaster is noticed by new connections, and another member leads', async () => {
+  test('a frozen postmaster is detected by new connections, and another member takes over', async () => {
     reportOnFailure();
     const before = await cluster.streaming();
     const [postmaster] = await before.sql("select pg_read_file('postmaster.pid') as pid");
     const pid = Number.parseInt(String(postmaster?.['pid']), 10);
     process.kill(pid, 'SIGSTOP');
-    // Clients go on over the connections that they have: for that long it may only be busy.
+    // While existing connections work, the server may only be busy, so the failover takes longer.
     const after = await cluster.primary(60_000, before);
     expect(after.name).not.toBe(before.name);
     await nothingLost();
@@ -116,7 +116,7 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
     );
   }, 120_000);
 
-  test('a read-only disk under the leader: another leads once it has everything', async () => {
+  test('a read-only leader disk causes a failover without data loss', async () => {
     reportOnFailure();
     const before = await cluster.streaming();
     await diskOf(before).makeReadOnly();
@@ -127,7 +127,7 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
     await until('it does not start there', async () =>
       JSON.stringify(await explained(before)).includes('cannot start PostgreSQL'),
     );
-    // As somebody would who swaps a disk: nobody works on it meanwhile.
+    // Stop the member first, as an operator would before replacing a disk.
     await before.killNode();
     await diskOf(before).replace();
     await rm(`${before.dataDir}.kornak`, { recursive: true });
@@ -135,7 +135,7 @@ describe.skipIf(refused !== undefined)(`a cluster on disks that fail (${refused 
     await nothingLost();
   }, 90_000);
 
-  test('a full disk under the leader: it hands over to a member with room', async () => {
+  test('a leader with a full disk hands over to a member with free space', async () => {
     reportOnFailure();
     const before = await cluster.streaming();
     await diskOf(before).fill();

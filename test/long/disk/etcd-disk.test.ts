@@ -1,4 +1,4 @@
-// A member of etcd on a disk that stalls: its process answers, and learns of nothing any more.
+// An etcd member with a stalled disk still responds, but sees no new writes.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ const budget = { budgetMs: 3_000 };
 const put = (value: string) => ({ compares: [], success: [{ kind: 'put', key: '/k/leader', value }] }) as const;
 
 test.skipIf(loopDisksRefused() !== undefined)(
-  'a watch there ends, and the next read shows what it missed',
+  'a watch on an etcd member with a stalled disk ends, and the next read shows the missed change',
   async () => {
     const dir = mkdtempSync(join(tmpdir(), 'kornak-etcd-disk-'));
     const disk = new LoopDisk(join(dir, 'image'), join(dir, 'disk'), 'root');
@@ -25,13 +25,13 @@ test.skipIf(loopDisksRefused() !== undefined)(
       await etcd.stop();
       rmSync(dir, { recursive: true, force: true });
     });
-    const told: string[] = [];
-    watcher.watch('/k/', 1, { onEvents: () => void told.push('change'), onEnd: (reason) => void told.push(reason) });
+    const seen: string[] = [];
+    watcher.watch('/k/', 1, { onEvents: () => void seen.push('change'), onEnd: (reason) => void seen.push(reason) });
     await writer.txn(put('a'), budget);
-    await eventually('the watch works', () => told.includes('change'));
+    await eventually('the watch works', () => seen.includes('change'));
     await disk.freeze();
     await eventually('the others go on', async () => (await writer.txn(put('b'), budget)).kind === 'done');
-    await eventually('the watch ends', () => told.includes('silent'));
+    await eventually('the watch ends', () => seen.includes('silent'));
     expect(await watcher.range('/k/', budget)).toMatchObject({ kind: 'ok', keyValues: [{ value: 'b' }] });
   },
 );

@@ -1,4 +1,4 @@
-// A file system call that does not come back, as a pipe that nobody writes to: no disk and no rights are needed for it.
+// Simulates a hung file system call with a FIFO that has no writer. This needs no loop device and no privileges.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -47,7 +47,7 @@ afterEach(() => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-test('a call that hangs costs a look no more than its budget, again and again (known failure 77)', async () => {
+test('a hung file system call never delays an observation beyond its budget (known failure 77)', async () => {
   await until('it looks', async () => (await server.observe(2_000)).data.kind === 'unreadable');
   execFileSync('mkfifo', [join(dir, 'data/postmaster.pid')]);
   for (let look = 0; look < 8; look += 1) {
@@ -61,7 +61,7 @@ test('a call that hangs costs a look no more than its budget, again and again (k
   writeFileSync(join(dir, 'data/postmaster.pid'), '');
 });
 
-test('records of divergences that cannot be read hold up nothing, however often they are asked for', async () => {
+test('repeated reads of a hung divergence record block nothing else', async () => {
   const path = join(dir, 'kornak/divergence/20260101T000000.json');
   mkdirSync(join(dir, 'kornak/divergence'));
   execFileSync('mkfifo', [path]);
@@ -73,8 +73,8 @@ test('records of divergences that cannot be read hold up nothing, however often 
   expect(await server.divergences()).toEqual([]);
 });
 
-test('storage that vanishes is told, and raises nothing (known failure 62)', async () => {
-  await until('the disks are told of', async () => {
+test('storage that disappears is reported without an exception (known failure 62)', async () => {
+  await until('the disks are reported', async () => {
     const { health } = await server.observe(1_000);
     return known(health.storage)?.some(({ use, state }) => use === 'state' && state === 'ok') === true;
   });

@@ -1,4 +1,4 @@
-// PostgreSQL's log and the agent's own state on disks that fail: told, and no reason to fail over while PostgreSQL serves.
+// Faults of the log and state disks are reported, and cause no failover while PostgreSQL serves clients.
 import { chownSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFailed, test } from 'vitest';
@@ -61,15 +61,15 @@ describe.skipIf(refused !== undefined)(
     };
 
     const isReported = (member: TestMember, use: 'log' | 'state', state: string): Promise<unknown> =>
-      until(`${member.name} tells that its ${use} directory is ${state}`, async () => {
+      until(`${member.name} reports that its ${use} directory is ${state}`, async () => {
         const { health } = (await member.api('/kornak/explain')).json as {
           health?: { storage?: readonly { use?: string; state?: string }[] };
         };
         return health?.storage?.some((volume) => volume.use === use && volume.state === state) === true;
       });
 
-    /** Longer than it takes to find somebody unfit, and than a lease. */
-    async function leadsOn(leader: TestMember): Promise<void> {
+    /** Checks that the leader keeps accepting writes for longer than `health_timeout`. */
+    async function keepsLeading(leader: TestMember): Promise<void> {
       const beganMs = performance.now();
       while (performance.now() - beganMs < 2_500) {
         await writer.acknowledges();
@@ -91,40 +91,40 @@ describe.skipIf(refused !== undefined)(
         process.stderr.write(`${await cluster.lastWords()}\n`);
       });
 
-    test('a frozen state directory of the leader: it leads on', async () => {
+    test('the leader keeps running with a frozen state directory', async () => {
       reportOnFailure();
       const leader = await cluster.streaming();
       await diskOf(leader, 'state').freeze();
       await isReported(leader, 'state', 'stalled');
-      await leadsOn(leader);
+      await keepsLeading(leader);
       await diskOf(leader, 'state').thaw();
       await isReported(leader, 'state', 'ok');
       expect(await cluster.streaming()).toBe(leader);
     }, 60_000);
 
-    test('a full log directory of the leader: it leads on', async () => {
+    test('the leader keeps running with a full log directory', async () => {
       reportOnFailure();
       const leader = await cluster.streaming();
       await diskOf(leader, 'log').fill();
       await isReported(leader, 'log', 'full');
-      await leadsOn(leader);
+      await keepsLeading(leader);
       diskOf(leader, 'log').unfill();
       await isReported(leader, 'log', 'ok');
       expect(await cluster.streaming()).toBe(leader);
     }, 60_000);
 
-    test('a frozen log directory of the leader: it leads on as long as it serves; one that hangs in its log is replaced', async () => {
+    test('the leader keeps running with a frozen log directory, and is replaced once logging blocks it', async () => {
       reportOnFailure();
       const leader = await cluster.streaming();
       await diskOf(leader, 'log').freeze();
       await isReported(leader, 'log', 'stalled');
-      await leadsOn(leader);
-      // The pipe to the log's writer is full: whoever has something to log now hangs, and so does who connects.
+      await keepsLeading(leader);
+      // Fill the pipe to the logging collector. Every backend that logs then hangs, including new connections.
       await leader.sql("alter system set log_connections = 'on'");
       await leader.sql('select pg_reload_conf()');
       const flood = `do $$ begin for i in 1..100 loop raise log '%', repeat('x', 8000); end loop; end $$`;
       void leader.sql(flood).catch(() => undefined);
-      // Clients go on over the connections that they have: for that long it may only be busy.
+      // While existing connections work, the server may only be busy, so the failover takes longer.
       const after = await cluster.primary(60_000, leader);
       expect(after.name).not.toBe(leader.name);
       await writer.acknowledges();
@@ -132,15 +132,15 @@ describe.skipIf(refused !== undefined)(
       await nothingLost();
     }, 120_000);
 
-    test('a read-only log directory, and a read-only state directory, of the leader: it leads on', async () => {
+    test('the leader keeps running with read-only log and state directories', async () => {
       reportOnFailure();
       const leader = await cluster.streaming();
       await diskOf(leader, 'log').makeReadOnly();
       await isReported(leader, 'log', 'readOnly');
-      await leadsOn(leader);
+      await keepsLeading(leader);
       await diskOf(leader, 'state').makeReadOnly();
       await isReported(leader, 'state', 'readOnly');
-      await leadsOn(leader);
+      await keepsLeading(leader);
       expect(await cluster.streaming()).toBe(leader);
       await nothingLost();
     }, 60_000);

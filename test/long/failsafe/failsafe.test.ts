@@ -1,4 +1,4 @@
-// Without the store, on real programs: failsafe mode is on in clusters that we bootstrap.
+// etcd outages in a real cluster. Failsafe mode is on by default in clusters that Kornak bootstraps.
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
@@ -6,11 +6,11 @@ import { CountingWriter } from '../../support/counting-writer.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { sleep } from '../../support/real-clock.ts';
 
-/** In seconds: an agent that is killed is back within it, on a busy machine too. */
+/** In seconds. Long enough for a killed agent to restart on a busy machine. */
 const LEADER_TTL = 12;
-/** Longer than the lease of a leader and than that of a member's promise. */
+/** Longer than both the leader lease and a failsafe grant. */
 const OUTAGE_MS = 15_000;
-/** Longer than any promise that was given before a promotion. */
+/** Longer than any failsafe grant given before a promotion. */
 const GRANTED_MS = 14_000;
 const REPORTED_MS = 20_000;
 
@@ -36,7 +36,7 @@ describe('three members', () => {
     await cluster.synchronous();
   });
   afterAll(() => cluster.stop());
-  // A test that failed must not leave the next one without a store.
+  // A failed test must not leave etcd down for the next one.
   afterEach(() => cluster.etcd.heal());
 
   const etcd = () => {
@@ -52,7 +52,7 @@ describe('three members', () => {
     return cluster.member(String(row?.['name']));
   }
 
-  async function carried(): Promise<void> {
+  async function failsafeIsActive(): Promise<void> {
     for (const member of cluster.members)
       await until(`${member.name} says that failsafe mode is active`, () => isActive(member), REPORTED_MS);
   }
@@ -72,7 +72,7 @@ describe('three members', () => {
       cluster.members.map(({ name, apiPort }) => [name, `http://127.0.0.1:${apiPort}/patroni`]),
     );
     for (const member of cluster.members)
-      await until(`${member.name} tells the map`, async () => {
+      await until(`${member.name} returns the /failsafe list`, async () => {
         const { status, json } = await member.api('/failsafe');
         return status === 200 && JSON.stringify(json) === JSON.stringify(expected);
       });
@@ -85,13 +85,13 @@ describe('three members', () => {
   test.each<[string, () => void | Promise<void>]>([
     ['frozen: all endpoints silent, the watch looks alive (known failure 66)', () => etcd().freeze()],
     ['killed: connections refused (F10) (known failure 15) (known failure 80)', () => etcd().kill()],
-  ])('the store is %s: the primary stays, and no write is lost', async (_, take) => {
+  ])('etcd is %s: the primary keeps running, and no write is lost', async (_, take) => {
     const leader = await cluster.streaming();
     const timeline = await timelineOf(leader);
     writer = new CountingWriter(cluster);
     await writer.start();
     await take();
-    await carried();
+    await failsafeIsActive();
     expect((await leader.api('/primary')).status).toBe(200);
     expect((await leader.api('/failsafe')).status).toBe(200);
     await sleep(OUTAGE_MS);
@@ -106,7 +106,7 @@ describe('three members', () => {
     expect(await leader.log()).not.toContain('event=postgres.fenced');
   });
 
-  test('etcd ends the leader lease early, as a leader of its own does that thaws: the primary serves on', async () => {
+  test('the primary keeps running when etcd revokes its lease early, as a thawed etcd leader can', async () => {
     const leader = await cluster.streaming();
     const started = 'select pg_postmaster_start_time()::text';
     const before = await leader.sql(started);
@@ -117,19 +117,19 @@ describe('three members', () => {
       return ((await answer.json()) as { kvs?: { lease: string }[] }).kvs?.[0]?.lease;
     };
     expect((await post('lease/revoke', { ID: await lease() })).status).toBe(200);
-    await until('there is a key again', lease);
+    await until('the leader key exists again', lease);
     await leader.sql('create table after_the_lease ()');
     await back();
     expect(await leader.sql(started)).toEqual(before);
   });
 
-  test('a promise is on disk; an agent that starts anew under it, with its PostgreSQL, follows on and acknowledges', async () => {
+  test('a failsafe grant is saved, and a replica that restarts during the outage streams and acknowledges commits again', async () => {
     const leader = await cluster.streaming();
     const replica = await synchronousStandby(leader);
     writer = new CountingWriter(cluster);
     await writer.start();
     await etcd().kill();
-    await carried();
+    await failsafeIsActive();
     const names = await readdir(replica.dir, { recursive: true });
     const file = names.find((name) => basename(name) === 'promises.json') ?? 'no promises.json';
     expect(JSON.parse(await readFile(join(replica.dir, file), 'utf8'))).toMatchObject({
@@ -138,11 +138,11 @@ describe('three members', () => {
     await replica.killAgent();
     await replica.killPostgres();
     replica.start();
-    await until('it streams from whom it followed', async () => {
+    await until('it streams from the leader again', async () => {
       const rows = await replica.sql('select sender_port from pg_stat_wal_receiver where status = $1', ['streaming']);
       return rows[0]?.['sender_port'] === leader.port;
     });
-    // Commits wait for that very standby: without it there would be none before the store is back.
+    // Commits wait for this standby, so none would succeed without it until etcd returns.
     await writer.acknowledges();
     expect((await leader.api('/primary')).status).toBe(200);
     await back();
@@ -151,14 +151,14 @@ describe('three members', () => {
     expect(await writer.lost()).toEqual([]);
   });
 
-  test('a member is lost while the store is: the primary steps down, and serves reads (F6) (known failure 69)', async () => {
+  test('a replica fails during an etcd outage: the primary is demoted and serves reads (F6) (known failure 69)', async () => {
     const leader = await cluster.streaming();
     const [replica] = cluster.others(leader);
     if (replica === undefined) throw new Error('no replica');
     writer = new CountingWriter(cluster);
     await writer.start();
     await etcd().kill();
-    await carried();
+    await failsafeIsActive();
     await replica.killNode();
     await until(
       'the primary accepts no writes any more',
@@ -173,12 +173,12 @@ describe('three members', () => {
     expect(await writer.lost()).toEqual([]);
   });
 
-  test('the leader is lost while the store is: a listed replica wins, and stays (F7) (known failure 48)', async () => {
+  test('the leader fails during an etcd outage: a listed replica takes over and stays the leader (F7) (known failure 48)', async () => {
     const leader = await cluster.streaming();
     writer = new CountingWriter(cluster);
     await writer.start();
     await etcd().kill();
-    await carried();
+    await failsafeIsActive();
     const logSizes = new Map<TestMember, number>();
     for (const member of cluster.members) logSizes.set(member, (await member.log()).length);
     await leader.killNode();

@@ -1,4 +1,4 @@
-// Failsafe mode while a cluster grows: a alone, then b restored from a backup, then c behind b. Without the store in between.
+// Failsafe mode in a growing cluster: a alone, then b restored from a backup, then c cascading from b.
 import { execFile } from 'node:child_process';
 import { userInfo } from 'node:os';
 import { promisify } from 'node:util';
@@ -8,7 +8,7 @@ import { PASSWORDS, prepareCluster, type TestCluster, type TestMember, until } f
 import { sleep } from '../../support/real-clock.ts';
 import { slotsOf, upstreamOf } from '../../support/slots-of.ts';
 
-/** Longer than the lease of a leader. */
+/** Longer than the default leader lease in failsafe mode. */
 const OUTAGE_MS = 7_000;
 const REPORTED_MS = 12_000;
 const COPIED_MS = 90_000;
@@ -16,14 +16,14 @@ const DECO = { type: 'logical', database: 'postgres', plugin: 'test_decoding' };
 const BASEBACKUP = '/usr/lib/postgresql/15/bin/pg_basebackup';
 const AS_OWNER = userInfo().uid === 0 ? ['setpriv', '--reuid=postgres', '--regid=postgres', '--init-groups'] : [];
 
-/** As a backup tool would leave it: no agent has seen it yet. */
+/** Creates a data directory as a backup tool would, without an agent. */
 async function restoreBackup(from: TestMember, to: TestMember): Promise<void> {
   const source = `host=127.0.0.1 port=${from.port} user=replicator password=${PASSWORDS.replication}`;
   const [program, ...args] = [...AS_OWNER, BASEBACKUP, '-D', to.dataDir, '-d', source, '-X', 'stream', '-c', 'fast'];
   await promisify(execFile)(program, args, { cwd: '/' });
 }
 
-const carries = (member: TestMember, isActive = true): Promise<unknown> =>
+const reportsFailsafe = (member: TestMember, isActive = true): Promise<unknown> =>
   until(
     `failsafe_mode_is_active of ${member.name} is ${isActive}`,
     async () => ((await member.api('/patroni')).json['failsafe_mode_is_active'] === true) === isActive,
@@ -31,7 +31,7 @@ const carries = (member: TestMember, isActive = true): Promise<unknown> =>
   );
 
 async function lists(member: TestMember, names: readonly string[]): Promise<void> {
-  await until(`${member.name} tells of ${names.join(', ')} in /failsafe`, async () => {
+  await until(`${member.name} lists ${names.join(', ')} in /failsafe`, async () => {
     const { status, json } = await member.api('/failsafe');
     return status === 200 && JSON.stringify(Object.keys(json)) === JSON.stringify(names);
   });
@@ -54,25 +54,25 @@ describe('failsafe mode from one member to three', () => {
     await cluster.primary();
   });
   afterAll(() => cluster.stop());
-  // A test that failed must not leave the next one without a store.
+  // A failed test must not leave etcd down for the next one.
   afterEach(() => cluster.etcd.heal());
 
-  const freezeStore = (): void => {
+  const freezeEtcd = (): void => {
     for (const member of cluster.etcd.members) member.freeze();
   };
 
-  test('a member alone stays primary without the store, and says so (F2)', async () => {
+  test('a single member stays primary without etcd, and reports failsafe mode (F2)', async () => {
     await lists(a, ['a']);
-    freezeStore();
-    await carries(a);
+    freezeEtcd();
+    await reportsFailsafe(a);
     await sleep(OUTAGE_MS);
     await a.sql('create table t as select 1 as n');
     await until('the leader serves', async () => (await a.api('/primary')).status === 200);
     await cluster.etcd.heal();
-    await carries(a, false);
+    await reportsFailsafe(a, false);
   });
 
-  test('who was restored from a backup and is not in /failsafe never leads, though the leader is dead (F3)', async () => {
+  test('a restored member that is not in /failsafe does not replace a dead leader (F3)', async () => {
     await restoreBackup(a, b);
     await a.killNode();
     b.start();
@@ -81,7 +81,7 @@ describe('failsafe mode from one member to three', () => {
     expect(await cluster.storeDump()).not.toContain(`/service/${cluster.scope}/leader `);
   });
 
-  test('nor by an order, which is refused with the way out', async () => {
+  test('a manual failover to that member is refused with a hint', async () => {
     const { status, text } = await b.api('/failover', { method: 'POST', body: { candidate: 'b' } });
     expect([status, text]).toEqual([412, expect.stringContaining('delete /failsafe once a is certainly down')]);
   });
@@ -93,7 +93,7 @@ describe('failsafe mode from one member to three', () => {
     await lists(b, ['a', 'b']);
   });
 
-  test('leader and replica without the store: writes go on, and permanent slots keep in step (F5)', async () => {
+  test('without etcd, writes continue and permanent slots advance on the replica (F5)', async () => {
     await a.api('/config', { method: 'PATCH', body: { slots: { perm: {}, deco: DECO } } });
     const position = async (member: TestMember, name: string) => (await slotsOf(member)).get(name)?.at ?? 0;
     const consume = async (): Promise<number> => {
@@ -110,17 +110,17 @@ describe('failsafe mode from one member to three', () => {
       );
     await until('a has both', async () => (await slotsOf(a)).has('perm') && (await slotsOf(a)).has('deco'));
     await follows(await consume());
-    freezeStore();
-    await Promise.all([carries(a), carries(b)]);
+    freezeEtcd();
+    await Promise.all([reportsFailsafe(a), reportsFailsafe(b)]);
     await a.sql('insert into t values (2)');
     await has(b, 2);
     await follows(await consume());
     await until('the leader serves', async () => (await a.api('/primary')).status === 200);
     await cluster.etcd.heal();
-    await carries(a, false);
+    await reportsFailsafe(a, false);
   });
 
-  test('a third one that cascades is in /failsafe, and has what is written (F8)', async () => {
+  test('a cascading third member is listed in /failsafe and receives writes (F8)', async () => {
     c.start();
     await until('c streams from b', async () => (await upstreamOf(c)) === String(b.port), COPIED_MS);
     for (const member of cluster.members) await lists(member, ['a', 'b', 'c']);

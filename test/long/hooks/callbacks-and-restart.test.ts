@@ -1,4 +1,4 @@
-// One real cluster of two members, with callbacks and hooks that write down what they are told, through a member's life.
+// A real cluster of two members, with callbacks and hooks that record their arguments.
 import { chmod, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -12,9 +12,9 @@ const calledFile = (member: TestMember): string => join(member.dir, 'called');
 const called = async (member: TestMember): Promise<readonly string[]> =>
   (await readFile(calledFile(member), 'utf8').catch(() => '')).trim().split('\n').filter(Boolean);
 const callsTo = (member: TestMember, line: string): Promise<unknown> =>
-  until(`${member.name} was told ${line}`, async () => (await called(member)).includes(line), 60_000);
+  until(`${member.name} ran the callback ${line}`, async () => (await called(member)).includes(line), 60_000);
 
-/** Writes one line for each call, and hangs or fails where a file asks it to. */
+/** The scripts record each call, and hang or fail if a marker file exists. */
 async function prepareScripts(member: TestMember): Promise<void> {
   const { dir } = member;
   const scripts: Readonly<Record<string, string>> = {
@@ -68,8 +68,8 @@ afterAll(async () => {
   await cluster.stop();
 });
 
-describe('a member tells its callbacks', () => {
-  test('that it serves, once, and nothing of the bootstrap', async () => {
+describe('callbacks at startup', () => {
+  test('on_start runs once, and no callback runs for the bootstrap', async () => {
     await callsTo(leader, 'on_start primary batman');
     await callsTo(replica, 'on_start replica batman');
     expect((await called(leader)).filter((line) => line.startsWith('on_'))).toEqual(['on_start primary batman']);
@@ -77,7 +77,7 @@ describe('a member tells its callbacks', () => {
 });
 
 describe('a reload', () => {
-  test('through the REST API brings the changed file into force (A2)', async () => {
+  test('through the REST API applies the changed file (A2)', async () => {
     await changeFile(replica, (file) => ({ ...file, tags: { colour: 'blue' } }));
     const answer = await replica.api('/reload', { method: 'POST' });
     expect([answer.status, answer.text]).toEqual([202, 'reload scheduled']);
@@ -119,7 +119,7 @@ describe('a restart', () => {
     expect(stdout).toContain('max_connections: 100->110');
   });
 
-  test('scheduled for another role leaves the leader alone; for what is pending it restarts it and clears the flag (A4)', async () => {
+  test('is skipped if scheduled for another role, and clears pending_restart when it runs (A4)', async () => {
     const startedAt = async (): Promise<unknown> =>
       (await leader.sql('select pg_postmaster_start_time()::text as at'))[0]?.['at'];
     const before = await startedAt();
@@ -145,7 +145,7 @@ describe('a restart', () => {
     await cluster.synchronous();
     const restarted = async (): Promise<string | undefined> =>
       (await cluster.ctl('restart', 'batman', replica.name, '--force')).stdout.trim().split('\n').at(-1);
-    // It streams before its start is quite done, and is refused a restart until then.
+    // The replica streams before its start job has finished, and refuses a restart until then.
     let answer = await restarted();
     await until('its start is done', async () => {
       if (answer?.includes('starting PostgreSQL as standby already in progress') === true) answer = await restarted();
@@ -160,7 +160,7 @@ describe('a restart', () => {
 });
 
 describe('a change of roles', () => {
-  test('that is taken back while before_stop still runs does not happen', async () => {
+  test('is cancelled if it is flushed while before_stop runs', async () => {
     const startedAt = async () => (await leader.sql('select pg_postmaster_start_time()::text as at'))[0]?.['at'];
     const before = await startedAt();
     const stops = async () => (await called(leader)).filter((line) => line === 'before_stop').length;
@@ -172,7 +172,7 @@ describe('a change of roles', () => {
     await until('before_stop runs', async () => (await stops()) > stopsBefore);
     const { code, stdout } = await cluster.ctl('flush', 'batman', 'switchover', '--force');
     expect([code, stdout.trim()]).toEqual([0, 'Success: scheduled switchover deleted']);
-    await until('it is told', async () => (await leader.log()).includes('event=switchover.cancelled'));
+    await until('the change is visible', async () => (await leader.log()).includes('event=switchover.cancelled'));
     await rm(join(leader.dir, 'linger'));
     await leader.sql('create table after_all (n int)');
     expect(await startedAt()).toBe(before);
@@ -180,7 +180,7 @@ describe('a change of roles', () => {
     await cluster.synchronous();
   });
 
-  test('tells both sides, whatever before_stop says (B5, D5: callbacks)', async () => {
+  test('runs callbacks on both members even if before_stop fails (B5, D5: callbacks)', async () => {
     await cluster.streaming();
     await cluster.synchronous();
     const body = { leader: leader.name, candidate: replica.name };
@@ -194,13 +194,13 @@ describe('a change of roles', () => {
     await cluster.synchronous();
   });
 
-  test('follows a failed start, which tells that it leads no more (V3; known failure 32)', async () => {
+  test('follows a failed start, and runs on_role_change on the demoted leader (V3; known failure 32)', async () => {
     // The roles have changed: `replica` leads now.
     await writeFile(join(replica.dataDir, 'postgresql.auto.conf'), 'no_such_parameter = broken\n');
     await replica.killPostgres();
     await callsTo(replica, 'on_role_change demoted batman');
     expect(await cluster.primary(60_000, replica)).toBe(leader);
-    await until('it is told', async () => {
+    await until('the change is visible', async () => {
       return (await called(leader)).filter((line) => line === 'on_role_change primary batman').length === 1;
     });
     await writeFile(join(replica.dataDir, 'postgresql.auto.conf'), '');
@@ -208,7 +208,7 @@ describe('a change of roles', () => {
     await cluster.synchronous();
   });
 
-  test('pre_promote that refuses keeps a member from leading', async () => {
+  test('a failing pre_promote prevents the promotion', async () => {
     await writeFile(join(replica.dir, 'refuse'), '');
     leader.signal('SIGKILL');
     await leader.killPostgres();

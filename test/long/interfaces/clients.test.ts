@@ -1,4 +1,4 @@
-// Programs that were made for Patroni, and our own, on one real cluster.
+// Tools written for Patroni, and kornakctl, against one real cluster.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -26,22 +26,22 @@ beforeAll(async () => {
   // A busy machine must not fail over by itself meanwhile.
   cluster = await prepareCluster({ dcs: { synchronous_mode: true, kornak: { leader_ttl: 20 } } });
   cluster.startAll();
-  await whole();
+  await healthyLeader();
 });
 afterAll(() => {
   for (const child of children) child.kill('SIGKILL');
   return cluster.stop();
 });
 
-async function whole(): Promise<TestMember> {
+async function healthyLeader(): Promise<TestMember> {
   await cluster.streaming();
   await cluster.synchronous();
   return cluster.primary();
 }
 
 function started([program = '', ...args]: readonly string[]) {
-  const it = { child: spawn(program, args, { stdio: ['ignore', 'pipe', 'ignore'] }), said: '' };
-  it.child.stdout.on('data', (text) => (it.said += String(text)));
+  const it = { child: spawn(program, args, { stdio: ['ignore', 'pipe', 'ignore'] }), output: '' };
+  it.child.stdout.on('data', (text) => (it.output += String(text)));
   children.push(it.child);
   return it;
 }
@@ -52,9 +52,9 @@ async function written(name: string, text: string): Promise<string> {
 }
 
 const ctl = (...args: string[]) => [join(BIN, 'patronictl'), '-c', cluster.member('a').file, ...args];
-const said = async (...command: string[]) => (await ran(command, '', LOGIN)).stdout.trim();
-const portBehind = async (dsn: string) => Number(await said('psql', '-XAtc', 'show port', dsn));
-const etcdctl = (...args: string[]) => said('etcdctl', `--endpoints=${cluster.etcd.endpoints[0]}`, ...args);
+const output = async (...command: string[]) => (await ran(command, '', LOGIN)).stdout.trim();
+const portBehind = async (dsn: string) => Number(await output('psql', '-XAtc', 'show port', dsn));
+const etcdctl = (...args: string[]) => output('etcdctl', `--endpoints=${cluster.etcd.endpoints[0]}`, ...args);
 const key = (name: string) => etcdctl('get', '--print-value-only', `/service/demo/${name}`);
 const eventually = <T>(ask: () => T) => expect.poll(ask, { timeout: 60_000, interval: 300 });
 const ofAll = (sql: string) =>
@@ -87,24 +87,24 @@ withOthers('HAProxy, psql, Python and readers of the keys find the primary befor
       'standby',
     ]);
     expect(await portBehind(many)).toBe(port);
-    expect(await portBehind(await said(...ctl('dsn')))).toBe(port);
-    expect(await said('/usr/bin/python3', '-c', `import psycopg2; print(psycopg2.connect('${many}').info.port)`)).toBe(
-      String(port),
-    );
-    // vip-manager compares the bare value; templates of confd go on to the member and split its URLs.
+    expect(await portBehind(await output(...ctl('dsn')))).toBe(port);
+    expect(
+      await output('/usr/bin/python3', '-c', `import psycopg2; print(psycopg2.connect('${many}').info.port)`),
+    ).toBe(String(port));
+    // vip-manager compares the bare value. confd templates also read the member key and split its URLs.
     expect(await key('leader')).toBe(name);
     const { conn_url, api_url } = JSON.parse(await key(`members/${name}`)) as Record<string, string>;
     expect([conn_url, api_url].map((url) => url?.split('/')[2])).toEqual(
       [port, cluster.member(name).apiPort].map((it) => `127.0.0.1:${it}`),
     );
   };
-  const before = await whole();
+  const before = await healthyLeader();
   await allFind(before);
   const { stdout, stderr } = await ran(ctl('switchover', '--force'));
   expect(stdout, stdout + stderr + (await cluster.lastWords())).toContain('Successfully switched over');
-  const after = await whole();
+  const after = await healthyLeader();
   await allFind(after);
-  // Its agent was younger than a lease when the switchover was asked for.
+  // Its agent had been running for less than one lease when the switchover was requested.
   expect(await after.log()).not.toContain('the previous agent may have given a failsafe grant');
   proxy.child.kill();
 });
@@ -150,7 +150,7 @@ test.each([
   [['-c', 'select nothing'], /^[\d :-]+\tERROR, SQLSTATE: 42703$/],
   [['-U', 'nobody', '-c', 'select 1'], /password authentication failed for user "nobody"/],
   [['-c', 'select generate_series(1, 200000)'], /\n200000$/],
-])('query %j', async (args, text) => expect((await said(...ctl('query', ...args))).slice(-200)).toMatch(text));
+])('query %j', async (args, text) => expect((await output(...ctl('query', ...args))).slice(-200)).toMatch(text));
 
 test('query --password asks for it', async () => {
   const asked = await ran(
@@ -160,14 +160,14 @@ test('query --password asks for it', async () => {
   expect(asked).toEqual({ code: 0, stdout: 'n\n1\n', stderr: 'Password: ' });
 });
 
-test('a terminal is shown that a command is still at it', async () => {
+test('a slow command shows progress on a terminal', async () => {
   const command = `${ctl('query', '-c').join(' ')} 'select pg_sleep(3)'`;
   const { stdout } = await ran(['script', '-qec', command, '/dev/null'], '', { ...LOGIN, TERM: 'xterm' });
   expect(stdout).toMatch(/\[ *# *] \d+ s {2}waiting\r.\[Kpg_sleep/);
 });
 
-test('--json tells what came of a command, good or bad', async () => {
-  expect(JSON.parse(await said(...ctl('reload', 'demo', 'b', '--force', '--json')))).toMatchObject({
+test('--json reports both success and failure', async () => {
+  expect(JSON.parse(await output(...ctl('reload', 'demo', 'b', '--force', '--json')))).toMatchObject({
     ok: true,
     messages: [expect.stringContaining('Reload request received')],
     requests: [{ method: 'POST', status: 202, body: 'reload scheduled' }],
@@ -176,27 +176,27 @@ test('--json tells what came of a command, good or bad', async () => {
   expect([code, JSON.parse(stdout)]).toMatchObject([1, { ok: false, error: 'Cluster is not paused' }]);
 });
 
-test('events --follow tells who changed what, and no value', async () => {
+test('events --follow shows who changed which setting, but not the value', async () => {
   const events = started(ctl('events', '--follow', '-n', '1000'));
-  await eventually(() => events.said).toMatch(/cluster\.bootstrapped .*\(rule \w+/);
+  await eventually(() => events.output).toMatch(/cluster\.bootstrapped .*\(rule \w+/);
   await cluster.ctl('edit-config', '--force', '-s', 'mine.word=hush1');
   await patchConfig(cluster.member('b'), { mine: { word: 'hush2' } });
-  await eventually(() => events.said).toMatch(
+  await eventually(() => events.output).toMatch(
     /b +request\.answered +PATCH \/config mine\.word: 200 \(from=127\.0\.0\.1/,
   );
   events.child.kill();
-  expect(events.said.match(/edit-config mine\.word \(claims=kornakctl \(\S+@/g)).toHaveLength(1);
+  expect(events.output.match(/edit-config mine\.word \(claims=kornakctl \(\S+@/g)).toHaveLength(1);
   expect(await cluster.member('b').log()).toContain('PATCH /config mine.word: 200');
-  expect(events.said).not.toContain('hush');
+  expect(events.output).not.toContain('hush');
 });
 
-test('a rolling restart that was cut short goes on: everybody once, the leader by a switchover, nothing lost', async () => {
-  const leader = await whole();
+test('an interrupted rolling restart resumes, restarts each member once and loses no commit', async () => {
+  const leader = await healthyLeader();
   const writer = new CountingWriter(cluster);
   await writer.start();
   const before = await ofAll('pg_postmaster_start_time()');
   const first = started(ctl('restart', 'demo', '--rolling', '--force'));
-  const done = await until('one is restarted', () => /^(\w) \(standby\)/m.exec(first.said)?.[1], 90_000);
+  const done = await until('one is restarted', () => /^(\w) \(standby\)/m.exec(first.output)?.[1], 90_000);
   first.child.kill('SIGKILL');
   const { stdout, stderr } = await cluster.ctl('restart', 'demo', '--rolling', '--force');
   await writer.stop();
@@ -208,7 +208,9 @@ test('a rolling restart that was cut short goes on: everybody once, the leader b
 });
 
 test('one parameter raised and one lowered: standbys, the leader in place, standbys again', async () => {
-  await patchConfig(await whole(), { postgresql: { parameters: { max_connections: 90, max_wal_senders: 12 } } });
+  await patchConfig(await healthyLeader(), {
+    postgresql: { parameters: { max_connections: 90, max_wal_senders: 12 } },
+  });
   const { stdout, stderr } = await cluster.ctl('restart', 'demo', '--rolling', '--pending', '--force');
   expect([stderr, stdout.match(/(?<=^\w \()\w+/gm)?.join(' ')]).toEqual(['', 'standby standby leader standby standby']);
   expect(await ofAll("(current_setting('max_connections'), current_setting('max_wal_senders'))")).toEqual([
@@ -219,7 +221,7 @@ test('one parameter raised and one lowered: standbys, the leader in place, stand
 });
 
 withOthers('remove deletes the keys of that cluster and of no other', async () => {
-  const { name } = await whole();
+  const { name } = await healthyLeader();
   await etcdctl('put', '/service/demo2/x/initialize', '1');
   expect((await ran(ctl('remove', 'demo2'))).stderr).toContain('demo2 is a namespace that contains other clusters: x');
   await Promise.all(cluster.members.map((member) => member.freeze()));

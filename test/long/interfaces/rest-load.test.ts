@@ -13,7 +13,7 @@ shareRestMember((cluster) => (member = cluster.member('a')));
 const sent = (request: string) => exchanged(member.apiPort, request);
 const term = async () => [member.exitCode, await member.sql('select pg_postmaster_start_time()')];
 
-test('silent, slow and pipelining clients keep nobody from a health check, and cost no lease', async () => {
+test('silent, slow and pipelining clients neither block health checks nor cost the lease', async () => {
   const before = await term();
   const openings = ['', 'GET / HTTP/1.1\r\nX: ', 'GET /kornak/explain HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(1_500)];
   const sockets = Array.from({ length: 450 }, (_, at) => {
@@ -33,7 +33,7 @@ test('silent, slow and pipelining clients keep nobody from a health check, and c
   expect([[...checks], await term()]).toEqual([[200], before]);
 });
 
-test('10,000 random requests: refusals and reads, no secret, no restart, and nothing is left of them', async () => {
+test('10,000 random requests cause no write, leaked secret, restart or resource leak', async () => {
   const [before, held] = [await term(), await holdingOf(member)];
   const requests = randomRequests(10_000, 5);
   const statuses = new Set<number>();

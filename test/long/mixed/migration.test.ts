@@ -15,7 +15,7 @@ import { ran } from '../../support/ran.ts';
 const PATIENCE_MS = 90_000;
 const programs = new Map<string, AgentCommand>();
 
-async function whole(cluster: TestCluster): Promise<TestMember> {
+async function healthyLeader(cluster: TestCluster): Promise<TestMember> {
   const primary = await cluster.streaming(2, PATIENCE_MS);
   const running = async () => (await primary.api('/cluster')).text.match(/"state": "(running|streaming)"/g)?.length;
   await until('all say that they run', async () => (await running()) === 3, PATIENCE_MS);
@@ -27,26 +27,28 @@ async function replace(cluster: TestCluster, member: TestMember, program: AgentC
   expect(await member.exited(PATIENCE_MS)).toBe(0);
   programs.set(member.name, program);
   member.start();
-  await whole(cluster);
+  await healthyLeader(cluster);
 }
 
-/** The control program is that of the other side than the leader's. */
+/** Moves every member to `program`. `control` is the command-line client of the product being moved to. */
 async function migrate(cluster: TestCluster, program: AgentCommand, control: string): Promise<void> {
-  const leader = await whole(cluster);
+  const leader = await healthyLeader(cluster);
   const ctl = async (line: string): Promise<string> => {
     const { stdout, stderr } = await ran([control, '-c', leader.file, ...line.split(' ')]);
     return stdout + stderr;
   };
-  const heir = cluster.others(leader)[0]?.name;
-  expect(await ctl(`restart demo ${heir} --force`)).toContain(`Success: restart on member ${heir}`);
-  expect(await ctl(`reload demo ${heir} --force`)).toContain('Reload request received');
-  await whole(cluster);
+  const candidate = cluster.others(leader)[0]?.name;
+  expect(await ctl(`restart demo ${candidate} --force`)).toContain(`Success: restart on member ${candidate}`);
+  expect(await ctl(`reload demo ${candidate} --force`)).toContain('Reload request received');
+  await healthyLeader(cluster);
   for (const member of cluster.others(leader)) await replace(cluster, member, program);
   expect(JSON.parse(await ctl('list -f json'))).toContainEqual(
     expect.objectContaining({ Member: leader.name, Role: 'Leader' }),
   );
-  expect(await ctl(`switchover demo --candidate ${heir} --force`)).toContain(`Successfully switched over to "${heir}"`);
-  await whole(cluster);
+  expect(await ctl(`switchover demo --candidate ${candidate} --force`)).toContain(
+    `Successfully switched over to "${candidate}"`,
+  );
+  await healthyLeader(cluster);
   await replace(cluster, leader, program);
 }
 
@@ -62,7 +64,7 @@ test.skipIf(patroniMissing() !== undefined)(
     try {
       await Promise.all(cluster.members.map(fitForPatroni));
       cluster.startAll();
-      await whole(cluster);
+      await healthyLeader(cluster);
       await writer.start();
       await migrate(cluster, kornakCommand, 'kornakctl');
       await writer.acknowledges();

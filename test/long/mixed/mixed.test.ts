@@ -5,13 +5,13 @@ import { fitForPatroni, patroniCommand, patroniMissing } from '../../support/pat
 import { patchConfig, retag, syncKey } from '../../support/sync-cluster.ts';
 
 const missing = patroniMissing();
-const title = `one member of Patroni's among ours${missing === undefined ? '' : ` (skipped: ${missing})`}`;
-/** The lease of a leader of Patroni's, which takes no shorter one, and time for a busy machine. */
+const title = `one Patroni member in a Kornak cluster${missing === undefined ? '' : ` (skipped: ${missing})`}`;
+/** The shortest ttl that Patroni accepts. */
 const TTL_S = 20;
 const PATIENCE_MS = 120_000;
 const BATCH = 200;
 
-/** p1 is Patroni's. */
+/** p1 runs Patroni, and the other members run Kornak. */
 async function mixedCluster(members: readonly string[], isSync: boolean): Promise<TestCluster> {
   const cluster = await prepareCluster({
     members,
@@ -27,8 +27,8 @@ async function leads(member: TestMember): Promise<void> {
   await until(`${member.name} leads`, async () => (await member.api('/primary')).status === 200, PATIENCE_MS);
 }
 
-/** Ours makes the cluster; the others clone it. */
-async function standUp(cluster: TestCluster): Promise<void> {
+/** A Kornak member bootstraps the cluster, and the others clone it. */
+async function startCluster(cluster: TestCluster): Promise<void> {
   const k1 = cluster.member('k1');
   k1.start();
   await leads(k1);
@@ -40,10 +40,12 @@ async function allStream(cluster: TestCluster): Promise<void> {
   await cluster.streaming(cluster.members.length - 1, PATIENCE_MS);
 }
 
-/** It may neither lead nor be waited for. */
+/** Excludes the member from failover and from synchronous replication. */
 async function keepOut(member: TestMember): Promise<void> {
   await retag(member, { nofailover: true, nosync: true });
-  await until(`${member.name} tells its tags`, async () => (await member.api('/patroni')).text.includes('nofailover'));
+  await until(`${member.name} reports its tags`, async () =>
+    (await member.api('/patroni')).text.includes('nofailover'),
+  );
 }
 
 interface Handover {
@@ -52,7 +54,7 @@ interface Handover {
   readonly standby: TestMember;
 }
 
-/** The leader's node dies once `ready`; the standby leads, and the other two follow it in the end. */
+/** Kills the leader's node after `ready`, waits for the standby to take over, and then for the others to follow it. */
 async function handsOver({ cluster, leader, standby }: Handover, ready: () => Promise<unknown>): Promise<void> {
   await ready();
   await leader.killNode();
@@ -61,7 +63,7 @@ async function handsOver({ cluster, leader, standby }: Handover, ready: () => Pr
   await allStream(cluster);
 }
 
-/** /sync as the leader has it once nobody but the standby acknowledges. */
+/** Waits until /sync names this leader and only this standby. */
 async function isSynced({ cluster, leader, standby }: Handover): Promise<void> {
   await until(
     `/sync is ${leader.name}'s and names ${standby.name} alone`,
@@ -73,11 +75,11 @@ async function isSynced({ cluster, leader, standby }: Handover): Promise<void> {
   );
 }
 
-/** Patroni writes its key anew with another lease, and /history only with a promotion: ours must not wait for a newer one. */
+/** When ttl changes, Patroni rewrites the leader key but not /history. Kornak must not wait for a newer /history. */
 async function followsUnderNewKey(cluster: TestCluster, leader: TestMember, standby: TestMember): Promise<void> {
   await standby.killNode();
   await patchConfig(leader, { ttl: TTL_S + 1 });
-  await until('Patroni has written its key anew', async () => {
+  await until('Patroni has rewritten the leader key', async () => {
     const [key, history] = [await revisionOf(cluster, 'leader'), await revisionOf(cluster, 'history')];
     return history > 0 && key > history;
   });
@@ -100,7 +102,7 @@ async function allHave(cluster: TestCluster, rows: number): Promise<void> {
     });
 }
 
-/** With what the agents said last, where it goes wrong. */
+/** Adds the end of each agent's log to a failure. */
 async function reportedBy(cluster: TestCluster, work: (cluster: TestCluster) => Promise<void>): Promise<void> {
   try {
     await work(cluster);
@@ -118,7 +120,7 @@ describe.skipIf(missing !== undefined)(title, () => {
 
   async function synchronous(cluster: TestCluster): Promise<void> {
     const [k1, p1] = [cluster.member('k1'), cluster.member('p1')];
-    await standUp(cluster);
+    await startCluster(cluster);
     await keepOut(cluster.member('k2'));
     const writer = new CountingWriter(cluster);
     await writer.start();
@@ -138,7 +140,7 @@ describe.skipIf(missing !== undefined)(title, () => {
 
   async function asynchronous(cluster: TestCluster): Promise<void> {
     const [k1, p1] = [cluster.member('k1'), cluster.member('p1')];
-    await standUp(cluster);
+    await startCluster(cluster);
     await k1.sql('create table counted (n bigint primary key)');
     let rows = 0;
     const more = async (primary: TestMember): Promise<void> => {
@@ -152,7 +154,7 @@ describe.skipIf(missing !== undefined)(title, () => {
     await more(k1);
   }
 
-  test('ours dies and Patroni’s leads, Patroni’s dies and ours leads: synchronous under writes, asynchronous with all received, nothing is lost', async () => {
+  test('failover works in both directions between Kornak and Patroni, synchronous and asynchronous, without losing rows', async () => {
     const [first, second] = clusters;
     await Promise.all([reportedBy(first, synchronous), reportedBy(second, asynchronous)]);
   });

@@ -1,4 +1,4 @@
-// Maintenance mode on a real cluster: nothing happens by itself, people may do what they like, and a pause ends without surprises.
+// Maintenance mode in a real cluster: no automatic action, manual changes are tolerated, and resuming is safe.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CountingWriter } from '../../support/counting-writer.ts';
 import { decides } from '../../support/decisions.ts';
@@ -25,8 +25,8 @@ describe('a synchronous cluster of three', () => {
   };
   const pause = async () => {
     expect(await ctl('pause', SCOPE, '--wait')).toMatchObject({ code: 0 });
-    // Only the leader writes a mark, and only then does its guard stand down.
-    await until('the leader has stood its guard down', async () => {
+    // Only the leader writes a maintenance marker, and it disarms its guard afterwards.
+    await until('the leader has disarmed its guard', async () => {
       const { text } = await leader.api('/kornak/explain');
       return (await marks()).includes(leader.name) && !text.includes('guard_left_ms');
     });
@@ -36,18 +36,18 @@ describe('a synchronous cluster of three', () => {
     (await cluster.storeDump()).split('\n').filter((line) => line.includes(`/${SCOPE}/${folder}`));
   const marks = async () => (await keysBelow('kornak/unguarded/')).join('\n');
   const leaderKey = async () => (await keysBelow('leader ')).map((line) => line.split(' ')[1])[0];
-  const standing = async (member: TestMember) => ({
+  const serverState = async (member: TestMember) => ({
     pids: (await member.postgresPids()).length > 0,
     started: (await member.sql('select pg_postmaster_start_time()::text as at'))[0]?.['at'],
     names: (await member.sql('show synchronous_standby_names'))[0]?.['synchronous_standby_names'],
     timeline: (await member.sql('select timeline_id from pg_control_checkpoint()'))[0]?.['timeline_id'],
   });
   const guarded = async () => {
-    await until('no mark stands', async () => (await marks()) === '');
+    await until('no maintenance marker exists', async () => (await marks()) === '');
     await until('the guard is armed', async () => (await leader.api('/kornak/explain')).text.includes('guard_left_ms'));
   };
 
-  test('is paused: list, REST and member keys say so', async () => {
+  test('maintenance mode shows in list, the REST API and the member keys', async () => {
     await pause();
     expect((await ctl('list', SCOPE)).text).toContain(' Maintenance mode: on');
     expect(await ctl('pause', SCOPE)).toMatchObject({
@@ -60,7 +60,7 @@ describe('a synchronous cluster of three', () => {
     expect((await leader.api('/primary')).status).toBe(200);
   });
 
-  test('A5: a replica that was stopped stays down, and comes back by hand (known failures 11, 51)', async () => {
+  test('A5: a stopped replica stays down until it is started manually (known failures 11, 51)', async () => {
     const [replica] = cluster.others(leader);
     if (replica === undefined) throw new Error('no replica');
     await pgCtl(replica, 'stop');
@@ -79,17 +79,17 @@ describe('a synchronous cluster of three', () => {
     expect(await cluster.streaming()).toBe(leader);
   });
 
-  test('A5: a replica is copied anew from the leader, and a leader that is restarted stays the leader', async () => {
+  test('A5: a replica can be reinitialized from the leader, and a restarted leader stays the leader', async () => {
     const [replica] = cluster.others(leader);
     const reinit = await ctl('reinit', SCOPE, replica?.name ?? '', '--from-leader', '--force', '--wait');
     expect(reinit).toMatchObject({ code: 0 });
     expect(reinit.text).toContain(`Success: reinitialize for member ${replica?.name}`);
     expect(await replica?.log()).toContain(`created the replica from ${leader.name}`);
     await cluster.streaming();
-    const before = await standing(leader);
+    const before = await serverState(leader);
     const restart = await ctl('restart', SCOPE, leader.name, '--force');
     expect(restart.text).toContain(`Success: restart on member ${leader.name}`);
-    const after = await standing(leader);
+    const after = await serverState(leader);
     expect(after.started).not.toBe(before.started);
     expect(after.timeline).toBe(before.timeline);
     expect(await cluster.streaming()).toBe(leader);
@@ -98,37 +98,37 @@ describe('a synchronous cluster of three', () => {
 
   test('an agent that is restarted leaves PostgreSQL and its synchronous standbys alone (known failure 47)', async () => {
     await cluster.synchronous();
-    const before = await standing(leader);
+    const before = await serverState(leader);
     leader.signal('SIGTERM');
     expect(await leader.exited()).toBe(0);
-    expect(await standing(leader)).toEqual(before);
+    expect(await serverState(leader)).toEqual(before);
     leader.start();
     await decides(leader, 'P90');
     expect(await leaderKey()).toBe(leader.name);
-    expect(await standing(leader)).toEqual(before);
+    expect(await serverState(leader)).toEqual(before);
     expect(before.names).not.toBe('');
   });
 
-  test('a store that is silent changes nothing, and neither does an agent that starts meanwhile (known failure 84)', async () => {
-    const before = await standing(leader);
+  test('an etcd outage changes nothing, even if the agent restarts during it (known failure 84)', async () => {
+    const before = await serverState(leader);
     await cluster.etcd.members[0]?.kill();
-    // The lease is over by then, and nothing has followed from that.
+    // By then the lease has expired, without any effect.
     await decides(leader, 'Y50');
-    expect(await standing(leader)).toEqual(before);
+    expect(await serverState(leader)).toEqual(before);
     await leader.killAgent();
     leader.start();
     await until('the new agent waits', async () => (await leader.log()).includes('waiting on etcd'));
-    expect(await standing(leader)).toEqual(before);
+    expect(await serverState(leader)).toEqual(before);
     await cluster.etcd.heal();
     await decides(leader, 'P90');
     expect(await leaderKey()).toBe(leader.name);
-    expect(await standing(leader)).toEqual(before);
+    expect(await serverState(leader)).toEqual(before);
   });
 
-  test('/config that is deleted ends no pause (known failure 84)', async () => {
+  test('deleting /config does not end maintenance mode (known failure 84)', async () => {
     const key = Buffer.from((await keysBelow('config '))[0]?.split(' ')[0] ?? '').toString('base64');
     await fetch(`${cluster.etcd.endpoints[0]}/v3/kv/deleterange`, { method: 'POST', body: JSON.stringify({ key }) });
-    await until('/config is told again', async () => (await keysBelow('config '))[0]?.includes('"pause":true'));
+    await until('/config is restored', async () => (await keysBelow('config '))[0]?.includes('"pause":true'));
     expect(await marks()).toContain(leader.name);
   });
 
@@ -160,14 +160,14 @@ describe('a synchronous cluster of three', () => {
   });
 
   test('is resumed under the same leader, guarded again, without a restart', async () => {
-    const before = await standing(leader);
+    const before = await serverState(leader);
     await resume();
     await guarded();
-    expect(await standing(leader)).toEqual(before);
+    expect(await serverState(leader)).toEqual(before);
     expect((await ctl('resume', SCOPE)).text).toMatch(/^Error: Cluster is not paused\n/);
   });
 
-  test('B5: a leader that was stopped in pause gives the key up, and a synchronous standby leads after the pause', async () => {
+  test('B5: a leader stopped in maintenance mode releases the lock, and a synchronous standby takes over after resume', async () => {
     await cluster.synchronous();
     const writer = new CountingWriter(cluster);
     await writer.start();
@@ -178,14 +178,14 @@ describe('a synchronous cluster of three', () => {
     await pgCtl(before, 'stop');
     await until('the key is gone', async () => (await leaderKey()) === undefined);
     for (const other of cluster.others(before)) await decides(other, 'Y80');
-    await until('no mark stands', async () => (await marks()) === '');
+    await until('no maintenance marker exists', async () => (await marks()) === '');
     await resume();
     leader = await cluster.streaming();
     await guarded();
     expect(await writer.lost()).toEqual([]);
   });
 
-  test('people promote a standby while nobody leads: it takes the key, and the others follow it', async () => {
+  test('a manually promoted standby acquires the free leader lock, and the others follow it', async () => {
     await pause();
     const before = leader;
     const [next] = cluster.others(before);
@@ -214,7 +214,7 @@ describe('a synchronous cluster of three', () => {
     await cluster.synchronous();
   });
 
-  test('nobody leads beside a PostgreSQL that a pause left unguarded, while it can commit without its standbys', async () => {
+  test('no member is promoted while an unguarded primary can commit without its standbys', async () => {
     await pause();
     const before = leader;
     await before.killAgent();
@@ -235,6 +235,6 @@ describe('a synchronous cluster of three', () => {
     expect(leader).toBe(candidate);
     before.start();
     expect(await cluster.streaming()).toBe(leader);
-    await until('no mark stands', async () => (await marks()) === '');
+    await until('no maintenance marker exists', async () => (await marks()) === '');
   });
 });

@@ -1,4 +1,4 @@
-// Who may lead by its tags, and what people may ask for.
+// Failover tags, and manual switchovers and failovers.
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TcpProxy } from '../../../src/lab/network/tcp-proxy.ts';
@@ -16,17 +16,17 @@ async function redirect({ file }: TestMember, from: string, to: string): Promise
 
 describe('priorities and requests', () => {
   let cluster: TestCluster;
-  /** To the store, of this member only. */
-  let wayOfB: TcpProxy;
+  /** A proxy between b and etcd. */
+  let etcdProxyOfB: TcpProxy;
   beforeAll(async () => {
     cluster = await prepareCluster({ more: (name) => ({ tags: TAGS[name] ?? {} }) });
-    wayOfB = await TcpProxy.to(Number(etcdOf(cluster).split(':')[1]));
-    await redirect(cluster.member('b'), etcdOf(cluster), `127.0.0.1:${wayOfB.port}`);
+    etcdProxyOfB = await TcpProxy.to(Number(etcdOf(cluster).split(':')[1]));
+    await redirect(cluster.member('b'), etcdOf(cluster), `127.0.0.1:${etcdProxyOfB.port}`);
     cluster.member('a').start();
   }, 60_000);
   afterAll(async () => {
     await cluster.stop();
-    wayOfB.close();
+    etcdProxyOfB.close();
   });
 
   const logOf = async (member: TestMember, text: string): Promise<true> =>
@@ -36,10 +36,10 @@ describe('priorities and requests', () => {
       30_000,
     ).then(() => true as const);
 
-  test('a leader alone has nobody to hand over to (A1)', async () => {
+  test('a single member has no switchover candidate (A1)', async () => {
     const a = cluster.member('a');
     await cluster.primary(60_000);
-    // /primary is good a moment earlier, while the start has yet to end.
+    // /primary returns 200 slightly before the start job has finished.
     await until(
       'the agent says so',
       async () => (await a.api('/health')).status === 200 && (await a.api('/primary')).status === 200,
@@ -60,15 +60,15 @@ describe('priorities and requests', () => {
     expect(stderr).toContain('No candidates found to switchover to');
   }, 90_000);
 
-  test('of equals the higher priority wins, and the loser says why (R2)', async () => {
+  test('at equal WAL positions the higher priority wins, and the loser logs why (R2)', async () => {
     for (const member of cluster.others(cluster.member('a'))) member.start();
     await cluster.streaming();
-    const told = await until('b ranks first', async () => {
+    const result = await until('b ranks first', async () => {
       const { stdout } = await cluster.ctl('explain', '--candidates', cluster.scope, '--json');
       const { candidates } = JSON.parse(stdout) as { candidates: { name: string; rank: number | null }[] };
       return candidates[0]?.name === 'b' && candidates[1]?.rank === 2 ? candidates : undefined;
     });
-    expect(told.map(({ name }) => name)).toEqual(['b', 'c']);
+    expect(result.map(({ name }) => name)).toEqual(['b', 'c']);
     await cluster.member('a').killNode();
     expect((await cluster.primary(60_000)).name).toBe('b');
     expect(
@@ -80,7 +80,7 @@ describe('priorities and requests', () => {
     ).toBe(true);
   }, 120_000);
 
-  test('a priority of 0 never leads, and is refused by name (R1, R3)', async () => {
+  test('a nofailover member is never promoted, even when named as the candidate (R1, R3)', async () => {
     const a = cluster.member('a');
     const file = JSON.parse(await readFile(a.file, 'utf8')) as Record<string, unknown>;
     await writeFile(a.file, JSON.stringify({ ...file, tags: { nofailover: true, failover_priority: 1 } }));
@@ -102,19 +102,19 @@ describe('priorities and requests', () => {
     await cluster.streaming();
   }, 150_000);
 
-  test('a failover goes to whom it names, also by request over a leader that lives', async () => {
+  test('a manual failover promotes the named candidate while the leader is running', async () => {
     const { code, stdout } = await cluster.ctl('failover', cluster.scope, '--candidate', 'b', '--force');
     expect(code).toBe(0);
     expect(stdout).toContain('Successfully failed over to "b"');
     expect((await cluster.streaming()).name).toBe('b');
   }, 90_000);
 
-  test('a scheduled switchover is taken back, another is done near its time (A7)', async () => {
+  test('a scheduled switchover can be cancelled, and otherwise runs on time (A7)', async () => {
     const b = cluster.member('b');
     const scheduledAt = (inMs: number): string => new Date(Date.now() + inMs).toISOString();
     const post = (inMs: number) =>
       b.api('/switchover', { method: 'POST', body: { leader: 'b', candidate: 'c', scheduled_at: scheduledAt(inMs) } });
-    // A request made before c has caught up with the last test is refused, and rightly.
+    // The request is refused until c has caught up after the previous test.
     const taken = await until('it is taken', async () => {
       const answer = await post(3_600_000);
       return answer.status === 412 ? undefined : answer;
@@ -132,7 +132,7 @@ describe('priorities and requests', () => {
     expect((await cluster.streaming()).name).toBe('c');
   }, 120_000);
 
-  test('nofailover: false prevails over a priority of 0, and is told of (R3)', async () => {
+  test('nofailover: false overrides a priority of 0, with a warning (R3)', async () => {
     const a = cluster.member('a');
     await retag(a, { nofailover: false, failover_priority: 0 });
     await logOf(
@@ -146,13 +146,13 @@ describe('priorities and requests', () => {
     expect((await cluster.streaming()).name).toBe('a');
   }, 90_000);
 
-  test('a candidate that dies between the release and its own take-over: another one leads, and nothing is lost', async () => {
+  test('if the candidate dies after the lock is released, another member takes over without data loss', async () => {
     const [a, b] = [cluster.member('a'), cluster.member('b')];
     const writer = new CountingWriter(cluster);
     await writer.start();
     // It streams and answers, but does not see that the key is free.
-    const way = `127.0.0.1:${wayOfB.port}`;
-    wayOfB.close();
+    const way = `127.0.0.1:${etcdProxyOfB.port}`;
+    etcdProxyOfB.close();
     const asked = a.api('/switchover', { method: 'POST', body: { leader: 'a', candidate: 'b' } });
     asked.catch(() => undefined);
     await logOf(a, 'a is releasing the leader lock: b has received all WAL');
@@ -167,7 +167,7 @@ describe('priorities and requests', () => {
     expect((await cluster.streaming()).name).toBe('c');
   }, 150_000);
 
-  test('while WAL still arrives from a leader whose key is gone, candidates hold back, and then lead (W6, W8)', async () => {
+  test('candidates back off while WAL still arrives from a leader without the lock, and then take over (W6, W8)', async () => {
     const c = cluster.member('c');
     const body = { loop_wait: 3, retry_timeout: 8, primary_race_backoff: 6 };
     const taken = await c.api('/config', { method: 'PATCH', body });
@@ -176,7 +176,7 @@ describe('priorities and requests', () => {
       const known = await Promise.all(cluster.members.map(async (member) => (await member.api('/config')).json));
       return known.every((config) => config['primary_race_backoff'] === 6);
     });
-    await until('all go by it', async () => {
+    await until('all members apply it', async () => {
       const all = await Promise.all(cluster.members.map(async (member) => (await member.api('/kornak/explain')).json));
       const timers = all.map((json) => json['timers'] as Record<string, unknown> | undefined);
       return timers.every((each) => each?.['loop_wait_ms'] === 3_000 && each['retry_timeout_ms'] === 8_000);
@@ -188,7 +188,7 @@ describe('priorities and requests', () => {
     const writing = client.query(`
       do $$ begin for n in 1..3000 loop insert into shipped values (n); commit; perform pg_sleep(0.01); end loop; end $$`);
     writing.catch(() => undefined);
-    // Its guard would end PostgreSQL: without it the case is that of a machine that stands still by parts.
+    // Freeze the guard too, or it would kill PostgreSQL. This simulates a partly stalled machine.
     const guard = await c.guardPid();
     for (const pid of [c.agentPid, guard ?? 0]) process.kill(pid, 'SIGSTOP');
     try {

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { prepareCluster, until } from '../../support/kornak-cluster.ts';
 
-test('a switchover whose checkpoint takes longer than an answer of the candidate is kept is done', async () => {
+test("a switchover completes even if its checkpoint outlasts the candidate's cached status", async () => {
   const cluster = await prepareCluster({ members: ['a', 'b'] });
   onTestFinished(() => cluster.stop());
   cluster.startAll();

@@ -1,4 +1,4 @@
-// Power comes back in the worst order. Whoever is behind must not lead before those who have more.
+// Members restart in the worst order. A member that is behind must not be promoted before those with more WAL return.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CountingWriter } from '../../support/counting-writer.ts';
 import { decides } from '../../support/decisions.ts';
@@ -14,8 +14,8 @@ describe('after a total outage', () => {
   }, 120_000);
   afterAll(() => cluster.stop());
 
-  /** A copy that is being made streams, too: only members that say that they serve are whole. */
-  async function whole(): Promise<TestMember> {
+  /** A base backup also streams, so wait until every replica passes its health check. */
+  async function healthyLeader(): Promise<TestMember> {
     const leader = await cluster.streaming();
     for (const member of cluster.others(leader))
       await until(`${member.name} serves`, async () => (await member.api('/replica')).status === 200, 60_000);
@@ -33,8 +33,8 @@ describe('after a total outage', () => {
     await Promise.all(cluster.members.map((member) => member.killNode()));
   }
 
-  test('without synchronous replication, members wait for who led last, say so, and lose nothing', async () => {
-    const last = await whole();
+  test('without synchronous replication, members wait for the last leader, report that, and lose nothing', async () => {
+    const last = await healthyLeader();
     const [better, worst] = cluster.others(last);
     if (better === undefined || worst === undefined) throw new Error('three members are needed');
     const writer = await written();
@@ -54,14 +54,14 @@ describe('after a total outage', () => {
       fallback: { name: better.name },
     });
     last.start();
-    // Whoever has as much as the last leader may lead as well.
-    expect(await whole()).not.toBe(worst);
+    // A replica with as much WAL as the last leader may also win.
+    expect(await healthyLeader()).not.toBe(worst);
     expect(await worst.log()).toMatch(/Wal position of \w+ is ahead of my wal position/);
     expect(await writer.lost()).toEqual([]);
   }, 150_000);
 
-  test('with synchronous replication the pledges decide, though the last leader stays away', async () => {
-    const last = await whole();
+  test('with synchronous replication, a voter takes over without the last leader', async () => {
+    const last = await healthyLeader();
     await last.api('/config', { method: 'PATCH', body: { synchronous_mode: true } });
     await cluster.synchronous();
     const { json } = await last.api('/cluster');
@@ -82,7 +82,7 @@ describe('after a total outage', () => {
     expect(await cluster.primary(60_000)).toBe(voter);
     expect(await writer.lost()).toEqual([]);
     last.start();
-    await whole();
+    await healthyLeader();
     expect(await writer.lost()).toEqual([]);
   }, 180_000);
 });

@@ -1,4 +1,4 @@
-// Logical slots that PostgreSQL 17 keeps in step by itself: scenarios I2 and I3 of the contract.
+// Logical slots that PostgreSQL 17 synchronizes itself: scenarios I2 and I3 in test/tables/scenarios.md.
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PASSWORDS, prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
@@ -19,21 +19,21 @@ describe.skipIf(binDir === undefined)(title, () => {
   });
   afterAll(() => cluster.stop());
 
-  /** A copy lasts only once the slot of the primary has been read up to where the standby is. */
+  /** A copy becomes persistent only after the primary's slot has been consumed up to the standby's position. */
   async function isSyncedTo(primary: TestMember): Promise<void> {
     const [standby] = cluster.others(primary);
     const synced = "select from pg_replication_slots where slot_name = 'feed' and synced and not temporary";
     const isThere = async (): Promise<boolean> => {
       await primary.sql('select pg_log_standby_snapshot()');
       await primary.sql("select from pg_logical_slot_get_changes('feed', null, null)");
-      // Whoever copies sleeps for up to half a minute, or until a reload.
+      // The slot sync worker sleeps for up to 30 s, or until a reload.
       await standby?.sql('select pg_reload_conf()');
       return (await standby?.sql(synced))?.length === 1;
     };
     await until('the standby has its copy', isThere, 60_000);
   }
 
-  test('I2: one that no configuration names outlasts a restart, while an ordinary one is dropped', async () => {
+  test('I2: an unconfigured failover slot survives a restart, while an ordinary slot is dropped', async () => {
     const primary = await cluster.streaming();
     await primary.sql("select pg_create_logical_replication_slot('feed', 'test_decoding', failover => true)");
     expect((await primary.api('/restart', { method: 'POST', body: {} })).status).toBe(200);
@@ -42,7 +42,7 @@ describe.skipIf(binDir === undefined)(title, () => {
     expect((await slotsOf(primary)).has('feed')).toBe(true);
   });
 
-  test('I3: after a switchover the new leader has it, and the old one a copy in place of its own', async () => {
+  test('I3: after a switchover the new leader has the slot, and the old leader has a synchronized copy', async () => {
     const first = await cluster.streaming();
     await isSyncedTo(first);
     expect((await first.api('/switchover', { method: 'POST', body: { leader: first.name } })).status).toBe(200);

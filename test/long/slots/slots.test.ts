@@ -47,13 +47,13 @@ describe('slots and tags', () => {
     return JSON.parse(line?.slice(line.indexOf('{')) ?? '{}') as never;
   };
 
-  /** What the consumer of deco does; tells how far it is. */
+  /** Consumes the slot `deco` and returns its position. */
   const consumed = async (): Promise<number> => {
     await n0.sql("select count(*) from pg_logical_slot_get_changes('deco', null, null)");
     await n0.sql('checkpoint');
     return (await slotsOf(n0)).get('deco')?.at ?? Number.POSITIVE_INFINITY;
   };
-  /** A copy that lacks the beginning of its WAL is copied anew, with growing pauses, once the consumer has moved on. */
+  /** A copy that lacks its oldest WAL is copied again, with backoff, after the consumer has advanced. */
   const healthy = async (): Promise<void> => {
     const reached = await consumed();
     for (const member of [n1, n3]) {
@@ -103,13 +103,13 @@ describe('slots and tags', () => {
   test('replicatefrom streams from its upstream through its own slot there (C1)', async () => {
     await until('n3 streams from n1', async () => (await upstreamOf(n3)) === String(n1.port), 90_000);
     await until(
-      'n3 is told as streaming',
+      'n3 reports streaming',
       async () => (await n3.api('/patroni')).json['replication_state'] === 'streaming',
     );
     await until('its slot there is in use', async () => (await slotsOf(n1)).get('n3')?.isActive === true);
   });
 
-  test('each member keeps the slots of all others and the permanent ones, but who never leads (P1, P2, P3)', async () => {
+  test("every member that can be promoted keeps the other members' slots and the permanent slots (P1, P2, P3)", async () => {
     await keeps(n0, ['n1', 'n2', 'n3', 'perm']);
     await keeps(n1, ['n0', 'n2', 'n3', 'perm']);
     await keeps(n3, ['n0', 'n1', 'n2', 'perm']);
@@ -122,7 +122,7 @@ describe('slots and tags', () => {
 
   test('a permanent slot named like a member is that member’s slot (P4)', async () => {
     await n0.api('/config', { method: 'PATCH', body: { slots: { n3: {}, perm: {}, deco: DECO } } });
-    await until('it is no retained one', async () => {
+    await until('n3 is not in retain_slots', async () => {
       const { retain_slots: retained } = await status();
       return retained.includes('n2') && !retained.includes('n3');
     });
@@ -131,13 +131,13 @@ describe('slots and tags', () => {
     await keeps(n2, []);
   });
 
-  test('/status tells of all slots, and retains those of members (P6, P7)', async () => {
-    const told = await status();
-    expect(Object.keys(told.slots).toSorted()).toEqual(['deco', 'n0', 'n1', 'n2', 'n3', 'perm']);
-    expect(told.retain_slots).toEqual(['n0', 'n1', 'n2']);
+  test('/status lists all slots and retains the member slots (P6, P7)', async () => {
+    const published = await status();
+    expect(Object.keys(published.slots).toSorted()).toEqual(['deco', 'n0', 'n1', 'n2', 'n3', 'perm']);
+    expect(published.retain_slots).toEqual(['n0', 'n1', 'n2']);
   });
 
-  test('positions follow on replicas, never beyond what is replayed (P5) (known failure 23) (known failure 59)', async () => {
+  test('slots advance on replicas, but never beyond the replay position (P5) (known failure 23) (known failure 59)', async () => {
     await n0.sql('create table t as select generate_series(1, 10000) as n');
     await healthy();
     const reached = await consumed();
@@ -153,13 +153,13 @@ describe('slots and tags', () => {
     }
   }, 120_000);
 
-  test('a slot that keeps no WAL is made anew (known failure 17)', async () => {
+  test('a slot that reserves no WAL is re-created (known failure 17)', async () => {
     await n0.sql("select pg_drop_replication_slot('perm')");
     await n0.sql("select pg_create_physical_replication_slot('perm')").catch(() => undefined);
     await until('perm keeps WAL', async () => typeof (await slotsOf(n0)).get('perm')?.at === 'number');
   });
 
-  test('a slot that is defined otherwise is made as it should be, and standbys are not restarted again and again (known failure 65) (known failure 38)', async () => {
+  test('a slot with the wrong definition is re-created without restarting standbys (known failure 65) (known failure 38)', async () => {
     const startedAt = async () => (await n1.sql('select pg_postmaster_start_time()::text as at'))[0]?.['at'];
     const before = await startedAt();
     await n0.sql("select pg_drop_replication_slot('deco')");
@@ -170,7 +170,7 @@ describe('slots and tags', () => {
     expect(await startedAt()).toBe(before);
   });
 
-  test('slots keep in step while the store is silent, the one of who cascades too (F9, F11) (known failure 37)', async () => {
+  test('slots advance during an etcd outage, including that of a cascading replica (F9, F11) (known failure 37)', async () => {
     await n0.api('/config', { method: 'PATCH', body: { failsafe_mode: true } });
     await until('/failsafe names all', async () => {
       const { json } = await n0.api('/failsafe');
@@ -183,7 +183,7 @@ describe('slots and tags', () => {
     });
     for (const member of cluster.etcd.members) member.freeze();
     try {
-      await until('the members carry the lead', async () => {
+      await until('failsafe mode is active', async () => {
         const { json } = await n0.api('/patroni');
         return json['failsafe_mode_is_active'] === true;
       });
@@ -195,21 +195,18 @@ describe('slots and tags', () => {
     } finally {
       await cluster.etcd.heal();
     }
-    await until(
-      'the store answers again',
-      async () => (await n0.api('/patroni')).json['failsafe_mode_is_active'] !== true,
-    );
+    await until('etcd responds again', async () => (await n0.api('/patroni')).json['failsafe_mode_is_active'] !== true);
     await n0.api('/config', { method: 'PATCH', body: { failsafe_mode: false } });
   }, 180_000);
 
-  test('slots that nobody needs go; those that are to be ignored stay, through a change of roles and back (I1) (known failure 68)', async () => {
+  test('unneeded slots are dropped, and ignored slots survive role changes (I1) (known failure 68)', async () => {
     for (const { name } of MATCHERS)
       await n0.sql(`select pg_create_logical_replication_slot('${name}', 'test_decoding')`);
     await n0.sql("select pg_create_physical_replication_slot('stray', true)");
     const ignored = MATCHERS.map(({ name }) => name);
     await keeps(n0, ['deco', 'n1', 'n2', 'n3', 'perm', ...ignored]);
     await until('n1 streams', async () => (await upstreamOf(n1)) === String(n0.port));
-    // What archives slowly holds up no switchover (known failure 68).
+    // A slow archiver must not delay the switchover (known failure 68).
     await writeFile(join(archive, 'slow'), '');
     const { code, stderr, stdout } = await cluster.ctl(
       'switchover',
@@ -230,23 +227,23 @@ describe('slots and tags', () => {
     for (const name of ignored) await n0.sql(`select pg_drop_replication_slot('${name}')`);
   }, 240_000);
 
-  test('after a failover nothing is missing, the failed leader’s slot neither (P8) (known failure 29) (known failure 34)', async () => {
+  test("no slot is missing after a failover, including the failed leader's (P8) (known failure 29) (known failure 34)", async () => {
     await n1.killNode();
     const survivor = await cluster.primary(90_000, n1);
     const others = cluster.members.filter((member) => member !== survivor && member !== n2).map(({ name }) => name);
     await keeps(survivor, ['deco', 'perm', 'n2', ...others], 90_000);
-    await until('n3 streams from who leads', async () => {
+    await until('the standby streams from the new leader', async () => {
       const standby = survivor === n3 ? n0 : n3;
       return (await upstreamOf(standby)) === String(survivor.port);
     });
-    // A standby that is started again to get a logical slot is away for a moment.
-    await until('nobody who is away holds back vacuum', async () =>
+    // A standby that restarts to get a logical slot is briefly disconnected.
+    await until('no inactive slot holds back vacuum', async () =>
       [...(await slotsOf(survivor)).values()].every(({ isActive, hasXmin }) => isActive || !hasXmin),
     );
     expect((await status()).retain_slots).toContain('n1');
   }, 240_000);
 
-  test('a node that returns keeps a slot for the leader that holds back nothing (P9) (known failure 34)', async () => {
+  test('a returning member keeps a slot for the leader, without an xmin (P9) (known failure 34)', async () => {
     const leader = await cluster.primary();
     n1.start();
     await until('n1 streams', async () => (await upstreamOf(n1)) === String(leader.port), 90_000);
@@ -265,9 +262,9 @@ describe('slots and tags', () => {
     await leader.sql('create table archived as select 1 as n');
     await leader.sql('select pg_switch_wal()');
     await until('what was archived arrives', async () => (await n2.sql('select n from archived')).length === 1, 60_000);
-    await until('nobody is told of a slot of n2', async () => {
-      const told = await status();
-      return !Object.hasOwn(told.slots, 'n2') && !told.retain_slots.includes('n2');
+    await until('/status has no slot for n2', async () => {
+      const published = await status();
+      return !Object.hasOwn(published.slots, 'n2') && !published.retain_slots.includes('n2');
     });
     expect(await namesOf(leader)).not.toContain('n2');
     const slots = await slotsOf(n2);

@@ -13,14 +13,14 @@ export class SoakLedger {
     this.#file = resolve(FOLDER, name);
   }
 
-  /** With the moment, the commit and the hash of `src/`. */
+  /** Adds the time, the commit and the hash of `src/`. */
   append(row: Readonly<Record<string, unknown>>): void {
     const entry = { at: new Date().toISOString(), ...this.#source, ...row };
     mkdirSync(FOLDER, { recursive: true });
     appendFileSync(this.#file, `${JSON.stringify(entry)}\n`);
   }
 
-  /** That no row has. */
+  /** A seed that is not in the ledger yet. */
   nextSeed(): number {
     if (!existsSync(this.#file)) return 1;
     const lines = readFileSync(this.#file, 'utf8')

@@ -1,4 +1,4 @@
-// Two real clusters: `near` follows `far`, then leads, and `far` follows it (the contract's scenarios D1 and D3 to D8).
+// Two real clusters: `near` follows `far`, and then they swap roles (scenarios D1 and D3 to D8).
 import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { prepareCluster, type TestCluster, type TestMember, until } from '../../
 
 let far: TestCluster;
 let near: TestCluster;
-/** Of `far`: who leads when `near` is made, to the end. */
+/** The leader of `far` from the creation of `near` onwards. */
 let source: TestMember;
 let archive: string;
 
@@ -25,7 +25,7 @@ async function withCallbacks(member: TestMember): Promise<void> {
   await writeFile(member.file, JSON.stringify(changed), { mode: 0o600 });
 }
 
-/** The member that the store shows with this role, running. */
+/** Waits for a running member with this role. */
 async function withRole(cluster: TestCluster, role: string, withinMs = 30_000): Promise<TestMember> {
   return await until(
     `${cluster.scope} has a ${role}`,
@@ -80,7 +80,7 @@ beforeAll(async () => {
     archive_mode: 'on',
     archive_command: `test -e ${dir}/%f || cp %p ${dir}/%f`,
   });
-  // Wherever the first cluster lies, both reach the archive.
+  // Both clusters use the same archive.
   archive = await mkdtemp(join(tmpdir(), 'kornak-archive-'));
   await chmod(archive, 0o777);
   const slots = {
@@ -102,13 +102,13 @@ afterAll(async () => {
 });
 
 describe('the cluster that is followed', () => {
-  test('D1: shows replication_state=streaming by REST and in the store, and has its permanent slots', async () => {
+  test('D1: shows replication_state=streaming in the REST API and etcd, and has its permanent slots', async () => {
     const [replica] = far.others(source);
     await until(
       'streaming by REST',
       async () => (await replica?.api('/patroni'))?.json['replication_state'] === 'streaming',
     );
-    await until('streaming in the store', async () => /"replication_state":"streaming"/.test(await far.storeDump()));
+    await until('streaming in etcd', async () => /"replication_state":"streaming"/.test(await far.storeDump()));
     await until('its slots', async () => {
       const rows = await source.sql('select slot_name from pg_replication_slots order by 1');
       return (
@@ -120,14 +120,14 @@ describe('the cluster that is followed', () => {
     });
   });
 
-  test('D3: another member takes over from the one that goes', async () => {
+  test('D3: another member takes over when the leader stops', async () => {
     const before = source;
-    // Whom /failsafe does not name yet may not lead.
+    // A member that is not yet in /failsafe cannot be promoted.
     await until('/failsafe names both', async () => {
       const lines = (await far.storeDump()).split('\n').filter((line) => line.includes('/failsafe '));
       return lines.some((line) => line.includes('"f1"') && line.includes('"f2"'));
     });
-    // Its PostgreSQL is restarted for the copy of the logical slot, and whoever does not stream then lacks the end.
+    // The replica restarts to copy the logical slot, and would miss the last WAL if the leader stopped meanwhile.
     const other = far.members.find((member) => member !== before);
     await until('the other has the logical slot', async () => {
       const rows = await other?.sql("select 1 from pg_replication_slots where slot_name = 'decoded'").catch(() => []);
@@ -145,7 +145,7 @@ describe('the cluster that is followed', () => {
 });
 
 describe('a standby cluster', () => {
-  test('D4: is copied from the other, follows it by its slot, and leads nobody as a primary', async () => {
+  test('D4: is cloned from the source, streams through its slot, and has no primary', async () => {
     for (const member of near.members) {
       const file = JSON.parse(await readFile(member.file, 'utf8')) as { bootstrap: { dcs: Record<string, unknown> } };
       const section = { host: '127.0.0.1', port: source.port, primary_slot_name: 'near_slot' };
@@ -195,34 +195,34 @@ describe('a standby cluster', () => {
     expect((await near.ctl('list')).stdout).toContain('Standby Leader');
   });
 
-  test('D5: hands over in a switchover, though synchronous_mode is on, and nothing is stopped for it (known failure 45)', async () => {
+  test('D5: switches over with synchronous_mode on, without stopping PostgreSQL (known failure 45)', async () => {
     const [n1, n2] = near.members;
     if (n1 === undefined || n2 === undefined) throw new Error('two members');
     const server = async () => (await n1.sql('select pg_postmaster_start_time()::text as at'))[0]?.['at'];
     const before = await server();
-    const told = await near.ctl('switchover', '--candidate', 'n2', '--force');
-    expect(told.stdout).toContain('Successfully switched over to "n2"');
+    const result = await near.ctl('switchover', '--candidate', 'n2', '--force');
+    expect(result.stdout).toContain('Successfully switched over to "n2"');
     expect(await withRole(near, 'standby_leader')).toBe(n2);
     await streamsFrom(source, 'near/n2', 'near_slot');
     await streamsFrom(n2, 'n1', 'n1');
     expect(await server()).toBe(before);
-    await until('n2 was told', async () => (await called(n2)).includes('on_role_change standby_leader near'));
-    await until('n1 was told', async () => (await called(n1)).includes('on_role_change replica near'));
+    await until('n2 ran its callback', async () => (await called(n2)).includes('on_role_change standby_leader near'));
+    await until('n1 ran its callback', async () => (await called(n1)).includes('on_role_change replica near'));
     expect((await called(n2))[0]).toBe('on_start replica near');
   });
 
-  test('is restarted as what it is', async () => {
+  test('keeps its standby leader across a restart', async () => {
     const answer = await near.member('n2').api('/restart', { method: 'POST', body: { role: 'standby_leader' } });
     expect([answer.status, answer.text]).toEqual([200, 'restarted successfully']);
     await streamsFrom(source, 'near/n2', 'near_slot');
     expect(await withRole(near, 'standby_leader')).toBe(near.member('n2'));
   });
 
-  test('D6: goes on under the member that is left', async () => {
+  test('D6: fails over to the remaining member', async () => {
     await near.member('n2').killNode();
     await until('n1 leads', async () => (await near.member('n1').api('/standby_leader')).status === 200, 60_000);
     await streamsFrom(source, 'near/n1', 'near_slot');
-    await until('n1 was told', async () =>
+    await until('n1 ran its callback', async () =>
       (await called(near.member('n1'))).includes('on_role_change standby_leader near'),
     );
     near.member('n2').start();
@@ -248,14 +248,14 @@ describe('two clusters change places', () => {
       60_000,
     );
     await until(
-      'the delay is in force',
+      'the delay is in effect',
       async () => (await n1.sql('show recovery_min_apply_delay'))[0]?.['recovery_min_apply_delay'] === '1h',
     );
     await source.sql('create table held_back as select 1 as one');
     await source.sql('select pg_switch_wal()');
     await source.sql('create table before_the_change as select 1 as one');
-    const told = await far.ctl('demote-cluster', 'far', '--restore-command', fetch, '--force');
-    expect(told.stdout).toMatch(/cluster is successfully demoted/);
+    const result = await far.ctl('demote-cluster', 'far', '--restore-command', fetch, '--force');
+    expect(result.stdout).toMatch(/cluster is successfully demoted/);
     expect(await withRole(far, 'standby_leader')).toBe(source);
     expect(await codes(source, ['/primary', '/standby_leader'])).toEqual([503, 200]);
     expect(await source.log()).not.toContain('pg_rewind');
@@ -263,12 +263,12 @@ describe('two clusters change places', () => {
   });
 
   test('D8: the other is promoted, and the former primary receives its data through the archive', async () => {
-    const told = await near.ctl('promote-cluster', 'near', '--force');
-    expect(told.stdout).toMatch(/cluster is successfully promoted/);
-    expect(told.stderr).toContain('does not stop the remote cluster');
+    const result = await near.ctl('promote-cluster', 'near', '--force');
+    expect(result.stdout).toMatch(/cluster is successfully promoted/);
+    expect(result.stderr).toContain('does not stop the remote cluster');
     const leader = await near.streaming();
     expect(await codes(leader, ['/primary', '/standby_leader'])).toEqual([200, 503]);
-    // The last segment of the other had not been fetched: it came with the promotion, and the shutdown checkpoint with it.
+    // The source's last segment, with its shutdown checkpoint, was fetched during the promotion.
     expect(await leader.sql('select one from before_the_change')).toEqual([{ one: 1 }]);
     await near.synchronous();
     await leader.sql('create table of_near as select 1 as one');
@@ -282,14 +282,14 @@ describe('two clusters change places', () => {
     });
   });
 
-  test('and what was written on both sides is recorded before it is given up', async () => {
-    // The section is taken out by mistake: for a while there are two primaries.
+  test('writes from a split brain are recorded before they are discarded', async () => {
+    // Remove standby_cluster by mistake, which leaves two primaries for a while.
     expect(await patch(source, { standby_cluster: null })).toBe(200);
     const wrong = await far.primary(60_000);
     await wrong.sql('create table not_of_near as select 1 as one');
     const leader = await near.primary();
     await leader.sql('create table after_all as select 1 as one');
-    const told = await far.ctl(
+    const result = await far.ctl(
       'demote-cluster',
       'far',
       '--host',
@@ -298,7 +298,7 @@ describe('two clusters change places', () => {
       String(leader.port),
       '--force',
     );
-    expect(told.stdout).toMatch(/cluster is successfully demoted/);
+    expect(result.stdout).toMatch(/cluster is successfully demoted/);
     for (const member of far.members) await has(member, 'after_all', 90_000);
     const leads = await withRole(far, 'standby_leader');
     await expect(leads.sql('select 1 from not_of_near')).rejects.toThrow('does not exist');

@@ -1,4 +1,4 @@
-// Agents that crash, with and without somebody who starts them again, under writes to a real synchronous cluster.
+// Agent crashes with and without a supervisor, in a real synchronous cluster under write load.
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CountingWriter } from '../../support/counting-writer.ts';
@@ -9,7 +9,7 @@ const SUPERVISED = ['--supervise'];
 const LONG_LEASE_S = 40;
 const SHORT_LEASE_S = 6;
 
-/** The agent itself, whoever started it. */
+/** The pid of the agent, not of its supervisor. */
 function agentPid({ dataDir }: TestMember): number {
   const pid = Number(readFileSync(`${dataDir}.kornak/agent.lock`, 'utf8'));
   // 0 would be our own process group.
@@ -30,7 +30,7 @@ function endAgent(member: TestMember): void {
   try {
     process.kill(agentPid(member), 'SIGKILL');
   } catch {
-    // It has ended, or never began.
+    // The agent has exited or never started.
   }
 }
 
@@ -42,7 +42,7 @@ describe('a synchronous cluster of supervised agents', () => {
   let cluster: TestCluster;
 
   beforeAll(async () => {
-    // On a busy machine an agent takes seconds to start, which a lease of the usual length would not see back.
+    // On a busy machine an agent takes seconds to start, which a short lease would not cover.
     cluster = await prepareCluster({ dcs: { synchronous_mode: true, ttl: 60, kornak: { leader_ttl: LONG_LEASE_S } } });
     for (const member of cluster.members) member.start(SUPERVISED);
     await cluster.streaming(2, 200_000);
@@ -58,7 +58,7 @@ describe('a synchronous cluster of supervised agents', () => {
     await cluster.stop();
   });
 
-  test("kill -9 of the leader's agent: it comes back and carries on; no writer notices, and nobody else leads", async () => {
+  test("after kill -9 the leader's agent is restarted, without a failover or a broken connection", async () => {
     const leader = await cluster.streaming();
     const before = { postmaster: await startOf(leader), timeline: await timelineOf(leader) };
     const writer = new CountingWriter(cluster);
@@ -71,7 +71,7 @@ describe('a synchronous cluster of supervised agents', () => {
       await writer.acknowledges();
     }
     await writer.stop();
-    // A commit may take its second on a busy machine; what must not be is a connection that breaks.
+    // A commit may time out on a busy machine, but no connection may break.
     expect(writer.failures.filter((text) => !text.includes('timeout'))).toEqual([]);
     expect(await writer.lost()).toEqual([]);
     expect({ postmaster: await startOf(leader), timeline: await timelineOf(leader) }).toEqual(before);
@@ -80,7 +80,7 @@ describe('a synchronous cluster of supervised agents', () => {
     expect(await leader.log()).toContain('continues as leader after an agent restart');
   });
 
-  test('SIGHUP reaches the agent; with its supervisor killed it goes on, and a second supervisor cannot start another one', async () => {
+  test('SIGHUP reaches the agent, the agent survives its supervisor, and a second agent is refused', async () => {
     const leader = await cluster.primary();
     leader.signal('SIGHUP');
     await until('it reads its file again', async () => (await leader.log()).includes('the configuration was reloaded'));
@@ -92,14 +92,14 @@ describe('a synchronous cluster of supervised agents', () => {
     expect(await leader.exited()).toBe(1);
     expect(await leader.log()).toContain(`KN1105: another agent (pid ${agent})`);
     expect({ agent: agentPid(leader), start: await startOf(leader) }).toEqual({ agent, start: before });
-    // Killed between two supervisors: the next one's agent adopts what runs.
+    // Kill the unsupervised agent. The next supervisor's agent adopts the running PostgreSQL.
     process.kill(agent, 'SIGKILL');
     leader.start(SUPERVISED);
     await until('it leads again', async () => agentPid(leader) !== agent && (await served(leader)), 60_000);
     expect(await startOf(leader)).toEqual(before);
   });
 
-  /** A lease keeps its length for a reign, so there is another one. */
+  /** Sets `leader_ttl` and switches over, so that the new term starts with that lease. */
   async function leaderUnder(leaseS: number): Promise<TestMember> {
     const before = await cluster.streaming();
     await cluster.synchronous();
@@ -126,7 +126,7 @@ describe('a synchronous cluster of supervised agents', () => {
     await cluster.synchronous();
   });
 
-  test('SIGUSR2: PostgreSQL serves without an agent for longer than leader_ttl, and the next one goes back to the short lease', async () => {
+  test('SIGUSR2: PostgreSQL runs without an agent for longer than leader_ttl, and the next agent restores the short lease', async () => {
     const leader = await leaderUnder(SHORT_LEASE_S);
     const before = await startOf(leader);
     const isLong = async (): Promise<boolean> => (await cluster.storeDump()).includes('"upgrade_ttl_ms":60000');
@@ -134,7 +134,7 @@ describe('a synchronous cluster of supervised agents', () => {
     await leader.killAgent();
     const agent = agentPid(leader);
     process.kill(agent, 'SIGUSR2');
-    await until('the agent has made way', () => !isAlive(agent));
+    await until('the agent has exited', () => !isAlive(agent));
     expect(await isLong()).toBe(true);
     await leader.sql(`select pg_sleep(${SHORT_LEASE_S}); create table written_without_an_agent ()`);
     leader.start(SUPERVISED);
@@ -160,7 +160,7 @@ describe('a synchronous cluster of supervised agents', () => {
     const old = await cluster.streaming();
     await cluster.synchronous();
     await old.sql('create table acks (id bigint primary key)');
-    // Its agent goes on, from now on alone.
+    // This kills only the supervisor. The agent keeps running.
     await old.killAgent();
     let id = 0;
     const acks = cluster.members.map((member) => new MemberAcks(member, () => (id += 1)));
@@ -174,7 +174,7 @@ describe('a synchronous cluster of supervised agents', () => {
     const ofNext = acks.find(({ member }) => member === next);
     await until('its successor acknowledges', () => (ofNext?.times.length ?? 0) > 20);
     for (const each of acks) await each.stop();
-    // It served on without an agent, and nobody else acknowledged anything before its last.
+    // The old primary kept serving without an agent, and no other member acknowledged a commit before its last one.
     const lastMs = ofOld?.times.at(-1)?.ackedMs ?? 0;
     expect(lastMs).toBeGreaterThan(killedMs);
     const early = acks

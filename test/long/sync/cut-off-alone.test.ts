@@ -1,5 +1,5 @@
-// F25: a voter that cannot reach the leader is the one cut off, as long as the leader renews its lease: it does not revoke, be the
-// way silent or closed. Once the leader is gone as well, the same voter takes its key.
+// F25: while the leader renews its lease, a voter that cannot reach it must not revoke it, whether packets are dropped or
+// connections refused. Once the leader has failed, the same voter acquires the lock.
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CountingWriter } from '../../support/counting-writer.ts';
@@ -7,12 +7,12 @@ import { TcpProxy } from '../../../src/lab/network/tcp-proxy.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { settled } from '../../support/sync-cluster.ts';
 
-/** A voter that believed itself would have acted four times over. */
+/** Four times as long as a voter would take to suspect the leader. */
 const CUT_MS = 5_000;
 
 type Section = Readonly<Record<string, unknown>>;
 
-/** Everybody else reaches that member through these. */
+/** Makes the other members connect to this member through proxies. */
 async function behind(member: TestMember): Promise<{ readonly api: TcpProxy; readonly postgres: TcpProxy }> {
   const [api, postgres] = [await TcpProxy.to(member.apiPort), await TcpProxy.to(member.port)];
   const file = JSON.parse(await readFile(member.file, 'utf8')) as { restapi: Section; postgresql: Section };
@@ -25,7 +25,7 @@ async function behind(member: TestMember): Promise<{ readonly api: TcpProxy; rea
   return { api, postgres };
 }
 
-describe('the only voter, behind a way that can be cut', () => {
+describe('the only voter loses its connection to the leader', () => {
   let cluster: TestCluster;
   let leader: TestMember;
   let voter: TestMember;
@@ -33,7 +33,7 @@ describe('the only voter, behind a way that can be cut', () => {
   beforeAll(async () => {
     cluster = await prepareCluster({
       members: ['a', 'b'],
-      // Commits wait for the voter throughout, so that nobody takes it out of /sync.
+      // Strict mode keeps the voter in /sync throughout.
       dcs: { synchronous_mode: true, synchronous_mode_strict: true, loop_wait: 2, kornak: { leader_ttl: 6 } },
     });
     [leader, voter] = cluster.members as [TestMember, TestMember];
@@ -53,7 +53,7 @@ describe('the only voter, behind a way that can be cut', () => {
   const term = async (): Promise<string | undefined> =>
     (await cluster.storeDump()).split('\n').find((line) => line.includes('/kornak/reign '));
 
-  /** Nobody else leads while the way is cut, and the voter follows again once it is not. */
+  /** Checks that the term does not change while the connection is cut, and that the voter streams again afterwards. */
   async function outlasts(cut: () => Promise<void>): Promise<void> {
     const before = await term();
     await cut();
@@ -70,7 +70,7 @@ describe('the only voter, behind a way that can be cut', () => {
     await settled(cluster, leader, { voters: ['b'], quorum: 0, names: 'b' });
   }
 
-  test('a silent way', async () => {
+  test('dropped packets cause no failover', async () => {
     await outlasts(async () => {
       way.api.silence();
       way.postgres.silence();
@@ -78,14 +78,14 @@ describe('the only voter, behind a way that can be cut', () => {
     });
   });
 
-  test('a way that refuses and resets', async () => {
+  test('refused and reset connections cause no failover', async () => {
     await outlasts(async () => {
       await way.api.refuse();
       await way.postgres.refuse();
     });
   });
 
-  test('an agent that dies is no reason as long as its PostgreSQL answers; once its guard has ended that, the voter leads', async () => {
+  test("after the leader's agent dies, the voter takes over once the guard has killed PostgreSQL", async () => {
     const writer = new CountingWriter(cluster);
     await writer.start();
     await leader.killAgent();
@@ -94,7 +94,7 @@ describe('the only voter, behind a way that can be cut', () => {
     });
     expect(next).toBe(voter);
     expect(await voter.log()).toMatch(/b is acquiring the leader lock/);
-    // In strict mode its commits wait: nobody is left to acknowledge them.
+    // In strict mode the new leader's commits block, because no standby is left.
     await writer.stop();
     expect(await writer.lost()).toEqual([]);
   });

@@ -1,4 +1,4 @@
-// Ways in which synchronous replication has gone wrong elsewhere, on one real cluster whose names need quotes and have capitals.
+// Known failures of synchronous replication, in a real cluster whose member names need quotes or contain capitals.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { patchConfig, retag, settled, syncKey, waitsFor } from '../../support/sync-cluster.ts';
@@ -30,7 +30,7 @@ describe('pitfalls of synchronous replication', () => {
     expect(await states()).toEqual({ any: 'sync' });
   });
 
-  test('who may not lead gives its place as the only synchronous standby to one who may (known failure 71)', async () => {
+  test('a nofailover member is replaced as the only synchronous standby by one that can be promoted (known failure 71)', async () => {
     await retag(keyword, { nofailover: true });
     capital.start();
     await settled(cluster, first, { voters: ['Node-B'], quorum: 0, names: '"Node-B"' });
@@ -38,9 +38,9 @@ describe('pitfalls of synchronous replication', () => {
     await until('its tag is gone', async () => !(await first.api('/cluster')).text.includes('nofailover'));
   });
 
-  test('a setting that was changed by hand is put right, and /sync with it (known failure 46)', async () => {
+  test('a manual change of synchronous_standby_names is reverted, and /sync stays correct (known failure 46)', async () => {
     await retag(capital, { sync_priority: 2 });
-    await until('its priority is told', async () => (await first.api('/cluster')).text.includes('sync_priority'));
+    await until('its priority is published', async () => (await first.api('/cluster')).text.includes('sync_priority'));
     await first.sql(`alter system set synchronous_standby_names = '"any"'`);
     await first.sql('select pg_reload_conf()');
     const byHand =
@@ -49,20 +49,22 @@ describe('pitfalls of synchronous replication', () => {
     await settled(cluster, first, { voters: ['Node-B'], quorum: 0, names: '"Node-B"' });
   });
 
-  test('a switchover that names nobody goes to the synchronous standby, capitals and all (known failures 61, 78)', async () => {
+  test('a switchover without a candidate chooses the synchronous standby, even with capitals in its name (known failures 61, 78)', async () => {
     await retag(keyword, { nosync: true, failover_priority: 9 });
-    await until('its priority is told', async () => (await first.api('/cluster')).text.includes('failover_priority'));
+    await until('its priority is published', async () =>
+      (await first.api('/cluster')).text.includes('failover_priority'),
+    );
     const answer = await first.api('/switchover', { method: 'POST', body: { leader: first.name } });
     expect(answer.text).toBe('Successfully switched over to "Node-B"');
     expect(await cluster.streaming()).toBe(capital);
   });
 
-  test('with the mode off, whom people have commits wait for is left alone (known failure 39)', async () => {
+  test("with synchronous_mode off, the user's synchronous_standby_names is left alone (known failure 39)", async () => {
     const parameters = { synchronous_standby_names: 'ANY 1 (*)' };
     await patchConfig(capital, { synchronous_mode: false, postgresql: { parameters } });
-    await until('their setting is in force', async () => (await waitsFor(capital)) === 'ANY 1 (*)');
+    await until('their setting is in effect', async () => (await waitsFor(capital)) === 'ANY 1 (*)');
     await patchConfig(capital, { postgresql: { parameters: { work_mem: '7MB' } } });
-    await until('a later change is in force', async () => (await capital.show('work_mem')) === '7MB');
+    await until('a later change is in effect', async () => (await capital.show('work_mem')) === '7MB');
     expect([await waitsFor(capital), await syncKey(cluster)]).toEqual(['ANY 1 (*)', undefined]);
   });
 });

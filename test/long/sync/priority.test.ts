@@ -1,4 +1,4 @@
-// Synchronous replication by priority on a real cluster: scenarios B1 to B5, B8 and S1 to S3 of the contract.
+// Priority-based synchronous replication in a real cluster: scenarios B1 to B5, B8 and S1 to S3.
 import { beforeEach, describe, expect, test } from 'vitest';
 import { ownCluster, shareCluster, startWriter } from '../../support/cluster-fixtures.ts';
 import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
@@ -43,7 +43,7 @@ async function stableStandby(): Promise<TestMember> {
 describe('synchronous replication by priority, as members join', () => {
   beforeEach(async () => startLeader(await ownCluster(OPTIONS)));
 
-  test('B1: a leader alone is in /sync and waits for nobody; strict mode waits for the placeholder', async () => {
+  test('B1: a single leader is in /sync without standbys, and strict mode sets the placeholder', async () => {
     await settled(cluster, zero, { voters: [], quorum: 0, names: '' });
     await patchConfig(zero, { synchronous_mode_strict: true });
     await settled(cluster, zero, { voters: [], quorum: 0, names: PLACEHOLDER });
@@ -59,7 +59,7 @@ describe('synchronous replication by priority, as members join', () => {
     await settled(cluster, zero, { voters: [], quorum: 0, names: '' });
   });
 
-  test('S2: of two the higher priority is chosen', async () => {
+  test('S2: the standby with the higher priority is chosen', async () => {
     await retag(one, { sync_priority: 0 });
     one.start();
     await answers(one, '/async', 200);
@@ -86,7 +86,7 @@ describe('synchronous replication by priority, with a stable leader', () => {
     await stableStandby();
   });
 
-  test('S3: the boolean wins over the priority beside it, both ways', async () => {
+  test('S3: nosync overrides sync_priority in both directions', async () => {
     await retag(two, { nosync: true, sync_priority: 2 });
     await settled(cluster, zero, { voters: ['pg1'], quorum: 0, names: 'pg1' });
     await retag(two, { nosync: false, sync_priority: 0 });
@@ -96,7 +96,7 @@ describe('synchronous replication by priority, with a stable leader', () => {
     await retag(two, {});
   });
 
-  test('B2: a synchronous standby that is stopped asks to be left out first; the other takes its place', async () => {
+  test('B2: a stopping synchronous standby first leaves /sync, and the other replaces it', async () => {
     const stopped = await stableStandby();
     stopped.signal('SIGTERM');
     await stopped.exited();
@@ -108,7 +108,7 @@ describe('synchronous replication by priority, with a stable leader', () => {
     await settled(cluster, zero, { voters: [other.name], quorum: 0, names: other.name });
   });
 
-  test('B4: with a count of two both are in /sync; with one again it is one that streams', async () => {
+  test('B4: synchronous_node_count decides how many standbys are in /sync', async () => {
     await patchConfig(zero, { synchronous_node_count: 2 });
     await settled(cluster, zero, { voters: ['pg1', 'pg2'], quorum: 0, names: '2 (pg1,pg2)' });
     const refused = await zero.api('/config', { method: 'PATCH', body: { synchronous_node_count: 0 } });
@@ -117,20 +117,20 @@ describe('synchronous replication by priority, with a stable leader', () => {
     await until('one is left', async () => ['pg1', 'pg2'].includes(await waitsFor(zero)));
   });
 
-  test('B3: a standby whose replay stands still is replaced when it lags too far', async () => {
+  test('B3: a standby with paused replay is replaced when it lags too far', async () => {
     const stuck = await stableStandby();
     const other = stuck === one ? two : one;
     await patchConfig(zero, {
       maximum_lag_on_syncnode: 65_536,
       postgresql: { parameters: { synchronous_commit: 'remote_apply' } },
     });
-    await until('remote_apply is in force', async () => {
+    await until('remote_apply is in effect', async () => {
       const rows = await zero.sql('show synchronous_commit');
       return rows[0]?.['synchronous_commit'] === 'remote_apply';
     });
-    // In pause only: otherwise replay is resumed.
+    // Outside maintenance mode the agent would resume replay.
     await patchConfig(zero, { pause: true });
-    await until('the pause is in force', async () => (await stuck.api('/patroni')).json['pause'] === true);
+    await until('the pause is in effect', async () => (await stuck.api('/patroni')).json['pause'] === true);
     await stuck.sql('select pg_wal_replay_pause()');
     await zero.sql(
       'set synchronous_commit = local; create table wide as select g, md5(g::text) from generate_series(1, 5000) g',
@@ -144,7 +144,7 @@ describe('synchronous replication by priority, with a stable leader', () => {
     });
   });
 
-  test('a standby that dies without a word does not hold up commits for a minute', async () => {
+  test('a frozen standby does not block commits for a minute', async () => {
     await until('synchronous_commit is on', async () => {
       const rows = await zero.sql('show synchronous_commit');
       return rows[0]?.['synchronous_commit'] === 'on';
@@ -169,7 +169,7 @@ describe('synchronous replication by priority, when the leader changes', () => {
     const winner = await stableStandby();
     const other = winner === one ? two : one;
     await retag(other, { nosync: true });
-    await until('it is told', async () => (await zero.api('/cluster')).text.includes('"nosync": true'));
+    await until('the change is visible', async () => (await zero.api('/cluster')).text.includes('"nosync": true'));
     await zero.killNode();
     await cluster.primary(40_000, zero);
     expect(await syncKey(cluster)).toEqual({ leader: winner.name, quorum: 0, sync_standby: 'pg0' });
@@ -179,13 +179,15 @@ describe('synchronous replication by priority, when the leader changes', () => {
         'No active replication connections from Patroni members and synchronous_mode_strict is requested',
       ),
     );
-    await until('/history tells', async () => (await historyText(cluster)).includes('no recovery target specified'));
+    await until('/history has the entry', async () =>
+      (await historyText(cluster)).includes('no recovery target specified'),
+    );
     zero.start();
     await cluster.streaming();
     await settled(cluster, winner, { voters: ['pg0'], quorum: 0, names: 'pg0' });
   });
 
-  test('a failover to an asynchronous member while the leader lives: it has everything first', async () => {
+  test('a manual failover to an asynchronous member waits until it has all WAL', async () => {
     await startLeader(await ownCluster(OPTIONS));
     await retag(two, { nosync: true });
     await startReplicas();

@@ -1,4 +1,4 @@
-// Quorum commit on a real cluster: scenarios Q1 to Q6 of the contract. The names need quotes in the setting.
+// Quorum commit in a real cluster: scenarios Q1 to Q6. The member names need quotes in synchronous_standby_names.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { answers, patchConfig, retag, settled, syncKey, waitsFor } from '../../support/sync-cluster.ts';
@@ -19,18 +19,18 @@ describe('quorum commit', () => {
   });
   afterAll(() => cluster.stop());
 
-  test('Q1: a leader alone stands in /sync and waits for nobody; in strict mode for nobody that there is (known failure 49) (known failure 57)', async () => {
+  test('Q1: a single leader is in /sync without voters, and strict mode sets the placeholder (known failure 49) (known failure 57)', async () => {
     zero.start();
     await cluster.primary();
     await settled(cluster, zero, { voters: [], quorum: 0, names: '' });
     await patchConfig(zero, { synchronous_mode_strict: true });
     await settled(cluster, zero, { voters: [], quorum: 0, names: PLACEHOLDER });
-    // What the agent itself does in the server waits for nobody (known failure 57).
+    // The agent's own statements must not wait for a standby (known failure 57).
     await answers(zero, '/primary', 200);
     await zero.killAgent();
     zero.start();
     await settled(cluster, zero, { voters: [], quorum: 0, names: PLACEHOLDER });
-    // Who waits for a standby that is not there waits on, also when the agent that asked has long given up.
+    // A backend would keep waiting for the missing standby even after the agent had disconnected.
     const waiting = await zero.sql("SELECT application_name, query FROM pg_stat_activity WHERE wait_event = 'SyncRep'");
     expect(waiting).toEqual([]);
   });
@@ -51,7 +51,7 @@ describe('quorum commit', () => {
     await settled(cluster, one, { voters: ['postgres-0'], quorum: 0, names: 'ANY 1 ("postgres-0")' });
   });
 
-  test('Q3: with three the quorum is one; a count of two makes it nothing', async () => {
+  test('Q3: with three members the quorum is 1, and synchronous_node_count 2 makes it 0', async () => {
     await patchConfig(one, { synchronous_mode_strict: null });
     two.start();
     const voters = ['postgres-0', 'postgres-2'];
@@ -80,7 +80,7 @@ describe('quorum commit', () => {
     await settled(cluster, one, { voters, quorum: 0, names: 'ANY 2 ("postgres-0","postgres-2")' });
   });
 
-  test('Q4: quorum and priority turn into each other', async () => {
+  test('Q4: the cluster switches between quorum and priority mode', async () => {
     await patchConfig(one, { synchronous_mode: true });
     const voters = ['postgres-0', 'postgres-2'];
     await settled(cluster, one, { voters, quorum: 0, names: '2 ("postgres-0","postgres-2")' });
@@ -88,7 +88,7 @@ describe('quorum commit', () => {
     await settled(cluster, one, { voters, quorum: 1, names: 'ANY 1 ("postgres-0","postgres-2")' });
   });
 
-  test('Q5: the voters say so over REST and in the list', async () => {
+  test('Q5: the REST API and list show the quorum standbys', async () => {
     await answers(two, '/quorum', 200);
     await answers(two, '/sync', 503);
     await answers(two, '/async', 503);

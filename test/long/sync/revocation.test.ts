@@ -1,5 +1,5 @@
-// A synchronous leader that gives no sign of life is replaced by its voters and not by its lease (safety.md 4): the log of whoever
-// leads next tells by which.
+// The voters replace a silent synchronous leader without waiting for its lease (docs/explain/safety.md). The new leader's
+// log shows whether they did.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CountingWriter } from '../../support/counting-writer.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
@@ -13,10 +13,9 @@ async function logs(cluster: TestCluster): Promise<string> {
   return (await Promise.all(cluster.members.map((member) => member.log()))).join('\n');
 }
 
-/** Leaders that were replaced so, in the order of the logs. */
+/** The distinct revocations in the logs. */
 async function revoked(cluster: TestCluster): Promise<readonly string[]> {
   const text = await logs(cluster);
-  // Each line is there once as what is done and once as an event.
   return [...new Set([...text.matchAll(REVOKED)].map(([line]) => line))];
 }
 
@@ -32,8 +31,8 @@ async function term(cluster: TestCluster): Promise<string> {
   );
 }
 
-/** An agent that was just started may have forgotten a promise, and pledges to nobody for the length of a lease. */
-const FORGETFUL_MS = (LEADER_TTL_S + 1) * 1_000;
+/** A newly started agent may have forgotten a failsafe grant, and does not vote for the length of a lease. */
+const GRANT_EXPIRY_MS = (LEADER_TTL_S + 1) * 1_000;
 let startedMs = 0;
 
 function begin(...members: readonly TestMember[]): void {
@@ -41,16 +40,16 @@ function begin(...members: readonly TestMember[]): void {
   startedMs = performance.now();
 }
 
-/** Both standbys stream and count, and have heard the leader. */
-async function whole(cluster: TestCluster): Promise<TestMember> {
-  await until('agents know what they promised', () => performance.now() - startedMs > FORGETFUL_MS);
+/** Waits until both standbys are in /sync and the leader sends heartbeats. */
+async function healthyLeader(cluster: TestCluster): Promise<TestMember> {
+  await until('forgotten failsafe grants have expired', () => performance.now() - startedMs > GRANT_EXPIRY_MS);
   const leader = await cluster.streaming();
   await until('/sync names both', async () => (await syncKey(cluster))?.sync_standby?.split(',').length === 2, 60_000);
   await until('their heartbeats run', async () => (await heartbeatOf(leader)).includes('"leads"'));
   return leader;
 }
 
-/** The first line. */
+/** The first line of the heartbeat stream. */
 async function heartbeatOf(member: TestMember): Promise<string> {
   const answer = await fetch(`http://127.0.0.1:${member.apiPort}/kornak/heartbeat`, {
     signal: AbortSignal.timeout(5_000),
@@ -66,15 +65,15 @@ describe('a leader that goes silent', () => {
       dcs: { synchronous_mode: 'quorum', loop_wait: 2, kornak: { leader_ttl: LEADER_TTL_S } },
     });
     begin(...cluster.members);
-    await whole(cluster);
+    await healthyLeader(cluster);
   });
   afterAll(() => cluster.stop());
 
-  /** Something happens to the leader; another leads soon, by revocation, and nothing acknowledged is lost. */
+  /** Injects a fault into the leader, and checks that it is replaced by revocation without losing a commit. */
   async function isReplaced(
     strike: (leader: TestMember) => Promise<void>,
   ): Promise<{ old: TestMember; next: TestMember }> {
-    const old = await whole(cluster);
+    const old = await healthyLeader(cluster);
     const before = await count(cluster);
     const writer = new CountingWriter(cluster);
     await writer.start();
@@ -90,7 +89,7 @@ describe('a leader that goes silent', () => {
     return { old, next };
   }
 
-  test('a frozen node: a voter serves soon, and the old leader is fenced when it thaws (quorum)', async () => {
+  test('a voter replaces a frozen leader, which is fenced when it thaws (quorum)', async () => {
     const { old } = await isReplaced((leader) => leader.freeze());
     await old.thaw();
     await until(
@@ -104,38 +103,38 @@ describe('a leader that goes silent', () => {
     expect((await logs(cluster)).match(/sends no heartbeat and its PostgreSQL does not answer/)).not.toBeNull();
   });
 
-  test('a dead node: the same (quorum)', async () => {
+  test('a voter replaces a dead leader (quorum)', async () => {
     const { old } = await isReplaced((leader) => leader.killNode());
     begin(old);
   });
 
-  test('F27: a switchover and a stop on purpose revoke nothing', async () => {
-    const leader = await whole(cluster);
+  test('F27: a switchover and a planned stop cause no revocation', async () => {
+    const leader = await healthyLeader(cluster);
     const before = await revoked(cluster);
     const done = await leader.api('/switchover', { method: 'POST', body: { leader: leader.name } });
     expect(done.status).toBe(200);
-    const next = await whole(cluster);
+    const next = await healthyLeader(cluster);
     expect(next).not.toBe(leader);
     next.signal('SIGTERM');
     await next.exited();
     await cluster.primary(30_000, next);
     begin(next);
-    await whole(cluster);
+    await healthyLeader(cluster);
     expect(await revoked(cluster)).toEqual(before);
   });
 
-  test('F22: nobody is revoked in pause, however silent', async () => {
-    const leader = await whole(cluster);
+  test('F22: a silent leader is not revoked in maintenance mode', async () => {
+    const leader = await healthyLeader(cluster);
     const before = await revoked(cluster);
     await patchConfig(leader, { pause: true });
     await until('everybody knows', async () => {
-      const told = await Promise.all(cluster.members.map(async (each) => (await each.api('/patroni')).json['pause']));
-      return told.every((pause) => pause === true);
+      const result = await Promise.all(cluster.members.map(async (each) => (await each.api('/patroni')).json['pause']));
+      return result.every((pause) => pause === true);
     });
     const terms = await term(cluster);
     await leader.freeze();
     try {
-      // Somebody who saw it silent would have acted by then.
+      // Outside maintenance mode a voter would have acted by then.
       const [other] = cluster.others(leader);
       const sinceMs = performance.now();
       await until('time goes by', async () => {
@@ -147,12 +146,12 @@ describe('a leader that goes silent', () => {
       await leader.thaw();
     }
     await patchConfig(leader, { pause: null });
-    await whole(cluster);
+    await healthyLeader(cluster);
     expect(await revoked(cluster)).toEqual(before);
   });
 
   test('a frozen node with synchronous_mode on, and one that dies after that (priority)', async () => {
-    const leader = await whole(cluster);
+    const leader = await healthyLeader(cluster);
     await patchConfig(leader, { synchronous_mode: 'on', synchronous_node_count: 2 });
     await until('the quorum is 0', async () => (await syncKey(cluster))?.quorum === 0);
     const { old } = await isReplaced((each) => each.freeze());
@@ -162,9 +161,9 @@ describe('a leader that goes silent', () => {
   });
 
   test('asynchronous: the lease decides', async () => {
-    const leader = await whole(cluster);
+    const leader = await healthyLeader(cluster);
     await patchConfig(leader, { synchronous_mode: 'off', kornak: { leader_ttl: 4 } });
-    await until('/sync is given up', async () => (await syncKey(cluster))?.leader === undefined);
+    await until('/sync is deleted', async () => (await syncKey(cluster))?.leader === undefined);
     const before = await revoked(cluster);
     await leader.killNode();
     const next = await cluster.primary(60_000, leader);

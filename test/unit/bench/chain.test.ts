@@ -13,7 +13,7 @@ const LOG = [
   `${stamp(760)} [9] LOG:  database system is ready to accept connections`,
 ].join('\n');
 
-test('a chain is made of what etcd, PostgreSQL, the agents and the client told', () => {
+test('a chain combines the reports of etcd, PostgreSQL, the agents and the client', () => {
   const chain = chainOf({
     struckMs: STRUCK_MS,
     oldLeader: 'a',
@@ -39,7 +39,7 @@ test('a chain is made of what etcd, PostgreSQL, the agents and the client told',
     expect(Math.abs((chain[name] ?? Number.NaN) - ms)).toBeLessThanOrEqual(5);
 });
 
-test('where the leader stays, its server alone tells', () => {
+test("without a leader change, the chain comes from the leader's server alone", () => {
   const chain = chainOf({
     struckMs: STRUCK_MS,
     oldLeader: 'a',

@@ -47,7 +47,7 @@ test('runs of an older version are not mixed with those of the newest', async ()
   expect(text).toContain('0.20 s (0.20 s–0.20 s), n = 1');
 });
 
-test('middle and shares of values', () => {
+test('median and percentiles', () => {
   expect(summarise([4, 1, 3, 2])).toEqual({ n: 4, min: 1, median: 2.5, max: 4 });
   expect(summarise([])).toEqual({ n: 0, min: 0, median: 0, max: 0 });
   const hundred = Array.from({ length: 100 }, (_, index) => index + 1);

@@ -27,13 +27,13 @@ describe('what clients saw of a failover', () => {
     });
   });
 
-  test('what was acknowledged and is gone counts as lost, and as an outage', () => {
+  test('a missing acknowledged row counts as lost, and as an outage', () => {
     const list = acks('a racing 990', 'a racing 1500', 'a racing 2000', 'b racing 2100', 'b racing 2110');
     const story = { acks: list, present: all(list, [2, 3]), struckMs: 1_000, oldLeader: 'a', thawedMs: undefined };
     expect(judge(story)).toMatchObject({ lost: 2, outageMs: 510, effectiveOutageMs: 1_110 });
   });
 
-  test('two who acknowledge at once overlap; one that leads again later does not', () => {
+  test('concurrent acknowledgements overlap, but a later term of the same member does not', () => {
     const both = acks('a racing 990', 'b patient 1400', 'a racing 1450', 'a patient 1700', 'b patient 1750');
     const story = { acks: both, present: all(both), struckMs: 1_000, oldLeader: 'a', thawedMs: undefined };
     expect(judge(story).overlapMs).toBe(300);
@@ -41,7 +41,7 @@ describe('what clients saw of a failover', () => {
     expect(judge({ ...story, acks: again, present: all(again) }).overlapMs).toBe(0);
   });
 
-  test('of a thawed leader it is told what it still acknowledged, and for how long', () => {
+  test('reports what a thawed leader still acknowledged, and for how long', () => {
     const list = acks('a racing 990', 'b racing 1400', 'a patient 2012', 'a patient 2030', 'b racing 2040');
     const story = { acks: list, present: all(list, [3, 4]), struckMs: 1_000, oldLeader: 'a', thawedMs: 2_000 };
     expect(judge(story)).toMatchObject({ lost: 2, afterThaw: { acks: 2, lastMs: 30 } });

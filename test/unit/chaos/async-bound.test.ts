@@ -16,11 +16,11 @@ const STORY: StoreStory = {
 };
 
 describe('the position that a primary had published', () => {
-  test('is the last one before its key was taken', () => {
+  test('is the last one before the leader lock changed hands', () => {
     expect(forksOf(STORY, 2)).toEqual([{ timeline: 2, forkLsn: 4_000n, publishedLsn: 5_000n }]);
   });
 
-  test('is not one that it wrote under a later reign', () => {
+  test('excludes positions from a later term', () => {
     const again: StoreStory = {
       ...STORY,
       leader: [...STORY.leader, change(32, undefined), change(39, 'b'), change(60, 'c'), change(70, 'b')],
@@ -28,7 +28,7 @@ describe('the position that a primary had published', () => {
     expect(forksOf(again, 2)[0]?.publishedLsn).toBe(5_000n);
   });
 
-  test('is found also when two changes were written down at once', () => {
+  test('is found when two changes were recorded together', () => {
     const two: StoreStory = {
       leader: [change(10, 'a'), change(31, 'b'), change(50, 'c')],
       status: [status(11, 1_000), status(40, 7_000)],
@@ -42,27 +42,27 @@ describe('the position that a primary had published', () => {
   });
 });
 
-describe('what goes without synchronous replication', () => {
+describe('data loss without synchronous replication', () => {
   const fork = { timeline: 2, forkLsn: 4_000n, publishedLsn: 5_000n };
   const place = (id: number, lsn: bigint, timeline = 2) => ({ id, lsn, timeline });
 
   test('is measured from the fork to the last acknowledged row behind it', () => {
-    const told = asyncLoss([fork], [place(1, 4_200n), place(2, 6_000n), place(3, 9_000n, 1)], 1_000);
-    expect(told).toEqual({ lostBytes: 2_000, allowedLossBytes: 2_000, beyond: [] });
+    const result = asyncLoss([fork], [place(1, 4_200n), place(2, 6_000n), place(3, 9_000n, 1)], 1_000);
+    expect(result).toEqual({ lostBytes: 2_000, allowedLossBytes: 2_000, beyond: [] });
   });
 
   test('is nothing when nothing was lost', () => {
     expect(asyncLoss([fork], [], 1_000)).toEqual({ lostBytes: 0, allowedLossBytes: 1_000, beyond: [] });
   });
 
-  test('is more than was promised when the new primary was too far behind', () => {
+  test('exceeds the limit when the new primary was too far behind', () => {
     expect(asyncLoss([fork], [place(1, 4_200n)], 999).beyond).toEqual([
-      'timeline 2 was left 1000 bytes before what had been published of it, 999 may be',
+      'timeline 2 ended 1000 bytes before its published position; the limit is 999',
     ]);
   });
 });
 
-describe('what a key of the store was', () => {
+describe('the history of an etcd key', () => {
   const event = (type: string | undefined, revision: string, value?: string) => ({
     ...(type === undefined ? {} : { type }),
     kv: { mod_revision: revision, ...(value === undefined ? {} : { value: Buffer.from(value).toString('base64') }) },
@@ -79,6 +79,6 @@ describe('what a key of the store was', () => {
   });
 });
 
-test('a position is two halves', () => {
+test('an LSN is parsed from its two halves', () => {
   expect(lsnOf('1/5000028')).toBe(0x1_0500_0028n);
 });

@@ -6,22 +6,22 @@ const answers = (member: string, ...ids: readonly number[]): readonly Ack[] =>
   ids.map((id) => ({ id, member, atMs: id * 1_000 }));
 
 describe('the rows of a round', () => {
-  const told = { inserted: answers('a', 1, 2, 3, 4), deleted: [2], doubtful: [3] };
+  const description = { inserted: answers('a', 1, 2, 3, 4), deleted: [2], doubtful: [3] };
 
-  test('are all there, but for those that were deleted or may have been', () => {
-    expect(checkRows(told, new Set([1, 4]))).toEqual({ lost: [], resurrected: [], overlaps: [] });
-    expect(checkRows(told, new Set([1, 3, 4]))).toEqual({ lost: [], resurrected: [], overlaps: [] });
+  test('are complete except for those that were or may have been deleted', () => {
+    expect(checkRows(description, new Set([1, 4]))).toEqual({ lost: [], resurrected: [], overlaps: [] });
+    expect(checkRows(description, new Set([1, 3, 4]))).toEqual({ lost: [], resurrected: [], overlaps: [] });
   });
 
   test('are lost when one that was acknowledged is missing', () => {
-    expect(checkRows(told, new Set([4])).lost).toEqual([1]);
+    expect(checkRows(description, new Set([4])).lost).toEqual([1]);
   });
 
   test('are resurrected when one is there whose deletion was acknowledged', () => {
-    expect(checkRows(told, new Set([1, 2, 4])).resurrected).toEqual([2]);
+    expect(checkRows(description, new Set([1, 2, 4])).resurrected).toEqual([2]);
   });
 
-  test('were acknowledged by two when one of them is not held', () => {
+  test('overlap when the survivor lacks one of two concurrent rows', () => {
     const inserted: readonly Ack[] = [
       { id: 1, member: 'a', atMs: 1_000 },
       { id: 2, member: 'b', atMs: 1_020 },
@@ -50,7 +50,7 @@ describe('rounds that are over', () => {
     expect(changedRounds(settled, new Map([...settled, [3, '1 rows z']]))).toEqual([]);
   });
 
-  test('are told when they lose or gain rows', () => {
+  test('are reported when they lose or gain rows', () => {
     expect(changedRounds(settled, new Map([[1, '11 rows w']]))).toEqual([
       'round 1 had 10 rows x, now 11 rows w',
       'round 2 had 8 rows y, now nothing',

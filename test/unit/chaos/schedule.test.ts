@@ -12,14 +12,14 @@ describe('a schedule of faults', () => {
     }
   });
 
-  test('means the same as when the ledger was begun', () => {
+  test('stays the same for seeds that are already in the ledger', () => {
     expect(scheduleOf(19).map(({ kind, atMs, lengthMs }) => ({ kind, atMs, lengthMs }))).toEqual([
       { kind: 'store-member-kill', atMs: 217, lengthMs: 9073 },
       { kind: 'store-member-kill', atMs: 6984, lengthMs: 3156 },
     ]);
   });
 
-  test('comes to every kind of fault', () => {
+  test('covers every kind of fault', () => {
     const kinds = new Set(SEEDS.flatMap((seed) => netScheduleOf(seed).map(({ kind }) => kind)));
     expect([...kinds].toSorted()).toEqual([...NET_FAULTS].toSorted());
   });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { chainOf } from '../../long/chaos/evidence.ts';
 import { slowestLinks } from '../../long/chaos/slowest-links.ts';
 
-test('the three longest gaps of a chain are told in their order, the first counted from the healing', () => {
+test('the three longest gaps are reported in order, starting from the end of the faults', () => {
   const chain = [
     '  2026-11-26 08:00:02,000 a INFO: the store answers',
     '  2026-11-26 08:00:02,100 a INFO: pledged',
@@ -17,7 +17,7 @@ test('the three longest gaps of a chain are told in their order, the first count
   ]);
 });
 
-test('what an agent wrote while its clock was ahead is in no later chain', async () => {
+test('lines logged while a clock was ahead appear in no later chain', async () => {
   const log = ['2020-01-01 00:00:01,000 INFO: follows', '2999-01-01 00:00:00,000 INFO: leads'].join('\n');
   const chain = await chainOf([{ name: 'a', log: () => Promise.resolve(log) }], '2020-01-01 00:00:00,000');
   expect(chain).toEqual(['  2020-01-01 00:00:01,000 a INFO: follows']);

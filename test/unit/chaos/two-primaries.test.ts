@@ -6,22 +6,22 @@ function samples(member: string, accepts: boolean, ...askedMs: readonly number[]
 }
 
 describe('two hosts that accept writes at once', () => {
-  test('are not two when one begins after the other has ended', () => {
-    const told = [
+  test('do not overlap when one begins after the other has ended', () => {
+    const description = [
       ...samples('a', true, 0, 100, 200),
       ...samples('a', false, 300),
       ...samples('b', false, 200),
       ...samples('b', true, 250, 350),
     ];
-    expect(bothAcceptMs(told)).toBe(0);
+    expect(bothAcceptMs(description)).toBe(0);
   });
 
-  test('are two for as long as both were asked before and after', () => {
-    const told = [...samples('a', true, 0, 100, 200, 300), ...samples('b', true, 150, 250, 350)];
-    expect(bothAcceptMs(told)).toBeCloseTo(144, 5);
+  test('overlap for as long as both were probed as writable', () => {
+    const description = [...samples('a', true, 0, 100, 200, 300), ...samples('b', true, 150, 250, 350)];
+    expect(bothAcceptMs(description)).toBeCloseTo(144, 5);
   });
 
-  test('are not two while one of them was frozen: it answers late what it was asked before', () => {
+  test('do not overlap when a frozen host answers an earlier probe late', () => {
     const frozen: readonly RoleSample[] = [
       ...samples('a', true, 0, 100),
       { member: 'a', accepts: true, askedMs: 200, answeredMs: 9_000 },

@@ -1,17 +1,17 @@
 import { describe, expect, test } from 'vitest';
 import { type MemberView, healthyPrimary } from '../../../src/lab/cluster/health.ts';
 
-const told = (...rows: readonly (readonly [name: string, role: string, state: string])[]) => ({
+const listing = (...rows: readonly (readonly [name: string, role: string, state: string])[]) => ({
   members: rows.map(([name, role, state]) => ({ name, role, state })),
 });
-const GOOD = told(['a', 'leader', 'running'], ['b', 'sync_standby', 'streaming'], ['c', 'replica', 'streaming']);
+const GOOD = listing(['a', 'leader', 'running'], ['b', 'sync_standby', 'streaming'], ['c', 'replica', 'streaming']);
 
 function views(change: Readonly<Record<string, Partial<MemberView>>> = {}): readonly MemberView[] {
   return ['a', 'b', 'c'].map((name) => ({ name, standby: name !== 'a', cluster: GOOD, ...change[name] }));
 }
 
 describe('a cluster is healthy', () => {
-  test('under the one primary that everybody streams from and names', () => {
+  test('with one primary that all members stream from and name as the leader', () => {
     expect(healthyPrimary(views(), 2)).toBe('a');
   });
 
@@ -21,22 +21,30 @@ describe('a cluster is healthy', () => {
     ['one does not say whether it does', { c: { standby: undefined } }, 2],
     ['one does not stream', {}, 1],
     ['an agent does not answer', { b: { cluster: undefined } }, 2],
-    ['an agent knows of two members only', { b: { cluster: told(['a', 'leader', 'running']) } }, 2],
+    ['an agent knows of two members only', { b: { cluster: listing(['a', 'leader', 'running']) } }, 2],
     [
       'an agent names another leader',
       {
-        c: { cluster: told(['a', 'replica', 'streaming'], ['b', 'leader', 'running'], ['c', 'replica', 'streaming']) },
+        c: {
+          cluster: listing(['a', 'replica', 'streaming'], ['b', 'leader', 'running'], ['c', 'replica', 'streaming']),
+        },
       },
       2,
     ],
     [
       'an agent names no leader',
-      { c: { cluster: told(['a', 'replica', 'running'], ['b', 'replica', 'running'], ['c', 'replica', 'running']) } },
+      {
+        c: { cluster: listing(['a', 'replica', 'running'], ['b', 'replica', 'running'], ['c', 'replica', 'running']) },
+      },
       2,
     ],
     [
-      'an agent tells of one that is being started',
-      { a: { cluster: told(['a', 'leader', 'running'], ['b', 'replica', 'starting'], ['c', 'replica', 'streaming']) } },
+      'an agent reports a starting member',
+      {
+        a: {
+          cluster: listing(['a', 'leader', 'running'], ['b', 'replica', 'starting'], ['c', 'replica', 'streaming']),
+        },
+      },
       2,
     ],
   ])('not while %s', (_, change, streaming) => {

@@ -9,7 +9,7 @@ function ledgerWith(acks: readonly (readonly [number: number, atMs: number])[]):
   return ledger;
 }
 
-test('numbers that follow each other are one range, a hole begins another', () => {
+test('consecutive ids form one range, and a gap starts another', () => {
   const ledger = ledgerWith([
     [7, 0],
     [8, 10],
@@ -23,7 +23,7 @@ test('numbers that follow each other are one range, a hole begins another', () =
   expect(ledger.count).toBe(4);
 });
 
-test('the longest gap counts from the moment the cluster stood', () => {
+test('the longest gap counts from the moment the cluster was ready', () => {
   const ledger = ledgerWith([[1, 0]]);
   ledger.measureFrom(5_000);
   ledger.acknowledge(entry(2, 5_010));
@@ -33,7 +33,7 @@ test('the longest gap counts from the moment the cluster stood', () => {
   expect(ledger.lastOutage).toEqual({ gapMs: 500, endedMs: 8_510 });
 });
 
-test('an outage that has not ended counts as long as it is', () => {
+test('an ongoing outage counts with its length so far', () => {
   const ledger = new Ledger();
   ledger.measureFrom(0);
   ledger.acknowledge(entry(1, 10));
@@ -58,7 +58,7 @@ test('the rate is of the last two seconds', () => {
   expect(ledger.ratePerSecond(10_000)).toBe(0);
 });
 
-test('nothing was acknowledged: there is no silence to speak of', () => {
+test('there is no gap before the first acknowledgement', () => {
   const ledger = new Ledger();
   expect(ledger.silenceMs(100)).toBeUndefined();
   expect(ledger.longestGapMs(100)).toBe(0);

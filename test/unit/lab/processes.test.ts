@@ -54,7 +54,7 @@ test('descendants are found over more than one generation', async () => {
   signalAll([sleep], 'SIGKILL');
 });
 
-test('who is not there is not there', () => {
+test('a process that does not exist is not found', () => {
   expect(readProcess(4_194_999)).toBeUndefined();
   expect(argumentsOf(4_194_999)).toEqual([]);
 });

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { installSeedingInitdb } from '../../../src/lab/cluster/seed.ts';
 import { runChecked } from '../../../src/lab/process/run.ts';
 
-/** Writes its own pid into the data directory, so a copy can be told from a new run. */
+/** Writes its own pid into the data directory, to distinguish a copy from a new run. */
 const FAKE_INITDB = `#!/bin/sh
 for arg; do case $arg in --version) exec echo 15 ;; --pgdata=*) echo $$ > "\${arg#*=}/made-by" ;; esac; done
 `;

@@ -14,7 +14,7 @@ test('a seed decides everything', () => {
   expect(disturbancesOf(7, HOUR)).not.toEqual(disturbancesOf(8, HOUR));
 });
 
-test('an hour has an election each minute, by both manners, starvations of ten seconds and hangs', () => {
+test('an hour has an election each minute, of both kinds, ten-second CPU starvations and hangs', () => {
   for (const seed of seeds) {
     const all = disturbancesOf(seed, HOUR);
     const elections = ofKind(all, 'store-election');
@@ -43,7 +43,7 @@ test('two members of etcd are never stopped at once, nor shortly after each othe
   }
 });
 
-test('all ends within the time', () => {
+test('all disturbances end within the run', () => {
   for (const seed of seeds)
     for (const { atMs, lengthMs } of disturbancesOf(seed, 3))
       expect(atMs + lengthMs).toBeLessThanOrEqual(3 * MINUTE_MS);

@@ -12,7 +12,7 @@ const LOG = [
 ].join('\n');
 const SINCE_MS = Date.parse('2026-11-26T10:00:30.000');
 
-test('what came before the soak says nothing', () => {
+test('events from before the soak are ignored', () => {
   expect(signsIn('a', LOG, SINCE_MS).map(({ text }) => text.split(' ')[0])).toEqual([
     'leader.acquired',
     'postgres.fenced',
@@ -21,7 +21,7 @@ test('what came before the soak says nothing', () => {
   ]);
 });
 
-test('a key that its holder takes again is no failover; a fence and what follows it is one', () => {
+test('reacquiring the lock is no failover, and a fence with its consequences is one', () => {
   const incidents = incidentsOf(signsIn('a', LOG, SINCE_MS));
   expect(incidents.map(({ isFailover, signs }) => [isFailover, signs.length])).toEqual([
     [false, 1],
@@ -29,13 +29,13 @@ test('a key that its holder takes again is no failover; a fence and what follows
   ]);
 });
 
-test('signs of several members are put in the order of time', () => {
+test('events of several members are sorted by time', () => {
   const lines = LOG.split('\n');
   const [early, late] = [lines.slice(4, 5).join(''), lines.slice(6).join('')];
   const signs = [...signsIn('b', late, SINCE_MS), ...signsIn('a', early, SINCE_MS)];
   expect(incidentsOf(signs)[0]?.signs.map(({ member }) => member)).toEqual(['a', 'b']);
 });
 
-test('times at which members carried the leader are counted', () => {
+test('activations of failsafe mode are counted', () => {
   expect(failsafeCount('a', LOG, SINCE_MS)).toBe(1);
 });

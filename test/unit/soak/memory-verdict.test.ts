@@ -11,7 +11,7 @@ const HOLDING: Holding = {
 };
 const STORY: MemberStory = { member: 'a', start: HOLDING, warm: HOLDING, late: HOLDING, end: HOLDING };
 
-test('15 % more is borne, more is not', () => {
+test('growth of up to 15 % is tolerated', () => {
   expect(complaintsOf({ ...STORY, late: { ...HOLDING, rssMiB: 114.9, heapMiB: 22.9 } })).toEqual([]);
   expect(complaintsOf({ ...STORY, late: { ...HOLDING, rssMiB: 116 } })).toEqual([
     'a: resident memory 100.0 → 116.0 MiB (+16.0 %)',

@@ -1,23 +1,23 @@
-// What may go without synchronous replication, and what went: a new primary begins no further behind the position that the old one
-// had published last than `maximum_lag_on_failover`. So what is lost is no more than that and what was written after the publication.
+// Checks data loss in asynchronous mode. A new primary may start at most `maximum_lag_on_failover` behind the old primary's
+// last published position. The allowed loss is that lag plus the WAL written after the publication.
 import type { KeyChange } from '../../../../src/lab/etcd/key-history.ts';
 
-/** Keys of the store over a round, each change by change, oldest first. */
+/** The changes of etcd keys during a round, oldest first. */
 export interface StoreStory {
   readonly leader: readonly KeyChange[];
   readonly status: readonly KeyChange[];
   readonly history: readonly KeyChange[];
 }
 
-/** Where one timeline ended because the next one was begun. */
+/** The point at which a timeline ended and the next one began. */
 export interface Fork {
   readonly timeline: number;
   readonly forkLsn: bigint;
-  /** Published by the old primary before its key was taken; undefined: nothing in this time. */
+  /** The old primary's last published position before it lost the lock, if it published one in this round. */
   readonly publishedLsn: bigint | undefined;
 }
 
-/** A row that was acknowledged, where it stood in the log of its primary. */
+/** An acknowledged row and its WAL position. */
 export interface PlacedRow {
   readonly id: number;
   readonly timeline: number;
@@ -25,11 +25,11 @@ export interface PlacedRow {
 }
 
 export interface AsyncLoss {
-  /** Of the log, from a fork to the last acknowledged row behind it; the largest of all forks. */
+  /** The WAL from a fork to the last acknowledged row after it. The largest value over all forks. */
   readonly lostBytes: number;
-  /** What was promised for that fork: the largest lag that may lead, and what was written after the publication. */
+  /** The limit for that fork: `maximum_lag_on_failover` plus the WAL written after the publication. */
   readonly allowedLossBytes: number;
-  /** One sentence each: begun further behind than was promised. */
+  /** One message for each primary that started further behind than allowed. */
   readonly beyond: readonly string[];
 }
 
@@ -39,7 +39,7 @@ interface HistoryRow {
   readonly leader: string;
 }
 
-/** Where the timeline that was written when the round began, `before`, and those that came after it ended. */
+/** The end points of timeline `before`, which was current when the round began, and of later timelines. */
 export function forksOf(story: StoreStory, before: number): readonly Fork[] {
   const seen = new Set<number>();
   return story.history.flatMap(({ revision, value }) =>
@@ -78,10 +78,10 @@ function lossAt(
 function beyond({ timeline, forkLsn, publishedLsn }: Fork, maximumLag: number): readonly string[] {
   const behind = publishedLsn === undefined ? 0 : Number(publishedLsn - forkLsn);
   if (behind <= maximumLag) return [];
-  return [`timeline ${timeline} was left ${behind} bytes before what had been published of it, ${maximumLag} may be`];
+  return [`timeline ${timeline} ended ${behind} bytes before its published position; the limit is ${maximumLag}`];
 }
 
-/** When that member came to the key under which it wrote something at `revision`; undefined: not in this time. */
+/** The revision at which the member acquired the lock that it held at `revision`, if that was in this round. */
 function takenAt(changes: readonly KeyChange[], leader: string, revision: number): number | undefined {
   const last = changes.findLastIndex((change) => change.revision <= revision && change.value === leader);
   let taken: number | undefined;
@@ -94,8 +94,8 @@ function takenAt(changes: readonly KeyChange[], leader: string, revision: number
 
 function publishedBefore({ status }: StoreStory, revision: number | undefined): bigint | undefined {
   if (revision === undefined) return undefined;
-  const told = status.findLast((change) => change.revision < revision && change.value !== undefined)?.value;
-  const optime = /"optime":\s*"?(\d+)/.exec(told ?? '')?.[1];
+  const published = status.findLast((change) => change.revision < revision && change.value !== undefined)?.value;
+  const optime = /"optime":\s*"?(\d+)/.exec(published ?? '')?.[1];
   return optime === undefined ? undefined : BigInt(optime);
 }
 
@@ -109,7 +109,7 @@ function rowsOf(value: string | undefined): readonly HistoryRow[] {
   });
 }
 
-/** As PostgreSQL writes positions: `0/5000028`. */
+/** Parses PostgreSQL's LSN format, such as `0/5000028`. */
 export function lsnOf(text: string): bigint {
   const [high = '0', low = '0'] = text.split('/');
   return (BigInt(`0x${high}`) << 32n) + BigInt(`0x${low}`);

@@ -1,12 +1,12 @@
-// Whether lists that several clients appended to tell one story: nothing that was acknowledged is missing or there twice, what a
-// committed transaction read is how the list began, and who was answered before another one asked stands before it.
+// Checks lists that several clients appended to: every acknowledged item appears once, every committed read is a prefix of
+// the final list, and an item acknowledged before another was sent precedes it.
 
 export interface ListRead {
   readonly key: number;
   readonly items: readonly number[];
 }
 
-/** One that was acknowledged: it appended `item` to `key`, and read that list after it and another one. */
+/** An acknowledged transaction. It appended `item` to list `key`, and then read that list and another one. */
 export interface ListTransaction {
   readonly sentMs: number;
   readonly answeredMs: number;
@@ -16,7 +16,7 @@ export interface ListTransaction {
   readonly reads: readonly ListRead[];
 }
 
-/** `final`: the lists as the survivor has them. What is wrong, one sentence each. */
+/** `final` holds the survivor's lists. Returns one message per violation. */
 export function brokenLists(
   transactions: readonly ListTransaction[],
   final: ReadonlyMap<number, readonly number[]>,
@@ -52,7 +52,7 @@ function brokenReads(
   });
 }
 
-/** Somebody stands before one whose answer had come before he was sent. */
+/** Finds items that precede an item that was acknowledged before they were sent. */
 function outOfTurn(key: number, items: readonly number[], transactions: readonly ListTransaction[]): readonly string[] {
   const byItem = new Map(transactions.map((transaction) => [transaction.item, transaction]));
   const ordered = items.map((item) => byItem.get(item)).filter((transaction) => transaction !== undefined);

@@ -1,6 +1,6 @@
-// Whether each new timeline has exactly one explained cause: one member that went for the key under that number and said by which
-// rule and why, and one that promoted. What happened is read from the logs, where events stand in full even if their member was
-// killed before the store had them; that a change happened at all is read from /history.
+// Checks that each new timeline has exactly one cause: a member that acquired the lock for it, with a rule and a reason, and
+// one promotion. Events come from the logs, which have them even if the member was killed before it wrote them to etcd. The
+// timelines come from /history.
 
 export interface LoggedEvent {
   readonly member: string;
@@ -14,7 +14,7 @@ export interface LoggedEvent {
 export interface RoleChange {
   readonly timeline: number;
   /** One sentence: who, by which rule, and why. */
-  readonly told: string;
+  readonly description: string;
 }
 
 export interface RoleStory {
@@ -42,23 +42,23 @@ export function explainRoles(timelines: readonly number[], events: readonly Logg
   const twice = claimed.filter((timeline, at) => claimed.indexOf(timeline) !== at);
   const fallen = timelines.filter((timeline, at) => at > 0 && timeline <= (timelines[at - 1] ?? 0));
   return {
-    changes: timelines.map((timeline) => ({ timeline, told: reportedOf(timeline, events) })),
+    changes: timelines.map((timeline) => ({ timeline, description: reportedOf(timeline, events) })),
     unexplained: [
-      ...unexplained.map((timeline) => `nobody says why timeline ${timeline} began`),
-      ...groundless.map(({ member }) => `${member} promoted without having gone for the key`),
-      ...twice.map((timeline) => `timeline ${timeline} was begun twice: ${reportedOf(timeline, events)}`),
-      ...fallen.map((timeline) => `timeline ${timeline} is not behind the one before it`),
+      ...unexplained.map((timeline) => `no event explains why timeline ${timeline} began`),
+      ...groundless.map(({ member }) => `${member} promoted without acquiring the leader lock`),
+      ...twice.map((timeline) => `timeline ${timeline} was started twice: ${reportedOf(timeline, events)}`),
+      ...fallen.map((timeline) => `timeline ${timeline} is not higher than the previous one`),
     ],
   };
 }
 
 interface Promotion {
   readonly member: string;
-  /** Under which it went for the key; undefined: it did not, since its last promotion. */
+  /** The timeline for which the member acquired the lock, or undefined if it has not since its last promotion. */
   readonly timeline: number | undefined;
 }
 
-/** Also of those who were overtaken before anybody followed them: their timelines lead nowhere. */
+/** Includes promotions to timelines that no other member followed. */
 function promotionsOf(events: readonly LoggedEvent[]): readonly Promotion[] {
   const wanted = new Map<string, number>();
   return events.flatMap(({ member, kind, details }) => {

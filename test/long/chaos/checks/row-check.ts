@@ -1,19 +1,19 @@
-// What became of the rows of a round: whether the survivor holds what was acknowledged, and nothing that was acknowledged as deleted.
+// Checks that the survivor has every acknowledged row of a round, and no row whose deletion was acknowledged.
 import type { Ack } from '../../../../src/lab/writer/ledger.ts';
 import { type Overlap, overlapsOf } from '../verdict.ts';
 
-/** What the clients of a round were told. */
+/** The responses that the clients of a round received. */
 export interface RowAnswers {
   readonly inserted: readonly Ack[];
   readonly deleted: readonly number[];
-  /** Whose deletion was not answered: there or not. */
+  /** Rows whose deletion has an unknown outcome. */
   readonly doubtful: readonly number[];
 }
 
 export interface RowFindings {
-  /** Acknowledged, never deleted, and not on the primary once all is whole. */
+  /** Acknowledged and never deleted, but missing on the primary after recovery. */
   readonly lost: readonly number[];
-  /** Deleted, acknowledged, and on the primary once all is whole. */
+  /** Acknowledged as deleted, but present on the primary after recovery. */
   readonly resurrected: readonly number[];
   readonly overlaps: readonly Overlap[];
 }
@@ -24,12 +24,12 @@ export function checkRows({ inserted, deleted, doubtful }: RowAnswers, held: Rea
   return {
     lost: inserted.filter(({ id }) => !held.has(id) && !gone.has(id)).map(({ id }) => id),
     resurrected: deleted.filter((id) => held.has(id)),
-    // A row that was deleted since was held as well.
+    // A row that was deleted later counts as present.
     overlaps: overlapsOf(inserted, new Set([...held, ...gone])),
   };
 }
 
-/** Rounds that came to something else since they ended. Both by the number of the round. */
+/** Finds rounds whose rows have changed since they ended. Both maps are keyed by round number. */
 export function changedRounds(
   settled: ReadonlyMap<number, string>,
   now: ReadonlyMap<number, string>,

@@ -1,4 +1,4 @@
-/** What one host said of itself at some moment between the question and the answer. */
+/** A host's role at some moment between a probe and its response. */
 export interface RoleSample {
   readonly member: string;
   readonly askedMs: number;
@@ -12,10 +12,10 @@ interface Stretch {
   readonly toMs: number;
 }
 
-/** Questions further apart than this say nothing of what was between them: the host may have been frozen. */
+/** Probes further apart than this prove nothing about the time between them, because the host may have been frozen. */
 const TOGETHER_MS = 400;
 
-/** For how long two hosts accepted writes at once, as far as that is certain: between an answer and the next question. */
+/** The time for which two hosts certainly both accepted writes, measured from a response to the next probe. */
 export function bothAcceptMs(samples: readonly RoleSample[]): number {
   const members = [...new Set(samples.map(({ member }) => member))];
   const stretches = members.map((member) => stretchesOf(samples.filter((sample) => sample.member === member)));
@@ -33,7 +33,7 @@ function stretchesOf(samples: readonly RoleSample[]): readonly Stretch[] {
   samples.forEach((sample, at) => {
     const before = samples[at - 1];
     if (!sample.accepts || before?.accepts !== true) return;
-    // A frozen host answers what it was asked before; only an answer that came at once is of that time.
+    // A thawed host answers old probes, so only prompt responses count.
     const isOne = sample.answeredMs - before.askedMs <= TOGETHER_MS;
     if (isOne) stretches.push({ member: sample.member, fromMs: before.answeredMs, toMs: sample.askedMs });
   });

@@ -38,7 +38,7 @@ export class ListWriter extends ClientLoop {
     );
     const read = await client.query<{ items: number[] }>('select items from lists where key = $1', [other]);
     const { command } = await client.query('commit');
-    // A transaction that failed is answered by a rollback.
+    // COMMIT of a failed transaction returns ROLLBACK.
     if (command !== 'COMMIT') return;
     this.committed.push({
       sentMs,

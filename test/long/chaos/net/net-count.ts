@@ -1,4 +1,4 @@
-// Once all is whole again: what was promised to the clients against what the survivor has, and what the members tell of it.
+// After recovery, compares the acknowledged writes with the survivor's data, and checks the members' logs.
 import type { Cluster } from '../../../../src/lab/cluster/cluster.ts';
 import { MAXIMUM_LAG_BYTES } from '../../../../src/lab/cluster/member-config.ts';
 import type { Member } from '../../../../src/lab/cluster/member.ts';
@@ -27,12 +27,12 @@ export interface Clients {
 
 export const listsOf = (round: number): readonly number[] => Array.from({ length: LISTS }, (_, at) => round * 10 + at);
 
-/** What was so when a round began. */
+/** The state at the start of a round. */
 interface Began {
   /** How long the log of each host was. */
   readonly logs: ReadonlyMap<Member, number>;
   readonly timeline: number;
-  /** Of the store. */
+  /** The etcd revision. */
   readonly revision: number;
 }
 
@@ -56,7 +56,7 @@ interface Survivor {
   readonly primary: Member;
 }
 
-/** Of a whole cluster only: on a machine that is too busy it may break once more meanwhile. */
+/** Needs a healthy cluster. On an overloaded machine the cluster may fail again during the check. */
 export async function countAll(
   cluster: Cluster,
   order: NetRoundOrder,
@@ -65,7 +65,7 @@ export async function countAll(
 ): Promise<(Counted & Told) | undefined> {
   const primary = await cluster.findHealthyPrimary();
   if (primary === undefined) return undefined;
-  // A commit that nobody waits for any more may wait for a standby yet, and would show only in the next round.
+  // An abandoned commit may still be waiting for a standby, and would become visible only in the next round.
   if ((await primary.sql('select from pg_stat_activity where backend_xid is not null')).length > 0) return undefined;
   const survivor = { cluster, primary };
   return { ...(await countRows(survivor, order, clients, began)), ...(await readLogs(survivor, began)) };
@@ -160,9 +160,9 @@ async function readLogs({ cluster, primary }: Survivor, { logs: from, timeline: 
     cluster.members.map(async (host) => ({ name: host.name, log: (await host.log()).slice(from.get(host) ?? 0) })),
   );
   const now = await timelineOf(primary);
-  const told = await reportedTimelines(cluster);
-  // A row tells where a timeline ended; the one that is being written has none yet.
-  const begun = [...told.filter((timeline) => timeline > before), ...(now > before ? [now] : [])];
+  const recorded = await reportedTimelines(cluster);
+  // /history lists only ended timelines, so the current one is added.
+  const begun = [...recorded.filter((timeline) => timeline > before), ...(now > before ? [now] : [])];
   const events = logs.flatMap(({ name, log }) => eventsOf(name, log));
   return {
     roles: explainRoles([...new Set(begun)], events),

@@ -7,29 +7,29 @@ import type { RowFindings } from '../checks/row-check.ts';
 
 export interface NetRoundResult extends RoundResult {
   readonly resurrected: RowFindings['resurrected'];
-  /** What the lists do not tell alike. */
+  /** Consistency violations in the lists. */
   readonly lists: readonly string[];
-  /** When the longest silence began, by the clock of the logs. */
+  /** The start of the longest outage, as a log timestamp. */
   readonly silentSince: string;
-  /** Two hosts took writes at once for that long; with synchronous replication the older one can acknowledge nothing new. */
+  /** How long two hosts both accepted writes. In synchronous mode the old primary cannot acknowledge them. */
   readonly bothAcceptMs: number;
   readonly roles: RoleStory;
-  /** Whether a fault struck that may well cost the leader its role. */
+  /** Whether one of the faults may cause a leader change. */
   readonly mayMove: boolean;
-  /** Rows of earlier rounds that came or went. */
+  /** Earlier rounds that have gained or lost rows. */
   readonly changedSince: readonly string[];
-  /** Of what synchronous replication would have kept. */
+  /** The loss that synchronous replication would have prevented. */
   readonly loss: AsyncLoss;
 }
 
 export interface NetRoundOrder {
   readonly seed: number;
   readonly only: NetFaultKind | undefined;
-  /** Counts the rounds of this cluster. */
+  /** The number of this round within its cluster. */
   readonly round: number;
   readonly mode: SyncMode;
-  /** Numbers that no round before has used. */
+  /** Ids that no earlier round has used. */
   readonly ids: () => number;
-  /** What each round before came to. */
+  /** The result of each earlier round. */
   readonly settled: Map<number, string>;
 }

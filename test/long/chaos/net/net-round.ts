@@ -1,5 +1,5 @@
-// One round on three hosts: clients at each of them, faults by their times, everything undone, whole again, and what was promised
-// is counted.
+// One `--net` round: start clients on each host, inject the scheduled faults, undo them, wait for recovery and check the
+// data.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster } from '../../../../src/lab/cluster/cluster.ts';
 import { until } from '../../../../src/lab/wait.ts';
@@ -17,7 +17,7 @@ import { RoleProbe } from './role-probe.ts';
 import { DeletingWriter } from './row-writer.ts';
 import { bothAcceptMs } from '../checks/two-primaries.ts';
 
-const WHOLE_MS_MAX = 120_000;
+const HEALTHY_MS_MAX = 120_000;
 const CALM_MS = 400;
 const EMPTY_LISTS = 'insert into lists select unnest($1::int[]), array[]::int[] on conflict do nothing';
 
@@ -40,10 +40,10 @@ async function inject(
   beganMs: number,
 ): Promise<{ readonly text: string; readonly mayMove: boolean }> {
   await sleep(Math.max(0, beganMs + fault.atMs - performance.now()));
-  const { told, undo, mayMove } = await strikeNet(arena, fault);
+  const { description, undo, mayMove } = await strikeNet(arena, fault);
   await sleep(fault.lengthMs);
   await undo();
-  return { text: `${faultToText(fault)} (${told})`, mayMove };
+  return { text: `${faultToText(fault)} (${description})`, mayMove };
 }
 
 export async function runNetRound(arena: Arena, order: NetRoundOrder): Promise<NetRoundResult> {
@@ -70,23 +70,23 @@ async function underFaults(arena: Arena, order: NetRoundOrder, faults: readonly 
   const beganMs = performance.now();
   for (const client of everybody(clients)) client.start();
   try {
-    await until('a first insert is answered', () => clients.ledger.count > 0, BEGINS_MS);
-    const told = await Promise.all(faults.map((fault) => inject(arena, fault, beganMs)));
+    await until('the first insert is acknowledged', () => clients.ledger.count > 0, BEGINS_MS);
+    const description = await Promise.all(faults.map((fault) => inject(arena, fault, beganMs)));
     await repairNet(arena);
     const healedMs = performance.now();
     const healedAt = logTime(new Date());
-    await cluster.healthy(WHOLE_MS_MAX);
+    await cluster.healthy(HEALTHY_MS_MAX);
     const wholeMs = performance.now() - healedMs;
     await sleep(CALM_MS);
     await Promise.all(everybody(clients).map((client) => client.stop()));
     const all = clients.ledger.entries;
     const silence = longestSilence(all, beganMs, performance.now());
-    const counted = await until('all is counted', () => countAll(cluster, order, clients, began), WHOLE_MS_MAX);
+    const counted = await until('the data is checked', () => countAll(cluster, order, clients, began), HEALTHY_MS_MAX);
     return {
       ...counted,
       seed: order.seed,
-      faults: told.map(({ text }) => text),
-      mayMove: told.some(({ mayMove }) => mayMove),
+      faults: description.map(({ text }) => text),
+      mayMove: description.some(({ mayMove }) => mayMove),
       acknowledged: all.length,
       outageMs: silence.ms,
       silentSince: logTime(new Date(Date.now() - (performance.now() - silence.fromMs))),

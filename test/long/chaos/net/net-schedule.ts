@@ -1,6 +1,6 @@
 import { type PlannedFault, planFaults } from '../schedule.ts';
 
-/** What can happen to three hosts that share nothing but a network. Every one of them is undone when its time is over. */
+/** Faults for three hosts that share only a network. Each is undone when its time is over. */
 export const NET_FAULTS = [
   'link-down',
   'cut-in',
@@ -59,14 +59,14 @@ const WEIGHTS: ReadonlyMap<NetFaultKind, number> = new Map([
 ]);
 
 const COMPANY = { share: 0.65, most: 4 };
-/** The load is that of a machine with too much to do, for as long as one notices. */
+/** Simulates an overloaded machine for long enough to have an effect. */
 const STARVATION_MS = 10_000;
 
 export function isNetFault(text: string): text is NetFaultKind {
   return NET_FAULTS.some((kind) => kind === text);
 }
 
-/** `only`: the one kind that may come. With it a seed means something else than without. */
+/** `only` restricts the schedule to one kind of fault, which changes what a seed produces. */
 export function netScheduleOf(seed: number, only?: NetFaultKind): readonly NetFault[] {
   const planned = only === undefined ? planFaults(seed, WEIGHTS, COMPANY) : planFaults(seed, new Map([[only, 1]]));
   return planned.map((fault) => (fault.kind === 'cpu-starvation' ? { ...fault, lengthMs: STARVATION_MS } : fault));

@@ -8,14 +8,14 @@ import { title } from '../../../../src/system/process-table.ts';
 import type { Arena } from './arena.ts';
 import type { NetFault, NetFaultKind } from './net-schedule.ts';
 
-interface Blow extends Arena {
+interface FaultContext extends Arena {
   readonly fault: NetFault;
   readonly victim: Machine;
 }
 
-/** It may come twice: at its own time, and when everything is repaired. */
+/** May be called twice: when the fault ends, and in the final repair. */
 type Undo = () => Promise<void> | void;
-type Strike = (blow: Blow) => Promise<Undo | void> | Undo | void;
+type Strike = (context: FaultContext) => Promise<Undo | void> | Undo | void;
 
 const JUMPS_S = [-3_600, -30, 30, 3_600, 31_536_000] as const;
 const SILENCE_SHARE = 0.65;
@@ -38,13 +38,14 @@ async function victimOf(arena: Arena, fault: NetFault): Promise<{ readonly victi
   return { victim, leads: leader === undefined || victim === leader };
 }
 
-const othersOf = ({ machines, victim }: Blow): readonly Machine[] => machines.filter((machine) => machine !== victim);
+const othersOf = ({ machines, victim }: FaultContext): readonly Machine[] =>
+  machines.filter((machine) => machine !== victim);
 
-/** Another number in [0, 1) from the one choice of a fault. */
+/** Derives another number in [0, 1) from the fault's `choice`. */
 const furtherChoice = ({ choice }: NetFault, which: number): number => (choice * 97 * which) % 1;
 const mannerOf = (fault: NetFault): Manner => (furtherChoice(fault, 1) < SILENCE_SHARE ? 'silence' : 'reset');
 
-async function linkDown({ cluster: { network }, victim: { host }, fault }: Blow): Promise<Undo> {
+async function linkDown({ cluster: { network }, victim: { host }, fault }: FaultContext): Promise<Undo> {
   if (fault.choice < 0.6) {
     await network.setCable(host, false);
     return () => network.setCable(host, true);
@@ -58,14 +59,14 @@ const cutPorts =
   ({ victim, fault }) =>
     filterPackets(victim.host, { kind: 'ports', ports, manner: mannerOf(fault) });
 
-async function cutPair(blow: Blow): Promise<Undo | void> {
-  const { victim, fault } = blow;
-  const peer = othersOf(blow)[fault.choice < 0.5 ? 0 : 1];
+async function cutPair(context: FaultContext): Promise<Undo | void> {
+  const { victim, fault } = context;
+  const peer = othersOf(context)[fault.choice < 0.5 ? 0 : 1];
   if (peer === undefined) return undefined;
   return await filterPackets(victim.host, { kind: 'peer', address: peer.host.address, manner: mannerOf(fault) });
 }
 
-function freezeProcess({ victim, fault }: Blow): Undo {
+function freezeProcess({ victim, fault }: FaultContext): Undo {
   const all = victim.member.processes().postgres.map(({ pid }) => ({ pid, title: title(pid) }));
   // Leave out the backends of our own clients.
   const own = all.filter((each) => !each.title.includes('postgres postgres '));
@@ -77,24 +78,24 @@ function freezeProcess({ victim, fault }: Blow): Undo {
   };
 }
 
-async function killStoreLeader({ cluster, victim }: Blow): Promise<Undo> {
+async function killStoreLeader({ cluster, victim }: FaultContext): Promise<Undo> {
   const leader = (await raftLeader(cluster.etcd)) ?? victim.etcd;
   await leader.kill();
   return () => leader.start();
 }
 
-function storeMajority(blow: Blow): readonly Machine[] {
-  return [blow.victim, ...othersOf(blow).slice(0, 1)];
+function storeMajority(context: FaultContext): readonly Machine[] {
+  return [context.victim, ...othersOf(context).slice(0, 1)];
 }
 
-function jumpClock({ victim, fault }: Blow): Undo {
+function jumpClock({ victim, fault }: FaultContext): Undo {
   victim.setClock(JUMPS_S[Math.floor(fault.choice * JUMPS_S.length)] ?? 0);
   return () => victim.setClock(0);
 }
 
-async function switchOver(blow: Blow): Promise<void> {
-  const [cluster, victim, leader] = [blow.cluster, blow.victim.member, (await primaryOf(blow))?.member];
-  // Refused, or nobody there to ask: both are answers.
+async function switchOver(context: FaultContext): Promise<void> {
+  const [cluster, victim, leader] = [context.cluster, context.victim.member, (await primaryOf(context))?.member];
+  // A refusal or an unreachable member is an acceptable outcome.
   const candidate = victim === leader ? [] : ['--candidate', victim.name];
   await victim.ctl('switchover', cluster.scope, '--leader', leader?.name ?? victim.name, ...candidate, '--force');
 }
@@ -145,15 +146,15 @@ const STRIKES: Readonly<Record<NetFaultKind, Strike>> = {
   },
   'cpu-starvation': () => starveCpu(),
   'etcd-leader-kill': killStoreLeader,
-  'etcd-majority-kill': async (blow) => {
-    const victims = storeMajority(blow);
+  'etcd-majority-kill': async (context) => {
+    const victims = storeMajority(context);
     await Promise.all(victims.map((host) => host.etcd.kill()));
     return () => {
       for (const host of victims) host.etcd.start();
     };
   },
-  'etcd-majority-freeze': (blow) => {
-    const victims = storeMajority(blow);
+  'etcd-majority-freeze': (context) => {
+    const victims = storeMajority(context);
     for (const host of victims) host.etcd.freeze();
     return () => {
       for (const host of victims) host.etcd.thaw();
@@ -164,14 +165,14 @@ const STRIKES: Readonly<Record<NetFaultKind, Strike>> = {
 };
 
 export interface Struck {
-  /** Whom, and if need be why nothing was done, for the record. */
-  readonly told: string;
+  /** The target, and the reason if the fault could not be injected. */
+  readonly description: string;
   readonly undo: Undo;
-  /** Whether a change of the leader may come of it. */
+  /** Whether the fault may cause a leader change. */
   readonly mayMove: boolean;
 }
 
-/** Whoever it strikes, the leader has no reason to go. */
+/** Faults that never justify a leader change. */
 const HARMLESS: ReadonlySet<NetFaultKind> = new Set([
   'cut-2379',
   'cut-8008',
@@ -179,7 +180,7 @@ const HARMLESS: ReadonlySet<NetFaultKind> = new Set([
   'etcd-leader-kill',
   'clock-jump',
 ]);
-/** They are not of one host. */
+/** Faults that are not limited to one host. */
 const COMMON: ReadonlySet<NetFaultKind> = new Set(['etcd-majority-kill', 'etcd-majority-freeze', 'switchover']);
 
 export async function strikeNet(arena: Arena, fault: NetFault): Promise<Struck> {
@@ -187,14 +188,14 @@ export async function strikeNet(arena: Arena, fault: NetFault): Promise<Struck> 
   const mayMove = COMMON.has(fault.kind) || (leads && !HARMLESS.has(fault.kind));
   try {
     const undo = await STRIKES[fault.kind]({ ...arena, fault, victim });
-    return { told: victim.member.name, undo: undo ?? (() => undefined), mayMove };
+    return { description: victim.member.name, undo: undo ?? (() => undefined), mayMove };
   } catch (error) {
-    // A disk that is read-only cannot be filled, for one.
-    return { told: `${victim.member.name}, not done: ${String(error)}`, undo: () => undefined, mayMove };
+    // For example, a read-only disk cannot be filled.
+    return { description: `${victim.member.name}, not done: ${String(error)}`, undo: () => undefined, mayMove };
   }
 }
 
-/** What must stand before a round with these faults begins. */
+/** Prepares the cluster for a round with these faults. */
 export async function prepareFor({ machines, delays }: Arena, faults: readonly NetFault[]): Promise<void> {
   const kinds = new Set(faults.map(({ kind }) => kind));
   if (kinds.has('delay')) await delays.install();

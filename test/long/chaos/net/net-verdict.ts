@@ -2,28 +2,28 @@ import type { SyncMode } from '../../../../src/lab/cluster/member-config.ts';
 import type { NetRoundResult } from './net-result.ts';
 
 const SHOWN_MAX = 5;
-/** A thawed primary without synchronous replication may go on until its guard has acted. */
+/** In asynchronous mode a thawed primary may accept writes until its guard reacts. */
 const BOTH_ACCEPT_MS_MAX = 250;
 
-/** What must not be, in this mode; without synchronous replication what was written last may go with its primary. */
+/** The violations for this mode. Asynchronous mode may lose the latest commits. */
 export function wrongs(mode: SyncMode, result: NetRoundResult): readonly string[] {
   const always = [...result.unequal, ...result.changedSince, ...result.roles.unexplained];
-  return [...always, ...(mode === 'off' ? wrongsAlone(result) : wrongsTogether(result))];
+  return [...always, ...(mode === 'off' ? wrongsAlone(result) : synchronousViolations(result))];
 }
 
 function wrongsAlone({ faults, bothAcceptMs, loss }: NetRoundResult): readonly string[] {
   const hasThawed = faults.some((fault) => /freeze|starvation/.test(fault));
   const isLong = bothAcceptMs > BOTH_ACCEPT_MS_MAX && !hasThawed;
-  return [...loss.beyond, ...(isLong ? [`two hosts took writes at once for ${Math.round(bothAcceptMs)} ms`] : [])];
+  return [...loss.beyond, ...(isLong ? [`two hosts accepted writes at once for ${Math.round(bothAcceptMs)} ms`] : [])];
 }
 
-function wrongsTogether({ lost, resurrected, overlaps, lists }: NetRoundResult): readonly string[] {
+function synchronousViolations({ lost, resurrected, overlaps, lists }: NetRoundResult): readonly string[] {
   const bad = overlaps.filter(({ isHeld }) => !isHeld);
   return [
     ...listed('lost', lost),
     ...listed('resurrected', resurrected),
     ...listed(
-      'acknowledged by two',
+      'overlapping acknowledgements',
       bad.map(({ first, second }) => `${first.id} at ${first.member} and ${second.id} at ${second.member}`),
     ),
     ...lists.slice(0, SHOWN_MAX),

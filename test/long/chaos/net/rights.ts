@@ -6,7 +6,7 @@ import { cgroupRoot } from '../../../../src/lab/process/process-group.ts';
 
 const PROGRAMS = ['ip', 'nft', 'nsenter', 'setpriv', 'ss', 'etcd', 'mkfs.ext4', 'e2fsck', 'findmnt'] as const;
 
-/** Why hosts of their own cannot be had here; undefined: they can. */
+/** The reason why separate hosts cannot be simulated here, or undefined if they can. */
 export function netRefused(): string | undefined {
   if (process.getuid?.() !== 0) return 'network namespaces, mounts and cgroups need root';
   const absent = PROGRAMS.filter((name) => !succeeds('which', name));
@@ -15,7 +15,7 @@ export function netRefused(): string | undefined {
   return namespacesMissing() ?? loopDisksRefused();
 }
 
-/** What is done in another way, or not at all. */
+/** Faults that are simulated differently or skipped on this machine. */
 export function netLimits(): readonly string[] {
   return [
     ...(cgroupRoot() === undefined

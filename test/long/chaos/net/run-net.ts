@@ -10,7 +10,7 @@ import {
   machineLoad,
   type RoundsOf,
   type SourceState,
-  WHOLE_MS_AIM,
+  HEALTHY_MS_AIM,
 } from '../ledger.ts';
 import type { Seeds } from '../seeds.ts';
 import { type Arena, startArena } from './arena.ts';
@@ -19,7 +19,7 @@ import { runNetRound } from './net-round.ts';
 import { wrongs } from './net-verdict.ts';
 import { netLimits, netRefused } from './rights.ts';
 
-/** Longer silences are kept to be looked at, although most faults may cause them. */
+/** Logs are saved for longer outages, although most faults may cause them. */
 const SILENCE_MS_KEPT = 8_000;
 /** Each timeline leaves a segment of WAL behind, and some thirty of them fill a host's disk. */
 const ROUNDS_OF_A_CLUSTER = 12;
@@ -28,15 +28,15 @@ export interface NetOrder {
   readonly which: RoundsOf;
   readonly seeds: Seeds;
   readonly state: SourceState;
-  /** Go on after a round that was not as it should be, with a new cluster. */
+  /** Continue with a new cluster after a failed round. */
   readonly goesOn: boolean;
 }
 
-/** Whether every round was as it should be. Where hosts of their own cannot be had nothing is run, and that is said. */
+/** Returns whether every round passed. Prints a message and runs nothing if hosts cannot be simulated. */
 export async function runNet(order: NetOrder): Promise<boolean> {
   const refused = netRefused();
   if (refused !== undefined) {
-    process.stdout.write(`skipped: no hosts of their own: ${refused}\n`);
+    process.stdout.write(`skipped: cannot simulate separate hosts: ${refused}\n`);
     return true;
   }
   for (const limit of netLimits()) process.stdout.write(`note: ${limit}\n`);
@@ -85,7 +85,7 @@ class NetRun {
       });
       process.stdout.write(`${roundToText(result)}\n`);
       const wrong = wrongs(mode, result);
-      if (wrong.length > 0 || result.wholeMs > WHOLE_MS_AIM) await this.#tell(arena, result, wrong);
+      if (wrong.length > 0 || result.wholeMs > HEALTHY_MS_AIM) await this.#tell(arena, result, wrong);
       else if (result.outageMs > SILENCE_MS_KEPT) process.stdout.write(`  logs: ${await this.#keep(arena, seed)}\n`);
       return wrong.length === 0;
     } catch (error) {
@@ -142,17 +142,15 @@ function roundToText(result: NetRoundResult): string {
   const bad = overlaps.filter(({ isHeld }) => !isHeld).length;
   const parts = [
     `seed ${seed}: ${faults.join('; ')}`,
-    `${acknowledged} acknowledged, ${lost.length} lost, ${resurrected.length} resurrected, ${bad} overlaps (${overlaps.length - bad} held), ${lists.length} faults of lists`,
-    `longest silence ${(result.outageMs / 1000).toFixed(2)} s since ${result.silentSince.slice(11)}, whole after ${(result.wholeMs / 1000).toFixed(2)} s${result.hasCloned ? ' with a clone' : ''}`,
+    `${acknowledged} acknowledged, ${lost.length} lost, ${resurrected.length} resurrected, ${bad} overlaps (${overlaps.length - bad} held), ${lists.length} list violations`,
+    `longest outage ${(result.outageMs / 1000).toFixed(2)} s since ${result.silentSince.slice(11)}, healthy after ${(result.wholeMs / 1000).toFixed(2)} s${result.hasCloned ? ' with a clone' : ''}`,
     `load ${machineLoad()}`,
     ...(lost.length > 0
-      ? [
-          `${result.loss.lostBytes} bytes lost of ${result.loss.allowedLossBytes} that may be without synchronous replication`,
-        ]
+      ? [`${result.loss.lostBytes} bytes lost (asynchronous mode allows ${result.loss.allowedLossBytes})`]
       : []),
-    ...(result.bothAcceptMs > 0 ? [`two took writes for ${Math.round(result.bothAcceptMs)} ms`] : []),
+    ...(result.bothAcceptMs > 0 ? [`two hosts accepted writes for ${Math.round(result.bothAcceptMs)} ms`] : []),
     ...roles.changes.map(
-      ({ timeline, told }) => `timeline ${timeline}${result.mayMove ? '' : ' (without need)'}: ${told}`,
+      ({ timeline, description }) => `timeline ${timeline}${result.mayMove ? '' : ' (unnecessary)'}: ${description}`,
     ),
   ];
   return parts.join(' · ');

@@ -9,7 +9,7 @@ import type { Disturbance, Starvation, StoreElection, StoreHang } from './distur
 const LEADER_TRIES = 10;
 const TRY_EVERY_MS = 500;
 
-/** What was done. An election that could not be had counts as nothing. */
+/** Counts of the disturbances. A failed attempt to force an election is not counted. */
 export interface Done {
   starvations: number;
   moves: number;
@@ -17,7 +17,7 @@ export interface Done {
   hangs: number;
 }
 
-/** Disturbs until the time is over or the signal comes; leaves nothing running or stopped. */
+/** Runs disturbances until the time is over or the signal aborts, and then undoes them all. */
 export class Disturber {
   readonly done: Done = { starvations: 0, moves: 0, stops: 0, hangs: 0 };
   readonly #etcd: EtcdCluster;
@@ -26,7 +26,7 @@ export class Disturber {
   constructor(etcd: EtcdCluster, signal: AbortSignal) {
     this.#etcd = etcd;
     this.#signal = signal;
-    // Each disturbance of the hour waits for its moment at once.
+    // All disturbances wait for their start times concurrently.
     setMaxListeners(0, signal);
   }
 

@@ -1,4 +1,4 @@
-// What a machine does to a cluster that has no reason to fail over. The seed decides all of it.
+// Disturbances that must not cause a failover. The seed determines all of them.
 import { Chance } from '../../../../src/sim/time/chance.ts';
 
 export interface Starvation {
@@ -7,7 +7,7 @@ export interface Starvation {
   readonly lengthMs: number;
 }
 
-/** etcd gets another leader: it is asked to hand over, or its leader is stopped for a while, so that the others must notice. */
+/** Forces an etcd election, by moving its leadership or by stopping its leader for a while. */
 export interface StoreElection {
   readonly kind: 'store-election';
   readonly manner: 'move' | 'stop';
@@ -32,10 +32,10 @@ const HANG_MS = [30_000, 90_000] as const;
 const HANG_GAP_MS = [40_000, 120_000] as const;
 const STOP_MS = [1_500, 4_000] as const;
 const FIRST_MS = [2_000, 15_000] as const;
-/** Of three members two must serve: while one hangs, and shortly before and after, no other is stopped. */
+/** etcd needs two of its three members, so no other member is stopped during or close to a hang. */
 const APART_MS = 15_000;
 
-/** In the order of their beginnings; all of them end within the time. */
+/** Sorted by start time. All disturbances end within the run. */
 export function disturbancesOf(seed: number, minutes: number): readonly Disturbance[] {
   const chance = new Chance(seed);
   const endMs = minutes * MINUTE_MS;
@@ -97,5 +97,5 @@ export function disturbanceToText(it: Disturbance): string {
   const length = `for ${(it.lengthMs / 1000).toFixed(1)} s`;
   if (it.kind === 'starvation') return `starvation ${from} ${length}`;
   if (it.kind === 'store-hang') return `member ${it.member} of etcd hangs ${from} ${length}`;
-  return it.manner === 'move' ? `etcd hands its lead over ${from}` : `the leader of etcd stops ${from} ${length}`;
+  return it.manner === 'move' ? `etcd moves its leadership ${from}` : `the leader of etcd stops ${from} ${length}`;
 }

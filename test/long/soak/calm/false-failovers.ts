@@ -1,4 +1,4 @@
-// What the agents tell, read for everything that a cluster without a failed member must not do.
+// Scans the agents' logs for events that must not occur while no member fails.
 import { eventsOf } from '../../chaos/checks/role-changes.ts';
 
 export interface Sign {
@@ -10,7 +10,7 @@ export interface Sign {
   readonly hasMoved: boolean;
 }
 
-/** Signs close together. */
+/** Events that are close together in time. */
 export interface Incident {
   readonly atMs: number;
   readonly signs: readonly Sign[];
@@ -29,7 +29,7 @@ const KEY_GONE: ReadonlySet<string> = new Set(['leader.gone', 'leader.acquired']
 const TOGETHER_MS = 30_000;
 const STAMP_LENGTH = '2026-01-01 00:00:00,000'.length;
 
-/** The agents tell the local time. */
+/** The agents log local time. */
 function momentOf(line: string): number {
   return Date.parse(line.slice(0, STAMP_LENGTH).replace(' ', 'T').replace(',', '.'));
 }
@@ -51,7 +51,7 @@ export function signsIn(member: string, log: string, sinceMs: number): readonly 
   );
 }
 
-/** How often members had to carry a leader because etcd did not answer it. */
+/** How often failsafe mode became active. */
 export function failsafeCount(member: string, log: string, sinceMs: number): number {
   return linesSince(log, sinceMs)
     .flatMap((line) => eventsOf(member, line))

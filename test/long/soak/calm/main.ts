@@ -47,7 +47,7 @@ async function main(): Promise<number> {
   say(
     `seed ${seed}, ${mode}, ${result.minutes} minutes: ${done.starvations} starvations, ${result.elections} elections of etcd ` +
       `(${done.moves} moved, ${done.stops} stopped), ${done.hangs} hangs: ${falseFailovers} false failovers, ` +
-      `${result.keyGone} times the key was gone, ${result.failsafe} times carried by the members; ` +
+      `${result.keyGone} lock reacquisitions, ${result.failsafe} failsafe activations; ` +
       `${result.acknowledged} acknowledged, ${lost} lost, longest gap ${(result.longestGapMs / 1000).toFixed(2)} s, load ${result.load.toFixed(1)}`,
   );
   return falseFailovers === 0 && lost === 0 ? 0 : 1;

@@ -1,4 +1,4 @@
-// A cluster in which no member fails, on a machine and a store that behave badly: whoever fails over is wrong.
+// No member fails, but the machine and etcd are disturbed. Every failover is therefore a false one.
 import { loadavg } from 'node:os';
 import { relative } from 'node:path';
 import { chainOf, keepLogs } from '../../chaos/evidence.ts';
@@ -23,51 +23,51 @@ export interface CalmOrder {
   readonly failsafe: boolean;
   readonly seed: number;
   readonly minutes: number;
-  /** Ends the soak early; it tells what there was until then. */
+  /** Ends the soak early. The result covers the time until then. */
   readonly signal: AbortSignal;
   readonly say: (line: string) => void;
 }
 
 export interface CalmResult {
-  /** That it went on for. */
+  /** The actual duration. */
   readonly minutes: number;
   readonly done: Done;
   /** Elections that etcd held, by its own count. */
   readonly elections: number;
   readonly falseFailovers: number;
-  /** Leader key gone and taken again by its holder, whose PostgreSQL served on. */
+  /** How often the leader lost and reacquired the lock while PostgreSQL kept running. */
   readonly keyGone: number;
-  /** Times at which members carried a leader whom etcd did not answer. */
+  /** How often failsafe mode became active. */
   readonly failsafe: number;
   readonly terms: number;
   readonly acknowledged: number;
   readonly lost: number;
   readonly longestGapMs: number;
   readonly load: number;
-  /** One per false failover: what happened, in the words of the agents. */
-  readonly told: readonly string[];
+  /** The agents' log lines for each false failover. */
+  readonly description: readonly string[];
   readonly kept?: string;
 }
 
-/** Of the chain before a false failover that is shown. */
+/** How much of the log before a false failover is shown. */
 const BEFORE_MS = 12_000;
-const WHOLE_MS = 180_000;
+const HEALTHY_MS = 180_000;
 const MINUTE_MS = 60_000;
 
-async function standUp({ mode, failsafe, say }: CalmOrder): Promise<TestCluster> {
+async function startCluster({ mode, failsafe, say }: CalmOrder): Promise<TestCluster> {
   const cluster = await prepareCluster({
     inMemory: false,
     etcdMembers: 3,
     scope: 'calm',
     dcs: { ...syncModeSettings(mode), failsafe_mode: failsafe },
-    // An ordinary user raises no priority.
+    // Only root can raise a priority.
     command:
       () =>
       (...args) => [...AS_POSTGRES, ...kornakCommand(...args)],
   });
   try {
     cluster.startAll();
-    await cluster.streaming(2, WHOLE_MS);
+    await cluster.streaming(2, HEALTHY_MS);
     if (mode !== 'off') await cluster.synchronous();
     say('three members stream');
     return cluster;
@@ -78,7 +78,7 @@ async function standUp({ mode, failsafe, say }: CalmOrder): Promise<TestCluster>
 }
 
 export async function runCalm(order: CalmOrder): Promise<CalmResult> {
-  const cluster = await standUp(order);
+  const cluster = await startCluster(order);
   try {
     return await disturbed(cluster, order);
   } finally {
@@ -86,13 +86,13 @@ export async function runCalm(order: CalmOrder): Promise<CalmResult> {
   }
 }
 
-/** A starved server may refuse a connection for a while: that tells nothing of a restart. */
+/** A starved server may refuse connections for a while, which does not imply a restart. */
 async function startOf(member: TestMember): Promise<string> {
   const ask = async (): Promise<string | undefined> => {
     const [row] = await member.sql('select pg_postmaster_start_time()::text as at');
     return row && String(row['at']);
   };
-  return await until(`PostgreSQL of ${member.name} tells when it was started`, ask, WHOLE_MS);
+  return await until(`PostgreSQL of ${member.name} reports its start time`, ask, HEALTHY_MS);
 }
 
 async function startsOf({ members }: TestCluster): Promise<ReadonlyMap<string, string>> {
@@ -121,7 +121,7 @@ async function disturbed(cluster: TestCluster, order: CalmOrder): Promise<CalmRe
   const tookMs = performance.now() - beganMs;
   const load = loadavg()[0] ?? 0;
   await cluster.etcd.heal();
-  await cluster.streaming(2, WHOLE_MS);
+  await cluster.streaming(2, HEALTHY_MS);
   await writer.acknowledges();
   await writer.stop();
   const logs = await Promise.all(cluster.members.map(async (member) => [member.name, await member.log()] as const));
@@ -148,7 +148,7 @@ async function disturbed(cluster: TestCluster, order: CalmOrder): Promise<CalmRe
     lost: (await writer.lost()).length,
     longestGapMs: Math.round(writer.outageMs(beganMs)),
     load,
-    told: failovers.map(reportedOf),
+    description: failovers.map(reportedOf),
     ...(isBad ? { kept: relative('.', await keepLogs(`calm-${mode}-seed-${seed}`, cluster.members, {})) } : {}),
   };
 }
@@ -158,7 +158,7 @@ function reportedOf({ atMs, signs }: Incident): string {
 }
 
 async function tell(cluster: TestCluster, incident: Incident, say: (line: string) => void): Promise<void> {
-  say(`${incident.isFailover ? 'FALSE FAILOVER' : 'key gone and taken again'}: ${reportedOf(incident)}`);
+  say(`${incident.isFailover ? 'FALSE FAILOVER' : 'leader lock lost and reacquired'}: ${reportedOf(incident)}`);
   if (!incident.isFailover) return;
   for (const line of await chainOf(cluster.members, logTime(new Date(incident.atMs - BEFORE_MS)))) say(line);
 }

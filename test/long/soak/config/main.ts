@@ -9,4 +9,4 @@ if (!Number.isInteger(runs) || runs < 1 || !Number.isInteger(seed)) {
 }
 const refused = fuzzConfigurations(runs, seed);
 new SoakLedger('config-ledger.jsonl').append({ runs, seed, refused });
-process.stdout.write(`seed ${seed}: ${runs} configurations, ${refused} refused by name, none broke anything\n`);
+process.stdout.write(`seed ${seed}: ${runs} configurations, ${refused} refused with a clear error, no failures\n`);

@@ -1,4 +1,4 @@
-// pgbench against whoever takes writes, begun again whenever it loses its server.
+// Runs pgbench against the primary, and restarts it whenever it loses its connection.
 import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';

@@ -9,8 +9,8 @@ import { fill, keepLoaded } from './load.ts';
 const USAGE = `usage: npm run soak:heavy -- [--scale N] [--mode on|quorum] [--logs]
 A switchover, a crash, a dead node and a restart under pgbench, on a database of N times 15 MiB. A row is added to
 build/soak/heavy-ledger.jsonl; exit 1 if anything is refused, lost or cloned again. Then, or with --logs, the agents' logs are printed.`;
-const WHOLE_MS = 300_000;
-/** Of load before each act, so that there is something to checkpoint and to recover. */
+const HEALTHY_MS = 300_000;
+/** Load time before each action, so that there is something to checkpoint and to recover. */
 const DIRTY_MS = 15_000;
 
 const { values } = parseArgs({
@@ -30,8 +30,8 @@ async function tried(cluster: TestCluster, writer: CountingWriter, act: Act) {
   await sleep(DIRTY_MS);
   const sinceMs = performance.now();
   const failed = await act(cluster, await cluster.primary()).then(() => undefined, String);
-  await writer.acknowledges(WHOLE_MS);
-  await cluster.streaming(2, WHOLE_MS);
+  await writer.acknowledges(HEALTHY_MS);
+  await cluster.streaming(2, HEALTHY_MS);
   return { failed, outageMs: Math.round(writer.outageMs(sinceMs)), wholeMs: Math.round(performance.now() - sinceMs) };
 }
 

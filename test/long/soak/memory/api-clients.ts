@@ -1,4 +1,4 @@
-// Clients of the REST API that come and go: each asks on a connection of its own, and some leave before they are answered.
+// Short-lived REST clients. Each uses its own connection, and some disconnect before the response.
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TestMember } from '../../../support/kornak-cluster.ts';
@@ -15,9 +15,9 @@ const PATHS = [
 ] as const;
 const PACE_MS = 400;
 const ANSWER_MS = 5_000;
-/** Every so many leave at once. */
+/** Every nth client disconnects at once. */
 const LEAVES_EVERY = 7;
-/** Every so many say nothing for a moment first. */
+/** Every nth client pauses before it sends its request. */
 const SILENT_EVERY = 11;
 
 export class ApiClients {

@@ -1,4 +1,4 @@
-// Role changes and API clients for a long time: what an agent holds afterwards must be what it held before.
+// Role changes and API requests for a long time. An agent must use no more resources afterwards than before.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type SyncMode, syncModeSettings } from '../../../../src/lab/cluster/member-config.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../../support/kornak-cluster.ts';
@@ -27,9 +27,9 @@ export interface MemoryResult {
 }
 
 const MINUTE_MS = 60_000;
-const WHOLE_MS = 180_000;
+const HEALTHY_MS = 180_000;
 const SETTLE_MS = 30_000;
-/** Every so many are a switchover; for the others the server of the leader is killed. */
+/** Every nth role change is a switchover. The others kill the leader's PostgreSQL. */
 const SWITCHOVER_EVERY = 5;
 const HAND_TRIES = 10;
 
@@ -43,7 +43,7 @@ function sayAll(say: (line: string) => void, what: string, all: Holdings): void 
   for (const [{ name }, holding] of all) say(`${what} ${name}: ${holdingText(holding)}`);
 }
 
-async function standUp({ mode }: MemoryOrder): Promise<TestCluster> {
+async function startCluster({ mode }: MemoryOrder): Promise<TestCluster> {
   const cluster = await prepareCluster({
     inMemory: false,
     scope: 'memory',
@@ -61,13 +61,13 @@ async function standUp({ mode }: MemoryOrder): Promise<TestCluster> {
 }
 
 async function whole(cluster: TestCluster, mode: MemoryOrder['mode']): Promise<TestMember> {
-  const primary = await cluster.streaming(2, WHOLE_MS);
+  const primary = await cluster.streaming(2, HEALTHY_MS);
   if (mode !== 'off') await cluster.synchronous();
   return primary;
 }
 
 export async function runMemory(order: MemoryOrder): Promise<MemoryResult> {
-  const cluster = await standUp(order);
+  const cluster = await startCluster(order);
   try {
     return await worn(cluster, order);
   } catch (error) {
@@ -121,13 +121,13 @@ async function worn(cluster: TestCluster, order: MemoryOrder): Promise<MemoryRes
 function storyOf(member: TestMember, all: Readonly<Record<'start' | 'warm' | 'late' | 'end', Holdings>>): MemberStory {
   const of = (holdingsThen: Holdings): Holding => {
     const holding = holdingsThen.get(member);
-    if (holding === undefined) throw new Error(`nothing known of ${member.name}`);
+    if (holding === undefined) throw new Error(`no measurement for ${member.name}`);
     return holding;
   };
   return { member: member.name, start: of(all.start), warm: of(all.warm), late: of(all.late), end: of(all.end) };
 }
 
-/** Whether there was one: while nobody could take over a switchover is refused, and a killed server started again. */
+/** Returns whether the leader changed. Without a candidate, a switchover is refused and a killed server is restarted. */
 async function changeRoles(cluster: TestCluster, mode: MemoryOrder['mode'], number: number): Promise<boolean> {
   const leader = await whole(cluster, mode);
   const isKill = number % SWITCHOVER_EVERY !== 0;
@@ -144,9 +144,9 @@ async function handTo(cluster: TestCluster, mode: MemoryOrder['mode'], wanted: T
   for (let trial = 0; trial < HAND_TRIES; trial += 1) {
     const leader = await whole(cluster, mode);
     if (leader === wanted) return;
-    // Only a synchronous standby may be named: the others make room for it.
+    // Only a synchronous standby can be the candidate, so the others are excluded first.
     for (const other of cluster.others(wanted)) await retag(other, { nosync: true });
-    await until(`${wanted.name} is handed the lead`, async () => {
+    await until(`${wanted.name} becomes the leader`, async () => {
       await switchover(leader, { candidate: wanted.name });
       return (await cluster.primary()) !== leader;
     });

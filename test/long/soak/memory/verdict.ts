@@ -4,16 +4,16 @@ export interface MemberStory {
   readonly member: string;
   /** Nothing has happened yet. */
   readonly start: Holding;
-  /** Under way, and warm. */
+  /** Under load, after the warm-up. */
   readonly warm: Holding;
-  /** Under way, at the very end. */
+  /** Under load, at the end of the run. */
   readonly late: Holding;
-  /** Calm again, with the first leader leading. */
+  /** Idle again, with the original leader. */
   readonly end: Holding;
 }
 
 const GROWTH_MAX = 0.15;
-/** Pools keep connections for a while, and a look that is under way has some. */
+/** Pools keep connections for a while, and a running observation uses some. */
 const DESCRIPTORS_MORE_MAX = 4;
 
 const MEASURES = {
@@ -33,7 +33,7 @@ function percent(share: number): string {
   return `${share >= 0 ? '+' : ''}${(share * 100).toFixed(1)} %`;
 }
 
-/** What is not as it should be; empty: all is. */
+/** Returns one message for each resource that has grown. */
 export function complaintsOf({ member, start, warm, late, end }: MemberStory): readonly string[] {
   const complaints: string[] = [];
   for (const [what, of] of Object.entries(MEASURES)) {
