@@ -12,7 +12,7 @@ import { processesIn } from '../../src/lab/process/processes.ts';
 import { LocalServer } from '../../src/postgres/local-server.ts';
 import type { PostgresOptions } from '../../src/postgres/options.ts';
 import type { SystemAccount } from '../../src/system/as-account.ts';
-import { freePorts } from './free-ports.ts';
+import { freePorts } from '../../src/lab/network/ports.ts';
 import { eventually, realClock } from './real-clock.ts';
 
 export const SETTINGS: ServerSettings = {

@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFailed, test } from 'vitest';
-import { CountingWriter } from '../../support/counting-writer.ts';
+import { CountingWriter } from '../../../src/lab/writer/counting-writer.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { LoopDisk, loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
 

@@ -5,8 +5,8 @@ import { chainOf, keepLogs } from '../../chaos/evidence.ts';
 import { logTime } from '../../chaos/round.ts';
 import { type SyncMode, syncModeSettings } from '../../../../src/lab/cluster/member-config.ts';
 import { raftTerm, readKey } from '../../../../src/lab/etcd/queries.ts';
-import { AS_POSTGRES } from '../../../support/as-postgres.ts';
-import { CountingWriter } from '../../../support/counting-writer.ts';
+import { AS_POSTGRES } from '../../../../src/lab/process/postgres-account.ts';
+import { CountingWriter } from '../../../../src/lab/writer/counting-writer.ts';
 import {
   kornakCommand,
   prepareCluster,

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { CountingWriter } from '../../../support/counting-writer.ts';
+import { CountingWriter } from '../../../../src/lab/writer/counting-writer.ts';
 import { prepareCluster, type TestCluster } from '../../../support/kornak-cluster.ts';
 import { SoakLedger } from '../ledger.ts';
 import { type Act, ACTS } from './acts.ts';

@@ -1,1 +1,0 @@
-export { AS_POSTGRES } from '../../src/lab/process/postgres-account.ts';

@@ -1,1 +1,0 @@
-export { CountingWriter } from '../../src/lab/writer/counting-writer.ts';

@@ -1,1 +1,0 @@
-export { freePorts } from '../../src/lab/network/ports.ts';
