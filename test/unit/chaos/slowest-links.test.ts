@@ -4,15 +4,15 @@ import { slowestLinks } from '../../long/chaos/slowest-links.ts';
 
 test('the three longest gaps are reported in order, starting from the end of the faults', () => {
   const chain = [
-    '  2026-11-26 08:00:02,000 a INFO: the store answers',
-    '  2026-11-26 08:00:02,100 a INFO: pledged',
-    '  2026-11-26 08:00:03,100 b WARNING: rewind is under way',
+    '  2026-11-26 08:00:02,000 a INFO: etcd is reachable',
+    '  2026-11-26 08:00:02,100 a INFO: voted',
+    '  2026-11-26 08:00:03,100 b WARNING: running pg_rewind',
     '  2026-11-26 08:00:09,600 b INFO: rewound',
     '  2026-11-26 08:00:09,900 b INFO: follows a',
   ];
   expect(slowestLinks(chain, '2026-11-26 08:00:00,000')).toEqual([
-    '2.0 s until a: the store answers',
-    '1.0 s until b: rewind is under way',
+    '2.0 s until a: etcd is reachable',
+    '1.0 s until b: running pg_rewind',
     '6.5 s until b: rewound',
   ]);
 });

@@ -3,10 +3,10 @@ import { failsafeCount, incidentsOf, signsIn } from '../../long/soak/calm/false-
 
 const LOG = [
   '2026-11-26 10:00:00,100 INFO: a takes the leader key of the new cluster event=leader.acquired rule=B54',
-  '2026-11-26 10:01:00,100 INFO: the store does not answer event=failsafe.began rule=G10 reign=7',
-  '2026-11-26 10:01:05,000 INFO: a creates its leader key again after the store was away event=leader.acquired rule=G30 reign=7',
+  '2026-11-26 10:01:00,100 INFO: etcd is unreachable event=failsafe.began rule=G10 term=7',
+  '2026-11-26 10:01:05,000 INFO: a is acquiring the leader lock again after an etcd outage event=leader.acquired rule=G30 term=7',
   'no line of an agent',
-  '2026-11-26 10:05:00,000 ERROR: PostgreSQL killed: the lease is over event=postgres.fenced rule=F20 reign=9',
+  '2026-11-26 10:05:00,000 ERROR: PostgreSQL killed: the lease is over event=postgres.fenced rule=F20 term=9',
   '2026-11-26 10:05:02,500 INFO: b goes for the leader key: most advanced event=leader.acquired rule=R60 timeline=2',
   '2026-11-26 10:05:03,000 INFO: b is primary event=postgres.promoted rule=R70',
 ].join('\n');
