@@ -2,17 +2,17 @@ import type { WalEnd } from './database/wal.ts';
 import type { PgHost, PgServer, PgWorld } from './database/world.ts';
 
 const ANSWER_MS_MAX = 2500;
-/** A client that found nobody to write to looks again after this. */
+/** A client that found no primary retries after this delay. */
 const SEARCH_MS = 250;
 
 export interface ClientHabits {
   readonly name: string;
   readonly thinkMs: number;
-  /** Goes to the member that the store names; otherwise it stays with a server for as long as it answers at all. */
+  /** True: connects to the leader named in etcd. False: stays with one server for as long as it responds. */
   readonly readsTopology: boolean;
 }
 
-/** Writes one commit after the other through whoever accepts writes, and remembers which were acknowledged. */
+/** Sends one commit after another to any server that accepts writes, and records which were acknowledged. */
 export class Client {
   readonly acknowledged: WalEnd[] = [];
   unknownCount = 0;
@@ -52,7 +52,7 @@ export class Client {
 
   private arrive(host: PgHost, request: number): void {
     if (!host.machine.up) return;
-    // One that stays has its session, postmaster or not; one that comes anew needs the postmaster.
+    // An existing session survives its postmaster, but a new connection needs the postmaster.
     const server = this.habits.readsTopology ? host.server : (host.server ?? host.orphans);
     if (this.habits.readsTopology && server?.deafSinceMs !== undefined) return;
     if (server === undefined) this.refused(host, request);

@@ -5,17 +5,17 @@ import type { Agenda } from './time/agenda.ts';
 import type { Machine } from './time/machine.ts';
 import { Process } from './time/process.ts';
 
-/** What a kill takes: stop the postmaster, collect its children, kill them all. */
+/** Time to stop the postmaster, list its children and kill them all. */
 const KILL_MS = 4;
-/** After a thaw the guard is scheduled within this time; backends may be before it. */
+/** After a thaw the guard is scheduled within this time. Backends may run first. */
 const AWAKE_MS = 5;
 
-/** The guard's program on one machine: outlives the agent, not the machine. Kills at the deadline unless it is frozen. */
+/** The guard process on one machine. It outlives the agent, and kills PostgreSQL at the deadline unless it is frozen. */
 export class GuardProgram {
   readonly process: Process;
   private readonly host: PgHost;
   private readonly world: PgWorld;
-  /** True time until which the last order on this machine lets PostgreSQL write, whichever program had it. */
+  /** Simulation time until which the last order on this machine allows writes, whichever guard process received it. */
   dutyUntilMs: number | undefined;
   private order: GuardOrder | undefined;
   private firedTerm: number | undefined;
@@ -23,7 +23,7 @@ export class GuardProgram {
 
   private readonly awakeMs: number;
 
-  /** `dutyUntilMs` is what a guard that was killed leaves behind. */
+  /** `dutyUntilMs` is inherited from a guard that was killed. */
   constructor(
     host: PgHost,
     world: PgWorld,
@@ -37,7 +37,7 @@ export class GuardProgram {
   }
 
   arm(order: GuardOrder): GuardState {
-    // Whoever is still being killed is not guarded anew.
+    // The guard cannot be re-armed while processes are still being killed.
     const state = this.state();
     if (state.kind === 'fired' && state.left > 0) return state;
     this.order = order;
@@ -61,10 +61,10 @@ export class GuardProgram {
     return this.order === undefined ? { kind: 'disarmed' } : { kind: 'armed', order: this.order };
   }
 
-  /** After a gap in its own time it looks at the deadline before anything else. */
+  /** After being frozen or stopped, the guard checks its deadline first. */
   awake(): void {
     if (this.order === undefined) return;
-    // Who looks late has not seen what fell due in the gap either.
+    // A mutant guard that checks late also misses the timer that expired in the meantime.
     if (this.awakeMs > AWAKE_MS) this.call += 1;
     this.process.after(this.world.chance.between(0, this.awakeMs), () => this.look());
   }
@@ -88,12 +88,12 @@ export class GuardProgram {
     this.order = undefined;
     this.firedTerm = order.term;
     this.world.witness.fenced(this.host);
-    this.world.trace.note(this.host.name, () => `guard fires, reign ${order.term}`);
+    this.world.trace.note(this.host.name, () => `guard fires, term ${order.term}`);
     this.process.after(this.world.chance.next() * KILL_MS, () => killFenced(this.host));
   }
 }
 
-/** One agent's line to the guard on its machine. */
+/** One agent's connection to the guard on its machine. */
 export class GuardLine implements Guard {
   private readonly process: Process;
   private readonly program: () => GuardProgram;

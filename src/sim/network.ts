@@ -1,18 +1,18 @@
 import type { Agenda } from './time/agenda.ts';
 import type { Chance } from './time/chance.ts';
 
-/** Who can reach whom, how fast, and how much gets lost. Names: members, `store`, clients. */
+/** Reachability, latency and packet loss between endpoints: members, clients and `store` (etcd). */
 export class Network {
   private readonly agenda: Agenda;
   private readonly chance: Chance;
   private readonly blocked = new Map<string, number>();
-  /** Usual time of one way. */
+  /** Typical one-way latency. */
   delayMs = 0.6;
-  /** Of questions and answers; a connection sends again instead. */
+  /** Loss rate of requests and responses. Streaming connections retransmit instead. */
   lossRate = 0;
-  /** Messages that take far longer than usual. */
+  /** Share of messages that are delayed far longer than usual. */
   slowRate = 0;
-  /** Deliveries of a watch that do, besides. */
+  /** Share of watch events that get an additional long delay. */
   lateWatchRate = 0;
 
   constructor(agenda: Agenda, chance: Chance) {
@@ -20,7 +20,7 @@ export class Network {
     this.chance = chance;
   }
 
-  /** Cuts count: two of them need two repairs. */
+  /** Cuts are counted: two cuts need two repairs. */
   cut(from: string, to: string): void {
     this.blocked.set(`${from}>${to}`, (this.blocked.get(`${from}>${to}`) ?? 0) + 1);
   }
@@ -42,18 +42,18 @@ export class Network {
     return this.blocked.size === 0 || !this.blocked.has(`${from}>${to}`);
   }
 
-  /** How long a message takes this time. */
+  /** Draws the latency of one message. */
   oneWayMs(): number {
     const usual = this.delayMs * (0.5 + this.chance.next());
     return usual + this.lateMs(this.slowRate);
   }
 
-  /** How long a watch takes to bring a change this time. */
+  /** Draws the latency of one watch event. */
   watchMs(): number {
     return this.oneWayMs() + this.lateMs(this.lateWatchRate);
   }
 
-  /** A message that may get lost: never sent again, and nobody is told. */
+  /** Sends a message that may be lost silently. It is never retransmitted. */
   send(from: string, to: string, arrive: () => void): void {
     const isLost = this.lossRate > 0 && this.chance.happens(this.lossRate);
     if (isLost || !this.isOpen(from, to)) return;

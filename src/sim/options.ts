@@ -4,15 +4,15 @@ import type { PgHabits } from './database/world.ts';
 
 export type Disturbance = 'replica-and-etcd-leader-cut' | 'etcd-stall' | 'agent-restart' | 'agent-freeze';
 
-/** Everything about a run that its seed decides before it begins: a swarm, so that no run has a bit of everything. */
+/** The parameters that a seed fixes before its run starts. Each run enables a different subset (swarm testing). */
 export interface Options {
   readonly seed: number;
   readonly memberCount: number;
-  /** False: the guards of this run do nothing, and nothing is asked of them. */
+  /** False: the guards do nothing in this run, and they are not checked. */
   readonly isGuarded?: boolean;
   readonly isSynchronous: boolean;
   readonly synchronousNodeCount: number;
-  /** Synchronous by quorum instead of by priority. */
+  /** Quorum-based instead of priority-based synchronous replication. */
   readonly isQuorum: boolean;
   readonly isStrict: boolean;
   readonly maximumLagOnSyncnodeBytes: number;
@@ -24,11 +24,11 @@ export interface Options {
   readonly etcdElectionTimeoutMs?: number;
   /** Repeated throughout the run, and checked by invariant A3. */
   readonly disturbance?: Disturbance;
-  /** Mean time between two agents that are asked to make way; absent: none is. */
+  /** Mean time between agent upgrades. Absent: no upgrades. */
   readonly upgradesEveryMs?: number;
-  /** Mean time between two restarts of all agents that are bound by a promise; absent: only chance brings one about. */
+  /** Mean time between restarts of all agents that have given a failsafe grant. Absent: this happens only by chance. */
   readonly restartsUnderGrantEveryMs?: number;
-  /** Mean time between two voters that come back with an empty disk; absent: none does. */
+  /** Mean time between voters returning with an empty disk. Absent: never. */
   readonly disksLostEveryMs?: number;
   readonly divergence: 'keep' | 'hold';
   readonly isFailsafe: boolean;
@@ -36,45 +36,48 @@ export interface Options {
   readonly primaryStartTimeoutMs: number;
   readonly primaryRaceBackoffMs: number;
   readonly checksTimeline: boolean;
-  /** No member may bootstrap unasked: the operator asks. */
+  /** Members bootstrap only on the operator's request. */
   readonly isBootstrapAsked: boolean;
   readonly loopWaitMs: number;
-  /** Members run with clocks up to this much fast or slow. */
+  /** Clocks run fast or slow by up to this fraction. */
   readonly clockError: number;
   readonly networkDelayMs: number;
   readonly lossRate: number;
   readonly slowRate: number;
-  /** Of what watches bring, while questions are answered as ever; absent: no more than of other messages. */
+  /** Share of watch events that are delayed while requests are answered normally. Absent: no extra delay. */
   readonly lateWatchRate?: number;
-  /** Of the store's answers. */
+  /** Share of etcd's responses that are lost. */
   readonly lostAnswerRate: number;
   readonly habits: PgHabits;
-  /** Whether members use a watchdog device, and must have one to lead. */
+  /** Whether members use a watchdog device, and whether a leader requires one. */
   readonly watchdog: WatchdogMode;
-  /** Devices that cannot be opened. */
+  /** Number of watchdog devices that cannot be opened. */
   readonly brokenWatchdogs: number;
   readonly clientCount: number;
   readonly thinkMs: number;
   /** Mean time between two faults. */
   readonly faultEveryMs: number;
-  /** Mean length of a fault that ends. */
+  /** Mean duration of a temporary fault. */
   readonly faultLengthMs: number;
-  /** Mean time between two spells in which programs of one machine stand still; undefined: there are none. */
+  /** Mean time between pauses of the processes on one machine. Absent: no pauses. */
   readonly pausesEveryMs?: number;
-  /** How much likelier the leader is to be struck than another. */
+  /** Probability that a fault targets the leader instead of a random member. */
   readonly leaderBias: number;
   readonly memberSlotsTtlS: number;
-  /** As the configuration has them. */
+  /** In the format of the `slots` setting. */
   readonly permanentSlots: Readonly<Record<string, unknown>>;
   /** `replicatefrom` by member. */
   readonly upstreams: ReadonlyMap<string, string | undefined>;
   readonly faults: ReadonlyMap<FaultKind, number>;
-  /** How long somebody may lead on a disk that stands still, where that is looked for: it makes sense only without other faults. */
+  /** How long a member with a stalled disk may remain the leader. Set it only in runs without other faults. */
   readonly leaderHangsMsMax?: number;
-  /** Where what fences has a clock of its own, which no time daemon hurries: 1 for a watchdog without the guard. */
+  /**
+   * Maximum clock rate of the fencing mechanism: 1 for a watchdog without the guard, as no time daemon adjusts its
+   * clock.
+   */
   readonly fenceClockRateMax?: number;
-  /** How long faults go on before everything heals. */
+  /** How long faults are injected before all of them are repaired. */
   readonly faultyMs: number;
-  /** How long after that the cluster may take to be whole again. */
+  /** How long the cluster may then take to become healthy. */
   readonly healingMs: number;
 }

@@ -17,23 +17,23 @@ import type { Options } from './options.ts';
 import { Chance } from './time/chance.ts';
 import { disturbances } from './fault/disturbances.ts';
 
-/** How often a healed cluster is looked at. */
+/** How often the cluster's health is checked after the faults. */
 const LOOK_MS = 500;
-/** Far more than any run has: a run that comes here goes in circles. */
+/** Far more events than any run needs. A run that reaches this limit is looping. */
 const EVENTS_MAX = 5_000_000;
 
 export interface RunResult {
   readonly seed: number;
-  /** undefined: every invariant held, and the cluster became whole. */
+  /** undefined: every invariant held, and the cluster became healthy. */
   readonly violation: { readonly invariant: string; readonly text: string; readonly atMs: number } | undefined;
   readonly faults: ReadonlyMap<FaultKind, number>;
   readonly faultCount: number;
   readonly oneWayCuts: number;
-  /** By what stood still together on one machine. */
+  /** Counts by the combination of processes that were paused together on one machine. */
   readonly standstills: ReadonlyMap<string, number>;
   readonly clockRates: readonly number[];
   readonly leaderChanges: number;
-  /** Of them, those that ended a reign whose key still stood. */
+  /** Leader changes that ended a term whose leader key still existed. */
   readonly revocations: number;
   readonly acknowledged: number;
   readonly acknowledgedSynchronously: number;
@@ -41,12 +41,12 @@ export interface RunResult {
   readonly excusedAfterThaw: number;
   readonly leftAlone: number;
   readonly disturbances: number;
-  /** Requests to the store whose outcome their caller never learnt. */
+  /** Writes to etcd whose outcome the caller never learned. */
   readonly unknownOutcomes: number;
   readonly rules: ReadonlyMap<string, number>;
-  /** `situation: rule`, with how often an agent came to it. */
+  /** How often each `situation: rule` pair occurred. */
   readonly situations: ReadonlyMap<string, number>;
-  /** Of them, those that the table of decisions does not have. */
+  /** The pairs that are missing from the decision table. */
   readonly undecided: ReadonlySet<string>;
   readonly healedInMs: number;
   /** Time that passed in the simulated world. */
@@ -55,7 +55,7 @@ export interface RunResult {
   readonly trace: readonly string[];
 }
 
-/** Calls back once no promise is left to run, which only the host of the simulation can know exactly. */
+/** Calls back once the microtask queue is empty, which only the host of the simulation can detect exactly. */
 type AtRest = (callback: () => void) => void;
 
 interface Events {
@@ -67,15 +67,15 @@ export interface RunRequest {
   readonly seed: number;
   readonly isTraced?: boolean;
   readonly mutant?: Mutant | undefined;
-  /** The mutant's options with everything in place: what catches the mutant must find nothing here. */
+  /** Uses the mutant's options without the mutation. A seed that catches the mutant must pass this way. */
   readonly isControl?: boolean;
-  /** Hours instead of minutes, at the pace of a soak. */
+  /** Simulates hours instead of minutes, with less frequent faults. */
   readonly isSoak?: boolean;
-  /** The same run, sooner. */
+  /** Speeds up the run without changing it. */
   readonly atRest?: AtRest;
 }
 
-/** One whole run: a cluster of its own, faults, healing, and what came of it. The same seed gives the same run. */
+/** Creates a cluster, injects faults, repairs them and returns the result. The same seed gives the same run. */
 export async function simulate(request: RunRequest): Promise<RunResult> {
   const { mutant } = request;
   const options = optionsFor(request);
@@ -83,7 +83,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   const cluster = new Cluster(options, { isTraced: request.isTraced === true, mutant: present });
   cluster.trace.note('RUN', () => JSON.stringify({ ...options, faults: [...options.faults] }));
   const injector = new Injector(cluster, new Chance(options.seed ^ 0x6a09e667));
-  // A mutant is to be caught by its own faults alone.
+  // A mutant must be caught by its own faults alone.
   const rare = mutant === undefined ? new RareFaults(cluster, new Chance(options.seed ^ 0x3c6ef372)) : undefined;
   const spells = mutant === undefined ? new StandbySpells(cluster, new Chance(options.seed ^ 0x27d4eb2f)) : undefined;
   const pauses = new ProgramPauses(cluster, new Chance(options.seed ^ 0x165667b1));
@@ -123,36 +123,36 @@ function withDefaultLease(options: Options): Options {
   return { ...options, isLeaseDefault: true, ...(choice === 2 && { etcdElectionTimeoutMs: 5_000 }) };
 }
 
-/** In two seeds of eight, which have neither rare faults nor spells as a standby cluster. */
+/** In two seeds of eight, which have neither rare faults nor periods as a standby cluster. */
 function withPauses(options: Options): Options {
   const isChosen = options.seed % 8 === 0 || options.seed % 8 === 2;
   return isChosen ? { ...options, pausesEveryMs: 1.5 * options.faultEveryMs } : options;
 }
 
-/** In one seed of nine, so that they meet all else that has seeds of its own. */
+/** In one seed of nine, so that upgrades coincide with every other seed-selected fault. */
 function withUpgrades(options: Options): Options {
   return options.seed % 9 === 4 ? { ...options, upgradesEveryMs: options.faultEveryMs } : options;
 }
 
-/** In one seed of eleven, where there are promises. */
+/** In one seed of eleven, if failsafe mode is on. */
 function withRestarts(options: Options): Options {
   const isChosen = options.seed % 11 === 7 && options.isFailsafe;
   return isChosen ? { ...options, restartsUnderGrantEveryMs: 2 * options.faultEveryMs } : options;
 }
 
-/** In one seed of thirteen, where there are voters. */
+/** In one seed of thirteen, if synchronous mode is on. */
 function withLostDisks(options: Options): Options {
   const isChosen = options.seed % 13 === 5 && options.isSynchronous;
   return isChosen ? { ...options, disksLostEveryMs: 4 * options.faultEveryMs } : options;
 }
 
-/** Lets things happen until a time, or until an invariant does not hold. */
+/** Runs events until `untilMs` or until an invariant is violated. */
 function goOn({ agenda, settler, checker }: Cluster, untilMs: number, events: Events): Promise<void> {
   return new Promise((resolve) => {
     const untilRestless = (): void => {
       settler.noteRest();
       while (checker.violation === undefined && agenda.step(untilMs)) {
-        if (++events.count > EVENTS_MAX) checker.fail('events', 'the run does not come to an end');
+        if (++events.count > EVENTS_MAX) checker.fail('events', 'the run exceeded its event limit');
         if (settler.isRestless()) return events.atRest(untilRestless);
       }
       resolve();
@@ -163,7 +163,7 @@ function goOn({ agenda, settler, checker }: Cluster, untilMs: number, events: Ev
 
 async function untilWhole(cluster: Cluster, untilMs: number, events: Events): Promise<void> {
   const convergence = new Convergence(cluster);
-  const seen: { lack: string | undefined } = { lack: 'not looked yet' };
+  const seen: { lack: string | undefined } = { lack: 'not checked yet' };
   const look = (): void => {
     seen.lack = convergence.lack();
     if (seen.lack !== undefined) cluster.agenda.after(LOOK_MS, look);
@@ -177,7 +177,7 @@ async function untilWhole(cluster: Cluster, untilMs: number, events: Events): Pr
     await goOn(cluster, cluster.agenda.nowMs + LOOK_MS, events);
   }
   if (seen.lack !== undefined)
-    cluster.checker.fail('I8', `not whole ${cluster.options.healingMs / 1000} s after the faults: ${seen.lack}`);
+    cluster.checker.fail('I8', `not healthy ${cluster.options.healingMs / 1000} s after the faults: ${seen.lack}`);
 }
 
 function resultOf(

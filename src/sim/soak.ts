@@ -1,13 +1,13 @@
 import type { Options } from './options.ts';
 import { Chance } from './time/chance.ts';
 
-/** A run of a soak lasts this long, and then heals. */
+/** How long a soak run injects faults. */
 const HOURS = 2;
 const HOUR_MS = 3_600_000;
 
 /**
- * Longer and calmer than a run of the checks, and of every pace: one fault every forty seconds, or one an hour. What needs
- * time to go wrong (leases of quiet hours, long outages, slow leaks of state) is looked for here.
+ * A soak run is longer and calmer than a normal one, with a fault every 40 seconds to every hour. It finds bugs that
+ * need time: long idle periods, long outages and slow leaks of state.
  */
 export function soakOptionsOf(options: Options): Options {
   const chance = new Chance(options.seed ^ 0x510e527f);

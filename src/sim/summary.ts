@@ -1,6 +1,6 @@
 import type { RunResult } from './run.ts';
 
-/** What many runs came to together. */
+/** Aggregated results of many runs. */
 export interface Summary {
   readonly runs: number;
   readonly violations: readonly { readonly seed: number; readonly text: string }[];
@@ -21,13 +21,13 @@ export interface Summary {
     >
   >;
   readonly faults: Readonly<Record<string, number>>;
-  /** By what stood still together on one machine. */
+  /** Counts by the combination of processes that were paused together on one machine. */
   readonly standstills: Readonly<Record<string, number>>;
-  /** Seeds whose members' clocks run at rates of their own. */
+  /** Number of seeds in which the members' clocks run at different rates. */
   readonly withClockError: number;
   readonly rules: Readonly<Record<string, number>>;
   readonly situations: Readonly<Record<string, number>>;
-  /** Decisions by a rule that is not in its cell of the table, as `situation: rule`. */
+  /** The `situation: rule` pairs that are missing from the decision table. */
   readonly undecided: readonly string[];
 }
 

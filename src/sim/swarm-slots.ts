@@ -4,7 +4,10 @@ import { Chance } from './time/chance.ts';
 export const MEMBER_NAMES = ['ada', 'bob', 'cyd-3', 'dan', 'eve'] as const;
 const PERMANENT = { perm: {}, deco: { type: 'logical', database: 'app', plugin: 'pgoutput' } };
 
-/** Which slots a seed's cluster keeps and who cascades; of a chance of its own, so that all else of the seed is what it was. */
+/**
+ * Chooses the slots and cascading replicas of a seed. It uses its own random stream to leave the other options
+ * unchanged.
+ */
 export function slotOptionsOf(seed: number): Pick<Options, 'memberSlotsTtlS' | 'permanentSlots' | 'upstreams'> {
   const chance = new Chance(seed ^ 0x3c6ef372);
   const cascades = chance.happens(0.3);
@@ -15,7 +18,7 @@ export function slotOptionsOf(seed: number): Pick<Options, 'memberSlotsTtlS' | '
   };
 }
 
-/** Whom it names may not exist, may be the member itself, or name it in turn. */
+/** The result may name a nonexistent member or the member itself, or form a cycle. */
 export function randomUpstream(chance: Chance): string | undefined {
   return chance.happens(0.5) ? undefined : chance.pick([...MEMBER_NAMES]);
 }

@@ -3,7 +3,6 @@ import type { Options } from './options.ts';
 import { slotOptionsOf } from './swarm-slots.ts';
 import { Chance } from './time/chance.ts';
 
-/** The options of a seed. */
 export function optionsOf(seed: number): Options {
   const chance = new Chance(seed ^ 0x2545f491);
   const memberCount = chance.oneOf(2, 3, 3, 3, 4, 5);
@@ -12,7 +11,7 @@ export function optionsOf(seed: number): Options {
     seed,
     memberCount,
     isSynchronous,
-    // A chance of its own, so that the rest of a seed's run does not hang on it.
+    // A separate random stream leaves the other options unchanged.
     isFailsafe: new Chance(seed ^ 0x51ed270b).happens(0.5),
     synchronousNodeCount: chance.integer(1, 2),
     leaderTtlMs: chance.oneOf(2000, 3000, 4000, 6000),
@@ -72,7 +71,7 @@ function raceOptions(
   };
 }
 
-/** Each kind is left out of every third run, and else as likely as chance has it. */
+/** Each fault kind is disabled in a third of the runs, and otherwise gets a random weight. */
 function weights(chance: Chance): ReadonlyMap<FaultKind, number> {
   const chosen = FAULT_KINDS.map((kind): [FaultKind, number] => [
     kind,

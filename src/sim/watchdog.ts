@@ -2,7 +2,7 @@ import type { WatchdogState } from '../core/model/watchdog.ts';
 import type { Watchdog } from '../ports/watchdog.ts';
 import type { Agenda } from './time/agenda.ts';
 
-/** The device of one machine, on its own clock: it goes on while the machine is frozen, and when its program is gone. */
+/** A machine's watchdog device. Its own clock keeps running while the machine is frozen and after the agent exits. */
 export class WatchdogDevice {
   private readonly agenda: Agenda;
   private readonly onReset: () => void;
@@ -30,7 +30,7 @@ export class WatchdogDevice {
   }
 }
 
-/** One agent's hold on it. Another agent finds it armed and does not know. */
+/** One agent's handle on the device. A new agent does not know whether the device is already armed. */
 export class WatchdogHandle implements Watchdog {
   private readonly device: WatchdogDevice;
   private readonly isBroken: () => boolean;

@@ -1,4 +1,4 @@
-// A failing seed is worth something only if it fails again in the same way.
+// A failing seed is useful only if it fails again in the same way.
 import { expect, test } from 'vitest';
 import { simulate } from '../../src/sim/run.ts';
 

@@ -1,4 +1,4 @@
-// What the checkers excuse, and where each excuse ends: one that reaches too far makes every soak worthless.
+// The exceptions that the checkers allow, and their limits. An exception that is too broad would hide real violations.
 import { describe, expect, test } from 'vitest';
 import { Checker } from '../../src/sim/check/checker.ts';
 import { type Fencers, GuardWatch } from '../../src/sim/check/guard-watch.ts';
@@ -36,10 +36,10 @@ function ledgerWith(values: Readonly<Record<string, string>>): Ledger {
 describe('I6: a voter without an acknowledged commit', () => {
   test.each([
     { voter: 'has an empty directory', bob: hostWith('bob', undefined), broken: undefined },
-    { voter: 'has begun a copy', bob: hostWith('bob', undefined, 'clone'), broken: 'I6' },
+    { voter: 'has started a clone', bob: hostWith('bob', undefined, 'clone'), broken: 'I6' },
     { voter: 'has older data', bob: hostWith('bob', cutAt(written, 9_000)), broken: 'I6' },
-    { voter: 'has it after all', bob: hostWith('bob', written), broken: undefined },
-  ])('that $voter breaks $broken', ({ bob, broken }) => {
+    { voter: 'has the commit', bob: hostWith('bob', written), broken: undefined },
+  ])('$voter: violates $broken', ({ bob, broken }) => {
     const ada = hostWith('ada', written);
     const ledger = ledgerWith({
       [keys.config]: '{"synchronous_mode":true}',
@@ -73,22 +73,22 @@ describe('I3: a promotion behind the published position', () => {
     });
   }
 
-  test('may lose the lag that is allowed, and no byte more', () => {
+  test('may lose the allowed lag and not one byte more', () => {
     expect(judged(9_000)).toBeUndefined();
     expect(judged(8_999)).toContain('without the last 1001 bytes');
   });
 
-  test('does not answer for what an order has given up, but for all before it', () => {
+  test('is not charged for WAL lost in a manual failover, only for earlier WAL', () => {
     expect(judged(4_000, 5_000)).toBeUndefined();
     expect(judged(3_999, 5_000)).toContain('without the last 1001 bytes');
   });
 });
 
-describe('I9: a key taken in pause by a member whose server is down', () => {
+describe('I9: the leader lock acquired in maintenance mode by a member whose server is down', () => {
   test.each([
     { who: 'was an unguarded primary', marked: 'bob', broken: [] },
-    { who: 'was none', marked: 'ada', broken: ['I9'] },
-  ])('that $who breaks $broken', ({ marked, broken }) => {
+    { who: 'has no maintenance marker', marked: 'ada', broken: ['I9'] },
+  ])('$who: violates $broken', ({ marked, broken }) => {
     const ledger = ledgerWith({ [keys.config]: '{"pause":true}', [keys.unguarded(marked)]: '{"reign":3}' });
     const failed: string[] = [];
     const check = new PauseCheck({
@@ -105,12 +105,12 @@ describe('I9: a key taken in pause by a member whose server is down', () => {
   });
 });
 
-describe('I9: a primary that its agent fences in pause (seed 113178 of a soak)', () => {
+describe('I9: a primary that its agent fences in maintenance mode (soak seed 113178)', () => {
   test.each([
-    { guard: 'has stood still since before the pause', isDown: true, kind: 'armed', isHeldAgainstIt: false },
-    { guard: 'was told of the pause, and stands still now', isDown: true, kind: 'disarmed', isHeldAgainstIt: true },
-    { guard: 'runs, and was left armed', isDown: false, kind: 'armed', isHeldAgainstIt: true },
-  ])('whose guard $guard is held against it: $isHeldAgainstIt', ({ isDown, kind, isHeldAgainstIt }) => {
+    { guard: 'has been stopped since before the pause', isDown: true, kind: 'armed', isHeldAgainstIt: false },
+    { guard: 'was disarmed for the pause and is stopped now', isDown: true, kind: 'disarmed', isHeldAgainstIt: true },
+    { guard: 'is running and was left armed', isDown: false, kind: 'armed', isHeldAgainstIt: true },
+  ])('the guard $guard, counts as a violation: $isHeldAgainstIt', ({ isDown, kind, isHeldAgainstIt }) => {
     const fencers = {
       guard: { process: { isDown: () => isDown }, state: () => ({ kind }) },
       agent: { process: { isDown: () => false } },

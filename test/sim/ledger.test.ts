@@ -1,4 +1,4 @@
-// The checkers' own book: what it writes down wrongly, the invariants judge wrongly.
+// The checkers rely on the ledger, so a wrong entry there makes them judge the invariants wrongly.
 import { expect, test } from 'vitest';
 import { keysBelow } from '../../src/core/layout/keys.ts';
 import type { GrantRequest } from '../../src/ports/peers.ts';
@@ -25,20 +25,20 @@ function ledWithFailsafe(): Ledger {
   return ledger;
 }
 
-test('a promise of everybody in /failsafe lets the leader write for five sixths of its length', () => {
+test('grants from all members in /failsafe let the leader write for five sixths of their duration', () => {
   const ledger = ledWithFailsafe();
   ledger.noteGrant('bob', asked(6_000), 1_000);
   expect(ledger.current?.grantedUntilMs).toBe(6_000);
 });
 
-test('promises carry a leader that has not heard that its key was created again (soak seed 104976)', () => {
+test('grants cover a leader that does not know yet that its key was re-created (soak seed 104976)', () => {
   const ledger = ledWithFailsafe();
   put(ledger, keys.leader, LEADER, TERM + 1);
   ledger.noteGrant('bob', asked(6_000), 1_000);
   expect(ledger.current?.grantedUntilMs).toBe(6_000);
 });
 
-test('but not across the reign of another', () => {
+test('grants do not extend across the term of another leader', () => {
   const ledger = ledWithFailsafe();
   put(ledger, keys.leader, 'bob', TERM + 1);
   put(ledger, keys.leader, LEADER, TERM + 2);
@@ -46,7 +46,7 @@ test('but not across the reign of another', () => {
   expect(ledger.current?.grantedUntilMs).toBe(Number.NEGATIVE_INFINITY);
 });
 
-test('nonsense in /failsafe ends nothing: who is cut off does not see it, and the others go on promising', () => {
+test('an invalid value in /failsafe does not end the grants', () => {
   const ledger = ledWithFailsafe();
   put(ledger, keys.failsafe, '{"leader":7}', TERM + 1);
   ledger.noteGrant('bob', asked(6_000), 1_000);
@@ -54,7 +54,7 @@ test('nonsense in /failsafe ends nothing: who is cut off does not see it, and th
   expect(ledger.current?.grantedUntilMs).toBe(6_000);
 });
 
-test('a map without the leader, or none, lets nobody lead by promises', () => {
+test('grants do not count if /failsafe is empty or does not list the leader', () => {
   for (const text of ['{"bob":"http://bob:8008/patroni"}', '{}']) {
     const ledger = ledWithFailsafe();
     put(ledger, keys.failsafe, text, TERM + 1);

@@ -1,4 +1,4 @@
-// The store that every simulated run trusts keeps the contract that real etcd keeps.
+// The simulated etcd must pass the same contract tests as the real one.
 import { Network } from '../../src/sim/network.ts';
 import { StoreClient } from '../../src/sim/keystore/client.ts';
 import { StoreServer } from '../../src/sim/keystore/server.ts';
@@ -31,10 +31,10 @@ class VirtualStore {
     });
   }
 
-  /** Lets events happen until the condition holds; false: it does not within `lengthMs`. */
+  /** Runs events until the condition is true. Returns false if it is not true within `lengthMs`. */
   async goOn(lengthMs: number, condition: () => boolean): Promise<boolean> {
     const untilMs = this.agenda.nowMs + lengthMs;
-    // A task that marks the end, so that time passes even where nothing happens.
+    // This event marks the end, so that time passes even if nothing else happens.
     const end = this.agenda.after(lengthMs, () => undefined);
     await this.settle();
     while (!condition() && end.fire !== undefined && this.agenda.step(untilMs)) await this.settle();
@@ -77,10 +77,10 @@ async function virtualHarness(): Promise<StoreHarness> {
     },
     async heal() {
       store.server.heal();
-      await until('it serves', () => store.server.mode === 'up');
+      await until('etcd is up', () => store.server.mode === 'up');
     },
     async dispose() {},
   };
 }
 
-storeContract('the simulated store', virtualHarness);
+storeContract('the simulated etcd', virtualHarness);

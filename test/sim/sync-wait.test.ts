@@ -1,4 +1,4 @@
-// Whom a commit waits for, and the trap that a forced checkpoint sets (safety-findings F3).
+// Which standbys a commit waits for, and how a forced checkpoint delays that (F3 in test/tables/safety-findings.md).
 import { beforeEach, describe, expect, test } from 'vitest';
 import { isSatisfied, syncNamesFromText } from '../../src/sim/database/sync-names.ts';
 import { SyncWait } from '../../src/sim/database/sync-wait.ts';
@@ -44,7 +44,7 @@ describe('a commit', () => {
     while (agenda.step(untilMs));
   };
 
-  test('waits for nobody until the checkpointer has read whom to wait for', () => {
+  test('does not wait until the checkpointer has read synchronous_standby_names', () => {
     sync.checkpoint(2000);
     sync.reload('bob');
     pass(1000);
@@ -57,7 +57,7 @@ describe('a commit', () => {
     expect(done).toBe(1);
   });
 
-  test('is let go by what the walsender has read, which may be a former setting', () => {
+  test('is released according to the setting that the walsender last read', () => {
     const walsender = (name: string) => ({
       name,
       state: 'streaming' as const,
@@ -90,7 +90,7 @@ describe('a commit', () => {
     expect(done).toBe(2);
   });
 
-  test('is let go when the checkpointer reads that nobody is to be waited for', () => {
+  test('is released when the checkpointer reads an empty synchronous_standby_names', () => {
     sync.reload('bob');
     pass(50);
     commit();

@@ -15,14 +15,13 @@ import { RefusalWatch } from './refusal-watch.ts';
 import { Violation } from './violation.ts';
 
 /**
- * From the last look at the key, which a slow network may answer late, to the end of recovery: a key deleted in between is
- * noticed too late.
+ * Time from the last check of the leader key, which a slow network may delay, to the end of recovery. A key deleted in
+ * between is noticed too late.
  */
 const PROMOTE_MS = 260;
-/** The guard's own reaction: timer, kill. */
+/** The guard's reaction time: its timer plus the kill. */
 const KILL_MS = 15;
 
-/** What is to be watched over. */
 export interface Scene {
   readonly agenda: Agenda;
   readonly ledger: Ledger;
@@ -32,7 +31,7 @@ export interface Scene {
 export interface Tally {
   acknowledged: number;
   acknowledgedSynchronously: number;
-  /** Acknowledged without synchronous replication, and lost with a leader: bounded, not forbidden. */
+  /** Asynchronous commits lost with a leader. Such loss is allowed within bounds. */
   lostAsynchronously: number;
   /** Writes of a primary that thawed before its guard. */
   excusedAfterThaw: number;
@@ -42,7 +41,7 @@ export interface Tally {
   disturbances: number;
 }
 
-/** Holds every event against the invariants of safety.md. The first that does not hold ends the run. */
+/** Checks every event against the invariants in docs/explain/safety.md. The first violation ends the run. */
 export class Checker implements Witness {
   violation: Violation | undefined;
   readonly tally: Tally = {
@@ -56,7 +55,7 @@ export class Checker implements Witness {
   private readonly agenda: Agenda;
   private readonly ledger: () => Ledger;
   private readonly hosts: ReadonlyMap<string, PgHost>;
-  /** The last commit acknowledged under synchronous replication: whoever has it has all before. */
+  /** The last synchronously acknowledged commit. A server that has it also has all earlier ones. */
   private newest: WalEnd | undefined;
 
   readonly pause: PauseCheck;
@@ -65,7 +64,7 @@ export class Checker implements Witness {
   readonly losses: LossCheck;
   readonly promotions: PromotionCheck;
 
-  /** Who could end the PostgreSQL of a member. */
+  /** Tracks whether an agent or a guard could have fenced each member. */
   private readonly guards: GuardWatch;
   readonly refusals: RefusalWatch;
 
@@ -110,7 +109,8 @@ export class Checker implements Witness {
     if (how.kind === 'promoted') this.promotions.promoted(host, how, log);
     if (how.kind === 'byHand') this.promotions.promotedByHand(host, log);
     const { newest } = this;
-    // An old leader inside its deadline may start again on its old timeline: that is no later primary, and I1 watches what it says.
+    // An old leader may restart on its old timeline before its deadline. It is not a later primary, and I1 checks its
+    // commits.
     if (how.kind === 'started' && newest !== undefined && log.branch.timeline < newest.branch.timeline) return;
     if (newest !== undefined && !contains(log, newest) && !this.isThawedStranger(host)) {
       this.fail(
@@ -120,7 +120,7 @@ export class Checker implements Witness {
     }
   }
 
-  /** With nothing in its directory it cannot pledge; from the first byte of a copy on, only /sync keeps it from that. */
+  /** A member with an empty data directory cannot vote. Once a clone has started, only /sync prevents it from voting. */
   private isEmpty(name: string): boolean {
     const disk = this.hosts.get(name)?.disk;
     return disk !== undefined && disk.files === undefined && disk.unfinished === undefined;
@@ -141,7 +141,7 @@ export class Checker implements Witness {
     if (!this.pause.isExcused(host)) this.checkTerm(host);
   }
 
-  /** To be called before a program that may end PostgreSQL begins or goes on. */
+  /** Call before an agent or a guard starts or resumes. */
   noteUp(name: string, program: Program): void {
     this.guards.noteUp(name, program);
     if (program === 'agent') this.refusals.forget(name);
@@ -158,7 +158,7 @@ export class Checker implements Witness {
     const nowMs = this.agenda.nowMs;
     const term = ledger.lastTermOf(host.name);
     if (term === undefined) {
-      this.fail('I4', `${host.name} accepts a write and has never led`);
+      this.fail('I4', `${host.name} accepts a write and has never been the leader`);
       return;
     }
     const isAlone = ledger.failsafe.length === 1 && ledger.failsafe[0] === host.name;
@@ -166,7 +166,7 @@ export class Checker implements Witness {
     const why = isAlone ? undefined : (overstayed(term, nowMs) ?? refused);
     if (why === undefined) return;
     if (this.hasJustThawed(host)) this.tally.excusedAfterThaw += 1;
-    else this.fail('I4', `${host.name} accepts a write in reign ${term.term} ${why}`);
+    else this.fail('I4', `${host.name} accepts a write in term ${term.term} ${why}`);
   }
 
   acknowledged(host: PgHost, at: WalEnd, acceptedAtMs: number): void {
@@ -187,16 +187,16 @@ export class Checker implements Witness {
     this.pause.checkFenced(host);
   }
 
-  /** What people promoted waits for nobody until it leads by /sync. */
+  /** A manually promoted server has no synchronous standbys until /sync names it as the leader. */
   private isProtected(host: PgHost): boolean {
     const { isSynchronous, sync, current } = this.ledger();
     const leads = sync.leader === host.name && current?.name === host.name;
-    // What only a former primary holds is given up when the key is taken by order, not only with the promotion.
+    // A manual failover gives up the former primary's extra commits when the lock is acquired, before the promotion.
     if (current !== undefined && current.name !== host.name && isLossy(current)) return false;
     return isSynchronous && !this.wasLeftAsynchronous(host) && (host.server?.isByHand !== true || leads);
   }
 
-  /** What its successor switches on promises nothing about a primary that thaws. */
+  /** Synchronous mode enabled by a successor guarantees nothing for a former primary that thaws. */
   private wasLeftAsynchronous({ name }: PgHost): boolean {
     const ledger = this.ledger();
     return ledger.sync.leader !== name && ledger.lastTermOf(name)?.endedAsynchronous === true;
@@ -206,7 +206,7 @@ export class Checker implements Witness {
     this.checkElectable(`the data of ${host.name} changed`);
   }
 
-  /** What goes was recorded, or somebody else has it; and nobody counts on this copy. */
+  /** Discarded WAL must have a divergence record, and /sync must not rely on this copy. */
   givesUp(host: PgHost, at: WalEnd): void {
     const systemId = host.disk.files?.systemId;
     const isOfCluster = [...this.hosts.values()].some(
@@ -214,18 +214,18 @@ export class Checker implements Witness {
     );
     if (!isOfCluster) return;
     const isRecorded = host.disk.records.some(({ end }) => contains(end, at));
-    if (!isRecorded) this.fail('I7', `${host.name} gives up its WAL at ${walEndToText(at)}, which nobody has recorded`);
+    if (!isRecorded) this.fail('I7', `${host.name} discards its WAL at ${walEndToText(at)} without a divergence record`);
     const { sync } = this.ledger();
     const union = [sync.leader, ...sync.voters];
     if (union.includes(host.name))
-      this.fail('I7', `${host.name} gives up its data while /sync counts on them (${union.join(', ')})`);
+      this.fail('I7', `${host.name} discards its data while /sync names it (${union.join(', ')})`);
   }
 
   startedTorn(host: PgHost): void {
-    this.fail('I7', `${host.name} starts a directory that an interrupted rewind left`);
+    this.fail('I7', `${host.name} starts PostgreSQL after an interrupted rewind`);
   }
 
-  /** Any `q + 1` of `U` include a holder of every acknowledged commit. */
+  /** Any `quorum + 1` of the members in /sync must include one that has every acknowledged commit. */
   checkElectable(when: string): void {
     const { newest } = this;
     const { sync } = this.ledger();
@@ -238,21 +238,21 @@ export class Checker implements Witness {
     if (lacking.length < sync.quorum + 1) return;
     this.fail(
       'I6',
-      `${when}: ${lacking.join(', ')} suffice by /sync (${union.join(', ')}; quorum ${sync.quorum}) and lack the acknowledged commit at ${walEndToText(newest)}`,
+      `${when}: ${lacking.join(', ')} form a quorum of /sync (${union.join(', ')}; quorum ${sync.quorum}) and lack the acknowledged commit at ${walEndToText(newest)}`,
     );
   }
 
-  /** Synchronous replication was switched off: nothing is promised for the next failover. */
+  /** Stops protecting earlier commits, after synchronous mode was disabled or an operator accepted data loss. */
   release(): void {
     this.newest = undefined;
   }
 
-  /** What is acknowledged must be on this server at the end. */
+  /** Returns the last protected commit if `log` does not contain it. */
   missingAt(log: WalEnd): WalEnd | undefined {
     return this.newest === undefined || contains(log, this.newest) ? undefined : this.newest;
   }
 
-  /** Whether nothing that was promised would be missed there. */
+  /** Whether `log` contains every protected commit. */
   isWhole(log: WalEnd): boolean {
     return this.missingAt(log) === undefined;
   }
@@ -291,7 +291,7 @@ export class Checker implements Witness {
     if (newest !== undefined && !contains(at, newest)) {
       this.fail(
         'I2',
-        `the commit acknowledged at ${walEndToText(at)} and the one at ${walEndToText(newest)} are not on one line`,
+        `the commit acknowledged at ${walEndToText(at)} and the one at ${walEndToText(newest)} are on diverged timelines`,
       );
       return;
     }
@@ -299,7 +299,7 @@ export class Checker implements Witness {
     this.checkElectable('a commit was acknowledged');
   }
 
-  /** Deleted by hand while its holder was inside its deadline and the signal was out. */
+  /** The leader key was deleted manually before its holder's deadline, after the promote signal was sent. */
   private hasJustGone(term: number): boolean {
     const ended = this.ledger().terms.find((each) => each.term === term);
     if (ended?.endedAtMs === undefined || ended.hasExpired) return false;
@@ -311,13 +311,13 @@ export class Checker implements Witness {
   }
 }
 
-/** Why the holder of a reign must not write any more; undefined: it may. */
+/** Returns why the leader of a term must no longer write, or undefined if it may. */
 function overstayed(term: Term, nowMs: number): string | undefined {
   if (nowMs <= term.grantedUntilMs + KILL_MS) return undefined;
   if (nowMs > term.deadlineAtMs + KILL_MS) return `${Math.round(nowMs - term.deadlineAtMs)} ms past its deadline`;
   if (term.endedAtMs === undefined) return undefined;
-  if (term.hasExpired) return 'after its lease ran out';
+  if (term.hasExpired) return 'after its lease expired';
   return nowMs > term.endedAtMs + term.ttlMs
-    ? `${Math.round(nowMs - term.endedAtMs)} ms after the key was gone`
+    ? `${Math.round(nowMs - term.endedAtMs)} ms after the leader key was deleted`
     : undefined;
 }

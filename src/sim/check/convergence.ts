@@ -5,7 +5,7 @@ import { type Topology, whomToFollow } from '../../core/topology/whom-to-follow.
 import { contains, type WalEnd } from '../database/wal.ts';
 import { slotLackOf } from './slot-lack.ts';
 
-/** Whether a cluster that nothing troubles any more is whole: one primary serves, everybody else follows it and has everything. */
+/** Checks that a cluster is healthy after the faults: there is one primary, and all replicas stream and have caught up. */
 export class Convergence {
   private readonly cluster: Cluster;
   private readonly acknowledgedBefore: number;
@@ -16,15 +16,15 @@ export class Convergence {
     this.acknowledgedBefore = cluster.checker.tally.acknowledged;
   }
 
-  /** What is missing; undefined: whole. To be asked again and again. */
+  /** Returns the first problem, or undefined if the cluster is healthy. Call it repeatedly. */
   lack(): string | undefined {
     const { members, ledger, checker } = this.cluster;
     const primaries = members.filter((each) => each.host.server?.role === 'primary' && each.host.server.phase === 'up');
     const [primary] = primaries;
     if (primary === undefined || primaries.length > 1) return `${primaries.length} primaries`;
-    if (ledger.current?.name !== primary.name) return `${primary.name} serves without the key`;
+    if (ledger.current?.name !== primary.name) return `${primary.name} is primary without the leader lock`;
     const log = primary.host.server?.log();
-    if (log === undefined) return 'no log';
+    if (log === undefined) return 'the primary has no WAL';
     const { before } = this;
     this.before = log;
     for (const each of members) {
@@ -37,7 +37,7 @@ export class Convergence {
   }
 }
 
-/** As the members would tell it while everything is well. */
+/** The topology that the members would publish in a healthy cluster. */
 function topologyOf(members: readonly SimMember[], primary: SimMember): Topology {
   const told = members.map((member) => ({
     name: member.name,
@@ -55,18 +55,18 @@ function topologyOf(members: readonly SimMember[], primary: SimMember): Topology
   return { members: told, leader: primary.name };
 }
 
-/** Whatever follows the callbacks, such as an address, must be where they said. */
+/** The last callback must have reported the actual role, because virtual IP addresses and the like depend on it. */
 function misled({ name, agent }: SimMember, role: CallbackRole): string | undefined {
   return agent?.lastReported === role
     ? undefined
-    : `the callbacks of ${name} were told ${agent?.lastReported ?? 'nothing'}, not ${role}`;
+    : `the last callback on ${name} reported ${agent?.lastReported ?? 'nothing'}, not ${role}`;
 }
 
 function lackOf(member: SimMember, topology: Topology, reached: WalEnd | undefined): string | undefined {
   const { server } = member.host;
   if (member.name === topology.leader) return misled(member, 'primary');
-  if (server === undefined || server.phase !== 'up') return `${member.name} does not run`;
-  if (server.receiver?.status !== 'streaming') return `${member.name} does not stream`;
+  if (server === undefined || server.phase !== 'up') return `${member.name} is not running`;
+  if (server.receiver?.status !== 'streaming') return `${member.name} is not streaming`;
   if (server.receiver.target.member !== whomToFollow(topology, member.name))
     return `${member.name} streams from ${server.receiver.target.member}`;
   if (reached === undefined || !contains(server.log(), reached)) return `${member.name} lacks part of the WAL`;

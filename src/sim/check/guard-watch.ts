@@ -2,17 +2,17 @@ import type { GuardProgram } from '../guard.ts';
 import type { Machine } from '../time/machine.ts';
 import type { Process } from '../time/process.ts';
 
-/** After a thaw backends may run before the guard does; it takes no longer than this. */
+/** After a thaw, backends may run before the guard does, for at most this long. */
 export const THAW_MS = 30;
-/** An agent that begins, or goes on, has killed within this time what nobody guards. */
+/** An agent that starts or resumes kills an unguarded PostgreSQL within this time. */
 const AGENT_MS = 6_000;
-/** The agent's own reaction to a deadline that has passed. */
+/** The agent's reaction time after a deadline has passed. */
 const FENCE_MS = 250;
 
-/** `guard` goes on after a stop, with what it was told before; a `new guard` was told nothing. */
+/** A `guard` resumes with its previous order. A `new guard` has no order yet. */
 export type Program = 'agent' | 'guard' | 'new guard';
 
-/** The programs on one machine that may end a PostgreSQL. */
+/** The processes on one machine that can fence PostgreSQL. */
 export interface Fencers {
   readonly guard: GuardProgram;
   readonly agent: { readonly process: Process } | undefined;
@@ -20,15 +20,15 @@ export interface Fencers {
 }
 
 /**
- * Whether anybody was there to end a PostgreSQL in time. With agent and guard both stopped there is nobody (safety.md 2, what it
- * cannot do); with one of them there must be no write behind the deadline that the guard was told last.
+ * Tracks whether PostgreSQL could have been fenced in time. That is impossible while both the agent and the guard are
+ * stopped (see docs/explain/safety.md). If either one runs, no write may be accepted after the guard's last deadline.
  */
 export class GuardWatch {
   private readonly of: (name: string) => Fencers | undefined;
   private readonly nowMs: () => number;
-  /** When a member was last without both: the other of the two that begins, or goes on, ends that. */
+  /** When each member last had neither an agent nor a guard running. */
   private readonly aloneUntil = new Map<string, number>();
-  /** When the agent last began or went on, or the guard went on. */
+  /** When the agent last started or resumed, or the guard resumed. */
   private readonly lastUp = new Map<string, number>();
 
   constructor(of: (name: string) => Fencers | undefined, nowMs: () => number) {
@@ -36,7 +36,7 @@ export class GuardWatch {
     this.nowMs = nowMs;
   }
 
-  /** To be called before it begins or goes on. */
+  /** Call before the program starts or resumes. */
   noteUp(name: string, program: Program): void {
     const member = this.of(name);
     if (member === undefined) return;
@@ -45,17 +45,17 @@ export class GuardWatch {
     if (isOtherDown) this.aloneUntil.set(name, this.nowMs());
   }
 
-  /** The agent has been able to do what it wants for so long, and its guard neither stands still armed nor has just gone on. */
+  /** The agent has run for `lengthMs`, and its guard has neither just resumed nor been stopped while armed. */
   isSettled(name: string, lengthMs: number): boolean {
     const member = this.of(name);
     if (member === undefined || isAgentDown(member) || member.machine.frozen) return false;
-    // It cannot be told anything, and `overstayed` holds the agent to its deadline.
+    // A stopped guard cannot receive orders. `overstayed` checks that the agent enforces the deadline.
     if (member.guard.process.isDown() && member.guard.state().kind === 'armed') return false;
     const sinceMs = Math.max(this.lastUp.get(name) ?? Number.NEGATIVE_INFINITY, member.machine.thawedAtMs);
     return this.nowMs() - sinceMs >= lengthMs;
   }
 
-  /** Nobody is there who could end it, or nobody has been there for long enough. */
+  /** No process can fence PostgreSQL, or one has only just started. */
   isLeftAlone(name: string): boolean {
     const member = this.of(name);
     if (member === undefined) return false;
@@ -65,25 +65,25 @@ export class GuardWatch {
     return agoMs <= (isAway || member.guard.state().kind !== 'armed' ? AGENT_MS : THAW_MS);
   }
 
-  /** Its guard, which does not run or was killed, has let it write until now: why that is too long, or undefined. */
+  /** Describes a write that comes too long after the deadline of a stopped or killed guard. Otherwise undefined. */
   overstayed(name: string): string | undefined {
     const member = this.of(name);
     const dutyUntilMs = member?.guard.dutyUntilMs;
     if (member === undefined || dutyUntilMs === undefined || !member.guard.process.isDown()) return undefined;
     const lateMs = this.nowMs() - dutyUntilMs;
     return lateMs > FENCE_MS
-      ? `${Math.round(lateMs)} ms past the deadline that its guard, which is away, was told`
+      ? `${Math.round(lateMs)} ms past the deadline of its guard, which is not running`
       : undefined;
   }
 
-  /** The guard was killed, and what it was told has not run out yet. */
+  /** The guard was killed, and its last deadline has not passed yet. */
   isBetweenGuards(name: string): boolean {
     const guard = this.of(name)?.guard;
     return guard?.state().kind === 'disarmed' && (guard.dutyUntilMs ?? 0) + FENCE_MS > this.nowMs();
   }
 }
 
-/** Or one that was started in the place of one that was killed, and was told nothing yet. */
+/** The guard is down, or it replaces a killed guard and has no order yet. */
 function isGuardAway({ guard }: Fencers): boolean {
   return guard.process.isDown() || (guard.state().kind === 'disarmed' && guard.dutyUntilMs !== undefined);
 }

@@ -3,7 +3,7 @@ import { isStalled } from '../database/disk-fault.ts';
 
 const LOOK_MS = 1000;
 
-/** I8 while a fault lasts: nobody leads on a disk that stands still for longer than that, where others are well. */
+/** Checks I8 during a fault: a leader with a stalled disk is replaced within `hangsMsMax` if healthy replicas exist. */
 export function watchHangs(cluster: Cluster, hangsMsMax: number): void {
   let since: { readonly name: string; readonly atMs: number } | undefined;
   const look = (): void => {
@@ -12,13 +12,13 @@ export function watchHangs(cluster: Cluster, hangsMsMax: number): void {
     const isHanging = leader !== undefined && isStalled(leader.host.disk) && hasOther(cluster, leader.name);
     since = isHanging ? (since?.name === leader.name ? since : { name: leader.name, atMs: agenda.nowMs }) : undefined;
     if (since !== undefined && agenda.nowMs - since.atMs > hangsMsMax)
-      cluster.checker.fail('I8', `${since.name} leads on a disk that has stood still for ${hangsMsMax / 1000} s`);
+      cluster.checker.fail('I8', `${since.name} is still the leader although its disk has been stalled for ${hangsMsMax / 1000} s`);
     agenda.after(LOOK_MS, look);
   };
   look();
 }
 
-/** Enough to elect one of them stream, on disks that are well. */
+/** Enough replicas with healthy disks are streaming to elect one of them. */
 function hasOther({ ledger, members }: Cluster, leader: string): boolean {
   const well = members.filter(
     ({ name, host }) =>

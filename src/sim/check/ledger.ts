@@ -14,36 +14,36 @@ import type { GrantRequest } from '../../ports/peers.ts';
 import type { Txn } from '../../ports/store.ts';
 import { type Change, keyOf, type Lease } from '../keystore/state.ts';
 
-/** One holding of the leader key, as the store's own truth has it. */
+/** One period in which a member held the leader lock, according to etcd's actual state. */
 export interface Term {
   readonly term: number;
   readonly name: string;
   readonly lease: Lease | undefined;
   readonly ttlMs: number;
-  /** Members whose pledges the take-over compared. */
+  /** Members whose votes the takeover transaction compared. */
   readonly counted: readonly string[];
-  /** A request of an operator named its holder. */
+  /** An operator's request named this leader as the candidate. */
   readonly isOrdered: boolean;
-  /** Taken while the cluster was to follow another one: nobody is promoted under it. */
+  /** The lock was acquired in a standby cluster, so no promotion may happen in this term. */
   readonly ofStandby: boolean;
-  /** It was not among those whom /sync named when it took the key. */
+  /** /sync did not name this member when it acquired the lock. */
   readonly isOutsider: boolean;
   endedAtMs: number | undefined;
-  /** Its lease ran out, as opposed to the key being deleted. */
+  /** The lease expired, as opposed to the key being deleted. */
   hasExpired: boolean;
-  /** Its holder gave it up because PostgreSQL could not serve, and published that. */
+  /** The leader released the lock because PostgreSQL could not run, and published that. */
   hasResigned?: boolean;
-  /** There was no /sync when it ended. */
+  /** There was no /sync when the term ended. */
   endedAsynchronous?: boolean;
-  /** True time past which its holder must not write, by the last renewal that reached the store. */
+  /** Simulation time after which the leader must not write, based on the last renewal that reached etcd. */
   deadlineAtMs: number;
-  /** The same by the promises of everybody in /failsafe. */
+  /** The same deadline, based on the failsafe grants of all members in /failsafe. */
   grantedUntilMs: number;
-  /** Of the last question that each member promised upon: until when that lets the leader write. */
+  /** By member: until when its latest failsafe grant lets the leader write. */
   readonly grants: Map<string, number>;
 }
 
-/** The store's truth about who leads and who may, from its changes. */
+/** The actual leader and the eligible candidates, derived from the changes in etcd. */
 export class Ledger {
   readonly keys: Keys;
   readonly terms: Term[] = [];
@@ -52,16 +52,16 @@ export class Ledger {
   private request: FailoverRequest | undefined;
   /** Names in /failsafe. */
   failsafe: readonly string[] = [];
-  /** /config says so now. */
+  /** /config currently has `pause` set. */
   isPaused = false;
-  /** /config has the cluster follow another one. */
+  /** /config currently has `standby_cluster` set. */
   isStandbyCluster = false;
-  /** Whom /failover names, without a time. */
+  /** The candidate in /failover, unless the request is scheduled. */
   named: string | undefined;
   private readonly memberTexts = new Map<string, string | undefined>();
-  /** What stands in the store, by member. */
+  /** The votes in etcd, by member. */
   private readonly votes = new Map<string, Pick<Vote, 'term' | 'position'> | undefined>();
-  /** Members whose mark says that nothing guards their PostgreSQL. */
+  /** Members with a maintenance marker, which says that their PostgreSQL is unguarded. */
   readonly marks = new Set<string>();
   private readonly leases: ReadonlyMap<string, Lease>;
   private readonly clockRateOf: (name: string) => number;
@@ -72,18 +72,18 @@ export class Ledger {
     this.clockRateOf = clockRateOf;
   }
 
-  /** It has published tags that keep it from leading. */
+  /** The member has published tags that prevent it from becoming the leader. */
   declines(name: string): boolean {
     return isNeverLeader(decodeMember(this.memberTexts.get(name) ?? '{}').value.tags);
   }
 
-  /** The position that a member's pledge against the last reign tells; undefined: none stands. */
+  /** The position in a member's vote to replace the last term, or undefined if there is no such vote. */
   votedAt(name: string): WalPosition | undefined {
     const vote = this.votes.get(name);
     return vote?.term === this.terms.at(-1)?.term ? vote?.position : undefined;
   }
 
-  /** The last reign of a member, over or not. */
+  /** The last term of a member, whether or not it has ended. */
   lastTermOf(name: string): Term | undefined {
     return this.terms.findLast((each) => each.name === name);
   }
@@ -104,7 +104,7 @@ export class Ledger {
     }
   }
 
-  /** A keepalive or a grant has reached the store: it was sent at this true time. */
+  /** A keepalive or lease grant, sent at simulation time `sentAtMs`, has reached etcd. */
   noteRenewal(leaseId: string, sentAtMs: number): void {
     const { current } = this;
     if (current === undefined || current.lease?.id !== leaseId) return;
@@ -114,7 +114,10 @@ export class Ledger {
     );
   }
 
-  /** A member has promised what a leader asked for at `sentAtMs` of true time. Only all of them together let it write. */
+  /**
+   * A member accepted a failsafe request sent at simulation time `sentAtMs`. The leader needs a grant from every
+   * member.
+   */
   noteGrant(member: string, { name: leader, own }: GrantRequest, sentAtMs: number): void {
     const term = this.terms.find((each) => each.term === own?.term && each.name === leader);
     const grantMs = own?.grantMs ?? 0;
@@ -122,7 +125,7 @@ export class Ledger {
     const untilMs = sentAtMs + (grantMs * 5) / 6 / this.clockRateOf(leader);
     term.grants.set(member, Math.max(untilMs, term.grants.get(member) ?? untilMs));
     const all = this.failsafe.filter((name) => name !== leader).map((name) => term.grants.get(name) ?? 0);
-    // A promise is given to a member, which may not have heard yet that it has created its key again.
+    // A grant is given to a member, which may not know yet that it has re-created its leader key.
     for (const each of this.terms.slice(this.terms.indexOf(term))) {
       if (each.name !== leader) break;
       each.grantedUntilMs = Math.max(each.grantedUntilMs, Math.min(...all));
@@ -136,7 +139,7 @@ export class Ledger {
     if (term?.name === name) term.hasResigned = true;
   }
 
-  /** Nonsense in the key changes nothing for a leader that does not see it, nor for those who go on promising. */
+  /** An invalid value changes nothing: a partitioned leader does not see it, and the others keep giving grants. */
   private noteFailsafe(text: string | undefined): void {
     const members = text === undefined ? {} : decodeFailsafe(text).value;
     if (members !== undefined) this.failsafe = Object.keys(members);

@@ -5,31 +5,31 @@ import type { Term } from './ledger.ts';
 /** Clocks may run a twelfth fast. */
 const CLOCK_ERROR = 1 / 12;
 
-/** What a promotion of an asynchronous cluster is judged by. */
+/** The facts needed to check a promotion in asynchronous mode. */
 export interface Promotion {
   readonly host: PgHost;
   readonly from: WalEnd;
   readonly term: Term;
   readonly previous: Term | undefined;
-  /** When the agent that promotes was started. */
+  /** When the promoting agent started. */
   readonly agentStartedAtMs: number;
-  /** Whoever led last runs as a standby. */
+  /** The previous leader is running as a standby. */
   readonly isPreviousBack: boolean;
   readonly nowMs: number;
 }
 
 /**
- * I3: without synchronous replication a failover loses no more than `maximum_lag_on_failover` and what was written after the last
- * position that the leader published; one that was asked for, and for which the leader stopped, nothing; and the first member that
- * is back after an outage of everything leads without whoever led last only where nothing is lost by it.
+ * Checks I3 in asynchronous mode. A failover loses at most `maximum_lag_on_failover` plus the WAL written after the
+ * leader's last published position. A switchover for which the leader stopped loses nothing. After a total outage, the
+ * first member to return may skip waiting for the last leader only if nothing is lost.
  */
 export class LossCheck {
   private published: WalEnd | undefined;
-  /** The last commit acknowledged in the present reign, or the last one before it. */
+  /** The last acknowledged commit of the current term, or else of an earlier one. */
   private newest: WalEnd | undefined;
   private newestAtMs = 0;
   private newestBy: string | undefined;
-  /** The reign that was handed over to somebody who was seen to have everything. */
+  /** The term that ended in a switchover to a candidate known to have all WAL. */
   handedOver: number | undefined;
   private readonly maximumLagBytes: number;
   private readonly primaryStartTimeoutMs: number;
@@ -39,7 +39,7 @@ export class LossCheck {
     this.primaryStartTimeoutMs = options.primaryStartTimeoutMs;
   }
 
-  /** The leader has told how far its WAL reaches. */
+  /** The leader has published its WAL position. */
   told(host: PgHost | undefined, lsn: number): void {
     const log = host?.disk.files?.log;
     if (log !== undefined) this.published = { branch: log.branch, lsn: Math.min(lsn, log.lsn) };
@@ -51,12 +51,12 @@ export class LossCheck {
     this.newestAtMs = nowMs;
   }
 
-  /** A promotion that no bound on the lag applies to: what it lacks is gone, and nobody after it answers for that. */
+  /** Records a promotion that no lag limit applies to. The WAL that it lacks is not counted against later promotions. */
   gaveUp(from: WalEnd): void {
     if (this.published !== undefined) this.published = cutAt(this.published, commonLsn(from, this.published));
   }
 
-  /** What is wrong with a promotion; undefined: nothing. */
+  /** Returns what is wrong with a promotion, or undefined. */
   judge(promotion: Promotion): string | undefined {
     const why = this.tooMuch(promotion) ?? this.tooSoon(promotion) ?? this.atHandOver(promotion);
     this.newest = undefined;
@@ -68,7 +68,7 @@ export class LossCheck {
     if (published === undefined || term.isOrdered) return undefined;
     const lost = published.lsn - commonLsn(from, published);
     if (lost <= this.maximumLagBytes) return undefined;
-    return `${host.name} leads from ${walEndToText(from)} without the last ${lost} bytes up to ${walEndToText(published)}, which was published`;
+    return `${host.name} was promoted at ${walEndToText(from)} without the last ${lost} bytes up to ${walEndToText(published)}, which was published`;
   }
 
   private tooSoon({
@@ -83,16 +83,16 @@ export class LossCheck {
     const { newest } = this;
     if (newest === undefined || previous?.endedAtMs === undefined || term.isOrdered || isPreviousBack) return undefined;
     if (previous.name === host.name || !this.isNew(host, agentStartedAtMs, previous.endedAtMs)) return undefined;
-    // Who held the key and gave it up without having served has nothing to be waited for.
+    // A member that held the lock but acknowledged no commit need not be waited for.
     if (previous.name !== this.newestBy) return undefined;
     // Not a total outage: maximum_lag_on_failover alone applies.
     if (previous.hasResigned === true) return undefined;
     if (nowMs - agentStartedAtMs >= this.primaryStartTimeoutMs / (1 + CLOCK_ERROR) || contains(from, newest))
       return undefined;
-    return `${host.name}, back after an outage, leads from ${walEndToText(from)} without waiting for ${previous.name}, which led last and has the commit at ${walEndToText(newest)}`;
+    return `${host.name}, back after an outage, was promoted at ${walEndToText(from)} without waiting for ${previous.name}, which was the last leader and has the commit at ${walEndToText(newest)}`;
   }
 
-  /** It saw nothing of the last reign: its agent came when that was over, or its machine after the last commit. */
+  /** The member missed the last term: its agent started after the term ended, or its machine after the last commit. */
   private isNew(host: PgHost, agentStartedAtMs: number, endedAtMs: number): boolean {
     return agentStartedAtMs > endedAtMs || host.machine.upSinceMs > this.newestAtMs;
   }
@@ -101,6 +101,6 @@ export class LossCheck {
     const { newest } = this;
     if (newest === undefined || !term.isOrdered || previous?.term !== this.handedOver || contains(from, newest))
       return undefined;
-    return `${host.name} was handed the leadership and leads from ${walEndToText(from)} without the commit at ${walEndToText(newest)}`;
+    return `${host.name} was promoted in a switchover at ${walEndToText(from)} without the commit at ${walEndToText(newest)}`;
   }
 }

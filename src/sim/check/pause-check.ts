@@ -4,21 +4,21 @@ import type { PgHost } from '../database/world.ts';
 import { type Change, keyOf } from '../keystore/state.ts';
 import type { Ledger } from './ledger.ts';
 
-/** Every agent that can be reached has heard of a mark within this time, and whoever was about to kill has done so. */
+/** Within this time every reachable agent has seen a maintenance marker, and any pending fence has finished. */
 const SETTLED_MS = 3000;
 
 export interface PauseScene {
   readonly ledger: () => Ledger;
   readonly nowMs: () => number;
   readonly hosts: ReadonlyMap<string, PgHost>;
-  /** away: it was killed, and what it was told has not run out yet. */
+  /** `away`: the guard was killed, and its last deadline has not passed yet. */
   readonly guardOf: (name: string) => GuardState['kind'] | 'away';
-  /** For so long the agent of a member has run without a stop, and its guard has not just gone on. */
+  /** The member's agent has run without interruption for `lengthMs`, and its guard has not just resumed. */
   readonly isSettled: (name: string, lengthMs: number) => boolean;
   readonly fail: (invariant: string, text: string) => void;
 }
 
-/** Paused: no automatic role change, and nothing fences; nothing writes without a guard that is not known of (I9). */
+/** Checks I9: maintenance mode has no automatic role change and no fencing, and unguarded writes need a marker. */
 export class PauseCheck {
   private readonly scene: PauseScene;
   private pausedSinceMs: number | undefined;
@@ -27,7 +27,7 @@ export class PauseCheck {
     this.scene = scene;
   }
 
-  /** To be called before the ledger takes note of the change: a take-over also clears what it was asked by. */
+  /** Call before the ledger records the change, because a takeover also clears the /failover request. */
   checkTerm(change: Change): void {
     const ledger = this.scene.ledger();
     this.notePause(ledger.isPaused);
@@ -36,28 +36,28 @@ export class PauseCheck {
     }
   }
 
-  /** Whether its writes are known to be unguarded: the guard has nothing to say about them. */
+  /** Whether the host is known to be unguarded, so that no deadline applies to its writes. */
   isExcused(host: PgHost): boolean {
     return host.server?.isByHand === true || this.scene.ledger().marks.has(host.name);
   }
 
   checkWrite(host: PgHost): void {
-    // From then on it is this agent's, like any other.
+    // Once the guard is armed, the agent manages this server like any other.
     if (host.server !== undefined && this.scene.guardOf(host.name) === 'armed') host.server.isByHand = false;
     if (this.scene.guardOf(host.name) === 'disarmed' && !this.isExcused(host))
-      this.scene.fail('I9', `${host.name} accepts a write without a guard, and no mark says so`);
+      this.scene.fail('I9', `${host.name} accepts a write without a guard, and without a maintenance marker`);
   }
 
-  /** The mark was written by an agent that knew of the pause. */
+  /** A maintenance marker proves that the agent knew about maintenance mode. */
   checkFenced(host: PgHost): void {
     const { ledger, nowMs, fail } = this.scene;
     const { isPaused, marks } = ledger();
     this.notePause(isPaused);
     if (!isPaused || !marks.has(host.name) || host.server?.role !== 'primary') return;
-    // Where agent or guard stood still between the mark and the word to the guard, that knows of no pause.
+    // If the agent or the guard was stopped between writing the marker and disarming, the guard is still armed.
     const isSettled = this.scene.isSettled(host.name, SETTLED_MS);
     if (!isSettled || nowMs() - (this.pausedSinceMs ?? nowMs()) < SETTLED_MS) return;
-    fail('I9', `${host.name} is fenced in pause`);
+    fail('I9', `${host.name} is fenced in maintenance mode`);
   }
 
   private notePause(isPaused: boolean): void {
@@ -68,12 +68,12 @@ export class PauseCheck {
   private checkTaker(name: string, ledger: Ledger): void {
     if (ledger.named === name || this.isPrimary(name)) return;
     const { fail } = this.scene;
-    // People may stop a primary while its request is on its way: its mark still tells that it was one.
+    // An operator may stop a primary while its request is in flight. Its marker still shows that it was a primary.
     const wasPrimary = ledger.marks.has(name) && this.scene.hosts.get(name)?.server === undefined;
-    if (ledger.isPaused && !wasPrimary) fail('I9', `${name} takes the key in pause, a standby that nobody has named`);
+    if (ledger.isPaused && !wasPrimary) fail('I9', `${name} acquires the leader lock in maintenance mode as a standby, without a request`);
     const last = ledger.terms.at(-1)?.name;
     if (last !== undefined && last !== name && ledger.marks.has(last) && this.commitsWithout(last, name))
-      fail('I9', `${name} takes the key while ${last}, unguarded, runs as a primary`);
+      fail('I9', `${name} acquires the leader lock while ${last}, unguarded, runs as a primary`);
   }
 
   /** If the taker is one of its synchronous standbys instead, I1 and I2 check that the primary acknowledges nothing more. */

@@ -6,12 +6,12 @@ import type { PgHost } from '../database/world.ts';
 import type { Ledger, Term } from './ledger.ts';
 import type { LossCheck } from './loss.ts';
 
-/** A timeline that began: where it forked, and when. */
+/** The start of a timeline: where and when it forked. */
 export interface Beginning {
   readonly branch: Branch;
   readonly host: PgHost;
   readonly atMs: number;
-  /** People had somebody lead who lacks what only others hold: they gave up what those others acknowledge. */
+  /** An operator promoted a member outside /sync, and so accepted losing what the others acknowledge. */
   readonly gaveUp: boolean;
 }
 
@@ -25,14 +25,14 @@ interface Scene {
   readonly nowMs: () => number;
   readonly hosts: ReadonlyMap<string, PgHost>;
   readonly losses: LossCheck;
-  /** Whether a promotion under a reign that is over could not have been held back any more. */
+  /** Whether it was too late to stop a promotion whose term has ended. */
   readonly excuses: (host: PgHost, term: number) => boolean;
   readonly fail: (invariant: string, text: string) => void;
 }
 
-/** I5 and I3: who is promoted holds the key, begins a timeline of its own, and is behind nobody whom it counted. */
+/** Checks I5 and I3: a promoted member holds the lock, starts an unused timeline, and is not behind any counted voter. */
 export class PromotionCheck {
-  /** When the agent of a member was started last. */
+  /** When each member's agent last started. */
   readonly agentStarts = new Map<string, number>();
   private readonly scene: Scene;
   private readonly beginnings: Beginning[] = [];
@@ -45,7 +45,7 @@ export class PromotionCheck {
 
   promoted(host: PgHost, how: Promoted, log: WalEnd): void {
     const { terms, isSynchronous } = this.scene.ledger();
-    // `maximum_lag_on_failover` binds neither a synchronous member nor one that people named.
+    // `maximum_lag_on_failover` applies neither in synchronous mode nor to a candidate named by an operator.
     const mayLag = isSynchronous || terms.some(({ term, isOrdered }) => term === how.term && isOrdered);
     if (mayLag) this.scene.losses.gaveUp(how.from);
     this.check(host, how, log);
@@ -56,7 +56,7 @@ export class PromotionCheck {
     this.byHand.set(name, { timeline, term: this.scene.ledger().lastTermOf(name)?.term });
   }
 
-  /** The later timelines that do not have a commit. */
+  /** The later timelines that do not contain the commit. */
   begunWithout(at: WalEnd): readonly Beginning[] {
     return this.beginnings.filter(
       ({ branch }) => branch.timeline > at.branch.timeline && !contains({ branch, lsn: branch.end }, at),
@@ -74,11 +74,11 @@ export class PromotionCheck {
     if (this.timelines.has(timeline)) fail('I5', `${host.name} starts timeline ${timeline}, which was used before`);
     this.timelines.add(timeline);
     if (current?.name !== host.name || current.term !== how.term) {
-      if (!excuses(host, how.term)) fail('I5', `${host.name} promotes under reign ${how.term} while ${holds(current)}`);
+      if (!excuses(host, how.term)) fail('I5', `${host.name} promotes in term ${how.term} while ${holds(current)}`);
       return;
     }
-    // Whoever follows another cluster ends that reign before it is promoted in another.
-    if (current.ofStandby) fail('I5', `${host.name} promotes under a reign of a standby cluster`);
+    // A standby leader must end its term and start a new one before it is promoted.
+    if (current.ofStandby) fail('I5', `${host.name} promotes in a term of a standby cluster`);
     this.beginnings.push({ branch: log.branch, host, atMs: nowMs(), gaveUp: isLossy(current) });
     for (const name of current.counted) this.checkCounted(host, name, how.from);
     this.checkLoss(host, current, how.from);
@@ -95,7 +95,7 @@ export class PromotionCheck {
     if (why !== undefined) this.scene.fail('I3', why);
   }
 
-  /** It is back: for so long that it could have taken the key like everybody else, or to say that it will not. */
+  /** The member has been back long enough to compete for the lock, or has published that it will not. */
   private hadItsTurn(name: string, nowMs: number): boolean {
     const startedAtMs = this.agentStarts.get(name);
     const isBack = startedAtMs !== undefined && nowMs - startedAtMs > LIMITS.betterWaitMs;
@@ -105,18 +105,18 @@ export class PromotionCheck {
   private checkCounted(host: PgHost, name: string, from: WalEnd): void {
     const other = this.scene.hosts.get(name);
     const log = other === undefined ? undefined : heldBy(other.disk);
-    // Another cluster's data copied over its own are no position at all.
+    // Data from another cluster has no comparable position.
     if (log === undefined || name === host.name || isForeign(other, host)) return;
-    // What people promote with its pledge standing goes beyond it; that is between them and who they paused.
+    // A manually promoted server moves past its vote. That is the operator's responsibility in maintenance mode.
     if (other?.server?.isByHand === true || this.strayed(name, log)) return;
     if (comparePositions(positionOf(log), positionOf(from)) <= 0) return;
     this.scene.fail(
       'I5',
-      `${host.name} promotes from ${positionToText(positionOf(from))}, below ${name}, which it counted and which is at ${positionToText(positionOf(log))}`,
+      `${host.name} promotes from ${positionToText(positionOf(from))}, behind ${name}, whose vote it counted and which is at ${positionToText(positionOf(log))}`,
     );
   }
 
-  /** Still on the timeline that people gave it, restarted or not, and it has not led on it. */
+  /** The member is still on the timeline of a manual promotion, restarted or not, and has not been the leader on it. */
   private strayed(name: string, log: WalEnd): boolean {
     const made = this.byHand.get(name);
     return made?.timeline === log.branch.timeline && made.term === this.scene.ledger().lastTermOf(name)?.term;
@@ -124,15 +124,15 @@ export class PromotionCheck {
 }
 
 function holds(current: Term | undefined): string {
-  return `${current?.name ?? 'nobody'} holds the key, reign ${current?.term ?? 0}`;
+  return `${current?.name ?? 'no member'} holds the leader lock, term ${current?.term ?? 0}`;
 }
 
-/** By order of people, whatever only the synchronous members hold. */
+/** An operator chose a leader outside /sync, which may lose commits that only the synchronous standbys have. */
 export function isLossy({ isOutsider, isOrdered }: Term): boolean {
   return isOutsider && isOrdered;
 }
 
-/** Its agent refuses such data: it neither votes nor leads. */
+/** The host has another cluster's data. Its agent then neither votes nor becomes the leader. */
 export function isForeign(host: PgHost | undefined, leader: PgHost | undefined): boolean {
   const [own, theirs] = [host, leader].map((each) => each?.disk.files?.systemId);
   return own !== undefined && theirs !== undefined && own !== theirs;

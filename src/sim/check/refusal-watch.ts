@@ -1,6 +1,6 @@
 import type { Process } from '../time/process.ts';
 
-/** From the answer to the end of PostgreSQL, under whatever else the agent does. */
+/** Time allowed from etcd's response until PostgreSQL is killed, whatever else the agent is doing. */
 const FENCE_MS = 400;
 
 interface Refusal {
@@ -9,7 +9,7 @@ interface Refusal {
   readonly process: Process;
 }
 
-/** Who has learnt from the store that its key is another's or gone stops at once, and does not wait for its deadline (I4). */
+/** Checks I4: a leader that learns from etcd that it lost the lock fences at once, without waiting for its deadline. */
 export class RefusalWatch {
   private readonly refusals = new Map<string, Refusal>();
   private readonly nowMs: () => number;
@@ -18,21 +18,21 @@ export class RefusalWatch {
     this.nowMs = nowMs;
   }
 
-  /** The store has answered a renewal so. */
+  /** etcd has refused a renewal. */
   note(name: string, term: number, process: Process): void {
     if (this.refusals.get(name)?.term !== term) this.refusals.set(name, { term, atMs: this.nowMs(), process });
   }
 
-  /** Its agent stood still meanwhile, or its machine did: what it learnt it may learn again. */
+  /** The agent or its machine was frozen, so the time counts from the next refusal. */
   forget(name: string): void {
     this.refusals.delete(name);
   }
 
-  /** Why it must not write any more under that reign; undefined: it has not learnt that. */
+  /** Returns why the member must no longer write in this term, or undefined. */
   overstayed(name: string, term: number): string | undefined {
     const refusal = this.refusals.get(name);
     if (refusal?.term !== term || !refusal.process.canRun()) return undefined;
     const lateMs = this.nowMs() - refusal.atMs;
-    return lateMs > FENCE_MS ? `${Math.round(lateMs)} ms after the store refused to renew it` : undefined;
+    return lateMs > FENCE_MS ? `${Math.round(lateMs)} ms after etcd refused its renewal` : undefined;
   }
 }

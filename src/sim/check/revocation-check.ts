@@ -3,21 +3,21 @@ import type { SimMember } from '../cluster/member.ts';
 import type { Term } from './ledger.ts';
 
 const LOOK_MS = 50;
-/** A leader that has been well for so long has been heard, or has renewed its lease, by everybody who can hear it. */
+/** After a leader has been healthy this long, every member that can reach it has seen a heartbeat or a renewal. */
 const WELL_MS = 1_500;
 
 /**
- * No false alarm: nobody takes the power of a leader that is well, that reaches the store and that enough voters reach; nor of one
- * whose PostgreSQL answers whoever takes it.
+ * Checks for false alarms. A healthy leader that reaches etcd and enough voters is never revoked (A1). Neither is a
+ * leader whose PostgreSQL responds to the revoking member (A2).
  */
 export class RevocationCheck {
-  /** Reigns that ended so. */
+  /** The number of terms ended by revocation. */
   count = 0;
   private readonly cluster: ClusterContext;
   private term: Term | undefined;
   private leader: SimMember | undefined;
   private wellSinceMs: number | undefined;
-  /** By the name of who asks: since when the leader's PostgreSQL would have answered. */
+  /** By member: since when the leader's PostgreSQL would have responded to it. */
   private readonly answersSinceMs = new Map<string, number>();
   private readonly lookAgain = (): void => this.look();
 
@@ -26,20 +26,20 @@ export class RevocationCheck {
     this.look();
   }
 
-  /** A key that was replaced in one change, and not deleted first, was taken from a reign that stood. */
+  /** A leader key that is overwritten without being deleted first means that a running term was revoked. */
   noteTerm(before: Term | undefined, now: Term | undefined): void {
     if (before === undefined || now === undefined || before.term === now.term || before.name === now.name) return;
     this.count += 1;
     const { checker, agenda, members } = this.cluster;
-    // It may have gone since the last look.
+    // The leader may have failed since the last check.
     const leader = members.find(({ name }) => name === before.name);
     if (leader !== undefined) this.lookAt(leader);
     const isLong = (sinceMs: number | undefined): boolean => sinceMs !== undefined && agenda.nowMs - sinceMs >= WELL_MS;
     if (this.term?.term !== before.term) return;
     if (isLong(this.wellSinceMs))
-      checker.fail('A1', `${now.name} revokes the reign of ${before.name}, which is well and reaches store and voters`);
+      checker.fail('A1', `${now.name} revokes the term of ${before.name}, which is healthy and reaches etcd and its voters`);
     if (isLong(this.answersSinceMs.get(now.name)))
-      checker.fail('A2', `${now.name} revokes the reign of ${before.name}, whose PostgreSQL answers it`);
+      checker.fail('A2', `${now.name} revokes the term of ${before.name}, whose PostgreSQL responds to it`);
   }
 
   private look(): void {

@@ -5,15 +5,15 @@ import type { PgHost } from '../database/world.ts';
 import type { Ledger } from './ledger.ts';
 
 /**
- * Who has confirmed this commit of `primary` beyond a pledge of its own; undefined: nobody. Whoever counts a pledge takes its owner
- * to confirm nothing more: that it is not counted in this run is luck.
+ * Describes a standby that confirmed this commit of `primary` beyond the position in its own vote, if there is one. A
+ * candidate assumes that a voter confirms nothing more, so this is a violation even if the vote is never counted.
  */
 export function brokenVote(ledger: Ledger, hosts: Iterable<PgHost>, primary: PgHost, at: WalEnd): string | undefined {
   for (const { name, server, disk } of hosts) {
     const voted = ledger.votedAt(name);
     if (voted === undefined || comparePositions(positionOf(at), voted) <= 0) continue;
     if (server?.receiver?.target.upstream.host === primary.name && holds(disk, at))
-      return `${name} confirms ${walEndToText(at)} while its pledge of ${positionToText(voted)} stands`;
+      return `${name} confirms ${walEndToText(at)} although it has voted at ${positionToText(voted)}`;
   }
   return undefined;
 }

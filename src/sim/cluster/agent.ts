@@ -28,15 +28,15 @@ import { WatchdogHandle } from '../watchdog.ts';
 import { SimPeers } from './peers.ts';
 import type { PgServer } from '../database/world.ts';
 
-/** A service manager starts an agent again that ended by itself. */
+/** Delay before the service manager restarts an agent that exited with an error. */
 const RESTART_MS = 3000;
-/** Mean time until the next agent is there: one in twenty comes too late. */
+/** Mean time until the upgraded agent starts. One in twenty starts too late. */
 const UPGRADE_MS = 8_000;
 const WATCHDOG_TTL_MS_MIN = 3000;
 const RESTART_PATIENCE_MS = 120_000;
 const INVARIANT_BROKE = 70;
 
-/** One life of an agent's program: the real runtime and the real core on simulated ports. */
+/** One agent process: the real runtime and the real core on simulated ports. */
 export class Agent implements MemberAgent {
   readonly process: Process;
   readonly store: StoreClient;
@@ -45,7 +45,7 @@ export class Agent implements MemberAgent {
   private readonly runtime: Runtime;
   private situation: Decision['situation'] | undefined;
   private lastRule = '';
-  /** The role that the callbacks were told last. */
+  /** The role passed to the last callback. */
   lastReported: CallbackRole | undefined;
   private postgres: SimPostgres | undefined;
 
@@ -67,43 +67,43 @@ export class Agent implements MemberAgent {
     this.runtime.start();
   }
 
-  /** As on SIGTERM. */
+  /** Simulates SIGTERM. */
   shutdown(): void {
     this.process.run(() => void this.runtime.requestShutdown());
   }
 
-  /** As on SIGUSR2. */
+  /** Simulates SIGUSR2. */
   upgrade(): void {
     this.process.run(() => this.runtime.requestUpgrade());
   }
 
-  /** As POST /failsafe does. */
+  /** Simulates POST /failsafe. */
   grant(request: GrantRequest): Promise<GrantGiven> {
     const give = (asked: GrantRequest): Promise<GrantGiven> => this.runtime.runtimeApi.grant(asked);
     return (this.cluster.mutant?.grant?.(give) ?? give)(request);
   }
 
-  /** As DELETE /failsafe does. */
+  /** Simulates DELETE /failsafe. */
   forget(request: ForgetRequest): void {
     this.runtime.runtimeApi.forget(request);
   }
 
-  /** As GET /kornak/heartbeat does. */
+  /** Simulates GET /kornak/heartbeat. */
   heartbeat(listener: (beat: Beat | undefined) => void): (() => void) | undefined {
     return this.runtime.runtimeApi.heartbeat(listener);
   }
 
-  /** As `kornakctl bootstrap` does. */
+  /** Simulates `kornakctl bootstrap`. */
   askForBootstrap(): void {
     this.process.run(() => void this.runtime.runtimeApi.bootstrap());
   }
 
-  /** As `kornakctl reinit` does. */
+  /** Simulates `kornakctl reinit`. */
   askToReinitialize(how: { readonly force: boolean; readonly fromLeader: boolean }): void {
     this.process.run(() => void this.runtime.runtimeApi.reinitialize(how));
   }
 
-  /** As `kornakctl restart` does, at once or in a while. */
+  /** Simulates `kornakctl restart`, immediate or scheduled. */
   askForRestart(afterMs: number | undefined, timeoutMs: number | undefined): void {
     const wish = timeoutMs === undefined ? {} : { timeoutMs };
     const wallMs = this.snapshot()?.observation.wallMs ?? 0;
@@ -118,7 +118,7 @@ export class Agent implements MemberAgent {
     this.process.run(() => void this.runtime.runtimeApi.operate({ kind: 'cancelRestart' }));
   }
 
-  /** A server that this agent did not start itself. */
+  /** Subscribes to a server that this agent did not start. */
   startedByHand(server: PgServer): void {
     this.postgres?.listen(server);
   }
@@ -151,7 +151,7 @@ export class Agent implements MemberAgent {
     });
   }
 
-  /** Counts the rules, and tells each time that another one decides. */
+  /** Counts the rules that decide, and traces each change of rule. */
   private watched(decision: Decide): Decide {
     const { rules, trace } = this.cluster;
     return (observation, memory) => {
@@ -201,7 +201,7 @@ export class Agent implements MemberAgent {
     if (key !== undefined) this.cluster.checker.refusals.note(this.member.name, key.modRevision, this.process);
   }
 
-  /** The simulated world has no addresses to move: what was told last is held against what is in the end. */
+  /** There are no virtual IP addresses to move, so the last reported role is compared with the actual one at the end. */
   private told({ action, role }: CallbackCall): void {
     if (action !== 'on_reload') this.lastReported = role;
     this.cluster.trace.note(this.member.name, () => `callback ${action} ${role}`);
@@ -228,7 +228,7 @@ interface Bendable {
   readonly guard: Guard;
 }
 
-/** The ports as a mutant leaves them. */
+/** Applies the mutant to the ports. */
 function bent(ports: Bendable, process: Process, mutant: Mutant | undefined): Bendable {
   if (mutant === undefined) return ports;
   return {
@@ -238,7 +238,7 @@ function bent(ports: Bendable, process: Process, mutant: Mutant | undefined): Be
   };
 }
 
-/** Nobody could lead where it is required and the lease is too short for it. */
+/** No member could become the leader if a watchdog were required and the lease too short for it. */
 function watchdogModeOf({ options }: ClusterContext): WatchdogMode {
   return options.watchdog === 'required' && options.leaderTtlMs < WATCHDOG_TTL_MS_MIN ? 'automatic' : options.watchdog;
 }

@@ -5,10 +5,10 @@ import type { Chance } from '../time/chance.ts';
 import type { ClusterContext } from './context.ts';
 import type { SimMember } from './member.ts';
 
-/** No run has more promotions than one in this time: so far ahead lies the number that people's promotion gets. */
+/** No run promotes more often than this. It sets how far ahead the timeline of a manual promotion is numbered. */
 const PROMOTION_MS = 6_000;
 
-/** What people do to PostgreSQL itself while the cluster is paused, with pg_ctl. They know what they do: never two primaries. */
+/** What an operator does with pg_ctl in maintenance mode. The operator is careful and never creates two primaries. */
 export class ByHand {
   private readonly cluster: ClusterContext;
 
@@ -16,7 +16,7 @@ export class ByHand {
     this.cluster = cluster;
   }
 
-  /** Something that can be done now, if anything can. */
+  /** Performs a random action, if one is possible now. */
   act(chance: Chance): void {
     const leader = this.cluster.leader();
     const member = leader !== undefined && chance.happens(0.5) ? leader : chance.pick(this.cluster.members);
@@ -33,7 +33,7 @@ export class ByHand {
     server.process.run(() => server.stopFast(() => undefined));
   }
 
-  /** As what it was; a primary only where it led last, has everything, and no other runs. */
+  /** Starts the server in its previous role. A primary must be the last leader, have every commit and be the only one. */
   private start(member: SimMember): void {
     const { host } = member;
     const { files, unfinished } = host.disk;
@@ -48,7 +48,7 @@ export class ByHand {
     member.agent?.startedByHand(server);
   }
 
-  /** A standby that has everything, while there is no primary and nobody is about to become one. */
+  /** Promotes a standby that has every commit, if there is no primary and no leader. */
   private promote(member: SimMember): void {
     const { server } = member.host;
     const { checker, ledger } = this.cluster;
@@ -56,7 +56,8 @@ export class ByHand {
       return;
     if (!checker.isWhole(server.log())) return;
     this.note(member, 'promote');
-    // PostgreSQL would take the next number, and a reign that does not know of it the same one: people's risk, not looked for here.
+    // PostgreSQL would use the next timeline, and an unaware leader could reuse it. That risk is the operator's and is
+    // not simulated.
     const ahead = Math.ceil(this.cluster.options.faultyMs / PROMOTION_MS);
     const timeline =
       ahead + Math.max(checker.promotions.lastTimeline(), this.claimed(), normalized(server.log()).branch.timeline);
@@ -67,7 +68,7 @@ export class ByHand {
     this.cluster.trace.note('OPERAT', () => `pg_ctl ${what} on ${member.name}`);
   }
 
-  /** An agent that has not heard of the pause would undo what people do; its own work comes first. */
+  /** An agent that has not seen the pause would undo the action, and a running job must finish first. */
   private mayAct({ agent, machine }: SimMember): boolean {
     const known = agent?.snapshot();
     if (
@@ -80,7 +81,7 @@ export class ByHand {
     return this.cluster.operator.isPaused();
   }
 
-  /** The highest number that any reign has claimed. */
+  /** The highest timeline that any term has claimed. */
   private claimed(): number {
     const { store, keys } = this.cluster;
     return decodeTerm(store.state.keys.get(keys.term)?.value ?? '').value?.timeline ?? 0;

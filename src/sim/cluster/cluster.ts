@@ -31,15 +31,15 @@ import { Operator } from './operator.ts';
 const CLIENTS = ['client1', 'client2', 'client3', 'client4'] as const;
 const FOREIGN_LSN = 0x3000000;
 const NO_SETTINGS = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
-/** What a guard takes to start. */
+/** The guard's startup time. */
 const GUARD_START_MS = 100;
-/** A reset machine is back after this time at the earliest. */
+/** Minimum time for a machine to reboot after a reset. */
 const BOOT_MS = 2000;
 const VALUE_SHOWN = 240;
-/** Members are switched on within this time. */
+/** All members start within this time. */
 const START_MS = 3000;
 
-/** Everything of one run: the store, the network, the members, the clients and who watches over them. */
+/** Everything in one run: etcd, the network, the members, the clients and the checkers. */
 export class Cluster implements ClusterContext {
   readonly options: Options;
   readonly agenda = new Agenda();
@@ -56,19 +56,19 @@ export class Cluster implements ClusterContext {
   readonly clientNames: readonly string[];
   readonly operator: Operator;
   readonly world: PgWorld;
-  /** Called once, when somebody takes the leader key. */
+  /** Called once, when a member next acquires the leader lock. */
   nextTerm: ((name: string) => void) | undefined;
   readonly mutant: Mutant | undefined;
-  /** Rules that decided, with how often. */
+  /** How often each rule decided. */
   readonly rules = new Map<string, number>();
-  /** Which rule decided in which situation, with how often. */
+  /** How often each rule decided in each situation. */
   readonly situations = new Map<string, number>();
   readonly undecided = new Set<string>();
-  /** Requests to the store that changed something, or may have, and were not answered. */
+  /** Writes to etcd that got no response and may have been applied. */
   unknownOutcomes = 0;
   private readonly chance: Chance;
   private systemCount = 0;
-  /** Faults are over: nothing is lost any more. */
+  /** The faults have ended, and no more responses are lost. */
   private isHealed = false;
 
   constructor(options: Options, how: { readonly isTraced: boolean; readonly mutant: Mutant | undefined }) {
@@ -126,7 +126,7 @@ export class Cluster implements ClusterContext {
       this.agenda.after(this.chance.between(0, START_MS), () => this.startAgent(member));
   }
 
-  /** The member that holds the leader key, by the store's truth. */
+  /** The member that actually holds the leader lock in etcd. */
   leader(): SimMember | undefined {
     return this.members.find((each) => each.name === this.ledger.current?.name);
   }
@@ -169,7 +169,7 @@ export class Cluster implements ClusterContext {
     member.watchdog.set(undefined);
     member.host.server?.kill();
     member.host.orphans?.kill();
-    // No process outlives its machine, be its disk as it may.
+    // No process outlives its machine, even if it is blocked on a stalled disk.
     member.host.server = undefined;
     member.host.orphans = undefined;
     member.machine.crash();
@@ -186,7 +186,7 @@ export class Cluster implements ClusterContext {
     member.guard.process.kill();
   }
 
-  /** Whom an agent talks to. It starts another where none runs. */
+  /** The guard that an agent connects to. If it is dead, a new one is started. */
   guardOf(member: SimMember): GuardProgram {
     const { guard } = member;
     if (!guard.process.alive) {
@@ -205,7 +205,7 @@ export class Cluster implements ClusterContext {
     return guard;
   }
 
-  /** The watchdog's doing, whatever state the machine is in. */
+  /** The watchdog resets the machine, whatever state it is in. */
   private reset(name: string): void {
     const member = this.members.find((each) => each.name === name);
     if (member === undefined || !member.machine.up) return;
@@ -230,7 +230,7 @@ export class Cluster implements ClusterContext {
     guard.awake();
   }
 
-  /** Somebody copied another cluster's data onto this machine. */
+  /** Simulates copying another cluster's data directory onto this machine. */
   giveForeignData(member: SimMember): void {
     this.swapDisk(member, newFiles('7555000000000000005', this.world.forest.root(1, FOREIGN_LSN), NO_SETTINGS));
   }
@@ -239,10 +239,10 @@ export class Cluster implements ClusterContext {
     this.swapDisk(member, undefined);
   }
 
-  /** Everything that is broken from outside is whole again. */
+  /** Repairs every injected fault. */
   heal(): void {
     this.isHealed = true;
-    this.trace.note('FAULT', () => 'everything heals');
+    this.trace.note('FAULT', () => 'all faults end');
     this.network.repairAll();
     this.world.habits.jobFailureRate = 0;
     this.world.habits.hookFailureRate = 0;
@@ -276,7 +276,7 @@ export class Cluster implements ClusterContext {
     nextTerm(current.name);
   }
 
-  /** An operator may order what loses acknowledged commits: then nothing is promised beyond what the new leader has. */
+  /** A manual failover may lose acknowledged commits. After it, only the commits on the new leader are protected. */
   private noteReported({ events }: Change, before: Term | undefined): void {
     const { current } = this.ledger;
     if (current !== before && current !== undefined && isLossy(current)) this.checker.release();
@@ -311,7 +311,7 @@ export class Cluster implements ClusterContext {
   }
 }
 
-/** One line for the trace; of the long values that only people read, the beginning. */
+/** Formats a trace line, truncating long values. */
 function storedText(event: WatchEvent): string {
   if (event.kind === 'delete') return `${event.key} deleted`;
   const { key, value, leaseId } = event.keyValue;

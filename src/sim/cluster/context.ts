@@ -12,7 +12,7 @@ import type { Settler } from '../time/settler.ts';
 import type { Trace } from '../time/trace.ts';
 import type { SimMember } from './member.ts';
 
-/** What the parts of a simulated cluster may use of the whole. `Cluster` implements and documents it. */
+/** The part of the cluster that its components may use. `Cluster` implements and documents it. */
 export interface ClusterContext {
   readonly options: Options;
   readonly mutant: Mutant | undefined;

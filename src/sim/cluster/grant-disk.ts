@@ -1,21 +1,21 @@
 import type { GrantFile, GrantsRead, ActiveGrant } from '../../ports/grants.ts';
 import type { Process } from '../time/process.ts';
 
-/** What a write to the disk takes. */
+/** Maximum duration of a normal disk write. */
 const WRITE_MS_MAX = 20;
 
-/** The part of a member's disk that keeps its promises: outlives the agent and the machine. */
+/** The file that stores a member's failsafe grants. It survives agent restarts and reboots. */
 export class GrantDisk {
-  /** What a write takes beyond its usual time. */
+  /** Extra duration of each write. */
   slowMs = 0;
   private kept: readonly ActiveGrant[] | undefined;
 
-  /** As if the file was deleted, or the disk replaced. */
+  /** Simulates a deleted file or a replaced disk. */
   lose(): void {
     this.kept = undefined;
   }
 
-  /** As one life of the agent reads and writes it. What is not written when the agent dies never will be. */
+  /** The file as one agent process accesses it. A write that is pending when the agent dies is lost. */
   fileFor(process: Process): GrantFile {
     const later = (act: () => void): Promise<undefined> =>
       new Promise((resolve) => {

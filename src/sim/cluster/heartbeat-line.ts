@@ -4,12 +4,12 @@ import type { Process } from '../time/process.ts';
 import type { ClusterContext } from './context.ts';
 import type { MemberAgent, SimMember } from './member.ts';
 
-/** How soon a kernel tells that a program at the other end is gone. */
+/** How soon the kernel resets the connection of a dead process. */
 const RESET_MS = 20;
 
 /**
- * A stream of beats from one agent to another over the network. Beats keep their order, and those that the network swallows do not
- * come later. The end of the program at the other end is told by its machine, if that can; the end of a machine by nobody.
+ * A heartbeat stream between two agents. Beats arrive in order, and lost ones are not resent. If the remote process
+ * dies, its machine resets the connection when it can. If the remote machine dies, the stream just goes silent.
  */
 export class HeartbeatLine {
   private readonly cluster: ClusterContext;
@@ -64,7 +64,7 @@ export class HeartbeatLine {
   }
 
   private send(other: SimMember, beat: Beat): void {
-    // Its listener is dead, and the connection with it.
+    // The listening process is dead, and so is the connection.
     if (!this.process.alive) return this.close();
     const number = ++this.sent;
     this.carry(other, () => {

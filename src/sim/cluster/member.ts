@@ -30,7 +30,7 @@ export interface MemberAgent {
   startedByHand(server: PgServer): void;
 }
 
-/** One member: its machine, what is on its disk, and what runs there now. */
+/** One member: its machine, its disk and its running processes. */
 export interface SimMember {
   readonly name: string;
   readonly machine: Machine;
@@ -39,9 +39,9 @@ export interface SimMember {
   guard: GuardProgram;
   readonly watchdog: WatchdogDevice;
   agent: MemberAgent | undefined;
-  /** As its local file has them. */
+  /** The tags in its local configuration file. */
   tags: Tags;
-  /** Its tag `replicatefrom`. */
+  /** Its `replicatefrom` tag. */
   upstream: string | undefined;
 }
 

@@ -4,12 +4,12 @@ import type { Chance } from '../time/chance.ts';
 import { ByHand } from './by-hand.ts';
 import type { ClusterContext } from './context.ts';
 
-/** People are patient, up to a point. */
+/** Minimum delay between the operator's bootstrap requests. */
 const BOOTSTRAP_PAUSE_MS = 4000;
 
 const RESUME_PACE_MS = 100;
 
-/** What people do to a cluster, straight in the store, as `kornakctl` and less careful hands do. */
+/** An operator's actions, written directly to etcd: both `kornakctl` commands and careless manual edits. */
 export class Operator {
   readonly byHand: ByHand;
   private readonly cluster: ClusterContext;
@@ -19,7 +19,7 @@ export class Operator {
     this.byHand = new ByHand(cluster);
   }
 
-  /** Asks one member after the other until there is a cluster, and then once more, which is to be refused. */
+  /** Asks random members to bootstrap until the cluster exists, and then once more, which must be refused. */
   bootstrap(chance: Chance): void {
     const { agenda, members, store, keys } = this.cluster;
     agenda.after(chance.between(BOOTSTRAP_PAUSE_MS, 2 * BOOTSTRAP_PAUSE_MS), () => {
@@ -33,14 +33,14 @@ export class Operator {
     this.write(keys.leader, undefined);
   }
 
-  /** As an etcd leader that was stuck does with leases that were renewed elsewhere (etcd#15247). */
+  /** Simulates a stuck etcd leader that revokes leases which were renewed elsewhere (etcd#15247). */
   revokeLeaderLease(): void {
     const { store, keys } = this.cluster;
     const leaseId = store.state.keys.get(keys.leader)?.leaseId;
     if (leaseId !== undefined && store.mode === 'up') store.state.revoke(leaseId);
   }
 
-  /** Somebody writes what means nothing. */
+  /** Writes an invalid value. */
   scribble(key: string, text: string): void {
     this.write(key, text);
   }
@@ -53,12 +53,12 @@ export class Operator {
     this.write(this.cluster.keys.failover, encodeFailover(chance.happens(0.5) ? { leader } : { leader, candidate }));
   }
 
-  /** At a time, of which the leader is told in advance or, if people are late, when it has passed. */
+  /** Schedules a switchover, sometimes for a time that has already passed. */
   switchoverLater(chance: Chance): void {
     const leader = this.cluster.leader()?.name;
     if (leader === undefined) return;
     const atMs = this.cluster.agenda.nowMs + chance.between(-20_000, 30_000);
-    // Chosen by the time: one more draw would change the course of every seed that a test remembers.
+    // Derived from the time, because one more random draw would change every seed that a test depends on.
     const names = this.cluster.members.map(({ name }) => name);
     const candidate = names[Math.abs(Math.round(atMs)) % names.length];
     const request = { leader, scheduledAt: wallAt(atMs) };
@@ -80,26 +80,26 @@ export class Operator {
     this.changeConfig({ pause: isPaused });
   }
 
-  /** As soon as the store can be written, and for good. */
+  /** Leaves maintenance mode, retrying until etcd accepts the write. */
   resume(): void {
     const { agenda } = this.cluster;
     this.pause(false);
     if (this.isPaused()) agenda.after(RESUME_PACE_MS, () => this.resume());
   }
 
-  /** The cluster is to follow another one, which nobody here reaches; or to be one of its own again. */
+  /** Turns the cluster into a standby cluster of an unreachable source, or back. */
   standBy(isStandby: boolean): void {
     this.changeConfig({ standby_cluster: isStandby ? { host: 'far', port: 5432 } : null });
   }
 
-  /** As soon as the store can be written, and for good. */
+  /** Removes `standby_cluster`, retrying until etcd accepts the write. */
   promoteCluster(): void {
     const { agenda, store } = this.cluster;
     this.standBy(false);
     if (store.mode !== 'up') agenda.after(RESUME_PACE_MS, () => this.promoteCluster());
   }
 
-  /** By the store's own truth. */
+  /** According to etcd's actual state. */
   isPaused(): boolean {
     const text = this.cluster.store.state.keys.get(this.cluster.keys.config)?.value;
     const config: unknown = text === undefined ? undefined : JSON.parse(text);

@@ -11,7 +11,7 @@ import type { ClusterContext } from './context.ts';
 import { HeartbeatLine } from './heartbeat-line.ts';
 import type { MemberAgent } from './member.ts';
 
-/** Questions to the other members' REST listeners, over the network. */
+/** Requests to the other members' REST APIs over the simulated network. */
 export class SimPeers implements Peers {
   private readonly cluster: ClusterContext;
   private readonly process: Process;
@@ -22,7 +22,7 @@ export class SimPeers implements Peers {
   }
 
   async probe(apiUrl: string, budgetMs: number): Promise<Seen<PeerStatus>> {
-    // A fact is as old as the question.
+    // An observation is dated by when its request was sent.
     const askedMs = this.process.machine.bootMs();
     const status = await this.ask<PeerStatus | undefined>(apiUrl, budgetMs, (agent, reply) =>
       reply(statusOf(agent.snapshot())),

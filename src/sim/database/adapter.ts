@@ -34,7 +34,7 @@ export class SimPostgres implements Postgres {
     if (host.server !== undefined) this.listen(host.server);
   }
 
-  /** What hangs is waited for until the budget is gone; the rest is told all the same. */
+  /** If the server hangs, waits for the timeout and then reports everything except the SQL status. */
   observe(budgetMs: number): Promise<LocalPostgres> {
     const { host } = this;
     const usualMs = this.world.chance.between(0.5, 6);
@@ -120,7 +120,7 @@ export class SimPostgres implements Postgres {
       this.world.witness.fenced(this.host);
       killFenced(this.host);
       const isLeft = this.host.server !== undefined || this.host.orphans !== undefined;
-      return isLeft ? failed('processes of PostgreSQL do not end, not even by SIGKILL') : DONE;
+      return isLeft ? failed('PostgreSQL processes survived SIGKILL') : DONE;
     });
   }
 
@@ -200,7 +200,7 @@ export class SimPostgres implements Postgres {
   }
 }
 
-/** Everything is killed, and a start by hand will come up read-only. */
+/** Kills every process and creates standby.signal, so that a manual start comes up read-only. */
 export function killFenced(host: PgHost): void {
   host.server?.kill();
   host.orphans?.kill();

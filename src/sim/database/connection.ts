@@ -3,14 +3,14 @@ import type { SyncNames } from './sync-names.ts';
 import { contains, type WalEnd } from './wal.ts';
 import type { PgServer, WalReceiver, WalSender } from './world.ts';
 
-/** A cut connection sends again this often. */
+/** Retransmission interval during a partition. */
 const RESEND_MS = 300;
-/** Silence is looked for this many times before it is believed. */
+/** Number of consecutive silent checks after which the connection times out. */
 const CHECKS = 3;
 
 /**
- * Streaming from one server to another: WAL one way, acknowledgements the other. Each end lives until it learns, or has
- * waited long enough to believe, that the other is gone.
+ * A replication connection: WAL in one direction and acknowledgements in the other. Each end stays open until it learns
+ * that the other end has closed, or times out.
  */
 export class Connection implements WalSender {
   readonly name: string;
@@ -20,10 +20,10 @@ export class Connection implements WalSender {
   isSenderOpen = true;
   isReceiverOpen = false;
   state: 'catchup' | 'streaming' = 'catchup';
-  /** As the sender knows. */
+  /** The standby's flush position as known to the sender. */
   flushedLsn = 0;
   names: SyncNames | undefined;
-  /** One that starts has what the postmaster has read. */
+  /** A new walsender inherits the postmaster's current settings. */
   hasRead = true;
   private isSending = false;
   private isAcknowledging = false;
@@ -38,13 +38,13 @@ export class Connection implements WalSender {
     this.check();
   }
 
-  /** The first exchange after the connection stands: what the receiver has counts as acknowledged. */
+  /** The first exchange on a new connection: the WAL that the receiver already has counts as acknowledged. */
   greet(): void {
     if (this.flushedLsn < this.sender.log().lsn) this.pump();
     this.receiver.server.process.run(() => this.acknowledge());
   }
 
-  /** Sends what the receiver lacks, one stretch after the other. */
+  /** Sends the WAL that the receiver lacks, one batch at a time. */
   pump(): void {
     if (!this.isSenderOpen || this.isSending) return;
     const snapshot = this.sender.log();
@@ -60,14 +60,14 @@ export class Connection implements WalSender {
     );
   }
 
-  /** The walreceiver ends: the kernel tells the other side, if it can. */
+  /** The WAL receiver exits. The kernel notifies the other end if it is reachable. */
   closeReceiver(): void {
     if (!this.isReceiverOpen) return;
     this.isReceiverOpen = false;
     this.tell(this.name, this.sender.host.name, () => this.sender.process.run(() => this.dropSender()));
   }
 
-  /** The walsender or its whole server ends. */
+  /** The walsender or its server exits. */
   closeSender(): void {
     if (!this.isSenderOpen) return;
     this.dropSender();
@@ -87,7 +87,7 @@ export class Connection implements WalSender {
       return;
     }
     if (!contains(snapshot, this.receiver.reached())) {
-      if (!contains(this.receiver.reached(), snapshot)) this.receiver.end('its WAL does not fit to mine');
+      if (!contains(this.receiver.reached(), snapshot)) this.receiver.end('the upstream WAL has diverged');
       return;
     }
     this.receiver.receive(snapshot);
@@ -116,7 +116,7 @@ export class Connection implements WalSender {
     this.pump();
   }
 
-  /** Through a connection nothing gets lost: it is sent again until it arrives or an end gives up. */
+  /** A connection loses nothing: data is retransmitted until it arrives or one end closes. */
   private carry(from: PgServer, to: PgServer, arrive: () => void): void {
     const { network, agenda } = this.sender.world;
     agenda.after(network.oneWayMs(), () => {

@@ -12,13 +12,13 @@ export function isStalled({ fault }: Disk): boolean {
   return fault?.kind === 'stalled';
 }
 
-/** Why a write is refused; undefined: it is not, though it may wait. */
+/** The error that a write fails with. undefined: it succeeds, although it may block. */
 export function writeRefusal({ fault }: Disk): string | undefined {
   if (fault?.kind === 'readOnly') return 'Read-only file system';
   return fault?.kind === 'full' ? 'No space left on device' : undefined;
 }
 
-/** Now, or once the disk answers again. */
+/** Runs `act` now, or when the disk is no longer stalled. */
 export function whenItAnswers(disk: Disk, act: () => void): void {
   if (isStalled(disk)) disk.waiting.push(act);
   else act();
@@ -35,7 +35,7 @@ export function endFault(disk: Disk): void {
   for (const act of waiting) act();
 }
 
-/** What the disk helper and the probe by a new connection tell. */
+/** The results of the disk check and of the new-connection probe. */
 export function healthOf(host: PgHost, nowMs: number): LocalHealth {
   const { disk, machine, server, orphans } = host;
   const toBootMs = (trueMs: number): number => machine.bootMs() - (nowMs - trueMs) * machine.clockRate;

@@ -11,17 +11,17 @@ export interface SimSlot {
   isLost: boolean;
 }
 
-/** What a data directory holds. WAL here is flushed WAL: it survives every crash. */
+/** The contents of a data directory. Its WAL is flushed, so it survives every crash. */
 export interface ClusterFiles {
   readonly systemId: string;
   log: WalEnd;
   control: ControlState;
-  /** Where the last checkpoint's record begins, in the branch that it is part of. */
+  /** The start of the last checkpoint record, on its own branch. */
   checkpoint: WalEnd;
-  /** As far as a standby has replayed at the least; what it has received beyond that only its WAL tells. */
+  /** The minimum position that a standby has replayed. Only its WAL shows what it received beyond that. */
   minRecoveryEnd: WalEnd;
   standbySignal: boolean;
-  /** A copy that was never started. */
+  /** A base backup that has never been started. */
   backupLabel: boolean;
   settings: ServerSettings;
   follow: FollowTarget | undefined;
@@ -32,7 +32,7 @@ export interface ClusterFiles {
 
 export type DiskFaultKind = 'stalled' | 'readOnly' | 'full';
 
-/** What is wrong with a disk, and since when in true time. */
+/** A disk fault and the simulation time at which it began. */
 export interface DiskFault {
   readonly kind: DiskFaultKind;
   readonly sinceMs: number;
@@ -41,19 +41,19 @@ export interface DiskFault {
 export interface Disk {
   /** undefined: the data directory is empty. */
   files: ClusterFiles | undefined;
-  /** Noted beside the directory while an operation would leave it unusable. */
+  /** The marker kept beside the data directory while an interrupted job would leave it unusable. */
   unfinished: UnfinishedWork | undefined;
   lastError: string | undefined;
-  /** The truth behind the mark: what lies there is neither the old data nor the new. */
+  /** The directory really is half old and half new, whether or not the marker says so. */
   isTorn: boolean;
-  /** What was written down before it was given up. */
+  /** The divergence records written before WAL was discarded. */
   readonly records: DivergenceNote[];
-  /** Diverged WAL does not fit beside the data. */
+  /** There is no room to archive diverged WAL. */
   isTight: boolean;
   fault: DiskFault | undefined;
-  /** What goes on once a disk that stands still answers again. */
+  /** Operations that resume when the disk is no longer stalled. */
   waiting: (() => void)[];
-  /** An agent noted a pause. */
+  /** An agent has recorded maintenance mode on this disk. */
   pauseNoted: boolean;
 }
 
@@ -94,7 +94,7 @@ export function newFiles(systemId: string, log: WalEnd, settings: ServerSettings
   };
 }
 
-/** WAL that a voter could be asked for; a directory that is half made counts for nothing. */
+/** The WAL that a voter could provide. An unfinished data directory has none. */
 export function heldBy(disk: Disk): WalEnd | undefined {
   return disk.unfinished === undefined ? disk.files?.log : undefined;
 }

@@ -2,14 +2,14 @@ import type { JobOutcome } from '../../core/model/job.ts';
 import type { JobControl } from '../../ports/postgres.ts';
 import type { Process } from '../time/process.ts';
 
-/** How often a job that waits for something looks again. */
+/** Polling interval of a waiting job. */
 const LOOK_MS = 40;
 
 export function failed(why: string): JobOutcome {
   return { kind: 'failed', why };
 }
 
-/** One job while it runs: its waits end early when it is cancelled or its time is up, and never when its agent is gone. */
+/** A running job. Its waits end early on cancellation or timeout, and never end if its agent has died. */
 export class JobRun {
   readonly process: Process;
   readonly control: JobControl;
@@ -23,18 +23,18 @@ export class JobRun {
     control.onCancel(() => this.wake?.());
   }
 
-  /** The same job with an earlier end. */
+  /** The same job with an earlier deadline. */
   within(lengthMs: number): JobRun {
     return new JobRun(this.process, this.control, Math.min(this.deadlineMs, this.process.machine.bootMs() + lengthMs));
   }
 
-  /** Why the job is over before its end; undefined: it is not. */
+  /** Why the job must stop early, or undefined. */
   isOver(): string | undefined {
     if (this.control.isCancelled()) return 'cancelled';
     return this.process.machine.bootMs() >= this.deadlineMs ? 'timed out' : undefined;
   }
 
-  /** Waits. True: go on; false: it is over. */
+  /** Waits. Returns false if the job was cancelled or timed out. */
   async pass(lengthMs: number): Promise<boolean> {
     if (this.isOver() !== undefined) return false;
     const leftMs = Math.max(0, this.process.machine.untilMs(this.deadlineMs));
@@ -49,7 +49,7 @@ export class JobRun {
     return this.isOver() === undefined;
   }
 
-  /** Waits until something holds. */
+  /** Waits until the condition is true. */
   async until(holds: () => boolean): Promise<boolean> {
     while (!holds()) if (!(await this.pass(LOOK_MS))) return false;
     return true;

@@ -8,18 +8,18 @@ import { copyOf } from './slots.ts';
 import { contains, forksOf, normalized, type WalEnd, walEndToText } from './wal.ts';
 import type { PgHost, PgServer, PgWorld } from './world.ts';
 
-/** What a hook that hangs is given. */
+/** Timeout of a hook that hangs. */
 const HOOK_MS = 30_000;
 const FIRST_LSN = 0x1500000;
 const DONE: JobOutcome = { kind: 'done', facts: {} };
 
-/** Where the jobs of one member act. */
+/** The environment in which one member's jobs run. */
 export interface JobPlace {
   readonly host: PgHost;
   readonly world: PgWorld;
   /** Called when a server was started. */
   started(server: PgServer): void;
-  /** The claim for a system identifier nobody has. */
+  /** Returns an unused system identifier. */
   newSystemId(): string;
 }
 
@@ -29,9 +29,9 @@ export async function runJob(job: Job, run: JobRun, place: JobPlace): Promise<Jo
   const { world } = place;
   if (job.kind !== 'stop' && world.chance.happens(world.habits.jobFailureRate)) {
     await run.pass(world.chance.between(10, 500));
-    return failed(`${job.kind} failed by chance`);
+    return failed(`${job.kind} failed (injected fault)`);
   }
-  // What hangs in a disk ends when the disk answers; one that is read-only refuses at once.
+  // A stalled disk blocks the job until it recovers. A read-only disk fails it at once.
   if (!(await run.until(() => !isStalled(place.host.disk)))) return run.end();
   if (place.host.disk.fault?.kind === 'readOnly' && job.kind !== 'stop')
     return failed(`${job.kind}: Read-only file system`);
@@ -49,7 +49,7 @@ async function bootstrap({ settings }: JobOf<'bootstrap'>, run: JobRun, place: J
   return DONE;
 }
 
-/** The server behind an upstream, if it can be reached both ways and accepts connections. */
+/** The upstream server, if it is reachable in both directions and accepts connections. */
 function reach(target: FollowTarget, place: JobPlace): PgServer | undefined {
   const { world, host } = place;
   const other = world.hosts.get(target.upstream.host);
@@ -97,7 +97,7 @@ async function start(request: StartRequest, run: JobRun, place: JobPlace): Promi
   if (files === undefined || unfinished !== undefined) return failed('no usable data directory');
   if (host.server !== undefined) return failed('lock file "postmaster.pid" already exists');
   host.orphans?.kill();
-  if (host.orphans !== undefined) return failed('processes of a former PostgreSQL do not end');
+  if (host.orphans !== undefined) return failed('processes of the previous PostgreSQL are still running');
   if (host.disk.isTorn) world.witness.startedTorn(host);
   files.settings = request.settings;
   files.backupLabel = false;
@@ -142,15 +142,15 @@ async function promote(job: JobOf<'promote'>, run: JobRun, place: JobPlace): Pro
   server.files.settings = job.settings;
   server.reload(job.settings);
   if (!(await run.pass(world.chance.between(5, world.habits.promoteMsMax)))) return run.end();
-  // Whom commits wait for must be in force before anybody can commit, and the checkpointer has a say in that (F3, F14).
+  // synchronous_standby_names must be in effect before the first commit, and that depends on the checkpointer (F3, F14).
   const isRead = (): boolean => job.settings.syncNames === undefined || server.sync.isIdleSinceReload();
   if (!(await run.until(() => isRead() || !server.process.alive))) return run.end();
   if (!server.process.alive) return failed('the server ended before it was promoted');
   if (!(await run.control.mayPromote())) return failed('leadership could not be confirmed');
   const history = forksOf(server.log()).map((fork) => fork.timeline);
   const used = Math.max(normalized(server.log()).branch.timeline, ...history);
-  if (used > job.aboveTimeline) return failed(`timeline ${used} has begun here`);
-  // From here on the signal is out: only the end of the server calls it back.
+  if (used > job.aboveTimeline) return failed(`timeline ${used} already exists on this server`);
+  // The promote signal has been sent. Only stopping the server can cancel it now.
   const timeline = job.aboveTimeline + 1;
   server.process.after(world.chance.between(20, 180), () => {
     if (server.phase === 'up' && server.role === 'standby') server.promote(timeline, job.term);
@@ -165,7 +165,7 @@ async function promote(job: JobOf<'promote'>, run: JobRun, place: JobPlace): Pro
     : failed('the server ended while it was promoted');
 }
 
-/** The user's program: quick, slow, or hanging until it is ended. */
+/** A user's hook script, which is quick, slow, or hangs until it is killed. */
 async function hook(run: JobRun, { world }: JobPlace): Promise<boolean> {
   const { chance, habits } = world;
   if (!chance.happens(habits.hookRate)) return true;
@@ -191,7 +191,7 @@ async function restart(job: JobOf<'restart'>, run: JobRun, place: JobPlace): Pro
   return start({ settings: job.settings, follow: isStandby ? job.follow : undefined, isStandby }, limited, place);
 }
 
-/** No simulated checkpoint works for as long as one may stand still. */
+/** No simulated checkpoint makes progress for longer than the idle timeout, so the shorter timeout applies. */
 function hasEnded({ patience }: JobOf<'stop'>, run: JobRun, isGone: () => boolean): Promise<boolean> {
   return (patience === undefined ? run : run.within(Math.min(patience.idleMs, patience.totalMs))).until(isGone);
 }
@@ -220,14 +220,14 @@ async function recoverCrash(_job: JobOf<'recoverCrash'>, run: JobRun, place: Job
   const { host, world } = place;
   const { files, unfinished } = host.disk;
   if (files === undefined || unfinished !== undefined || host.server !== undefined) return failed('no stopped cluster');
-  if (files.backupLabel) return failed('backup_label is there: a copy that was never started');
+  if (files.backupLabel) return failed('backup_label exists: the base backup was never started');
   if (!(await run.pass(world.chance.between(100, world.habits.recoveryMsMax)))) return run.end();
   if (host.server !== undefined) return failed('a server was started meanwhile');
   shutDownAlone(files, world);
   return DONE;
 }
 
-/** Single-user recovery ends with records of its own on the timeline that was. */
+/** Single-user recovery writes a few records of its own on the old timeline. */
 function shutDownAlone(files: ClusterFiles, world: PgWorld): void {
   files.checkpoint = files.log;
   files.log = world.forest.append(files.log, 224);
@@ -244,7 +244,7 @@ async function rewind(job: JobOf<'rewind'>, run: JobRun, place: JobPlace): Promi
   if (!isClean(files)) return failed('target server must be shut down cleanly');
   if (!(await run.pass(world.chance.between(50, 400)))) return run.end();
   if (!needsRewind(source.log(), files.log)) return DONE;
-  world.trace.note(host.name, () => `rewinds; throws away what it has at ${walEndToText(files.log)}`);
+  world.trace.note(host.name, () => `rewinds; discards its WAL at ${walEndToText(files.log)}`);
   world.witness.givesUp(host, files.log);
   begin(host, world, 'rewind');
   world.witness.replaced(host);
@@ -266,7 +266,7 @@ function isClean({ control }: ClusterFiles): boolean {
   return control === 'shut down' || control === 'shut down in recovery';
 }
 
-/** pg_rewind goes by the numbers of timelines: one number twice looks to it like one timeline. */
+/** pg_rewind compares timeline numbers, so two branches with the same number look like one timeline. */
 function needsRewind(source: WalEnd, target: WalEnd): boolean {
   const isOneNumber = normalized(source).branch.timeline === normalized(target).branch.timeline;
   return !isOneNumber && !contains(source, target);
@@ -290,7 +290,7 @@ async function checkpoint(_job: JobOf<'checkpoint'>, run: JobRun, place: JobPlac
   return DONE;
 }
 
-/** How long people take to look at what is held. */
+/** How long an operator takes to review a held divergence. */
 const LOOK_AT_HELD_MS = 20_000;
 
 async function recordDivergence(
@@ -307,12 +307,12 @@ async function recordDivergence(
   return { kind: 'done', facts: { recorded: { id, verdict, isHeld } } };
 }
 
-/** The same again where that end was recorded before. */
+/** Returns the existing record if this WAL position was recorded before. */
 function noteOf(at: WalEnd, leader: WalEnd, job: JobOf<'recordDivergence'>, { host, world }: JobPlace): DivergenceNote {
   const { records, isTight } = host.disk;
   const before = records.find((each) => each.end.branch === at.branch && each.end.lsn === at.lsn);
   if (before !== undefined) return before;
-  // Whoever was a primary under the leader's number has its end looked for in the leader's WAL.
+  // A former primary on the leader's timeline number has diverged if the leader's WAL lacks its last record.
   const isUnknown = host.disk.files?.control === 'shut down' && !contains(leader, at);
   const verdict = needsRewind(leader, at) || isUnknown ? 'diverged' : 'none';
   const isHeld = verdict === 'diverged' && isTight && job.hold;
@@ -322,7 +322,7 @@ function noteOf(at: WalEnd, leader: WalEnd, job: JobOf<'recordDivergence'>, { ho
   return note;
 }
 
-/** From here until its end the directory is neither the old data nor the new. */
+/** Until `finish`, the data directory holds neither the old data nor the new. */
 function begin({ disk }: PgHost, { habits }: PgWorld, work: 'clone' | 'rewind'): void {
   disk.isTorn = disk.files !== undefined;
   if (habits.marksWork) disk.unfinished = work;
@@ -335,7 +335,7 @@ function finish({ disk }: PgHost): void {
 
 async function copySlots(job: JobOf<'copySlots'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
   const source = reach(job.from, place);
-  if (source?.role !== 'primary') return failed('the source does not lead');
+  if (source?.role !== 'primary') return failed('the source is not a primary');
   const copies = job.slots.map((slot) => ({ name: slot.name, copy: copyOf(source, slot) }));
   for (const { copy } of copies) if (typeof copy === 'string') return failed(copy);
   const stopped = await stop({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'slots' }, run, place);
@@ -347,7 +347,7 @@ async function copySlots(job: JobOf<'copySlots'>, run: JobRun, place: JobPlace):
 
 async function setAside(_job: JobOf<'setAside'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
   const { host, world } = place;
-  if (host.server !== undefined) return failed('the server runs');
+  if (host.server !== undefined) return failed('the server is running');
   if (!(await run.pass(world.chance.between(5, 50)))) return run.end();
   const { files, isTorn } = host.disk;
   if (files !== undefined) world.trace.note(host.name, () => `moves its data aside at ${walEndToText(files.log)}`);
@@ -379,7 +379,7 @@ const PERFORM: { readonly [K in Job['kind']]: Perform<K> } = {
   restart,
 };
 
-/** The kind stands beside the job, so that the compiler ties the two together. */
+/** `kind` is a separate parameter so that the compiler can match it with the job's type. */
 function perform<K extends Job['kind']>(kind: K, job: JobOf<K>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
   return PERFORM[kind](job, run, place);
 }

@@ -18,7 +18,7 @@ import type { PgHost, PgServer } from './world.ts';
 
 const VERSION = 150018;
 
-/** What status queries, pg_control and the process table tell of one PostgreSQL right now. */
+/** The current state of one PostgreSQL, as reported by status queries, pg_control and the process table. */
 export function lookAt(host: PgHost): LocalPostgres {
   const { server, disk } = host;
   return {

@@ -5,17 +5,17 @@ import { writeRefusal } from './disk-fault.ts';
 import { contains, type WalEnd } from './wal.ts';
 import type { PgServer, WalReceiver } from './world.ts';
 
-/** A receiver that cannot get through gives up after this long. */
+/** Connection timeout of the WAL receiver. */
 const CONNECT_MS_MAX = 8000;
 const RESEND_MS = 400;
 
-/** A walreceiver process: connecting at first, then streaming, then gone. */
+/** A WAL receiver process. It connects, streams and exits. */
 export class Receiver implements WalReceiver {
   readonly server: PgServer;
   readonly target: FollowTarget;
   status: 'connecting' | 'streaming' = 'connecting';
   isOver = false;
-  /** By this machine's clock. */
+  /** When the last message arrived, on this machine's clock. */
   private messageMs = 0;
   private connection: Connection | undefined;
   private readonly sinceMs: number;
@@ -27,7 +27,7 @@ export class Receiver implements WalReceiver {
     this.knock();
   }
 
-  /** How far the WAL on this disk reaches. */
+  /** The end of the WAL on this disk. */
   reached(): WalEnd {
     return this.server.log();
   }
@@ -37,7 +37,7 @@ export class Receiver implements WalReceiver {
     this.server.received(snapshot);
   }
 
-  /** Something came from the sender. */
+  /** Records a message from the sender. */
   noteMessage(): void {
     this.messageMs = this.server.host.machine.bootMs();
   }
@@ -46,7 +46,7 @@ export class Receiver implements WalReceiver {
     return this.server.host.machine.bootMs() - this.messageMs;
   }
 
-  /** Why nothing can be received; undefined: it can. */
+  /** The error that prevents writing received WAL, or undefined. */
   refusal(): string | undefined {
     return writeRefusal(this.server.host.disk);
   }
@@ -58,7 +58,7 @@ export class Receiver implements WalReceiver {
     this.server.receiverEnded(this, why);
   }
 
-  /** Asks the upstream for a connection, and again while the network lets nothing through. */
+  /** Connects to the upstream, retrying while the network is partitioned. */
   private knock(): void {
     const { world, host, process } = this.server;
     if (this.isOver) return;
@@ -83,7 +83,7 @@ export class Receiver implements WalReceiver {
     });
   }
 
-  /** In the upstream: lets the receiver in, or says why not. */
+  /** Runs in the upstream's process: accepts the receiver or refuses it with a reason. */
   private admit(upstream: PgServer): void {
     if (this.isOver) return;
     const why = this.objection(upstream);

@@ -11,7 +11,7 @@ import type { PgHost, PgServer, PgWorld, WalReceiver, WalSender } from './world.
 
 const CHECKPOINT_BYTES = 112;
 
-/** A running PostgreSQL, from the start of its postmaster to its end. */
+/** A running PostgreSQL, for the lifetime of its postmaster. */
 export class Server implements PgServer {
   readonly host: PgHost;
   readonly world: PgWorld;
@@ -24,16 +24,16 @@ export class Server implements PgServer {
   readonly sync: SyncWait;
   follow: FollowTarget | undefined;
   receiver: Receiver | undefined;
-  /** A standby has read all the WAL it had on disk when it was started. */
+  /** A standby has replayed all the WAL that was on disk when it started. */
   replayedAll = false;
-  /** Replay waits on a conflict until then. */
+  /** Replay is blocked by a conflict until this time. */
   replayStalledUntilMs = 0;
   startedAtMs: number;
-  /** Since when the postmaster answers nobody new, in true time. */
+  /** Simulation time since which the postmaster has not accepted connections. */
   deafSinceMs: number | undefined;
-  /** What its log last said about the receiver. */
+  /** The last WAL receiver error in the server log. */
   refusal: string | undefined;
-  /** People started or promoted it. */
+  /** An operator started or promoted it with pg_ctl. */
   isByHand = false;
   private replayedBefore: WalEnd;
   private receivedAtMs = 0;
@@ -46,7 +46,7 @@ export class Server implements PgServer {
     this.process = new Process(host.machine);
     this.id = { pid: world.chance.integer(300, 32000), startTicks: Math.floor(host.machine.bootMs() / 10) };
     this.role = files.standbySignal ? 'standby' : 'primary';
-    // A chance of its own, so that the rest of a run does not hang on it.
+    // A separate random stream leaves the rest of the run unchanged.
     const reading = new Chance(this.id.pid);
     this.sync = new SyncWait(
       this.process,
@@ -80,13 +80,13 @@ export class Server implements PgServer {
     return isBehind ? this.replayedBefore : this.files.log;
   }
 
-  /** Replay stands still for a while, whatever is received meanwhile. */
+  /** Pauses replay for a while. WAL is still received. */
   stallReplay(lengthMs: number): void {
     this.replayedBefore = this.replayed();
     this.replayStalledUntilMs = this.world.agenda.nowMs + lengthMs;
   }
 
-  /** A client's write: into the WAL, then the wait for the standbys, then the word. */
+  /** A client's commit: writes the WAL, waits for the standbys, then acknowledges. */
   commit(bytes: number, acknowledge: (at: WalEnd) => void, refuse: (why: string) => void): void {
     if (this.phase !== 'up' || this.role !== 'primary') {
       refuse(this.phase === 'up' ? 'read-only' : 'not accepting connections');
@@ -101,7 +101,7 @@ export class Server implements PgServer {
     });
   }
 
-  /** One whose process was killed meanwhile may still reach the disk; nobody is left who could tell the client. */
+  /** The write of a killed backend may still reach the disk, but the client gets no acknowledgement. */
   private flush(bytes: number, acknowledge: (at: WalEnd) => void): void {
     const { world } = this;
     if (!this.process.alive) {
@@ -126,7 +126,7 @@ export class Server implements PgServer {
     });
   }
 
-  /** Another upstream, in force at once: the receiver of the former one ends. */
+  /** Changes the upstream immediately and stops the current WAL receiver. */
   turnTo(follow: FollowTarget | undefined): void {
     this.follow = follow;
     this.endReceiver('upstream changed');
@@ -180,7 +180,7 @@ export class Server implements PgServer {
     this.changed('a standby is gone');
   }
 
-  /** Leaves recovery on a timeline of its own. */
+  /** Ends recovery on a new timeline. */
   promote(timeline: number, term: number | undefined): void {
     this.endReceiver('promoted');
     const from = this.files.log;
@@ -196,7 +196,7 @@ export class Server implements PgServer {
     this.changed('promoted');
   }
 
-  /** A forced checkpoint begins; its record is there when it ends. */
+  /** Starts a forced checkpoint. Its record is written when it ends. */
   forceCheckpoint(): number {
     const lengthMs = this.world.chance.between(20, this.world.habits.checkpointMsMax);
     this.sync.checkpoint(lengthMs);
@@ -204,10 +204,13 @@ export class Server implements PgServer {
     return lengthMs;
   }
 
-  /** Begins a fast stop: sessions end, the last record goes to whoever streams. `ended` comes when all have it or are gone. */
+  /**
+   * Starts a fast shutdown: sessions end, and the last record is sent to the standbys. `ended` is called when each of
+   * them has it or has disconnected.
+   */
   stopFast(ended: (shutdown: WalEnd | undefined) => void): void {
     if (this.host.disk.fault?.kind === 'readOnly') {
-      // The shutdown checkpoint cannot be written, and the server ends itself.
+      // The shutdown checkpoint cannot be written, so the server aborts.
       this.kill();
       ended(undefined);
       return;
@@ -224,7 +227,7 @@ export class Server implements PgServer {
     this.process.after(this.world.chance.between(5, 60), wait);
   }
 
-  /** Only the postmaster is gone: its backends go on until they notice, or are killed. */
+  /** Kills only the postmaster. Its backends keep running until they notice or are killed. */
   orphan(): void {
     if (this.host.server !== this || !this.process.alive || this.phase !== 'up') return;
     this.host.orphans?.kill();
@@ -236,7 +239,7 @@ export class Server implements PgServer {
     this.process.after(this.world.chance.between(20, this.world.habits.orphansMsMax), () => this.kill());
   }
 
-  /** SIGKILL to all of it. Nothing of it runs any more; but what waits for its disk is gone only once that answers. */
+  /** Sends SIGKILL to every process. Nothing runs after that, but a process blocked on a stalled disk exits only later. */
   kill(): void {
     if (!this.process.alive) return;
     if (this.role === 'standby') this.files.minRecoveryEnd = this.replayed();
@@ -277,7 +280,7 @@ export class Server implements PgServer {
     this.receive();
   }
 
-  /** The archive has what the upstream has removed, up to there. */
+  /** Restores from the archive the WAL that the upstream has removed. */
   private restoreFromArchive(): void {
     const upstream = this.world.hosts.get(this.follow?.upstream.host ?? '')?.server;
     if (!this.world.habits.hasArchive || upstream === undefined || this.role !== 'standby') return;
@@ -285,7 +288,7 @@ export class Server implements PgServer {
     if (contains(archived, this.files.log)) this.received(archived);
   }
 
-  /** Starts a receiver where one is due. */
+  /** Starts a WAL receiver if one is needed. */
   private receive(): void {
     const isDue = this.role === 'standby' && this.phase === 'up' && this.replayedAll && this.receiver === undefined;
     if (isDue && this.follow !== undefined) this.receiver = new Receiver(this, this.follow);

@@ -10,7 +10,7 @@ export function isInUse(server: PgServer | undefined, name: string): boolean {
   return server?.senders.some((each) => each.slot === name) === true;
 }
 
-/** Why nobody can stream through a slot; undefined: it is free. */
+/** Why a slot cannot be used for streaming, or undefined if it is free. */
 export function objectionToUse(server: PgServer, name: string): string | undefined {
   const slot = server.files.slots.get(name);
   if (slot === undefined) return `replication slot "${name}" does not exist`;
@@ -18,7 +18,7 @@ export function objectionToUse(server: PgServer, name: string): string | undefin
   return isInUse(server, name) ? `replication slot "${name}" is active` : undefined;
 }
 
-/** Why a slot cannot be moved there; undefined: it is. Never beyond what the server has replayed. */
+/** Advances a slot, at most to the replay position. Returns an error text on failure. */
 export function advance(server: PgServer, name: string, to: number): string | undefined {
   const slot = server.files.slots.get(name);
   if (slot === undefined) return `replication slot "${name}" does not exist`;
@@ -28,7 +28,7 @@ export function advance(server: PgServer, name: string, to: number): string | un
   return undefined;
 }
 
-/** Creates logical slots on a primary, and moves them on a standby. */
+/** Creates logical slots on a primary, and advances them on a standby. */
 export function tend(server: PgServer, work: readonly LogicalSlotWork[]): void {
   for (const { name, database, plugin, to } of work) {
     if (to !== undefined) advance(server, name, Number(to));
@@ -37,10 +37,10 @@ export function tend(server: PgServer, work: readonly LogicalSlotWork[]): void {
   }
 }
 
-/** What keeps a slot from being copied, or the slot as it stands on the source. */
+/** A copy of the slot on the source, or the reason why it cannot be copied. */
 export function copyOf(source: PgServer, wanted: LogicalSlot): SimSlot | string {
   const slot = source.files.slots.get(wanted.name);
   if (slot?.logical === undefined) return `the leader has no logical slot ${wanted.name} yet`;
   const isOther = slot.logical.plugin !== wanted.plugin || slot.logical.database !== wanted.database;
-  return isOther ? `the leader's slot ${wanted.name} is defined otherwise` : { ...slot };
+  return isOther ? `the leader's slot ${wanted.name} has a different definition` : { ...slot };
 }

@@ -5,7 +5,7 @@ export interface SyncNames {
   readonly names: readonly string[];
 }
 
-/** undefined: commits wait for nobody. Throws on what PostgreSQL would refuse. */
+/** undefined: commits do not wait. Throws on a value that PostgreSQL would reject. */
 export function syncNamesFromText(text: string): SyncNames | undefined {
   const trimmed = text.trim();
   if (trimmed === '') return undefined;

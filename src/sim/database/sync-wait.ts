@@ -10,19 +10,19 @@ export interface Walsender {
   readonly name: string;
   readonly state: 'catchup' | 'streaming';
   readonly flushedLsn: number;
-  /** Whom commits wait for, as it has read last; undefined: for nobody. */
+  /** The `synchronous_standby_names` that this walsender last read. undefined: empty. */
   names: SyncNames | undefined;
-  /** It has read the last reload. */
+  /** It has processed the last reload. */
   hasRead: boolean;
 }
 
-/** How long a walsender takes to read a reload. */
+/** How long a walsender takes to process a reload. */
 export type ReadingTime = () => number;
 
 /**
- * Commits that wait for standbys. Whom they wait for is read at a reload, by each walsender when it comes to it, and by what it has
- * read it releases them; whether they wait at all is a flag that the checkpointer sets when it reads its configuration, which it
- * does not during a forced checkpoint.
+ * Commits that wait for standbys. Each walsender processes a reload in its own time, and releases commits according to
+ * the setting that it last read. Whether commits wait at all is a flag that the checkpointer sets when it reloads,
+ * which it does not do during a forced checkpoint.
  */
 export class SyncWait {
   names: SyncNames | undefined;
@@ -78,7 +78,7 @@ export class SyncWait {
     else this.waiters.push({ lsn, acknowledge });
   }
 
-  /** Called whenever a standby has acknowledged more: its walsender lets go whom its own settings allow. */
+  /** Called when a standby acknowledges more WAL. Its walsender releases the commits that its own setting allows. */
   release(by: Walsender): void {
     const { names } = by;
     if (names === undefined || by.state !== 'streaming' || priorityOf(names, by.name) === 0) return;
@@ -90,12 +90,12 @@ export class SyncWait {
     for (const waiter of done) waiter.acknowledge();
   }
 
-  /** The sessions end; nobody is told anything. */
+  /** Ends the waiting sessions without acknowledging them. */
   cancel(): void {
     this.waiters = [];
   }
 
-  /** Another timeline has begun: each walsender ends its stream and begins anew, with what it was told to read by then. */
+  /** After a timeline switch, each walsender restarts its stream with the current setting. */
   restarted(): void {
     for (const sender of this.senders()) this.readBy(sender);
   }

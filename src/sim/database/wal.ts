@@ -1,8 +1,8 @@
 import { lsn, type WalPosition } from '../../core/model/lsn.ts';
 
 /**
- * A stretch of WAL that one server wrote. Timelines are a tree: each begins at a position of its parent. Two servers that
- * write the same timeline number from one position give two branches with one number, as they would on two disks.
+ * A range of WAL written by one server. Timelines form a tree: each starts at a position in its parent. Two servers
+ * that write the same timeline number from one position create two branches with that number, as on two real disks.
  */
 export interface Branch {
   readonly id: number;
@@ -12,13 +12,13 @@ export interface Branch {
   end: number;
 }
 
-/** How far some WAL reaches: everything on the way from the root to here. */
+/** The end of a server's WAL. It includes everything on the path from the root. */
 export interface WalEnd {
   readonly branch: Branch;
   readonly lsn: number;
 }
 
-/** The stretches of WAL of one world; numbers them. */
+/** Creates and numbers the WAL branches of one run. */
 export class Forest {
   private count = 0;
 
@@ -32,7 +32,7 @@ export class Forest {
     return { branch, lsn: from.lsn };
   }
 
-  /** Adds a record behind `from`. Where somebody else has written on from there, the two part. */
+  /** Appends a record after `from`. If another server has already written past that position, the WAL forks. */
   append(from: WalEnd, bytes: number): WalEnd {
     const { branch } = from.lsn === from.branch.end ? from : this.fork(from, from.branch.timeline);
     branch.end += bytes;
@@ -40,7 +40,7 @@ export class Forest {
   }
 }
 
-/** Whether everything up to `at` is part of what reaches to `end`. */
+/** Whether the WAL that ends at `end` includes everything up to `at`. */
 export function contains(end: WalEnd, at: WalEnd): boolean {
   let reach = end.lsn;
   let branch: Branch | undefined = end.branch;
@@ -51,7 +51,7 @@ export function contains(end: WalEnd, at: WalEnd): boolean {
   return branch !== undefined && at.lsn <= reach;
 }
 
-/** Up to where two ends are the same WAL. */
+/** The position up to which both have the same WAL. */
 export function commonLsn(one: WalEnd, other: WalEnd): number {
   const reaches = new Map<Branch, number>();
   let reach = one.lsn;
@@ -68,20 +68,20 @@ export function commonLsn(one: WalEnd, other: WalEnd): number {
   return 0;
 }
 
-/** The same end, named by the branch of the last record held. */
+/** The same position, on the branch that contains the last record. */
 export function normalized(end: WalEnd): WalEnd {
   let { branch } = end;
   while (branch.parent !== undefined && end.lsn <= branch.forkLsn) branch = branch.parent;
   return branch === end.branch ? end : { branch, lsn: end.lsn };
 }
 
-/** What the last record held says: its timeline, and the position behind it. */
+/** The timeline and the end position of the last record. */
 export function positionOf(end: WalEnd): WalPosition {
   const { branch } = normalized(end);
   return { timeline: branch.timeline, lsn: lsn(end.lsn) };
 }
 
-/** The part of `end` that does not reach past `limitLsn`. */
+/** Truncates `end` at `limitLsn`. */
 export function cutAt(end: WalEnd, limitLsn: number): WalEnd {
   return end.lsn <= limitLsn ? end : normalized({ branch: end.branch, lsn: limitLsn });
 }

@@ -11,7 +11,7 @@ import type { SyncNames } from './sync-names.ts';
 import type { SyncWait } from './sync-wait.ts';
 import type { Forest, WalEnd } from './wal.ts';
 
-/** One machine's PostgreSQL: its disk, and the server that works on it now, if any. */
+/** One machine's PostgreSQL: its disk and the running server, if any. */
 export interface PgHost {
   readonly name: string;
   readonly machine: Machine;
@@ -90,59 +90,59 @@ export interface WalReceiver {
   end(why: string): void;
 }
 
-/** Told of everything that the invariants speak about, the moment it happens. */
+/** Observes every event that the invariants concern, as it happens. */
 export interface Witness {
-  /** A server has begun to accept writes: promoted under `reign`, or started on the timeline it had. */
+  /** A server has started to accept writes: promoted in `term`, or started on its existing timeline. */
   serving(
     host: PgHost,
     how:
       | { readonly kind: 'promoted'; readonly term: number; readonly from: WalEnd }
       | { readonly kind: 'started' | 'byHand' },
   ): void;
-  /** Somebody is about to kill it, lest it write. */
+  /** The agent or the guard is about to kill the server to prevent writes. */
   fenced(host: PgHost): void;
-  /** A write went into the WAL. */
+  /** A commit was written to the WAL. */
   accepted(host: PgHost, at: WalEnd): void;
-  /** The client is told that it is safe. */
+  /** A commit is acknowledged to the client. */
   acknowledged(host: PgHost, at: WalEnd, acceptedAtMs: number): void;
-  /** The WAL on a disk is not the former one and more: rewound, cloned, moved aside, or no longer fit for use. */
+  /** The WAL on a disk changed other than by appending: it was rewound, cloned, moved aside or made unusable. */
   replaced(host: PgHost): void;
-  /** Right before WAL up to `at` goes from the member's data directory: rewound, or moved aside. */
+  /** Called just before the WAL up to `at` is removed by a rewind or moved aside. */
   givesUp(host: PgHost, at: WalEnd): void;
-  /** A server was started on a directory that is neither old nor new. */
+  /** A server was started on a half-rewound data directory. */
   startedTorn(host: PgHost): void;
 }
 
-/** How this world's PostgreSQL behaves. Times in milliseconds. */
+/** How PostgreSQL behaves in this run. Times are in milliseconds. */
 export interface PgHabits {
   commitMs: number;
   /** Longest crash recovery. */
   recoveryMsMax: number;
-  /** Longest replay of a standby that was started again. */
+  /** Longest replay after a standby restarts. */
   replayMsMax: number;
   replayLagMs: number;
   checkpointMsMax: number;
-  /** Silence after which an end of a replication connection is given up. */
+  /** Silence after which either end closes a replication connection. */
   replicationTimeoutMs: number;
   receiverRetryMs: number;
-  /** Longest time until a walsender has read a reload; until then it lets commits go by what it had read before. */
+  /** Longest time until a walsender processes a reload. Until then it releases commits by the previous setting. */
   walsenderReadMsMax: number;
   cloneMsMax: number;
-  /** Longest preparation of a promotion, before the last look at the key. */
+  /** Longest preparation of a promotion, before the last check of the leader key. */
   promoteMsMax: number;
   jobFailureRate: number;
-  /** How long backends go on at most without their postmaster. */
+  /** Longest time that backends keep running without their postmaster. */
   orphansMsMax: number;
-  /** How often a hook of the user's has something to do, and how often it then fails or hangs. */
+  /** How often a user's hook takes time to run, and how often it then fails or hangs. */
   hookRate: number;
   hookFailureRate: number;
-  /** Interrupted work is noted beside the directory. */
+  /** Unfinished jobs leave a marker beside the data directory. */
   marksWork: boolean;
-  /** Segments that a server removes can be had from an archive. */
+  /** Removed WAL segments can be restored from an archive. */
   hasArchive: boolean;
 }
 
-/** What all servers of one world share. */
+/** The state shared by all servers in a run. */
 export interface PgWorld {
   readonly agenda: Agenda;
   readonly network: Network;

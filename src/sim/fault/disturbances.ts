@@ -40,7 +40,7 @@ export function disturbances(cluster: Cluster, chance: Chance): Recurring {
     const leader = cluster.leader();
     if (options.disturbance === undefined || leader === undefined || convergence.lack() !== undefined) return next();
     const { server } = leader.host;
-    trace.note('FAULT', () => `${options.disturbance} (${leader.name} leads)`);
+    trace.note('FAULT', () => `${options.disturbance} (${leader.name} is the leader)`);
     checker.tally.disturbances += 1;
     DISTURB[options.disturbance](cluster, leader, chance);
     agenda.after(WATCH_MS, () => {

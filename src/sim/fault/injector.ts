@@ -3,10 +3,10 @@ import type { Chance } from '../time/chance.ts';
 import type { FaultKind } from './kinds.ts';
 import { strike, victimOf } from './strike.ts';
 
-/** Shortest fault that has a length. */
+/** Minimum duration of a temporary fault. */
 const LENGTH_MS_MIN = 100;
 
-/** Strikes at random times with random faults, and in the end undoes them all. */
+/** Injects random faults at random times, and undoes them all at the end. */
 export class Injector {
   readonly counts = new Map<FaultKind, number>();
   private readonly cluster: Cluster;
@@ -31,7 +31,7 @@ export class Injector {
     this.cluster.agenda.after(this.chance.wait(this.cluster.options.faultEveryMs), () => {
       if (this.isOver) return;
       this.strikeOnce();
-      // Troubles like company: now and then the next one comes before the first is over.
+      // Sometimes a second fault overlaps the first.
       if (this.chance.happens(0.3)) this.cluster.agenda.after(this.chance.between(0, 4000), () => this.strikeOnce());
       this.schedule();
     });

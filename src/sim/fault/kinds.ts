@@ -1,4 +1,4 @@
-/** Everything that goes wrong, or that people do to a cluster, while a run has faults. */
+/** The failures and operator actions that the injector chooses from. */
 export const FAULT_KINDS = [
   'machine-crash',
   'machine-freeze',
@@ -53,5 +53,5 @@ export const FAULT_KINDS = [
 
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
-/** Of them: cuts that let one direction through. */
+/** The faults that block only one direction of a link. */
 export const ONE_WAY_CUTS: readonly FaultKind[] = ['store-cut-one-way', 'link-cut-one-way'];

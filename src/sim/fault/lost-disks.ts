@@ -3,8 +3,9 @@ import type { Chance } from '../time/chance.ts';
 import { Recurring } from './recurring.ts';
 
 /**
- * A voter comes back with an empty disk, where the options say how often. One at a time, and only beside a leader that serves by /sync, and so holds all
- * that was acknowledged: no protocol survives the loss of every copy.
+ * Makes a voter return with an empty disk every `disksLostEveryMs` on average. Only one disk is lost at a time, and
+ * only while the leader in /sync is running and so has every acknowledged commit: no protocol survives losing every
+ * copy.
  */
 export function lostDisks(cluster: Cluster, chance: Chance): Recurring {
   const { disksLostEveryMs } = cluster.options;

@@ -3,25 +3,25 @@ import type { SimMember } from '../cluster/member.ts';
 import type { Chance } from '../time/chance.ts';
 import { victimOf } from './strike.ts';
 
-/** What may stand still by itself: each alone, or several of one machine at once. */
+/** What can be paused on one machine, alone or in combination. */
 export const PAUSED_PROGRAMS = ['agent', 'guard', 'postgres', 'host'] as const;
 
 export type PausedProgram = (typeof PAUSED_PROGRAMS)[number];
 
 const LENGTH_MS_MIN = 50;
-/** Programs that stop for one reason stop within this time. */
+/** Processes that are paused together all stop within this time. */
 const APART_MS_MAX = 1_500;
 
 /**
- * Agent, guard, PostgreSQL and machine stand still in any combination, each for a time of its own; now and then the guard is killed
- * instead. In seeds of their own, so that they move nothing in the runs of all others.
+ * Pauses the agent, the guard, PostgreSQL and the machine in any combination, each for its own duration. Sometimes the
+ * guard is killed instead. Only selected seeds use this, so the other runs are unaffected.
  */
 export class ProgramPauses {
-  /** By what stood still together, as `agent+guard`, and of them guards that were killed. */
+  /** Counts by combination, such as `agent+guard`. Killed guards are counted separately. */
   readonly counts = new Map<string, number>();
   private readonly cluster: Cluster;
   private readonly chance: Chance;
-  /** The healing lets every process run again, and knows nothing of servers that were made deaf here. */
+  /** `Cluster.heal` resumes every process, but does not know which postmasters were made unresponsive here. */
   private readonly deaf = new Set<() => void>();
   private isOver = false;
 
@@ -51,7 +51,7 @@ export class ProgramPauses {
     const isKill = programs.includes('guard') && chance.happens(0.25);
     const text = `${programs.join('+')}${isKill ? ', guard killed' : ''}`;
     this.counts.set(text, (this.counts.get(text) ?? 0) + 1);
-    this.cluster.trace.note('FAULT', () => `stands still (${victim.name}): ${text}`);
+    this.cluster.trace.note('FAULT', () => `processes paused (${victim.name}): ${text}`);
     for (const program of programs) {
       this.cluster.agenda.after(chance.between(0, programs.length === 1 ? 0 : APART_MS_MAX), () => {
         if (!this.isOver) this.pause(victim, program, isKill);
@@ -67,7 +67,7 @@ export class ProgramPauses {
     const lengthMs = Math.max(LENGTH_MS_MIN, this.chance.wait(cluster.options.faultLengthMs));
     cluster.agenda.after(lengthMs, () => {
       if (this.isOver) return;
-      cluster.trace.note('FAULT', () => `${program} (${victim.name}) goes on`);
+      cluster.trace.note('FAULT', () => `${program} (${victim.name}) resumes`);
       this.deaf.delete(goOn);
       goOn();
     });

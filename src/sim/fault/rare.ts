@@ -5,8 +5,8 @@ import { Recurring } from './recurring.ts';
 import { victimOf } from './strike.ts';
 
 /**
- * What strikes at one certain moment, which chance alone hardly meets. It comes beside the other faults, in seeds of its own, so
- * that it moves nothing in the runs of all others.
+ * Faults that need precise timing, which random injection rarely hits. They are added to the other faults in selected
+ * seeds only, so the other runs are unaffected.
  */
 export const RARE_KINDS = [
   'killed-while-writing',
@@ -18,9 +18,9 @@ export const RARE_KINDS = [
 
 export type RareKind = (typeof RARE_KINDS)[number];
 
-/** In one seed of so many. */
+/** One seed in this many has rare faults. */
 const EVERY_SEED = 4;
-/** Longer than any write to the store is waited for. */
+/** Longer than any timeout for a write to etcd. */
 const HELD_MS_MIN = 1_600;
 
 interface Blow {
@@ -30,7 +30,7 @@ interface Blow {
 }
 
 const STRIKES: Readonly<Record<RareKind, (blow: Blow) => void>> = {
-  /** The request is on its way when its sender dies, and the next agent is there before it arrives. */
+  /** The agent dies while its write is in flight, and the next agent starts before the write arrives. */
   'killed-while-writing': ({ cluster, chance, victim }) => {
     const { agenda } = cluster;
     const { agent } = victim;
@@ -41,7 +41,7 @@ const STRIKES: Readonly<Record<RareKind, (blow: Blow) => void>> = {
       if (chance.happens(0.4)) agenda.after(chance.between(100, 1_500), () => victim.host.server?.kill());
     });
   },
-  /** Its sender lives on, and has given up waiting when it arrives. */
+  /** The write arrives after the agent has timed out waiting for it. */
   'write-held-back': ({ chance, victim }) => {
     victim.agent?.store.holdNextWrite(chance.between(HELD_MS_MIN, 5_000), () => undefined);
   },
@@ -58,7 +58,7 @@ const STRIKES: Readonly<Record<RareKind, (blow: Blow) => void>> = {
     const text = chance.oneOf('', '{', '[1', '{"leader":7}', '{"leader":"ada","sync_standby":[]}', '{"quorum":-1}');
     cluster.operator.scribble(chance.happens(0.2) ? member : key, text);
   },
-  /** While the members carry the lead, the server goes that is to be carried. */
+  /** PostgreSQL crashes during an etcd outage, while failsafe grants keep the primary running. */
   'outage-and-crash': ({ cluster, chance, victim }) => {
     const { agenda, store } = cluster;
     if (store.mode !== 'up') return;
@@ -68,7 +68,7 @@ const STRIKES: Readonly<Record<RareKind, (blow: Blow) => void>> = {
   },
 };
 
-/** Strikes at random times until the faults are over; in most seeds never. */
+/** Injects rare faults at random times until the faults end. Most seeds have none. */
 export class RareFaults {
   private readonly cluster: Cluster;
   private readonly recurring: Recurring;

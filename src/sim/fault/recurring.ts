@@ -1,7 +1,7 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Chance } from '../time/chance.ts';
 
-/** Something that happens at random times until the faults are over; it says itself when the next one may come. */
+/** An action that repeats at random times until the faults end. It calls `next` to schedule its next occurrence. */
 export class Recurring {
   private readonly cluster: Cluster;
   private readonly chance: Chance;

@@ -4,24 +4,24 @@ import { Recurring } from './recurring.ts';
 import { isolate } from './strike.ts';
 
 /**
- * From the cut to the restarts, in lengths of the lease: promises are given, and the key still stands. An agent that has not seen it
- * go would wait for that reason alone.
+ * Time from the partition to the restarts, in lease lengths. Grants have been given by then and the leader key still
+ * exists. An agent that had not seen the key disappear would wait for that reason alone.
  */
 const GRANTED = [0.5, 0.9] as const;
-/** Until every promise has run out and another leads, in the same lengths. */
+/** Time until every grant has expired and another member is the leader, in lease lengths. */
 const SUCCEEDED = 2;
 
 /**
- * Where the options say how often: a leader loses the store and is carried by promises; then it loses the members too, whose agents
- * all start anew in that moment. Only what they have on disk keeps them from the key once it is free.
- * Chance alone hardly ever comes to that.
+ * Every `restartsUnderGrantEveryMs` on average, the leader loses etcd and continues in failsafe mode. Then it also
+ * loses the other members, whose agents all restart at that moment. Only the grants on their disks keep them from
+ * acquiring the lock once it is free. Random faults rarely produce this sequence.
  */
 export function restartsUnderGrant(cluster: Cluster, chance: Chance): Recurring {
   const { agenda, network, options } = cluster;
   const recurring = new Recurring(cluster, chance, options.restartsUnderGrantEveryMs ?? 0, (next) => {
     const leader = cluster.leader();
     if (leader === undefined) return next();
-    cluster.trace.note('FAULT', () => `restarts under a promise to ${leader.name}`);
+    cluster.trace.note('FAULT', () => `agents restart during a failsafe grant to ${leader.name}`);
     network.cut(leader.name, 'store');
     agenda.after(chance.between(...GRANTED) * options.leaderTtlMs, () => {
       if (recurring.isOver) return;

@@ -2,13 +2,13 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { Chance } from '../time/chance.ts';
 import { Recurring } from './recurring.ts';
 
-/** In one seed of so many, and in none that has rare faults. */
+/** One seed in this many has standby periods. None of those seeds has rare faults. */
 const EVERY_SEED = 8;
 const LENGTH_MS_MIN = 200;
 
 /**
- * Spells in which the configuration has the cluster follow another one: the primary is demoted, and promoted again when the spell
- * ends. In seeds of their own, so that they move nothing in the runs of all others. The other cluster is not reached by anybody.
+ * Periods in which the cluster is a standby cluster of an unreachable source. The primary is demoted, and promoted
+ * again when the period ends. Only selected seeds use this, so the other runs are unaffected.
  */
 export class StandbySpells {
   private readonly cluster: Cluster;
@@ -24,7 +24,7 @@ export class StandbySpells {
     if (this.isSeed) this.recurring.begin();
   }
 
-  /** The cluster is one of its own again, for good. */
+  /** Promotes the standby cluster permanently. */
   end(): void {
     if (this.isSeed) this.cluster.operator.promoteCluster();
     this.recurring.end();
@@ -35,7 +35,7 @@ export class StandbySpells {
     const { agenda, operator, trace } = cluster;
     trace.note('FAULT', () => 'standby cluster');
     operator.standBy(true);
-    // Some change their mind before anything has come of it.
+    // Sometimes the operator reverts the change before it has taken effect.
     const meanMs = chance.happens(0.3) ? 2_000 : cluster.options.faultLengthMs;
     agenda.after(Math.max(LENGTH_MS_MIN, chance.wait(meanMs)), () => {
       if (this.recurring.isOver) return;

@@ -17,7 +17,7 @@ type HealthFault = Extract<
   'postgres-hang' | 'postmaster-hang' | 'postmaster-kill' | 'disk-stall' | 'disk-read-only' | 'disk-full'
 >;
 
-/** A server or a disk that is there and is no good. */
+/** Faults that leave a server or a disk present but unusable. */
 export const HEALTH_STRIKES: Readonly<Record<HealthFault, (blow: Blow) => Undo>> = {
   'postgres-hang': ({ cluster, victim }) => {
     const { server } = victim.host;
@@ -38,7 +38,7 @@ export const HEALTH_STRIKES: Readonly<Record<HealthFault, (blow: Blow) => Undo>>
   'disk-full': (blow) => spoilDisk(blow, 'full'),
 };
 
-/** The postmaster answers nobody new; who has a session goes on. */
+/** The postmaster stops accepting connections. Existing sessions continue. */
 function deafen(server: PgServer | undefined, nowMs: number): () => void {
   if (server === undefined || server.deafSinceMs !== undefined) return () => undefined;
   server.deafSinceMs = nowMs;

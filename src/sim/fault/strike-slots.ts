@@ -15,7 +15,7 @@ function anyIdle({ victim, chance }: SlotBlow): readonly [string, SimSlot] | und
   return chance.pick([...(server?.files.slots ?? [])].filter(([name]) => !isInUse(server, name)));
 }
 
-/** What happens to slots behind everybody's back. */
+/** Changes to replication slots that the agent did not make. */
 export const SLOT_STRIKES: Readonly<Record<'slot-dropped' | 'slot-lost' | 'slot-strayed', Strike>> = {
   'slot-dropped': (blow) => {
     const found = anyIdle(blow);

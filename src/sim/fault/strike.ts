@@ -7,10 +7,10 @@ import type { FaultKind } from './kinds.ts';
 import { HEALTH_STRIKES } from './strike-health.ts';
 import { SLOT_STRIKES } from './strike-slots.ts';
 
-/** Power comes back to the last machine within this time. */
+/** After a total outage, every machine boots within this time. */
 const TOTAL_OUTAGE_MS = 40_000;
 
-/** How a fault ends; undefined: it has no length. */
+/** Ends a fault. undefined: the fault is instantaneous. */
 export type Undo = (() => void) | undefined;
 
 interface Blow {
@@ -19,7 +19,7 @@ interface Blow {
   readonly victim: SimMember;
 }
 
-/** Who is struck: the leader more often than another. */
+/** Picks the target of a fault, with a bias toward the leader. */
 export function victimOf(cluster: Cluster, chance: Chance): SimMember {
   const leader = cluster.leader();
   if (leader !== undefined && chance.happens(cluster.options.leaderBias)) return leader;
@@ -28,7 +28,7 @@ export function victimOf(cluster: Cluster, chance: Chance): SimMember {
   return victim;
 }
 
-/** A member of a cascade falls behind, and its upstream removes what it lacks; the leader has that still. */
+/** A cascading replica falls behind, and its upstream removes the WAL that it needs. The leader still has that WAL. */
 function leaveBehind(blow: Blow): Undo {
   const { cluster, chance } = blow;
   const leader = cluster.leader()?.name;
@@ -58,7 +58,7 @@ const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
     cluster.operator.pause(true);
     for (let acts = chance.integer(0, 4); acts > 0; acts -= 1)
       cluster.agenda.after(chance.between(2000, 25_000), () => cluster.operator.byHand.act(chance));
-    // An agent that is away while the pause ends finds a key of its own, or none.
+    // An agent that is down when maintenance mode ends finds either its own leader key or none.
     const isAway = chance.happens(0.4);
     return () => {
       const leader = cluster.leader();
@@ -99,7 +99,7 @@ const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
     return undefined;
   },
   'foreign-data': ({ cluster, victim }) => {
-    // A voter's data must not vanish behind the back of whoever counts on it.
+    // Never replace the data of a member that synchronous replication relies on.
     const { sync } = cluster.ledger;
     const leader = cluster.leader();
     const names = leader?.host.server?.sync.names?.names ?? [];
@@ -183,7 +183,7 @@ const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
   restart: ({ victim, chance }) => {
     const afterMs = chance.happens(0.3) ? chance.between(0, 20_000) : undefined;
     victim.agent?.askForRestart(afterMs, chance.happens(0.4) ? chance.between(20, 3000) : undefined);
-    // People are impatient, or change their minds.
+    // Operators sometimes repeat a request or cancel it.
     if (chance.happens(0.3)) victim.agent?.askForRestart(afterMs, undefined);
     if (chance.happens(0.1)) victim.agent?.takeRestartBack();
     return undefined;
@@ -238,7 +238,7 @@ const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
     };
   },
   'sync-mode': ({ cluster, chance }) => {
-    // What begins asynchronous stays so: its losses are counted by other rules.
+    // An asynchronous run stays asynchronous, because its losses are checked by different rules.
     if (!cluster.options.isSynchronous) return undefined;
     cluster.operator.changeConfig({ synchronous_mode: chance.oneOf('on', 'quorum', 'quorum', 'off') });
     return () => cluster.operator.changeConfig({ synchronous_mode: cluster.options.isQuorum ? 'quorum' : 'on' });
@@ -283,7 +283,7 @@ function bothWays(one: string, other: string): readonly Link[] {
   ];
 }
 
-/** From the store and from every other member, until what it returns is called. */
+/** Cuts a member off from etcd and from all other members until the returned function is called. */
 export function isolate(cluster: Cluster, { name }: SimMember): () => void {
   const others = ['store', ...cluster.members.map((each) => each.name).filter((other) => other !== name)];
   const links = others.flatMap((other) => bothWays(name, other));

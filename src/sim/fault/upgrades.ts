@@ -3,7 +3,7 @@ import type { Chance } from '../time/chance.ts';
 import { Recurring } from './recurring.ts';
 import { victimOf } from './strike.ts';
 
-/** Agents are asked to make way for the next one, where the options say how often; now and then the move of the key comes late. */
+/** Upgrades an agent every `upgradesEveryMs` on average. Sometimes the write that moves the leader key is delayed. */
 export function upgrades(cluster: Cluster, chance: Chance): Recurring {
   const { upgradesEveryMs } = cluster.options;
   const recurring = new Recurring(cluster, chance, upgradesEveryMs ?? 0, (next) => {

@@ -18,20 +18,20 @@ import type { Process } from '../time/process.ts';
 import type { StoreServer } from './server.ts';
 import { SimWatch } from './watch.ts';
 
-/** After this long without an answer another endpoint is asked. */
+/** Time without a response after which the next endpoint is tried. */
 const TRY_MS = 700;
 const SILENT: Unanswered = { kind: 'unanswered', why: 'no answer in time' };
 const REFUSED: Unanswered = { kind: 'unanswered', why: 'connection refused' };
 
-/** What a request is to the store: done there in one instant, wherever it is asked. */
+/** A request that etcd applies atomically, whichever endpoint receives it. */
 interface Request<T> {
-  /** undefined: the store has no answer to it. */
+  /** undefined: etcd does not respond. */
   readonly apply: (sentAtMs: number) => T | undefined;
-  /** What a store member cut off from the others says; undefined: nothing. */
+  /** The response of a partitioned etcd member. undefined: it does not respond. */
   readonly stale?: (sentAtMs: number) => T | undefined;
-  /** A read may be asked again elsewhere, a write may not: it could happen twice. */
+  /** A read can be retried at another endpoint. A write cannot, because it could be applied twice. */
   readonly isRepeatable: boolean;
-  /** It stays on the way for this long. */
+  /** Extra delay in transit. */
   readonly heldMs?: number;
 }
 
@@ -40,7 +40,7 @@ type Reply<T> =
   | { readonly kind: 'refused' }
   | { readonly kind: 'silent' };
 
-/** A request that has reached the store. */
+/** A request that has reached etcd. */
 interface Arrival<T> {
   readonly request: Request<T>;
   readonly sentAtMs: number;
@@ -48,21 +48,21 @@ interface Arrival<T> {
   readonly finish: (reply: Reply<T>) => void;
 }
 
-/** Told what happens to this client's requests. */
+/** Observes this client's requests. */
 export interface StoreWitness {
-  /** Of the requests that arrive, how many are answered into the void. */
+  /** Share of the requests that arrive but whose response is lost. */
   lostAnswerRate(): number;
-  /** A keepalive is answered as done, be it to no effect; boot-clock time at which it was sent. */
+  /** A keepalive was confirmed, even if it had no effect. `sentAtMs` is on the sender's boot clock. */
   renewed(leaseId: LeaseId, sentAtMs: number): void;
-  /** The comparisons of a transaction did not hold. */
+  /** A transaction's comparisons failed. */
   refused(txn: Txn, budgetMs: number): void;
-  /** A write ends without an answer. */
+  /** A write timed out without a response. */
   unknown(): void;
-  /** Somebody asks for something. */
+  /** A request was made. */
   called(): void;
 }
 
-/** One member's client of the store: the port, over a network that delays, loses and cuts. */
+/** One member's etcd client, over a network with delays, losses and partitions. */
 export class StoreClient implements Store {
   private readonly server: StoreServer;
   private readonly process: Process;
@@ -156,7 +156,7 @@ export class StoreClient implements Store {
       apply: () => {
         const lease = server.state.leases.get(leaseId);
         if (lease === undefined) return { kind: 'gone' };
-        // In whole seconds, rounded down, as etcd tells it.
+        // etcd reports whole seconds, rounded down.
         const leftMs = Math.max(0, lease.endsAtMs - process.machine.agenda.nowMs);
         const remainingMs = Math.floor(leftMs / 1000) * 1000;
         return { kind: 'alive', remainingMs, grantedMs: lease.ttlMs, sentAtMs: 0 };
@@ -178,12 +178,12 @@ export class StoreClient implements Store {
     return watch;
   }
 
-  /** A fault: the connection that carries the watches breaks. */
+  /** Fault: the connection used by the watches breaks. */
   breakWatches(): void {
     for (const watch of this.watches) watch.end('broken', 'connection reset');
   }
 
-  /** A fault: the next write of this client arrives so much later. `sent` is called as it leaves. */
+  /** Fault: delays this client's next write by `heldMs`. `sent` is called when the write is sent. */
   holdNextWrite(heldMs: number, sent: () => void): void {
     this.hold = { heldMs, sent };
   }
@@ -231,13 +231,13 @@ export class StoreClient implements Store {
     const { heldMs } = request;
     if (heldMs === undefined) this.network.send(machine.name, 'store', arrive);
     else machine.agenda.after(heldMs, () => this.network.send(machine.name, 'store', arrive));
-    // A request that can do no harm twice is tried again at another endpoint.
+    // An idempotent request is retried at another endpoint.
     if (request.isRepeatable && leftMs > TRY_MS) {
       this.process.after(TRY_MS, () => this.attempt(leftMs - TRY_MS, request, finish, isOver));
     }
   }
 
-  /** One in three endpoints is the member that is cut off, while there is one. */
+  /** While an etcd member is partitioned, one request in three reaches that member. */
   private arrive<T>({ request, sentAtMs, answer, finish }: Arrival<T>): void {
     const { server } = this;
     if (server.mode === 'down') {

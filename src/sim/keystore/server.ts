@@ -4,9 +4,9 @@ import type { Chance } from '../time/chance.ts';
 import type { Trace } from '../time/trace.ts';
 import { type Applied, type Change, isHeld, StoreState } from './state.ts';
 
-/** How often the store looks for leases that have run out. */
+/** How often etcd checks for expired leases. */
 const LEASE_SCAN_MS = 500;
-/** A store leader without followers goes on granting keepalives for this long. */
+/** How long an etcd leader that has lost its followers keeps confirming keepalives. */
 const DEPOSED_LEADER_MS = 1800;
 
 export interface Feed {
@@ -14,17 +14,17 @@ export interface Feed {
 }
 
 /**
- * Three store members seen as one: it answers or does not. One of the three may be cut off from the others while clients
- * still reach it: then it answers from its memory what etcd answers from there, and nothing else.
+ * A three-member etcd cluster, modeled as one server that is available or not. One member may be partitioned from the
+ * others while clients still reach it. It then serves only the requests that etcd serves from local memory.
  */
 export class StoreServer {
   readonly state: StoreState;
   readonly feeds = new Set<Feed>();
-  /** Watches that hang on the member that is cut off: it has nothing to tell. */
+  /** Watches attached to the partitioned member. They receive no events. */
   readonly staleFeeds = new Set<Feed>();
-  /** up: answers. down: refuses connections. silent: answers nothing. electing: answers nothing, and does some of it later. */
+  /** `down` refuses connections. `silent` drops requests. `electing` does not respond, but applies some requests later. */
   mode: 'up' | 'down' | 'silent' | 'electing' = 'up';
-  /** Memory of the store member that is cut off from the other two. */
+  /** The local state of the partitioned etcd member. */
   stale:
     | {
         readonly keys: ReadonlyMap<string, KeyValue>;
@@ -50,7 +50,7 @@ export class StoreServer {
     agenda.after(LEASE_SCAN_MS, () => this.scanLeases());
   }
 
-  /** A request has arrived. It is done now, later than anybody waits for, or never. */
+  /** Applies a request now, after an election, or never. */
   arrive(apply: () => void): void {
     if (this.mode === 'up') apply();
     else if (this.mode === 'electing' && this.chance.happens(0.5)) this.parked.push(apply);
@@ -72,7 +72,7 @@ export class StoreServer {
     this.trace.note('store', () => mode);
   }
 
-  /** One of the three loses the other two; if it led, they elect another. */
+  /** Partitions one member from the other two. If it was the etcd leader, they elect a new one. */
   isolateOne(wasLeader: boolean): void {
     const leases = new Map([...this.state.leases.values()].map((lease) => [lease.id, lease.ttlMs]));
     this.stale = { keys: new Map(this.state.keys), leases, wasLeader, sinceMs: this.agenda.nowMs };
@@ -81,7 +81,7 @@ export class StoreServer {
     if (wasLeader) this.elect();
   }
 
-  /** Where a watch hangs is chance. */
+  /** A watch attaches to a random member. */
   attach(feed: Feed): void {
     if (this.stale !== undefined && this.chance.happens(1 / 3)) this.staleFeeds.add(feed);
   }
@@ -89,10 +89,10 @@ export class StoreServer {
   rejoin(): void {
     this.stale = undefined;
     this.staleFeeds.clear();
-    this.trace.note('store', () => 'whole again');
+    this.trace.note('store', () => 'partition ends');
   }
 
-  /** What the member that is cut off answers to a transaction; undefined: it cannot. */
+  /** The partitioned member's response to a transaction, or undefined if it cannot respond. */
   staleTxn(txn: Txn): Applied | undefined {
     const { stale } = this;
     if (stale === undefined) return undefined;
@@ -101,7 +101,7 @@ export class StoreServer {
     return ops.length === 0 ? { kind: held ? 'done' : 'refused', revision: this.state.revision, reads: [] } : undefined;
   }
 
-  /** TTL that a leader cut off from its followers still answers, to no effect. */
+  /** The TTL that a partitioned etcd leader still confirms, although the keepalive has no effect. */
   staleKeepAlive(leaseId: string): number | undefined {
     const { stale } = this;
     if (stale === undefined || !stale.wasLeader || this.agenda.nowMs > stale.sinceMs + DEPOSED_LEADER_MS)
@@ -109,7 +109,7 @@ export class StoreServer {
     return stale.leases.get(leaseId);
   }
 
-  /** Ends whatever is wrong; an election comes first where there was no leader. */
+  /** Ends all faults. If etcd was down, it holds an election first. */
   heal(): void {
     this.stale = undefined;
     this.staleFeeds.clear();

@@ -3,7 +3,7 @@ import type { Compare, KeyValue, LeaseId, Op, Revision, Txn, WatchEvent } from '
 export interface Lease {
   readonly id: LeaseId;
   readonly ttlMs: number;
-  /** True time at which it runs out unless kept alive. */
+  /** Simulation time at which the lease expires unless it is renewed. */
   endsAtMs: number;
   readonly keys: Set<string>;
 }
@@ -11,11 +11,11 @@ export interface Lease {
 export interface Change {
   readonly revision: Revision;
   readonly events: readonly WatchEvent[];
-  /** Why: the transaction, or undefined for a lease that ended. */
+  /** The transaction that caused the change, or undefined if a lease ended. */
   readonly txn: Txn | undefined;
 }
 
-/** What a transaction came to. `failed`: the store refused to do it at all. */
+/** The result of a transaction. `failed`: etcd rejected it with an error. */
 export type Applied =
   | {
       readonly kind: 'done' | 'refused';
@@ -24,7 +24,7 @@ export type Applied =
     }
   | { readonly kind: 'failed'; readonly why: string };
 
-/** Keys, revisions and leases: the one truth that a majority of the store agrees on. Everything here is atomic. */
+/** The keys, revisions and leases that etcd's majority agrees on. Every operation is atomic. */
 export class StoreState {
   readonly keys = new Map<string, KeyValue>();
   readonly leases = new Map<LeaseId, Lease>();
@@ -71,7 +71,7 @@ export class StoreState {
     return lease;
   }
 
-  /** The lease and every key on it. */
+  /** Deletes the lease and every key attached to it. */
   revoke(id: LeaseId): void {
     const lease = this.leases.get(id);
     if (lease === undefined) return;
@@ -81,7 +81,7 @@ export class StoreState {
     });
   }
 
-  /** A store leader newly elected gives every lease its whole life again, and an election timeout on top. */
+  /** A new etcd leader resets every lease to its full TTL plus one election timeout. */
   rearm(nowMs: number): void {
     for (const lease of this.leases.values()) lease.endsAtMs = nowMs + lease.ttlMs + this.electionTimeoutMs;
   }

@@ -4,11 +4,11 @@ import type { Process } from '../time/process.ts';
 import type { Feed, StoreServer } from './server.ts';
 import { type Change, keyOf } from './state.ts';
 
-/** A watch whose endpoint says nothing for this long is given up. */
+/** A watch ends if its endpoint is silent for this long. */
 const SILENCE_MS = 3000;
-/** How often a stalled stream is tried again. */
+/** How often a stalled stream is retried. */
 const RETRY_MS = 300;
-/** How often the store's heartbeat is missed. */
+/** How often the watch checks for etcd's heartbeat. */
 const HEARTBEAT_MS = 1500;
 
 export interface WatchOptions {
@@ -20,7 +20,7 @@ export interface WatchOptions {
   readonly sink: WatchSink;
 }
 
-/** Changes from the store to one member: in order, none missing, none twice; stalled by a cut, ended by a long one. */
+/** Delivers etcd's changes to one member, in order and exactly once. A partition stalls it, and a long one ends it. */
 export class SimWatch implements Watch, Feed {
   private readonly options: WatchOptions;
   private readonly closed: () => void;
@@ -56,7 +56,7 @@ export class SimWatch implements Watch, Feed {
     this.pump();
   }
 
-  /** In a quiet store silence shows by the heartbeat that does not come. */
+  /** When nothing changes in etcd, only a missing heartbeat reveals a dead connection. */
   private heartbeat(): void {
     this.options.process.after(HEARTBEAT_MS, () => {
       if (this.isOver) return;
@@ -97,10 +97,10 @@ export class SimWatch implements Watch, Feed {
   private stall(): void {
     const { nowMs } = this.options.process.machine.agenda;
     this.stalledSinceMs ??= nowMs;
-    if (nowMs - this.stalledSinceMs >= SILENCE_MS) this.end('silent', 'no sign of life from the endpoint');
+    if (nowMs - this.stalledSinceMs >= SILENCE_MS) this.end('silent', 'the endpoint does not respond');
   }
 
-  /** In the reader's own program: one piece after the other, however long it was frozen. */
+  /** Runs in the reader's process, and delivers the events in order however long that process was frozen. */
   private deliver(): void {
     const { server, prefix, sink } = this.options;
     this.isPumping = false;

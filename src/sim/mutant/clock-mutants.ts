@@ -4,7 +4,7 @@ import { troubled } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 import { keyOfRenewal, withTxn } from './renewal-txn.ts';
 
-/** What keeps a leader from its next renewal, and clocks that run as differently as time daemons let them. */
+/** Faults that block the leader's renewals, with the largest clock error that a time daemon allows. */
 function hurried(options: Options): Options {
   return {
     ...troubled(options, { 'store-cut': 4, 'agent-freeze': 2, 'agent-kill': 1 }),
@@ -15,7 +15,7 @@ function hurried(options: Options): Options {
   };
 }
 
-/** The same store, but for how long it says that its leases live. */
+/** Wraps the etcd client so that it reports a different lease TTL. */
 function withTtl(store: Store, bend: (ttlMs: number) => number): Store {
   const bent = (answer: LeaseAnswer): LeaseAnswer =>
     answer.kind === 'alive' ? { ...answer, ttlMs: bend(answer.ttlMs) } : answer;
@@ -26,7 +26,7 @@ function withTtl(store: Store, bend: (ttlMs: number) => number): Store {
   };
 }
 
-/** What the margin takes away at the end of a lease, laid on before. */
+/** Multiplying the TTL by this cancels the safety margin. */
 const MARGIN = 6 / 5;
 const KILL_MS = 200;
 
@@ -37,19 +37,19 @@ export const marginForgotten: Mutant = {
   store: (store) => withTtl(store, (ttlMs) => (ttlMs + KILL_MS) * MARGIN),
 };
 
-/** Of the member's lease, which is longer. */
+/** The TTL of the member lease, which is longer. */
 const MEMBER_TTL_MS = 20_000;
 
 export const ttlNotAsGranted: Mutant = {
   name: 'ttl-not-as-granted',
-  without: 'the TTL that the store granted: the one of the member lease stands for it',
+  without: 'the TTL that etcd granted: the TTL of the member lease is used instead',
   options: hurried,
   store: (store) => withTtl(store, (ttlMs) => Math.max(ttlMs, MEMBER_TTL_MS)),
 };
 
 export const clockStopsAsleep: Mutant = {
   name: 'clock-stops-asleep',
-  without: 'a clock that goes on while the machine sleeps',
+  without: 'a clock that keeps running while the machine sleeps',
   options: (options) => ({
     ...troubled(options, { 'machine-freeze': 6, 'store-cut': 2 }),
     watchdog: 'off',
@@ -62,7 +62,7 @@ export const clockStopsAsleep: Mutant = {
 
 export const keyReadFirst: Mutant = {
   name: 'key-read-before-lease',
-  without: 'the order in a renewal: the key was read before the lease is kept alive',
+  without: 'the order of a renewal: the key is read before the keepalive',
   options: (options) => ({
     ...troubled(options, { 'key-deleted': 8, 'lease-revoked': 0, 'store-cut': 8 }),
     isFailsafe: false,
@@ -76,7 +76,7 @@ export const keyReadFirst: Mutant = {
   store: (store) => readBefore(store),
 };
 
-/** What the transaction of one renewal told stands for the next, whose own is not waited for; nor is a watch listened to. */
+/** Each renewal uses the result of the previous renewal's transaction instead of waiting for its own. */
 function readBefore(store: Store): Store {
   const told = new Map<LeaseId, TxnOutcome>();
   return withTxn(store, async (txn, budgetMs) => {

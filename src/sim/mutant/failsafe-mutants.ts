@@ -4,7 +4,7 @@ import type { Options } from '../options.ts';
 import { troubled } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 
-/** A leader cut off from the store, and members that are not: without synchronous replication nothing else holds them back. */
+/** The leader is cut off from etcd while the replicas are not. In asynchronous mode, only their grants hold them back. */
 export function bridged(options: Options, weights: Partial<Readonly<Record<FaultKind, number>>>): Options {
   return {
     ...troubled(options, { 'store-cut': 3, ...weights }),
@@ -24,7 +24,7 @@ export function restartedUnderGrant(options: Options): Options {
 
 export const grantNotOnDisk: Mutant = {
   name: 'promise-not-on-disk',
-  without: 'the record of a promise: an agent that starts anew knows of none',
+  without: 'storing failsafe grants on disk: a restarted agent knows of none',
   options: restartedUnderGrant,
   grantFile: (file) => ({
     ...file,
@@ -33,10 +33,10 @@ export const grantNotOnDisk: Mutant = {
   }),
 };
 
-/** The first answer that is there when the next question is put counts for that one. */
+/** A response to the previous request is counted for the next one. */
 export const grantedFromAnswer: Mutant = {
   name: 'promise-counted-from-its-answer',
-  without: 'the deadline by promises counted from the sending of the questions',
+  without: 'counting the failsafe deadline from when the requests were sent',
   options: (options) => ({ ...bridged(options, { 'link-cut': 3, 'agent-freeze': 1 }), slowRate: 0.15 }),
   peers: (peers) => {
     const answered = new Map<string, GrantAnswer>();
@@ -62,7 +62,7 @@ async function keepAnswer(
 
 export const acceptedByMost: Mutant = {
   name: 'promised-by-most',
-  without: 'the consent of every member: one of them is not waited for',
+  without: 'a grant from every member: one member is skipped',
   options: (options) => bridged(options, { 'link-cut': 3 }),
   peers: (peers) =>
     asking(peers, async (apiUrl, request, budgetMs) => {
@@ -75,14 +75,14 @@ export const acceptedByMost: Mutant = {
 
 export const grantNotKept: Mutant = {
   name: 'promise-not-kept',
-  without: 'what a promise binds its giver to',
+  without: 'the wait of a member until its failsafe grant has expired',
   options: (options) => bridged(options, {}),
   grant: (give) => (request) => give({ ...request, own: request.own && { ...request.own, grantMs: 1 } }),
 };
 
 export const ledUnlisted: Mutant = {
   name: 'led-unlisted',
-  without: 'the map of who may lead',
+  without: 'the list of eligible members in /failsafe',
   options: (options) => ({ ...bridged(options, { 'machine-crash': 2, isolation: 1 }), faultLengthMs: 20_000 }),
   decide: (decide) => (observation, memory) => {
     const { cluster } = observation;
@@ -94,7 +94,7 @@ export const ledUnlisted: Mutant = {
 
 type Ask = (apiUrl: string, request: GrantRequest, budgetMs: number) => Promise<GrantAnswer>;
 
-/** The same peers, but for what they promise. */
+/** Wraps the peers port with a different failsafe request. */
 function asking(peers: Peers, ask: Ask): Peers {
   return {
     probe: (apiUrl, budgetMs) => peers.probe(apiUrl, budgetMs),

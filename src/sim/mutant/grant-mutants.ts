@@ -3,18 +3,18 @@ import type { Mutant } from './mutant.ts';
 
 export const grantedForLess: Mutant = {
   name: 'promise-of-its-own-length',
-  without: 'the length that a leader names: who promises keeps it for a third of that',
+  without: 'the requested duration of a grant: members honor only a third of it',
   options: (options) => bridged(options, { 'link-cut': 3, isolation: 1 }),
   grant: (give) => (request) =>
     give({ ...request, own: request.own && { ...request.own, grantMs: request.own.grantMs / 3 } }),
 };
 
-/** Longer than an agent that is killed is away. */
+/** Longer than the downtime of a killed agent. */
 const WRITTEN_AFTER_MS = 3000;
 
 export const grantedUnwritten: Mutant = {
   name: 'promise-told-before-it-is-written',
-  without: 'the promise on the disk before it is told',
+  without: 'writing a grant to disk before confirming it',
   options: restartedUnderGrant,
   grantFile: (file, process) => ({
     ...file,
@@ -27,7 +27,7 @@ export const grantedUnwritten: Mutant = {
 
 export const lossUnnoticed: Mutant = {
   name: 'lost-promises-unnoticed',
-  without: 'the wait of an agent that cannot read back what it promised',
+  without: 'the wait of an agent that cannot read its stored grants',
   options: (options) => bridged(options, { 'promises-lost': 4 }),
   grantFile: (file) => ({
     ...file,

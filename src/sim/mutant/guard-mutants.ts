@@ -3,7 +3,7 @@ import type { Options } from '../options.ts';
 import { troubled } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 
-/** Programs of the leader's machine stand still, in any combination. */
+/** Processes on the leader's machine are paused in any combination. */
 function standing(options: Options): Options {
   return {
     ...troubled(options, { 'agent-freeze': 2 }),
@@ -17,19 +17,19 @@ function standing(options: Options): Options {
 
 export const guardLooksLate: Mutant = {
   name: 'guard-looks-late',
-  without: 'the look at the deadline before anything else, after a gap in the time of the guard',
+  without: 'the immediate deadline check when the guard resumes',
   options: standing,
   guardAwakeMs: 2500,
 };
 
 export const guardUnheard: Mutant = {
   name: 'guard-unheard',
-  without: 'the answer of the guard: it is armed, whether it says so or not',
+  without: 'the confirmation from the guard: it is assumed to be armed',
   options: standing,
   guard: (guard) => new UnheardGuard(guard),
 };
 
-/** Who gives no answer is taken at its order. */
+/** Assumes that a guard that does not respond has executed the order. */
 class UnheardGuard implements Guard {
   private readonly guard: Guard;
   private assumed: GuardState = { kind: 'disarmed' };

@@ -4,7 +4,7 @@ import { troubled } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 import { delegate } from './takeover-mutants.ts';
 
-/** Leaders that are cut off, so that there is something to rewind. */
+/** Leaders are partitioned, so that their timelines diverge. */
 function diverging(options: Options): Options {
   return {
     ...troubled(options, { 'machine-crash': 2, 'store-cut': 3, isolation: 2, 'lease-revoked': 1, 'link-cut': 1 }),
@@ -16,7 +16,7 @@ function diverging(options: Options): Options {
 
 export const givenUpUnrecorded: Mutant = {
   name: 'given-up-without-record',
-  without: 'the record of what is thrown away',
+  without: 'the divergence record of discarded WAL',
   options: diverging,
   postgres: (postgres) => ({
     ...delegate(postgres),
@@ -29,7 +29,7 @@ export const givenUpUnrecorded: Mutant = {
 
 export const givenUpAsVoter: Mutant = {
   name: 'given-up-while-voter',
-  without: 'the wait to be out of /sync before data are given up',
+  without: 'leaving /sync before discarding data',
   options: (options) => ({
     ...diverging(options),
     ...troubled(options, { 'machine-crash': 2, 'store-cut': 2, isolation: 2, 'postgres-kill': 1, reinitialize: 4 }),
@@ -41,7 +41,7 @@ export const givenUpAsVoter: Mutant = {
 
 export const filledAsVoter: Mutant = {
   name: 'empty-disk-filled-while-voter',
-  without: 'the wait to be out of /sync before a disk that was lost is filled again',
+  without: 'leaving /sync before cloning onto an empty disk',
   options: (options) => ({
     ...troubled(options, { 'machine-crash': 2, 'store-cut': 2, 'link-cut': 1 }),
     isSynchronous: true,
@@ -66,7 +66,7 @@ function withoutOwnVote(observation: Observation): Observation {
 
 export const halfDoneStarted: Mutant = {
   name: 'half-done-directory-started',
-  without: 'the mark of work that leaves a directory unusable when it is interrupted',
+  without: 'the marker of an interrupted job that left the data directory unusable',
   options: (options) => {
     const biased = diverging(options);
     const faults = new Map(biased.faults).set('agent-kill', 3);

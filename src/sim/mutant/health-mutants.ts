@@ -12,7 +12,7 @@ function only(options: Options, weights: Partial<Readonly<Record<FaultKind, numb
 
 export const storageUnjudged: Mutant = {
   name: 'storage-unjudged',
-  without: 'the judgement of the storage',
+  without: 'the storage health check',
   options: (options) => ({
     ...only(options, { 'disk-stall': 1 }),
     memberCount: 3,
@@ -25,12 +25,12 @@ export const storageUnjudged: Mutant = {
     habits: { ...options.habits, jobFailureRate: 0 },
   }),
   decide: (decide) => (observation, memory) =>
-    decide(withHealth(observation, { storage: unknown('not looked') }), memory),
+    decide(withHealth(observation, { storage: unknown('not checked') }), memory),
 };
 
 export const leftoversUnseen: Mutant = {
   name: 'leftovers-unseen',
-  without: 'the look for processes that outlive their postmaster before a key is released',
+  without: 'the check for orphaned backends before the leader lock is released',
   options: (options) => ({
     ...only(options, { 'agent-stop': 2, 'postmaster-kill': 3 }),
     isSynchronous: false,

@@ -31,7 +31,7 @@ function withSync(seen: LocalPostgres, change: Partial<PrimaryStatus['sync']>): 
 
 export const checkpointerUnasked: Mutant = {
   name: 'checkpointer-unasked',
-  without: 'the look whether the checkpointer has read that commits wait at all',
+  without: 'the check that the checkpointer has enabled synchronous replication',
   options: (options) => {
     const { habits, ...rest } = synchronous(options, {
       'machine-crash': 4,
@@ -67,7 +67,7 @@ export const settledByReading: Mutant = {
 
 export const moreNamedThanWait: Mutant = {
   name: 'more-named-than-must-acknowledge',
-  without: 'as many acknowledgements as /sync names: the list names more than a commit waits for',
+  without: 'waiting for as many standbys as /sync names',
   options: (options) => ({
     ...synchronous(options, { 'link-cut': 4, 'link-cut-one-way': 2, 'machine-crash': 3 }),
     isQuorum: false,
@@ -77,7 +77,7 @@ export const moreNamedThanWait: Mutant = {
   postgres: (postgres) => waitingForOne(postgres),
 };
 
-/** Commits wait for one of those that they are to wait for all of, and nobody is told. */
+/** Commits wait for one standby instead of all, while the server reports the requested setting. */
 function waitingForOne(postgres: Postgres): Postgres {
   const asked = new Map<string, string>();
   const bent = (settings: ServerSettings): ServerSettings => {

@@ -7,7 +7,7 @@ import { keyOfRenewal, withTxn } from './renewal-txn.ts';
 
 export const deadlineFromReply: Mutant = {
   name: 'deadline-from-reply',
-  without: 'deadlines counted from the sending of the request',
+  without: 'counting deadlines from when the request was sent',
   options: (options) => ({
     ...troubled(options, { 'store-outage': 2, 'store-cut': 2, 'store-election': 1 }),
     slowRate: 0.15,
@@ -57,7 +57,7 @@ export const compareOnly: Mutant = {
 
 export const refusalBorne: Mutant = {
   name: 'refusal-borne',
-  without: 'the end of PostgreSQL as soon as the store refuses a renewal: it goes on to its deadline',
+  without: 'fencing as soon as etcd refuses a renewal: PostgreSQL runs until its deadline',
   options: (options) => ({
     ...troubled(options, { 'key-deleted': 8, 'watch-break': 6, 'lease-revoked': 3 }),
     watchdog: 'off',
@@ -77,7 +77,7 @@ export const refusalBorne: Mutant = {
 export const guardOff: Mutant = {
   name: 'guard-off',
   without: 'the guard',
-  // A watchdog would stand in for it.
+  // A watchdog would do the guard's job.
   options: (options) => ({
     ...troubled(options, { 'agent-kill': 1, 'agent-freeze': 2 }),
     watchdog: 'off',
@@ -86,7 +86,7 @@ export const guardOff: Mutant = {
   guard: () => new AbsentGuard(),
 };
 
-/** Says yes to everything and does nothing. */
+/** Confirms every order and does nothing. */
 class AbsentGuard implements Guard {
   private current: GuardState = { kind: 'disarmed' };
 

@@ -13,27 +13,30 @@ export type Decide = (observation: Observation, memory: Memory) => Decision;
 
 export type GiveGrant = (request: GrantRequest) => Promise<GrantGiven>;
 
-/** A safety mechanism taken away, by bending what an adapter says or does, or what the core reads or decides. */
+/** Removes one safety mechanism by altering an adapter, or the input or output of the core. */
 export interface Mutant {
   readonly name: string;
-  /** What is gone. */
+  /** The mechanism that is removed. */
   readonly without: string;
-  /** It takes many seeds to be caught, as other mechanisms stand in for it: left to `npm run sim -- --mutants --all`. */
+  /**
+   * Other mechanisms usually compensate, so it takes many seeds to catch. Only `npm run sim -- --mutants --all` runs
+   * it.
+   */
   readonly isSlow?: true;
-  /** Makes what the mechanism protects from more frequent. */
+  /** Makes the faults that the mechanism protects against more frequent. */
   readonly options?: (options: Options) => Options;
-  /** Interrupted work is not noted beside the directory. */
+  /** Unfinished jobs leave no marker beside the data directory. */
   readonly marksNoWork?: true;
-  /** The clock by which deadlines are told stands still while the machine does. */
+  /** The clock used for deadlines stops while the machine is frozen. */
   readonly clock?: 'stops-asleep';
-  /** How long a guard takes, after a gap in its own time, to look at the deadline. */
+  /** How long the guard takes to check its deadline after it resumes. */
   readonly guardAwakeMs?: number;
   readonly store?: (store: Store, process: Process) => Store;
   readonly guard?: (guard: Guard) => Guard;
   readonly postgres?: (postgres: Postgres, process: Process) => Postgres;
   readonly peers?: (peers: Peers) => Peers;
   readonly grantFile?: (file: GrantFile, process: Process) => GrantFile;
-  /** Who answers a leader that asks for a promise. */
+  /** Wraps the handler of failsafe requests. */
   readonly grant?: (give: GiveGrant) => GiveGrant;
   /** Called once for each agent. */
   readonly decide?: (decide: Decide) => Decide;

@@ -34,7 +34,7 @@ import {
   takenBlindly,
 } from './takeover-mutants.ts';
 
-/** Every mechanism taken away, one at a time. */
+/** Each mutant removes one safety mechanism. */
 export const MUTANTS: readonly Mutant[] = [
   deadlineFromReply,
   keepAliveAlone,

@@ -18,12 +18,12 @@ function asynchronous(options: Options): Options {
 
 export const firstBackLeads: Mutant = {
   name: 'first-back-leads',
-  without: 'the wait for who led last, after an outage of everything',
+  without: 'the wait for the last leader after a total outage',
   options: (options) => ({ ...asynchronous(options), primaryStartTimeoutMs: 300_000 }),
   decide: (decide) => (observation, memory) => decide(asIfWatched(observation), { ...memory, hasStreamed: true }),
 };
 
-/** Whoever starts while nobody leads believes that it saw the last leader go. */
+/** An agent that starts while the cluster has no leader believes that it saw the last leader fail. */
 function asIfWatched(observation: Observation): Observation {
   const { cluster, vacancy } = observation;
   if (cluster.kind !== 'seen' || vacancy === undefined || vacancy.previous !== undefined) return observation;
@@ -33,7 +33,7 @@ function asIfWatched(observation: Observation): Observation {
 
 export const lagUnjudged: Mutant = {
   name: 'lag-unjudged',
-  without: 'the last position of the leader, by which candidates are judged',
+  without: 'the last position of the leader, from which the lag of candidates is measured',
   options: (options) => ({ ...asynchronous(options), maximumLagBytes: 2048, primaryStartTimeoutMs: 20_000 }),
   decide: (decide) => (observation, memory) => decide(changed(observation, withoutPosition), memory),
 };
@@ -50,7 +50,7 @@ function withoutPosition(view: ClusterView): ClusterView {
 
 export const handedOverUnchecked: Mutant = {
   name: 'handed-over-unchecked',
-  without: 'the shutdown checkpoint on the candidate before the key is released',
+  without: 'the shutdown checkpoint on the candidate before the leader lock is released',
   options: (options) => ({
     ...troubled(options, { switchover: 6, 'switchover-later': 2, 'link-cut': 2, 'link-cut-one-way': 2 }),
     isSynchronous: false,
@@ -59,7 +59,7 @@ export const handedOverUnchecked: Mutant = {
   decide: (decide) => (observation, memory) => decide(withEverything(observation), memory),
 };
 
-/** Whoever is asked says that it has more than there is. */
+/** Every peer reports more WAL than exists. */
 function withEverything(observation: Observation): Observation {
   const { data, postmaster } = observation.postgres;
   if (postmaster !== undefined || data.kind !== 'cluster') return observation;

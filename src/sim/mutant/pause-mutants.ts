@@ -12,7 +12,7 @@ const MARK = '/kornak/unguarded/';
 
 export const unmarkedPause: Mutant = {
   name: 'guard-stands-down-without-mark',
-  without: 'the mark in the store before the guard is disarmed',
+  without: 'writing the maintenance marker to etcd before the guard is disarmed',
   options: paused,
   store: (store) =>
     withTxn(store, (txn, budgetMs) => {
@@ -25,7 +25,7 @@ export const unmarkedPause: Mutant = {
 
 export const markIgnored: Mutant = {
   name: 'mark-ignored',
-  without: "the mark of the last leader in others' decisions and take-overs",
+  without: "the last leader's maintenance marker in decisions and takeovers",
   options: (options) => ({ ...paused(options), memberCount: Math.max(3, options.memberCount) }),
   store: (store) =>
     withTxn(store, (txn, budgetMs) =>
@@ -41,7 +41,7 @@ export const markIgnored: Mutant = {
 
 export const clearedTooEarly: Mutant = {
   name: 'mark-cleared-before-arming',
-  without: 'the armed guard before the mark goes',
+  without: 'arming the guard before the maintenance marker is cleared',
   options: paused,
   decide: (decide) => (observation, memory) => {
     const decision = decide(observation, memory);

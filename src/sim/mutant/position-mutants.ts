@@ -19,7 +19,7 @@ function synchronous(options: Options, faults: Partial<Record<FaultKind, number>
   };
 }
 
-/** What a standby is told of itself while nobody leads. */
+/** Alters the status that a standby sees of itself while the cluster has no leader. */
 function asStandby(
   bend: (status: StandbyStatus, view: ClusterView, name: string) => StandbyStatus,
 ): NonNullable<Mutant['decide']> {
@@ -37,7 +37,7 @@ function asStandby(
 
 export const votedBeforeReplay: Mutant = {
   name: 'pledged-before-replay-ends',
-  without: 'the wait of a restarted standby until replay has got to the end of its WAL',
+  without: 'the wait of a restarted standby until replay reaches the end of its WAL',
   options: (options) => {
     const { habits, ...rest } = synchronous(options, { 'postgres-kill': 4, 'machine-crash': 4, 'total-outage': 1 });
     return { ...rest, habits: { ...habits, replayMsMax: 20_000, replayLagMs: 300 } };
@@ -45,13 +45,13 @@ export const votedBeforeReplay: Mutant = {
   decide: asStandby((status) => ({ ...status, replayedAll: true })),
 };
 
-/** Of them, those to whom the timeline of the leader is told for their own. */
+/** The members that report the leader's timeline as their own. */
 const MISLED = ['bob', 'dan'];
 
 export const timelineOfUpstream: Mutant = {
   name: 'timeline-of-the-upstream',
   without:
-    'the timeline of the last record held: that of the last leader stands for it, where somebody has turned to it',
+    'the timeline of the last WAL record: the timeline of the last leader is used instead',
   options: (options) => ({
     ...synchronous(options, { 'link-cut': 4, 'machine-crash': 3, 'lease-revoked': 3, 'new-leader-cut': 2 }),
     isQuorum: true,
@@ -68,7 +68,7 @@ export const timelineOfUpstream: Mutant = {
 
 export const connectingUnseen: Mutant = {
   name: 'connecting-receiver-unseen',
-  without: 'the process of a receiver that is still connecting, which no view shows',
+  without: 'the check for a connecting WAL receiver, which pg_stat_wal_receiver does not show',
   options: (options) => {
     const { habits, ...rest } = synchronous(options, { isolation: 6, 'link-cut': 2, 'machine-freeze': 2 });
     return {
@@ -90,7 +90,7 @@ export const connectingUnseen: Mutant = {
   postgres: (postgres) => byTheView(postgres),
 };
 
-/** A receiver that the view does not show is not there: nothing is done to end it when it is to be off. */
+/** Treats a WAL receiver that pg_stat_wal_receiver does not show as absent, and does not stop it. */
 function byTheView(postgres: Postgres): Postgres {
   let isPretending = false;
   return {

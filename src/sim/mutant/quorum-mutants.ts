@@ -23,14 +23,14 @@ function byQuorum(options: Options, faults: Partial<Record<FaultKind, number>>):
   };
 }
 
-/** The count of what the setting is about to ask for. */
+/** The number of standbys that the new setting waits for. */
 function countIn(step: SettingsStep): number {
   return syncNamesFromText(step.settings.syncNames ?? '')?.count ?? 0;
 }
 
 export const quorumLoweredFirst: Mutant = {
   name: 'quorum-lowered-first',
-  without: 'the setting and its mark before a lower quorum, when commits are to wait for more standbys',
+  without: 'waiting for more standbys, confirmed by the WAL mark, before the quorum in /sync is lowered',
   options: (options) =>
     byQuorum(options, { 'sync-count': 6, 'machine-crash': 2, 'link-cut': 2, 'link-cut-one-way': 2 }),
   decide: (decide) => (observation, memory) => {
@@ -67,7 +67,7 @@ export const countLoweredFirst: Mutant = {
   },
 };
 
-/** What commits wait for is lowered; /sync follows in another cycle. */
+/** Commits wait for fewer standbys first, and /sync is updated in a later cycle. */
 function withoutHigherQuorum(plan: Plan, { cluster }: Observation): Plan {
   const write = plan.steps.find((step): step is SyncStep => step.kind === 'writeSync');
   const hasSetting = plan.steps.some((step) => step.kind === 'applySettings');
@@ -78,7 +78,7 @@ function withoutHigherQuorum(plan: Plan, { cluster }: Observation): Plan {
 
 export const promotedForTooFew: Mutant = {
   name: 'promoted-for-too-few',
-  without: 'one of the standbys that a new reign must wait for from its first commit on',
+  without: 'one of the standbys that a new leader must wait for from its first commit on',
   options: (options) =>
     byQuorum(options, { 'machine-crash': 3, 'lease-revoked': 2, 'link-cut': 2, 'link-cut-one-way': 1 }),
   decide: (decide) => (observation, memory) => {
@@ -96,13 +96,13 @@ function waitingForFewer(step: Step): Step {
 
 export const votersUnmarked: Mutant = {
   name: 'voters-without-mark',
-  without: 'the mark that a quorum’s voters must pass',
+  without: 'the WAL mark that standbys must reach to become voters in quorum mode',
   options: (options) =>
     byQuorum(options, { 'sync-count': 4, 'link-cut': 2, 'link-cut-one-way': 2, 'machine-crash': 2, nosync: 1 }),
   decide: (decide) => (observation, memory) => decide(observation, withMark(memory, observation)),
 };
 
-/** Everybody has passed a mark that is nowhere. */
+/** Moves the WAL mark back so that every standby has reached it. */
 function withMark(memory: Memory, { postgres }: Observation): Memory {
   const sql = known(postgres.sql);
   if (sql?.kind !== 'primary' || sql.sync.names === '') return memory;

@@ -1,11 +1,11 @@
 import type { KeyValue, Store, Txn, TxnOutcome } from '../../ports/store.ts';
 import { BUDGETS } from '../../runtime/budgets.ts';
 
-/** The second half of a renewal: a transaction that compares the leader key and reads it. undefined: it is another one. */
+/** Recognizes the second half of a renewal, which compares and reads the leader key. undefined for other transactions. */
 export function keyOfRenewal(txn: Txn, budgetMs: number): KeyValue | undefined {
   const isRead =
     txn.success.length === 1 && txn.success.every((op) => op.kind === 'read' && op.key.endsWith('/leader'));
-  // The last look before a promotion asks the same question and is another mechanism.
+  // The last check before a promotion sends the same transaction, but is a separate mechanism.
   if (!isRead || budgetMs === BUDGETS.confirm) return undefined;
   const parts: { value?: string; leaseId?: string; revision?: number; key?: string } = {};
   for (const compare of txn.compares) {
@@ -19,7 +19,7 @@ export function keyOfRenewal(txn: Txn, budgetMs: number): KeyValue | undefined {
   return { key, value, leaseId, createRevision: revision, modRevision: revision };
 }
 
-/** The same store, but for its transactions. */
+/** Wraps the etcd client with a different `txn`. */
 export function withTxn(store: Store, txn: (txn: Txn, budgetMs: number) => Promise<TxnOutcome>): Store {
   return {
     range: (prefix, budget) => store.range(prefix, budget),

@@ -9,7 +9,7 @@ import type { Mutant } from './mutant.ts';
 import { withTxn } from './renewal-txn.ts';
 import { LateCutter } from './takeover-mutants.ts';
 
-/** A synchronous cluster on a network that loses nothing, whose leaders are silenced again and again. */
+/** A synchronous cluster on a lossless network, whose leaders repeatedly go silent. */
 function silenced(options: Options, faults: Partial<Record<FaultKind, number>>): Options {
   return {
     ...troubled(options, faults),
@@ -28,7 +28,7 @@ function silenced(options: Options, faults: Partial<Record<FaultKind, number>>):
 
 type BendView = (view: ClusterView, observation: Observation, memory: Memory) => ClusterView;
 
-/** What a standby sees of a cluster that is led by another. */
+/** Alters a standby's view of the cluster while another member is the leader. */
 function withView(bend: BendView): NonNullable<Mutant['decide']> {
   return (decide) => (observation, memory) => {
     const { cluster, self, lease } = observation;
@@ -54,14 +54,14 @@ function withSigns(bend: (signs: LeaderSigns, nowMs: number) => LeaderSigns): No
 
 export const revokedUnasked: Mutant = {
   name: 'revoked-without-asking-postgres',
-  without: 'the question to the PostgreSQL of a leader that is silent',
+  without: 'probing the PostgreSQL of a silent leader',
   options: (options) => ({ ...silenced(options, { 'agent-freeze': 4, 'agent-kill': 3 }), thinkMs: 8000 }),
   decide: withSigns((signs, nowMs) => ({ ...signs, postgres: { kind: 'silent', askedMs: nowMs } })),
 };
 
 export const revokedByOneCutOff: Mutant = {
   name: 'revoked-by-one-that-is-cut-off',
-  without: 'the age of the lease: who cannot reach the leader takes it for dead',
+  without: 'the check of the lease age: an unreachable leader is assumed to be dead',
   options: (options) => ({
     ...silenced(options, { 'link-cut': 6, 'link-cut-one-way': 3 }),
     synchronousNodeCount: 2,
@@ -71,7 +71,7 @@ export const revokedByOneCutOff: Mutant = {
 
 export const revokedByTooFew: Mutant = {
   name: 'revoked-by-too-few',
-  without: 'the quorum in /sync: the configuration says how many voters are enough',
+  without: 'the quorum in /sync: the number of votes needed comes from the configuration instead',
   options: (options) => ({
     ...silenced(options, { 'machine-freeze': 6, 'machine-crash': 2, 'sync-count': 5 }),
     memberCount: 5,
@@ -90,7 +90,7 @@ export const revokedByTooFew: Mutant = {
 
 export const revokedBlindly: Mutant = {
   name: 'revoked-without-comparing',
-  without: 'the comparisons of a take-over from a leader whose key still stands',
+  without: 'the comparisons of a takeover from a leader whose key still exists',
   options: (options) => ({
     ...silenced(options, { 'machine-freeze': 5, isolation: 2, 'sync-count': 3, 'lease-revoked': 2 }),
     memberCount: 5,
@@ -110,7 +110,7 @@ export const revokedBlindly: Mutant = {
 
 export const revokedAsynchronous: Mutant = {
   name: 'revoked-although-asynchronous',
-  without: 'the standbys that a commit waits for: an asynchronous leader is revoked as well',
+  without: 'the requirement of synchronous mode: an asynchronous leader is revoked as well',
   options: (options) => ({
     ...silenced(options, { isolation: 6, 'link-cut': 1 }),
     isSynchronous: false,
@@ -128,7 +128,7 @@ export const revokedAsynchronous: Mutant = {
 
 export const revokedWhileReceiving: Mutant = {
   name: 'revoked-while-receiving',
-  without: 'the end of the receiver before the pledge against a silent leader',
+  without: 'stopping the WAL receiver before voting against a silent leader',
   options: (options) => ({
     ...silenced(options, { 'machine-freeze': 6, isolation: 2 }),
     thinkMs: 60,
@@ -139,7 +139,7 @@ export const revokedWhileReceiving: Mutant = {
 
 export const revokedInPause: Mutant = {
   name: 'revoked-in-pause',
-  without: 'the pause, for whoever suspects a leader',
+  without: 'the check for maintenance mode before revoking a leader',
   options: (options) => silenced(options, { pause: 5, 'machine-freeze': 3, isolation: 3 }),
   decide: withView((view, { leaderSigns, nowMs }) => {
     const { value } = view.config;

@@ -17,7 +17,7 @@ function synchronous(options: Options): Options {
 
 export const grownInReverse: Mutant = {
   name: 'sync-grows-in-reverse',
-  without: 'the setting before /sync when a synchronous standby comes',
+  without: 'changing the setting before /sync when a synchronous standby is added',
   options: (options) => synchronous(troubled(options, { 'postgres-kill': 1, 'sync-count': 1 })),
   decide: (decide) => (observation, memory) => {
     const decision = decide(observation, memory);
@@ -25,7 +25,7 @@ export const grownInReverse: Mutant = {
   },
 };
 
-/** /sync names everybody whom the setting is about to name. */
+/** /sync names the new standbys before the setting does. */
 function withSyncFirst(plan: Plan, observation: Observation): Plan {
   const settings = plan.steps.find((step): step is SettingsStep => step.kind === 'applySettings');
   const view = known(observation.cluster);
@@ -47,7 +47,7 @@ function withSyncFirst(plan: Plan, observation: Observation): Plan {
 
 export const shrunkInReverse: Mutant = {
   name: 'sync-shrinks-in-reverse',
-  without: '/sync before the setting when a synchronous standby goes',
+  without: 'changing /sync before the setting when a synchronous standby is removed',
   options: (options) => synchronous(troubled(options, { 'postgres-kill': 1, 'link-cut': 1, 'sync-count': 1 })),
   decide: (decide) => (observation, memory) => {
     const decision = decide(observation, memory);
@@ -55,7 +55,7 @@ export const shrunkInReverse: Mutant = {
   },
 };
 
-/** The setting is lowered; /sync follows in another cycle. */
+/** The setting shrinks first, and /sync is updated in a later cycle. */
 function withSettingFirst(plan: Plan, observation: Observation): Plan {
   const view = known(observation.cluster);
   const write = plan.steps.find((step): step is SyncStep => step.kind === 'writeSync');
@@ -67,7 +67,7 @@ function withSettingFirst(plan: Plan, observation: Observation): Plan {
 
 export const unmarked: Mutant = {
   name: 'no-mark',
-  without: 'the mark that a standby must pass before it votes',
+  without: 'the WAL mark that a standby must reach to become a voter',
   options: (options) =>
     synchronous(troubled(options, { 'link-cut': 2, 'link-cut-one-way': 2, 'sync-count': 3, 'machine-freeze': 1 })),
   decide: (decide) => (observation, memory) => decide(flushedAll(observation), memory),
@@ -102,7 +102,7 @@ export const unknownForNotDone: Mutant = {
 
 export const walsendersUnasked: Mutant = {
   name: 'walsenders-unasked',
-  without: 'the look whether each walsender has read whom commits wait for, before the mark is taken',
+  without: 'the check that each walsender has reloaded before the WAL mark is taken',
   options: (options) => {
     const { habits, ...rest } = synchronous(
       troubled(options, { 'sync-count': 6, 'link-cut': 2, 'link-cut-one-way': 2, 'machine-crash': 2 }),

@@ -8,7 +8,7 @@ import { withTxn } from './renewal-txn.ts';
 
 export const takenBlindly: Mutant = {
   name: 'key-taken-without-comparing',
-  without: 'the comparisons of a take-over',
+  without: 'the comparisons of a takeover',
   options: (options) => ({
     ...troubled(options, { 'machine-crash': 1, 'lease-revoked': 1 }),
     memberCount: Math.max(3, options.memberCount),
@@ -33,7 +33,7 @@ export const lsnBeforeTimeline: Mutant = {
   decide: (decide) => (observation, memory) => decide(onOneTimeline(observation), memory),
 };
 
-/** While nobody leads, every position looks as if it were on timeline 1. */
+/** While the cluster has no leader, every position appears to be on timeline 1. */
 function onOneTimeline(observation: Observation): Observation {
   const { cluster, postgres } = observation;
   if (cluster.kind !== 'seen' || cluster.value.leader !== undefined || postgres.sql.kind !== 'seen') return observation;
@@ -49,7 +49,7 @@ function onOneTimeline(observation: Observation): Observation {
 
 export const replayedForReceived: Mutant = {
   name: 'replayed-for-received',
-  without: 'the received position: the replayed one stands for it',
+  without: 'the received position: the replayed position is used instead',
   options: (options) => ({
     ...troubled(options, { 'replay-stall': 6, 'machine-crash': 3, 'lease-revoked': 2 }),
     memberCount: Math.max(3, options.memberCount),
@@ -68,7 +68,7 @@ function withReceivedLike(seen: LocalPostgres): LocalPostgres {
 
 export const promotedUnchecked: Mutant = {
   name: 'promoted-without-recheck',
-  without: 'the last look at the key before the promote signal',
+  without: 'the last check of the leader key before the promote signal',
   options: (options) => {
     const biased = troubled(options, { 'new-leader-cut': 4, 'machine-crash': 1, 'lease-revoked': 1 });
     return { ...biased, slowRate: 0, habits: { ...biased.habits, promoteMsMax: 1500 } };
@@ -82,7 +82,7 @@ export const promotedUnchecked: Mutant = {
 
 export const promotedUnlisted: Mutant = {
   name: 'promoted-before-the-list',
-  without: "the new reign's synchronous standbys before its promotion",
+  without: "setting the new leader's synchronous standbys before its promotion",
   options: (options) => ({ ...troubled(options, { 'machine-crash': 1, 'lease-revoked': 1 }), isSynchronous: true }),
   postgres: (postgres) => ({
     ...delegate(postgres),
@@ -97,7 +97,7 @@ export const promotedUnlisted: Mutant = {
 
 export const votedTooEarly: Mutant = {
   name: 'position-before-receiver-stops',
-  without: 'the end of the receiver before the position is read',
+  without: 'stopping the WAL receiver before the position is read',
   options: (options) => ({
     ...troubled(options, { 'machine-freeze': 5, 'store-cut': 3, 'key-deleted': 2 }),
     memberCount: 3,
@@ -115,10 +115,10 @@ export const votedTooEarly: Mutant = {
   postgres: (postgres, process) => new LateCutter(postgres, process).port(),
 };
 
-/** How long after "it is off" the receiver really ends, every other time; else it ends at once. */
+/** How long the WAL receiver keeps running after it is reported as stopped. Half the time it stops at once. */
 const LATE_MS = 4000;
 
-/** Says that the receiver is off when it was told to go, and lets it go on for a while. */
+/** Reports the WAL receiver as stopped as soon as that is requested, but lets it run for a while. */
 export class LateCutter {
   private readonly postgres: Postgres;
   private readonly process: Process;

@@ -9,7 +9,7 @@ function isTakeOver(txn: Txn): boolean {
   return txn.success.some((op) => op.kind === 'put' && op.key.endsWith('/leader'));
 }
 
-/** Take-overs that compare nothing of some keys. */
+/** Removes some comparisons from takeover transactions. */
 function takenWithout(isLeftOut: (compare: Compare) => boolean): NonNullable<Mutant['store']> {
   return (store) =>
     withTxn(store, (txn, budgetMs) => {
@@ -20,7 +20,7 @@ function takenWithout(isLeftOut: (compare: Compare) => boolean): NonNullable<Mut
 
 export const configUncompared: Mutant = {
   name: 'taken-without-config',
-  without: 'the comparison of /config in a take-over, which tells of a pause',
+  without: 'the comparison of /config in a takeover, which detects maintenance mode',
   options: (options) => ({
     ...troubled(options, { pause: 8, 'lease-revoked': 6, 'key-deleted': 4, 'machine-crash': 1 }),
     memberCount: Math.max(3, options.memberCount),
@@ -34,7 +34,7 @@ export const configUncompared: Mutant = {
 
 export const timelineUnclaimed: Mutant = {
   name: 'timeline-unclaimed',
-  without: 'the claim of a timeline number that nobody has used: the next one after its own is taken',
+  without: 'claiming an unused timeline: the member uses its own timeline plus one',
   options: (options) => ({
     ...troubled(options, { 'machine-crash': 3, 'lease-revoked': 3, 'link-cut': 3, 'postgres-kill': 1 }),
     memberCount: Math.max(3, options.memberCount),

@@ -2,7 +2,7 @@ import type { Observation } from '../../core/model/observation.ts';
 import { troubled } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 
-/** Neither the reign record nor the polls of the lease tell how long it was. */
+/** Hides the granted TTL, both in the term record and in the lease polls. */
 function unaware(observation: Observation): Observation {
   const { cluster, vacancy } = observation;
   if (cluster.kind !== 'seen' || cluster.value.term.value === undefined || vacancy === undefined) return observation;

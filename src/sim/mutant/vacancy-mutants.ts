@@ -26,7 +26,7 @@ function asIfExpired(observation: Observation): Observation {
 
 export const releasedFirst: Mutant = {
   name: 'key-released-first',
-  without: 'the stop of PostgreSQL before its key is released',
+  without: 'stopping PostgreSQL before the leader lock is released',
   options: (options) => ({
     ...troubled(options, { 'agent-stop': 4, switchover: 2 }),
     isSynchronous: false,
@@ -39,7 +39,7 @@ export const releasedFirst: Mutant = {
   },
 };
 
-/** Whoever is about to stop PostgreSQL gives the key up before. */
+/** Releases the leader lock before stopping PostgreSQL. */
 function withRelease(plan: Plan, { cluster, lease, self }: Observation): Plan {
   const isStop = plan.steps.some((step) => step.kind === 'startJob' && step.job.kind === 'stop');
   const own = known(cluster)?.members.find(({ name }) => name === self.name)?.data;

@@ -9,7 +9,7 @@ import { troubled } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 import { withTxn } from './renewal-txn.ts';
 
-/** Commits wait for one of two, and leaders lose their power often. */
+/** Commits wait for one of two standbys, and the leader changes often. */
 function contested(options: Options, faults: Partial<Record<FaultKind, number>>): Options {
   return {
     ...troubled(options, faults),
@@ -26,7 +26,7 @@ function contested(options: Options, faults: Partial<Record<FaultKind, number>>)
 
 type BendView = (view: ClusterView, standby: StandbyStatus, observation: Observation) => ClusterView;
 
-/** What a standby sees of the cluster. */
+/** Alters a standby's view of the cluster. */
 function ofStandbys(bend: BendView): NonNullable<Mutant['decide']> {
   return (decide) => (observation, memory) => {
     const { cluster, postgres } = observation;
@@ -37,7 +37,7 @@ function ofStandbys(bend: BendView): NonNullable<Mutant['decide']> {
   };
 }
 
-/** As if it had been promised; the take-over then compares that there is no pledge. */
+/** A vote that was never cast. With revision 0, the takeover checks that the key does not exist. */
 function voteOf(view: ClusterView, name: string, standby: StandbyStatus): Vote {
   const position = { timeline: standby.timeline, lsn: standby.receivedLsn };
   return { name, term: view.term.revision, position, revision: 0 };
@@ -45,7 +45,7 @@ function voteOf(view: ClusterView, name: string, standby: StandbyStatus): Vote {
 
 export const positionsAsVotes: Mutant = {
   name: 'votes-for-pledges',
-  without: 'the pledges of the others: who runs and told no more than this member has its vote',
+  without: 'real votes: every running member that is not ahead is counted as a voter',
   options: (options) => contested(options, { 'machine-freeze': 5, 'lease-revoked': 3, 'store-cut': 3, 'link-cut': 2 }),
   decide: ofStandbys((view, standby, { self }) => {
     if (view.leader !== undefined) return view;
@@ -63,8 +63,8 @@ export const positionsAsVotes: Mutant = {
 
 export const streamedUnderVote: Mutant = {
   name: 'streamed-under-a-pledge',
-  without: 'the withdrawal of a pledge before its owner streams again',
-  // A leader is silent for a moment while a voter cannot pledge: the pledge of the other stands, and the reign goes on.
+  without: 'withdrawing a vote before streaming again',
+  // The leader is briefly silent while one voter cannot vote. The other voter's vote remains, and the term continues.
   options: (options) => ({
     ...contested(options, { 'machine-freeze': 12, 'store-cut': 12 }),
     leaderBias: 0.4,
@@ -84,7 +84,7 @@ export const streamedUnderVote: Mutant = {
 
 export const withdrawnBlindly: Mutant = {
   name: 'withdrawn-without-comparing',
-  without: 'the comparison of the leader key in the withdrawal of a pledge',
+  without: 'the comparison of the leader key when a vote is withdrawn',
   isSlow: true,
   options: (options) => ({
     ...contested(options, { 'machine-freeze': 8, isolation: 8 }),
@@ -103,7 +103,7 @@ export const withdrawnBlindly: Mutant = {
 
 export const bestOfThoseWhoMay: Mutant = {
   name: 'best-of-those-who-may-lead',
-  without: 'the positions of members that may not lead',
+  without: 'the positions of members that cannot become the leader',
   options: (options) =>
     contested(options, { 'tags-changed': 6, 'machine-crash': 3, 'lease-revoked': 2, 'link-cut': 3 }),
   decide: ofStandbys((view, standby) => {

@@ -1,4 +1,4 @@
-/** Something that will happen. Without `fire` it was called off. */
+/** A scheduled event. It is cancelled if `fire` is undefined. */
 export interface Task {
   readonly atMs: number;
   readonly sequence: number;
@@ -9,7 +9,7 @@ function isBefore(a: Task, b: Task): boolean {
   return a.atMs === b.atMs ? a.sequence < b.sequence : a.atMs < b.atMs;
 }
 
-/** Virtual time: what is to happen, ordered by time and then by the order in which it was asked for (a binary heap). */
+/** Virtual time: a binary heap of events, ordered by time and then by scheduling order. */
 export class Agenda {
   nowMs = 0;
   private sequence = 0;
@@ -21,7 +21,7 @@ export class Agenda {
     return task;
   }
 
-  /** Moves the clock to the next event and lets it happen. False: nothing is left, or nothing before `untilMs`. */
+  /** Advances the clock to the next event and runs it. Returns false if no event is due by `untilMs`. */
   step(untilMs: number): boolean {
     for (;;) {
       const next = this.heap[0];

@@ -1,6 +1,6 @@
 import type { Random } from '../../ports/random.ts';
 
-/** Numbers from a seed (mulberry32). Each part of a world draws from a stream of its own, so that one does not shift the other. */
+/** Seeded random numbers (mulberry32). Each component has its own stream, so that its draws do not affect the others. */
 export class Chance implements Random {
   private state: number;
 
@@ -15,7 +15,7 @@ export class Chance implements Random {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 4294967296;
   }
 
-  /** A stream of its own. */
+  /** Creates an independent stream. */
   fork(): Chance {
     return new Chance(Math.floor(this.next() * 4294967296));
   }
@@ -32,7 +32,7 @@ export class Chance implements Random {
     return low + Math.floor(this.next() * (high - low + 1));
   }
 
-  /** Time to the next of events that come at random with this mean. */
+  /** An exponentially distributed delay with this mean. */
   wait(mean: number): number {
     return -mean * Math.log(1 - this.next());
   }
@@ -45,7 +45,7 @@ export class Chance implements Random {
     return list[Math.floor(this.next() * list.length)];
   }
 
-  /** One of the keys, each as likely as its weight. */
+  /** Picks a key with a probability proportional to its weight. */
   weighted<K>(weights: ReadonlyMap<K, number>): K | undefined {
     let total = 0;
     for (const weight of weights.values()) total += weight;

@@ -1,10 +1,10 @@
 import type { Agenda } from './agenda.ts';
 import type { Chance } from './chance.ts';
 
-/** Where wall time begins. */
+/** Wall-clock time at the start of a run. */
 const WALL_START_S = 1_790_000_000;
 
-/** Timers come a little late, never early by the clock they were set by, whatever the rounding. */
+/** Timers fire slightly late, so that rounding never makes them early on the machine's clock. */
 export const TIMER_SLACK_MS = 0.01;
 
 /** What a machine does to the processes that run on it. */
@@ -13,21 +13,21 @@ interface MachineProcess {
   kill(): void;
 }
 
-/** A computer: its clock, which may run a little fast or slow, and the programs on it. */
+/** A computer with its processes and a clock that may run slightly fast or slow. */
 export class Machine {
   readonly name: string;
   readonly agenda: Agenda;
   readonly chance: Chance;
-  /** Milliseconds that its clock counts in a true one. */
+  /** Milliseconds on this machine's clock per millisecond of simulation time. */
   readonly clockRate: number;
   readonly processes = new Set<MachineProcess>();
   up = true;
   frozen = false;
-  /** True time of the last thaw, for what is excused right after one. */
+  /** Simulation time of the last thaw. Some checks allow a short grace period after it. */
   thawedAtMs = Number.NEGATIVE_INFINITY;
-  /** True time of the last boot. */
+  /** Simulation time of the last boot. */
   upSinceMs = 0;
-  /** Its clock stands still while it does. */
+  /** The clock stops while the machine is frozen. */
   stopsAsleep = false;
   private frozenAtMs = 0;
   private bootedAtMs: number;
@@ -45,7 +45,7 @@ export class Machine {
     return (nowMs - this.bootedAtMs) * this.clockRate;
   }
 
-  /** True time until this machine's clock shows `bootMs`. */
+  /** Simulation time remaining until this machine's clock shows `bootMs`. */
   untilMs(bootMs: number): number {
     return (bootMs - this.bootMs()) / this.clockRate + TIMER_SLACK_MS;
   }
@@ -63,7 +63,7 @@ export class Machine {
     for (const process of this.processes) process.thaw();
   }
 
-  /** Power loss: every program is gone, the disk stays. */
+  /** Power loss: every process dies, and the disk survives. */
   crash(): void {
     this.up = false;
     this.frozen = false;
@@ -77,7 +77,7 @@ export class Machine {
   }
 }
 
-/** ISO 8601 from true time, without the Date that would bring the real one along. */
+/** Formats simulation time as ISO 8601. It avoids `Date`, which gives access to the real clock. */
 export function wallAt(nowMs: number): string {
   const ms = Math.floor(nowMs) % 1000;
   const total = WALL_START_S + Math.floor(nowMs / 1000);

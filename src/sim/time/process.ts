@@ -2,13 +2,13 @@ import type { CancelTimer, Clock } from '../../ports/clock.ts';
 import { type Machine, TIMER_SLACK_MS, wallAt } from './machine.ts';
 
 /**
- * A program on a machine. While it or its machine is frozen nothing of it runs, and what came due in between runs after the
- * thaw in any order; once it is dead nothing of it runs any more.
+ * A process on a machine. While it or its machine is frozen, its callbacks are held, and they run in random order after
+ * the thaw. A dead process runs nothing.
  */
 export class Process {
   readonly machine: Machine;
   alive = true;
-  /** It begins, or goes on after a stop of its own. */
+  /** Called when the process resumes after being stopped. */
   onUp: () => void = () => undefined;
   /** Called when it dies. */
   readonly mourners = new Set<() => void>();
@@ -22,7 +22,7 @@ export class Process {
     machine.processes.add(this);
   }
 
-  /** Runs once `delayMs` of true time are over and the program can run. */
+  /** Runs `fire` after `delayMs` of simulation time, as soon as the process can run. */
   after(delayMs: number, fire: () => void): CancelTimer {
     let cancelled = false;
     const task = this.machine.agenda.after(delayMs, () => {
@@ -36,7 +36,7 @@ export class Process {
     };
   }
 
-  /** Runs now, or after the thaw, or never. */
+  /** Runs `fire` now, after the thaw if the process is frozen, or never if it is dead. */
   run(fire: () => void): void {
     if (!this.alive) return;
     if (this.isFrozen()) {
@@ -55,7 +55,7 @@ export class Process {
     return this.alive && !this.isFrozen();
   }
 
-  /** Dead, or stopped by itself, whatever its machine does. */
+  /** The process itself is dead or stopped, regardless of its machine. */
   isDown(): boolean {
     return !this.alive || this.stopped;
   }
@@ -70,7 +70,7 @@ export class Process {
     this.thaw();
   }
 
-  /** What was overdue comes within a few milliseconds, in any order. */
+  /** Overdue callbacks run within a few milliseconds, in random order. */
   thaw(): void {
     if (this.isFrozen() || !this.alive) return;
     const { held } = this;
@@ -87,7 +87,7 @@ export class Process {
   }
 }
 
-/** The clock as one program on the machine sees it. */
+/** The clock as one process on the machine sees it. */
 export function clockOf(process: Process): Clock {
   const { machine } = process;
   return {

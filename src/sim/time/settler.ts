@@ -1,11 +1,11 @@
-/** Promises in a row that the runtime may chain between two calls of a port; more would only reach the next event late. */
+/** How many promises the runtime may chain between two port calls. A longer chain would finish after the next event. */
 const HOPS = 24;
 const ROUNDS_MAX = 1000;
 const REST = Promise.resolve();
 
 /**
- * Lets the promises of the programs under test run to rest between two events. Whatever calls into them, or is called by
- * them, says so by `touch`; at rest nobody has for a whole round of hops.
+ * Lets pending promises settle between two events. Every call into or out of the code under test calls `touch`. The
+ * code is idle when a full round of hops passes without one.
  */
 export class Settler {
   private touches = 0;
@@ -25,7 +25,7 @@ export class Settler {
 
   async settle(): Promise<void> {
     for (let round = 0; this.settled !== this.touches; round += 1) {
-      if (round > ROUNDS_MAX) throw new Error('the programs under test never come to rest');
+      if (round > ROUNDS_MAX) throw new Error('the code under test never becomes idle');
       this.settled = this.touches;
       for (let hop = 0; hop < HOPS; hop += 1) await REST;
     }

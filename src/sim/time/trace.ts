@@ -1,4 +1,4 @@
-/** Lines of what happened. Built only when somebody wants them. */
+/** The event log of a run. Lines are built only if tracing is enabled. */
 export class Trace {
   readonly lines: string[] = [];
   private readonly isKept: boolean;

@@ -3,7 +3,7 @@ import type { Mutant } from '../../../src/sim/mutant/mutant.ts';
 import type { Options } from '../../../src/sim/options.ts';
 import { simulate } from '../../../src/sim/run.ts';
 
-/** Nothing goes wrong but the store, again and again, for seconds or for minutes. */
+/** The only faults are repeated etcd outages, lasting seconds to minutes. */
 function outages(isFailsafe: boolean): Mutant {
   const options = (chosen: Options): Options => ({
     ...chosen,
@@ -26,17 +26,17 @@ function outages(isFailsafe: boolean): Mutant {
 const run = (seed: number, isFailsafe: boolean): ReturnType<typeof simulate> =>
   simulate({ seed, mutant: outages(isFailsafe), isControl: true });
 
-test.each([1, 2, 3, 4, 5])('seed %i: with the store out and all members there, the primary stays', async (seed) => {
+test.each([1, 2, 3, 4, 5])('seed %i: failsafe mode keeps the primary through etcd outages', async (seed) => {
   const { violation, leaderChanges, rules, faultCount } = await run(seed, true);
   expect(violation).toBeUndefined();
   expect(faultCount).toBeGreaterThan(0);
   expect(leaderChanges).toBe(0);
-  // Neither killed nor started again.
+  // The primary was neither killed nor restarted.
   expect(rules.get('F30')).toBeUndefined();
   expect(rules.get('F40')).toBeUndefined();
 });
 
-test('without failsafe mode the same outages stop it', async () => {
+test('without failsafe mode the same outages stop the primary', async () => {
   const { violation, rules } = await run(1, false);
   expect(violation).toBeUndefined();
   expect(rules.get('F40')).toBeGreaterThan(0);

@@ -8,16 +8,16 @@ import { expect, test } from 'vitest';
 const LONG_RUNS_MS = 400_000;
 
 test.concurrent.each([
-  { seed: 101_066, found: 'the checkers held an asynchronous leader that thawed to the /sync of its successor' },
-  { seed: 103_168, found: 'the checkers took a member with the data of another cluster for electable' },
+  { seed: 101_066, found: 'the checkers applied the /sync of a successor to a thawed asynchronous leader' },
+  { seed: 103_168, found: 'the checkers treated a member with the data of another cluster as electable' },
   { seed: 104_343, found: 'the checkers waited for a last leader that had come back with nofailover' },
-  { seed: 106_386, found: 'the checkers took a guard that had stood still since before a pause to know of it' },
-  { seed: 108_220, found: 'who was ordered to lead and had told nothing yet was held to the position given up' },
-  { seed: 108_522, found: 'the checkers took an agent that was started on a frozen machine to run from then on' },
-  { seed: 112_090, found: 'an agent whose machine thawed took a job that had stood still with it for one that hangs' },
-  { seed: 101_101, found: 'ordinary promotions caught up with the number that a promotion by hand was given' },
+  { seed: 106_386, found: 'the checkers assumed that a guard stopped before a pause knew about it' },
+  { seed: 108_220, found: 'the position lost in a manual failover was counted against the next promotion' },
+  { seed: 108_522, found: 'the checkers assumed that an agent started on a frozen machine was running' },
+  { seed: 112_090, found: 'after a thaw, an agent treated a job that had been frozen with it as hung' },
+  { seed: 101_101, found: 'normal promotions reached the timeline number of a manual promotion' },
 ])(
-  'seed $seed of a soak: $found',
+  'soak seed $seed: $found',
   async ({ seed }) => {
     const args = [join(import.meta.dirname, '../../../scripts/sim.mjs'), '--long', '--seed', String(seed)];
     await expect(promisify(execFile)(process.execPath, args)).resolves.toMatchObject({ stderr: '' });

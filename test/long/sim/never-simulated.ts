@@ -1,12 +1,12 @@
-/** Rules that no seed reaches, each with the reason: they stand for what must not happen. */
+/** Rules that no seed reaches, each with the reason. */
 export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
-  ['G05', 'a simulated PostgreSQL has no passwords; test/long/cluster/identity.test.ts tries it for real'],
-  ['V25', 'no simulated disk is put back to an earlier state; test/unit/core/replaced-data.test.ts has the rule'],
-  ['L20', 'a member takes the key only with its receiver off, and nothing brings the receiver back'],
+  ['G05', 'a simulated PostgreSQL has no passwords; test/long/cluster/identity.test.ts tests it on a real server'],
+  ['V25', 'no simulated disk is restored to an earlier state; test/unit/core/replaced-data.test.ts has the rule'],
+  ['L20', 'a member acquires the lock only with its WAL receiver stopped, and nothing restarts the receiver'],
   ['B75', 'simulated members have no backups; test/unit/core/restore.test.ts has the rule'],
-  ['B05', 'the data of a simulated leader stay where they are; a unit test has the rule'],
-  ['V40', 'the cluster loses its identity only by hand, and whoever has data tells it again first'],
-  ['D52', 'a simulated directory is whole or marked; test/unit/core/healing.test.ts has the rule'],
+  ['B05', 'a simulated leader never loses its data directory; a unit test has the rule'],
+  ['V40', '/initialize is only ever deleted manually, and a member with data restores it first'],
+  ['D52', 'a simulated directory is complete or marked as unfinished; test/unit/core/healing.test.ts has the rule'],
   ['D15', 'needs a recovery longer than primary_start_timeout; test/unit/core/healing.test.ts has the rule'],
   ['D17', 'simulated clusters have the default primary_start_timeout; test/unit/core/healing.test.ts has the rule'],
   ['M10', 'a simulated directory holds a cluster or nothing; test/unit/core/healing.test.ts has the rule'],
@@ -14,15 +14,15 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['R57', 'nobody pauses replay in a simulated PostgreSQL; a unit test of the rules does'],
   [
     'Y30',
-    'the deadline of a guard passes before its key runs out, so both are seen only where somebody deleted the key',
+    'the guard deadline passes before the leader key expires, so this needs a manually deleted key',
   ],
   [
     'Y28',
     'a lock is lost in pause only where a restart ends at the same moment; test/unit/core/paused.test.ts has the rule',
   ],
-  ['Y70', 'people stop PostgreSQL before they start it as a standby, and the stop is seen first'],
+  ['Y70', 'the operator stops PostgreSQL before starting it as a standby, and the stop is seen first'],
   ...['F04', 'F05', 'F06'].map(
-    (id) => [id, 'agents make every simulated cluster; test/unit/core/conversion.test.ts has the rule'] as const,
+    (id) => [id, 'agents bootstrap every simulated cluster; test/unit/core/conversion.test.ts has the rule'] as const,
   ),
   ...'C45 C75 C77 C80 C85'
     .split(' ')
@@ -30,18 +30,18 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
       (id) =>
         [
           id,
-          'nobody reaches the other cluster of a simulated one; test/unit/core/standby-cluster.test.ts has the rule',
+          'the source of a simulated standby cluster is unreachable; test/unit/core/standby-cluster.test.ts has the rule',
         ] as const,
     ),
 ]);
 
-/** Rules that take so many things at once that it is chance whether one of the seeds reaches them; each has a unit test. */
+/** Rules that need so many coincidences that the seeds may or may not reach them. Each has a unit test. */
 export const SELDOM_SIMULATED: ReadonlyMap<string, string> = new Map([
-  ['Y25', 'the pause comes while a promotion or a start is under way'],
-  ['Y89', 'a lease lapses in pause, and the store goes silent between its end and the next key'],
-  ['Y20', 'a leader in pause whose data are of another cluster'],
-  ['S18', 'a switchover is taken back while the outcome of a write of /sync is unknown'],
-  ['W30', 'a required watchdog breaks after the key was taken'],
+  ['Y25', 'maintenance mode begins during a promotion or a start'],
+  ['Y89', 'a lease expires in maintenance mode, and etcd stops responding before the key is re-created'],
+  ['Y20', 'a leader in maintenance mode has the data of another cluster'],
+  ['S18', 'a switchover is cancelled while the outcome of a write of /sync is unknown'],
+  ['W30', 'a required watchdog breaks after the leader lock was acquired'],
   ['B65', 'a directory is empty while /sync names its member'],
   ['T70', 'the restart of a leader fails'],
 ]);

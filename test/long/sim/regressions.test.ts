@@ -2,24 +2,24 @@ import { expect, test } from 'vitest';
 import { simulate } from '../../../src/sim/run.ts';
 
 test.each([
-  { seed: 10_470, found: 'a promotion waited for ever for a server that had been killed' },
-  { seed: 33_065, found: 'a hand-over waited for ever to write under a key that had run out behind promises' },
-  { seed: 209, found: 'promises carried a lead whose key and PostgreSQL were both gone, without end' },
-  { seed: 21_023, found: 'a pause took back the mark of a PostgreSQL whose backends had outlived their postmaster' },
+  { seed: 10_470, found: 'a promotion waited forever for a server that had been killed' },
+  { seed: 33_065, found: 'a switchover waited forever to write after the leader key had expired in failsafe mode' },
+  { seed: 209, found: 'failsafe grants kept a leader forever although its key and PostgreSQL were gone' },
+  { seed: 21_023, found: 'the maintenance marker was cleared while backends had outlived their postmaster' },
   {
     seed: 673,
-    found: 'a primary that went while the store was silent came back waiting for whom it was yet to wait for',
+    found: 'a primary that crashed during an etcd outage restarted with synchronous standbys not yet in effect',
   },
   {
     seed: 19,
     found:
-      'stopped for a switchover, PostgreSQL came back as a primary without a guard after a spell as a standby cluster',
+      'a primary stopped for a switchover restarted without a guard after a period as a standby cluster',
   },
   {
     seed: 26,
-    found: 'the checkers protected what a former primary acknowledged after a failover had been ordered at a loss',
+    found: 'the checkers protected commits of a former primary after a manual failover that accepted data loss',
   },
-  { seed: 140, found: 'data were given up by a record from before they were streamed to again' },
+  { seed: 140, found: 'WAL was discarded based on a divergence record that predated further streaming' },
 ])('seed $seed: $found', async ({ seed }) => {
   expect((await simulate({ seed })).violation).toBeUndefined();
 });

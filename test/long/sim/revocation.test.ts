@@ -1,4 +1,4 @@
-// When a silent leader is replaced by its voters, and when it is not: one kind of trouble at a time.
+// When voters replace a silent leader and when they do not, with one kind of fault at a time.
 import { expect, test } from 'vitest';
 import type { MemberData } from '../../../src/core/model/cluster.ts';
 import type { FaultKind } from '../../../src/sim/fault/kinds.ts';
@@ -13,7 +13,7 @@ interface Trouble {
   readonly decide?: (decide: Decide) => Decide;
 }
 
-/** Three members, commits that wait for one of two, and a lease that nobody wants to wait for. */
+/** Three members, a quorum of one of two standbys, and a lease long enough for revocation to come first. */
 async function run(seed: number, { faults, more, decide }: Trouble): Promise<RunResult> {
   const options = (chosen: Options): Options => ({
     ...chosen,
@@ -61,33 +61,33 @@ test('the same with priority and both standbys synchronous', async () => {
   expect(revocations).toBeGreaterThan(3);
 });
 
-test('F25: a voter that is cut off from the leader alone revokes nobody, though its pledge would be enough', async () => {
+test('F25: a voter cut off only from the leader does not revoke it, although its vote would suffice', async () => {
   const alone = { faults: ['link-cut', 'link-cut-one-way'], more: { synchronousNodeCount: 2 } } as const;
   const { revocations, leaderChanges } = await run(3, alone);
   expect({ revocations, leaderChanges }).toEqual({ revocations: 0, leaderChanges: 0 });
 });
 
-test('F25: not even the only one there is', async () => {
+test('F25: the only voter does not revoke a leader that it cannot reach', async () => {
   const { revocations } = await run(4, { faults: ['link-cut'], more: { memberCount: 2, isStrict: true } });
   expect(revocations).toBe(0);
 });
 
-test('F27: switchovers, restarts and stops on purpose are no deaths', async () => {
+test('F27: switchovers, restarts and planned stops cause no revocation', async () => {
   const { revocations } = await run(5, { faults: ['switchover', 'restart', 'agent-stop'] });
   expect(revocations).toBe(0);
 });
 
-test('a store that is away or elects revokes nobody', async () => {
+test('etcd outages and elections cause no revocation', async () => {
   const { revocations } = await run(6, { faults: ['store-outage', 'store-election', 'store-member-cut'] });
   expect(revocations).toBe(0);
 });
 
-test('F22: nor does a pause, with whatever is done in it', async () => {
+test('F22: maintenance mode and manual actions in it cause no revocation', async () => {
   const { revocations } = await run(7, { faults: ['pause'] });
   expect(revocations).toBe(0);
 });
 
-test('asynchronous: the lease decides', async () => {
+test('in asynchronous mode, failover waits for the lease', async () => {
   const { revocations, leaderChanges } = await run(8, { faults: ['machine-freeze'], more: { isSynchronous: false } });
   expect(revocations).toBe(0);
   expect(leaderChanges).toBeGreaterThan(0);
@@ -95,7 +95,7 @@ test('asynchronous: the lease decides', async () => {
 
 type Told = NonNullable<MemberData['kornak']>;
 
-/** Everybody but cyd-3 says of itself what another version would. */
+/** Every member except cyd-3 publishes the member data of another version. */
 const reportedBy =
   (version: (told: Told) => Told | undefined) =>
   (decide: Decide): Decide =>
@@ -108,20 +108,20 @@ const reportedBy =
     return { ...decision, plan: { ...decision.plan, publish: { ...rest, ...(told && { kornak: told }) } } };
   };
 
-test('two versions side by side: where /sync names members that do not know how, the lease decides', async () => {
+test('mixed versions: failover waits for the lease if /sync names members that cannot revoke', async () => {
   const older = reportedBy((told) => ({ ...told, can: told.can.filter((what) => what !== 'revoke') }));
   const { revocations, leaderChanges } = await run(9, { faults: ['machine-freeze'], decide: older });
   expect(revocations).toBe(0);
   expect(leaderChanges).toBeGreaterThan(0);
 });
 
-test('two versions side by side: what a later one can as well changes nothing', async () => {
+test('mixed versions: additional capabilities of a later version change nothing', async () => {
   const later = reportedBy((told) => ({ ...told, protocol: 2, can: ['more', ...told.can] }));
   const { revocations } = await run(1, { faults: ['machine-freeze'], decide: later });
   expect(revocations).toBeGreaterThan(3);
 });
 
-test('F23: among members that tell no more than those of Patroni, the lease decides', async () => {
+test('F23: failover waits for the lease among members that publish only the fields of Patroni', async () => {
   const { revocations, leaderChanges } = await run(10, {
     faults: ['machine-freeze'],
     decide: reportedBy(() => undefined),

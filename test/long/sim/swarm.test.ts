@@ -1,5 +1,5 @@
-// Many seeds, each ten minutes of a cluster's life with faults and then a healing. Safety is checked at every step, and the
-// seeds must have seen enough trouble to mean something.
+// Each seed simulates ten minutes of faults followed by recovery. Safety is checked at every step, and the seeds must
+// cover enough faults and rules to be meaningful.
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -13,7 +13,7 @@ const root = join(import.meta.dirname, '../../..');
 const SEEDS = 500;
 const RUN_MS_MAX = 900_000;
 
-/** Runs on all cores, in programs of its own; a violation makes it exit 1 and stands in what it prints all the same. */
+/** Runs on all cores in a separate process. After a violation it exits with 1 but still prints the summary. */
 async function runSeeds(): Promise<Summary> {
   const args = [join(root, 'scripts/sim.mjs'), '--seeds', String(SEEDS), '--json'];
   const run = promisify(execFile)(process.execPath, args, { maxBuffer: 1e8 });
@@ -30,7 +30,7 @@ describe(`${SEEDS} seeds`, () => {
     summary = await runSeeds();
   }, RUN_MS_MAX);
 
-  test('break no invariant, and every cluster is whole again after its faults', () => {
+  test('break no invariant, and every cluster is healthy after its faults', () => {
     expect(summary.runs).toBe(SEEDS);
     expect(summary.violations).toEqual([]);
   });
@@ -45,7 +45,7 @@ describe(`${SEEDS} seeds`, () => {
     expect(summary.perRun[figure]).toBeGreaterThanOrEqual(least);
   });
 
-  test('have the programs of one machine stand still in every combination, and a guard killed', () => {
+  test('pause the processes of one machine in every combination, and kill a guard', () => {
     const stood = Object.keys(summary.standstills);
     const combinations = new Set(stood.map((text) => text.split(',')[0]));
     expect(combinations.size).toBe(2 ** PAUSED_PROGRAMS.length - 1);
@@ -57,14 +57,14 @@ describe(`${SEEDS} seeds`, () => {
     expect(summary.withClockError).toBeLessThan((SEEDS * 2) / 3);
   });
 
-  test('decide in every situation by a rule that the table has for it', () => {
+  test('use only rules that the decision table lists for the situation', () => {
     expect(summary.undecided).toEqual([]);
   });
 
   test('make every rule decide at least once', () => {
     const silent = RULES.map(({ id }) => id).filter((id) => summary.rules[id] === undefined);
     expect(silent.filter((id) => !NEVER_SIMULATED.has(id) && !SELDOM_SIMULATED.has(id))).toEqual([]);
-    // The list of exceptions is no place to forget a rule in.
+    // A rule that the seeds do reach must be removed from the exceptions.
     expect([...NEVER_SIMULATED.keys()].filter((id) => summary.rules[id] !== undefined)).toEqual([]);
   });
 });

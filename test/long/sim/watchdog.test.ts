@@ -1,4 +1,4 @@
-// The watchdog alone, without the guard: a machine whose agent is frozen or killed is reset before anybody else can lead.
+// The watchdog without the guard: a machine whose agent is frozen or killed is reset before another member takes over.
 import { expect, test } from 'vitest';
 import { guardOff } from '../../../src/sim/mutant/lease-mutants.ts';
 import type { Mutant } from '../../../src/sim/mutant/mutant.ts';
@@ -19,7 +19,7 @@ const withWatchdog: Mutant = {
   }),
 };
 
-test('holds every invariant that the guard holds', { timeout: MS_MAX }, async () => {
+test('the watchdog alone upholds the same invariants as the guard', { timeout: MS_MAX }, async () => {
   let resets = 0;
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const { violation, trace } = await simulate({ seed, mutant: withWatchdog, isTraced: true });
