@@ -5,7 +5,7 @@ const ANSWER_MS_MAX = 2500;
 /** A client that found no primary retries after this delay. */
 const SEARCH_MS = 250;
 
-export interface ClientHabits {
+export interface ClientBehavior {
   readonly name: string;
   readonly thinkMs: number;
   /** True: connects to the leader named in etcd. False: stays with one server for as long as it responds. */
@@ -17,21 +17,21 @@ export class Client {
   readonly acknowledged: WalEnd[] = [];
   unknownCount = 0;
   private readonly world: PgWorld;
-  private readonly habits: ClientHabits;
+  private readonly behavior: ClientBehavior;
   private readonly leader: () => string | undefined;
   private at: PgHost | undefined;
   private request = 0;
 
-  constructor(world: PgWorld, habits: ClientHabits, leader: () => string | undefined) {
+  constructor(world: PgWorld, behavior: ClientBehavior, leader: () => string | undefined) {
     this.world = world;
-    this.habits = habits;
+    this.behavior = behavior;
     this.leader = leader;
     this.later(0);
   }
 
   private later(extraMs: number): void {
     const { agenda, chance } = this.world;
-    agenda.after(extraMs + this.habits.thinkMs * (0.25 + 1.5 * chance.next()), () => this.write());
+    agenda.after(extraMs + this.behavior.thinkMs * (0.25 + 1.5 * chance.next()), () => this.write());
   }
 
   private write(): void {
@@ -47,14 +47,14 @@ export class Client {
       this.unknownCount += 1;
       this.fail(0);
     });
-    network.send(this.habits.name, host.name, () => this.arrive(host, request));
+    network.send(this.behavior.name, host.name, () => this.arrive(host, request));
   }
 
   private arrive(host: PgHost, request: number): void {
     if (!host.machine.up) return;
     // An existing session survives its postmaster, but a new connection needs the postmaster.
-    const server = this.habits.readsTopology ? host.server : (host.server ?? host.orphans);
-    if (this.habits.readsTopology && server?.deafSinceMs !== undefined) return;
+    const server = this.behavior.readsTopology ? host.server : (host.server ?? host.orphans);
+    if (this.behavior.readsTopology && server?.unresponsiveSinceMs !== undefined) return;
     if (server === undefined) this.refused(host, request);
     else server.process.run(() => this.commit(server, request));
   }
@@ -64,13 +64,13 @@ export class Client {
     const { host } = server;
     server.commit(
       chance.integer(60, 300),
-      (at) => network.send(host.name, this.habits.name, () => this.done(request, at)),
+      (at) => network.send(host.name, this.behavior.name, () => this.done(request, at)),
       () => this.refused(host, request),
     );
   }
 
   private refused(host: PgHost, request: number): void {
-    this.world.network.send(host.name, this.habits.name, () => {
+    this.world.network.send(host.name, this.behavior.name, () => {
       if (request === this.request) this.fail(SEARCH_MS);
     });
   }
@@ -89,7 +89,7 @@ export class Client {
   }
 
   private choose(): PgHost | undefined {
-    if (this.habits.readsTopology) return this.world.hosts.get(this.leader() ?? '');
+    if (this.behavior.readsTopology) return this.world.hosts.get(this.leader() ?? '');
     this.at ??= this.world.chance.pick(
       [...this.world.hosts.values()].filter((host) => host.server?.role === 'primary'),
     );

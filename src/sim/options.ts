@@ -1,6 +1,6 @@
 import type { WatchdogMode } from '../core/model/watchdog.ts';
 import type { FaultKind } from './fault/kinds.ts';
-import type { PgHabits } from './database/world.ts';
+import type { PgBehavior } from './database/world.ts';
 
 export type Disturbance = 'replica-and-etcd-leader-cut' | 'etcd-stall' | 'agent-restart' | 'agent-freeze';
 
@@ -48,7 +48,7 @@ export interface Options {
   readonly lateWatchRate?: number;
   /** Share of etcd's responses that are lost. */
   readonly lostAnswerRate: number;
-  readonly habits: PgHabits;
+  readonly behavior: PgBehavior;
   /** Whether members use a watchdog device, and whether a leader requires one. */
   readonly watchdog: WatchdogMode;
   /** Number of watchdog devices that cannot be opened. */

@@ -7,7 +7,7 @@ import { lostDisks } from './fault/lost-disks.ts';
 import { ProgramPauses } from './fault/program-pauses.ts';
 import { RareFaults } from './fault/rare.ts';
 import { restartsUnderGrant } from './fault/restarts-under-grant.ts';
-import { StandbySpells } from './fault/standby-spells.ts';
+import { StandbyPeriods } from './fault/standby-periods.ts';
 import { upgrades } from './fault/upgrades.ts';
 import { type FaultKind, ONE_WAY_CUTS } from './fault/kinds.ts';
 import type { Mutant } from './mutant/mutant.ts';
@@ -18,7 +18,7 @@ import { Chance } from './time/chance.ts';
 import { disturbances } from './fault/disturbances.ts';
 
 /** How often the cluster's health is checked after the faults. */
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** Far more events than any run needs. A run that reaches this limit is looping. */
 const EVENTS_MAX = 5_000_000;
 
@@ -85,7 +85,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   const injector = new Injector(cluster, new Chance(options.seed ^ 0x6a09e667));
   // A mutant must be caught by its own faults alone.
   const rare = mutant === undefined ? new RareFaults(cluster, new Chance(options.seed ^ 0x3c6ef372)) : undefined;
-  const spells = mutant === undefined ? new StandbySpells(cluster, new Chance(options.seed ^ 0x27d4eb2f)) : undefined;
+  const standbyPeriods = mutant === undefined ? new StandbyPeriods(cluster, new Chance(options.seed ^ 0x27d4eb2f)) : undefined;
   const pauses = new ProgramPauses(cluster, new Chance(options.seed ^ 0x165667b1));
   const upgrading = upgrades(cluster, new Chance(options.seed ^ 0x1f83d9ab));
   const restarts = restartsUnderGrant(cluster, new Chance(options.seed ^ 0x5be0cd19));
@@ -96,9 +96,9 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
     count: 0,
     atRest: request.atRest ?? ((goOnNow) => void cluster.settler.settle().then(goOnNow)),
   } satisfies Events;
-  await goOn(cluster, options.faultyMs, events);
+  await advance(cluster, options.faultyMs, events);
   rare?.end();
-  spells?.end();
+  standbyPeriods?.end();
   pauses.end();
   upgrading.end();
   restarts.end();
@@ -106,7 +106,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   disturbing.end();
   injector.heal();
   const healedAtMs = cluster.agenda.nowMs;
-  await untilWhole(cluster, healedAtMs + options.healingMs, events);
+  await untilHealthy(cluster, healedAtMs + options.healingMs, events);
   return resultOf(cluster, injector, { healedAtMs, events: events.count, standstills: pauses.counts });
 }
 
@@ -147,37 +147,37 @@ function withLostDisks(options: Options): Options {
 }
 
 /** Runs events until `untilMs` or until an invariant is violated. */
-function goOn({ agenda, settler, checker }: Cluster, untilMs: number, events: Events): Promise<void> {
+function advance({ agenda, settler, checker }: Cluster, untilMs: number, events: Events): Promise<void> {
   return new Promise((resolve) => {
-    const untilRestless = (): void => {
+    const runUntilBusy = (): void => {
       settler.noteRest();
       while (checker.violation === undefined && agenda.step(untilMs)) {
         if (++events.count > EVENTS_MAX) checker.fail('events', 'the run exceeded its event limit');
-        if (settler.isRestless()) return events.atRest(untilRestless);
+        if (settler.isBusy()) return events.atRest(runUntilBusy);
       }
       resolve();
     };
-    events.atRest(untilRestless);
+    events.atRest(runUntilBusy);
   });
 }
 
-async function untilWhole(cluster: Cluster, untilMs: number, events: Events): Promise<void> {
+async function untilHealthy(cluster: Cluster, untilMs: number, events: Events): Promise<void> {
   const convergence = new Convergence(cluster);
-  const seen: { lack: string | undefined } = { lack: 'not checked yet' };
+  const seen: { problem: string | undefined } = { problem: 'not checked yet' };
   const look = (): void => {
-    seen.lack = convergence.lack();
-    if (seen.lack !== undefined) cluster.agenda.after(LOOK_MS, look);
+    seen.problem = convergence.problem();
+    if (seen.problem !== undefined) cluster.agenda.after(POLL_MS, look);
   };
-  cluster.agenda.after(LOOK_MS, look);
+  cluster.agenda.after(POLL_MS, look);
   while (
-    seen.lack !== undefined &&
+    seen.problem !== undefined &&
     cluster.checker.violation === undefined &&
-    cluster.agenda.nowMs < untilMs - LOOK_MS
+    cluster.agenda.nowMs < untilMs - POLL_MS
   ) {
-    await goOn(cluster, cluster.agenda.nowMs + LOOK_MS, events);
+    await advance(cluster, cluster.agenda.nowMs + POLL_MS, events);
   }
-  if (seen.lack !== undefined)
-    cluster.checker.fail('I8', `not healthy ${cluster.options.healingMs / 1000} s after the faults: ${seen.lack}`);
+  if (seen.problem !== undefined)
+    cluster.checker.fail('I8', `not healthy ${cluster.options.healingMs / 1000} s after the faults: ${seen.problem}`);
 }
 
 function resultOf(

@@ -26,7 +26,7 @@ export function optionsOf(seed: number): Options {
     lossRate: chance.happens(0.4) ? chance.between(0, 0.02) : 0,
     slowRate: chance.happens(0.4) ? chance.between(0, 0.02) : 0,
     lostAnswerRate: chance.oneOf(0.001, 0.004, 0.02),
-    habits: {
+    behavior: {
       commitMs: chance.oneOf(0.5, 2, 8),
       recoveryMsMax: chance.oneOf(300, 1500, 8000),
       replayMsMax: chance.oneOf(20, 500, 5000),

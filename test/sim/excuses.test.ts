@@ -58,7 +58,7 @@ describe('I3: a promotion behind the published position', () => {
 
   function judged(fromLsn: number, givenUpFromLsn?: number): string | undefined {
     const losses = new LossCheck({ maximumLagBytes: 1_000, primaryStartTimeoutMs: 0 });
-    losses.told(hostWith('ada', written), written.lsn);
+    losses.reported(hostWith('ada', written), written.lsn);
     if (givenUpFromLsn !== undefined) losses.gaveUp(cutAt(written, givenUpFromLsn));
     const from = cutAt(written, fromLsn);
     const host = hostWith('bob', from);

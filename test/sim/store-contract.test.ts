@@ -32,7 +32,7 @@ class VirtualStore {
   }
 
   /** Runs events until the condition is true. Returns false if it is not true within `lengthMs`. */
-  async goOn(lengthMs: number, condition: () => boolean): Promise<boolean> {
+  async advance(lengthMs: number, condition: () => boolean): Promise<boolean> {
     const untilMs = this.agenda.nowMs + lengthMs;
     // This event marks the end, so that time passes even if nothing else happens.
     const end = this.agenda.after(lengthMs, () => undefined);
@@ -50,7 +50,7 @@ class VirtualStore {
 async function virtualHarness(): Promise<StoreHarness> {
   const store = new VirtualStore();
   const until = async (what: string, condition: () => boolean): Promise<void> => {
-    if (!(await store.goOn(PATIENCE_MS, condition))) throw new Error(`not within ${PATIENCE_MS} ms: ${what}`);
+    if (!(await store.advance(PATIENCE_MS, condition))) throw new Error(`not within ${PATIENCE_MS} ms: ${what}`);
   };
   return {
     latenessMsMax: 1,
@@ -64,7 +64,7 @@ async function virtualHarness(): Promise<StoreHarness> {
     },
     until,
     async elapse(ms) {
-      await store.goOn(ms, () => false);
+      await store.advance(ms, () => false);
     },
     async compact() {
       store.server.state.compactedAt = store.server.state.revision;

@@ -22,7 +22,7 @@ const PROMOTE_MS = 260;
 /** The guard's reaction time: its timer plus the kill. */
 const KILL_MS = 15;
 
-export interface Scene {
+export interface CheckContext {
   readonly agenda: Agenda;
   readonly ledger: Ledger;
   readonly options: Options;
@@ -68,15 +68,15 @@ export class Checker implements Witness {
   private readonly guards: GuardWatch;
   readonly refusals: RefusalWatch;
 
-  constructor(scene: Scene, hosts: ReadonlyMap<string, PgHost>, fencersOf: (name: string) => Fencers | undefined) {
-    this.agenda = scene.agenda;
+  constructor(context: CheckContext, hosts: ReadonlyMap<string, PgHost>, fencersOf: (name: string) => Fencers | undefined) {
+    this.agenda = context.agenda;
     this.guards = new GuardWatch(fencersOf, () => this.agenda.nowMs);
     this.refusals = new RefusalWatch(() => this.agenda.nowMs);
     const guardOf = (name: string): GuardState['kind'] | 'away' =>
       this.guards.isBetweenGuards(name) ? 'away' : (fencersOf(name)?.guard.state().kind ?? 'disarmed');
-    this.ledger = () => scene.ledger;
+    this.ledger = () => context.ledger;
     this.hosts = hosts;
-    this.losses = new LossCheck(scene.options);
+    this.losses = new LossCheck(context.options);
     const fail = (invariant: string, text: string): void => this.fail(invariant, text);
     this.pause = new PauseCheck({
       ledger: this.ledger,
@@ -94,8 +94,8 @@ export class Checker implements Witness {
       excuses: (host, term) => this.excusePromotion(host, term),
       fail,
     });
-    this.isGuarded = scene.options.isGuarded !== false;
-    this.promoteMs = PROMOTE_MS + (scene.options.slowRate > 0 ? BUDGETS.confirm : 0);
+    this.isGuarded = context.options.isGuarded !== false;
+    this.promoteMs = PROMOTE_MS + (context.options.slowRate > 0 ? BUDGETS.confirm : 0);
   }
 
   serving(
@@ -112,7 +112,7 @@ export class Checker implements Witness {
     // An old leader may restart on its old timeline before its deadline. It is not a later primary, and I1 checks its
     // commits.
     if (how.kind === 'started' && newest !== undefined && log.branch.timeline < newest.branch.timeline) return;
-    if (newest !== undefined && !contains(log, newest) && !this.isThawedStranger(host)) {
+    if (newest !== undefined && !contains(log, newest) && !this.isThawedFormerLeader(host)) {
       this.fail(
         'I2',
         `${host.name} serves from ${walEndToText(log)} without the acknowledged commit at ${walEndToText(newest)}`,
@@ -126,7 +126,7 @@ export class Checker implements Witness {
     return disk !== undefined && disk.files === undefined && disk.unfinished === undefined;
   }
 
-  private isThawedStranger(host: PgHost): boolean {
+  private isThawedFormerLeader(host: PgHost): boolean {
     return this.ledger().current?.name !== host.name && this.hasJustThawed(host);
   }
 
@@ -207,7 +207,7 @@ export class Checker implements Witness {
   }
 
   /** Discarded WAL must have a divergence record, and /sync must not rely on this copy. */
-  givesUp(host: PgHost, at: WalEnd): void {
+  discardsWal(host: PgHost, at: WalEnd): void {
     const systemId = host.disk.files?.systemId;
     const isOfCluster = [...this.hosts.values()].some(
       (each) => each !== host && each.disk.files?.systemId === systemId,
@@ -253,7 +253,7 @@ export class Checker implements Witness {
   }
 
   /** Whether `log` contains every protected commit. */
-  isWhole(log: WalEnd): boolean {
+  hasAllCommits(log: WalEnd): boolean {
     return this.missingAt(log) === undefined;
   }
 

@@ -3,7 +3,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { type SimMember, tagsOf } from '../cluster/member.ts';
 import { type Topology, whomToFollow } from '../../core/topology/whom-to-follow.ts';
 import { contains, type WalEnd } from '../database/wal.ts';
-import { slotLackOf } from './slot-lack.ts';
+import { slotProblemOf } from './slot-check.ts';
 
 /** Checks that a cluster is healthy after the faults: there is one primary, and all replicas stream and have caught up. */
 export class Convergence {
@@ -17,7 +17,7 @@ export class Convergence {
   }
 
   /** Returns the first problem, or undefined if the cluster is healthy. Call it repeatedly. */
-  lack(): string | undefined {
+  problem(): string | undefined {
     const { members, ledger, checker } = this.cluster;
     const primaries = members.filter((each) => each.host.server?.role === 'primary' && each.host.server.phase === 'up');
     const [primary] = primaries;
@@ -28,8 +28,8 @@ export class Convergence {
     const { before } = this;
     this.before = log;
     for (const each of members) {
-      const lack = lackOf(each, topologyOf(members, primary), before) ?? slotLackOf(each, this.cluster);
-      if (lack !== undefined) return lack;
+      const problem = problemOf(each, topologyOf(members, primary), before) ?? slotProblemOf(each, this.cluster);
+      if (problem !== undefined) return problem;
     }
     const missing = checker.missingAt(log);
     if (missing !== undefined) checker.fail('I2', `${primary.name} lacks an acknowledged commit at the end`);
@@ -39,7 +39,7 @@ export class Convergence {
 
 /** The topology that the members would publish in a healthy cluster. */
 function topologyOf(members: readonly SimMember[], primary: SimMember): Topology {
-  const told = members.map((member) => ({
+  const reported = members.map((member) => ({
     name: member.name,
     data: {
       connUrl: member.name,
@@ -52,23 +52,23 @@ function topologyOf(members: readonly SimMember[], primary: SimMember): Topology
     leaseId: undefined,
     modRevision: 0,
   }));
-  return { members: told, leader: primary.name };
+  return { members: reported, leader: primary.name };
 }
 
 /** The last callback must have reported the actual role, because virtual IP addresses and the like depend on it. */
-function misled({ name, agent }: SimMember, role: CallbackRole): string | undefined {
+function wrongCallbackRole({ name, agent }: SimMember, role: CallbackRole): string | undefined {
   return agent?.lastReported === role
     ? undefined
     : `the last callback on ${name} reported ${agent?.lastReported ?? 'nothing'}, not ${role}`;
 }
 
-function lackOf(member: SimMember, topology: Topology, reached: WalEnd | undefined): string | undefined {
+function problemOf(member: SimMember, topology: Topology, reached: WalEnd | undefined): string | undefined {
   const { server } = member.host;
-  if (member.name === topology.leader) return misled(member, 'primary');
+  if (member.name === topology.leader) return wrongCallbackRole(member, 'primary');
   if (server === undefined || server.phase !== 'up') return `${member.name} is not running`;
   if (server.receiver?.status !== 'streaming') return `${member.name} is not streaming`;
   if (server.receiver.target.member !== whomToFollow(topology, member.name))
     return `${member.name} streams from ${server.receiver.target.member}`;
   if (reached === undefined || !contains(server.log(), reached)) return `${member.name} lacks part of the WAL`;
-  return misled(member, 'replica');
+  return wrongCallbackRole(member, 'replica');
 }

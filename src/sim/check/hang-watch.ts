@@ -1,7 +1,7 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import { isStalled } from '../database/disk-fault.ts';
 
-const LOOK_MS = 1000;
+const POLL_MS = 1000;
 
 /** Checks I8 during a fault: a leader with a stalled disk is replaced within `hangsMsMax` if healthy replicas exist. */
 export function watchHangs(cluster: Cluster, hangsMsMax: number): void {
@@ -13,17 +13,17 @@ export function watchHangs(cluster: Cluster, hangsMsMax: number): void {
     since = isHanging ? (since?.name === leader.name ? since : { name: leader.name, atMs: agenda.nowMs }) : undefined;
     if (since !== undefined && agenda.nowMs - since.atMs > hangsMsMax)
       cluster.checker.fail('I8', `${since.name} is still the leader although its disk has been stalled for ${hangsMsMax / 1000} s`);
-    agenda.after(LOOK_MS, look);
+    agenda.after(POLL_MS, look);
   };
   look();
 }
 
 /** Enough replicas with healthy disks are streaming to elect one of them. */
 function hasOther({ ledger, members }: Cluster, leader: string): boolean {
-  const well = members.filter(
+  const healthy = members.filter(
     ({ name, host }) =>
       name !== leader && host.disk.fault === undefined && host.server?.receiver?.status === 'streaming',
   );
   const { voters, quorum } = ledger.sync;
-  return ledger.isSynchronous ? well.filter(({ name }) => voters.includes(name)).length > quorum : well.length > 0;
+  return ledger.isSynchronous ? healthy.filter(({ name }) => voters.includes(name)).length > quorum : healthy.length > 0;
 }

@@ -40,7 +40,7 @@ export class LossCheck {
   }
 
   /** The leader has published its WAL position. */
-  told(host: PgHost | undefined, lsn: number): void {
+  reported(host: PgHost | undefined, lsn: number): void {
     const log = host?.disk.files?.log;
     if (log !== undefined) this.published = { branch: log.branch, lsn: Math.min(lsn, log.lsn) };
   }

@@ -7,7 +7,7 @@ import type { Ledger } from './ledger.ts';
 /** Within this time every reachable agent has seen a maintenance marker, and any pending fence has finished. */
 const SETTLED_MS = 3000;
 
-export interface PauseScene {
+export interface PauseContext {
   readonly ledger: () => Ledger;
   readonly nowMs: () => number;
   readonly hosts: ReadonlyMap<string, PgHost>;
@@ -20,16 +20,16 @@ export interface PauseScene {
 
 /** Checks I9: maintenance mode has no automatic role change and no fencing, and unguarded writes need a marker. */
 export class PauseCheck {
-  private readonly scene: PauseScene;
+  private readonly context: PauseContext;
   private pausedSinceMs: number | undefined;
 
-  constructor(scene: PauseScene) {
-    this.scene = scene;
+  constructor(context: PauseContext) {
+    this.context = context;
   }
 
   /** Call before the ledger records the change, because a takeover also clears the /failover request. */
   checkTerm(change: Change): void {
-    const ledger = this.scene.ledger();
+    const ledger = this.context.ledger();
     this.notePause(ledger.isPaused);
     for (const event of change.events) {
       if (keyOf(event) === ledger.keys.leader && event.kind === 'put') this.checkTaker(event.keyValue.value, ledger);
@@ -38,38 +38,38 @@ export class PauseCheck {
 
   /** Whether the host is known to be unguarded, so that no deadline applies to its writes. */
   isExcused(host: PgHost): boolean {
-    return host.server?.isByHand === true || this.scene.ledger().marks.has(host.name);
+    return host.server?.isByHand === true || this.context.ledger().marks.has(host.name);
   }
 
   checkWrite(host: PgHost): void {
     // Once the guard is armed, the agent manages this server like any other.
-    if (host.server !== undefined && this.scene.guardOf(host.name) === 'armed') host.server.isByHand = false;
-    if (this.scene.guardOf(host.name) === 'disarmed' && !this.isExcused(host))
-      this.scene.fail('I9', `${host.name} accepts a write without a guard, and without a maintenance marker`);
+    if (host.server !== undefined && this.context.guardOf(host.name) === 'armed') host.server.isByHand = false;
+    if (this.context.guardOf(host.name) === 'disarmed' && !this.isExcused(host))
+      this.context.fail('I9', `${host.name} accepts a write without a guard, and without a maintenance marker`);
   }
 
   /** A maintenance marker proves that the agent knew about maintenance mode. */
   checkFenced(host: PgHost): void {
-    const { ledger, nowMs, fail } = this.scene;
+    const { ledger, nowMs, fail } = this.context;
     const { isPaused, marks } = ledger();
     this.notePause(isPaused);
     if (!isPaused || !marks.has(host.name) || host.server?.role !== 'primary') return;
     // If the agent or the guard was stopped between writing the marker and disarming, the guard is still armed.
-    const isSettled = this.scene.isSettled(host.name, SETTLED_MS);
+    const isSettled = this.context.isSettled(host.name, SETTLED_MS);
     if (!isSettled || nowMs() - (this.pausedSinceMs ?? nowMs()) < SETTLED_MS) return;
     fail('I9', `${host.name} is fenced in maintenance mode`);
   }
 
   private notePause(isPaused: boolean): void {
     if (!isPaused) this.pausedSinceMs = undefined;
-    else this.pausedSinceMs ??= this.scene.nowMs();
+    else this.pausedSinceMs ??= this.context.nowMs();
   }
 
   private checkTaker(name: string, ledger: Ledger): void {
     if (ledger.named === name || this.isPrimary(name)) return;
-    const { fail } = this.scene;
+    const { fail } = this.context;
     // An operator may stop a primary while its request is in flight. Its marker still shows that it was a primary.
-    const wasPrimary = ledger.marks.has(name) && this.scene.hosts.get(name)?.server === undefined;
+    const wasPrimary = ledger.marks.has(name) && this.context.hosts.get(name)?.server === undefined;
     if (ledger.isPaused && !wasPrimary) fail('I9', `${name} acquires the leader lock in maintenance mode as a standby, without a request`);
     const last = ledger.terms.at(-1)?.name;
     if (last !== undefined && last !== name && ledger.marks.has(last) && this.commitsWithout(last, name))
@@ -78,10 +78,10 @@ export class PauseCheck {
 
   /** If the taker is one of its synchronous standbys instead, I1 and I2 check that the primary acknowledges nothing more. */
   private commitsWithout(primary: string, taker: string): boolean {
-    return this.isPrimary(primary) && priorityOf(this.scene.hosts.get(primary)?.server?.sync.names, taker) === 0;
+    return this.isPrimary(primary) && priorityOf(this.context.hosts.get(primary)?.server?.sync.names, taker) === 0;
   }
 
   private isPrimary(name: string): boolean {
-    return this.scene.hosts.get(name)?.server?.role === 'primary';
+    return this.context.hosts.get(name)?.server?.role === 'primary';
   }
 }

@@ -20,7 +20,7 @@ export interface Promoted {
   readonly from: WalEnd;
 }
 
-interface Scene {
+interface CheckContext {
   readonly ledger: () => Ledger;
   readonly nowMs: () => number;
   readonly hosts: ReadonlyMap<string, PgHost>;
@@ -34,26 +34,26 @@ interface Scene {
 export class PromotionCheck {
   /** When each member's agent last started. */
   readonly agentStarts = new Map<string, number>();
-  private readonly scene: Scene;
+  private readonly context: CheckContext;
   private readonly beginnings: Beginning[] = [];
   private readonly timelines = new Set<number>([1]);
   private readonly byHand = new Map<string, { readonly timeline: number; readonly term: number | undefined }>();
 
-  constructor(scene: Scene) {
-    this.scene = scene;
+  constructor(context: CheckContext) {
+    this.context = context;
   }
 
   promoted(host: PgHost, how: Promoted, log: WalEnd): void {
-    const { terms, isSynchronous } = this.scene.ledger();
+    const { terms, isSynchronous } = this.context.ledger();
     // `maximum_lag_on_failover` applies neither in synchronous mode nor to a candidate named by an operator.
     const mayLag = isSynchronous || terms.some(({ term, isOrdered }) => term === how.term && isOrdered);
-    if (mayLag) this.scene.losses.gaveUp(how.from);
+    if (mayLag) this.context.losses.gaveUp(how.from);
     this.check(host, how, log);
   }
 
   promotedByHand({ name }: PgHost, { branch: { timeline } }: WalEnd): void {
     this.timelines.add(timeline);
-    this.byHand.set(name, { timeline, term: this.scene.ledger().lastTermOf(name)?.term });
+    this.byHand.set(name, { timeline, term: this.context.ledger().lastTermOf(name)?.term });
   }
 
   /** The later timelines that do not contain the commit. */
@@ -68,7 +68,7 @@ export class PromotionCheck {
   }
 
   private check(host: PgHost, how: Promoted, log: WalEnd): void {
-    const { ledger, nowMs, excuses, fail } = this.scene;
+    const { ledger, nowMs, excuses, fail } = this.context;
     const { current } = ledger();
     const { timeline } = log.branch;
     if (this.timelines.has(timeline)) fail('I5', `${host.name} starts timeline ${timeline}, which was used before`);
@@ -85,32 +85,32 @@ export class PromotionCheck {
   }
 
   private checkLoss(host: PgHost, term: Term, from: WalEnd): void {
-    const { terms, isSynchronous } = this.scene.ledger();
+    const { terms, isSynchronous } = this.context.ledger();
     if (isSynchronous) return;
     const previous = terms.findLast((each) => each.term < term.term);
     const agentStartedAtMs = this.agentStarts.get(host.name) ?? 0;
-    const nowMs = this.scene.nowMs();
+    const nowMs = this.context.nowMs();
     const isPreviousBack = previous !== undefined && this.hadItsTurn(previous.name, nowMs);
-    const why = this.scene.losses.judge({ host, from, term, previous, agentStartedAtMs, isPreviousBack, nowMs });
-    if (why !== undefined) this.scene.fail('I3', why);
+    const why = this.context.losses.judge({ host, from, term, previous, agentStartedAtMs, isPreviousBack, nowMs });
+    if (why !== undefined) this.context.fail('I3', why);
   }
 
   /** The member has been back long enough to compete for the lock, or has published that it will not. */
   private hadItsTurn(name: string, nowMs: number): boolean {
     const startedAtMs = this.agentStarts.get(name);
     const isBack = startedAtMs !== undefined && nowMs - startedAtMs > LIMITS.betterWaitMs;
-    return (isBack || this.scene.ledger().declines(name)) && this.scene.hosts.get(name)?.server?.role === 'standby';
+    return (isBack || this.context.ledger().declines(name)) && this.context.hosts.get(name)?.server?.role === 'standby';
   }
 
   private checkCounted(host: PgHost, name: string, from: WalEnd): void {
-    const other = this.scene.hosts.get(name);
+    const other = this.context.hosts.get(name);
     const log = other === undefined ? undefined : heldBy(other.disk);
     // Data from another cluster has no comparable position.
     if (log === undefined || name === host.name || isForeign(other, host)) return;
     // A manually promoted server moves past its vote. That is the operator's responsibility in maintenance mode.
     if (other?.server?.isByHand === true || this.strayed(name, log)) return;
     if (comparePositions(positionOf(log), positionOf(from)) <= 0) return;
-    this.scene.fail(
+    this.context.fail(
       'I5',
       `${host.name} promotes from ${positionToText(positionOf(from))}, behind ${name}, whose vote it counted and which is at ${positionToText(positionOf(log))}`,
     );
@@ -119,7 +119,7 @@ export class PromotionCheck {
   /** The member is still on the timeline of a manual promotion, restarted or not, and has not been the leader on it. */
   private strayed(name: string, log: WalEnd): boolean {
     const made = this.byHand.get(name);
-    return made?.timeline === log.branch.timeline && made.term === this.scene.ledger().lastTermOf(name)?.term;
+    return made?.timeline === log.branch.timeline && made.term === this.context.ledger().lastTermOf(name)?.term;
   }
 }
 

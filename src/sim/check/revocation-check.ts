@@ -2,9 +2,9 @@ import type { ClusterContext } from '../cluster/context.ts';
 import type { SimMember } from '../cluster/member.ts';
 import type { Term } from './ledger.ts';
 
-const LOOK_MS = 50;
+const POLL_MS = 50;
 /** After a leader has been healthy this long, every member that can reach it has seen a heartbeat or a renewal. */
-const WELL_MS = 1_500;
+const HEALTHY_MS = 1_500;
 
 /**
  * Checks for false alarms. A healthy leader that reaches etcd and enough voters is never revoked (A1). Neither is a
@@ -16,7 +16,7 @@ export class RevocationCheck {
   private readonly cluster: ClusterContext;
   private term: Term | undefined;
   private leader: SimMember | undefined;
-  private wellSinceMs: number | undefined;
+  private healthySinceMs: number | undefined;
   /** By member: since when the leader's PostgreSQL would have responded to it. */
   private readonly answersSinceMs = new Map<string, number>();
   private readonly lookAgain = (): void => this.look();
@@ -34,9 +34,9 @@ export class RevocationCheck {
     // The leader may have failed since the last check.
     const leader = members.find(({ name }) => name === before.name);
     if (leader !== undefined) this.lookAt(leader);
-    const isLong = (sinceMs: number | undefined): boolean => sinceMs !== undefined && agenda.nowMs - sinceMs >= WELL_MS;
+    const isLong = (sinceMs: number | undefined): boolean => sinceMs !== undefined && agenda.nowMs - sinceMs >= HEALTHY_MS;
     if (this.term?.term !== before.term) return;
-    if (isLong(this.wellSinceMs))
+    if (isLong(this.healthySinceMs))
       checker.fail('A1', `${now.name} revokes the term of ${before.name}, which is healthy and reaches etcd and its voters`);
     if (isLong(this.answersSinceMs.get(now.name)))
       checker.fail('A2', `${now.name} revokes the term of ${before.name}, whose PostgreSQL responds to it`);
@@ -47,11 +47,11 @@ export class RevocationCheck {
     if (this.term !== ledger.current) {
       this.term = ledger.current;
       this.leader = members.find(({ name }) => name === this.term?.name);
-      this.wellSinceMs = undefined;
+      this.healthySinceMs = undefined;
       this.answersSinceMs.clear();
     }
     if (this.leader !== undefined) this.lookAt(this.leader);
-    agenda.after(LOOK_MS, this.lookAgain);
+    agenda.after(POLL_MS, this.lookAgain);
   }
 
   private lookAt(leader: SimMember): void {
@@ -62,9 +62,9 @@ export class RevocationCheck {
       if (!answers) this.answersSinceMs.delete(other.name);
       else if (!this.answersSinceMs.has(other.name)) this.answersSinceMs.set(other.name, agenda.nowMs);
     }
-    const isWell =
+    const isHealthy =
       doesServe && leader.agent?.process.canRun() === true && this.reachesStore(leader) && this.reachesVoters(leader);
-    this.wellSinceMs = isWell ? (this.wellSinceMs ?? agenda.nowMs) : undefined;
+    this.healthySinceMs = isHealthy ? (this.healthySinceMs ?? agenda.nowMs) : undefined;
   }
 
   private isLinked(one: string, other: string): boolean {
@@ -97,6 +97,6 @@ function serves({ host, machine }: SimMember): boolean {
   // A leader on a failing disk may ask to be replaced while its PostgreSQL still answers.
   if (server === undefined || !machine.up || machine.frozen || host.disk.fault !== undefined) return false;
   return (
-    server.role === 'primary' && server.phase === 'up' && server.deafSinceMs === undefined && server.process.canRun()
+    server.role === 'primary' && server.phase === 'up' && server.unresponsiveSinceMs === undefined && server.process.canRun()
   );
 }

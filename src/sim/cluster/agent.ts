@@ -114,7 +114,7 @@ export class Agent implements MemberAgent {
     });
   }
 
-  takeRestartBack(): void {
+  cancelRestart(): void {
     this.process.run(() => void this.runtime.runtimeApi.operate({ kind: 'cancelRestart' }));
   }
 
@@ -134,14 +134,14 @@ export class Agent implements MemberAgent {
     this.postgres = postgres;
     const guard = new GuardLine(process, () => cluster.guardOf(member));
     const ports = {
-      ...bent({ store: this.store, postgres, guard }, process, mutant),
+      ...mutated({ store: this.store, postgres, guard }, process, mutant),
       peers: mutant?.peers?.(new SimPeers(cluster, process)) ?? new SimPeers(cluster, process),
       grantFile: grantFileOf(member, process, mutant),
       clock: clockOf(process),
       random: member.machine.chance.fork(),
       log: this.log(),
       watchdog: new WatchdogHandle(member.watchdog, () => cluster.isWatchdogBroken(member)),
-      callbacks: { call: (call: CallbackCall) => this.told(call) },
+      callbacks: { call: (call: CallbackCall) => this.noteCallback(call) },
     };
     return createRuntime(ports, {
       self: selfOf(cluster, member),
@@ -202,7 +202,7 @@ export class Agent implements MemberAgent {
   }
 
   /** There are no virtual IP addresses to move, so the last reported role is compared with the actual one at the end. */
-  private told({ action, role }: CallbackCall): void {
+  private noteCallback({ action, role }: CallbackCall): void {
     if (action !== 'on_reload') this.lastReported = role;
     this.cluster.trace.note(this.member.name, () => `callback ${action} ${role}`);
   }
@@ -222,14 +222,14 @@ function grantFileOf(member: SimMember, process: Process, mutant: Mutant | undef
   return mutant?.grantFile?.(file, process) ?? file;
 }
 
-interface Bendable {
+interface MutablePorts {
   readonly store: Store;
   readonly postgres: Postgres;
   readonly guard: Guard;
 }
 
 /** Applies the mutant to the ports. */
-function bent(ports: Bendable, process: Process, mutant: Mutant | undefined): Bendable {
+function mutated(ports: MutablePorts, process: Process, mutant: Mutant | undefined): MutablePorts {
   if (mutant === undefined) return ports;
   return {
     store: mutant.store?.(ports.store, process) ?? ports.store,
@@ -255,7 +255,7 @@ function selfOf(cluster: ClusterContext, member: SimMember): Self {
       return tagsOf(member);
     },
     watchdog: { mode: watchdogModeOf(cluster), safetyMarginS: 5 },
-    hasPrePromote: options.habits.hookRate > 0,
+    hasPrePromote: options.behavior.hookRate > 0,
     mayBootstrap: !options.isBootstrapAsked,
     localRevision: 0,
     overrides: { usePgRewind: true },

@@ -39,7 +39,7 @@ export class ByHand {
     const { files, unfinished } = host.disk;
     if (files === undefined || unfinished !== undefined) return;
     const { checker, ledger } = this.cluster;
-    const mayBePrimary = ledger.terms.at(-1)?.name === member.name && checker.isWhole(files.log) && !this.hasPrimary();
+    const mayBePrimary = ledger.terms.at(-1)?.name === member.name && checker.hasAllCommits(files.log) && !this.hasPrimary();
     if (!files.standbySignal && !mayBePrimary) return;
     this.note(member, 'start');
     const server = new Server(host, this.cluster.world, files);
@@ -54,7 +54,7 @@ export class ByHand {
     const { checker, ledger } = this.cluster;
     if (server?.role !== 'standby' || server.phase !== 'up' || ledger.current !== undefined || this.hasPrimary())
       return;
-    if (!checker.isWhole(server.log())) return;
+    if (!checker.hasAllCommits(server.log())) return;
     this.note(member, 'promote');
     // PostgreSQL would use the next timeline, and an unaware leader could reuse it. That risk is the operator's and is
     // not simulated.

@@ -106,7 +106,7 @@ export class Cluster implements ClusterContext {
       trace: this.trace,
       forest: new Forest(),
       witness: this.checker,
-      habits: { ...options.habits, marksWork: how.mutant?.marksNoWork !== true },
+      behavior: { ...options.behavior, marksWork: how.mutant?.marksNoWork !== true },
       hosts,
     };
     this.members = MEMBER_NAMES.slice(0, options.memberCount).map((name) => this.makeMember(name, hosts));
@@ -244,8 +244,8 @@ export class Cluster implements ClusterContext {
     this.isHealed = true;
     this.trace.note('FAULT', () => 'all faults end');
     this.network.repairAll();
-    this.world.habits.jobFailureRate = 0;
-    this.world.habits.hookFailureRate = 0;
+    this.world.behavior.jobFailureRate = 0;
+    this.world.behavior.hookFailureRate = 0;
     this.store.heal();
     this.operator.resume();
     for (const member of this.members) {
@@ -280,10 +280,10 @@ export class Cluster implements ClusterContext {
   private noteReported({ events }: Change, before: Term | undefined): void {
     const { current } = this.ledger;
     if (current !== before && current !== undefined && isLossy(current)) this.checker.release();
-    const told = events.find((event) => event.kind === 'put' && event.keyValue.key === this.keys.status);
-    const lsn = told?.kind === 'put' ? decodeStatus(told.keyValue.value).value.optime : undefined;
+    const reported = events.find((event) => event.kind === 'put' && event.keyValue.key === this.keys.status);
+    const lsn = reported?.kind === 'put' ? decodeStatus(reported.keyValue.value).value.optime : undefined;
     const reporter = this.world.hosts.get((current ?? before)?.name ?? '');
-    if (lsn !== undefined) this.checker.losses.told(reporter, Number(lsn));
+    if (lsn !== undefined) this.checker.losses.reported(reporter, Number(lsn));
   }
 
   private makeMember(name: string, hosts: Map<string, PgHost>): SimMember {

@@ -55,9 +55,9 @@ export class HeartbeatLine {
     if (stop === undefined) this.reportedEnd(other, 'silent', '503');
     else {
       const reset = (): void => this.reset(other);
-      agent.process.mourners.add(reset);
+      agent.process.exitListeners.add(reset);
       this.stop = () => {
-        agent.process.mourners.delete(reset);
+        agent.process.exitListeners.delete(reset);
         agent.process.run(stop);
       };
     }
@@ -67,7 +67,7 @@ export class HeartbeatLine {
     // The listening process is dead, and so is the connection.
     if (!this.process.alive) return this.close();
     const number = ++this.sent;
-    this.carry(other, () => {
+    this.transmit(other, () => {
       if (number < this.arrived) return;
       this.arrived = number;
       this.sink.onBeat(beat);
@@ -75,10 +75,10 @@ export class HeartbeatLine {
   }
 
   private reportedEnd(other: SimMember, how: 'refused' | 'silent', why: string): void {
-    this.carry(other, () => this.end(how, why));
+    this.transmit(other, () => this.end(how, why));
   }
 
-  private carry(other: SimMember, arrive: () => void): void {
+  private transmit(other: SimMember, arrive: () => void): void {
     const { network, agenda } = this.cluster;
     const me = this.process.machine.name;
     if (this.isOver || !network.isOpen(other.name, me)) return;

@@ -26,7 +26,7 @@ export interface MemberAgent {
   askForBootstrap(): void;
   askToReinitialize(how: { readonly force: boolean; readonly fromLeader: boolean }): void;
   askForRestart(afterMs: number | undefined, timeoutMs: number | undefined): void;
-  takeRestartBack(): void;
+  cancelRestart(): void;
   startedByHand(server: PgServer): void;
 }
 

@@ -41,7 +41,7 @@ export class Operator {
   }
 
   /** Writes an invalid value. */
-  scribble(key: string, text: string): void {
+  writeInvalid(key: string, text: string): void {
     this.write(key, text);
   }
 

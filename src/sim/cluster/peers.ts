@@ -68,18 +68,18 @@ export class SimPeers implements Peers {
     const { network, settler, world } = cluster;
     const me = process.machine;
     return new Promise((resolve) => {
-      const tell = (sign: PostgresSign): void => {
+      const notify = (sign: PostgresSign): void => {
         settler.touch();
         resolve(sign);
       };
-      process.after(budgetMs / me.clockRate, () => tell('silent'));
-      const answer = (sign: PostgresSign): void => network.send(host, me.name, () => process.run(() => tell(sign)));
+      process.after(budgetMs / me.clockRate, () => notify('silent'));
+      const answer = (sign: PostgresSign): void => network.send(host, me.name, () => process.run(() => notify(sign)));
       network.send(me.name, host, () => {
         const other = world.hosts.get(host);
         if (other === undefined || !other.machine.up) return;
         const { server } = other;
         if (server === undefined) answer('refused');
-        else if (server.deafSinceMs === undefined) server.process.run(() => answer('answers'));
+        else if (server.unresponsiveSinceMs === undefined) server.process.run(() => answer('answers'));
       });
     });
   }

@@ -157,7 +157,7 @@ export class SimPostgres implements Postgres {
         if (other?.machine.up !== true) return;
         const { server } = other;
         if (server === undefined) reply({ kind: 'down' });
-        else if (server.phase === 'up' && server.deafSinceMs === undefined)
+        else if (server.phase === 'up' && server.unresponsiveSinceMs === undefined)
           server.process.run(() => reply({ kind: 'running', syncNames: server.sync.text, synchronousCommit: 'on' }));
       });
     });

@@ -1,4 +1,4 @@
-import { whenItAnswers } from './disk-fault.ts';
+import { whenResponsive } from './disk-fault.ts';
 import type { SyncNames } from './sync-names.ts';
 import { contains, type WalEnd } from './wal.ts';
 import type { PgServer, WalReceiver, WalSender } from './world.ts';
@@ -50,8 +50,8 @@ export class Connection implements WalSender {
     const snapshot = this.sender.log();
     if (this.flushedLsn >= snapshot.lsn) return;
     this.isSending = true;
-    this.carry(this.sender, this.receiver.server, () =>
-      whenItAnswers(this.receiver.server.host.disk, () =>
+    this.transmit(this.sender, this.receiver.server, () =>
+      whenResponsive(this.receiver.server.host.disk, () =>
         this.receiver.server.process.run(() => {
           this.arrive(snapshot);
           this.sender.process.run(() => this.sent());
@@ -64,14 +64,14 @@ export class Connection implements WalSender {
   closeReceiver(): void {
     if (!this.isReceiverOpen) return;
     this.isReceiverOpen = false;
-    this.tell(this.name, this.sender.host.name, () => this.sender.process.run(() => this.dropSender()));
+    this.notify(this.name, this.sender.host.name, () => this.sender.process.run(() => this.dropSender()));
   }
 
   /** The walsender or its server exits. */
   closeSender(): void {
     if (!this.isSenderOpen) return;
     this.dropSender();
-    this.tell(this.sender.host.name, this.name, () => this.receiver.server.process.run(() => this.dropReceiver()));
+    this.notify(this.sender.host.name, this.name, () => this.receiver.server.process.run(() => this.dropReceiver()));
   }
 
   private sent(): void {
@@ -98,7 +98,7 @@ export class Connection implements WalSender {
     if (this.isAcknowledging) return;
     this.isAcknowledging = true;
     const flushedLsn = this.receiver.reached().lsn;
-    this.carry(this.receiver.server, this.sender, () => {
+    this.transmit(this.receiver.server, this.sender, () => {
       this.isAcknowledging = false;
       this.sender.process.run(() => this.acknowledged(flushedLsn));
       if (this.isReceiverOpen && this.receiver.reached().lsn > flushedLsn) this.acknowledge();
@@ -117,24 +117,24 @@ export class Connection implements WalSender {
   }
 
   /** A connection loses nothing: data is retransmitted until it arrives or one end closes. */
-  private carry(from: PgServer, to: PgServer, arrive: () => void): void {
+  private transmit(from: PgServer, to: PgServer, arrive: () => void): void {
     const { network, agenda } = this.sender.world;
     agenda.after(network.oneWayMs(), () => {
       if (!this.isSenderOpen && !this.isReceiverOpen) return;
       if (to.process.alive && network.isOpen(from.host.name, to.host.name)) arrive();
-      else if (from.process.alive) agenda.after(RESEND_MS, () => from.process.run(() => this.carry(from, to, arrive)));
+      else if (from.process.alive) agenda.after(RESEND_MS, () => from.process.run(() => this.transmit(from, to, arrive)));
     });
   }
 
-  private tell(from: string, to: string, arrive: () => void): void {
+  private notify(from: string, to: string, arrive: () => void): void {
     const { network, agenda, hosts } = this.sender.world;
     if (hosts.get(from)?.machine.up !== true || !network.isOpen(from, to)) return;
     agenda.after(network.oneWayMs(), arrive);
   }
 
   private check(): void {
-    const { agenda, habits } = this.sender.world;
-    agenda.after(habits.replicationTimeoutMs / CHECKS, () => {
+    const { agenda, behavior } = this.sender.world;
+    agenda.after(behavior.replicationTimeoutMs / CHECKS, () => {
       if (!this.isSenderOpen && !this.isReceiverOpen) return;
       this.silentChecks = this.isSilent() ? this.silentChecks + 1 : 0;
       if (this.silentChecks < CHECKS) this.check();

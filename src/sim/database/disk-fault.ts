@@ -19,7 +19,7 @@ export function writeRefusal({ fault }: Disk): string | undefined {
 }
 
 /** Runs `act` now, or when the disk is no longer stalled. */
-export function whenItAnswers(disk: Disk, act: () => void): void {
+export function whenResponsive(disk: Disk, act: () => void): void {
   if (isStalled(disk)) disk.waiting.push(act);
   else act();
 }
@@ -48,9 +48,9 @@ export function healthOf(host: PgHost, nowMs: number): LocalHealth {
     freeBytes: fault?.kind === 'full' ? LEFT_BYTES : FREE_BYTES,
     why: undefined,
   };
-  const deafSinceMs = server?.deafSinceMs;
+  const unresponsiveSinceMs = server?.unresponsiveSinceMs;
   return {
-    server: { ...NO_SERVER_HEALTH, silentSinceMs: deafSinceMs === undefined ? undefined : toBootMs(deafSinceMs) },
+    server: { ...NO_SERVER_HEALTH, silentSinceMs: unresponsiveSinceMs === undefined ? undefined : toBootMs(unresponsiveSinceMs) },
     storage: seen(
       [
         { ...volume, use: 'data' },

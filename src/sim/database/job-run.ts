@@ -3,7 +3,7 @@ import type { JobControl } from '../../ports/postgres.ts';
 import type { Process } from '../time/process.ts';
 
 /** Polling interval of a waiting job. */
-const LOOK_MS = 40;
+const POLL_MS = 40;
 
 export function failed(why: string): JobOutcome {
   return { kind: 'failed', why };
@@ -51,7 +51,7 @@ export class JobRun {
 
   /** Waits until the condition is true. */
   async until(holds: () => boolean): Promise<boolean> {
-    while (!holds()) if (!(await this.pass(LOOK_MS))) return false;
+    while (!holds()) if (!(await this.pass(POLL_MS))) return false;
     return true;
   }
 

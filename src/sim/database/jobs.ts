@@ -27,7 +27,7 @@ type JobOf<K extends Job['kind']> = Extract<Job, { kind: K }>;
 
 export async function runJob(job: Job, run: JobRun, place: JobPlace): Promise<JobOutcome> {
   const { world } = place;
-  if (job.kind !== 'stop' && world.chance.happens(world.habits.jobFailureRate)) {
+  if (job.kind !== 'stop' && world.chance.happens(world.behavior.jobFailureRate)) {
     await run.pass(world.chance.between(10, 500));
     return failed(`${job.kind} failed (injected fault)`);
   }
@@ -67,7 +67,7 @@ async function clone(job: JobOf<'clone'>, run: JobRun, place: JobPlace): Promise
   begin(host, world, 'clone');
   source.forceCheckpoint();
   const steps = 4;
-  const lengthMs = world.chance.between(world.habits.cloneMsMax / 4, world.habits.cloneMsMax);
+  const lengthMs = world.chance.between(world.behavior.cloneMsMax / 4, world.behavior.cloneMsMax);
   for (let step = 1; step <= steps; step += 1) {
     if (!(await run.pass(lengthMs / steps))) return run.end();
     if (reach(job.from, place) !== source) return failed('connection to the source lost');
@@ -141,7 +141,7 @@ async function promote(job: JobOf<'promote'>, run: JobRun, place: JobPlace): Pro
   if (server?.role !== 'standby' || server.phase !== 'up') return failed('no running standby');
   server.files.settings = job.settings;
   server.reload(job.settings);
-  if (!(await run.pass(world.chance.between(5, world.habits.promoteMsMax)))) return run.end();
+  if (!(await run.pass(world.chance.between(5, world.behavior.promoteMsMax)))) return run.end();
   // synchronous_standby_names must be in effect before the first commit, and that depends on the checkpointer (F3, F14).
   const isRead = (): boolean => job.settings.syncNames === undefined || server.sync.isIdleSinceReload();
   if (!(await run.until(() => isRead() || !server.process.alive))) return run.end();
@@ -167,11 +167,11 @@ async function promote(job: JobOf<'promote'>, run: JobRun, place: JobPlace): Pro
 
 /** A user's hook script, which is quick, slow, or hangs until it is killed. */
 async function hook(run: JobRun, { world }: JobPlace): Promise<boolean> {
-  const { chance, habits } = world;
-  if (!chance.happens(habits.hookRate)) return true;
-  const hangs = chance.happens(habits.hookFailureRate / 2);
+  const { chance, behavior } = world;
+  if (!chance.happens(behavior.hookRate)) return true;
+  const hangs = chance.happens(behavior.hookFailureRate / 2);
   await run.pass(hangs ? HOOK_MS : chance.between(5, 2_000));
-  return !hangs && !chance.happens(habits.hookFailureRate);
+  return !hangs && !chance.happens(behavior.hookFailureRate);
 }
 
 async function prePromote(_job: JobOf<'prePromote'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
@@ -221,7 +221,7 @@ async function recoverCrash(_job: JobOf<'recoverCrash'>, run: JobRun, place: Job
   const { files, unfinished } = host.disk;
   if (files === undefined || unfinished !== undefined || host.server !== undefined) return failed('no stopped cluster');
   if (files.backupLabel) return failed('backup_label exists: the base backup was never started');
-  if (!(await run.pass(world.chance.between(100, world.habits.recoveryMsMax)))) return run.end();
+  if (!(await run.pass(world.chance.between(100, world.behavior.recoveryMsMax)))) return run.end();
   if (host.server !== undefined) return failed('a server was started meanwhile');
   shutDownAlone(files, world);
   return DONE;
@@ -239,16 +239,16 @@ async function rewind(job: JobOf<'rewind'>, run: JobRun, place: JobPlace): Promi
   const { files, unfinished } = host.disk;
   if (files === undefined || unfinished !== undefined || host.server !== undefined) return failed('no stopped cluster');
   const source = reach(job.from, place);
-  const objection = objectionToRewind(source, files);
-  if (source === undefined || objection !== undefined) return failed(objection ?? 'no source');
+  const rejection = rewindError(source, files);
+  if (source === undefined || rejection !== undefined) return failed(rejection ?? 'no source');
   if (!isClean(files)) return failed('target server must be shut down cleanly');
   if (!(await run.pass(world.chance.between(50, 400)))) return run.end();
   if (!needsRewind(source.log(), files.log)) return DONE;
   world.trace.note(host.name, () => `rewinds; discards its WAL at ${walEndToText(files.log)}`);
-  world.witness.givesUp(host, files.log);
+  world.witness.discardsWal(host, files.log);
   begin(host, world, 'rewind');
   world.witness.replaced(host);
-  if (!(await run.pass(world.chance.between(300, world.habits.cloneMsMax)))) return run.end();
+  if (!(await run.pass(world.chance.between(300, world.behavior.cloneMsMax)))) return run.end();
   if (reach(job.from, place) !== source) return failed('connection to the source lost');
   becomeLike(source.log(), files, job);
   finish(host);
@@ -256,7 +256,7 @@ async function rewind(job: JobOf<'rewind'>, run: JobRun, place: JobPlace): Promi
   return DONE;
 }
 
-function objectionToRewind(source: PgServer | undefined, files: ClusterFiles): string | undefined {
+function rewindError(source: PgServer | undefined, files: ClusterFiles): string | undefined {
   if (source === undefined) return 'could not connect to the source';
   if (source.role !== 'primary') return 'source server must not be in recovery mode';
   return source.files.systemId === files.systemId ? undefined : 'source and target clusters are from different systems';
@@ -323,9 +323,9 @@ function noteOf(at: WalEnd, leader: WalEnd, job: JobOf<'recordDivergence'>, { ho
 }
 
 /** Until `finish`, the data directory holds neither the old data nor the new. */
-function begin({ disk }: PgHost, { habits }: PgWorld, work: 'clone' | 'rewind'): void {
+function begin({ disk }: PgHost, { behavior }: PgWorld, work: 'clone' | 'rewind'): void {
   disk.isTorn = disk.files !== undefined;
-  if (habits.marksWork) disk.unfinished = work;
+  if (behavior.marksWork) disk.unfinished = work;
 }
 
 function finish({ disk }: PgHost): void {
@@ -351,7 +351,7 @@ async function setAside(_job: JobOf<'setAside'>, run: JobRun, place: JobPlace): 
   if (!(await run.pass(world.chance.between(5, 50)))) return run.end();
   const { files, isTorn } = host.disk;
   if (files !== undefined) world.trace.note(host.name, () => `moves its data aside at ${walEndToText(files.log)}`);
-  if (files !== undefined && !isTorn) world.witness.givesUp(host, files.log);
+  if (files !== undefined && !isTorn) world.witness.discardsWal(host, files.log);
   host.disk.files = undefined;
   finish(host);
   world.witness.replaced(host);

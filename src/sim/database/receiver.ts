@@ -1,6 +1,6 @@
 import type { FollowTarget } from '../../core/model/job.ts';
 import { Connection } from './connection.ts';
-import { objectionToUse } from './slots.ts';
+import { slotError } from './slots.ts';
 import { writeRefusal } from './disk-fault.ts';
 import { contains, type WalEnd } from './wal.ts';
 import type { PgServer, WalReceiver } from './world.ts';
@@ -24,7 +24,7 @@ export class Receiver implements WalReceiver {
     this.server = server;
     this.target = target;
     this.sinceMs = server.world.agenda.nowMs;
-    this.knock();
+    this.connect();
   }
 
   /** The end of the WAL on this disk. */
@@ -59,7 +59,7 @@ export class Receiver implements WalReceiver {
   }
 
   /** Connects to the upstream, retrying while the network is partitioned. */
-  private knock(): void {
+  private connect(): void {
     const { world, host, process } = this.server;
     if (this.isOver) return;
     if (world.agenda.nowMs - this.sinceMs > CONNECT_MS_MAX) {
@@ -69,12 +69,12 @@ export class Receiver implements WalReceiver {
     const upstream = world.hosts.get(this.target.upstream.host);
     const isOpen = upstream !== undefined && upstream.machine.up && world.network.isOpen(host.name, upstream.name);
     if (!isOpen) {
-      process.after(RESEND_MS, () => this.knock());
+      process.after(RESEND_MS, () => this.connect());
       return;
     }
     world.agenda.after(world.network.oneWayMs(), () => {
       const { server } = upstream;
-      if (server?.deafSinceMs !== undefined) return;
+      if (server?.unresponsiveSinceMs !== undefined) return;
       if (server === undefined) this.refuse(upstream.name, 'connection refused');
       else server.process.run(() => this.admit(server));
     });
@@ -86,7 +86,7 @@ export class Receiver implements WalReceiver {
   /** Runs in the upstream's process: accepts the receiver or refuses it with a reason. */
   private admit(upstream: PgServer): void {
     if (this.isOver) return;
-    const why = this.objection(upstream);
+    const why = this.rejection(upstream);
     if (why !== undefined) {
       this.refuse(upstream.host.name, why);
       return;
@@ -98,12 +98,12 @@ export class Receiver implements WalReceiver {
     world.agenda.after(world.network.oneWayMs(), () => process.run(() => this.begin(connection)));
   }
 
-  private objection(upstream: PgServer): string | undefined {
+  private rejection(upstream: PgServer): string | undefined {
     if (upstream.phase !== 'up') return 'the database system is not accepting connections';
     if (upstream.host.disk.files?.systemId !== this.server.host.disk.files?.systemId)
       return 'system identifiers differ';
     const { slot } = this.target;
-    const why = slot === undefined ? undefined : objectionToUse(upstream, slot);
+    const why = slot === undefined ? undefined : slotError(upstream, slot);
     if (why !== undefined) return why;
     if (contains(upstream.log(), this.reached())) {
       const isGone = this.reached().lsn < upstream.files.walFrom;

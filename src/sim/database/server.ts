@@ -3,7 +3,7 @@ import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import { Chance } from '../time/chance.ts';
 import { Process } from '../time/process.ts';
 import type { ClusterFiles } from './disk.ts';
-import { whenItAnswers, writeRefusal } from './disk-fault.ts';
+import { whenResponsive, writeRefusal } from './disk-fault.ts';
 import { Receiver } from './receiver.ts';
 import { SyncWait } from './sync-wait.ts';
 import { contains, cutAt, type WalEnd, walEndToText } from './wal.ts';
@@ -30,7 +30,7 @@ export class Server implements PgServer {
   replayStalledUntilMs = 0;
   startedAtMs: number;
   /** Simulation time since which the postmaster has not accepted connections. */
-  deafSinceMs: number | undefined;
+  unresponsiveSinceMs: number | undefined;
   /** The last WAL receiver error in the server log. */
   refusal: string | undefined;
   /** An operator started or promoted it with pg_ctl. */
@@ -52,7 +52,7 @@ export class Server implements PgServer {
       this.process,
       files.settings.syncNames,
       () => this.senders,
-      () => reading.between(1, world.habits.walsenderReadMsMax),
+      () => reading.between(1, world.behavior.walsenderReadMsMax),
     );
     this.follow = files.standbySignal ? files.follow : undefined;
     this.startedAtMs = world.agenda.nowMs;
@@ -72,11 +72,11 @@ export class Server implements PgServer {
   }
 
   replayed(): WalEnd {
-    const { agenda, habits } = this.world;
+    const { agenda, behavior } = this.world;
     const isBehind =
       !this.replayedAll ||
       agenda.nowMs < this.replayStalledUntilMs ||
-      agenda.nowMs < this.receivedAtMs + habits.replayLagMs;
+      agenda.nowMs < this.receivedAtMs + behavior.replayLagMs;
     return isBehind ? this.replayedBefore : this.files.log;
   }
 
@@ -93,10 +93,10 @@ export class Server implements PgServer {
       return;
     }
     const { world } = this;
-    this.process.after(world.habits.commitMs * (0.5 + world.chance.next()), () => {
+    this.process.after(world.behavior.commitMs * (0.5 + world.chance.next()), () => {
       if (this.phase !== 'up') return;
       const refusal = writeRefusal(this.host.disk);
-      if (refusal === undefined) whenItAnswers(this.host.disk, () => this.flush(bytes, acknowledge));
+      if (refusal === undefined) whenResponsive(this.host.disk, () => this.flush(bytes, acknowledge));
       else refuse(refusal);
     });
   }
@@ -144,7 +144,7 @@ export class Server implements PgServer {
     if (why.endsWith('already been removed')) this.restoreFromArchive();
     this.world.trace.note(this.host.name, () => `receiver from ${receiver.target.member} ends: ${why}`);
     this.changed('receiver lost');
-    const pauseMs = this.world.habits.receiverRetryMs * (0.5 + this.world.chance.next());
+    const pauseMs = this.world.behavior.receiverRetryMs * (0.5 + this.world.chance.next());
     this.process.after(pauseMs, () => this.receive());
   }
 
@@ -198,7 +198,7 @@ export class Server implements PgServer {
 
   /** Starts a forced checkpoint. Its record is written when it ends. */
   forceCheckpoint(): number {
-    const lengthMs = this.world.chance.between(20, this.world.habits.checkpointMsMax);
+    const lengthMs = this.world.chance.between(20, this.world.behavior.checkpointMsMax);
     this.sync.checkpoint(lengthMs);
     if (this.role === 'primary') this.writeCheckpoint();
     return lengthMs;
@@ -234,9 +234,9 @@ export class Server implements PgServer {
     if (this.host.orphans !== undefined) return;
     this.host.server = undefined;
     this.host.orphans = this;
-    this.deafSinceMs = this.world.agenda.nowMs;
+    this.unresponsiveSinceMs = this.world.agenda.nowMs;
     this.changed('postmaster gone');
-    this.process.after(this.world.chance.between(20, this.world.habits.orphansMsMax), () => this.kill());
+    this.process.after(this.world.chance.between(20, this.world.behavior.orphansMsMax), () => this.kill());
   }
 
   /** Sends SIGKILL to every process. Nothing runs after that, but a process blocked on a stalled disk exits only later. */
@@ -247,7 +247,7 @@ export class Server implements PgServer {
     this.sync.cancel();
     this.receiver?.end('killed');
     for (const sender of this.senders.slice()) sender.closeSender();
-    whenItAnswers(this.host.disk, () => {
+    whenResponsive(this.host.disk, () => {
       if (this.host.server === this) this.host.server = undefined;
       if (this.host.orphans === this) this.host.orphans = undefined;
       this.changed('postmaster gone');
@@ -257,12 +257,12 @@ export class Server implements PgServer {
   private start(): void {
     const { world, files } = this;
     const isClean = files.control === 'shut down' || files.control === 'shut down in recovery';
-    const recoveryMs = isClean ? world.chance.between(40, 250) : world.chance.between(100, world.habits.recoveryMsMax);
+    const recoveryMs = isClean ? world.chance.between(40, 250) : world.chance.between(100, world.behavior.recoveryMsMax);
     files.control = this.role === 'primary' ? 'in production' : 'in archive recovery';
     this.process.after(recoveryMs, () => {
       this.phase = 'up';
       if (this.role === 'primary') this.serve(isClean);
-      else this.process.after(world.chance.between(0, world.habits.replayMsMax), () => this.caughtUpWithDisk());
+      else this.process.after(world.chance.between(0, world.behavior.replayMsMax), () => this.caughtUpWithDisk());
       this.changed('accepts connections');
     });
   }
@@ -283,7 +283,7 @@ export class Server implements PgServer {
   /** Restores from the archive the WAL that the upstream has removed. */
   private restoreFromArchive(): void {
     const upstream = this.world.hosts.get(this.follow?.upstream.host ?? '')?.server;
-    if (!this.world.habits.hasArchive || upstream === undefined || this.role !== 'standby') return;
+    if (!this.world.behavior.hasArchive || upstream === undefined || this.role !== 'standby') return;
     const archived = cutAt(upstream.log(), upstream.files.walFrom);
     if (contains(archived, this.files.log)) this.received(archived);
   }

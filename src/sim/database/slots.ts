@@ -11,7 +11,7 @@ export function isInUse(server: PgServer | undefined, name: string): boolean {
 }
 
 /** Why a slot cannot be used for streaming, or undefined if it is free. */
-export function objectionToUse(server: PgServer, name: string): string | undefined {
+export function slotError(server: PgServer, name: string): string | undefined {
   const slot = server.files.slots.get(name);
   if (slot === undefined) return `replication slot "${name}" does not exist`;
   if (slot.isLost) return `can no longer get changes from replication slot "${name}"`;

@@ -38,7 +38,7 @@ export interface PgServer {
   readonly replayStalledUntilMs: number;
   readonly startedAtMs: number;
   readonly refusal: string | undefined;
-  deafSinceMs: number | undefined;
+  unresponsiveSinceMs: number | undefined;
   isByHand: boolean;
   log(): WalEnd;
   replayed(): WalEnd;
@@ -108,13 +108,13 @@ export interface Witness {
   /** The WAL on a disk changed other than by appending: it was rewound, cloned, moved aside or made unusable. */
   replaced(host: PgHost): void;
   /** Called just before the WAL up to `at` is removed by a rewind or moved aside. */
-  givesUp(host: PgHost, at: WalEnd): void;
+  discardsWal(host: PgHost, at: WalEnd): void;
   /** A server was started on a half-rewound data directory. */
   startedTorn(host: PgHost): void;
 }
 
 /** How PostgreSQL behaves in this run. Times are in milliseconds. */
-export interface PgHabits {
+export interface PgBehavior {
   commitMs: number;
   /** Longest crash recovery. */
   recoveryMsMax: number;
@@ -150,6 +150,6 @@ export interface PgWorld {
   readonly trace: Trace;
   readonly forest: Forest;
   readonly witness: Witness;
-  readonly habits: PgHabits;
+  readonly behavior: PgBehavior;
   readonly hosts: ReadonlyMap<string, PgHost>;
 }

@@ -10,7 +10,7 @@ import { isolate } from './strike.ts';
 
 /** Longer than any lease in the simulation, so that a late consequence is still attributed to its disturbance. */
 const WATCH_MS = 45_000;
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 
 const DISTURB: Readonly<Record<Disturbance, (cluster: Cluster, leader: SimMember, chance: Chance) => void>> = {
   'replica-and-etcd-leader-cut': (cluster, leader, chance) => {
@@ -36,9 +36,9 @@ const DISTURB: Readonly<Record<Disturbance, (cluster: Cluster, leader: SimMember
 export function disturbances(cluster: Cluster, chance: Chance): Recurring {
   const { agenda, checker, options, trace } = cluster;
   const convergence = new Convergence(cluster);
-  const recurring = new Recurring(cluster, chance, LOOK_MS, (next) => {
+  const recurring = new Recurring(cluster, chance, POLL_MS, (next) => {
     const leader = cluster.leader();
-    if (options.disturbance === undefined || leader === undefined || convergence.lack() !== undefined) return next();
+    if (options.disturbance === undefined || leader === undefined || convergence.problem() !== undefined) return next();
     const { server } = leader.host;
     trace.note('FAULT', () => `${options.disturbance} (${leader.name} is the leader)`);
     checker.tally.disturbances += 1;

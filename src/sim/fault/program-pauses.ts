@@ -22,7 +22,7 @@ export class ProgramPauses {
   private readonly cluster: Cluster;
   private readonly chance: Chance;
   /** `Cluster.heal` resumes every process, but does not know which postmasters were made unresponsive here. */
-  private readonly deaf = new Set<() => void>();
+  private readonly unresponsive = new Set<() => void>();
   private isOver = false;
 
   constructor(cluster: Cluster, chance: Chance) {
@@ -33,7 +33,7 @@ export class ProgramPauses {
 
   end(): void {
     this.isOver = true;
-    for (const goOn of this.deaf) goOn();
+    for (const resume of this.unresponsive) resume();
   }
 
   private schedule(everyMs: number): void {
@@ -61,15 +61,15 @@ export class ProgramPauses {
 
   private pause(victim: SimMember, program: PausedProgram, isKill: boolean): void {
     const { cluster } = this;
-    const goOn = program === 'guard' && isKill ? cluster.killGuard(victim) : PAUSES[program](cluster, victim);
-    if (goOn === undefined) return;
-    if (program === 'postgres') this.deaf.add(goOn);
+    const resume = program === 'guard' && isKill ? cluster.killGuard(victim) : PAUSES[program](cluster, victim);
+    if (resume === undefined) return;
+    if (program === 'postgres') this.unresponsive.add(resume);
     const lengthMs = Math.max(LENGTH_MS_MIN, this.chance.wait(cluster.options.faultLengthMs));
     cluster.agenda.after(lengthMs, () => {
       if (this.isOver) return;
       cluster.trace.note('FAULT', () => `${program} (${victim.name}) resumes`);
-      this.deaf.delete(goOn);
-      goOn();
+      this.unresponsive.delete(resume);
+      resume();
     });
   }
 }
@@ -88,11 +88,11 @@ const PAUSES: Readonly<Record<PausedProgram, (cluster: Cluster, victim: SimMembe
   },
   postgres: (cluster, { host }) => {
     const { server } = host;
-    if (server === undefined || server.deafSinceMs !== undefined) return undefined;
+    if (server === undefined || server.unresponsiveSinceMs !== undefined) return undefined;
     server.process.stop();
-    server.deafSinceMs = cluster.agenda.nowMs;
+    server.unresponsiveSinceMs = cluster.agenda.nowMs;
     return () => {
-      if (host.orphans !== server) server.deafSinceMs = undefined;
+      if (host.orphans !== server) server.unresponsiveSinceMs = undefined;
       server.process.continue();
     };
   },

@@ -23,13 +23,13 @@ const EVERY_SEED = 4;
 /** Longer than any timeout for a write to etcd. */
 const HELD_MS_MIN = 1_600;
 
-interface Blow {
+interface FaultContext {
   readonly cluster: Cluster;
   readonly chance: Chance;
   readonly victim: SimMember;
 }
 
-const STRIKES: Readonly<Record<RareKind, (blow: Blow) => void>> = {
+const STRIKES: Readonly<Record<RareKind, (context: FaultContext) => void>> = {
   /** The agent dies while its write is in flight, and the next agent starts before the write arrives. */
   'killed-while-writing': ({ cluster, chance, victim }) => {
     const { agenda } = cluster;
@@ -56,7 +56,7 @@ const STRIKES: Readonly<Record<RareKind, (blow: Blow) => void>> = {
     const key = chance.oneOf(keys.sync, keys.failsafe, keys.failover, keys.status, keys.last, keys.history);
     const member = chance.oneOf(keys.member(victim.name), keys.vote(victim.name));
     const text = chance.oneOf('', '{', '[1', '{"leader":7}', '{"leader":"ada","sync_standby":[]}', '{"quorum":-1}');
-    cluster.operator.scribble(chance.happens(0.2) ? member : key, text);
+    cluster.operator.writeInvalid(chance.happens(0.2) ? member : key, text);
   },
   /** PostgreSQL crashes during an etcd outage, while failsafe grants keep the primary running. */
   'outage-and-crash': ({ cluster, chance, victim }) => {

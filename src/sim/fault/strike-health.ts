@@ -5,7 +5,7 @@ import type { SimMember } from '../cluster/member.ts';
 import type { FaultKind } from './kinds.ts';
 import type { PgServer } from '../database/world.ts';
 
-interface Blow {
+interface FaultContext {
   readonly cluster: Cluster;
   readonly victim: SimMember;
 }
@@ -18,36 +18,36 @@ type HealthFault = Extract<
 >;
 
 /** Faults that leave a server or a disk present but unusable. */
-export const HEALTH_STRIKES: Readonly<Record<HealthFault, (blow: Blow) => Undo>> = {
+export const HEALTH_STRIKES: Readonly<Record<HealthFault, (context: FaultContext) => Undo>> = {
   'postgres-hang': ({ cluster, victim }) => {
     const { server } = victim.host;
     server?.process.stop();
-    const hear = deafen(server, cluster.agenda.nowMs);
+    const recover = makeUnresponsive(server, cluster.agenda.nowMs);
     return () => {
-      hear();
+      recover();
       server?.process.continue();
     };
   },
-  'postmaster-hang': ({ cluster, victim }) => deafen(victim.host.server, cluster.agenda.nowMs),
+  'postmaster-hang': ({ cluster, victim }) => makeUnresponsive(victim.host.server, cluster.agenda.nowMs),
   'postmaster-kill': ({ victim }) => {
     victim.host.server?.orphan();
     return undefined;
   },
-  'disk-stall': (blow) => spoilDisk(blow, 'stalled'),
-  'disk-read-only': (blow) => spoilDisk(blow, 'readOnly'),
-  'disk-full': (blow) => spoilDisk(blow, 'full'),
+  'disk-stall': (context) => breakDisk(context, 'stalled'),
+  'disk-read-only': (context) => breakDisk(context, 'readOnly'),
+  'disk-full': (context) => breakDisk(context, 'full'),
 };
 
 /** The postmaster stops accepting connections. Existing sessions continue. */
-function deafen(server: PgServer | undefined, nowMs: number): () => void {
-  if (server === undefined || server.deafSinceMs !== undefined) return () => undefined;
-  server.deafSinceMs = nowMs;
+function makeUnresponsive(server: PgServer | undefined, nowMs: number): () => void {
+  if (server === undefined || server.unresponsiveSinceMs !== undefined) return () => undefined;
+  server.unresponsiveSinceMs = nowMs;
   return () => {
-    if (server.host.orphans !== server) server.deafSinceMs = undefined;
+    if (server.host.orphans !== server) server.unresponsiveSinceMs = undefined;
   };
 }
 
-function spoilDisk({ cluster, victim }: Blow, kind: DiskFaultKind): Undo {
+function breakDisk({ cluster, victim }: FaultContext, kind: DiskFaultKind): Undo {
   const { disk } = victim.host;
   if (disk.fault !== undefined) return undefined;
   beginFault(disk, { kind, sinceMs: cluster.agenda.nowMs });

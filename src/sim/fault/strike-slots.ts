@@ -3,27 +3,27 @@ import { isInUse, physicalSlot } from '../database/slots.ts';
 import type { SimMember } from '../cluster/member.ts';
 import type { Chance } from '../time/chance.ts';
 
-interface SlotBlow {
+interface SlotFaultContext {
   readonly victim: SimMember;
   readonly chance: Chance;
 }
 
-type Strike = (blow: SlotBlow) => undefined;
+type Strike = (context: SlotFaultContext) => undefined;
 
-function anyIdle({ victim, chance }: SlotBlow): readonly [string, SimSlot] | undefined {
+function anyIdle({ victim, chance }: SlotFaultContext): readonly [string, SimSlot] | undefined {
   const { server } = victim.host;
   return chance.pick([...(server?.files.slots ?? [])].filter(([name]) => !isInUse(server, name)));
 }
 
 /** Changes to replication slots that the agent did not make. */
 export const SLOT_STRIKES: Readonly<Record<'slot-dropped' | 'slot-lost' | 'slot-strayed', Strike>> = {
-  'slot-dropped': (blow) => {
-    const found = anyIdle(blow);
-    if (found !== undefined) blow.victim.host.server?.files.slots.delete(found[0]);
+  'slot-dropped': (context) => {
+    const found = anyIdle(context);
+    if (found !== undefined) context.victim.host.server?.files.slots.delete(found[0]);
     return undefined;
   },
-  'slot-lost': (blow) => {
-    const found = anyIdle(blow);
+  'slot-lost': (context) => {
+    const found = anyIdle(context);
     if (found !== undefined) found[1].isLost = true;
     return undefined;
   },

@@ -13,7 +13,7 @@ const TOTAL_OUTAGE_MS = 40_000;
 /** Ends a fault. undefined: the fault is instantaneous. */
 export type Undo = (() => void) | undefined;
 
-interface Blow {
+interface FaultContext {
   readonly cluster: Cluster;
   readonly chance: Chance;
   readonly victim: SimMember;
@@ -29,23 +29,23 @@ export function victimOf(cluster: Cluster, chance: Chance): SimMember {
 }
 
 /** A cascading replica falls behind, and its upstream removes the WAL that it needs. The leader still has that WAL. */
-function leaveBehind(blow: Blow): Undo {
-  const { cluster, chance } = blow;
+function leaveBehind(context: FaultContext): Undo {
+  const { cluster, chance } = context;
   const leader = cluster.leader()?.name;
   const member = cluster.members.find(({ host }) => (host.server?.receiver?.target.member ?? leader) !== leader);
   const receiver = member?.host.server?.receiver;
   if (member === undefined || receiver === undefined || chance.happens(0.3)) return undefined;
   const upstream = receiver.target.member;
-  const mend = cutLinks(blow, bothWays(member.name, upstream));
+  const repair = cutLinks(context, bothWays(member.name, upstream));
   receiver.end('connection reset');
   return () => {
     const server = cluster.world.hosts.get(upstream)?.server;
     if (server !== undefined) server.files.walFrom = server.log().lsn;
-    mend();
+    repair();
   };
 }
 
-const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
+const STRIKES: Readonly<Record<FaultKind, (context: FaultContext) => Undo>> = {
   'machine-crash': ({ cluster, victim }) => {
     cluster.crash(victim);
     return () => cluster.boot(victim);
@@ -121,21 +121,21 @@ const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
     cluster.store.isolateOne(chance.happens(0.5));
     return () => cluster.store.rejoin();
   },
-  'store-cut': (blow) => cutLinks(blow, bothWays(blow.victim.name, 'store')),
-  'store-cut-one-way': (blow) =>
-    cutLinks(blow, [blow.chance.happens(0.5) ? [blow.victim.name, 'store'] : ['store', blow.victim.name]]),
-  'link-cut': (blow) => {
-    const other = another(blow);
-    return cutLinks(blow, bothWays(blow.victim.name, other));
+  'store-cut': (context) => cutLinks(context, bothWays(context.victim.name, 'store')),
+  'store-cut-one-way': (context) =>
+    cutLinks(context, [context.chance.happens(0.5) ? [context.victim.name, 'store'] : ['store', context.victim.name]]),
+  'link-cut': (context) => {
+    const other = another(context);
+    return cutLinks(context, bothWays(context.victim.name, other));
   },
-  'link-cut-one-way': (blow) => {
-    const other = another(blow);
-    return cutLinks(blow, [blow.chance.happens(0.5) ? [blow.victim.name, other] : [other, blow.victim.name]]);
+  'link-cut-one-way': (context) => {
+    const other = another(context);
+    return cutLinks(context, [context.chance.happens(0.5) ? [context.victim.name, other] : [other, context.victim.name]]);
   },
   isolation: ({ cluster, victim }) => isolate(cluster, victim),
-  'client-cut': (blow) => {
-    const client = blow.chance.pick(blow.cluster.clientNames) ?? '';
-    return cutLinks(blow, [blow.chance.happens(0.5) ? [blow.victim.name, client] : [client, blow.victim.name]]);
+  'client-cut': (context) => {
+    const client = context.chance.pick(context.cluster.clientNames) ?? '';
+    return cutLinks(context, [context.chance.happens(0.5) ? [context.victim.name, client] : [client, context.victim.name]]);
   },
   'watch-break': ({ victim }) => {
     victim.agent?.store.breakWatches();
@@ -185,17 +185,17 @@ const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
     victim.agent?.askForRestart(afterMs, chance.happens(0.4) ? chance.between(20, 3000) : undefined);
     // Operators sometimes repeat a request or cancel it.
     if (chance.happens(0.3)) victim.agent?.askForRestart(afterMs, undefined);
-    if (chance.happens(0.1)) victim.agent?.takeRestartBack();
+    if (chance.happens(0.1)) victim.agent?.cancelRestart();
     return undefined;
   },
   'sync-count': ({ cluster, chance }) => {
     cluster.operator.changeConfig({ synchronous_node_count: chance.integer(1, 3) });
     return undefined;
   },
-  'wal-removed': (blow) => {
-    const inCascade = leaveBehind(blow);
+  'wal-removed': (context) => {
+    const inCascade = leaveBehind(context);
     if (inCascade !== undefined) return inCascade;
-    const server = blow.cluster.leader()?.host.server;
+    const server = context.cluster.leader()?.host.server;
     if (server !== undefined) server.files.walFrom = server.log().lsn;
     return undefined;
   },
@@ -266,11 +266,11 @@ const STRIKES: Readonly<Record<FaultKind, (blow: Blow) => Undo>> = {
   },
 };
 
-export function strike(kind: FaultKind, blow: Blow): Undo {
-  return STRIKES[kind](blow);
+export function strike(kind: FaultKind, context: FaultContext): Undo {
+  return STRIKES[kind](context);
 }
 
-function another({ cluster, victim, chance }: Blow): string {
+function another({ cluster, victim, chance }: FaultContext): string {
   return chance.pick(cluster.members.filter((each) => each !== victim))?.name ?? 'store';
 }
 
@@ -290,7 +290,7 @@ export function isolate(cluster: Cluster, { name }: SimMember): () => void {
   return cutLinks({ cluster }, links);
 }
 
-function cutLinks({ cluster }: Pick<Blow, 'cluster'>, links: readonly Link[]): () => void {
+function cutLinks({ cluster }: Pick<FaultContext, 'cluster'>, links: readonly Link[]): () => void {
   for (const [from, to] of links) cluster.network.cut(from, to);
   return () => {
     for (const [from, to] of links) cluster.network.repair(from, to);

@@ -2,7 +2,7 @@ import type { FaultKind } from '../fault/kinds.ts';
 import type { Options } from '../options.ts';
 
 /** Makes the given faults dominate the run, and all faults more frequent. */
-export function troubled(options: Options, weights: Partial<Readonly<Record<FaultKind, number>>>): Options {
+export function withFaults(options: Options, weights: Partial<Readonly<Record<FaultKind, number>>>): Options {
   const faults = new Map(options.faults);
   for (const [kind, weight] of faults) faults.set(kind, weight / 4);
   for (const kind of faults.keys()) {

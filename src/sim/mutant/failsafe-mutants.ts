@@ -1,13 +1,13 @@
 import type { Peers, GrantAnswer, GrantRequest } from '../../ports/peers.ts';
 import type { FaultKind } from '../fault/kinds.ts';
 import type { Options } from '../options.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 
 /** The leader is cut off from etcd while the replicas are not. In asynchronous mode, only their grants hold them back. */
-export function bridged(options: Options, weights: Partial<Readonly<Record<FaultKind, number>>>): Options {
+export function inFailsafeMode(options: Options, weights: Partial<Readonly<Record<FaultKind, number>>>): Options {
   return {
-    ...troubled(options, { 'store-cut': 3, ...weights }),
+    ...withFaults(options, { 'store-cut': 3, ...weights }),
     memberCount: 3,
     isSynchronous: false,
     isFailsafe: true,
@@ -19,7 +19,7 @@ export function bridged(options: Options, weights: Partial<Readonly<Record<Fault
 }
 
 export function restartedUnderGrant(options: Options): Options {
-  return { ...bridged(options, {}), leaderTtlMs: 10_000, faultEveryMs: 60_000, restartsUnderGrantEveryMs: 15_000 };
+  return { ...inFailsafeMode(options, {}), leaderTtlMs: 10_000, faultEveryMs: 60_000, restartsUnderGrantEveryMs: 15_000 };
 }
 
 export const grantNotOnDisk: Mutant = {
@@ -37,7 +37,7 @@ export const grantNotOnDisk: Mutant = {
 export const grantedFromAnswer: Mutant = {
   name: 'promise-counted-from-its-answer',
   without: 'counting the failsafe deadline from when the requests were sent',
-  options: (options) => ({ ...bridged(options, { 'link-cut': 3, 'agent-freeze': 1 }), slowRate: 0.15 }),
+  options: (options) => ({ ...inFailsafeMode(options, { 'link-cut': 3, 'agent-freeze': 1 }), slowRate: 0.15 }),
   peers: (peers) => {
     const answered = new Map<string, GrantAnswer>();
     return asking(peers, async (apiUrl, request, budgetMs) => {
@@ -63,7 +63,7 @@ async function keepAnswer(
 export const acceptedByMost: Mutant = {
   name: 'promised-by-most',
   without: 'a grant from every member: one member is skipped',
-  options: (options) => bridged(options, { 'link-cut': 3 }),
+  options: (options) => inFailsafeMode(options, { 'link-cut': 3 }),
   peers: (peers) =>
     asking(peers, async (apiUrl, request, budgetMs) => {
       const answer = await peers.askFailsafe(apiUrl, request, budgetMs);
@@ -76,14 +76,14 @@ export const acceptedByMost: Mutant = {
 export const grantNotKept: Mutant = {
   name: 'promise-not-kept',
   without: 'the wait of a member until its failsafe grant has expired',
-  options: (options) => bridged(options, {}),
+  options: (options) => inFailsafeMode(options, {}),
   grant: (give) => (request) => give({ ...request, own: request.own && { ...request.own, grantMs: 1 } }),
 };
 
 export const ledUnlisted: Mutant = {
   name: 'led-unlisted',
   without: 'the list of eligible members in /failsafe',
-  options: (options) => ({ ...bridged(options, { 'machine-crash': 2, isolation: 1 }), faultLengthMs: 20_000 }),
+  options: (options) => ({ ...inFailsafeMode(options, { 'machine-crash': 2, isolation: 1 }), faultLengthMs: 20_000 }),
   decide: (decide) => (observation, memory) => {
     const { cluster } = observation;
     if (cluster.kind !== 'seen' || cluster.value.leader !== undefined) return decide(observation, memory);

@@ -1,10 +1,10 @@
-import { bridged, restartedUnderGrant } from './failsafe-mutants.ts';
+import { inFailsafeMode, restartedUnderGrant } from './failsafe-mutants.ts';
 import type { Mutant } from './mutant.ts';
 
 export const grantedForLess: Mutant = {
   name: 'promise-of-its-own-length',
   without: 'the requested duration of a grant: members honor only a third of it',
-  options: (options) => bridged(options, { 'link-cut': 3, isolation: 1 }),
+  options: (options) => inFailsafeMode(options, { 'link-cut': 3, isolation: 1 }),
   grant: (give) => (request) =>
     give({ ...request, own: request.own && { ...request.own, grantMs: request.own.grantMs / 3 } }),
 };
@@ -28,7 +28,7 @@ export const grantedUnwritten: Mutant = {
 export const lossUnnoticed: Mutant = {
   name: 'lost-promises-unnoticed',
   without: 'the wait of an agent that cannot read its stored grants',
-  options: (options) => bridged(options, { 'promises-lost': 4 }),
+  options: (options) => inFailsafeMode(options, { 'promises-lost': 4 }),
   grantFile: (file) => ({
     ...file,
     read: async () => {

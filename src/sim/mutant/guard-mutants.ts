@@ -1,12 +1,12 @@
 import type { Guard, GuardAnswer, GuardState } from '../../ports/guard.ts';
 import type { Options } from '../options.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 
 /** Processes on the leader's machine are paused in any combination. */
-function standing(options: Options): Options {
+function withPauses(options: Options): Options {
   return {
-    ...troubled(options, { 'agent-freeze': 2 }),
+    ...withFaults(options, { 'agent-freeze': 2 }),
     watchdog: 'off',
     pausesEveryMs: 6000,
     faultLengthMs: 6000,
@@ -18,14 +18,14 @@ function standing(options: Options): Options {
 export const guardLooksLate: Mutant = {
   name: 'guard-looks-late',
   without: 'the immediate deadline check when the guard resumes',
-  options: standing,
+  options: withPauses,
   guardAwakeMs: 2500,
 };
 
 export const guardUnheard: Mutant = {
   name: 'guard-unheard',
   without: 'the confirmation from the guard: it is assumed to be armed',
-  options: standing,
+  options: withPauses,
   guard: (guard) => new UnheardGuard(guard),
 };
 

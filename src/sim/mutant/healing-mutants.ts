@@ -1,13 +1,13 @@
 import type { Observation } from '../../core/model/observation.ts';
 import type { Options } from '../options.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 import { delegate } from './takeover-mutants.ts';
 
 /** Leaders are partitioned, so that their timelines diverge. */
 function diverging(options: Options): Options {
   return {
-    ...troubled(options, { 'machine-crash': 2, 'store-cut': 3, isolation: 2, 'lease-revoked': 1, 'link-cut': 1 }),
+    ...withFaults(options, { 'machine-crash': 2, 'store-cut': 3, isolation: 2, 'lease-revoked': 1, 'link-cut': 1 }),
     memberCount: Math.max(3, options.memberCount),
     leaderBias: 0.9,
     faultEveryMs: 8000,
@@ -32,7 +32,7 @@ export const givenUpAsVoter: Mutant = {
   without: 'leaving /sync before discarding data',
   options: (options) => ({
     ...diverging(options),
-    ...troubled(options, { 'machine-crash': 2, 'store-cut': 2, isolation: 2, 'postgres-kill': 1, reinitialize: 4 }),
+    ...withFaults(options, { 'machine-crash': 2, 'store-cut': 2, isolation: 2, 'postgres-kill': 1, reinitialize: 4 }),
     isSynchronous: true,
     memberCount: Math.max(3, options.memberCount),
   }),
@@ -43,7 +43,7 @@ export const filledAsVoter: Mutant = {
   name: 'empty-disk-filled-while-voter',
   without: 'leaving /sync before cloning onto an empty disk',
   options: (options) => ({
-    ...troubled(options, { 'machine-crash': 2, 'store-cut': 2, 'link-cut': 1 }),
+    ...withFaults(options, { 'machine-crash': 2, 'store-cut': 2, 'link-cut': 1 }),
     isSynchronous: true,
     memberCount: Math.max(3, options.memberCount),
     disksLostEveryMs: 30_000,
@@ -70,7 +70,7 @@ export const halfDoneStarted: Mutant = {
   options: (options) => {
     const biased = diverging(options);
     const faults = new Map(biased.faults).set('agent-kill', 3);
-    return { ...biased, faults, habits: { ...biased.habits, cloneMsMax: 15_000 } };
+    return { ...biased, faults, behavior: { ...biased.behavior, cloneMsMax: 15_000 } };
   },
   marksNoWork: true,
 };

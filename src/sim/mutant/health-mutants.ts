@@ -22,7 +22,7 @@ export const storageUnjudged: Mutant = {
     lossRate: 0,
     slowRate: 0,
     leaderHangsMsMax: 40_000,
-    habits: { ...options.habits, jobFailureRate: 0 },
+    behavior: { ...options.behavior, jobFailureRate: 0 },
   }),
   decide: (decide) => (observation, memory) =>
     decide(withHealth(observation, { storage: unknown('not checked') }), memory),
@@ -38,7 +38,7 @@ export const leftoversUnseen: Mutant = {
     faultEveryMs: 4000,
     faultLengthMs: 3000,
     thinkMs: 60,
-    habits: { ...options.habits, orphansMsMax: 20_000, recoveryMsMax: 8000 },
+    behavior: { ...options.behavior, orphansMsMax: 20_000, recoveryMsMax: 8000 },
   }),
   decide: (decide) => (observation, memory) => decide(withHealth(observation, { leftovers: 0 }), memory),
 };

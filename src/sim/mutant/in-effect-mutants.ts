@@ -5,13 +5,13 @@ import type { LocalPostgres, PrimaryStatus } from '../../core/model/local-postgr
 import type { Postgres } from '../../ports/postgres.ts';
 import type { FaultKind } from '../fault/kinds.ts';
 import type { Options } from '../options.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 import { delegate, withObserve } from './takeover-mutants.ts';
 
 function synchronous(options: Options, faults: Partial<Record<FaultKind, number>>): Options {
   return {
-    ...troubled(options, faults),
+    ...withFaults(options, faults),
     isSynchronous: true,
     memberCount: Math.max(3, options.memberCount),
     thinkMs: 80,
@@ -33,13 +33,13 @@ export const checkpointerUnasked: Mutant = {
   name: 'checkpointer-unasked',
   without: 'the check that the checkpointer has enabled synchronous replication',
   options: (options) => {
-    const { habits, ...rest } = synchronous(options, {
+    const { behavior, ...rest } = synchronous(options, {
       'machine-crash': 4,
       'lease-revoked': 4,
       'postgres-kill': 2,
       'sync-mode': 3,
     });
-    return { ...rest, faultEveryMs: 5000, habits: { ...habits, checkpointMsMax: 12_000 } };
+    return { ...rest, faultEveryMs: 5000, behavior: { ...behavior, checkpointMsMax: 12_000 } };
   },
   decide: (decide) => (observation, memory) => decide(asIfIdle(observation), memory),
 };
@@ -80,7 +80,7 @@ export const moreNamedThanWait: Mutant = {
 /** Commits wait for one standby instead of all, while the server reports the requested setting. */
 function waitingForOne(postgres: Postgres): Postgres {
   const asked = new Map<string, string>();
-  const bent = (settings: ServerSettings): ServerSettings => {
+  const mutated = (settings: ServerSettings): ServerSettings => {
     const { syncNames } = settings;
     if (syncNames === undefined) return settings;
     const fewer = syncNames.replace(/^\d+ \(/, '1 (');
@@ -92,8 +92,8 @@ function waitingForOne(postgres: Postgres): Postgres {
       const names = primaryOf(seen)?.sync.names;
       return names === undefined ? seen : withSync(seen, { names: asked.get(names) ?? names });
     }),
-    applySettings: (settings, budgetMs) => postgres.applySettings(bent(settings), budgetMs),
+    applySettings: (settings, budgetMs) => postgres.applySettings(mutated(settings), budgetMs),
     run: (job, control, deadlineMs) =>
-      postgres.run('settings' in job ? { ...job, settings: bent(job.settings) } : job, control, deadlineMs),
+      postgres.run('settings' in job ? { ...job, settings: mutated(job.settings) } : job, control, deadlineMs),
   };
 }

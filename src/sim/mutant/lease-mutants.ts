@@ -1,7 +1,7 @@
 import type { LeaseAnswer } from '../../ports/store.ts';
 import type { Guard, GuardAnswer, GuardState } from '../../ports/guard.ts';
 import type { Process } from '../time/process.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 import { keyOfRenewal, withTxn } from './renewal-txn.ts';
 
@@ -9,7 +9,7 @@ export const deadlineFromReply: Mutant = {
   name: 'deadline-from-reply',
   without: 'counting deadlines from when the request was sent',
   options: (options) => ({
-    ...troubled(options, { 'store-outage': 2, 'store-cut': 2, 'store-election': 1 }),
+    ...withFaults(options, { 'store-outage': 2, 'store-cut': 2, 'store-election': 1 }),
     slowRate: 0.15,
   }),
   store: (store, process) => ({
@@ -26,7 +26,7 @@ function answeredNow(answer: LeaseAnswer, process: Process): LeaseAnswer {
 export const keepAliveAlone: Mutant = {
   name: 'keepalive-alone',
   without: 'the transaction that follows the keepalive in a renewal',
-  options: (options) => troubled(options, { 'key-deleted-unseen': 3, 'store-cut': 1 }),
+  options: (options) => withFaults(options, { 'key-deleted-unseen': 3, 'store-cut': 1 }),
   store: (store) =>
     withTxn(store, (txn, budgetMs) => {
       const key = keyOfRenewal(txn, budgetMs);
@@ -39,7 +39,7 @@ export const compareOnly: Mutant = {
   name: 'renewal-compares-only',
   without: 'the read in the transaction of a renewal',
   options: (options) => ({
-    ...troubled(options, { 'key-deleted-unseen': 12 }),
+    ...withFaults(options, { 'key-deleted-unseen': 12 }),
     leaderTtlMs: 2000,
     faultEveryMs: 6000,
     faultLengthMs: 4000,
@@ -59,7 +59,7 @@ export const refusalBorne: Mutant = {
   name: 'refusal-borne',
   without: 'fencing as soon as etcd refuses a renewal: PostgreSQL runs until its deadline',
   options: (options) => ({
-    ...troubled(options, { 'key-deleted': 8, 'watch-break': 6, 'lease-revoked': 3 }),
+    ...withFaults(options, { 'key-deleted': 8, 'watch-break': 6, 'lease-revoked': 3 }),
     watchdog: 'off',
     leaderTtlMs: 6000,
     leaderBias: 0.9,
@@ -79,7 +79,7 @@ export const guardOff: Mutant = {
   without: 'the guard',
   // A watchdog would do the guard's job.
   options: (options) => ({
-    ...troubled(options, { 'agent-kill': 1, 'agent-freeze': 2 }),
+    ...withFaults(options, { 'agent-kill': 1, 'agent-freeze': 2 }),
     watchdog: 'off',
     isGuarded: false,
   }),

@@ -3,12 +3,12 @@ import { lsn } from '../../core/model/lsn.ts';
 import type { Observation } from '../../core/model/observation.ts';
 import { seen } from '../../core/model/seen.ts';
 import type { Options } from '../options.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 
 function asynchronous(options: Options): Options {
   return {
-    ...troubled(options, { 'total-outage': 4, 'machine-crash': 1, 'link-cut': 1 }),
+    ...withFaults(options, { 'total-outage': 4, 'machine-crash': 1, 'link-cut': 1 }),
     memberCount: Math.max(3, options.memberCount),
     isSynchronous: false,
     thinkMs: 120,
@@ -52,7 +52,7 @@ export const handedOverUnchecked: Mutant = {
   name: 'handed-over-unchecked',
   without: 'the shutdown checkpoint on the candidate before the leader lock is released',
   options: (options) => ({
-    ...troubled(options, { switchover: 6, 'switchover-later': 2, 'link-cut': 2, 'link-cut-one-way': 2 }),
+    ...withFaults(options, { switchover: 6, 'switchover-later': 2, 'link-cut': 2, 'link-cut-one-way': 2 }),
     isSynchronous: false,
     thinkMs: 60,
   }),

@@ -1,11 +1,11 @@
 import type { Decision } from '../../core/model/plan.ts';
 import type { Options } from '../options.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 import { withTxn } from './renewal-txn.ts';
 
 function paused(options: Options): Options {
-  return { ...troubled(options, { pause: 6, 'agent-stop': 1, 'agent-kill': 2, 'store-cut': 1 }), thinkMs: 150 };
+  return { ...withFaults(options, { pause: 6, 'agent-stop': 1, 'agent-kill': 2, 'store-cut': 1 }), thinkMs: 150 };
 }
 
 const MARK = '/kornak/unguarded/';

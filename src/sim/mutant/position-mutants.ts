@@ -4,13 +4,13 @@ import { known } from '../../core/model/seen.ts';
 import type { Postgres } from '../../ports/postgres.ts';
 import type { FaultKind } from '../fault/kinds.ts';
 import type { Options } from '../options.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 import { delegate, withObserve } from './takeover-mutants.ts';
 
 function synchronous(options: Options, faults: Partial<Record<FaultKind, number>>): Options {
   return {
-    ...troubled(options, faults),
+    ...withFaults(options, faults),
     memberCount: Math.max(3, options.memberCount),
     isSynchronous: true,
     thinkMs: 120,
@@ -21,7 +21,7 @@ function synchronous(options: Options, faults: Partial<Record<FaultKind, number>
 
 /** Alters the status that a standby sees of itself while the cluster has no leader. */
 function asStandby(
-  bend: (status: StandbyStatus, view: ClusterView, name: string) => StandbyStatus,
+  mutate: (status: StandbyStatus, view: ClusterView, name: string) => StandbyStatus,
 ): NonNullable<Mutant['decide']> {
   return (decide) => (observation, memory) => {
     const { postgres } = observation;
@@ -30,7 +30,7 @@ function asStandby(
       return decide(observation, memory);
     const status = postgres.sql.value;
     if (status.kind !== 'standby') return decide(observation, memory);
-    const sql = { ...postgres.sql, value: bend(status, view, observation.self.name) };
+    const sql = { ...postgres.sql, value: mutate(status, view, observation.self.name) };
     return decide({ ...observation, postgres: { ...postgres, sql } }, memory);
   };
 }
@@ -39,8 +39,8 @@ export const votedBeforeReplay: Mutant = {
   name: 'pledged-before-replay-ends',
   without: 'the wait of a restarted standby until replay reaches the end of its WAL',
   options: (options) => {
-    const { habits, ...rest } = synchronous(options, { 'postgres-kill': 4, 'machine-crash': 4, 'total-outage': 1 });
-    return { ...rest, habits: { ...habits, replayMsMax: 20_000, replayLagMs: 300 } };
+    const { behavior, ...rest } = synchronous(options, { 'postgres-kill': 4, 'machine-crash': 4, 'total-outage': 1 });
+    return { ...rest, behavior: { ...behavior, replayMsMax: 20_000, replayLagMs: 300 } };
   },
   decide: asStandby((status) => ({ ...status, replayedAll: true })),
 };
@@ -70,7 +70,7 @@ export const connectingUnseen: Mutant = {
   name: 'connecting-receiver-unseen',
   without: 'the check for a connecting WAL receiver, which pg_stat_wal_receiver does not show',
   options: (options) => {
-    const { habits, ...rest } = synchronous(options, { isolation: 6, 'link-cut': 2, 'machine-freeze': 2 });
+    const { behavior, ...rest } = synchronous(options, { isolation: 6, 'link-cut': 2, 'machine-freeze': 2 });
     return {
       ...rest,
       memberCount: 3,
@@ -84,7 +84,7 @@ export const connectingUnseen: Mutant = {
       leaderBias: 0.9,
       thinkMs: 60,
       faultLengthMs: 3000,
-      habits: { ...habits, replicationTimeoutMs: 600, receiverRetryMs: 100 },
+      behavior: { ...behavior, replicationTimeoutMs: 600, receiverRetryMs: 100 },
     };
   },
   postgres: (postgres) => byTheView(postgres),

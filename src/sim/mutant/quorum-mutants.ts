@@ -5,7 +5,7 @@ import type { Plan, Step } from '../../core/model/plan.ts';
 import type { FaultKind } from '../fault/kinds.ts';
 import type { Options } from '../options.ts';
 import { syncNamesFromText } from '../database/sync-names.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 
 type SyncStep = Extract<Step, { kind: 'writeSync' }>;
@@ -13,7 +13,7 @@ type SettingsStep = Extract<Step, { kind: 'applySettings' }>;
 
 function byQuorum(options: Options, faults: Partial<Record<FaultKind, number>>): Options {
   return {
-    ...troubled(options, faults),
+    ...withFaults(options, faults),
     isSynchronous: true,
     isQuorum: true,
     isStrict: false,

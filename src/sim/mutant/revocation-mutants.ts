@@ -4,15 +4,15 @@ import type { Memory } from '../../core/model/memory.ts';
 import type { Observation } from '../../core/model/observation.ts';
 import type { FaultKind } from '../fault/kinds.ts';
 import type { Options } from '../options.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 import { withTxn } from './renewal-txn.ts';
-import { LateCutter } from './takeover-mutants.ts';
+import { LateReceiverStop } from './takeover-mutants.ts';
 
 /** A synchronous cluster on a lossless network, whose leaders repeatedly go silent. */
 function silenced(options: Options, faults: Partial<Record<FaultKind, number>>): Options {
   return {
-    ...troubled(options, faults),
+    ...withFaults(options, faults),
     isSynchronous: true,
     isQuorum: true,
     isStrict: false,
@@ -26,16 +26,16 @@ function silenced(options: Options, faults: Partial<Record<FaultKind, number>>):
   };
 }
 
-type BendView = (view: ClusterView, observation: Observation, memory: Memory) => ClusterView;
+type MutateView = (view: ClusterView, observation: Observation, memory: Memory) => ClusterView;
 
 /** Alters a standby's view of the cluster while another member is the leader. */
-function withView(bend: BendView): NonNullable<Mutant['decide']> {
+function withView(mutate: MutateView): NonNullable<Mutant['decide']> {
   return (decide) => (observation, memory) => {
     const { cluster, self, lease } = observation;
     if (cluster.kind !== 'seen' || lease.kind === 'held') return decide(observation, memory);
     const leader = cluster.value.leader?.name;
     if (leader === undefined || leader === self.name) return decide(observation, memory);
-    const value = bend(cluster.value, observation, memory);
+    const value = mutate(cluster.value, observation, memory);
     return decide({ ...observation, cluster: { ...cluster, value } }, memory);
   };
 }
@@ -44,11 +44,11 @@ function withSync(view: ClusterView, sync: SyncState): ClusterView {
   return { ...view, sync: { ...view.sync, value: sync } };
 }
 
-function withSigns(bend: (signs: LeaderSigns, nowMs: number) => LeaderSigns): NonNullable<Mutant['decide']> {
+function withSigns(mutate: (signs: LeaderSigns, nowMs: number) => LeaderSigns): NonNullable<Mutant['decide']> {
   return (decide) => (observation, memory) => {
     const { leaderSigns, nowMs } = observation;
     if (leaderSigns === undefined) return decide(observation, memory);
-    return decide({ ...observation, leaderSigns: bend(leaderSigns, nowMs) }, memory);
+    return decide({ ...observation, leaderSigns: mutate(leaderSigns, nowMs) }, memory);
   };
 }
 
@@ -134,7 +134,7 @@ export const revokedWhileReceiving: Mutant = {
     thinkMs: 60,
     faultLengthMs: 3000,
   }),
-  postgres: (postgres, process) => new LateCutter(postgres, process).port(),
+  postgres: (postgres, process) => new LateReceiverStop(postgres, process).port(),
 };
 
 export const revokedInPause: Mutant = {

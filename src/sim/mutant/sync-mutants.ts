@@ -4,7 +4,7 @@ import type { Plan, Step } from '../../core/model/plan.ts';
 import type { Options } from '../options.ts';
 import { STRICT_PLACEHOLDER } from '../../core/sync/sync-names.ts';
 import { syncNamesFromText } from '../database/sync-names.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 import { withTxn } from './renewal-txn.ts';
 
@@ -18,7 +18,7 @@ function synchronous(options: Options): Options {
 export const grownInReverse: Mutant = {
   name: 'sync-grows-in-reverse',
   without: 'changing the setting before /sync when a synchronous standby is added',
-  options: (options) => synchronous(troubled(options, { 'postgres-kill': 1, 'sync-count': 1 })),
+  options: (options) => synchronous(withFaults(options, { 'postgres-kill': 1, 'sync-count': 1 })),
   decide: (decide) => (observation, memory) => {
     const decision = decide(observation, memory);
     return { ...decision, plan: withSyncFirst(decision.plan, observation) };
@@ -48,7 +48,7 @@ function withSyncFirst(plan: Plan, observation: Observation): Plan {
 export const shrunkInReverse: Mutant = {
   name: 'sync-shrinks-in-reverse',
   without: 'changing /sync before the setting when a synchronous standby is removed',
-  options: (options) => synchronous(troubled(options, { 'postgres-kill': 1, 'link-cut': 1, 'sync-count': 1 })),
+  options: (options) => synchronous(withFaults(options, { 'postgres-kill': 1, 'link-cut': 1, 'sync-count': 1 })),
   decide: (decide) => (observation, memory) => {
     const decision = decide(observation, memory);
     return { ...decision, plan: withSettingFirst(decision.plan, observation) };
@@ -69,7 +69,7 @@ export const unmarked: Mutant = {
   name: 'no-mark',
   without: 'the WAL mark that a standby must reach to become a voter',
   options: (options) =>
-    synchronous(troubled(options, { 'link-cut': 2, 'link-cut-one-way': 2, 'sync-count': 3, 'machine-freeze': 1 })),
+    synchronous(withFaults(options, { 'link-cut': 2, 'link-cut-one-way': 2, 'sync-count': 3, 'machine-freeze': 1 })),
   decide: (decide) => (observation, memory) => decide(flushedAll(observation), memory),
 };
 
@@ -86,7 +86,7 @@ export const unknownForNotDone: Mutant = {
   name: 'unknown-for-not-done',
   without: 'the difference between unknown and not done',
   options: (options) => ({
-    ...synchronous(troubled(options, { 'postgres-kill': 3, 'link-cut': 1, 'sync-count': 2, 'store-election': 2 })),
+    ...synchronous(withFaults(options, { 'postgres-kill': 3, 'link-cut': 1, 'sync-count': 2, 'store-election': 2 })),
     synchronousNodeCount: 2,
     leaderBias: 0.1,
     slowRate: 0.12,
@@ -104,10 +104,10 @@ export const walsendersUnasked: Mutant = {
   name: 'walsenders-unasked',
   without: 'the check that each walsender has reloaded before the WAL mark is taken',
   options: (options) => {
-    const { habits, ...rest } = synchronous(
-      troubled(options, { 'sync-count': 6, 'link-cut': 2, 'link-cut-one-way': 2, 'machine-crash': 2 }),
+    const { behavior, ...rest } = synchronous(
+      withFaults(options, { 'sync-count': 6, 'link-cut': 2, 'link-cut-one-way': 2, 'machine-crash': 2 }),
     );
-    return { ...rest, memberCount: 5, thinkMs: 150, habits: { ...habits, walsenderReadMsMax: 4000 } };
+    return { ...rest, memberCount: 5, thinkMs: 150, behavior: { ...behavior, walsenderReadMsMax: 4000 } };
   },
   decide: (decide) => (observation, memory) => decide(asIfRead(observation), memory),
 };

@@ -2,7 +2,7 @@ import type { Observation } from '../../core/model/observation.ts';
 import type { LocalPostgres } from '../../core/model/local-postgres.ts';
 import type { Postgres } from '../../ports/postgres.ts';
 import type { Process } from '../time/process.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 import { withTxn } from './renewal-txn.ts';
 
@@ -10,7 +10,7 @@ export const takenBlindly: Mutant = {
   name: 'key-taken-without-comparing',
   without: 'the comparisons of a takeover',
   options: (options) => ({
-    ...troubled(options, { 'machine-crash': 1, 'lease-revoked': 1 }),
+    ...withFaults(options, { 'machine-crash': 1, 'lease-revoked': 1 }),
     memberCount: Math.max(3, options.memberCount),
   }),
   store: (store) =>
@@ -24,7 +24,7 @@ export const lsnBeforeTimeline: Mutant = {
   name: 'lsn-before-timeline',
   without: 'the timeline in the comparison of positions',
   options: (options) => ({
-    ...troubled(options, { 'link-cut': 2, 'machine-crash': 2, 'lease-revoked': 2, 'postgres-kill': 1 }),
+    ...withFaults(options, { 'link-cut': 2, 'machine-crash': 2, 'lease-revoked': 2, 'postgres-kill': 1 }),
     memberCount: Math.max(3, options.memberCount),
     isSynchronous: false,
     faultEveryMs: 8000,
@@ -51,7 +51,7 @@ export const replayedForReceived: Mutant = {
   name: 'replayed-for-received',
   without: 'the received position: the replayed position is used instead',
   options: (options) => ({
-    ...troubled(options, { 'replay-stall': 6, 'machine-crash': 3, 'lease-revoked': 2 }),
+    ...withFaults(options, { 'replay-stall': 6, 'machine-crash': 3, 'lease-revoked': 2 }),
     memberCount: Math.max(3, options.memberCount),
     isSynchronous: true,
     thinkMs: 60,
@@ -70,8 +70,8 @@ export const promotedUnchecked: Mutant = {
   name: 'promoted-without-recheck',
   without: 'the last check of the leader key before the promote signal',
   options: (options) => {
-    const biased = troubled(options, { 'new-leader-cut': 4, 'machine-crash': 1, 'lease-revoked': 1 });
-    return { ...biased, slowRate: 0, habits: { ...biased.habits, promoteMsMax: 1500 } };
+    const biased = withFaults(options, { 'new-leader-cut': 4, 'machine-crash': 1, 'lease-revoked': 1 });
+    return { ...biased, slowRate: 0, behavior: { ...biased.behavior, promoteMsMax: 1500 } };
   },
   postgres: (postgres) => ({
     ...delegate(postgres),
@@ -83,7 +83,7 @@ export const promotedUnchecked: Mutant = {
 export const promotedUnlisted: Mutant = {
   name: 'promoted-before-the-list',
   without: "setting the new leader's synchronous standbys before its promotion",
-  options: (options) => ({ ...troubled(options, { 'machine-crash': 1, 'lease-revoked': 1 }), isSynchronous: true }),
+  options: (options) => ({ ...withFaults(options, { 'machine-crash': 1, 'lease-revoked': 1 }), isSynchronous: true }),
   postgres: (postgres) => ({
     ...delegate(postgres),
     run: (job, control, deadlineMs) =>
@@ -99,7 +99,7 @@ export const votedTooEarly: Mutant = {
   name: 'position-before-receiver-stops',
   without: 'stopping the WAL receiver before the position is read',
   options: (options) => ({
-    ...troubled(options, { 'machine-freeze': 5, 'store-cut': 3, 'key-deleted': 2 }),
+    ...withFaults(options, { 'machine-freeze': 5, 'store-cut': 3, 'key-deleted': 2 }),
     memberCount: 3,
     isSynchronous: true,
     isQuorum: true,
@@ -112,14 +112,14 @@ export const votedTooEarly: Mutant = {
     faultEveryMs: 8000,
     faultLengthMs: 4000,
   }),
-  postgres: (postgres, process) => new LateCutter(postgres, process).port(),
+  postgres: (postgres, process) => new LateReceiverStop(postgres, process).port(),
 };
 
 /** How long the WAL receiver keeps running after it is reported as stopped. Half the time it stops at once. */
 const LATE_MS = 4000;
 
 /** Reports the WAL receiver as stopped as soon as that is requested, but lets it run for a while. */
-export class LateCutter {
+export class LateReceiverStop {
   private readonly postgres: Postgres;
   private readonly process: Process;
   private isPretending = false;
@@ -153,8 +153,8 @@ function withoutReceiver(seen: LocalPostgres): LocalPostgres {
   return { ...seen, sql: { ...seen.sql, value } };
 }
 
-export function withObserve(postgres: Postgres, bend: (seen: LocalPostgres) => LocalPostgres): Postgres {
-  return { ...delegate(postgres), observe: async (budgetMs) => bend(await postgres.observe(budgetMs)) };
+export function withObserve(postgres: Postgres, mutate: (seen: LocalPostgres) => LocalPostgres): Postgres {
+  return { ...delegate(postgres), observe: async (budgetMs) => mutate(await postgres.observe(budgetMs)) };
 }
 
 export function delegate(postgres: Postgres): Postgres {

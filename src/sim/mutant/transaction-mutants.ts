@@ -1,7 +1,7 @@
 import type { Step } from '../../core/model/plan.ts';
 import { known } from '../../core/model/seen.ts';
 import type { Compare, Txn } from '../../ports/store.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 import { withTxn } from './renewal-txn.ts';
 
@@ -22,7 +22,7 @@ export const configUncompared: Mutant = {
   name: 'taken-without-config',
   without: 'the comparison of /config in a takeover, which detects maintenance mode',
   options: (options) => ({
-    ...troubled(options, { pause: 8, 'lease-revoked': 6, 'key-deleted': 4, 'machine-crash': 1 }),
+    ...withFaults(options, { pause: 8, 'lease-revoked': 6, 'key-deleted': 4, 'machine-crash': 1 }),
     memberCount: Math.max(3, options.memberCount),
     networkDelayMs: 12,
     slowRate: 0.1,
@@ -36,7 +36,7 @@ export const timelineUnclaimed: Mutant = {
   name: 'timeline-unclaimed',
   without: 'claiming an unused timeline: the member uses its own timeline plus one',
   options: (options) => ({
-    ...troubled(options, { 'machine-crash': 3, 'lease-revoked': 3, 'link-cut': 3, 'postgres-kill': 1 }),
+    ...withFaults(options, { 'machine-crash': 3, 'lease-revoked': 3, 'link-cut': 3, 'postgres-kill': 1 }),
     memberCount: Math.max(3, options.memberCount),
     faultEveryMs: 6000,
   }),
@@ -57,7 +57,7 @@ export const syncWrittenBlindly: Mutant = {
   name: 'sync-written-without-comparing',
   without: 'the comparisons of a write of /sync',
   options: (options) => ({
-    ...troubled(options, {
+    ...withFaults(options, {
       'sync-count': 5,
       'lease-revoked': 2,
       'store-election': 2,

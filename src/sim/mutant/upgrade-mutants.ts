@@ -1,5 +1,5 @@
 import type { Observation } from '../../core/model/observation.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 
 /** Hides the granted TTL, both in the term record and in the lease polls. */
@@ -18,7 +18,7 @@ export const longLeaseUnheeded: Mutant = {
   name: 'long-lease-unheeded',
   without: 'the wait for the longer lease of an upgrade, after its key has vanished',
   options: (options) => ({
-    ...troubled(options, { 'key-deleted': 2 }),
+    ...withFaults(options, { 'key-deleted': 2 }),
     isSynchronous: false,
     watchdog: 'off',
     upgradesEveryMs: 10_000,

@@ -2,14 +2,14 @@ import type { MemberData } from '../../core/model/cluster.ts';
 import type { Observation } from '../../core/model/observation.ts';
 import type { Plan, Step } from '../../core/model/plan.ts';
 import { known } from '../../core/model/seen.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 
 export const takenAtOnce: Mutant = {
   name: 'vanished-key-taken-at-once',
   without: 'the wait for the deadline of a leader whose key vanished without a release',
   options: (options) => ({
-    ...troubled(options, { 'key-deleted-unseen': 8, 'key-deleted': 2, 'new-leader-cut': 2, 'store-cut': 2 }),
+    ...withFaults(options, { 'key-deleted-unseen': 8, 'key-deleted': 2, 'new-leader-cut': 2, 'store-cut': 2 }),
     memberCount: Math.max(3, options.memberCount),
     isSynchronous: false,
     leaderTtlMs: 6000,
@@ -28,7 +28,7 @@ export const releasedFirst: Mutant = {
   name: 'key-released-first',
   without: 'stopping PostgreSQL before the leader lock is released',
   options: (options) => ({
-    ...troubled(options, { 'agent-stop': 4, switchover: 2 }),
+    ...withFaults(options, { 'agent-stop': 4, switchover: 2 }),
     isSynchronous: false,
     leaderBias: 0.9,
     thinkMs: 40,

@@ -5,14 +5,14 @@ import type { Observation } from '../../core/model/observation.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import type { FaultKind } from '../fault/kinds.ts';
 import type { Options } from '../options.ts';
-import { troubled } from './bias.ts';
+import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 import { withTxn } from './renewal-txn.ts';
 
 /** Commits wait for one of two standbys, and the leader changes often. */
 function contested(options: Options, faults: Partial<Record<FaultKind, number>>): Options {
   return {
-    ...troubled(options, faults),
+    ...withFaults(options, faults),
     isSynchronous: true,
     isQuorum: true,
     isStrict: false,
@@ -24,15 +24,15 @@ function contested(options: Options, faults: Partial<Record<FaultKind, number>>)
   };
 }
 
-type BendView = (view: ClusterView, standby: StandbyStatus, observation: Observation) => ClusterView;
+type MutateView = (view: ClusterView, standby: StandbyStatus, observation: Observation) => ClusterView;
 
 /** Alters a standby's view of the cluster. */
-function ofStandbys(bend: BendView): NonNullable<Mutant['decide']> {
+function ofStandbys(mutate: MutateView): NonNullable<Mutant['decide']> {
   return (decide) => (observation, memory) => {
     const { cluster, postgres } = observation;
     if (cluster.kind !== 'seen' || postgres.sql.kind !== 'seen' || postgres.sql.value.kind !== 'standby')
       return decide(observation, memory);
-    const value = bend(cluster.value, postgres.sql.value, observation);
+    const value = mutate(cluster.value, postgres.sql.value, observation);
     return decide({ ...observation, cluster: { ...cluster, value } }, memory);
   };
 }
@@ -49,15 +49,15 @@ export const positionsAsVotes: Mutant = {
   options: (options) => contested(options, { 'machine-freeze': 5, 'lease-revoked': 3, 'store-cut': 3, 'link-cut': 2 }),
   decide: ofStandbys((view, standby, { self }) => {
     if (view.leader !== undefined) return view;
-    const told = view.members.filter(
+    const reported = view.members.filter(
       ({ name, data }) =>
         name !== self.name &&
         data.state === 'running' &&
         (data.xlogLocation ?? 0n) <= standby.receivedLsn &&
         !view.votes.some((vote) => vote.name === name && vote.term === view.term.revision),
     );
-    const others = view.votes.filter((vote) => !told.some(({ name }) => name === vote.name));
-    return { ...view, votes: [...others, ...told.map(({ name }) => voteOf(view, name, standby))] };
+    const others = view.votes.filter((vote) => !reported.some(({ name }) => name === vote.name));
+    return { ...view, votes: [...others, ...reported.map(({ name }) => voteOf(view, name, standby))] };
   }),
 };
 

@@ -11,7 +11,7 @@ export class Process {
   /** Called when the process resumes after being stopped. */
   onUp: () => void = () => undefined;
   /** Called when it dies. */
-  readonly mourners = new Set<() => void>();
+  readonly exitListeners = new Set<() => void>();
   private stopped = false;
   private held: (() => void)[] = [];
   private readonly entered: () => void;
@@ -82,8 +82,8 @@ export class Process {
     this.alive = false;
     this.held = [];
     this.machine.processes.delete(this);
-    for (const mourner of this.mourners) mourner();
-    this.mourners.clear();
+    for (const listener of this.exitListeners) listener();
+    this.exitListeners.clear();
   }
 }
 

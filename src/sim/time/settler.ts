@@ -15,7 +15,7 @@ export class Settler {
     this.touches += 1;
   }
 
-  isRestless(): boolean {
+  isBusy(): boolean {
     return this.touches !== this.settled;
   }
 

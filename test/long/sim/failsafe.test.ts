@@ -14,7 +14,7 @@ function outages(isFailsafe: boolean): Mutant {
     slowRate: 0,
     networkDelayMs: 0.6,
     lostAnswerRate: 0,
-    habits: { ...chosen.habits, jobFailureRate: 0, cloneMsMax: 1_000 },
+    behavior: { ...chosen.behavior, jobFailureRate: 0, cloneMsMax: 1_000 },
     faults: new Map([['store-outage', 1]]),
     faultEveryMs: 25_000,
     faultLengthMs: 20_000,

@@ -1,16 +1,16 @@
 /** Rules that no seed reaches, each with the reason. */
 export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['G05', 'a simulated PostgreSQL has no passwords; test/long/cluster/identity.test.ts tests it on a real server'],
-  ['V25', 'no simulated disk is restored to an earlier state; test/unit/core/replaced-data.test.ts has the rule'],
+  ['V25', 'no simulated disk is restored to an earlier state; test/unit/core/replaced-data.test.ts tests the rule'],
   ['L20', 'a member acquires the lock only with its WAL receiver stopped, and nothing restarts the receiver'],
-  ['B75', 'simulated members have no backups; test/unit/core/restore.test.ts has the rule'],
-  ['B05', 'a simulated leader never loses its data directory; a unit test has the rule'],
+  ['B75', 'simulated members have no backups; test/unit/core/restore.test.ts tests the rule'],
+  ['B05', 'a simulated leader never loses its data directory; a unit test tests the rule'],
   ['V40', '/initialize is only ever deleted manually, and a member with data restores it first'],
-  ['D52', 'a simulated directory is complete or marked as unfinished; test/unit/core/healing.test.ts has the rule'],
-  ['D15', 'needs a recovery longer than primary_start_timeout; test/unit/core/healing.test.ts has the rule'],
-  ['D17', 'simulated clusters have the default primary_start_timeout; test/unit/core/healing.test.ts has the rule'],
-  ['M10', 'a simulated directory holds a cluster or nothing; test/unit/core/healing.test.ts has the rule'],
-  ['M30', 'a simulated standby comes up on the WAL that it has; test/unit/core/healing.test.ts has the rule'],
+  ['D52', 'a simulated directory is complete or marked as unfinished; test/unit/core/healing.test.ts tests the rule'],
+  ['D15', 'needs a recovery longer than primary_start_timeout; test/unit/core/healing.test.ts tests the rule'],
+  ['D17', 'simulated clusters have the default primary_start_timeout; test/unit/core/healing.test.ts tests the rule'],
+  ['M10', 'a simulated directory holds a cluster or nothing; test/unit/core/healing.test.ts tests the rule'],
+  ['M30', 'a simulated standby comes up on the WAL that it has; test/unit/core/healing.test.ts tests the rule'],
   ['R57', 'nobody pauses replay in a simulated PostgreSQL; a unit test of the rules does'],
   [
     'Y30',
@@ -18,11 +18,11 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ],
   [
     'Y28',
-    'a lock is lost in pause only where a restart ends at the same moment; test/unit/core/paused.test.ts has the rule',
+    'a lock is lost in pause only where a restart ends at the same moment; test/unit/core/paused.test.ts tests the rule',
   ],
   ['Y70', 'the operator stops PostgreSQL before starting it as a standby, and the stop is seen first'],
   ...['F04', 'F05', 'F06'].map(
-    (id) => [id, 'agents bootstrap every simulated cluster; test/unit/core/conversion.test.ts has the rule'] as const,
+    (id) => [id, 'agents bootstrap every simulated cluster; test/unit/core/conversion.test.ts tests the rule'] as const,
   ),
   ...'C45 C75 C77 C80 C85'
     .split(' ')
@@ -30,7 +30,7 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
       (id) =>
         [
           id,
-          'the source of a simulated standby cluster is unreachable; test/unit/core/standby-cluster.test.ts has the rule',
+          'the source of a simulated standby cluster is unreachable; test/unit/core/standby-cluster.test.ts tests the rule',
         ] as const,
     ),
 ]);

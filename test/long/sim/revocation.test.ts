@@ -30,7 +30,7 @@ async function run(seed: number, { faults, more, decide }: Trouble): Promise<Run
     slowRate: 0,
     networkDelayMs: 0.6,
     lostAnswerRate: 0,
-    habits: { ...chosen.habits, jobFailureRate: 0, hookFailureRate: 0, cloneMsMax: 1_000 },
+    behavior: { ...chosen.behavior, jobFailureRate: 0, hookFailureRate: 0, cloneMsMax: 1_000 },
     faults: new Map(faults.map((kind) => [kind, 1])),
     faultEveryMs: 25_000,
     faultLengthMs: 8_000,
@@ -93,30 +93,30 @@ test('in asynchronous mode, failover waits for the lease', async () => {
   expect(leaderChanges).toBeGreaterThan(0);
 });
 
-type Told = NonNullable<MemberData['kornak']>;
+type Reported = NonNullable<MemberData['kornak']>;
 
 /** Every member except cyd-3 publishes the member data of another version. */
 const reportedBy =
-  (version: (told: Told) => Told | undefined) =>
+  (version: (reported: Reported) => Reported | undefined) =>
   (decide: Decide): Decide =>
   (observation, memory) => {
     const decision = decide(observation, memory);
     const { publish } = decision.plan;
     if (publish?.kornak === undefined || observation.self.name === 'cyd-3') return decision;
     const { kornak, ...rest } = publish;
-    const told = version(kornak);
-    return { ...decision, plan: { ...decision.plan, publish: { ...rest, ...(told && { kornak: told }) } } };
+    const reported = version(kornak);
+    return { ...decision, plan: { ...decision.plan, publish: { ...rest, ...(reported && { kornak: reported }) } } };
   };
 
 test('mixed versions: failover waits for the lease if /sync names members that cannot revoke', async () => {
-  const older = reportedBy((told) => ({ ...told, can: told.can.filter((what) => what !== 'revoke') }));
+  const older = reportedBy((reported) => ({ ...reported, can: reported.can.filter((what) => what !== 'revoke') }));
   const { revocations, leaderChanges } = await run(9, { faults: ['machine-freeze'], decide: older });
   expect(revocations).toBe(0);
   expect(leaderChanges).toBeGreaterThan(0);
 });
 
 test('mixed versions: additional capabilities of a later version change nothing', async () => {
-  const later = reportedBy((told) => ({ ...told, protocol: 2, can: ['more', ...told.can] }));
+  const later = reportedBy((reported) => ({ ...reported, protocol: 2, can: ['more', ...reported.can] }));
   const { revocations } = await run(1, { faults: ['machine-freeze'], decide: later });
   expect(revocations).toBeGreaterThan(3);
 });

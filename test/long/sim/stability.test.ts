@@ -15,7 +15,7 @@ function run(seed, settings) {
     slowRate: 0,
     networkDelayMs: 0.6,
     lostAnswerRate: 0,
-    habits: { ...chosen.habits, jobFailureRate: 0, hookFailureRate: 0, cloneMsMax: 1_000 },
+    behavior: { ...chosen.behavior, jobFailureRate: 0, hookFailureRate: 0, cloneMsMax: 1_000 },
     faults: new Map(),
     faultyMs: 130_000,
     ...settings,

@@ -4,7 +4,7 @@ import type { SimSlot } from '../database/disk.ts';
 import type { SimMember } from '../cluster/member.ts';
 
 /** Describes a missing, unneeded or invalidated slot on a member after the faults have ended. */
-export function slotLackOf({ name, host }: SimMember, { members, options }: Cluster): string | undefined {
+export function slotProblemOf({ name, host }: SimMember, { members, options }: Cluster): string | undefined {
   const slots = host.server?.files.slots ?? new Map<string, SimSlot>();
   const others = members.filter((each) => each.name !== name).map((each) => slotNameOf(each.name));
   const permanent = Object.keys(options.permanentSlots);

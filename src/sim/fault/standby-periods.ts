@@ -10,7 +10,7 @@ const LENGTH_MS_MIN = 200;
  * Periods in which the cluster is a standby cluster of an unreachable source. The primary is demoted, and promoted
  * again when the period ends. Only selected seeds use this, so the other runs are unaffected.
  */
-export class StandbySpells {
+export class StandbyPeriods {
   private readonly cluster: Cluster;
   private readonly chance: Chance;
   private readonly recurring: Recurring;
@@ -19,7 +19,7 @@ export class StandbySpells {
   constructor(cluster: Cluster, chance: Chance) {
     this.cluster = cluster;
     this.chance = chance;
-    this.recurring = new Recurring(cluster, chance, 2 * cluster.options.faultEveryMs, (next) => this.spell(next));
+    this.recurring = new Recurring(cluster, chance, 2 * cluster.options.faultEveryMs, (next) => this.runPeriod(next));
     this.isSeed = cluster.options.seed % EVERY_SEED === 3;
     if (this.isSeed) this.recurring.begin();
   }
@@ -30,7 +30,7 @@ export class StandbySpells {
     this.recurring.end();
   }
 
-  private spell(next: () => void): void {
+  private runPeriod(next: () => void): void {
     const { cluster, chance } = this;
     const { agenda, operator, trace } = cluster;
     trace.note('FAULT', () => 'standby cluster');
