@@ -85,7 +85,8 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   const injector = new Injector(cluster, new Chance(options.seed ^ 0x6a09e667));
   // A mutant must be caught by its own faults alone.
   const rare = mutant === undefined ? new RareFaults(cluster, new Chance(options.seed ^ 0x3c6ef372)) : undefined;
-  const standbyPeriods = mutant === undefined ? new StandbyPeriods(cluster, new Chance(options.seed ^ 0x27d4eb2f)) : undefined;
+  const standbyPeriods =
+    mutant === undefined ? new StandbyPeriods(cluster, new Chance(options.seed ^ 0x27d4eb2f)) : undefined;
   const pauses = new ProgramPauses(cluster, new Chance(options.seed ^ 0x165667b1));
   const upgrading = upgrades(cluster, new Chance(options.seed ^ 0x1f83d9ab));
   const restarts = restartsUnderGrant(cluster, new Chance(options.seed ^ 0x5be0cd19));

@@ -68,7 +68,11 @@ export class Checker implements Witness {
   private readonly guards: GuardWatch;
   readonly refusals: RefusalWatch;
 
-  constructor(context: CheckContext, hosts: ReadonlyMap<string, PgHost>, fencersOf: (name: string) => Fencers | undefined) {
+  constructor(
+    context: CheckContext,
+    hosts: ReadonlyMap<string, PgHost>,
+    fencersOf: (name: string) => Fencers | undefined,
+  ) {
     this.agenda = context.agenda;
     this.guards = new GuardWatch(fencersOf, () => this.agenda.nowMs);
     this.refusals = new RefusalWatch(() => this.agenda.nowMs);
@@ -214,7 +218,8 @@ export class Checker implements Witness {
     );
     if (!isOfCluster) return;
     const isRecorded = host.disk.records.some(({ end }) => contains(end, at));
-    if (!isRecorded) this.fail('I7', `${host.name} discards its WAL at ${walEndToText(at)} without a divergence record`);
+    if (!isRecorded)
+      this.fail('I7', `${host.name} discards its WAL at ${walEndToText(at)} without a divergence record`);
     const { sync } = this.ledger();
     const union = [sync.leader, ...sync.voters];
     if (union.includes(host.name))

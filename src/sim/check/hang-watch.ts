@@ -12,7 +12,10 @@ export function watchHangs(cluster: Cluster, hangsMsMax: number): void {
     const isHanging = leader !== undefined && isStalled(leader.host.disk) && hasOther(cluster, leader.name);
     since = isHanging ? (since?.name === leader.name ? since : { name: leader.name, atMs: agenda.nowMs }) : undefined;
     if (since !== undefined && agenda.nowMs - since.atMs > hangsMsMax)
-      cluster.checker.fail('I8', `${since.name} is still the leader although its disk has been stalled for ${hangsMsMax / 1000} s`);
+      cluster.checker.fail(
+        'I8',
+        `${since.name} is still the leader although its disk has been stalled for ${hangsMsMax / 1000} s`,
+      );
     agenda.after(POLL_MS, look);
   };
   look();
@@ -25,5 +28,7 @@ function hasOther({ ledger, members }: Cluster, leader: string): boolean {
       name !== leader && host.disk.fault === undefined && host.server?.receiver?.status === 'streaming',
   );
   const { voters, quorum } = ledger.sync;
-  return ledger.isSynchronous ? healthy.filter(({ name }) => voters.includes(name)).length > quorum : healthy.length > 0;
+  return ledger.isSynchronous
+    ? healthy.filter(({ name }) => voters.includes(name)).length > quorum
+    : healthy.length > 0;
 }

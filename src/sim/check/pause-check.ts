@@ -70,7 +70,8 @@ export class PauseCheck {
     const { fail } = this.context;
     // An operator may stop a primary while its request is in flight. Its marker still shows that it was a primary.
     const wasPrimary = ledger.marks.has(name) && this.context.hosts.get(name)?.server === undefined;
-    if (ledger.isPaused && !wasPrimary) fail('I9', `${name} acquires the leader lock in maintenance mode as a standby, without a request`);
+    if (ledger.isPaused && !wasPrimary)
+      fail('I9', `${name} acquires the leader lock in maintenance mode as a standby, without a request`);
     const last = ledger.terms.at(-1)?.name;
     if (last !== undefined && last !== name && ledger.marks.has(last) && this.commitsWithout(last, name))
       fail('I9', `${name} acquires the leader lock while ${last}, unguarded, runs as a primary`);

@@ -34,10 +34,14 @@ export class RevocationCheck {
     // The leader may have failed since the last check.
     const leader = members.find(({ name }) => name === before.name);
     if (leader !== undefined) this.lookAt(leader);
-    const isLong = (sinceMs: number | undefined): boolean => sinceMs !== undefined && agenda.nowMs - sinceMs >= HEALTHY_MS;
+    const isLong = (sinceMs: number | undefined): boolean =>
+      sinceMs !== undefined && agenda.nowMs - sinceMs >= HEALTHY_MS;
     if (this.term?.term !== before.term) return;
     if (isLong(this.healthySinceMs))
-      checker.fail('A1', `${now.name} revokes the term of ${before.name}, which is healthy and reaches etcd and its voters`);
+      checker.fail(
+        'A1',
+        `${now.name} revokes the term of ${before.name}, which is healthy and reaches etcd and its voters`,
+      );
     if (isLong(this.answersSinceMs.get(now.name)))
       checker.fail('A2', `${now.name} revokes the term of ${before.name}, whose PostgreSQL responds to it`);
   }
@@ -97,6 +101,9 @@ function serves({ host, machine }: SimMember): boolean {
   // A leader on a failing disk may ask to be replaced while its PostgreSQL still answers.
   if (server === undefined || !machine.up || machine.frozen || host.disk.fault !== undefined) return false;
   return (
-    server.role === 'primary' && server.phase === 'up' && server.unresponsiveSinceMs === undefined && server.process.canRun()
+    server.role === 'primary' &&
+    server.phase === 'up' &&
+    server.unresponsiveSinceMs === undefined &&
+    server.process.canRun()
   );
 }

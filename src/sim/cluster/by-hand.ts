@@ -39,7 +39,8 @@ export class ByHand {
     const { files, unfinished } = host.disk;
     if (files === undefined || unfinished !== undefined) return;
     const { checker, ledger } = this.cluster;
-    const mayBePrimary = ledger.terms.at(-1)?.name === member.name && checker.hasAllCommits(files.log) && !this.hasPrimary();
+    const mayBePrimary =
+      ledger.terms.at(-1)?.name === member.name && checker.hasAllCommits(files.log) && !this.hasPrimary();
     if (!files.standbySignal && !mayBePrimary) return;
     this.note(member, 'start');
     const server = new Server(host, this.cluster.world, files);

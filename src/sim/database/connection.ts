@@ -122,7 +122,8 @@ export class Connection implements WalSender {
     agenda.after(network.oneWayMs(), () => {
       if (!this.isSenderOpen && !this.isReceiverOpen) return;
       if (to.process.alive && network.isOpen(from.host.name, to.host.name)) arrive();
-      else if (from.process.alive) agenda.after(RESEND_MS, () => from.process.run(() => this.transmit(from, to, arrive)));
+      else if (from.process.alive)
+        agenda.after(RESEND_MS, () => from.process.run(() => this.transmit(from, to, arrive)));
     });
   }
 

@@ -50,7 +50,10 @@ export function healthOf(host: PgHost, nowMs: number): LocalHealth {
   };
   const unresponsiveSinceMs = server?.unresponsiveSinceMs;
   return {
-    server: { ...NO_SERVER_HEALTH, silentSinceMs: unresponsiveSinceMs === undefined ? undefined : toBootMs(unresponsiveSinceMs) },
+    server: {
+      ...NO_SERVER_HEALTH,
+      silentSinceMs: unresponsiveSinceMs === undefined ? undefined : toBootMs(unresponsiveSinceMs),
+    },
     storage: seen(
       [
         { ...volume, use: 'data' },

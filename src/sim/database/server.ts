@@ -257,7 +257,9 @@ export class Server implements PgServer {
   private start(): void {
     const { world, files } = this;
     const isClean = files.control === 'shut down' || files.control === 'shut down in recovery';
-    const recoveryMs = isClean ? world.chance.between(40, 250) : world.chance.between(100, world.behavior.recoveryMsMax);
+    const recoveryMs = isClean
+      ? world.chance.between(40, 250)
+      : world.chance.between(100, world.behavior.recoveryMsMax);
     files.control = this.role === 'primary' ? 'in production' : 'in archive recovery';
     this.process.after(recoveryMs, () => {
       this.phase = 'up';

@@ -130,12 +130,16 @@ const STRIKES: Readonly<Record<FaultKind, (context: FaultContext) => Undo>> = {
   },
   'link-cut-one-way': (context) => {
     const other = another(context);
-    return cutLinks(context, [context.chance.happens(0.5) ? [context.victim.name, other] : [other, context.victim.name]]);
+    return cutLinks(context, [
+      context.chance.happens(0.5) ? [context.victim.name, other] : [other, context.victim.name],
+    ]);
   },
   isolation: ({ cluster, victim }) => isolate(cluster, victim),
   'client-cut': (context) => {
     const client = context.chance.pick(context.cluster.clientNames) ?? '';
-    return cutLinks(context, [context.chance.happens(0.5) ? [context.victim.name, client] : [client, context.victim.name]]);
+    return cutLinks(context, [
+      context.chance.happens(0.5) ? [context.victim.name, client] : [client, context.victim.name],
+    ]);
   },
   'watch-break': ({ victim }) => {
     victim.agent?.store.breakWatches();

@@ -90,7 +90,11 @@ function readBefore(store: Store): Store {
   });
 }
 
-async function noteOutcome(now: Promise<TxnOutcome>, reported: Map<LeaseId, TxnOutcome>, leaseId: LeaseId): Promise<void> {
+async function noteOutcome(
+  now: Promise<TxnOutcome>,
+  reported: Map<LeaseId, TxnOutcome>,
+  leaseId: LeaseId,
+): Promise<void> {
   const outcome = await now;
   if (outcome.kind === 'done' || outcome.kind === 'refused') reported.set(leaseId, outcome);
 }

@@ -19,7 +19,12 @@ export function inFailsafeMode(options: Options, weights: Partial<Readonly<Recor
 }
 
 export function restartedUnderGrant(options: Options): Options {
-  return { ...inFailsafeMode(options, {}), leaderTtlMs: 10_000, faultEveryMs: 60_000, restartsUnderGrantEveryMs: 15_000 };
+  return {
+    ...inFailsafeMode(options, {}),
+    leaderTtlMs: 10_000,
+    faultEveryMs: 60_000,
+    restartsUnderGrantEveryMs: 15_000,
+  };
 }
 
 export const grantNotOnDisk: Mutant = {

@@ -36,7 +36,7 @@ function asStandby(
 }
 
 export const votedBeforeReplay: Mutant = {
-  name: 'pledged-before-replay-ends',
+  name: 'voted-before-replay-ends',
   without: 'the wait of a restarted standby until replay reaches the end of its WAL',
   options: (options) => {
     const { behavior, ...rest } = synchronous(options, { 'postgres-kill': 4, 'machine-crash': 4, 'total-outage': 1 });
@@ -50,8 +50,7 @@ const MISLED = ['bob', 'dan'];
 
 export const timelineOfUpstream: Mutant = {
   name: 'timeline-of-the-upstream',
-  without:
-    'the timeline of the last WAL record: the timeline of the last leader is used instead',
+  without: 'the timeline of the last WAL record: the timeline of the last leader is used instead',
   options: (options) => ({
     ...synchronous(options, { 'link-cut': 4, 'machine-crash': 3, 'lease-revoked': 3, 'new-leader-cut': 2 }),
     isQuorum: true,

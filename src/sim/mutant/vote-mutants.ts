@@ -44,7 +44,7 @@ function voteOf(view: ClusterView, name: string, standby: StandbyStatus): Vote {
 }
 
 export const positionsAsVotes: Mutant = {
-  name: 'votes-for-pledges',
+  name: 'positions-as-votes',
   without: 'real votes: every running member that is not ahead is counted as a voter',
   options: (options) => contested(options, { 'machine-freeze': 5, 'lease-revoked': 3, 'store-cut': 3, 'link-cut': 2 }),
   decide: ofStandbys((view, standby, { self }) => {
@@ -62,7 +62,7 @@ export const positionsAsVotes: Mutant = {
 };
 
 export const streamedUnderVote: Mutant = {
-  name: 'streamed-under-a-pledge',
+  name: 'streamed-despite-vote',
   without: 'withdrawing a vote before streaming again',
   // The leader is briefly silent while one voter cannot vote. The other voter's vote remains, and the term continues.
   options: (options) => ({

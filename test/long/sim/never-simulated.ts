@@ -12,10 +12,7 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['M10', 'a simulated directory holds a cluster or nothing; test/unit/core/healing.test.ts tests the rule'],
   ['M30', 'a simulated standby comes up on the WAL that it has; test/unit/core/healing.test.ts tests the rule'],
   ['R57', 'nobody pauses replay in a simulated PostgreSQL; a unit test of the rules does'],
-  [
-    'Y30',
-    'the guard deadline passes before the leader key expires, so this needs a manually deleted key',
-  ],
+  ['Y30', 'the guard deadline passes before the leader key expires, so this needs a manually deleted key'],
   [
     'Y28',
     'a lock is lost in pause only where a restart ends at the same moment; test/unit/core/paused.test.ts tests the rule',

@@ -12,8 +12,7 @@ test.each([
   },
   {
     seed: 19,
-    found:
-      'a primary stopped for a switchover restarted without a guard after a period as a standby cluster',
+    found: 'a primary stopped for a switchover restarted without a guard after a period as a standby cluster',
   },
   {
     seed: 26,
