@@ -74,7 +74,7 @@ describe('a primary that crashed and cannot start', () => {
 
   test('does not keep a stopped replica from starting, which it needs before it releases the lock', () => {
     const decideOn = (state: string) => {
-      const cluster = view({ leader: leaderKey('b'), reign: LED_BY_B, ...withB({ state, role: 'primary' }) });
+      const cluster = view({ leader: leaderKey('b'), term: LED_BY_B, ...withB({ state, role: 'primary' }) });
       return decide(observation({ postgres: down({ state: 'shut down in recovery' }, true), cluster }), memory());
     };
     expect(decideOn('starting').rule).toBe('D53');

@@ -40,7 +40,11 @@ const SETTINGS = {
   managesSync: false,
 };
 const START = 'one start';
-const input = (published: ReadinessInput['told'], xmin: number | undefined, more: Partial<ReadinessInput> = {}) => ({
+const input = (
+  published: ReadinessInput['published'],
+  xmin: number | undefined,
+  more: Partial<ReadinessInput> = {},
+) => ({
   term: 10,
   startedAt: START,
   published,
