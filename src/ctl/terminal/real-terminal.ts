@@ -60,11 +60,11 @@ export class RealTerminal implements Terminal {
   }
 
   async askSecret(question: string): Promise<string> {
-    if (!process.stdin.isTTY) return this.#line(question);
+    if (!process.stdin.isTTY) return this.#line(question, process.stderr);
     // A terminal-mode reader without an output stream does not echo the input.
     const reader = createInterface({ input: process.stdin, terminal: true });
     try {
-      return await this.#line(question, reader[Symbol.asyncIterator]());
+      return await this.#line(question, process.stderr, reader[Symbol.asyncIterator]());
     } finally {
       reader.close();
       this.talk('');
@@ -130,13 +130,18 @@ export class RealTerminal implements Terminal {
     return (this.#lines ??= this.#reader[Symbol.asyncIterator]());
   }
 
-  async #line(prompt: string, lines = this.#typed()): Promise<string> {
+  /** Prompts go to stdout, where scripts written for patronictl expect them, unless stdout is reserved for JSON. */
+  #promptOutput(): NodeJS.WriteStream {
+    return this.#sink === undefined ? process.stdout : process.stderr;
+  }
+
+  async #line(prompt: string, output = this.#promptOutput(), lines = this.#typed()): Promise<string> {
     const next = await this.#progress.without(() => {
-      process.stderr.write(`${prompt}: `);
+      output.write(`${prompt}: `);
       return lines.next();
     });
     if (next.done !== true) return next.value;
-    process.stderr.write('\n');
+    output.write('\n');
     throw new Aborted(CTL_ERRORS.noInput());
   }
 }

@@ -1,6 +1,6 @@
 import { KornakError } from '../../errors/kornak-error.ts';
 
-/** A command's output and prompts. Results are written to stdout, everything else to stderr. */
+/** A command's output and prompts. Results and prompts are written to stdout, everything else to stderr. */
 export interface Terminal {
   /** The reader of stdout has closed the pipe. */
   readonly isOutputClosed: boolean;

@@ -2,10 +2,11 @@ import { type Client, DatabaseError } from 'pg';
 import { type MemberRole, oneMember, type SingleMemberSelection } from '../../cluster/chosen-members.ts';
 import type { Format } from '../../output/format.ts';
 import { localSeconds } from '../../output/local-time.ts';
-import { type Cell, cell, printedRows, type Rows } from '../../output/print-rows.ts';
+import { cell, printedRows, type Rows } from '../../output/print-rows.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { connected } from './sql-client.ts';
+import { type Value, valueCell } from './value-cell.ts';
 import { watched } from '../../terminal/watched.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { formatProblem } from '../../../errors/problem.ts';
@@ -22,8 +23,6 @@ export interface QueryOptions extends SingleMemberSelection {
   readonly delimiter: string;
   readonly everyMs: number | undefined;
 }
-
-type Value = string | number | bigint | boolean | null;
 
 const IN_RECOVERY: Partial<Record<MemberRole, boolean>> = {
   primary: false,
@@ -96,11 +95,10 @@ async function isOfRole(client: Client, { role = 'any' }: QueryOptions): Promise
 /** With several statements, returns the rows of the last one. */
 async function rowsOf(client: Client, text: string): Promise<Rows> {
   const { fields = [], rows = [] } = [await client.query<Value[]>({ text, rowMode: 'array' })].flat().at(-1) ?? {};
-  return { columns: fields.map(({ name }) => ({ title: name })), rows: rows.map((row) => row.map(cellOf)) };
-}
-
-function cellOf(data: Value): Cell {
-  return { ...cell(typeof data === 'boolean' ? (data ? 'True' : 'False') : String(data ?? '')), data };
+  return {
+    columns: fields.map(({ name }) => ({ title: name })),
+    rows: rows.map((row) => row.map((value, index) => valueCell(value, fields[index]?.dataTypeID))),
+  };
 }
 
 function printed(result: Rows | string, { format, delimiter }: QueryOptions, at: string): string {
