@@ -46,7 +46,7 @@ export function serverOptions(config: LocalConfig, around: ServerSurroundings, l
     runAs,
     clock,
     diskProgram,
-    note: (text) => log.log('INFO', text),
+    note: (text, level = 'INFO') => log.log(level, text),
   };
 }
 

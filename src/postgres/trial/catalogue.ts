@@ -59,7 +59,7 @@ export function catalogueFlaw({ parameters }: Catalogue, name: string, text: str
   if (known !== undefined) return valueFlaw(known, text);
   if (name.includes('.')) return undefined;
   const near = nearestName(name, [...parameters.keys()]);
-  return { why: `is no parameter of this server${near === undefined ? '' : ` (did you mean ${near}?)`}` };
+  return { why: `is not a parameter of this server${near === undefined ? '' : ` (did you mean ${near}?)`}` };
 }
 
 function valueFlaw(known: Entry, text: string): Flaw | undefined {
@@ -80,7 +80,7 @@ function numberFlaw({ vartype, unit, min_val: min, max_val: max }: Entry, text: 
   if (number !== undefined) return rangeFlaw(number, String(min), String(max));
   if (unit === null) return { why: 'must be a number without a unit' };
   return {
-    why: `must be a number, with ${unit.endsWith('B') ? 'B, kB, MB, GB or TB' : 'us, ms, s, min, h or d'} behind it`,
+    why: `must be a number, optionally followed by ${unit.endsWith('B') ? 'B, kB, MB, GB or TB' : 'us, ms, s, min, h or d'}`,
   };
 }
 

@@ -92,6 +92,6 @@ async function programFlaws(place: TrialPlace, pairs: readonly Pair[]): Promise<
 function flawFrom(line: string, majorVersion: number): Flaw {
   const [, value, min = '', max = ''] = RANGE.exec(line) ?? [];
   const range = value === undefined ? undefined : rangeFlaw(Number(value), min, max);
-  const what = line.includes('unrecognized configuration') ? 'parameter of' : 'value for it in';
-  return range ?? { why: `is no ${what} PostgreSQL ${majorVersion}` };
+  const what = line.includes('unrecognized configuration') ? 'a parameter of' : 'a valid value in';
+  return range ?? { why: `is not ${what} PostgreSQL ${majorVersion}` };
 }

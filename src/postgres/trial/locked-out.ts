@@ -21,8 +21,10 @@ export function lockedOut(
   const admitsMembers = ([kind = '', databases, users]: readonly string[]): boolean =>
     kind.startsWith('host') && mayName(databases, ['replication']) && mayName(users, ['all', replication.username]);
   if (!rules.some(admitsAgent))
-    return `pg_hba: no line lets the agent in, as ${superuser.username} ${usesSocket === true ? 'through the socket' : `at ${localHost}`}`;
-  return rules.some(admitsMembers) ? undefined : `pg_hba: no line lets ${replication.username} stream`;
+    return `pg_hba: no line allows the agent to connect as ${superuser.username} ${usesSocket === true ? 'through the socket' : `at ${localHost}`}`;
+  return rules.some(admitsMembers)
+    ? undefined
+    : `pg_hba: no line allows replication connections for ${replication.username}`;
 }
 
 function mayName(list: string | undefined, names: readonly string[]): boolean {

@@ -31,7 +31,7 @@ export async function unreadable(
   for (const [name, path] of Object.entries(files)) {
     if (await isAllowed(place, '-r', path)) continue;
     const isThere = await exists(path).catch(() => true);
-    return `${name}: ${isThere ? `the account of PostgreSQL may not read ${path}` : `there is no file ${path}`}`;
+    return `${name}: ${isThere ? `the PostgreSQL user cannot read ${path}` : `there is no file ${path}`}`;
   }
   return undefined;
 }
@@ -50,7 +50,7 @@ export async function unwritable(
     const isThere = await exists(path).catch(() => true);
     if (!isThere && isMadeByRoot(path, place.options)) continue;
     if (!(await isAllowed(place, '-w', await nearestExisting(path))))
-      return `the account of PostgreSQL may not ${isThere ? 'write into' : 'make'} the directory ${path}`;
+      return `the PostgreSQL user cannot ${isThere ? 'write to' : 'create'} the directory ${path}`;
   }
   return undefined;
 }
@@ -71,7 +71,7 @@ export async function unbindable(
   const port = wanted.port === localPlace(options).port ? 0 : wanted.port;
   for (const host of wanted.listenAddresses.split(',').filter((each) => each !== '')) {
     const code = await bindError(host, port, deadline);
-    if (code !== undefined) return `postgresql.listen: ${host}:${wanted.port} cannot be listened on (${code})`;
+    if (code !== undefined) return `postgresql.listen: cannot listen on ${host}:${wanted.port} (${code})`;
   }
   return undefined;
 }

@@ -90,7 +90,7 @@ export async function startScratch(
   try {
     const look = async () => ended ?? (isReady(await readIfPresent(pidFile)) ? 'ready' : undefined);
     const found = await poll(look, POLL_MS, deadline);
-    if (found === undefined) return { outcome: 'skipped', text: `it did not start within ${START_S} s` };
+    if (found === undefined) return { outcome: 'skipped', text: `the test server did not start within ${START_S} s` };
     return found === 'ready'
       ? await connectTo({ ...place, deadline })
       : { outcome: 'refused', text: startErrorOf(found.stderr) };
@@ -112,7 +112,10 @@ async function connectTo({ dir, deadline }: TrialPlace): Promise<ScratchOutcome>
     return { outcome: 'passed', text: '' };
   } catch (error) {
     const isAnswer = error instanceof SqlFailure && error.code !== undefined;
-    return { outcome: isAnswer ? 'refused' : 'skipped', text: `it lets nobody in: ${masked(reasonOf(error))}` };
+    return {
+      outcome: isAnswer ? 'refused' : 'skipped',
+      text: `the test server refuses connections: ${masked(reasonOf(error))}`,
+    };
   }
 }
 

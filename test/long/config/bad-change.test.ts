@@ -45,13 +45,16 @@ async function calm(): Promise<void> {
 test.each([
   ['shared_buffers=4TB', /memory +refused +shared_buffers: 4096 GB is more than/],
   ['shared_preload_libraries=nothing', /scratch start +refused +could not access file "nothing"/],
-  ['session_preload_libraries=nothing', /scratch start +refused +it lets nobody in/],
+  ['session_preload_libraries=nothing', /scratch start +refused +the test server refuses connections/],
   ['ssl=on', /files +refused +ssl_cert_file: there is no file .*server\.crt/],
   ['wal_level=minimal', /rules +refused +wal_level: minimal: must be replica or logical/],
-  ['wrok_mem=1MB', /catalogue +corrected +wrok_mem: 1MB: is no parameter of this server \(did you mean work_mem\?\)/],
-  ['work_mem=4mb', /catalogue +corrected +work_mem: 4mb: must be a number, with B, kB/],
+  [
+    'wrok_mem=1MB',
+    /catalogue +corrected +wrok_mem: 1MB: is not a parameter of this server \(did you mean work_mem\?\)/,
+  ],
+  ['work_mem=4mb', /catalogue +corrected +work_mem: 4mb: must be a number, optionally followed by B, kB/],
   ['log_statement=most', /catalogue +corrected +log_statement: most: must be one of none, ddl, mod, all/],
-  ['timezone=Atlantis', /postgres -C +corrected +timezone: Atlantis: is no value/],
+  ['timezone=Atlantis', /postgres -C +corrected +timezone: Atlantis: is not a valid value/],
 ])('edit-config does not write %s, and names what found it', async (pair, report) => {
   const before = (await primary.api('/config')).text;
   const { code, stderr } = await cluster.ctl('edit-config', '--force', '-p', pair);
@@ -94,13 +97,16 @@ test('an invalid value keeps its previous value, and the other changes are appli
 });
 
 test.each([
-  [{ listen: '192.0.2.1:5432' }, /192\.0\.2\.1:5432 cannot be listened on .*\(addresses\)/],
+  [{ listen: '192.0.2.1:5432' }, /cannot listen on 192\.0\.2\.1:5432 .*\(addresses\)/],
   [{ pg_hba: ['host all,replication all nonsense'] }, /pg_hba.*\(scratch start\)/],
-  [{ pg_hba: ['host all,replication all 192.0.2.0/24 md5'] }, /no line lets the agent in, as postgres at localhost/],
-  [{ parameters: { unix_socket_directories: '/etc/kornak-test.d' } }, /may not make the directory .*\(files\)/],
+  [
+    { pg_hba: ['host all,replication all 192.0.2.0/24 md5'] },
+    /no line allows the agent to connect as postgres at localhost/,
+  ],
+  [{ parameters: { unix_socket_directories: '/etc/kornak-test.d' } }, /cannot create the directory .*\(files\)/],
   [
     { parameters_primary: { logging_collector: true, log_directory: '/proc/log' } },
-    /may not make the directory \/proc\/log \(as primary\) \(files\)/,
+    /cannot create the directory \/proc\/log \(as primary\) \(files\)/,
   ],
   [{ custom_conf: '/no/such.conf' }, /such\.conf.*\(postgres -C\)/],
 ])('%j in the local file is refused', async (postgresql, why) => {

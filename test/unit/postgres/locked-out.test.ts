@@ -27,11 +27,11 @@ test.each([
   'host all all all reject',
   '# host all all all md5',
 ])('%s locks the agent out', (line) => {
-  expect(lockedOut([line, STREAMS], WHO)).toBe('pg_hba: no line lets the agent in, as boss at localhost');
+  expect(lockedOut([line, STREAMS], WHO)).toBe('pg_hba: no line allows the agent to connect as boss at localhost');
 });
 
 test('the database keyword all does not match replication connections', () => {
   expect(lockedOut(['local all all peer', 'host all all all md5'], { ...WHO, usesSocket: true })).toBe(
-    'pg_hba: no line lets copy stream',
+    'pg_hba: no line allows replication connections for copy',
   );
 });
