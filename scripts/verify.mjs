@@ -12,7 +12,7 @@ const project = (name, ...args) => vitest(name, '--project', name, ...args);
 
 /** A plan is a list of groups. The steps of a group run in parallel. */
 const check = [
-  [script('types'), script('lint'), script('format:check')],
+  [script('types'), script('lint'), script('format:check'), script('wording')],
   [
     // vitest would use one worker on two cores, and many unit tests wait for sockets or child processes.
     vitest('unit, property', '--project', 'unit', '--project', 'property', `--maxWorkers=${availableParallelism()}`),
