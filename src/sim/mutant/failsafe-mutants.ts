@@ -68,7 +68,7 @@ async function keepAnswer(
 export const acceptedByMost: Mutant = {
   name: 'promised-by-most',
   without: 'a grant from every member: one member is skipped',
-  options: (options) => inFailsafeMode(options, { 'link-cut': 3 }),
+  options: (options) => ({ ...inFailsafeMode(options, { 'link-cut': 6, 'store-cut': 6 }), faultLengthMs: 15_000 }),
   peers: (peers) =>
     asking(peers, async (apiUrl, request, budgetMs) => {
       const answer = await peers.askFailsafe(apiUrl, request, budgetMs);

@@ -9,8 +9,16 @@ export const deadlineFromReply: Mutant = {
   name: 'deadline-from-reply',
   without: 'counting deadlines from when the request was sent',
   options: (options) => ({
-    ...withFaults(options, { 'store-outage': 2, 'store-cut': 2, 'store-election': 1 }),
-    slowRate: 0.15,
+    ...withFaults(options, { 'store-cut': 6, 'store-outage': 2 }),
+    isFailsafe: false,
+    watchdog: 'off',
+    isSynchronous: false,
+    leaderTtlMs: 6000,
+    // Most round trips take longer than the margin that a deadline leaves for the kill.
+    networkDelayMs: 150,
+    slowRate: 0,
+    leaderBias: 0.9,
+    thinkMs: 40,
   }),
   store: (store, process) => ({
     ...withTxn(store, (txn, budgetMs) => store.txn(txn, { budgetMs })),

@@ -56,8 +56,24 @@ export const revokedUnasked: Mutant = {
   name: 'revoked-without-asking-postgres',
   without: 'probing the PostgreSQL of a silent leader',
   options: (options) => ({ ...silenced(options, { 'agent-freeze': 4, 'agent-kill': 3 }), thinkMs: 8000 }),
-  decide: withSigns((signs, nowMs) => ({ ...signs, postgres: { kind: 'silent', askedMs: nowMs } })),
+  decide: withSigns((signs, nowMs) => ({
+    ...signs,
+    postgres: { kind: 'silent', askedMs: nowMs },
+    postgresAnsweredMs: undefined,
+  })),
 };
+
+const withExpiredLease = withSigns((signs, nowMs) => ({ ...signs, lease: { askedMs: nowMs, minAgeMs: 3_600_000 } }));
+
+/** A candidate waits for its rivals so long that a healthy leader removes it from /sync first, which would hide the mutation. */
+const withoutRivals = withView((view, { self }) => ({
+  ...view,
+  members: view.members.map((each) =>
+    each.name === self.name || each.name === view.leader?.name
+      ? each
+      : { ...each, data: { ...each.data, tags: { ...each.data.tags, nofailover: true } } },
+  ),
+}));
 
 export const revokedByOneCutOff: Mutant = {
   name: 'revoked-by-one-that-is-cut-off',
@@ -66,7 +82,7 @@ export const revokedByOneCutOff: Mutant = {
     ...silenced(options, { 'link-cut': 6, 'link-cut-one-way': 3 }),
     synchronousNodeCount: 2,
   }),
-  decide: withSigns((signs, nowMs) => ({ ...signs, lease: { askedMs: nowMs, minAgeMs: 3_600_000 } })),
+  decide: (decide) => withExpiredLease(withoutRivals(decide)),
 };
 
 export const revokedByTooFew: Mutant = {

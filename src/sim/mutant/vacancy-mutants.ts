@@ -12,6 +12,8 @@ export const takenAtOnce: Mutant = {
     ...withFaults(options, { 'key-deleted-unseen': 8, 'key-deleted': 2, 'new-leader-cut': 2, 'store-cut': 2 }),
     memberCount: Math.max(3, options.memberCount),
     isSynchronous: false,
+    isFailsafe: false,
+    leaderBias: 0.9,
     leaderTtlMs: 6000,
     thinkMs: 60,
     faultEveryMs: 6000,
