@@ -53,7 +53,7 @@ describe('the timeout', () => {
 
   test.each([
     [{ ttlMs: 30_000, leaseMs: 2_000, isLeaseExplicit: true, safetyMarginS: 5 }, /too short/],
-    [{ ttlMs: 20_000, leaseMs: 6_000, isLeaseExplicit: true, safetyMarginS: 20 }, /leaves nothing/],
+    [{ ttlMs: 20_000, leaseMs: 6_000, isLeaseExplicit: true, safetyMarginS: 20 }, /must be less than ttl/],
   ])('%j is impossible', (timings, why) => {
     const made = watchdogTimeout(timings);
     expect(made.kind === 'unfit' && why.test(made.why)).toBe(true);
