@@ -18,6 +18,8 @@ export interface DivergenceRecord {
   /** One sentence for the operator. */
   readonly reason: string;
   readonly verdict: 'none' | 'diverged';
+  /** The histories agree, but this member may have WAL beyond the end of the leader's. That WAL is not saved. */
+  readonly mayBeAhead?: true;
   readonly leader: { readonly member: string; readonly timeline: number };
   readonly timeline: number;
   /** Where the two histories diverge; null if they have nothing in common or do not diverge. */

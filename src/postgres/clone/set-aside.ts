@@ -43,12 +43,19 @@ export async function setAside(context: JobContext, job: SetAside): Promise<JobF
   const { options } = context;
   assertStopped(context);
   await killDataWriters(context);
-  if (job.work !== 'bootstrap' && hasKeepDataMethod(options)) await markKept(options, job);
+  if (await staysForMethod(options, job)) await markKept(options, job);
   else {
     if (job.remove === true) await removeIfSaved(context, job);
     await clearDataDirectory(context, job);
   }
   return {};
+}
+
+/** Whether a keep_data method may overwrite the files. */
+async function staysForMethod(options: PostgresOptions, job: SetAside): Promise<boolean> {
+  if (job.work === 'bootstrap' || !hasKeepDataMethod(options)) return false;
+  const record = await recordFor(options, job);
+  return record?.mayBeAhead !== true || isExpendable(record);
 }
 
 /**

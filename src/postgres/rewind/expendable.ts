@@ -2,12 +2,13 @@
 import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
 import { lsnFromText } from '../../core/model/lsn.ts';
 
-type Facts = Pick<DivergenceRecord, 'verdict' | 'state' | 'cause' | 'fork' | 'end' | 'kept'>;
+type Facts = Pick<DivergenceRecord, 'verdict' | 'mayBeAhead' | 'state' | 'cause' | 'fork' | 'end' | 'kept'>;
 
 /** The leader has all of this member's history, or all WAL that it lacks was saved, or an operator discarded the record. */
 export function isExpendable(record: Facts | undefined): boolean {
   if (record === undefined) return false;
-  if (record.verdict === 'none' || record.state === 'discarded') return true;
+  if (record.state === 'discarded') return true;
+  if (record.verdict === 'none') return record.mayBeAhead !== true;
   // The WAL of data that could not be recovered ("reclone") may extend beyond what was saved.
   return record.cause !== 'reclone' && isAllWalSaved(record);
 }

@@ -16,10 +16,11 @@ import { namesOf } from './relation-names.ts';
 import { withConnection } from '../sql/sql-connection.ts';
 import { replicationPlace } from '../sql/sql-places.ts';
 import { segmentSize, segmentsOf, type WalRange } from '../wal/wal-segments.ts';
-import { leaderLineOf } from '../wal/upstream-line.ts';
+import { leaderLineOf, type UpstreamLine as Upstream } from '../wal/upstream-line.ts';
 import { summarize, WalSummary } from './wal-summary.ts';
 import { ensureDirectory, exists, syncAll, syncDirectory } from '../../system/write-file.ts';
 import { assertStopped, type JobContext, tool } from '../jobs/job-context.ts';
+import { whyAhead } from './ahead-of-leader.ts';
 import { rewindLogin } from './rewind-login.ts';
 import { sharesEnd } from './shares-end.ts';
 
@@ -34,10 +35,6 @@ const RELATIONS_MAX = 200;
 interface Fork {
   readonly timeline: number;
   readonly lsn: Lsn;
-}
-
-interface Upstream extends LeaderLine {
-  readonly systemId: string;
 }
 
 /**
@@ -65,8 +62,10 @@ export async function recordDivergence(context: JobContext, job: RecordDivergenc
     ? await verdictByWal(context, file.control, job.from)
     : sameNumbers(verdictOf(file.control, upstream), local, upstream);
   const fork = verdict.kind === 'none' ? undefined : isTwice ? beginOf(local) : forkOf(local, upstream);
-  const before = await earlierRecord(context, file.control, fork, job);
-  const record = before ?? (await newRecord(context, job, { control: file.control, upstream, verdict, local, fork }));
+  const end = { timeline: timelineOf(file.control), lsn: endOf(file.control) };
+  const ahead = verdict.kind === 'none' ? await whyAhead(context, file.control, end, upstream) : undefined;
+  const found = { control: file.control, upstream, verdict, local, fork, ahead };
+  const record = (await earlierRecord(context, job, found)) ?? (await newRecord(context, job, found));
   const isHeld = record.state === 'held' && job.hold;
   return { recorded: { id: record.id, verdict: record.verdict, isHeld } };
 }
@@ -133,9 +132,13 @@ async function historyAt({ options, deadline }: JobContext, upstream: FollowTarg
 
 /** The local history, with the current timeline added as a last entry that ends where the WAL ends. */
 async function localHistory(dataDir: string, control: ControlData): Promise<readonly HistoryEntry[]> {
-  const timeline = Math.max(control.checkpointTimeline, control.minRecoveryEndTimeline);
+  const timeline = timelineOf(control);
   const rows = historyFromText((await readHistory(dataDir, timeline)) ?? '');
   return [...rows, { timeline, lsn: endOf(control), reason: '' }];
+}
+
+function timelineOf(control: ControlData): number {
+  return Math.max(control.checkpointTimeline, control.minRecoveryEndTimeline);
 }
 
 function endOf({ checkpointEndLsn, checkpointLsn, minRecoveryEndLsn }: ControlData): Lsn {
@@ -157,9 +160,8 @@ export function forkOf(local: readonly HistoryEntry[], { timeline, history }: Le
 
 async function earlierRecord(
   { options }: JobContext,
-  control: ControlData,
-  fork: Fork | undefined,
   job: RecordDivergence,
+  { control, fork, ahead }: Found,
 ): Promise<DivergenceRecord | undefined> {
   const end = lsnToText(endOf(control));
   const forkText = fork === undefined ? undefined : lsnToText(fork.lsn);
@@ -169,6 +171,7 @@ async function earlierRecord(
       record.end === end &&
       record.fork?.lsn === forkText &&
       record.cause === job.cause &&
+      (record.mayBeAhead === true) === (ahead !== undefined) &&
       record.setAside === null,
   );
 }
@@ -179,11 +182,13 @@ interface Found {
   readonly verdict: Divergence;
   readonly local: readonly HistoryEntry[];
   readonly fork: Fork | undefined;
+  /** Why the member may be ahead of the leader without having diverged. */
+  readonly ahead: string | undefined;
 }
 
 async function newRecord(context: JobContext, job: RecordDivergence, found: Found): Promise<DivergenceRecord> {
   const { options } = context;
-  const { control, upstream, verdict, local, fork } = found;
+  const { control, upstream, verdict, local, fork, ahead } = found;
   const isDiverged = verdict.kind !== 'none';
   const walDir = join(options.dataDir, 'pg_wal');
   const ranges = isDiverged ? rangesAfter(local, fork) : [];
@@ -200,14 +205,15 @@ async function newRecord(context: JobContext, job: RecordDivergence, found: Foun
     cause: job.cause,
     reason: job.reason,
     verdict: isDiverged ? 'diverged' : 'none',
+    ...(ahead === undefined ? {} : { mayBeAhead: true }),
     leader: { member: job.from.member, timeline: upstream.timeline },
     timeline: local.at(-1)?.timeline ?? control.checkpointTimeline,
     fork: fork === undefined ? null : { timeline: fork.timeline, lsn: lsnToText(fork.lsn) },
     end: lsnToText(endOf(control)),
     bytes: Number(ranges.reduce((sum, { begin, end }) => sum + (end - begin), 0n)),
-    mayBeAcknowledged: isDiverged && job.mayBeAcknowledged,
+    mayBeAcknowledged: (isDiverged || ahead !== undefined) && job.mayBeAcknowledged,
     ...summary,
-    notes: [...summary.notes, ...copy.notes],
+    notes: [...summary.notes, ...copy.notes, ...(ahead === undefined ? [] : [ahead])],
     kept: copy.kept,
     setAside: null,
     state: copy.isTooLarge && job.hold ? 'held' : 'recorded',
@@ -217,6 +223,8 @@ async function newRecord(context: JobContext, job: RecordDivergence, found: Foun
     fork === undefined ? 'with no common ancestor' : `at ${lsnToText(fork.lsn)} on timeline ${fork.timeline}`;
   if (isDiverged)
     options.note?.(`the local WAL diverged from the leader ${where}; recorded as divergence ${id}`, 'WARNING');
+  if (ahead !== undefined)
+    options.note?.(`this member may have commits that the leader lacks: ${ahead}; recorded as divergence ${id}`, 'WARNING');
   return record;
 }
 
