@@ -23,7 +23,7 @@ import { dropRecoveryTarget } from '../conf/pending-restore.ts';
 import { forgetSharedConfig } from '../conf/shared-config-file.ts';
 import { type ProgramResult, programFailure } from '../../system/run-program.ts';
 import { putStandbySignal } from '../conf/signal-files.ts';
-import { clearUnfinished, keptData, markKept, markUnfinished, unfinishedWork } from '../data/unfinished-mark.ts';
+import { clearUnfinished, coverFiles, isMarkOutdated, keptData, markKept, markUnfinished, unfinishedWork } from '../data/unfinished-mark.ts';
 import { exists } from '../../system/write-file.ts';
 import {
   createDataDirectory,
@@ -55,6 +55,7 @@ export async function clone(context: JobContext, job: Clone): Promise<JobFacts> 
   // The list of an earlier clone must not be used with the marker of this one.
   await forgetTablespaces(options);
   await copy(context, job);
+  await coverFiles(options);
   await forgetCreatedDirectory(options);
   await prepareFilledDirectory(options);
   await forgetSharedConfig(options);
@@ -101,6 +102,7 @@ async function prepareFor(
 ): Promise<void> {
   const { options } = context;
   if (method !== 'basebackup' && method.keepsData === true) {
+    if (await isMarkOutdated(options)) await releaseKeptData(context);
     if ((await keptData(options)) === undefined) await markKept(options, { work: 'clone' });
   } else {
     await releaseKeptData(context);
@@ -160,7 +162,10 @@ async function copyByMethod(
     : withToolLogin(context, { login: options.replication, upstream: from.upstream, pairs }, run));
   const failure = (await methodFailure(options, name, result)) ?? (await syncCopy(context));
   if (failure === undefined) return undefined;
-  await (method.keepsData === true ? killDataWriters(context) : removePartialClone(context, before));
+  if (method.keepsData === true) {
+    await killDataWriters(context);
+    await coverFiles(options);
+  } else await removePartialClone(context, before);
   assertNotCancelled(context);
   return failure;
 }

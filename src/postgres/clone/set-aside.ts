@@ -13,6 +13,7 @@ import { realPath } from '../control/find-postmaster.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import { filledLinks, relink, removeAside, targetOf } from '../data/linked-directories.ts';
 import type { PostgresOptions } from '../options.ts';
+import { withHint } from '../problems.ts';
 import { createDataDirectory } from '../data/prepare-directory.ts';
 import {
   assertNoMountInside,
@@ -23,7 +24,7 @@ import {
   type Relocation,
   type UndoLog,
 } from '../data/relocate.ts';
-import { clearUnfinished, type KeptData, keptData, markKept, markUnfinished } from '../data/unfinished-mark.ts';
+import { clearUnfinished, isMarkOutdated, type KeptData, keptData, markKept, markUnfinished } from '../data/unfinished-mark.ts';
 import { ensureDirectory, exists } from '../../system/write-file.ts';
 import { assertStopped, type JobContext } from '../jobs/job-context.ts';
 
@@ -43,12 +44,20 @@ export async function setAside(context: JobContext, job: SetAside): Promise<JobF
   const { options } = context;
   assertStopped(context);
   await killDataWriters(context);
-  if (await staysForMethod(options, job)) await markKept(options, job);
+  if (job.work !== 'bootstrap' && (await isMarkOutdated(options))) await keepUnknownData(context);
+  else if (await staysForMethod(options, job)) await markKept(options, job);
   else {
     if (job.remove === true) await removeIfSaved(context, job);
     await clearDataDirectory(context, job);
   }
   return {};
+}
+
+/** Neither the marker nor any record describes these files, so they are moved aside or stay, but are never deleted. */
+async function keepUnknownData(context: JobContext): Promise<void> {
+  const { dataDir, stateDir } = context.options;
+  context.options.note?.(withHint(POSTGRES_ERRORS.markerOutdated({ dataDir, stateDir })), 'WARNING');
+  await clearDataDirectory(context, { work: 'diverged' });
 }
 
 /** Whether a keep_data method may overwrite the files. */
@@ -81,7 +90,8 @@ async function removeIfSaved(context: JobContext, job: SetAside): Promise<void> 
 /** Sets aside files that were left in place for a keep_data method, because another method needs an empty directory. */
 export async function releaseKeptData(context: JobContext): Promise<void> {
   const kept = await keptData(context.options);
-  if (kept !== undefined) await clearDataDirectory(context, kept);
+  if (kept === undefined) return;
+  await ((await isMarkOutdated(context.options)) ? keepUnknownData(context) : clearDataDirectory(context, kept));
 }
 
 /** Throws if the data directory could not be set aside. Changes nothing, so the server may be running. */

@@ -1,7 +1,9 @@
+import { createHash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { UnfinishedWork } from '../../core/model/local-postgres.ts';
 import type { PostgresOptions } from '../options.ts';
-import { ensureDirectory, readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
+import { ensureDirectory, exists, readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 
 const WORKS: readonly UnfinishedWork[] = ['bootstrap', 'clone', 'rewind'];
 
@@ -17,8 +19,9 @@ const KEPT_FORMAT = 'kept-v1';
 /** Marks work that leaves the data directory unusable if it is interrupted. Returns how to restore the previous marker. */
 export async function markUnfinished(options: PostgresOptions, work: UnfinishedWork): Promise<() => Promise<void>> {
   const before = await readIfPresent(markOf(options));
+  const covered = (await readIfPresent(coveredOf(options))) ?? '';
   await writeMark(options, `${work}\n`);
-  return () => (before === undefined ? clearUnfinished(options) : writeMark(options, before));
+  return () => (before === undefined ? clearUnfinished(options) : writeMark(options, before, covered));
 }
 
 /** From now on the data directory counts as empty, and is never started. */
@@ -35,13 +38,37 @@ export function keptFrom(text: string): KeptData | undefined {
   return format === KEPT_FORMAT ? { work: WORKS.find((known) => known === work) ?? 'diverged', record } : undefined;
 }
 
-async function writeMark(options: PostgresOptions, text: string): Promise<void> {
+async function writeMark(options: PostgresOptions, text: string, covered?: string): Promise<void> {
   await ensureDirectory(options.stateDir, options.runAs);
   await writeFileIfChanged({ path: markOf(options), mode: 0o600, owner: options.runAs }, text);
+  await coverFiles(options, covered);
+}
+
+/** Records that the marker describes the files that are in the data directory now. */
+export async function coverFiles(options: PostgresOptions, digest?: string): Promise<void> {
+  const target = { path: coveredOf(options), mode: 0o600, owner: options.runAs };
+  await writeFileIfChanged(target, digest ?? (await controlDigest(options)) ?? '');
+}
+
+/**
+ * Whether the data directory holds a cluster other than the one that was marked, such as a backup restored by hand.
+ * pg_basebackup and pg_rewind write pg_control last, so their interrupted work does not count.
+ */
+export async function isMarkOutdated(options: PostgresOptions): Promise<boolean> {
+  if (!(await exists(markOf(options)))) return false;
+  const digest = await controlDigest(options);
+  return digest !== undefined && digest !== (await readIfPresent(coveredOf(options)));
+}
+
+async function controlDigest({ dataDir }: PostgresOptions): Promise<string | undefined> {
+  const path = join(dataDir, 'global/pg_control');
+  if (!(await exists(path))) return undefined;
+  return `sha256-v1 ${createHash('sha256').update(await readFile(path)).digest('hex')}\n`;
 }
 
 export async function clearUnfinished(options: PostgresOptions): Promise<void> {
   await removeFile(markOf(options));
+  await removeFile(coveredOf(options));
 }
 
 /** The interrupted work, if any. */
@@ -57,4 +84,8 @@ export function unfinishedFrom(text: string): UnfinishedWork {
 
 function markOf(options: Pick<PostgresOptions, 'stateDir'>): string {
   return join(options.stateDir, 'unfinished');
+}
+
+function coveredOf(options: PostgresOptions): string {
+  return `${markOf(options)}-control`;
 }

@@ -153,6 +153,7 @@ describe('setting data aside', () => {
     await b.done(copy());
     // Simulates an agent and its pg_basebackup that died while copying the tablespace, which comes first.
     rmSync(join(b.options.dataDir, 'pg_tblspc'), { recursive: true });
+    rmSync(join(b.options.dataDir, 'global/pg_control'));
     writeFileSync(join(b.options.stateDir, 'unfinished'), 'clone\n');
     writeFileSync(join(b.options.stateDir, 'clone-tablespaces'), space);
     await b.done({ kind: 'setAside', work: 'clone' });
@@ -230,6 +231,9 @@ describe('setting data aside', () => {
       expect((await m.problem({ kind: 'setAside', work: 'rewind' })).code).toBe(POSTGRES_ERRORS.noRoomToKeep.code);
       writeFileSync(join(m.options.stateDir, 'unfinished'), 'clone\n');
       writeFileSync(join(m.options.stateDir, 'clone-tablespaces'), space);
+      // With pg_control, which a clone writes last, the files may be a backup that was restored by hand.
+      expect((await m.problem({ kind: 'setAside', work: 'clone' })).code).toBe(POSTGRES_ERRORS.noRoomToKeep.code);
+      rmSync(join(m.options.dataDir, 'global/pg_control'));
       await m.done({ kind: 'setAside', work: 'clone' });
       expect((await m.observe()).data).toEqual({ kind: 'empty' });
       await m.done(copy());

@@ -4,6 +4,7 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { DivergenceCause } from '../../../src/core/model/divergence-record.ts';
+import { markUnfinished } from '../../../src/postgres/data/unfinished-mark.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 
@@ -87,6 +88,28 @@ describe('a member with WAL that the leader lost on the same timeline', () => {
     await member.done(STOP);
     execFileSync('cp', ['-a', join(sourceOf('crashed'), 'pg_wal'), dataDir]);
     await member.done({ kind: 'setAside', work: 'diverged', record: await record(member, 'reinitialize'), remove: true });
+    expect(keptAs(member)).toEqual(['diverged']);
+  });
+});
+
+describe('a backup that is restored by hand under a leftover marker', () => {
+  test.each([
+    ['plain', {}],
+    ['delta', { replicaMethods: [DELTA] }],
+  ])('is not taken for an interrupted clone (%s)', async (name, options) => {
+    const member = await bench.member(name, options);
+    await markUnfinished(member.options, 'clone');
+    restore(member, cold);
+    await member.done({ kind: 'setAside', work: 'clone' });
+    expect(keptAs(member)).toEqual(['diverged']);
+  });
+
+  test('is not given to a keep_data method', async () => {
+    const member = await bench.member('retrying', { replicaMethods: [DELTA] });
+    const clone = { kind: 'clone', from: undefined, settings: SETTINGS } as const;
+    await member.problem(clone);
+    restore(member, cold);
+    await member.problem(clone);
     expect(keptAs(member)).toEqual(['diverged']);
   });
 });
