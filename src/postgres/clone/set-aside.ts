@@ -18,13 +18,14 @@ import { createDataDirectory } from '../data/prepare-directory.ts';
 import {
   assertNoMountInside,
   beginRelocation,
+  canResume,
   finishRelocation,
   nameInStateDir,
   planRelocation,
   type Relocation,
   type UndoLog,
 } from '../data/relocate.ts';
-import { clearUnfinished, isMarkOutdated, type KeptData, keptData, markKept, markUnfinished } from '../data/unfinished-mark.ts';
+import { clearUnfinished, interruptedMove, isMarkOutdated, markMoving, type KeptData, keptData, markKept, markUnfinished } from '../data/unfinished-mark.ts';
 import { ensureDirectory, exists } from '../../system/write-file.ts';
 import { assertStopped, type JobContext } from '../jobs/job-context.ts';
 
@@ -34,6 +35,7 @@ type SetAside = Extract<Job, { kind: 'setAside' }>;
 const SET_ASIDE_MAX = 3;
 
 interface Plan {
+  readonly suffix: string;
   readonly data: Relocation;
   /** The WAL directory and tablespaces outside the data directory, which would obstruct the next clone. */
   readonly links: readonly (Relocation & { readonly link: string })[];
@@ -45,6 +47,7 @@ export async function setAside(context: JobContext, job: SetAside): Promise<JobF
   assertStopped(context);
   await killDataWriters(context);
   if (job.work !== 'bootstrap' && (await isMarkOutdated(options))) await keepUnknownData(context);
+  else if ((await interruptedMove(options)) !== undefined) await clearDataDirectory(context, job);
   else if (await staysForMethod(options, job)) await markKept(options, job);
   else {
     if (job.remove === true) await removeIfSaved(context, job);
@@ -81,9 +84,9 @@ async function removeIfSaved(context: JobContext, job: SetAside): Promise<void> 
     return;
   }
   context.progress(`deleting the contents of ${dataDir}`);
-  const { data, links } = await planFor(options, dataDir, job.work);
+  const { suffix, data, links } = await planFor(options, dataDir, job.work);
   const how = 'delete';
-  await finish(options, { data: { ...data, how }, links: links.map((link) => ({ ...link, how })) });
+  await finish(options, { suffix, data: { ...data, how }, links: links.map((link) => ({ ...link, how })) });
   options.note?.(`deleted the contents of ${dataDir}, as remove_data_directory_on_* allows`, 'WARNING');
 }
 
@@ -122,10 +125,11 @@ async function clearDataDirectory(context: JobContext, what: KeptData): Promise<
 async function moveAside(context: JobContext, what: KeptData, dataDir: string): Promise<void> {
   const { options } = context;
   await ensureDirectory(options.stateDir, options.runAs);
+  const resumed = await resumedPlan(options, dataDir);
   // The source of an interrupted clone still has everything, so only the latest one is kept.
   if (what.work === 'clone') for (const path of (await earlierCopies(options, dataDir)).clones) await removeAside(path);
-  else await assertBelowLimit(options, dataDir);
-  const plan = await planFor(options, dataDir, what.work);
+  else if (resumed === undefined) await assertBelowLimit(options, dataDir);
+  const plan = resumed ?? await planFor(options, dataDir, what.work);
   const record = await recordFor(options, what);
   const deleted = [plan.data, ...plan.links].filter(({ how }) => how === 'delete').map(({ from }) => from);
   if (deleted.length > 0 && what.work !== 'clone' && !isExpendable(record)) throw noRoom(options, deleted, record);
@@ -145,11 +149,24 @@ async function finish(options: PostgresOptions, plan: Plan): Promise<void> {
     options.note?.(`${plan.data.from} was moved to ${plan.data.to}; remove it when it is no longer needed`);
 }
 
+/** Continues an interrupted move into the same directories, so that the data is not split. */
+async function resumedPlan(options: PostgresOptions, dataDir: string): Promise<Plan | undefined> {
+  const suffix = await interruptedMove(options);
+  if (suffix === undefined || (await isMarkOutdated(options))) return undefined;
+  const plan = await planWith(options, dataDir, 'rewind', suffix);
+  const usable = await Promise.all([plan.data, ...plan.links].map((part) => canResume(part)));
+  return usable.includes(false) ? undefined : plan;
+}
+
 async function planFor(options: PostgresOptions, dataDir: string, work: KeptData['work']): Promise<Plan> {
   // Patroni's name for a failed bootstrap. An existing directory of that name is never deleted to free it.
   const failed = await Promise.all(namesOf(options, dataDir).map((name) => exists(`${name}.failed`)));
   const isFirstFailure = work === 'bootstrap' && !failed.includes(true);
   const suffix = isFirstFailure ? '.failed' : `.${work}-${fileTime(options.clock.wallAt())}`;
+  return planWith(options, dataDir, work, suffix);
+}
+
+async function planWith(options: PostgresOptions, dataDir: string, work: KeptData['work'], suffix: string): Promise<Plan> {
   const planned = await planRelocation(options, dataDir, suffix);
   const data = work === 'clone' && planned.how !== 'rename' ? { ...planned, how: 'delete' as const } : planned;
   const links: Plan['links'][number][] = [];
@@ -158,13 +175,13 @@ async function planFor(options: PostgresOptions, dataDir: string, work: KeptData
     // WAL and tablespaces are of no use without their data directory.
     links.push({ ...part, link, how: data.how === 'delete' ? 'delete' : part.how });
   }
-  return { data, links };
+  return { suffix, data, links };
 }
 
 /** The data directory moves last, so that it stays complete until everything else has succeeded. */
 async function moveAll(
   context: JobContext,
-  { data, links }: Plan,
+  { suffix, data, links }: Plan,
   record: DivergenceRecord | undefined,
 ): Promise<void> {
   const { options } = context;
@@ -175,14 +192,14 @@ async function moveAll(
       await writeRecord(options, { ...record, setAside: data.to });
       undo.push(() => writeRecord(options, record));
     }
+    // A half-moved cluster must be neither started nor deleted.
+    if ([data, ...links].some(({ how }) => how === 'move')) undo.push(await markMoving(options, suffix));
     for (const part of links) {
       const target = await targetOf(part.link);
       await beginRelocation(context, part, undo);
       await relink(part.link, part.to);
       undo.push(() => relink(part.link, target));
     }
-    // A half-moved cluster must be neither started nor deleted, like a half-rewound one.
-    if (data.how === 'move') undo.push(await markUnfinished(options, 'rewind'));
     await beginRelocation(context, data, undo);
   } catch (error) {
     for (const revert of undo.toReversed()) await revert();
@@ -226,6 +243,8 @@ async function assertBelowLimit(options: PostgresOptions, dataDir: string): Prom
  */
 async function recordFor(options: PostgresOptions, { work, record }: KeptData): Promise<DivergenceRecord | undefined> {
   if (work === 'clone' || work === 'bootstrap') return undefined;
+  // If half-moved data has a record, that record already names the destination.
+  if ((await interruptedMove(options)) !== undefined) return undefined;
   const records = await readRecords(options);
   // An interrupted rewind is known only by its marker.
   return work === 'rewind'

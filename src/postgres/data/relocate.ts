@@ -51,6 +51,14 @@ export async function assertNoMountInside(path: string): Promise<void> {
   throw new JobFailure(POSTGRES_ERRORS.mountInside({ path, mount: inside }));
 }
 
+/** Whether the relocation can use its destination without overwriting what an interrupted attempt put there. */
+export async function canResume({ from, to, how }: Relocation): Promise<boolean> {
+  if (!(await exists(to))) return true;
+  if (how !== 'move') return false;
+  const moved = new Set(await readdir(to));
+  return (await readdir(from)).every((name) => !moved.has(name));
+}
+
 /** The step that can be undone: afterwards the contents are at `to`, unless they are to be deleted. */
 export async function beginRelocation(
   { options, deadline }: { readonly options: PostgresOptions; readonly deadline: Deadline },
@@ -59,11 +67,12 @@ export async function beginRelocation(
 ): Promise<void> {
   if (how === 'delete') return;
   if (how === 'rename') return renameUndoably(from, to, undo);
-  if (await exists(to)) throw new JobFailure(POSTGRES_ERRORS.destinationExists({ path: to }));
+  const isResumed = await exists(to);
+  if (isResumed && !(await canResume({ from, to, how }))) throw new JobFailure(POSTGRES_ERRORS.destinationExists({ path: to }));
   await ensureDirectory(to, options.runAs);
   const entries = await entriesOf(from);
   if (how === 'move') {
-    undo.push(() => rmdir(to));
+    if (!isResumed) undo.push(() => rmdir(to));
     for (const path of entries) await renameUndoably(path, to + path.slice(from.length), undo);
     return;
   }

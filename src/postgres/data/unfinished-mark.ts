@@ -15,12 +15,29 @@ export interface KeptData {
 
 /** Earlier releases read this as an interrupted rewind, and set the files aside. */
 const KEPT_FORMAT = 'kept-v1';
+/** Counts as an interrupted rewind, so the half-moved cluster is never started. */
+const MOVE_FORMAT = 'move-v1';
 
 /** Marks work that leaves the data directory unusable if it is interrupted. Returns how to restore the previous marker. */
-export async function markUnfinished(options: PostgresOptions, work: UnfinishedWork): Promise<() => Promise<void>> {
+export function markUnfinished(options: PostgresOptions, work: UnfinishedWork): Promise<() => Promise<void>> {
+  return replaceMark(options, `${work}\n`);
+}
+
+/** Marks an entry-by-entry move to the directories with this suffix. Returns how to restore the previous marker. */
+export function markMoving(options: PostgresOptions, suffix: string): Promise<() => Promise<void>> {
+  return replaceMark(options, `${MOVE_FORMAT} ${suffix}\n`);
+}
+
+/** The suffix of a move that was interrupted, if any. */
+export async function interruptedMove(options: PostgresOptions): Promise<string | undefined> {
+  const [format, suffix] = ((await readIfPresent(markOf(options))) ?? '').trim().split(' ');
+  return format === MOVE_FORMAT ? suffix : undefined;
+}
+
+async function replaceMark(options: PostgresOptions, text: string): Promise<() => Promise<void>> {
   const before = await readIfPresent(markOf(options));
   const covered = (await readIfPresent(coveredOf(options))) ?? '';
-  await writeMark(options, `${work}\n`);
+  await writeMark(options, text);
   return () => (before === undefined ? clearUnfinished(options) : writeMark(options, before, covered));
 }
 

@@ -1,9 +1,11 @@
 // Data that may exist nowhere else is neither deleted nor overwritten.
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { DivergenceCause } from '../../../src/core/model/divergence-record.ts';
+import { loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
+import { nameInStateDir } from '../../../src/postgres/data/relocate.ts';
 import { markUnfinished } from '../../../src/postgres/data/unfinished-mark.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
@@ -111,5 +113,27 @@ describe('a backup that is restored by hand under a leftover marker', () => {
     restore(member, cold);
     await member.problem(clone);
     expect(keptAs(member)).toEqual(['diverged']);
+  });
+});
+
+describe.skipIf(loopDisksRefused() !== undefined)('a move that was interrupted between two entries', () => {
+  test('is continued into the same directory, and is not added to an older record', async () => {
+    const member = await bench.member('halved');
+    const { dataDir, stateDir } = member.options;
+    restore(member, cold);
+    const older = await record(member, 'rewind');
+    const first = `${nameInStateDir(member.options, dataDir)}.diverged-2030-01-01T000000`;
+    mkdirSync(first, { recursive: true });
+    const entries = readdirSync(dataDir);
+    renameSync(join(dataDir, 'base'), join(first, 'base'));
+    renameSync(join(dataDir, 'global'), join(first, 'global'));
+    writeFileSync(join(stateDir, 'unfinished'), 'move-v1 .diverged-2030-01-01T000000\n');
+    // An immutable parent is not writable, even for root.
+    const home = join(dataDir, '..');
+    execFileSync('chattr', ['+i', home]);
+    onTestFinished(() => void execFileSync('chattr', ['-i', home]));
+    await member.done({ kind: 'setAside', work: 'rewind', remove: true });
+    await member.server.discardDivergence(older);
+    expect(readdirSync(first)).toEqual(entries);
   });
 });
