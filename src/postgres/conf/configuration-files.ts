@@ -14,7 +14,7 @@ import { primaryConninfo, upstreamFromConninfo, withLoginOf } from '../sql/conni
 import { directoryVersion } from '../data/data-directory.ts';
 import { writeGenerated } from './generated-file.ts';
 import { configDirOf, confNamesOf, confPathOf, pgpassFileOf, type PostgresOptions } from '../options.ts';
-import { assertNoPendingRestore } from './pending-restore.ts';
+import { checkTargetsBeforeWrite } from './pending-restore.ts';
 import { writePgpass } from './pgpass.ts';
 import { type ConfText, confText, recoveryLinesOf, settingIn, withoutSettings } from './postgresql-conf.ts';
 import {
@@ -102,7 +102,7 @@ export class ConfigurationFiles {
 async function writeConfiguration(options: PostgresOptions, wanted: Configuration): Promise<WrittenConfiguration> {
   const { settings, role } = wanted;
   const confPath = confPathOf(options);
-  if (wanted.isNew !== true) await assertNoPendingRestore(options);
+  if (wanted.isNew !== true) await checkTargetsBeforeWrite(options);
   const [majorVersion = 0, target] = await allEnded([
     directoryVersion(options.dataDir),
     targetIn(options),

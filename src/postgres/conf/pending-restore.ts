@@ -46,6 +46,37 @@ export async function recoveryFiles(where: ConfigLocation): Promise<RecoveryFile
 
 /** Throws if the data directory is a restored backup with a recovery target, which a cluster member would replay past. */
 export async function assertNoPendingRestore(where: ConfigLocation): Promise<void> {
+  await assertNoFreshRestore(where);
+  // The first start of a restore removes backup_label. No working replica has a point at which it stops.
+  const target = (await standbyTargets(where)).findLast(isStopPoint);
+  if (target === undefined) return;
+  const values = { dataDir: where.dataDir, signal: 'standby.signal', target: describeSetting(target) };
+  throw new JobFailure(POSTGRES_ERRORS.pendingRestore(values));
+}
+
+/**
+ * Call before the configuration is written, which clears all recovery targets. A standby's target only causes a warning
+ * here, because a member that is already running must remain able to follow a leader and to be promoted.
+ */
+export async function checkTargetsBeforeWrite(options: ConfigLocation & Pick<PostgresOptions, 'note'>): Promise<void> {
+  await assertNoFreshRestore(options);
+  warnIgnored(options, await standbyTargets(options));
+}
+
+/** The targets that PostgreSQL would apply to this directory as a standby. */
+async function standbyTargets(where: ConfigLocation): Promise<readonly FileSetting[]> {
+  if (!(await exists(join(where.dataDir, 'standby.signal')))) return [];
+  const files = [confPathOf(where), join(where.dataDir, 'postgresql.auto.conf')];
+  const settings = (await Promise.all(files.map((file) => readSettings(file)))).flat();
+  return [...inEffect(settings).values()].filter(isTarget);
+}
+
+function warnIgnored(options: Pick<PostgresOptions, 'note'>, targets: readonly FileSetting[]): void {
+  for (const target of targets)
+    options.note?.(`ignoring ${describeSetting(target)}: a replica replays all WAL of its leader`, 'WARNING');
+}
+
+async function assertNoFreshRestore(where: ConfigLocation): Promise<void> {
   const has = (name: string): Promise<boolean> => exists(join(where.dataDir, name));
   if (!(await has('recovery.signal')) && !((await has('backup_label')) && (await has('standby.signal')))) return;
   const { signal, settings } = await recoveryFiles(where);
@@ -77,7 +108,6 @@ export function legacyFileFailure(path: string): JobFailure {
 /** A new replica follows its leader, even if the clone method set a recovery target. */
 export async function dropRecoveryTarget(options: PostgresOptions): Promise<void> {
   const { settings } = await recoveryFiles(options);
-  for (const target of [...inEffect(settings).values()].filter(isTarget))
-    options.note?.(`ignoring ${describeSetting(target)}: a replica replays all WAL of its leader`, 'WARNING');
+  warnIgnored(options, [...inEffect(settings).values()].filter(isTarget));
   await removeFile(join(options.dataDir, 'recovery.signal'));
 }

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { planRecovery } from '../../../src/postgres/bootstrap/recovery-plan.ts';
-import { assertRecoverable, recoveryFiles } from '../../../src/postgres/conf/pending-restore.ts';
+import { assertRecoverable, checkTargetsBeforeWrite, recoveryFiles } from '../../../src/postgres/conf/pending-restore.ts';
 
 type Files = Readonly<Record<string, string>>;
 
@@ -27,6 +27,7 @@ describe('starting a directory that was restored by hand', () => {
     ['in postgresql.auto.conf', RESTORED],
     ['in postgresql.conf, without = or quotes', { 'recovery.signal': '', 'postgresql.conf': 'RECOVERY_TARGET_XID 7' }],
     ['that is a timeline', { 'recovery.signal': '', [AUTO]: "recovery_target_timeline = '2'" }],
+    ['of a standby that has run before', { 'standby.signal': '', [AUTO]: TARGET }],
     ['of a standby that never ran', { 'standby.signal': '', backup_label: '', [AUTO]: TARGET }],
     [
       'in an included directory, overridden by the generated file',
@@ -45,7 +46,8 @@ describe('starting a directory that was restored by hand', () => {
 
   test.each<[string, Files]>([
     ['no signal file', { [AUTO]: TARGET }],
-    ['a standby that has run before', { 'standby.signal': '', [AUTO]: TARGET }],
+    ['a standby that names only a timeline', { 'standby.signal': '', [AUTO]: "recovery_target_timeline = '2'" }],
+    ['a standby whose target is overridden', { 'standby.signal': '', [AUTO]: `${TARGET}recovery_target_name = ''` }],
     ['no target', { 'recovery.signal': '', [AUTO]: `# ${TARGET}recovery_target_timeline = latest` }],
   ])('is allowed with %s', async (_, files) => {
     await expect(assertRecoverable(dataDirWith(files))).resolves.toBeUndefined();
@@ -58,6 +60,16 @@ describe('starting a directory that was restored by hand', () => {
     );
   });
 });
+
+test.each(["recovery_target_timeline = '2'", "recovery_target_xid = '7'"])(
+  'a configuration write on a standby logs that it clears %s',
+  async (setting) => {
+    const notes: unknown[] = [];
+    const where = dataDirWith({ 'standby.signal': '', [AUTO]: setting });
+    await checkTargetsBeforeWrite({ ...where, note: (text, level) => void notes.push([text, level]) });
+    expect(notes).toEqual([[expect.stringContaining(setting), 'WARNING']]);
+  },
+);
 
 async function plan(files: Files, keepsRecoveryConf: boolean, recoveryConf?: Files) {
   const found = await recoveryFiles(dataDirWith(files));
