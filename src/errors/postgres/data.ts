@@ -121,7 +121,8 @@ export const DATA_ERRORS = {
   }),
   markerOutdated: defineError({
     code: 'KN5224',
-    message: '{dataDir} holds a cluster that may not come from the interrupted clone or rewind; it will be set aside, not deleted',
+    message:
+      '{dataDir} holds a cluster that may not come from the interrupted clone or rewind; it will be set aside, not deleted',
     hint: 'to use a backup that you restored by hand, stop the agent, put the files in {dataDir}, and remove {stateDir}/unfinished',
   }),
 } as const;

@@ -23,7 +23,15 @@ import { dropRecoveryTarget } from '../conf/pending-restore.ts';
 import { forgetSharedConfig } from '../conf/shared-config-file.ts';
 import { type ProgramResult, programFailure } from '../../system/run-program.ts';
 import { putStandbySignal } from '../conf/signal-files.ts';
-import { clearUnfinished, coverFiles, isMarkOutdated, keptData, markKept, markUnfinished, unfinishedWork } from '../data/unfinished-mark.ts';
+import {
+  clearUnfinished,
+  coverFiles,
+  isMarkOutdated,
+  keptData,
+  markKept,
+  markUnfinished,
+  unfinishedWork,
+} from '../data/unfinished-mark.ts';
 import { exists } from '../../system/write-file.ts';
 import {
   createDataDirectory,

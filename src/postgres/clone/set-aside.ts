@@ -25,7 +25,16 @@ import {
   type Relocation,
   type UndoLog,
 } from '../data/relocate.ts';
-import { clearUnfinished, interruptedMove, isMarkOutdated, markMoving, type KeptData, keptData, markKept, markUnfinished } from '../data/unfinished-mark.ts';
+import {
+  clearUnfinished,
+  interruptedMove,
+  isMarkOutdated,
+  markMoving,
+  type KeptData,
+  keptData,
+  markKept,
+  markUnfinished,
+} from '../data/unfinished-mark.ts';
 import { ensureDirectory, exists } from '../../system/write-file.ts';
 import { assertStopped, type JobContext } from '../jobs/job-context.ts';
 
@@ -129,7 +138,7 @@ async function moveAside(context: JobContext, what: KeptData, dataDir: string): 
   // The source of an interrupted clone still has everything, so only the latest one is kept.
   if (what.work === 'clone') for (const path of (await earlierCopies(options, dataDir)).clones) await removeAside(path);
   else if (resumed === undefined) await assertBelowLimit(options, dataDir);
-  const plan = resumed ?? await planFor(options, dataDir, what.work);
+  const plan = resumed ?? (await planFor(options, dataDir, what.work));
   const record = await recordFor(options, what);
   const deleted = [plan.data, ...plan.links].filter(({ how }) => how === 'delete').map(({ from }) => from);
   if (deleted.length > 0 && what.work !== 'clone' && !isExpendable(record)) throw noRoom(options, deleted, record);
@@ -166,7 +175,12 @@ async function planFor(options: PostgresOptions, dataDir: string, work: KeptData
   return planWith(options, dataDir, work, suffix);
 }
 
-async function planWith(options: PostgresOptions, dataDir: string, work: KeptData['work'], suffix: string): Promise<Plan> {
+async function planWith(
+  options: PostgresOptions,
+  dataDir: string,
+  work: KeptData['work'],
+  suffix: string,
+): Promise<Plan> {
   const planned = await planRelocation(options, dataDir, suffix);
   const data = work === 'clone' && planned.how !== 'rename' ? { ...planned, how: 'delete' as const } : planned;
   const links: Plan['links'][number][] = [];

@@ -68,7 +68,8 @@ export async function beginRelocation(
   if (how === 'delete') return;
   if (how === 'rename') return renameUndoably(from, to, undo);
   const isResumed = await exists(to);
-  if (isResumed && !(await canResume({ from, to, how }))) throw new JobFailure(POSTGRES_ERRORS.destinationExists({ path: to }));
+  if (isResumed && !(await canResume({ from, to, how })))
+    throw new JobFailure(POSTGRES_ERRORS.destinationExists({ path: to }));
   await ensureDirectory(to, options.runAs);
   const entries = await entriesOf(from);
   if (how === 'move') {

@@ -80,7 +80,9 @@ export async function isMarkOutdated(options: PostgresOptions): Promise<boolean>
 async function controlDigest({ dataDir }: PostgresOptions): Promise<string | undefined> {
   const path = join(dataDir, 'global/pg_control');
   if (!(await exists(path))) return undefined;
-  return `sha256-v1 ${createHash('sha256').update(await readFile(path)).digest('hex')}\n`;
+  return `sha256-v1 ${createHash('sha256')
+    .update(await readFile(path))
+    .digest('hex')}\n`;
 }
 
 export async function clearUnfinished(options: PostgresOptions): Promise<void> {

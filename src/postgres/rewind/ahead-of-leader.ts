@@ -29,7 +29,9 @@ export async function whyAhead(
       : leader.history.find((entry) => entry.timeline === timeline)?.lsn;
   if (lsn === undefined) return `the leader's position on timeline ${timeline} is unknown`;
   const isAhead = end.lsn > lsn || (await hasWalAfter(context, { timeline, lsn }));
-  return isAhead ? `the local WAL continues after ${lsnToText(lsn)}, where the leader's timeline ${timeline} ends` : undefined;
+  return isAhead
+    ? `the local WAL continues after ${lsnToText(lsn)}, where the leader's timeline ${timeline} ends`
+    : undefined;
 }
 
 /** pg_control does not account for WAL that a standby has received but not replayed. */

@@ -219,13 +219,20 @@ async function newRecord(context: JobContext, job: RecordDivergence, found: Foun
     state: copy.isTooLarge && job.hold ? 'held' : 'recorded',
   };
   await writeRecord(options, record);
+  logRecord(context, id, found);
+  return record;
+}
+
+function logRecord({ options }: JobContext, id: string, { verdict, fork, ahead }: Found): void {
   const where =
     fork === undefined ? 'with no common ancestor' : `at ${lsnToText(fork.lsn)} on timeline ${fork.timeline}`;
-  if (isDiverged)
+  if (verdict.kind !== 'none')
     options.note?.(`the local WAL diverged from the leader ${where}; recorded as divergence ${id}`, 'WARNING');
   if (ahead !== undefined)
-    options.note?.(`this member may have commits that the leader lacks: ${ahead}; recorded as divergence ${id}`, 'WARNING');
-  return record;
+    options.note?.(
+      `this member may have commits that the leader lacks: ${ahead}; recorded as divergence ${id}`,
+      'WARNING',
+    );
 }
 
 /** The local WAL ranges after the fork. */

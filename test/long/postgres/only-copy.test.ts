@@ -78,7 +78,12 @@ describe('a member with WAL that the leader lost on the same timeline', () => {
   ])('keeps its data (%s, %j)', async (source, options) => {
     const member = await bench.member(`${source}${Object.keys(options).length}`, options);
     restore(member, sourceOf(source));
-    await member.done({ kind: 'setAside', work: 'diverged', record: await record(member, 'reinitialize'), remove: true });
+    await member.done({
+      kind: 'setAside',
+      work: 'diverged',
+      record: await record(member, 'reinitialize'),
+      remove: true,
+    });
     expect(keptAs(member)).toEqual(['diverged']);
   });
 
@@ -89,7 +94,12 @@ describe('a member with WAL that the leader lost on the same timeline', () => {
     await member.done({ kind: 'startStandby', follow: undefined, settings: SETTINGS });
     await member.done(STOP);
     execFileSync('cp', ['-a', join(sourceOf('crashed'), 'pg_wal'), dataDir]);
-    await member.done({ kind: 'setAside', work: 'diverged', record: await record(member, 'reinitialize'), remove: true });
+    await member.done({
+      kind: 'setAside',
+      work: 'diverged',
+      record: await record(member, 'reinitialize'),
+      remove: true,
+    });
     expect(keptAs(member)).toEqual(['diverged']);
   });
 });

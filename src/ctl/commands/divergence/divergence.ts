@@ -156,9 +156,9 @@ function linesOf(record: JsonRecord): readonly string[] {
 }
 
 /** The member knows the synchronous mode, but not whether the failover was forced. */
-function acknowledgedText({ mayBeAcknowledged, verdict }: JsonRecord): string {
+function acknowledgedText({ mayBeAcknowledged, mayBeAhead, verdict }: JsonRecord): string {
   if (mayBeAcknowledged === true) return 'yes';
-  if (verdict === 'none') return 'no';
+  if (verdict === 'none' && mayBeAhead !== true) return 'no';
   return 'only if the failover was forced or manual, or to sessions with synchronous_commit off or local';
 }
 
