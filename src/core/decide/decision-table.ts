@@ -37,7 +37,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('U25 U30'),
     },
     starting: {
-      held: rules('Y85 Y86 D15 U30 L50'),
+      held: rules('Y85 Y86 D15 U30 P05 L50'),
       named: rules('F10 L10'),
       other: rules('M20 M30 D70'),
       nobody: rules(''),
