@@ -89,7 +89,7 @@ describe('the deadline', () => {
     const bare = new GuardRig();
     await bare.client.arm(bare.order(bare.startTree(), 100), 5_000);
     await bare.fired();
-    await until(() => bare.log.includes('no standby.signal') || undefined);
+    await until(() => bare.log.includes('could not create standby.signal') || undefined);
     expect(bare.hasStandbySignal()).toBe(false);
     await bare.dispose();
   });
