@@ -12,6 +12,7 @@ export interface WatchdogDevice {
 interface Open extends WatchdogDevice {
   readonly fd: number;
   readonly timeoutS: number;
+  readonly requestedS: number;
   readonly canDisarm: boolean;
 }
 
@@ -42,7 +43,7 @@ export class DeviceWatchdog implements Watchdog {
     const { device } = this.#parts.wanted();
     const open = this.#open;
     // Report the open device even if another is now configured: only an armed device gets keepalives and is disarmed.
-    if (open !== undefined) return { kind: 'armed', timeoutS: open.timeoutS };
+    if (open !== undefined) return armedState(open);
     if (this.#refused !== undefined && performance.now() - this.#refused.atMs < TRY_AGAIN_MS)
       return this.#refused.state;
     const why = whyNotWritable(device);
@@ -122,10 +123,14 @@ function openDevice({ device, driver }: WatchdogDevice): number {
 function setTimeoutOn(fd: number, wanted: WatchdogDevice, timeoutS: number, ioctl: WatchdogIoctl | undefined): Open {
   if (ioctl === undefined) {
     writeSync(fd, `Ctimeout=${timeoutS}\n`);
-    return { ...wanted, fd, timeoutS, canDisarm: true };
+    return { ...wanted, fd, timeoutS, requestedS: timeoutS, canDisarm: true };
   }
   const actualS = ioctl.setTimeout(fd, timeoutS) ?? Number.POSITIVE_INFINITY;
-  return { ...wanted, fd, timeoutS: actualS, canDisarm: ioctl.canDisarm(fd) };
+  return { ...wanted, fd, timeoutS: actualS, requestedS: timeoutS, canDisarm: ioctl.canDisarm(fd) };
+}
+
+function armedState({ timeoutS, requestedS }: Open): WatchdogState {
+  return timeoutS === requestedS ? { kind: 'armed', timeoutS } : { kind: 'armed', timeoutS, requestedS };
 }
 
 function whyNotWritable(device: string): string | undefined {

@@ -4,8 +4,8 @@ export type WatchdogMode = 'off' | 'automatic' | 'required';
 /** The device that resets the machine when it is not kept alive in time. */
 export type WatchdogState =
   | { readonly kind: 'idle' }
-  /** Open, with the timeout that the device reports. */
-  | { readonly kind: 'armed'; readonly timeoutS: number }
+  /** Open, with the timeout that the device reports. `requestedS` is set if the device chose a shorter timeout than that. */
+  | { readonly kind: 'armed'; readonly timeoutS: number; readonly requestedS?: number }
   /** `isBusy`: another process has the device open, so it may become usable at any moment. */
   | { readonly kind: 'unusable'; readonly why: string; readonly isBusy?: true };
 

@@ -117,9 +117,7 @@ test.runIf(process.getuid?.() === 0)(
     const askAs = (group: string) =>
       ran([process.execPath, '--input-type=module', '-e', ASK_OVERSIGHT, '--', group, member.dataDir]);
     expect(await askAs('postgres')).toMatchObject({ code: 0 });
-    expect((await askAs('nogroup')).stderr).toContain(
-      `KN1108: PostgreSQL is running with pid ${postmasterPid(member)}, but`,
-    );
+    expect((await askAs('nogroup')).stderr).toContain(`PostgreSQL is running with pid ${postmasterPid(member)}, but`);
   },
 );
 

@@ -73,7 +73,7 @@ test('a device that chooses a longer timeout is disarmed', async () => {
 test('a device that chooses a shorter timeout is used', async () => {
   wanted = { ...wanted, driver: 'default' };
   ioctl = { canDisarm: () => true, setTimeout: () => 3 };
-  expect(await watchdog.arm(4)).toEqual({ kind: 'armed', timeoutS: 3 });
+  expect(await watchdog.arm(4)).toEqual({ kind: 'armed', timeoutS: 3, requestedS: 4 });
 });
 
 test('a device that cannot be disarmed gets a last keepalive and a warning', async () => {

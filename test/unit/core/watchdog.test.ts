@@ -83,25 +83,21 @@ describe('a member that has acquired the leader lock', () => {
   test('changes the timeout with the configuration', () => {
     const changed = { ...leaderView, config: configKey({ ttl: 20, loop_wait: 5, retry_timeout: 5 }) };
     const lease = { ...held(), ttlMs: 60_000 } as const;
-    const before = memory({ ...serving, watchdogSetS: 25 });
-    const made = decide(
-      seen('automatic', {
-        cluster: changed,
-        lease,
-        postgres: primary(),
-        watchdog: { kind: 'armed', timeoutS: 25 },
-      }),
-      before,
-    );
+    const observed = seen('automatic', {
+      cluster: changed,
+      lease,
+      postgres: primary(),
+      watchdog: { kind: 'armed', timeoutS: 25 },
+    });
+    const made = decide(observed, serving);
     expect(made.plan.steps).toEqual([{ kind: 'armWatchdog', timeoutS: 15 }]);
+    // The step is refused until the lease has been renewed, so it must be repeated.
+    expect(decide(observed, made.memory).plan.steps).toEqual(made.plan.steps);
   });
 
   test('accepts a device that has shortened the timeout', () => {
-    const shorter: WatchdogState = { kind: 'armed', timeoutS: 3 };
-    const made = decide(
-      seen('automatic', { postgres: primary(), watchdog: shorter }),
-      memory({ ...serving, watchdogSetS: 4 }),
-    );
+    const shorter: WatchdogState = { kind: 'armed', timeoutS: 3, requestedS: 4 };
+    const made = decide(seen('automatic', { postgres: primary(), watchdog: shorter }), serving);
     expect(made.rule).not.toBe('W20');
   });
 });

@@ -64,12 +64,10 @@ function arm(ctx: Context): Ruling | undefined {
   const timeout = timeoutNow(ctx);
   if (ctx.held === undefined || !isWanted(ctx) || timeout.kind === 'unfit' || watchdog.kind === 'unusable')
     return undefined;
-  if (watchdog.kind === 'armed' && watchdog.timeoutS === timeout.timeoutS) return undefined;
-  if (ctx.mem.watchdogSetS === timeout.timeoutS && watchdog.kind === 'armed') return undefined;
+  if (watchdog.kind === 'armed' && (watchdog.requestedS ?? watchdog.timeoutS) === timeout.timeoutS) return undefined;
   return {
     why: `arming the watchdog with a timeout of ${timeout.timeoutS} s`,
     steps: [{ kind: 'armWatchdog', timeoutS: timeout.timeoutS }],
-    memory: { watchdogSetS: timeout.timeoutS },
     wakeInMs: LIMITS.paceMs,
   };
 }

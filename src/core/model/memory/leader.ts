@@ -30,8 +30,6 @@ export interface LeaderMemory {
   readonly checkpointTerm: number | undefined;
   /** When /status was last written. */
   readonly statusAtMs: number;
-  /** The timeout last requested from the watchdog. The device may have chosen a shorter one. */
-  readonly watchdogSetS: number | undefined;
   /** The watchdog device was unusable and has not been armed since. */
   readonly watchdogFailed: boolean;
   readonly voters: Voters;
@@ -56,7 +54,6 @@ export const INITIAL_LEADER_MEMORY: LeaderMemory = {
   historyTerm: undefined,
   checkpointTerm: undefined,
   statusAtMs: 0,
-  watchdogSetS: undefined,
   watchdogFailed: false,
   voters: { quorum: 0, members: [] },
   isolation: undefined,
