@@ -37,7 +37,7 @@ export async function reload(
 
 /** Parsing a large file takes most of a second. The main thread renews the leader lease and cannot wait that long. */
 async function readInWorker(paths: readonly string[]): Promise<Reread> {
-  const worker = new Worker(reloadProgram, { workerData: paths, resourceLimits: WORKER_LIMITS });
+  const worker = new Worker(reloadProgram, { workerData: paths, execArgv: [], resourceLimits: WORKER_LIMITS });
   // An error that arrives after the result or the timeout must not end the agent.
   worker.on('error', () => undefined);
   const signal = AbortSignal.timeout(TIMEOUT_MS);
