@@ -28,7 +28,7 @@ for arg; do
   case $arg in
     --pgdata=*) data=\${arg#*=} ;;
     --pwfile=*) key="$key $(cat "\${arg#*=}")" ;;
-    --waldir*) exec "$initdb" "$@" ;;
+    --waldir* | --sync-only) exec "$initdb" "$@" ;;
     *) key="$key $arg" ;;
   esac
 done

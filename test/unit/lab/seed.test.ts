@@ -35,3 +35,7 @@ test('another scope or other options get their own initdb run', async () => {
   const runs = [await initdb('demo'), await initdb('other'), await initdb('demo', '--data-checksums')];
   expect(new Set(runs).size).toBe(3);
 });
+
+test('--sync-only always runs the real initdb, because it is given a directory with data', async () => {
+  expect(await initdb('demo', '--sync-only')).not.toBe(await initdb('demo', '--sync-only'));
+});
