@@ -6,7 +6,7 @@ import { join, relative, resolve } from 'node:path';
 import { buildSync } from 'esbuild';
 
 const root = resolve(import.meta.dirname, '..');
-const programs = ['src/agent', 'src/ctl', 'src/demo', 'src/guard'];
+const programs = ['src/agent', 'src/cli', 'src/demo', 'src/guard'];
 const bundles = join(root, 'dist/bundle');
 
 /** Removes JavaScript whose source was deleted. */
@@ -30,7 +30,7 @@ function compile(projects) {
 /** A restarted agent must be back within its lease, and resolving hundreds of modules takes longer than running them. */
 function bundle() {
   const { outputFiles } = buildSync({
-    entryPoints: { agent: join(root, 'dist/agent/main.js'), ctl: join(root, 'dist/ctl/main.js') },
+    entryPoints: { agent: join(root, 'dist/agent/main.js'), cli: join(root, 'dist/cli/main.js') },
     absWorkingDir: root,
     outdir: bundles,
     bundle: true,

@@ -4,7 +4,7 @@ import { OWN_METRICS } from '../src/api/metrics/own-metrics.ts';
 import { PATRONI_METRICS } from '../src/api/metrics/patroni-metrics.ts';
 import { answersOf, openApiDocument } from '../src/api/openapi/document.ts';
 import { ownVersion } from '../src/ctl/own-version.ts';
-import { ctlProgram } from '../src/ctl/cli.ts';
+import { ctlProgram } from '../src/cli/program.ts';
 import { table, writeOrCheck } from './generated.mjs';
 
 const code = (text) => `\`${text}\``;

@@ -25,13 +25,14 @@ export interface ApiClientOptions {
 }
 
 export type ApiReply =
-  /** `lsn` and `code` are the `lsn` and `X-Kornak-Error-Code` headers. */
+  /** `lsn`, `code` and `feature` are the `lsn`, `X-Kornak-Error-Code` and `X-Kornak-Feature` headers. */
   | {
       readonly kind: 'answered';
       readonly status: number;
       readonly body: string;
       readonly lsn?: string;
       readonly code?: string;
+      readonly feature?: string;
     }
   /** The connection failed or broke. The request may have arrived, unless `isUnsent` is set. */
   | { readonly kind: 'unreachable'; readonly why: string; readonly isUnsent?: boolean }
@@ -136,7 +137,7 @@ async function replyFrom(answer: IncomingMessage): Promise<ApiReply> {
   } catch (error) {
     return { kind: 'unreachable', why: error instanceof Error ? error.message : 'the response is incomplete' };
   }
-  const { lsn, 'x-kornak-error-code': code } = answer.headers;
+  const { lsn, 'x-kornak-error-code': code, 'x-kornak-feature': feature } = answer.headers;
   const body = Buffer.concat(chunks).toString('utf8');
   return {
     kind: 'answered',
@@ -144,6 +145,7 @@ async function replyFrom(answer: IncomingMessage): Promise<ApiReply> {
     body,
     ...(typeof lsn === 'string' ? { lsn } : {}),
     ...(typeof code === 'string' ? { code } : {}),
+    ...(typeof feature === 'string' ? { feature } : {}),
   };
 }
 

@@ -5,6 +5,16 @@ import { CONFIG_ERRORS } from './config.ts';
 import { CTL_ERRORS } from './ctl.ts';
 import { DEMO_ERRORS } from './demo.ts';
 import { ETCD_ERRORS } from './etcd.ts';
+import { ADMIN_ERRORS } from './features/admin.ts';
+import { ALERTS_ERRORS } from './features/alerts.ts';
+import { BACKUP_ERRORS } from './features/backup.ts';
+import { DASHBOARD_ERRORS } from './features/dashboard.ts';
+import { DUMP_ERRORS } from './features/dump.ts';
+import { HOST_ERRORS } from './features/host.ts';
+import { MONITOR_ERRORS } from './features/monitor.ts';
+import { RESTORE_ERRORS } from './features/restore.ts';
+import { ROUTING_ERRORS } from './features/routing.ts';
+import { SETUP_ERRORS } from './features/setup.ts';
 import { HA_ERRORS } from './ha.ts';
 import { POSTGRES_ERRORS } from './postgres.ts';
 import type { ErrorTemplate } from './problem.ts';
@@ -28,4 +38,14 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Leadership, failover and replication', prefix: 'KN7', errors: { ...HA_ERRORS, ...RUNTIME_ERRORS } },
   { title: 'Bootstrap, replication and repair', prefix: 'KN8', errors: REPLICATION_ERRORS },
   { title: 'The demo', prefix: 'KN9', errors: DEMO_ERRORS },
+  { title: 'The feature host', prefix: 'KN00', errors: HOST_ERRORS },
+  { title: 'Backups and the WAL archive', prefix: 'KN01', errors: BACKUP_ERRORS },
+  { title: 'Restore', prefix: 'KN02', errors: RESTORE_ERRORS },
+  { title: 'Logical dumps', prefix: 'KN03', errors: DUMP_ERRORS },
+  { title: 'Routing', prefix: 'KN04', errors: ROUTING_ERRORS },
+  { title: 'Alerts', prefix: 'KN05', errors: ALERTS_ERRORS },
+  { title: 'Statistics, logs and doctor', prefix: 'KN06', errors: MONITOR_ERRORS },
+  { title: 'Tuning, users, TLS and firewall', prefix: 'KN07', errors: ADMIN_ERRORS },
+  { title: 'Installation', prefix: 'KN08', errors: SETUP_ERRORS },
+  { title: 'The dashboard', prefix: 'KN09', errors: DASHBOARD_ERRORS },
 ];

@@ -1,4 +1,4 @@
-/** `KN` and four digits. The first digit is the area. A released code keeps its meaning and is never reused. */
+/** `KN` and four digits. The first digit is the area, or the first two for a feature. A released code keeps its meaning and is never reused. */
 export type ErrorCode = `KN${number}`;
 
 /** One occurrence of an error from the catalog. Code branches on `code`, never on the text. */

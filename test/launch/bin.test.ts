@@ -12,7 +12,7 @@ const later = new Date('2026-01-01T13:00:00Z');
 function giveBuild(): void {
   scratch.write('src/agent/main.ts', '', earlier);
   scratch.write('dist/.built', '', builtAt);
-  for (const program of ['agent', 'ctl', 'demo']) {
+  for (const program of ['agent', 'cli', 'demo']) {
     scratch.write(`dist/${program}/main.js`, echoProgram.replace('{ argv', `{ program: '${program}', argv`));
   }
 }
@@ -53,7 +53,7 @@ describe.each(['kornak', 'kornakctl'])('%s', (name) => {
 
   test('runs in an installed package, which has no sources', () => {
     scratch.write('dist/agent/main.js', echoProgram);
-    scratch.write('dist/ctl/main.js', echoProgram);
+    scratch.write('dist/cli/main.js', echoProgram);
     expect(scratch.run(launcher(), ['x']).status).toBe(0);
   });
 
@@ -75,7 +75,7 @@ describe.each(['kornak', 'kornakctl'])('%s', (name) => {
 test.each([
   { name: 'kornak', args: ['demo', '--dir', '/x'], program: 'demo', argv: ['--dir', '/x'] },
   { name: 'kornak', args: ['demo.yml'], program: 'agent', argv: ['demo.yml'] },
-  { name: 'kornakctl', args: ['list'], program: 'ctl', argv: ['list'] },
+  { name: 'kornakctl', args: ['list'], program: 'cli', argv: ['list'] },
 ])('$name $args runs the $program', ({ name, args, program, argv }) => {
   giveBuild();
   const { stdout } = scratch.run(join(scratch.root, 'bin', name), args);

@@ -15,8 +15,11 @@ const mayImport: Record<string, readonly string[]> = {
   api: ['errors', 'system', 'core', 'ports'],
   agent: ['errors', 'system', 'core', 'ports', 'runtime', 'store', 'postgres', 'guard', 'config', 'api'],
   ctl: ['errors', 'system', 'core', 'store', 'api', 'config'],
+  features: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'ctl'],
+  setup: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'ctl', 'features'],
+  cli: ['errors', 'system', 'core', 'ctl', 'features', 'setup'],
   lab: ['errors', 'system', 'core'],
-  demo: ['errors', 'system', 'core', 'ctl', 'lab'],
+  demo: ['errors', 'system', 'core', 'ctl', 'features', 'lab'],
   sim: ['errors', 'core', 'ports', 'runtime'],
 };
 const pure = ['core', 'ports', 'runtime', 'sim'];

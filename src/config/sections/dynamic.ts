@@ -1,5 +1,6 @@
 // The keys of the dynamic configuration in the shape of a section, as they appear in /config and below bootstrap.dcs.
 import { DYNAMIC_SETTINGS } from '../../core/settings/dynamic-settings.ts';
+import { FEATURE_SETTINGS } from '../features/index.ts';
 import type { LocalInfo } from '../settings/declaration.ts';
 import { POSTGRESQL } from './postgresql.ts';
 
@@ -15,6 +16,13 @@ function subsection(key: string, description: string, others: readonly LocalInfo
   return { key, description, types: ['map'], settings: byKey([...others, ...renamed]) };
 }
 
+/** The declarations without the keys that only a member's file may set. */
+function sharedOnly(settings: Readonly<Record<string, LocalInfo>>): readonly LocalInfo[] {
+  return Object.values(settings)
+    .filter(({ fromEtcd }) => fromEtcd !== 'never')
+    .map((info) => (info.settings === undefined ? info : { ...info, settings: byKey(sharedOnly(info.settings)) }));
+}
+
 export const DYNAMIC_SECTION = {
   key: 'dcs',
   description: 'The initial dynamic configuration.',
@@ -26,7 +34,7 @@ export const DYNAMIC_SECTION = {
       "Defaults for the postgresql section of each member's file.",
       Object.values(POSTGRESQL.settings ?? {}).filter(({ fromEtcd }) => fromEtcd !== 'never'),
     ),
-    subsection('kornak', "Kornak's own settings. Patroni ignores them."),
+    subsection('kornak', "Kornak's own settings. Patroni ignores them.", sharedOnly(FEATURE_SETTINGS)),
   ]),
 } satisfies LocalInfo;
 

@@ -1,4 +1,5 @@
 import { DYNAMIC_SETTINGS } from '../../core/settings/dynamic-settings.ts';
+import { FEATURE_SETTINGS } from '../features/index.ts';
 import { overrideOf, plainSection, type ValuesOf } from '../settings/declaration.ts';
 import { duration, flag, oneOf, text } from '../settings/kinds.ts';
 
@@ -34,6 +35,7 @@ const SETTINGS = {
     default: true,
     description: 'Test changed PostgreSQL settings, and reject those with which PostgreSQL would not start.',
   }),
+  ...FEATURE_SETTINGS,
 };
 
 export interface KornakConfig extends ValuesOf<typeof SETTINGS> {

@@ -18,7 +18,7 @@ export interface LocalInfo extends SettingInfo {
   readonly isLenient?: true;
   /** Shown as the hint when the value is missing or invalid. */
   readonly example?: string;
-  /** For keys of `postgresql`. never: /config cannot set it. unprivileged: it cannot if the agent runs as root. */
+  /** For keys of `postgresql` and of features. never: /config cannot set it. unprivileged: it cannot if the agent runs as root. */
   readonly fromEtcd?: 'never' | 'unprivileged';
   /** For keys of `postgresql`: a change is tested against PostgreSQL before it is applied. */
   readonly isTried?: true;

@@ -1,12 +1,16 @@
 import { type ApiCall, type ApiReply, withPath } from '../../api/client.ts';
 import type { Route } from '../../api/contract.ts';
+import type { FeatureName } from '../../config/features/index.ts';
 import type { Member } from '../../core/model/cluster.ts';
 import type { Session } from '../session.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { memberRefusal } from './member-error.ts';
 
-export type MemberCall = Omit<ApiCall, 'url'> & Route;
+/** A feature's routes are declared in its own folder, so only their prefix is checked here. */
+type FeaturePath = { readonly path: `/kornak/${FeatureName}${string}` };
+
+export type MemberCall = Omit<ApiCall, 'url'> & (Route | FeaturePath);
 
 export function callMember(
   { data }: Member,

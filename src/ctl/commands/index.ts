@@ -20,8 +20,8 @@ import { showConfigCommand } from './show-config/command.ts';
 import { demoteClusterCommand, promoteClusterCommand } from './standby-cluster/command.ts';
 import { versionCommand } from './version/command.ts';
 
-/** Every command, in the order in which `--help` lists them. */
-export const COMMANDS: readonly CommandDefinition[] = [
+/** The commands that manage the cluster itself. Those of a feature are in its folder. */
+export const CLUSTER_COMMANDS: readonly CommandDefinition[] = [
   listCommand,
   topologyCommand,
   historyCommand,

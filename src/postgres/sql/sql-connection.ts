@@ -21,7 +21,8 @@ export interface SqlPlace {
 }
 
 /** A named statement is prepared once per connection. */
-export type Statement = string | { readonly name: string; readonly text: string };
+export type Statement =
+  string | { readonly name: string; readonly text: string } | { readonly text: string; readonly values: unknown[] };
 
 /** Runs statements on some connection. */
 export type Sql = Pick<SqlConnection, 'query' | 'value'>;

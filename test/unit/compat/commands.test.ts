@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { readArguments } from '../../../src/agent/arguments.ts';
-import { ctlProgram } from '../../../src/ctl/cli.ts';
+import { ctlProgram } from '../../../src/cli/program.ts';
 import type { GlobalOptions } from '../../../src/ctl/command-definition.ts';
 import { readOptions } from '../../../src/demo/options.ts';
 import { FakeTerminal } from '../ctl/a-session.ts';

@@ -1,5 +1,5 @@
-import { exitCodeOf } from '../../../src/ctl/main.ts';
-import { ctlProgram } from '../../../src/ctl/cli.ts';
+import { exitCodeOf } from '../../../src/cli/main.ts';
+import { ctlProgram } from '../../../src/cli/program.ts';
 import type { GlobalOptions } from '../../../src/ctl/command-definition.ts';
 import { aSession, BATMAN, type FakeSession, type Scenario } from './a-session.ts';
 

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { ctlProgram } from '../../../src/ctl/cli.ts';
+import { ctlProgram } from '../../../src/cli/program.ts';
 import { FakeTerminal } from '../ctl/a-session.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');

@@ -1,8 +1,8 @@
 import tab from '@bomb.sh/tab/commander';
 import { Command, Option } from 'commander';
-import type { ProgramParts } from './command-definition.ts';
-import { COMMANDS } from './commands/index.ts';
-import { addCommonOptions } from './common-options.ts';
+import type { ProgramParts } from '../ctl/command-definition.ts';
+import { COMMANDS } from './commands.ts';
+import { addCommonOptions } from '../ctl/common-options.ts';
 import { formatProblem, type Problem } from '../errors/problem.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 

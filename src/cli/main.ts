@@ -1,13 +1,13 @@
 import { basename } from 'node:path';
 import { CommanderError } from 'commander';
-import { ownVersion } from './own-version.ts';
-import { ctlProgram, usageProblem } from './cli.ts';
-import type { GlobalOptions, ProgramParts } from './command-definition.ts';
-import { RealTerminal } from './terminal/real-terminal.ts';
-import { Aborted } from './terminal/terminal.ts';
-import { Report } from './output/report.ts';
-import type { Session } from './session.ts';
-import type { Terminal } from './terminal/terminal.ts';
+import { ownVersion } from '../ctl/own-version.ts';
+import { ctlProgram, usageProblem } from './program.ts';
+import type { GlobalOptions, ProgramParts } from '../ctl/command-definition.ts';
+import { RealTerminal } from '../ctl/terminal/real-terminal.ts';
+import { Aborted } from '../ctl/terminal/terminal.ts';
+import { Report } from '../ctl/output/report.ts';
+import type { Session } from '../ctl/session.ts';
+import type { Terminal } from '../ctl/terminal/terminal.ts';
 import { formatProblem, type Problem } from '../errors/problem.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 import { KornakError } from '../errors/kornak-error.ts';
@@ -54,8 +54,8 @@ async function openSession(
   terminal: Terminal,
 ): Promise<Session> {
   const [{ loadCtlConfig }, { realSession }] = await Promise.all([
-    import('./ctl-config.ts'),
-    import('./real-session.ts'),
+    import('../ctl/ctl-config.ts'),
+    import('../ctl/real-session.ts'),
   ]);
   const options = { configFile, dcsUrl: dcs ?? dcsUrl, isInsecure: insecure === true };
   const config = await loadCtlConfig(options, process.env, (line) => terminal.talk(`Warning: ${line}`));

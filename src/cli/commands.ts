@@ -1,0 +1,25 @@
+import type { CommandDefinition } from '../ctl/command-definition.ts';
+import { CLUSTER_COMMANDS } from '../ctl/commands/index.ts';
+import { ALERTS_COMMANDS } from '../features/alerts/commands.ts';
+import { BACKUP_COMMANDS } from '../features/backup/commands.ts';
+import { DASHBOARD_COMMANDS } from '../features/dashboard/commands.ts';
+import { DUMP_COMMANDS } from '../features/dump/commands.ts';
+import { MONITOR_COMMANDS } from '../features/monitor/commands.ts';
+import { RESTORE_COMMANDS } from '../features/restore/commands.ts';
+import { ROUTING_COMMANDS } from '../features/routing/commands.ts';
+import { ADMIN_COMMANDS } from '../setup/admin-commands.ts';
+import { SETUP_COMMANDS } from '../setup/commands.ts';
+
+/** Every command, in the order in which `--help` lists them. */
+export const COMMANDS: readonly CommandDefinition[] = [
+  ...CLUSTER_COMMANDS,
+  ...MONITOR_COMMANDS,
+  ...ALERTS_COMMANDS,
+  ...BACKUP_COMMANDS,
+  ...RESTORE_COMMANDS,
+  ...DUMP_COMMANDS,
+  ...ROUTING_COMMANDS,
+  ...ADMIN_COMMANDS,
+  ...SETUP_COMMANDS,
+  ...DASHBOARD_COMMANDS,
+];

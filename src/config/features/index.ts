@@ -1,0 +1,28 @@
+// The settings of the features. They are declared here, because the agent validates them and never loads a feature's code.
+// Each table is valid below `kornak:` in /config and in a member's file, and the host merges the two. Each is also validated alone,
+// so a key that may come from the other place cannot be required. `fromEtcd: 'never'` restricts a key to the member's file.
+import type { ValuesOf } from '../settings/declaration.ts';
+import { ADMIN_SETTINGS } from './admin.ts';
+import { ALERTS_SETTINGS } from './alerts.ts';
+import { BACKUP_SETTINGS } from './backup.ts';
+import { DASHBOARD_SETTINGS } from './dashboard.ts';
+import { DUMP_SETTINGS } from './dump.ts';
+import { MONITOR_SETTINGS } from './monitor.ts';
+import { RESTORE_SETTINGS } from './restore.ts';
+import { ROUTING_SETTINGS } from './routing.ts';
+
+export const FEATURE_SETTINGS = {
+  backup: BACKUP_SETTINGS,
+  restore: RESTORE_SETTINGS,
+  dump: DUMP_SETTINGS,
+  routing: ROUTING_SETTINGS,
+  alerts: ALERTS_SETTINGS,
+  monitor: MONITOR_SETTINGS,
+  admin: ADMIN_SETTINGS,
+  dashboard: DASHBOARD_SETTINGS,
+};
+
+export type FeatureSettings = ValuesOf<typeof FEATURE_SETTINGS>;
+export type FeatureName = keyof FeatureSettings;
+
+export const FEATURE_NAMES = Object.keys(FEATURE_SETTINGS) as readonly FeatureName[];

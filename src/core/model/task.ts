@@ -1,0 +1,23 @@
+import type { Problem } from '../../errors/problem.ts';
+
+export interface TaskProgress {
+  /** What is running now, such as `copying files`. */
+  readonly phase: string;
+  /** The completed part of the phase, from 0 to 1, if it is known. */
+  readonly fraction?: number | undefined;
+}
+
+/** A long operation of a feature, as it is stored and as the REST API returns it. */
+export interface TaskRecord {
+  readonly version: 1;
+  readonly id: string;
+  readonly kind: string;
+  readonly member: string;
+  /** interrupted: the feature host stopped while the task was running. */
+  readonly state: 'running' | 'succeeded' | 'failed' | 'cancelled' | 'interrupted';
+  readonly started_at: string;
+  readonly ended_at?: string;
+  readonly progress?: TaskProgress;
+  readonly result?: unknown;
+  readonly problem?: Problem;
+}

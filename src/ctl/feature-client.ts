@@ -1,0 +1,79 @@
+// Calls the routes of a feature on a member, and follows its tasks.
+import type { ApiCall, ApiReply } from '../api/client.ts';
+import type { FeatureName } from '../config/features/index.ts';
+import { recordFromJson, textField } from '../core/layout/fields.ts';
+import type { Member } from '../core/model/cluster.ts';
+import type { TaskRecord } from '../core/model/task.ts';
+import { HOST_ERRORS } from '../errors/features/host.ts';
+import type { ErrorCode } from '../errors/problem.ts';
+import { Refusal } from '../system/refusal.ts';
+import { callMember, failedRequest } from './cluster/call-member.ts';
+import type { Session } from './session.ts';
+
+export interface FeatureCall {
+  readonly feature: FeatureName;
+  readonly method?: ApiCall['method'];
+  /** Relative to /kornak/FEATURE. It may have a query. */
+  readonly path: string;
+  readonly body?: unknown;
+  readonly budgetMs?: number;
+}
+
+/** The feature host may have to start first. */
+const BUDGET_MS = 15_000;
+const POLL_FIRST_MS = 50;
+const POLL_MAX_MS = 400;
+/** How long a member may be unreachable while its task is being followed. */
+const SILENCE_MS = 60_000;
+
+/** Returns the JSON response, whose type the caller states. Throws Refusal with the feature's own code and hint. */
+export async function callFeature<Body>(
+  session: Pick<Session, 'callApi'>,
+  member: Member,
+  { feature, method = 'GET', path, body, budgetMs = BUDGET_MS }: FeatureCall,
+): Promise<Body> {
+  const reply = await callMember(member, { method, path: `/kornak/${feature}${path}`, body, budgetMs }, session);
+  if (reply.kind !== 'answered') throw failedRequest(member.name, reply);
+  // Patroni and Kornak 0.1 answer an unknown GET with their status, and other methods with 501.
+  if (reply.feature === undefined && reply.status !== 401 && reply.status !== 403 && reply.status !== 429)
+    throw new Refusal(HOST_ERRORS.unsupported({ name: member.name, feature }));
+  if (reply.status >= 400) throw refusalOf(member.name, reply);
+  return JSON.parse(reply.body) as Body;
+}
+
+function refusalOf(name: string, reply: ApiReply & { readonly kind: 'answered' }): Refusal {
+  const body = recordFromJson(reply.body) ?? {};
+  const [code, message, hint] = ['code', 'message', 'hint'].map((field) => textField(body, field));
+  if (code === undefined || message === undefined || hint === undefined) return failedRequest(name, reply);
+  return new Refusal({ code: code as ErrorCode, message, hint });
+}
+
+/** Shows the task's progress until it ends, and returns its result. Throws Refusal unless it succeeded. */
+export async function followTask<Result>(
+  session: Pick<Session, 'callApi' | 'terminal'>,
+  member: Member,
+  feature: FeatureName,
+  started: TaskRecord,
+): Promise<Result> {
+  const { terminal } = session;
+  let task = started;
+  let heardAtMs = terminal.now().getTime();
+  try {
+    for (let pauseMs = POLL_FIRST_MS; task.state === 'running'; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
+      terminal.progress(task.progress?.phase ?? task.kind, task.progress?.fraction);
+      await terminal.sleep(pauseMs);
+      try {
+        task = await callFeature<TaskRecord>(session, member, { feature, path: `/tasks/${task.id}` });
+        heardAtMs = terminal.now().getTime();
+      } catch (error) {
+        if (!(error instanceof Refusal) || error.problem.code === HOST_ERRORS.noTask.code) throw error;
+        if (terminal.now().getTime() - heardAtMs > SILENCE_MS)
+          throw new Refusal(HOST_ERRORS.taskLost({ name: member.name, id: task.id, detail: error.message }));
+      }
+    }
+  } finally {
+    terminal.progress(undefined);
+  }
+  if (task.problem !== undefined) throw new Refusal(task.problem);
+  return task.result as Result;
+}

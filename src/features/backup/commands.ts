@@ -1,0 +1,3 @@
+import type { CommandDefinition } from '../../ctl/command-definition.ts';
+
+export const BACKUP_COMMANDS: readonly CommandDefinition[] = [];

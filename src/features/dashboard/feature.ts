@@ -1,0 +1,7 @@
+import type { Feature } from '../feature.ts';
+
+export const dashboardFeature: Feature<'dashboard', undefined> = {
+  name: 'dashboard',
+  routes: [],
+  start: () => undefined,
+};

@@ -1,0 +1,3 @@
+import type { Feature } from '../feature.ts';
+
+export const dumpFeature: Feature<'dump', undefined> = { name: 'dump', routes: [], start: () => undefined };

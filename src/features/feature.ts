@@ -1,0 +1,181 @@
+// The contract between the feature host and a feature. A feature is one folder that exports a `Feature`, listed in registry.ts.
+import type { CallApi } from '../api/client.ts';
+import type { FeatureName, FeatureSettings } from '../config/features/index.ts';
+import type { LocalConfig } from '../config/local-config.ts';
+import type { ClusterView } from '../core/model/cluster.ts';
+import type { FeatureReply, FeatureRequest, MemberStatus } from '../core/model/feature-messages.ts';
+import type { JsonRecord } from '../core/model/json-record.ts';
+import type { TaskProgress, TaskRecord } from '../core/model/task.ts';
+import type { Dcs } from '../ctl/session.ts';
+import type { Problem } from '../errors/problem.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Log, LogLevel } from '../ports/log.ts';
+import type { EtcdStore } from '../store/etcd-store.ts';
+import type { SystemAccount } from '../system/as-account.ts';
+
+/** `State` is whatever `start` builds. The routes and the metrics receive it. */
+export interface Feature<Name extends FeatureName = FeatureName, State = unknown> {
+  /** Also the key of its settings below `kornak:`, which are declared in src/config/features. */
+  readonly name: Name;
+  readonly routes: readonly FeatureRoute<State>[];
+  /** Appended to the agent's /metrics. Called every few seconds, so it must only read memory. */
+  metrics?(state: State): readonly FeatureMetric[];
+  /**
+   * Called when the feature is configured, or on its first request. It must return quickly and leave slow work to `context.repeat`
+   * or to a task. If it throws, the host logs the error and tries again later.
+   */
+  start(context: FeatureContext<Name>): State | Promise<State>;
+}
+
+export interface FeatureRoute<State> {
+  readonly method: FeatureRequest['method'];
+  /** Relative to /kornak/NAME, such as `/status`. A segment such as `:id` matches any value, and appears in `params`. */
+  readonly path: string;
+  /** One sentence for the reference. */
+  readonly doc: string;
+  /** A thrown `KornakError` becomes status 409 with its code, message and hint. The agent waits 60 s at most. */
+  handle(request: RouteRequest, state: State): FeatureReply | Promise<FeatureReply>;
+}
+
+export interface RouteRequest extends FeatureRequest {
+  readonly params: Readonly<Record<string, string>>;
+}
+
+export interface FeatureMetric {
+  /** Starts with `kornak_`. The host adds the labels `scope` and `name`, and escapes all label values. */
+  readonly name: string;
+  readonly type: 'gauge' | 'counter';
+  readonly help: string;
+  readonly samples: readonly { readonly value: number; readonly labels?: Readonly<Record<string, string>> }[];
+}
+
+export interface FeatureContext<Name extends FeatureName = FeatureName> {
+  readonly scope: string;
+  /** The member's name, or the host name on a machine without an agent. */
+  readonly name: string;
+  /** The settings in effect: /config, overridden by the local file. While they are invalid, the last valid ones. */
+  settings(): FeatureSettings[Name];
+  /** False if the feature runs only because a request arrived. */
+  isConfigured(): boolean;
+  cluster(): ClusterState;
+  /** Undefined on a machine without an agent. */
+  readonly member: LocalMember | undefined;
+  /** Calls `listener` after the cluster, the member's status or the settings have changed, until the feature stops. */
+  onChange(listener: () => void): void;
+  /** Runs `work` now, and again `intervalMs` after each run ends, until the feature stops. A failure is logged once while it repeats. */
+  repeat(intervalMs: number, work: () => void | Promise<void>): void;
+  /** Aborted when the feature stops. */
+  readonly signal: AbortSignal;
+  /** Runs when the feature stops. The host waits 3 s at most. It does not run if the host is killed. */
+  onStop(cleanUp: () => void | Promise<void>): void;
+  /** Calls any member's REST API with this machine's credentials. See `callMember` and `callFeature` in src/ctl. */
+  readonly callApi: CallApi;
+  /** Like `callApi`, but the audit names `identity` as the caller. */
+  callApiAs(identity: string): CallApi;
+  /** The same access to the cluster's keys that kornakctl has. */
+  readonly dcs: Dcs;
+  readonly store: EtcdStore;
+  readonly keys: FeatureKeys;
+  readonly tasks: Tasks;
+  /** Logs the event and stores it in etcd, where `kornakctl events` shows it. Best effort. */
+  publish(event: FeatureEvent): void;
+  readonly log: Log;
+  readonly clock: Clock;
+  /** This feature's directory in the state directory. It exists, and belongs to the PostgreSQL account. */
+  readonly dir: string;
+}
+
+export interface ClusterState {
+  /** The last known view. Undefined until etcd has answered once. */
+  readonly view: ClusterView | undefined;
+  /** False while etcd is unreachable. */
+  readonly isCurrent: boolean;
+  /** Stored events of the members and of features, and audit entries. `storedEventsOf` decodes and sorts them. */
+  readonly journals: () => readonly (readonly unknown[])[];
+}
+
+/** The member on this machine. */
+export interface LocalMember {
+  /** The agent's configuration in effect. */
+  config(): LocalConfig;
+  /** From the agent's last HA cycle. It needs no etcd. Undefined before the first cycle. */
+  status(): MemberStatus | undefined;
+  /** The files from which the agent reads its configuration. */
+  readonly configPaths: readonly string[];
+  readonly dataDir: string;
+  readonly stateDir: string;
+  readonly binDir: string | undefined;
+  /** Set if the agent runs as root. Run PostgreSQL's programs as this account, with `asAccount`. */
+  readonly runAs: SystemAccount | undefined;
+  /** Opens a superuser connection to the local server for `work`, and always closes it. Rejects with `SqlFailure`. */
+  sql<T>(options: SqlOptions, work: (query: Query) => Promise<T>): Promise<T>;
+}
+
+export interface SqlOptions {
+  /** For the connection and all statements together. */
+  readonly timeoutMs: number;
+  /** Defaults to `postgresql.database`. */
+  readonly database?: string;
+  readonly signal?: AbortSignal;
+}
+
+/** Runs one statement with `$1` parameters. As in node-postgres, bigint and numeric columns arrive as text. */
+export type Query = (text: string, values?: readonly unknown[]) => Promise<readonly Record<string, unknown>[]>;
+
+export interface FeatureKey {
+  readonly key: string;
+  readonly value: JsonRecord;
+  readonly revision: number;
+}
+
+/**
+ * Keys below `SCOPE/kornak/features/NAME/`. Changing them does not wake the HA loop. Every value needs a `version` field. etcd keeps
+ * each old value until it is compacted, so write only on change. Methods that contact etcd throw `KornakError` if it does not answer.
+ */
+export interface FeatureKeys {
+  /** The last known value, from the host's watch. It includes this host's own writes. */
+  get(key: string): FeatureKey | undefined;
+  list(prefix: string): readonly FeatureKey[];
+  /** A linearizable read. */
+  read(key: string): Promise<FeatureKey | undefined>;
+  /** Writes if the key still has `revision` (0: it does not exist), and deletes if `value` is undefined. False on a conflict. */
+  write(key: string, value: JsonRecord | undefined, revision: number): Promise<boolean>;
+  /** Reads, changes and writes a key, and repeats a few times on a conflict. Writes nothing if the value is unchanged. */
+  update(key: string, change: (value: JsonRecord | undefined) => JsonRecord | undefined): Promise<void>;
+  /** Creates the key with a lease that the host renews. Undefined if the key exists. Use it as a lock or a registration. */
+  hold(key: string, value: JsonRecord, ttlMs?: number): Promise<HeldKey | undefined>;
+}
+
+export interface HeldKey {
+  /** Aborted when the lease may have expired, or after `release`. */
+  readonly lost: AbortSignal;
+  /** Never rejects. The host also calls it when the feature stops. */
+  release(): Promise<void>;
+}
+
+/** Long operations. The host serves `GET /tasks`, `GET /tasks/:id` and `DELETE /tasks/:id` for every feature. */
+export interface Tasks {
+  /** Returns once the record is stored. A `KornakError` from `run` becomes the task's problem. Reply with `accepted(record)`. */
+  start(kind: string, run: (task: RunningTask) => Promise<unknown>): Promise<TaskRecord>;
+  get(id: string): TaskRecord | undefined;
+  /** The most recent tasks, newest first. One that was running when the host died is `interrupted`. */
+  list(): readonly TaskRecord[];
+}
+
+export interface RunningTask {
+  readonly id: string;
+  /** Aborted when an operator cancels the task or the feature stops. */
+  readonly signal: AbortSignal;
+  progress(progress: TaskProgress): void;
+}
+
+export interface FeatureEvent {
+  /** `TOPIC.VERB`, such as `backup.finished`. */
+  readonly kind: string;
+  /** One sentence for the operator. */
+  readonly text: string;
+  readonly level?: LogLevel;
+  readonly evidence?: Readonly<Record<string, string | number | boolean | null>>;
+  /** Adds a code and a hint to an event that reports a failure. */
+  readonly problem?: Problem;
+}

@@ -1,0 +1,3 @@
+import type { CommandDefinition } from '../../ctl/command-definition.ts';
+
+export const MONITOR_COMMANDS: readonly CommandDefinition[] = [];

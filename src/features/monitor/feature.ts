@@ -1,0 +1,3 @@
+import type { Feature } from '../feature.ts';
+
+export const monitorFeature: Feature<'monitor', undefined> = { name: 'monitor', routes: [], start: () => undefined };

@@ -1,0 +1,16 @@
+// Every feature. The host loads only those that it starts.
+import type { FeatureName } from '../config/features/index.ts';
+import type { Feature } from './feature.ts';
+
+export type Registry = Readonly<Partial<Record<FeatureName, () => Promise<Feature>>>>;
+
+export const FEATURES: Required<Registry> = {
+  backup: async () => (await import('./backup/feature.ts')).backupFeature,
+  restore: async () => (await import('./restore/feature.ts')).restoreFeature,
+  dump: async () => (await import('./dump/feature.ts')).dumpFeature,
+  routing: async () => (await import('./routing/feature.ts')).routingFeature,
+  alerts: async () => (await import('./alerts/feature.ts')).alertsFeature,
+  monitor: async () => (await import('./monitor/feature.ts')).monitorFeature,
+  admin: async () => (await import('./admin/feature.ts')).adminFeature,
+  dashboard: async () => (await import('./dashboard/feature.ts')).dashboardFeature,
+};

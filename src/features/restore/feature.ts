@@ -1,0 +1,3 @@
+import type { Feature } from '../feature.ts';
+
+export const restoreFeature: Feature<'restore', undefined> = { name: 'restore', routes: [], start: () => undefined };
