@@ -29,6 +29,7 @@ export async function realSession(config: CtlConfig, terminal: Terminal, isStric
   return {
     terminal,
     dcs: etcdDcs(store, config.namespace),
+    etcd: { options, namespace: config.namespace, isFixed: config.etcd.isFixed },
     callApi: apiClient({ ...config, userAgent: operatorIdentity() }),
     scope: config.scope,
     ownApiUrl: config.apiUrl,

@@ -2,6 +2,7 @@ import type { CallApi } from '../api/client.ts';
 import type { StoredKey } from '../core/layout/decode-cluster.ts';
 import type { JsonRecord } from '../core/model/json-record.ts';
 import type { ClusterView, FailoverRequest } from '../core/model/cluster.ts';
+import type { EtcdOptions } from '../store/etcd-options.ts';
 import type { Terminal } from './terminal/terminal.ts';
 
 export interface ClusterReading {
@@ -37,11 +38,20 @@ export interface Dcs {
   record(cluster: string, text: string): Promise<void>;
 }
 
+export interface EtcdSettings {
+  readonly options: EtcdOptions;
+  readonly namespace: string;
+  /** The endpoints are proxies, and no others may be used. */
+  readonly isFixed: boolean;
+}
+
 /** The dependencies of every command. */
 export interface Session {
   readonly terminal: Terminal;
   readonly dcs: Dcs;
   readonly callApi: CallApi;
+  /** How `dcs` reaches etcd, for commands that examine etcd itself. */
+  readonly etcd?: EtcdSettings;
   /** The `scope` setting, used when no cluster name is given. */
   readonly scope: string | undefined;
   /** The REST API of the member whose configuration was given with -c. */

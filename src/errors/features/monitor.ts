@@ -1,1 +1,70 @@
-export const MONITOR_ERRORS = {};
+// KN06xx: stats, doctor and logs.
+import { defineError } from '../problem.ts';
+
+export const MONITOR_ERRORS = {
+  noLocalMember: defineError({
+    code: 'KN0601',
+    message: 'this machine runs no cluster member',
+    hint: 'send the request to the REST API of a member',
+  }),
+  invalidParameter: defineError({
+    code: 'KN0602',
+    message: 'invalid value for {name}: {value}',
+    hint: 'it must be {expected}',
+  }),
+  queryFailed: defineError({
+    code: 'KN0603',
+    message: 'cannot read statistics from PostgreSQL on {member}: {detail}',
+    hint: 'run "kornakctl doctor", or choose another member with --member',
+  }),
+  noSuchDatabase: defineError({
+    code: 'KN0604',
+    message: 'database "{database}" does not exist or accepts no connections',
+    hint: 'choose one of: {databases}',
+  }),
+  statementsOff: defineError({
+    code: 'KN0605',
+    message: 'pg_stat_statements is not set up on {member}: {detail}',
+    hint: 'run "kornakctl stats queries --enable"',
+  }),
+  statementsMissing: defineError({
+    code: 'KN0606',
+    message: 'pg_stat_statements is not installed on {member}; nothing was changed',
+    hint: "install PostgreSQL's contrib package on every member, and run the command again",
+  }),
+  preloadOverridden: defineError({
+    code: 'KN0607',
+    message: 'shared_preload_libraries on {member} is set in {place}, which overrides the cluster configuration',
+    hint: 'add pg_stat_statements to it there, run "kornakctl reload", and run the command again',
+  }),
+  noLeader: defineError({
+    code: 'KN0608',
+    message: 'cluster {cluster} has no leader',
+    hint: 'choose a member with --member, or run "kornakctl doctor" to find the cause',
+  }),
+  noSuchMember: defineError({
+    code: 'KN0609',
+    message: 'cluster {cluster} has no running member named {member}',
+    hint: 'choose one of: {members}',
+  }),
+  noMemberFound: defineError({
+    code: 'KN0610',
+    message: 'cannot find any member of cluster {cluster}: {detail}',
+    hint: 'run the command with the file of a running member (-c FILE), or give the REST API of a member with --member-url',
+  }),
+  bundleFailed: defineError({
+    code: 'KN0611',
+    message: 'cannot write the bundle {path}: {detail}',
+    hint: 'give the name of a new file in a writable directory, and check that tar and gzip are installed',
+  }),
+  noLogs: defineError({
+    code: 'KN0612',
+    message: 'no member returned its logs',
+    hint: 'see the messages above, and run "kornakctl doctor"',
+  }),
+  preloadDiffers: defineError({
+    code: 'KN0613',
+    message: 'the members have different values of shared_preload_libraries: {values}',
+    hint: 'set one list that includes pg_stat_statements with "kornakctl edit-config -p shared_preload_libraries=LIST", and run the command again',
+  }),
+};

@@ -1,0 +1,34 @@
+// The result of `kornakctl doctor --json` and of `GET /kornak/monitor/doctor`.
+
+/** Most urgent first. A notice does not affect the exit code. */
+export const SEVERITIES = ['critical', 'warning', 'notice'] as const;
+export type Severity = (typeof SEVERITIES)[number];
+
+export interface Finding {
+  /** Stable, such as `slot-abandoned`. docs/operate/troubleshooting.md lists them. */
+  readonly id: string;
+  readonly severity: Severity;
+  /** Null if it concerns no single member. */
+  readonly member: string | null;
+  readonly summary: string;
+  readonly evidence: readonly string[];
+  readonly fix: string;
+  /** Shell commands that carry out the fix, in order. */
+  readonly commands: readonly string[];
+}
+
+/** Checks that could not run. */
+export interface Skipped {
+  readonly subject: string;
+  readonly reason: string;
+}
+
+export interface DoctorReport {
+  readonly cluster: string;
+  readonly checked_at: string;
+  readonly status: 'ok' | 'warning' | 'critical';
+  readonly members: readonly string[];
+  /** Most urgent first. */
+  readonly findings: readonly Finding[];
+  readonly skipped: readonly Skipped[];
+}
