@@ -1,1 +1,197 @@
-export const ROUTING_ERRORS = {};
+// KN04xx: routing through HAProxy and PgBouncer.
+import { defineError } from '../problem.ts';
+
+export const ROUTING_ERRORS = {
+  // Generating a configuration.
+  notPlainWord: defineError({
+    code: 'KN0401',
+    message: 'the {what} {value} cannot be used in a proxy configuration',
+    hint: 'use only letters, digits and _ . / @ + -',
+  }),
+  invalidHost: defineError({
+    code: 'KN0402',
+    message: '"{value}" is not a host name or an IP address',
+    hint: 'give the address without a port or brackets',
+  }),
+  portRepeated: defineError({
+    code: 'KN0403',
+    message: 'port {port} is used twice',
+    hint: 'choose different ports for writes, reads and statistics',
+  }),
+  optionNeedsOther: defineError({
+    code: 'KN0404',
+    message: '{option} needs {other}',
+    hint: 'give both options, or neither',
+  }),
+  noMembers: defineError({
+    code: 'KN0405',
+    message: 'cluster {cluster} has no member with a valid PostgreSQL and REST API address',
+    hint: 'start the members, and check them with "kornakctl list"',
+  }),
+  noPrimary: defineError({
+    code: 'KN0406',
+    message: 'cluster {cluster} has no running primary',
+    hint: 'run "kornakctl explain" to see why, and try again when it has one',
+  }),
+  fileNotWritten: defineError({
+    code: 'KN0407',
+    message: 'cannot update {file}: {detail}',
+    hint: 'run the command as the account that runs PgBouncer, or choose another path',
+  }),
+  authPasswordUnknown: defineError({
+    code: 'KN0408',
+    message: 'role {role} already exists, but {file} does not have its password',
+    hint: 'copy that line from another PgBouncer, or add --force to set a new password, which locks out the other PgBouncers',
+  }),
+  authSetupFailed: defineError({
+    code: 'KN0409',
+    message: 'cannot set up authentication for PgBouncer in database {database}: {detail}',
+    hint: 'connect as a superuser with --username, and repeat the command',
+  }),
+  authPasswordHashed: defineError({
+    code: 'KN0410',
+    message: 'the password of {role} in {file} is a hash',
+    hint: 'PgBouncer needs it in clear text; replace it, or delete the line and add --force',
+  }),
+
+  // Findings of "kornakctl haproxy check".
+  noPostgresBackend: defineError({
+    code: 'KN0420',
+    message: '{file} has no TCP backend with servers',
+    hint: 'give the path of haproxy.cfg, or create one with "kornakctl haproxy generate"',
+  }),
+  writesReachReplicas: defineError({
+    code: 'KN0421',
+    message: 'writes reach replicas: {reason}',
+    hint: 'use "option httpchk GET /primary", and "check port 8008" (the REST API) on every server',
+  }),
+  portClash: defineError({
+    code: 'KN0422',
+    message: 'port {port} clashes with PostgreSQL if HAProxy runs on a database host',
+    hint: 'bind another port, such as 5000',
+  }),
+  slowDetection: defineError({
+    code: 'KN0423',
+    message: 'detecting a failed primary takes {seconds} s ({fall} checks, {interval} s apart)',
+    hint: 'use "inter 2s fall 3", and run the routing feature to switch at once',
+  }),
+  sessionsNotClosed: defineError({
+    code: 'KN0424',
+    message: 'old sessions are not closed when a server goes down, so clients hang on a failed primary',
+    hint: 'add "on-marked-down shutdown-sessions" to default-server',
+  }),
+  idleSessionsCut: defineError({
+    code: 'KN0425',
+    message: 'idle sessions are cut after {seconds} s, and so are queries that run longer',
+    hint: 'set "timeout client" and "timeout server" to 24d, and add "option tcpka"',
+  }),
+  hastyDetection: defineError({
+    code: 'KN0426',
+    message: 'all sessions are closed if an agent does not answer for {seconds} s, as can happen while it is upgraded',
+    hint: 'use "inter 2s fall 3", and run the routing feature to switch at once',
+  }),
+  checkMissesApi: defineError({
+    code: 'KN0427',
+    message: 'the HTTP check of {servers} goes to the PostgreSQL port, so it always fails',
+    hint: 'add "check port 8008" (the REST API) to the server',
+  }),
+  httpMode: defineError({
+    code: 'KN0428',
+    message: '"mode http" cannot carry the PostgreSQL protocol',
+    hint: 'use "mode tcp"',
+  }),
+
+  // Updating a running proxy.
+  socketMissing: defineError({
+    code: 'KN0440',
+    message: 'cannot reach HAProxy at {socket}: {detail}',
+    hint: 'start HAProxy, and check that its "stats socket" is kornak.routing.haproxy.socket',
+  }),
+  socketDenied: defineError({
+    code: 'KN0441',
+    message: 'no permission to manage HAProxy at {socket}: {detail}',
+    hint: 'give the "stats socket" line "level admin", "mode 660" and a group of the account that runs Kornak',
+  }),
+  backendMissing: defineError({
+    code: 'KN0442',
+    message: 'HAProxy has no backend named "{backend}"',
+    hint: 'create its configuration with "kornakctl haproxy generate", or rename the backend',
+  }),
+  commandRefused: defineError({
+    code: 'KN0443',
+    message: 'HAProxy refused "{command}": {detail}',
+    hint: 'create its configuration again with "kornakctl haproxy generate", and reload it',
+  }),
+  primaryNotServed: defineError({
+    code: 'KN0444',
+    message: 'HAProxy does not send writes to the primary {member}: {reason}',
+    hint: "check the server on HAProxy's statistics page, and that HAProxy can reach the member's REST API",
+  }),
+  nameUnresolved: defineError({
+    code: 'KN0445',
+    message: 'cannot resolve the address of member {member}: {detail}',
+    hint: 'make its connect_address resolvable on the proxy machine',
+  }),
+  consoleUnreachable: defineError({
+    code: 'KN0450',
+    message: 'cannot reach PgBouncer at {address}: {detail}',
+    hint: 'start PgBouncer, and check kornak.routing.pgbouncer.host and port',
+  }),
+  consoleRefused: defineError({
+    code: 'KN0451',
+    message: 'PgBouncer at {address} refused the request: {detail}',
+    hint: "check kornak.routing.pgbouncer.username and password, admin_users, and PgBouncer's log",
+  }),
+  databasesFileUnusable: defineError({
+    code: 'KN0452',
+    message: 'cannot update {file}: {detail}',
+    hint: 'create it with "kornakctl pgbouncer generate --databases-file"; Kornak needs write access to it and its directory',
+  }),
+  reloadIneffective: defineError({
+    code: 'KN0453',
+    message: 'PgBouncer did not apply {file}: after RELOAD, {detail}',
+    hint: "look for a configuration error in PgBouncer's log, and check that pgbouncer.ini includes this file",
+  }),
+  resumerFailed: defineError({
+    code: 'KN0454',
+    message: 'did not pause PgBouncer, because the process that ends the pause could not be started: {detail}',
+    hint: 'check free memory, and that the state directory is writable',
+  }),
+  pauseExpired: defineError({
+    code: 'KN0455',
+    message: 'resuming PgBouncer at the end of pause_timeout, although the primary is not ready',
+    hint: 'run "kornakctl explain"; raise kornak.routing.pause_timeout if the operation needs more time',
+  }),
+  pauseLost: defineError({
+    code: 'KN0456',
+    message: 'PgBouncer was restarted or resumed while it was holding clients; pausing it again',
+    hint: "some clients may have seen errors; check PgBouncer's log",
+  }),
+
+  // Holding clients.
+  notDrained: defineError({
+    code: 'KN0460',
+    message: 'transactions on {proxies} did not finish within {seconds} s',
+    hint: 'end long transactions and try again, raise kornak.routing.drain_timeout, or set on_drain_timeout to close',
+  }),
+  closingTransactions: defineError({
+    code: 'KN0461',
+    message: 'closing the transactions on {proxies} that did not finish within {seconds} s',
+    hint: 'raise kornak.routing.drain_timeout, or set on_drain_timeout to cancel',
+  }),
+  notPaused: defineError({
+    code: 'KN0462',
+    message: 'continuing without a pause of {proxy}: {reason}',
+    hint: 'its clients may see errors; run "kornakctl routing status"',
+  }),
+  routerOffline: defineError({
+    code: 'KN0463',
+    message: 'the router on {router} has stopped reporting',
+    hint: 'start it, or run "kornakctl routing forget {router}" if it was removed',
+  }),
+  noOfflineRouter: defineError({
+    code: 'KN0464',
+    message: 'there is no offline router named {router}',
+    hint: 'see "kornakctl routing status"; a running router must be stopped first',
+  }),
+};

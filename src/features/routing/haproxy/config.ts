@@ -1,0 +1,159 @@
+// Generates haproxy.cfg. The result finds the primary through the members' REST APIs, with or without a router.
+import { createHash } from 'node:crypto';
+import { isIP } from 'node:net';
+import { type HostPort, hostPortText } from '../../../config/values/address.ts';
+import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { isHost, type RoutedMember } from '../members.ts';
+import { plainWord } from '../plain-word.ts';
+
+export interface HaproxyOptions {
+  readonly scope: string;
+  readonly members: readonly RoutedMember[];
+  /** The address of the write and read ports. `*` is every IPv4 address. */
+  readonly bind?: string | undefined;
+  readonly writePort?: number | undefined;
+  readonly readPort?: number | undefined;
+  /** The statistics page has no password. */
+  readonly statsBind?: string | undefined;
+  readonly statsPort?: number | undefined;
+  /** A replica with more lag than this receives no reads. */
+  readonly maxLagBytes?: number | undefined;
+  readonly maxConnections?: number | undefined;
+  readonly socket?: string | undefined;
+  /** The group that may use the runtime socket. */
+  readonly socketGroup?: string | undefined;
+  /** The account and group that HAProxy switches to. Empty text keeps the account that starts it. */
+  readonly user?: string | undefined;
+  /** For checks of a REST API with TLS. Without it, the members' certificates are not verified. Clients' TLS passes through. */
+  readonly caFile?: string | undefined;
+  /** A PEM file with a certificate and its key, for a REST API that requires client certificates. */
+  readonly clientCertFile?: string | undefined;
+}
+
+export const HAPROXY_DEFAULTS = {
+  bind: '*',
+  writePort: 5000,
+  readPort: 5001,
+  statsBind: '127.0.0.1',
+  statsPort: 7000,
+  maxConnections: 2000,
+  socket: '/run/haproxy/admin.sock',
+  user: 'haproxy',
+} as const;
+
+export const BACKENDS = { write: 'primary', read: 'replicas' } as const;
+/** Servers added at run time do not inherit `default-server`, so the router reads the options from this variable. */
+export const OPTIONS_VARIABLE = 'KORNAK_SERVER_OPTIONS';
+/** Three failures, 2 s apart: faster checks would close all sessions while an agent is being replaced. */
+export const CHECK_OPTIONS = 'inter 2s downinter 500ms fall 3 rise 1 on-marked-down shutdown-sessions';
+
+/** Throws Refusal if an option is invalid. */
+export function haproxyConfig(options: HaproxyOptions): string {
+  const header = `# HAProxy 2.6 or later for the Kornak cluster ${JSON.stringify(options.scope)}.`;
+  const sections = [[header], globalSection(options), DEFAULTS_SECTION, ...frontends(options), ...backends(options)];
+  const indented = sections.map(([title, ...lines]) => [title, ...lines.map((line) => `    ${line}`)].join('\n'));
+  return `${indented.join('\n\n')}\n`;
+}
+
+/** HAProxy allows few characters in a name. The hash keeps names apart that differ only in other characters. */
+export function serverName(member: string): string {
+  if (/^\w[\w.-]*$/.test(member)) return member;
+  return `${member.replaceAll(/\W/g, '_')}-${createHash('sha256').update(member).digest('hex').slice(0, 6)}`;
+}
+
+/** The address and check target of a server, for a `server` line or for `add server`. */
+export function serverArguments({ postgres, api }: RoutedMember): string {
+  const checkHost = api.host === postgres.host ? '' : ` addr ${isIP(api.host) === 6 ? `[${api.host}]` : api.host}`;
+  return `${hostPortText(postgres)} check${checkHost} port ${api.port}${api.isTls ? ' check-ssl' : ''}`;
+}
+
+function globalSection(options: HaproxyOptions): readonly string[] {
+  const { socket = HAPROXY_DEFAULTS.socket, user = HAPROXY_DEFAULTS.user, socketGroup } = options;
+  const group = socketGroup === undefined ? '' : ` group ${plainWord('socket group', socketGroup)}`;
+  return [
+    'global',
+    `maxconn ${options.maxConnections ?? HAPROXY_DEFAULTS.maxConnections}`,
+    ...(user === '' ? [] : [`user ${plainWord('user', user)}`, `group ${user}`]),
+    `stats socket ${plainWord('socket', socket)} mode 660${group} level admin`,
+    '# Every server counts as up until its first check, so run the first checks at once.',
+    'max-spread-checks 1ms',
+    '# The router gives the same options to the members that it adds.',
+    `setenv ${OPTIONS_VARIABLE} "${[CHECK_OPTIONS, ...tlsOptions(options)].join(' ')}"`,
+  ];
+}
+
+function tlsOptions({ members, caFile, clientCertFile }: HaproxyOptions): readonly string[] {
+  if (!members.some(({ api }) => api.isTls)) return [];
+  return [
+    caFile === undefined ? 'verify none' : `verify required ca-file ${plainWord('CA file', caFile)}`,
+    ...(clientCertFile === undefined ? [] : [`crt ${plainWord('client certificate', clientCertFile)}`]),
+  ];
+}
+
+const DEFAULTS_SECTION = [
+  'defaults',
+  'mode tcp',
+  'timeout connect 2s',
+  'timeout check 2s',
+  '# Idle sessions stay open. TCP keepalives detect dead peers.',
+  'timeout client 24d',
+  'timeout server 24d',
+  'timeout client-fin 30s',
+  'option clitcpka',
+  'option srvtcpka',
+  'clitcpka-idle 60s',
+  'srvtcpka-idle 60s',
+  '# Without retries, a client learns at once that a server is down, and its next attempt can reach the new primary.',
+  'retries 0',
+  `default-server init-addr libc,none "\${${OPTIONS_VARIABLE}[*]}"`,
+];
+
+function frontends(options: HaproxyOptions): readonly (readonly string[])[] {
+  const { bind = HAPROXY_DEFAULTS.bind, statsBind = HAPROXY_DEFAULTS.statsBind } = options;
+  const { writePort = HAPROXY_DEFAULTS.writePort, readPort = HAPROXY_DEFAULTS.readPort } = options;
+  const { statsPort = HAPROXY_DEFAULTS.statsPort } = options;
+  const repeated = [writePort, readPort, statsPort].find((port, index, all) => all.indexOf(port) !== index);
+  if (repeated !== undefined) throw new Refusal(ROUTING_ERRORS.portRepeated({ port: repeated }));
+  return [
+    [
+      'frontend write',
+      bindLine({ host: bind, port: writePort }),
+      '# While two servers count as up, one of them is not the primary. Wait briefly, then refuse the connection.',
+      'tcp-request inspect-delay 500ms',
+      `tcp-request content accept if { nbsrv(${BACKENDS.write}) le 1 }`,
+      'tcp-request content reject if WAIT_END',
+      `default_backend ${BACKENDS.write}`,
+    ],
+    [
+      'frontend read',
+      bindLine({ host: bind, port: readPort }),
+      `use_backend ${BACKENDS.write} if { nbsrv(${BACKENDS.read}) eq 0 }`,
+      `default_backend ${BACKENDS.read}`,
+    ],
+    [
+      'frontend stats',
+      bindLine({ host: statsBind, port: statsPort }),
+      'mode http',
+      'timeout client 30s',
+      'stats enable',
+      'stats uri /',
+      'stats refresh 5s',
+    ],
+  ];
+}
+
+function bindLine(address: HostPort): string {
+  if (address.host === '*' || isHost(address.host)) return `bind ${hostPortText(address)}`;
+  throw new Refusal(ROUTING_ERRORS.invalidHost({ value: address.host }));
+}
+
+function backends({ members, maxLagBytes }: HaproxyOptions): readonly (readonly string[])[] {
+  const servers = members.map((member) => `server ${serverName(member.name)} ${serverArguments(member)}`);
+  const checks = (path: string): readonly string[] => [`option httpchk GET ${path}`, 'http-check expect status 200'];
+  const lag = maxLagBytes === undefined ? '' : `?lag=${maxLagBytes}`;
+  return [
+    [`backend ${BACKENDS.write}`, ...checks('/primary'), ...servers],
+    [`backend ${BACKENDS.read}`, 'balance leastconn', ...checks(`/replica${lag}`), ...servers],
+  ];
+}

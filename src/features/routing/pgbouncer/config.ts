@@ -1,0 +1,132 @@
+// Generates pgbouncer.ini, its [databases] section, and the line for its authentication file.
+import type { HostPort } from '../../../config/values/address.ts';
+import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { HAPROXY_DEFAULTS } from '../haproxy/config.ts';
+import { isHost } from '../members.ts';
+import { plainWord } from '../plain-word.ts';
+import { AUTH_QUERY, AUTH_USER } from './auth-sql.ts';
+
+export const SSL_MODES = ['disable', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
+
+export interface PgbouncerOptions {
+  readonly scope: string;
+  /** HAProxy's write port. Not used with `databasesFile`. */
+  readonly upstream?: HostPort | undefined;
+  /** Includes this file instead of listing the databases. Write it with `databasesSection`. */
+  readonly databasesFile?: string | undefined;
+  readonly bind?: string | undefined;
+  readonly port?: number | undefined;
+  /** Empty text turns the Unix socket off. */
+  readonly socketDir?: string | undefined;
+  /** Holds `authFileLine(password)`. */
+  readonly authFile?: string | undefined;
+  readonly poolSize?: number | undefined;
+  readonly maxConnections?: number | undefined;
+  /** Requires TLS from clients. */
+  readonly clientTls?: { readonly certFile: string; readonly keyFile: string } | undefined;
+  /** TLS to PostgreSQL. Through HAProxy, the host name is not the server's, so the default with a CA file is verify-ca. */
+  readonly serverSslMode?: (typeof SSL_MODES)[number] | undefined;
+  readonly serverCaFile?: string | undefined;
+  /** Adds or replaces settings in [pgbouncer]. The values are written as they are. */
+  readonly settings?: Readonly<Record<string, string | number>> | undefined;
+}
+
+export const PGBOUNCER_DEFAULTS = {
+  upstream: { host: '127.0.0.1', port: HAPROXY_DEFAULTS.writePort },
+  bind: '*',
+  port: 6432,
+  socketDir: '/var/run/postgresql',
+  authFile: '/etc/pgbouncer/userlist.txt',
+  poolSize: 20,
+  maxConnections: 1000,
+} as const;
+
+/** Throws Refusal if an option is invalid. */
+export function pgbouncerConfig(options: PgbouncerOptions): string {
+  const { scope, databasesFile, upstream = PGBOUNCER_DEFAULTS.upstream } = options;
+  const settings = {
+    ...listenSettings(options),
+    ...poolSettings(options),
+    ...tlsSettings(options),
+    ...options.settings,
+  };
+  return [
+    `; PgBouncer 1.18 or later for the Kornak cluster ${JSON.stringify(scope)}.\n`,
+    databasesFile === undefined
+      ? databasesSection(upstream)
+      : `%include ${plainWord('databases file', databasesFile)}\n`,
+    '[pgbouncer]',
+    ...Object.entries(settings).map(([name, value]) => `${name} = ${value}`.trimEnd()),
+    '; Prepared statements need PgBouncer 1.21 or later. Before 1.24, also set:',
+    '; max_prepared_statements = 200\n',
+  ].join('\n');
+}
+
+/** PgBouncer does not show the address of `*`, so the named entry lets the router verify a reload. */
+export function databasesSection({ host, port }: HostPort): string {
+  if (!isHost(host)) throw new Refusal(ROUTING_ERRORS.invalidHost({ value: host }));
+  return `[databases]\npostgres = host=${host} port=${port}\n* = host=${host} port=${port}\n`;
+}
+
+/** PgBouncer needs this password in clear text to log in with SCRAM. It is also the password of the admin console. */
+export function authFileLine(password: string): string {
+  return `"${AUTH_USER}" "${password.replaceAll('"', '""')}"\n`;
+}
+
+/** The password in a line written by `authFileLine`. */
+export function passwordInAuthFile(text: string): string | undefined {
+  const matches = [...text.matchAll(new RegExp(`^[ \\t]*"${AUTH_USER}"[ \\t]+"((?:[^"\\n]|"")+)"`, 'gm'))];
+  return matches.at(-1)?.[1]?.replaceAll('""', '"');
+}
+
+type Settings = Readonly<Record<string, string | number>>;
+
+function listenSettings(options: PgbouncerOptions): Settings {
+  const { bind = PGBOUNCER_DEFAULTS.bind, socketDir = PGBOUNCER_DEFAULTS.socketDir } = options;
+  if (bind !== '*' && !isHost(bind)) throw new Refusal(ROUTING_ERRORS.invalidHost({ value: bind }));
+  return {
+    listen_addr: bind,
+    listen_port: options.port ?? PGBOUNCER_DEFAULTS.port,
+    unix_socket_dir: socketDir && plainWord('socket directory', socketDir),
+    auth_type: 'scram-sha-256',
+    auth_file: plainWord('authentication file', options.authFile ?? PGBOUNCER_DEFAULTS.authFile),
+    auth_user: AUTH_USER,
+    auth_query: AUTH_QUERY,
+    admin_users: AUTH_USER,
+  };
+}
+
+function poolSettings({ poolSize, maxConnections }: PgbouncerOptions): Settings {
+  return {
+    pool_mode: 'transaction',
+    default_pool_size: poolSize ?? PGBOUNCER_DEFAULTS.poolSize,
+    max_client_conn: maxConnections ?? PGBOUNCER_DEFAULTS.maxConnections,
+    ignore_startup_parameters: 'extra_float_digits',
+    // After one failed connection, PgBouncer makes no other for this long. The default is 15 s.
+    server_login_retry: 0.1,
+    server_connect_timeout: 5,
+    tcp_keepidle: 10,
+    tcp_keepintvl: 5,
+    tcp_keepcnt: 3,
+    log_connections: 0,
+    log_disconnections: 0,
+  };
+}
+
+function tlsSettings({ clientTls, serverCaFile, serverSslMode }: PgbouncerOptions): Settings {
+  const mode = serverSslMode ?? (serverCaFile === undefined ? 'prefer' : 'verify-ca');
+  if (mode.startsWith('verify') && serverCaFile === undefined)
+    throw new Refusal(
+      ROUTING_ERRORS.optionNeedsOther({ option: `--server-sslmode ${mode}`, other: '--server-ca-file' }),
+    );
+  return {
+    ...(clientTls && {
+      client_tls_sslmode: 'require',
+      client_tls_cert_file: plainWord('certificate file', clientTls.certFile),
+      client_tls_key_file: plainWord('key file', clientTls.keyFile),
+    }),
+    server_tls_sslmode: mode,
+    ...(serverCaFile === undefined ? {} : { server_tls_ca_file: plainWord('CA file', serverCaFile) }),
+  };
+}
