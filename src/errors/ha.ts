@@ -99,4 +99,16 @@ export const HA_ERRORS = {
     message: 'switchover aborted: {candidate} did not receive the shutdown checkpoint; restarting as primary',
     hint: 'check replication on {candidate}, then request the switchover again',
   }),
+
+  stoppedForRestore: defineError({
+    code: 'KN7401',
+    message: 'the cluster is stopped while {member} restores it from a backup',
+    hint: 'if the restore was interrupted, run "kornakctl restore --resume" or "kornakctl restore --undo"',
+  }),
+  dataPredatesRestore: defineError({
+    code: 'KN7402',
+    message:
+      'not acquiring the leader lock: the data is on timeline {timeline}, but the cluster was restored to timeline {restored}',
+    hint: 'start a member that has the restored data; if all of them are lost, run "kornakctl restore" again',
+  }),
 } as const;

@@ -238,6 +238,7 @@ function takeChanges(changes: readonly KeyChange[], parts: Parts, wake: (reason:
       keys.config,
       keys.initialize,
       keys.bootstrap,
+      keys.restore,
       keys.sync,
       keys.failover,
       keys.failsafe,

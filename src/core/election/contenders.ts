@@ -1,6 +1,7 @@
 import type { ClusterView, Member, Tags } from '../model/cluster.ts';
 import { LSN_ZERO, maxLsn, type WalPosition } from '../model/lsn.ts';
 import type { PeerStatus } from '../model/observation.ts';
+import { predatesRestore } from '../model/restore.ts';
 import { known, type Seen } from '../model/seen.ts';
 import { failoverPriority, neverLeaderBecause } from '../model/tags.ts';
 import { compareRanked } from './order.ts';
@@ -134,6 +135,7 @@ function barsOf(name: string, facts: Facts, judged: Judged): readonly string[] {
   const isAskedFor = input.view.failover.value?.candidate === name;
   const bars = [neverLeaderBecause(facts.tags), watchdogBar(facts), unfitBar(facts), stateBar(facts, judged)];
   if (position === undefined) bars.push('its WAL position is unknown');
+  else if (predatesRestore(input.view, position.timeline)) bars.push('its data predates the last restore');
   else if (input.checkTimeline && isOnOldTimeline(name, input.view, position.timeline))
     bars.push(`on timeline ${position.timeline} while the cluster is on timeline ${clusterTimeline(input.view)}`);
   if (!isAskedFor) bars.push(lossBar(name, judged));

@@ -1,4 +1,5 @@
 // Why a cluster has no primary and what ends the outage, as far as the keys in etcd show. Used by the log and by kornakctl.
+import { HA_ERRORS } from '../../errors/ha.ts';
 import { type Contender, contenders } from '../election/contenders.ts';
 import { holdsEverything } from '../election/remembered.ts';
 import { unguardedLeaderOf } from '../election/unguarded.ts';
@@ -6,6 +7,7 @@ import { containsName, unionOf } from '../election/union.ts';
 import { unlistedBar } from '../election/unlisted.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import { comparePositions } from '../model/lsn.ts';
+import { predatesRestore, unfinishedRestore } from '../model/restore.ts';
 import { isNeverLeader } from '../model/tags.ts';
 import { decodeDynamicConfig } from '../settings/dynamic-config.ts';
 
@@ -19,6 +21,11 @@ const RECOVER = 'run "kornakctl recover --plan" to compare the members';
 
 /** Undefined if the cluster has a primary or a standby leader, or if etcd knows no such cluster. */
 export function whyNoPrimary(view: ClusterView): NoPrimary | undefined {
+  const restore = unfinishedRestore(view);
+  if (view.leader === undefined && restore !== undefined && restore.phase !== 'preparing') {
+    const { message, hint } = HA_ERRORS.stoppedForRestore({ member: restore.member });
+    return { reason: message, hint };
+  }
   if (view.leader !== undefined) return withLeader(view, view.leader.name);
   if (view.initialize.value === undefined && view.members.length === 0) return undefined;
   const { maximumLagOnFailoverBytes: maximumLagBytes, checkTimeline } =
@@ -82,7 +89,9 @@ function mostAdvanced(view: ClusterView, field: readonly Contender[]): string | 
   const possible = field.flatMap(({ name, position }) => {
     const data = view.members.find((member) => member.name === name)?.data;
     const isPossible = data?.state === 'running' && !isNeverLeader(data.tags) && unlistedBar(view, name) === undefined;
-    return isPossible && position !== undefined ? [{ name, position }] : [];
+    return isPossible && position !== undefined && !predatesRestore(view, position.timeline)
+      ? [{ name, position }]
+      : [];
   });
   return possible.toSorted((a, b) => comparePositions(b.position, a.position))[0]?.name;
 }

@@ -4,6 +4,7 @@ import { containsName, unionOf } from '../election/union.ts';
 import { unlistedBar } from '../election/unlisted.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import { positionToText, type WalPosition } from '../model/lsn.ts';
+import { predatesRestore } from '../model/restore.ts';
 import { sizeText } from '../model/size-text.ts';
 
 /** What a member reports about its data. */
@@ -81,10 +82,13 @@ function settled(winner: string, why: string): RecoveryPlan {
   return { winner, why, missing: undefined, fallback: undefined };
 }
 
-/** A member with another cluster's data is not a candidate. */
+/** A member with another cluster's data, or with data from before a restore, is not a candidate. */
 function candidatesOf(all: readonly RecoveryFacts[], view: ClusterView | undefined): readonly Candidate[] {
   return all.flatMap((each) =>
-    each.position === undefined || each.neverLeader !== undefined || isForeign(each, view)
+    each.position === undefined ||
+    each.neverLeader !== undefined ||
+    isForeign(each, view) ||
+    (view !== undefined && predatesRestore(view, each.position.timeline))
       ? []
       : [{ ...each, position: each.position }],
   );

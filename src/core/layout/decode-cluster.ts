@@ -21,6 +21,7 @@ import { decodeHistory } from './history-key.ts';
 import { type Keys, nameBelow } from './keys.ts';
 import { decodeMember, NO_MEMBER_DATA } from './member-key.ts';
 import { decodeLast, decodeVote, decodeTerm, decodeUnguarded } from './own-keys.ts';
+import { decodeRestore } from './restore-key.ts';
 import { decodeStatus, NO_STATUS } from './status-key.ts';
 import { decodeSync, NO_SYNC } from './sync-key.ts';
 
@@ -53,6 +54,9 @@ export function decodeCluster(keyValues: readonly StoredKey[], revision: number,
     failsafe: valueAt(reading, keys.failsafe, { absent: undefined, decode: decodeFailsafe }),
     votes: votesFrom(reading, keys),
     unguarded: marksFrom(reading, keys),
+    ...(reading.stored.has(keys.restore) && {
+      restore: valueAt(reading, keys.restore, { absent: undefined, decode: decodeRestore }),
+    }),
     nonsense: reading.nonsense,
   };
 }

@@ -20,6 +20,7 @@ export interface Keys {
   readonly last: string;
   readonly unguardedMarks: string;
   readonly bootstrap: string;
+  readonly restore: string;
   /** The roots of two journals, see `journal.ts`. */
   readonly events: string;
   readonly audit: string;
@@ -56,6 +57,7 @@ export function keysBelow(prefix: string): Keys {
     term: `${prefix}kornak/reign`,
     last: `${prefix}kornak/last`,
     bootstrap: `${prefix}kornak/bootstrap`,
+    restore: `${prefix}kornak/restore`,
     events: `${prefix}kornak/events`,
     audit: `${prefix}kornak/audit`,
     rolling: `${prefix}kornak/rolling`,

@@ -2,6 +2,7 @@ import type { DynamicConfig } from '../settings/dynamic-config.ts';
 import type { UnfitKind } from './health.ts';
 import type { Lsn } from './lsn.ts';
 import type { WalPosition } from './lsn.ts';
+import type { RestoreRecord } from './restore.ts';
 
 /** The values of `state` in member keys and REST responses, as in Patroni. */
 export type MemberState =
@@ -215,6 +216,8 @@ export interface ClusterView {
   readonly failsafe: Keyed<FailsafeMembers | undefined>;
   readonly votes: readonly Vote[];
   readonly unguarded: readonly UnguardedMark[];
+  /** Absent unless a restore has been started. */
+  readonly restore?: Keyed<RestoreRecord | undefined>;
   /** Keys with an invalid value, and the reason. They are treated as absent. */
   readonly nonsense: readonly { readonly key: string; readonly why: string }[];
 }

@@ -4,6 +4,9 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['V25', 'no simulated disk is restored to an earlier state; test/unit/core/replaced-data.test.ts tests the rule'],
   ['L20', 'a member acquires the lock only with its WAL receiver stopped, and nothing restarts the receiver'],
   ['B75', 'simulated members have no backups; test/unit/core/restore.test.ts tests the rule'],
+  ...['Q10', 'Q20', 'Q30', 'Q40', 'Q50', 'V37'].map(
+    (id) => [id, 'the simulation has no backups; test/unit/core/restore.test.ts tests the rule'] as const,
+  ),
   ['B05', 'a simulated leader never loses its data directory; a unit test tests the rule'],
   ['V40', '/initialize is only ever deleted manually, and a member with data restores it first'],
   ['D52', 'a simulated directory is complete or marked as unfinished; test/unit/core/healing.test.ts tests the rule'],

@@ -1,55 +1,174 @@
-// A member without data, a cluster without a leader, and a replica method with `no_leader`.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
+import { contenders } from '../../../src/core/election/contenders.ts';
+import { whyNoPrimary } from '../../../src/core/explain/no-primary.ts';
+import { decodeRestore, encodeRestore } from '../../../src/core/layout/restore-key.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
-import type { Memory } from '../../../src/core/model/memory.ts';
-import type { FinishedJob, RunningJob } from '../../../src/core/model/job.ts';
-import { leaderKey, member, memory, NOW_MS, observation, postgres, syncOf, view } from '../../support/core-builders.ts';
+import type { RestorePhase } from '../../../src/core/model/restore.ts';
+import {
+  at,
+  configKey,
+  down,
+  held,
+  leaderKey,
+  member,
+  memory,
+  observation,
+  primary,
+  RELEASED,
+  standby,
+  SYSTEM_ID,
+  view,
+  voteOf,
+} from '../../support/core-builders.ts';
+import { ruleTable } from '../../support/rule-cases.ts';
 
-const empty = postgres({ postmaster: undefined, data: { kind: 'empty' } });
-const self = { ...observation().self, restoresAlone: true };
-const longAgo = { candidateSinceMs: NOW_MS - 30_000 };
-const settings = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: true };
+const RESTORED = { systemId: SYSTEM_ID, timeline: 5 };
+const OTHER_ID = '7000000000000000001';
 
-function decided(cluster: Partial<ClusterView>, mem: Partial<Memory> = longAgo, restoresAlone = true) {
-  const obs = observation({ postgres: empty, cluster: view(cluster), self: { ...self, restoresAlone } });
-  return decide(obs, memory(mem));
+/** `restorer` is restoring the cluster. The term record is not newer than the restore key. */
+function during(phase: RestorePhase, restorer: string, more: Partial<ClusterView> = {}): ClusterView {
+  const restored = phase === 'starting' ? RESTORED : undefined;
+  return view({
+    restore: { value: { run: { id: 'r1', member: restorer, phase }, restored }, revision: 10 },
+    term: { value: { name: restorer, timeline: 5 }, revision: 10 },
+    ...more,
+  });
 }
 
-describe('a member without data in a cluster without a leader', () => {
-  test('is restored from a backup at once (B75)', () => {
-    const { rule, plan } = decided({}, {});
-    expect({ rule, steps: plan.steps }).toMatchObject({
-      rule: 'B75',
-      steps: [{ kind: 'startJob', job: { kind: 'clone', from: undefined } }],
-    });
+/** The restored data has had a leader. */
+function after(more: Partial<ClusterView> = {}, replacedSystemId?: string): ClusterView {
+  const run = { id: 'r1', member: 'b', phase: 'starting' } as const;
+  return view({ restore: { value: { run, restored: { ...RESTORED, replacedSystemId } }, revision: 9 }, ...more });
+}
+
+/** Everything is ready for a to win an election on this timeline. */
+function election(timeline: number, more: Partial<ClusterView> = {}) {
+  const cluster = after({ members: [member('a')], votes: [voteOf('a', 1000, { timeline })], ...more });
+  return observation({ cluster, postgres: standby({ timeline }), vacancy: RELEASED });
+}
+
+const stopped = down({ state: 'shut down' });
+const restoredData = down({ state: 'shut down', checkpointTimeline: 5 });
+const leading = { leader: leaderKey('a') };
+
+describe('stopping the cluster', () => {
+  ruleTable([
+    {
+      name: 'the primary stops',
+      obs: observation({ cluster: during('stopping', 'b', leading), postgres: primary(), lease: held() }),
+      rule: 'Q10',
+      steps: ['startJob'],
+    },
+    {
+      name: 'the stopped primary releases the lock instead of restarting',
+      obs: observation({ cluster: during('stopping', 'b', leading), postgres: stopped, lease: held() }),
+      mem: { servingTerm: 10 },
+      rule: 'Q20',
+      steps: ['releaseKey'],
+    },
+    {
+      name: 'a replica keeps receiving WAL while there is a leader',
+      obs: observation({ cluster: during('stopping', 'b', { leader: leaderKey('b') }), postgres: standby() }),
+      rule: 'Q30',
+      steps: [],
+    },
+    {
+      name: 'a replica stops instead of voting',
+      obs: observation({ cluster: during('stopping', 'b'), postgres: standby() }),
+      rule: 'Q10',
+      steps: ['startJob'],
+    },
+    {
+      name: 'the restoring member stays down while it switches',
+      obs: observation({ cluster: during('switching', 'a'), postgres: restoredData }),
+      rule: 'Q30',
+      steps: [],
+    },
+    {
+      name: 'other members stay down until the restored data has a leader',
+      obs: observation({ cluster: during('starting', 'b'), postgres: stopped }),
+      rule: 'Q30',
+      steps: [],
+    },
+  ]);
+
+  test('preparing a copy does not affect the primary', () => {
+    const obs = observation({ cluster: during('preparing', 'a', leading), postgres: primary(), lease: held() });
+    expect(decide(obs, memory()).rule).toMatch(/^P/);
   });
 
-  test.each<[string, Partial<ClusterView>, Partial<Memory>, string]>([
-    ['/sync lists it', { sync: { value: syncOf('b', ['a']), revision: 5 } }, longAgo, 'which may lack commits'],
-    ['the last restore failed', {}, { ...longAgo, holdOffMs: NOW_MS + 1_000 }, 'the last restore failed'],
-  ])('is not restored while %s (B75)', (_name, cluster, mem, why) => {
-    const decision = decided(cluster, mem);
-    expect({ rule: decision.rule, steps: decision.plan.steps }).toEqual({ rule: 'B75', steps: [] });
-    expect(decision.why).toContain(why);
-  });
-
-  test.each<[string, Partial<ClusterView>, boolean]>([
-    ['no replica method has no_leader', {}, false],
-    ['the cluster does not exist in etcd', { initialize: { value: undefined, revision: 0 } }, true],
-    ['a bootstrap is in progress', { initialize: { value: '', revision: 3 }, bootstrapper: 'b' }, true],
-  ])('is not restored if %s', (_name, cluster, restoresAlone) => {
-    expect(decided(cluster, longAgo, restoresAlone).rule).not.toBe('B75');
+  test('the missing primary is explained', () => {
+    expect(whyNoPrimary(during('switching', 'b'))?.hint).toContain('restore --resume');
   });
 });
 
-test('a restore continues when a leader appears, and is reported as a restore', () => {
-  const cluster = view({ leader: leaderKey('b'), members: [member('a'), member('b', { role: 'primary' })] });
-  const job = { kind: 'clone', from: undefined, settings } as const;
-  const running: RunningJob = { job, startedMs: 0, deadlineMs: NOW_MS * 2, progress: undefined, cancelled: false };
-  const during = observation({ postgres: empty, cluster, self, job: running });
-  expect(decide(during, memory()).rule).toBe('J20');
-  const ended: FinishedJob = { job, outcome: { kind: 'done', facts: {} }, startedMs: 0, endedMs: NOW_MS };
-  const { events } = decide(observation({ cluster, self, ended }), memory());
-  expect(events.find(({ kind }) => kind === 'member.cloned')?.text).toBe('restored from a backup, without a leader');
+describe('starting the restored data', () => {
+  test('its member acquires the lock on the restored timeline', () => {
+    const { rule, plan } = decide(observation({ cluster: during('starting', 'a'), postgres: restoredData }), memory());
+    expect([rule, plan.steps]).toMatchObject(['Q40', [{ kind: 'takeKey', takeOver: { timeline: 5 } }]]);
+  });
+
+  test.each([
+    ['other data', during('starting', 'a'), stopped],
+    ['maintenance mode', during('starting', 'a', { config: configKey({ pause: true }) }), restoredData],
+  ])('the lock is not acquired with %s', (_, cluster, postgres) => {
+    expect(decide(observation({ cluster, postgres }), memory()).rule).not.toBe('Q40');
+  });
+
+  ruleTable([
+    {
+      name: 'data of the replaced cluster is moved aside',
+      obs: observation({
+        cluster: after({ leader: leaderKey('b') }, OTHER_ID),
+        postgres: down({ systemId: OTHER_ID }),
+      }),
+      rule: 'Q50',
+      steps: ['startJob'],
+    },
+    {
+      name: 'it stays while there is nothing to clone',
+      obs: observation({ cluster: after({}, OTHER_ID), postgres: down({ systemId: OTHER_ID }) }),
+      rule: 'Q50',
+      steps: [],
+    },
+    {
+      name: 'data of any other cluster is still refused',
+      obs: observation({ cluster: after({ leader: leaderKey('b') }), postgres: down({ systemId: OTHER_ID }) }),
+      rule: 'G10',
+      steps: ['exit'],
+    },
+  ]);
+});
+
+describe('after a restore', () => {
+  ruleTable([
+    { name: 'restored data wins an election', obs: election(5), rule: 'V80', steps: ['takeKey'] },
+    { name: 'discarded data does not', obs: election(4), rule: 'V37', steps: [] },
+    {
+      name: 'not even by manual failover',
+      obs: election(4, { failover: { value: { candidate: 'a' }, revision: 60 } }),
+      rule: 'V37',
+      steps: [],
+    },
+    {
+      name: 'a restore of an earlier cluster with this name is ignored',
+      obs: election(1, {
+        restore: { value: { run: undefined, restored: { systemId: OTHER_ID, timeline: 5 } }, revision: 9 },
+      }),
+      rule: 'V80',
+      steps: ['takeKey'],
+    },
+  ]);
+
+  test('others do not wait for a member with discarded data', () => {
+    const members = [member('a', { timeline: 4, xlogLocation: at(9000) })];
+    const [only] = contenders({ view: after({ members }), peers: new Map(), maximumLagBytes: 0, checkTimeline: false });
+    expect(only?.rank).toBeUndefined();
+  });
+});
+
+test('the restore key is read back as written', () => {
+  const record = { run: { id: 'r1', member: 'a', phase: 'starting' }, restored: RESTORED } as const;
+  expect(decodeRestore(encodeRestore(record))).toEqual({ value: record });
 });

@@ -1,0 +1,110 @@
+// The part of `kornakctl restore` that the HA loop carries out. The restore feature prepares the data and writes kornak/restore.
+import { HA_ERRORS } from '../../../errors/ha.ts';
+import { lastRestore, predatesRestore, type RestoreRun, unfinishedRestore } from '../../model/restore.ts';
+import { localSystemId } from '../bootstrap/rules-identity.ts';
+import { type Context, controlOf, type Rule, type Ruling, startJob } from '../context.ts';
+import { takeOverOf } from '../failover/take-over.ts';
+import { vacant } from '../failover/vacant.ts';
+import { releaseStep } from '../lease/release.ts';
+import { surelyWritesNothing } from '../lease/writes-nothing.ts';
+import { LIMITS } from '../limits.ts';
+import { asWarning } from '../problem-ruling.ts';
+import { plannedStop } from '../server/planned-stop.ts';
+
+/** The restore for which this member must keep PostgreSQL stopped. */
+function stoppingFor({ view, me }: Context): RestoreRun | undefined {
+  const run = view && unfinishedRestore(view);
+  if (run === undefined || run.phase === 'preparing') return undefined;
+  return run.phase === 'starting' && run.member === me ? undefined : run;
+}
+
+/** Replicas stop after the leader, so that they receive all of its WAL in case the restore is undone. */
+function stop(ctx: Context): Ruling | undefined {
+  const run = stoppingFor(ctx);
+  if (run === undefined || ctx.obs.postgres.postmaster === undefined) return undefined;
+  if (ctx.leader !== undefined && ctx.leader.name !== ctx.me) return undefined;
+  const why = `${run.member} is restoring the cluster`;
+  const steps = [
+    ctx.obs.job === undefined
+      ? plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why })
+      : ({ kind: 'cancelJob', why } as const),
+  ];
+  return { why: `${why}; stopping PostgreSQL`, steps, wakeInMs: LIMITS.paceMs };
+}
+
+function release(ctx: Context): Ruling | undefined {
+  const run = stoppingFor(ctx);
+  const term = ctx.held?.term ?? (ctx.leader?.name === ctx.me ? ctx.leader.term : undefined);
+  if (run === undefined || term === undefined || !surelyWritesNothing(ctx)) return undefined;
+  const control = controlOf(ctx);
+  const text = `${ctx.me} is releasing the leader lock: ${run.member} is restoring the cluster`;
+  return {
+    why: text,
+    level: 'DEBUG',
+    steps: [releaseStep(ctx, term, control?.state === 'shut down' ? control.checkpointLsn : undefined)],
+    events: [{ kind: 'leader.released', text, evidence: { reign: term } }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+function stayDown(ctx: Context): Ruling | undefined {
+  const run = stoppingFor(ctx);
+  if (run === undefined) return undefined;
+  const problem = HA_ERRORS.stoppedForRestore({ member: run.member });
+  return { why: problem.message, problem, wakeInMs: LIMITS.primaryQuietMs };
+}
+
+/** Only this member has the restored data, so no election is needed. Rule D10 then starts it on its own timeline. */
+function takeKey(ctx: Context): Ruling | undefined {
+  const { view, obs } = ctx;
+  const control = controlOf(ctx);
+  if (view === undefined || unfinishedRestore(view)?.phase !== 'starting' || ctx.paused) return undefined;
+  if (ctx.leader !== undefined || obs.lease.kind !== 'none' || control?.state !== 'shut down') return undefined;
+  const timeline = control.checkpointTimeline;
+  if (timeline !== lastRestore(view)?.timeline || timeline !== view.term.value?.timeline) return undefined;
+  const text = `${ctx.me} has the restored data and is acquiring the leader lock`;
+  return {
+    why: text,
+    level: 'DEBUG',
+    steps: [{ kind: 'takeKey', takeOver: { ...takeOverOf(ctx, view), timeline } }],
+    // Failures of the replaced data must not delay the start.
+    memory: { holdOffMs: 0, startTries: 0, reclone: undefined, recorded: undefined },
+    events: [{ kind: 'leader.acquired', text }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** The cluster was restored from another cluster's backup, so this member's data cannot be rewound. */
+function replaceData(ctx: Context): Ruling | undefined {
+  const replaced = ctx.view && lastRestore(ctx.view)?.replacedSystemId;
+  if (replaced === undefined || replaced !== localSystemId(ctx) || ctx.paused) return undefined;
+  const why = 'the cluster was restored from the backup of another cluster';
+  if (ctx.obs.postgres.postmaster !== undefined) {
+    const steps = [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why })];
+    return { why: `${why}; stopping PostgreSQL`, steps, wakeInMs: LIMITS.paceMs };
+  }
+  if (ctx.leader === undefined || ctx.nowMs < ctx.mem.holdOffMs)
+    return { why: `${why}; waiting to clone it`, wakeInMs: LIMITS.primaryQuietMs };
+  return {
+    why: `${why}; moving aside the data directory to clone it`,
+    steps: [startJob(ctx, { kind: 'setAside', work: 'diverged' }, LIMITS.setAsideMs)],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** Even a manual failover is refused, because it would bring back the discarded transactions and lose all later ones. */
+function neverLead(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it === undefined || !predatesRestore(it.view, it.standby.timeline)) return undefined;
+  const values = { timeline: it.standby.timeline, restored: lastRestore(it.view)?.timeline ?? 0 };
+  return { ...asWarning(HA_ERRORS.dataPredatesRestore(values)), wakeInMs: LIMITS.primaryQuietMs };
+}
+
+export const RESTORE_RULES: readonly Rule[] = [
+  { id: 'Q10', title: 'stop PostgreSQL for a restore', match: stop },
+  { id: 'Q20', title: 'release the leader lock for a restore', match: release },
+  { id: 'Q30', title: 'do not start PostgreSQL or hold an election during a restore', match: stayDown },
+  { id: 'Q40', title: 'acquire the leader lock with the restored data', match: takeKey },
+  { id: 'Q50', title: "move aside data that another cluster's backup has replaced", match: replaceData },
+  { id: 'V37', title: 'stay a replica: the data predates a restore', match: neverLead },
+];

@@ -1,0 +1,38 @@
+import { isRecord } from '../model/json-record.ts';
+import { RESTORE_PHASES, type Restored, type RestoreRecord, type RestoreRun } from '../model/restore.ts';
+import { compactJson } from './compact-json.ts';
+import type { Decoded } from './decoded.ts';
+import { fieldOf, recordFromJson, textField, timelineFrom } from './fields.ts';
+
+/** A later version may add fields, so the version is not compared. */
+export function decodeRestore(text: string): Decoded<RestoreRecord | undefined> {
+  const record = recordFromJson(text);
+  if (record === undefined) return { value: undefined, why: 'not a JSON object' };
+  return { value: { run: runFrom(fieldOf(record, 'run')), restored: restoredFrom(fieldOf(record, 'restored')) } };
+}
+
+export function encodeRestore({ run, restored }: RestoreRecord): string {
+  return compactJson({
+    version: 1,
+    run,
+    restored: restored && {
+      system_id: restored.systemId,
+      timeline: restored.timeline,
+      replaced_system_id: restored.replacedSystemId,
+    },
+  });
+}
+
+function runFrom(value: unknown): RestoreRun | undefined {
+  if (!isRecord(value)) return undefined;
+  const [id, member] = [textField(value, 'id'), textField(value, 'member')];
+  const phase = RESTORE_PHASES.find((known) => known === fieldOf(value, 'phase'));
+  return id === undefined || member === undefined || phase === undefined ? undefined : { id, member, phase };
+}
+
+function restoredFrom(value: unknown): Restored | undefined {
+  if (!isRecord(value)) return undefined;
+  const [systemId, timeline] = [textField(value, 'system_id'), timelineFrom(fieldOf(value, 'timeline'))];
+  if (systemId === undefined || timeline === undefined) return undefined;
+  return { systemId, timeline, replacedSystemId: textField(value, 'replaced_system_id') };
+}
