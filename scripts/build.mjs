@@ -6,7 +6,8 @@ import { join, relative, resolve } from 'node:path';
 import { buildSync } from 'esbuild';
 
 const root = resolve(import.meta.dirname, '..');
-const programs = ['src/agent', 'src/cli', 'src/demo', 'src/guard'];
+const programs = ['src/agent', 'src/cli', 'src/demo', 'src/guard', 'src/router'];
+const bundled = ['agent', 'cli', 'features', 'router'];
 const bundles = join(root, 'dist/bundle');
 
 /** Removes JavaScript whose source was deleted. */
@@ -30,7 +31,7 @@ function compile(projects) {
 /** A restarted agent must be back within its lease, and resolving hundreds of modules takes longer than running them. */
 function bundle() {
   const { outputFiles } = buildSync({
-    entryPoints: { agent: join(root, 'dist/agent/main.js'), cli: join(root, 'dist/cli/main.js') },
+    entryPoints: Object.fromEntries(bundled.map((name) => [name, join(root, `dist/${name}/main.js`)])),
     absWorkingDir: root,
     outdir: bundles,
     bundle: true,

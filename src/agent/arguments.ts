@@ -25,6 +25,7 @@ export type Arguments =
 const MODES = ['supervise', 'validate-config', 'generate-sample-config', 'generate-config'] as const;
 
 export const usage = `usage: kornak FILE.yml [FILE.yml | DIRECTORY]...
+       kornak router FILE.yml
 
 Manages one PostgreSQL server and keeps its cluster highly available.
 The configuration is a Patroni YAML file. Later files override earlier ones, and

@@ -4,7 +4,9 @@ import type { ApiSettings } from '../api/api-settings.ts';
 import { type ApiClientOptions, loadTrust, trust } from '../api/client.ts';
 import { type ApiServer, createApiServer } from '../api/server.ts';
 import type { ConfigDocument } from '../config/sources/config-document.ts';
+import { featureRefusals } from '../config/features/feature-settings.ts';
 import type { LocalConfig } from '../config/local-config.ts';
+import { peerAccessOf } from '../config/peer-access.ts';
 import { unusedDynamicKeys } from '../config/review/unused-dynamic-keys.ts';
 import { decide } from '../core/decide/decide.ts';
 import { keysBelow } from '../core/layout/keys.ts';
@@ -13,6 +15,7 @@ import type { SettingMap } from '../core/settings/read-settings.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { ConfigApi } from '../ports/config-api.ts';
+import type { FeatureApi } from '../ports/feature-api.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
 import { reasonOf } from '../postgres/job-failure.ts';
 import { LocalServer } from '../postgres/local-server.ts';
@@ -24,6 +27,7 @@ import type { EtcdStore } from '../store/etcd-store.ts';
 import { CallbackRunner } from './callbacks/callback-runner.ts';
 import { followMembers } from './etcd-members.ts';
 import { watchEtcdSpace } from './etcd-space.ts';
+import { composeFeatures } from './features/compose-features.ts';
 import { GuardClient } from './guard/guard-client.ts';
 import { HttpPeers } from './http-peers.ts';
 import type { AgentLog } from './log/agent-log.ts';
@@ -73,6 +77,8 @@ export interface Owner {
 /** The parts that exist before `compose` runs. */
 export interface InitialState {
   readonly live: LiveConfig;
+  /** The files that a reload reads. */
+  readonly configPaths: readonly string[];
   /** Written to etcd if it has no dynamic configuration. */
   readonly initialConfig: SettingMap;
   readonly store: EtcdStore;
@@ -93,36 +99,30 @@ export function compose(initial: InitialState, owner: Owner): Agent {
     log: log.of('config'),
     wake: () => runtime.wake('settings were tested'),
   });
-  const ports = portsOf(
-    initial,
-    viewOf(
-      () => [live.now, gate.leadsStandby],
-      () => serverOptions(live.now, around, gate.leadsStandby),
-    ),
+  const postgres = viewOf(
+    () => [live.now, gate.leadsStandby],
+    () => serverOptions(live.now, around, gate.leadsStandby),
   );
+  const ports = portsOf(initial, postgres);
+  const features = composeFeatures({ ...initial, postgres, log: log.of('features') }, () => runtime.runtimeApi);
   const self = selfOf(live, gate, { initialConfig: initial.initialConfig, unmanagedPid: place.unmanagedPid });
-  const runtime = createRuntime(ports, {
+  const runtime: Runtime = createRuntime(ports, {
     self,
     keys: keysBelow(storePrefix),
     decide,
     reviewConfig: unusedDynamicKeys,
+    refuseConfig: featureRefusals,
     ...owner,
   });
   const { runtimeApi } = runtime;
   runtimeApi.onSnapshot((snapshot) => gate.look(snapshot));
   runtimeApi.onSnapshot(settingsKeeper(live, tried, place, log.of('config')));
-  const api = apiOf(initial, runtimeApi, configApiOf(live, tried, runtimeApi));
+  runtimeApi.onSnapshot(() => features.wake());
+  const api = apiOf(initial, runtimeApi, configApiOf(live, tried, runtimeApi), features);
   return {
     runtime,
     async start(isOver) {
-      void followMembers({ store, etcd: live.now.etcd, clock, log: log.of('dcs'), isOver });
-      void watchEtcdSpace({ store, ownKey: keysBelow(live.now.storePrefix).events, log: log.of('dcs'), isOver });
-      await refuseWithoutWatchdog(live.now);
-      const found = await ports.postgres.observe(firstLookMs);
-      refuseLogin(found);
-      // An agent with an active failsafe grant was a member seconds ago, and a leader without etcd is waiting for its response.
-      const isAwaited = await hasGranted(ports.grantFile, clock);
-      if (!isAwaited) await checkEtcd(initial, ports.peers.access, isOver);
+      const { found, isAwaited } = await checkBeforeStart(initial, ports, isOver);
       await gate.begin(found, isAwaited);
       if (isOver()) return;
       await listen(api, live.now);
@@ -134,16 +134,23 @@ export function compose(initial: InitialState, owner: Owner): Agent {
     async reconfigure(document) {
       await putInEffect(initial, document, api, ports.peers);
       gate.reloaded();
+      features.wake();
     },
     awaitArchiver: () => ports.postgres.awaitArchiver(),
     async close() {
+      features.close();
       await Promise.all([api.close(), ports.callbacks.close(callbacksEndMs)]);
       for (const part of [ports.postgres, ports.guard, store]) part.close();
     },
   };
 }
 
-function apiOf({ live, store, log }: InitialState, runtimeApi: RuntimeApi, configApi: ConfigApi): ApiServer {
+function apiOf(
+  { live, store, log }: InitialState,
+  runtimeApi: RuntimeApi,
+  configApi: ConfigApi,
+  features: FeatureApi,
+): ApiServer {
   const { scope, name, storePrefix } = live.now;
   const trail = new AuditTrail(store, keysBelow(storePrefix).audit);
   return createApiServer(runtimeApi, {
@@ -151,6 +158,7 @@ function apiOf({ live, store, log }: InitialState, runtimeApi: RuntimeApi, confi
     scope,
     name,
     configApi,
+    features,
     log: log.of('api'),
     logBacklog: () => log.backlog(),
     onAudit: (entry) => void trail.add(entry),
@@ -176,6 +184,23 @@ function portsOf({ live, store, clock, place: { dataDir, stateDir }, log }: Init
   };
 }
 
+async function checkBeforeStart(
+  initial: InitialState,
+  ports: ReturnType<typeof portsOf>,
+  isOver: () => boolean,
+): Promise<{ readonly found: LocalPostgres; readonly isAwaited: boolean }> {
+  const { live, store, clock, log } = initial;
+  void followMembers({ store, etcd: live.now.etcd, clock, log: log.of('dcs'), isOver });
+  void watchEtcdSpace({ store, ownKey: keysBelow(live.now.storePrefix).events, log: log.of('dcs'), isOver });
+  await refuseWithoutWatchdog(live.now);
+  const found = await ports.postgres.observe(firstLookMs);
+  refuseLogin(found);
+  // An agent with an active failsafe grant was a member seconds ago, and a leader without etcd is waiting for its response.
+  const isAwaited = await hasGranted(ports.grantFile, clock);
+  if (!isAwaited) await checkEtcd(initial, ports.peers.access, isOver);
+  return { found, isAwaited };
+}
+
 /** Checks that the member name is free, and loads the current dynamic configuration. */
 async function checkEtcd(
   { live, store, log }: InitialState,
@@ -196,7 +221,7 @@ async function putInEffect(
   peers: HttpPeers,
 ): Promise<void> {
   const { config } = live.outcomeOf({ document });
-  const access = accessOf(config);
+  const access = peerAccessOf(config);
   await loadTrust(access).catch(refuseClientTls);
   await api.reconfigure(apiSettings(config));
   live.take({ document });
@@ -206,14 +231,9 @@ async function putInEffect(
   for (const text of live.outcome.warnings) log.of('config').log('WARNING', text);
 }
 
-/** As in Patroni, host names in certificates are not verified: members are identified by their addresses. */
-function accessOf({ ctl }: LocalConfig): ApiClientOptions {
-  return { ...ctl, caFile: ctl.certFile && ctl.caFile, isInsecure: true };
-}
-
 /** Reads the TLS files synchronously, so it is for startup only. */
 function checkedAccess(config: LocalConfig): ApiClientOptions {
-  const access = accessOf(config);
+  const access = peerAccessOf(config);
   try {
     trust(access);
     return access;

@@ -18,8 +18,8 @@ const exitLeftBehind = 1;
 const exitBroken = 70;
 const flushMs = 1_000;
 
-/** Resolves with the exit code. Rejects with a Refusal if the agent must not start. A reload reads `paths` again. */
-export async function live(paths: readonly string[], initial: InitialState): Promise<number> {
+/** Resolves with the exit code. Rejects with a Refusal if the agent must not start. */
+export async function live(initial: InitialState): Promise<number> {
   const { place, log } = initial;
   exitOnUncaughtError(log);
   const ended = promised<number>();
@@ -29,7 +29,9 @@ export async function live(paths: readonly string[], initial: InitialState): Pro
       await started.promise;
       await agent.duringReload(async () => {
         await notify(`RELOADING=1\nMONOTONIC_USEC=${process.hrtime.bigint() / 1000n}`, log);
-        await reload(paths, agent.reconfigure, log.of('config')).finally(() => void notify('READY=1', log));
+        await reload(initial.configPaths, agent.reconfigure, log.of('config')).finally(
+          () => void notify('READY=1', log),
+        );
       });
     },
     (error) =>

@@ -1,5 +1,6 @@
 // Checks the host and runs the agent, once start.ts has read the configuration and secured the lease.
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 
 import type { LocalConfig } from '../config/local-config.ts';
 import { READ_AT_START } from '../config/settings/catalog.ts';
@@ -38,7 +39,8 @@ export async function run(paths: readonly string[], loaded: LoadedConfig, starte
   noteOldNode(log);
   const who = `member ${config.name} of ${config.scope}, data directory ${place.dataDir}`;
   log.log('INFO', `kornak ${ownVersion()}: ${who}`);
-  return await live(paths.filter(existsSync), { ...started, live: inEffect, initialConfig, place });
+  const configPaths = paths.filter(existsSync).map((path) => resolve(path));
+  return await live({ ...started, configPaths, live: inEffect, initialConfig, place });
 }
 
 /** A program that /config names and this host lacks does not prevent the start. It is reported later. */

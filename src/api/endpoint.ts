@@ -1,4 +1,5 @@
 import type { ConfigApi } from '../ports/config-api.ts';
+import type { FeatureApi } from '../ports/feature-api.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
 import type { Answer } from './http/answer.ts';
 import type { Meter } from './metrics/meter.ts';
@@ -21,6 +22,7 @@ export interface HandlerContext {
   readonly name: string;
   readonly startedMs: number;
   readonly meter: Meter;
+  readonly features?: FeatureApi | undefined;
   /** Undefined until the first HA cycle has completed. */
   readonly situation: Situation | undefined;
 }
@@ -41,6 +43,8 @@ export interface Endpoint {
   readonly isPatient?: true;
   /** The response can be large, so such requests are served one at a time. */
   readonly isCostly?: true;
+  /** Forwarded to the feature host. Its body may hold secrets under any name. */
+  readonly isFeature?: true;
   /** One sentence for the reference. */
   readonly doc: string;
   readonly handle: (request: ApiRequest, context: HandlerContext) => Answer | Promise<Answer>;

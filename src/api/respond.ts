@@ -8,6 +8,7 @@ import { type Answer, errorText, page } from './http/answer.ts';
 import type { Audit } from './security/audit.ts';
 import { endpointFor } from './contract.ts';
 import type { Endpoint, HandlerContext } from './endpoint.ts';
+import { type FeatureAccess, featureEndpointFor } from './feature-endpoint.ts';
 import type { Meter } from './metrics/meter.ts';
 import { queryFrom } from './http/query.ts';
 import { readBody } from './http/request-body.ts';
@@ -24,6 +25,7 @@ export interface Responder {
   readonly turnstile: Turnstile;
   readonly meter: Meter;
   readonly startedMs: number;
+  readonly features?: FeatureAccess | undefined;
 }
 
 /** Timeout for all handlers except those marked `isPatient`. */
@@ -39,7 +41,8 @@ const SMALL_MEMBER_BODY_BYTES = 16 * 1024;
 export async function respond(request: IncomingMessage, responder: Responder): Promise<Answer> {
   const { path } = splitTarget(request.url ?? '/');
   const method = request.method ?? '';
-  const endpoint = endpointFor(method, path);
+  const { features } = responder;
+  const endpoint = (features && featureEndpointFor(request, path, features)) ?? endpointFor(method, path);
   if (endpoint === undefined) return page(501, API_ERRORS.unsupportedMethod({ method }));
   const refused = endpoint.isUnsafe ? await responder.admission.refusal(request, endpoint) : undefined;
   if (refused !== undefined) responder.audit.denied(request, endpoint, refused);
@@ -73,7 +76,16 @@ async function handle(
   if (endpoint.isCostly === true && !(await turnstile.pass(from))) return errorText(429, API_ERRORS.tooManyRequests());
   const snapshot = runtimeApi.snapshot();
   const situation = snapshot && situationOf(snapshot, runtimeApi.nowMs());
-  const context: HandlerContext = { runtimeApi, configApi, scope, name, startedMs, meter, situation };
+  const context: HandlerContext = {
+    runtimeApi,
+    configApi,
+    scope,
+    name,
+    startedMs,
+    meter,
+    situation,
+    features: responder.features?.features,
+  };
   return endpoint.handle(request, context);
 }
 

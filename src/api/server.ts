@@ -4,6 +4,7 @@ import type { AuditEntry } from '../core/model/audit-entry.ts';
 import { API_ERRORS } from '../errors/api.ts';
 import { problemFields } from '../errors/problem.ts';
 import type { ConfigApi } from '../ports/config-api.ts';
+import type { FeatureApi } from '../ports/feature-api.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
 import type { Log, LogBacklog } from '../ports/log.ts';
 import { Admission } from './http/admission.ts';
@@ -20,6 +21,7 @@ export interface ApiOptions extends ApiSettings {
   readonly scope: string;
   readonly name: string;
   readonly configApi: ConfigApi;
+  readonly features?: FeatureApi;
   readonly log: Log;
   readonly logBacklog?: () => LogBacklog;
   /** Stores an audit entry, in addition to the log line. */
@@ -45,6 +47,7 @@ export function createApiServer(runtimeApi: RuntimeApi, options: ApiOptions): Ap
   const admission = new Admission(runtimeApi, () => settings);
   const user = (): string | undefined => settings.authentication?.username;
   const audit = new Audit({ name, log, user, keep: (entry) => options.onAudit?.(entry) });
+  const requiresIdentity = (): boolean => user() !== undefined || (settings.tls?.verifyClient ?? 'none') !== 'none';
   const responder = {
     runtimeApi,
     configApi,
@@ -55,6 +58,7 @@ export function createApiServer(runtimeApi: RuntimeApi, options: ApiOptions): Ap
     meter,
     turnstile: new Turnstile(),
     startedMs: 0,
+    features: options.features && { features: options.features, requiresIdentity },
   };
   const streams = new LineStreams();
   const listener = new Listener((request, response) => {

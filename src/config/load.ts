@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs';
-import { type ConfigDocument, EMPTY_DOCUMENT, locate, overlay } from './sources/config-document.ts';
+import { type ConfigDocument, EMPTY_DOCUMENT, locate, overlay, valueAt } from './sources/config-document.ts';
 import { decodeLocalConfig } from './decode/decode-local-config.ts';
 import { configFromEnvironment, type Environment, wholeConfiguration } from './sources/environment.ts';
 import { type Finding, finding, type Location, type Path } from './finding.ts';
 import type { LocalConfig } from './local-config.ts';
 import { withoutOlderForms } from './sources/older-forms.ts';
 import { readConfigPath } from './sources/read-config-path.ts';
-import type { Report } from './report.ts';
+import { localOnlyPaths } from './features/feature-settings.ts';
+import { refuse, type Report } from './report.ts';
 import { reviewIntent } from './review/review-intent.ts';
 import { reviewKeys } from './review/review-keys.ts';
 import { reviewSecurity } from './review/review-security.ts';
@@ -75,6 +76,7 @@ export function decodeFiles(files: readonly YamlFile[], env: Environment): Loade
   const hasOtherStore = hasError(report.findings);
   // After an error about an unsupported DCS, do not also report the missing etcd3 section.
   report.findings.push(...decoded.findings.filter(({ path }) => !(hasOtherStore && path === 'etcd3')));
+  refuseSecretsForEtcd(report);
   reviewKeys(report);
   if (decoded.config !== undefined) {
     reviewSecurity(decoded.config, report);
@@ -82,6 +84,17 @@ export function decodeFiles(files: readonly YamlFile[], env: Environment): Loade
   }
   const config = hasError(report.findings) ? undefined : decoded.config;
   return { config, findings: errorsFirst(report.findings), document, place };
+}
+
+/** bootstrap.dcs is copied to etcd. */
+function refuseSecretsForEtcd(report: Report): void {
+  const dcs = ['bootstrap', 'dcs'];
+  for (const path of localOnlyPaths(valueAt(report.document, dcs)))
+    refuse(report, 'invalidValue', {
+      path: [...dcs, ...path],
+      reason: 'must not be stored in etcd',
+      remedy: `set ${path.join('.')} outside bootstrap.dcs`,
+    });
 }
 
 function hasError(findings: readonly Finding[]): boolean {

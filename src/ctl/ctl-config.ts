@@ -39,10 +39,10 @@ export async function loadCtlConfig(
   env: Environment,
   warn: (line: string) => void = () => undefined,
 ): Promise<CtlConfig> {
-  const report = await readDocument(options, env);
+  const report = await readCtlDocument(options, env);
   const { document } = report;
   const dcs = options.dcsUrl === undefined ? undefined : dcsFromUrl(options.dcsUrl);
-  const access = ctlAccess(decoded(CTL, report), decoded(RESTAPI_FOR_CLIENTS, report));
+  const access = ctlAccess(decodeSection(CTL, report), decodeSection(RESTAPI_FOR_CLIENTS, report));
   const etcd = etcdFrom(report, dcs?.endpoint);
   reviewSecurityKeys(report, [CTL.key, ETCD.key, RESTAPI_FOR_CLIENTS.key]);
   if (dcs === undefined) reviewEtcdSecurity(etcd, report);
@@ -57,7 +57,7 @@ export async function loadCtlConfig(
   };
 }
 
-async function readDocument({ configFile }: CtlOptions, env: Environment): Promise<Report> {
+export async function readCtlDocument({ configFile }: CtlOptions, env: Environment): Promise<Report> {
   const path = configFile ?? namedFile(env) ?? defaultFiles().find((file) => existsSync(file));
   if (path !== undefined && !existsSync(path)) throw new Refusal(CTL_ERRORS.configFileMissing({ path }));
   const files = path === undefined ? [wholeConfiguration(env) ?? []].flat() : await readConfigPath(path);
@@ -67,7 +67,8 @@ async function readDocument({ configFile }: CtlOptions, env: Environment): Promi
   return report;
 }
 
-function decoded<Value>(
+/** Throws Refusal if the section is invalid. */
+export function decodeSection<Value>(
   setting: LocalSetting<Value>,
   report: Report,
   written = report.document.map[setting.key],
@@ -97,9 +98,9 @@ function defaultFiles(): readonly string[] {
 function etcdFrom(report: Report, endpoint: string | undefined): EtcdConfig {
   if (endpoint === undefined && report.document.map[ETCD.key] === undefined)
     throw new Refusal(CTL_ERRORS.etcdNotConfigured());
-  if (endpoint === undefined) return decoded(ETCD, report);
+  if (endpoint === undefined) return decodeSection(ETCD, report);
   const withoutAddress = { host: 'localhost', hosts: null, url: null, proxy: null, port: null, protocol: null };
-  const etcd = decoded(ETCD, report, { ...mapAt(report.document, [ETCD.key]), ...withoutAddress });
+  const etcd = decodeSection(ETCD, report, { ...mapAt(report.document, [ETCD.key]), ...withoutAddress });
   return { ...etcd, endpoints: [endpoint], srv: undefined };
 }
 

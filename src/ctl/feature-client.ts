@@ -62,18 +62,30 @@ export async function followTask<Result>(
     for (let pauseMs = POLL_FIRST_MS; task.state === 'running'; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
       terminal.progress(task.progress?.phase ?? task.kind, task.progress?.fraction);
       await terminal.sleep(pauseMs);
-      try {
-        task = await callFeature<TaskRecord>(session, member, { feature, path: `/tasks/${task.id}` });
-        heardAtMs = terminal.now().getTime();
-      } catch (error) {
-        if (!(error instanceof Refusal) || error.problem.code === HOST_ERRORS.noTask.code) throw error;
-        if (terminal.now().getTime() - heardAtMs > SILENCE_MS)
-          throw new Refusal(HOST_ERRORS.taskLost({ name: member.name, id: task.id, detail: error.message }));
-      }
+      const now = await readTask(session, member, feature, task.id);
+      const nowMs = terminal.now().getTime();
+      if (typeof now !== 'string') [task, heardAtMs] = [now, nowMs];
+      else if (nowMs - heardAtMs > SILENCE_MS)
+        throw new Refusal(HOST_ERRORS.taskLost({ name: member.name, id: task.id, detail: now }));
     }
   } finally {
     terminal.progress(undefined);
   }
   if (task.problem !== undefined) throw new Refusal(task.problem);
   return task.result as Result;
+}
+
+/** Returns the reason if the member does not answer. */
+async function readTask(
+  session: Pick<Session, 'callApi'>,
+  member: Member,
+  feature: FeatureName,
+  id: string,
+): Promise<TaskRecord | string> {
+  try {
+    return await callFeature<TaskRecord>(session, member, { feature, path: `/tasks/${id}` });
+  } catch (error) {
+    if (!(error instanceof Refusal) || error.problem.code === HOST_ERRORS.noTask.code) throw error;
+    return error.message;
+  }
 }

@@ -4,26 +4,15 @@ import { EtcdStore } from '../store/etcd-store.ts';
 import type { CtlConfig } from './ctl-config.ts';
 import { systemAuthorities } from '../system/trust-store.ts';
 import { etcdDcs } from './cluster/etcd-dcs.ts';
+import { PROCESS_CLOCK } from '../system/process-clock.ts';
 import { Refusal } from '../system/refusal.ts';
 import type { Session } from './session.ts';
 import type { Terminal } from './terminal/terminal.ts';
 import { operatorIdentity } from './cluster/operator-identity.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 
-/** kornakctl holds no lease, so it does not need a clock that advances while the machine is suspended. */
-const CLOCK = {
-  bootMs: () => performance.now(),
-  wallAt: () => new Date().toISOString(),
-  after(delayMs: number, fire: () => void) {
-    const timer = setTimeout(fire, delayMs);
-    return () => {
-      clearTimeout(timer);
-    };
-  },
-};
-
 export async function realSession(config: CtlConfig, terminal: Terminal, isStrict: boolean): Promise<Session> {
-  const options = await etcdOptionsOf(config.etcd, CLOCK, systemAuthorities);
+  const options = await etcdOptionsOf(config.etcd, PROCESS_CLOCK, systemAuthorities);
   if (options.endpoints.length === 0) throw new Refusal(CTL_ERRORS.noSrvRecord({ domain: config.etcd.srv ?? '' }));
   const store = new EtcdStore(options);
   return {

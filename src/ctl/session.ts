@@ -16,6 +16,7 @@ export interface ClusterReading {
   /** The entries of the two journals, oldest first. They are parsed on each call. */
   readonly events: () => readonly unknown[];
   readonly audit: () => readonly unknown[];
+  readonly featureEvents?: () => readonly unknown[];
   /** The record of a rolling restart, if there is one. */
   readonly rolling?: StoredKey | undefined;
 }

@@ -11,6 +11,7 @@ import { known } from '../core/model/seen.ts';
 import type { CycleTiming, Snapshot } from '../core/model/snapshot.ts';
 import type { Keys } from '../core/layout/keys.ts';
 import { type Problem, problemFields } from '../errors/problem.ts';
+import type { RefuseConfig } from '../core/settings/new-refusals.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
 import { OperatorRequests } from './operator/operator-requests.ts';
 import type { StepContext } from './execute/step-context.ts';
@@ -33,6 +34,7 @@ export interface RuntimeOptions {
   readonly decide: Decide;
   /** Produces further warnings about a valid dynamic configuration. */
   readonly reviewConfig?: ReviewConfig | undefined;
+  readonly refuseConfig?: RefuseConfig | undefined;
   /** Reloads the local configuration file. */
   readonly onReload?: (() => void) | undefined;
   /** Called once, when a plan exits or after an internal error (code 70). The runtime has stopped by then. */
@@ -95,7 +97,12 @@ class Agent implements Runtime {
       ports.log.log('WARNING', problem.message, problemFields(problem));
     };
     this.reporter = new ErrorReporter(warn, options.reviewConfig);
-    this.runtimeApi = new OperatorRequests({ ...this.parts, wake, reload: () => options.onReload?.() });
+    this.runtimeApi = new OperatorRequests({
+      ...this.parts,
+      refuseConfig: options.refuseConfig,
+      wake,
+      reload: () => options.onReload?.(),
+    });
     this.loop = this.makeLoop();
   }
 

@@ -98,7 +98,7 @@ export function wire(ports: RuntimePorts, options: { readonly self: Self; readon
     store,
     clock,
     prefix: keys.prefix,
-    journals: [keys.events, keys.audit],
+    journals: [keys.events, keys.audit, keys.features],
     decode: (keyValues, revision) => decodeCluster(keyValues, revision, keys),
     onChanges: (changes) => {
       takeChanges(changes, parts, hooks.wake);

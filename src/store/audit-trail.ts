@@ -7,10 +7,11 @@ const WAITING_MAX = 100;
 const FAILURES_MAX = 4;
 const BUDGET = { budgetMs: 2_000 };
 
-export class AuditTrail {
+/** The features' events use the same writer, with a journal of their own. */
+export class AuditTrail<Entry extends { readonly wallAt: string } = AuditEntry> {
   readonly #store: Pick<Store, 'range' | 'txn'>;
   readonly #root: string;
-  #waiting: readonly AuditEntry[] = [];
+  #waiting: readonly Entry[] = [];
   /** Kept unchanged until etcd confirms it, so that a retry writes the same key. */
   #unconfirmed: Batch | undefined;
   #writing = Promise.resolve();
@@ -21,7 +22,7 @@ export class AuditTrail {
   }
 
   /** Best effort, and never rejects. What etcd does not accept now is written with the next entry. */
-  add(entry: AuditEntry): Promise<void> {
+  add(entry: Entry): Promise<void> {
     this.#waiting = [...this.#waiting, entry].slice(-WAITING_MAX);
     this.#writing = this.#writing.then(() => this.#write()).catch(() => undefined);
     return this.#writing;

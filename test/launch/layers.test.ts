@@ -18,6 +18,7 @@ const mayImport: Record<string, readonly string[]> = {
   features: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'ctl'],
   setup: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'ctl', 'features'],
   cli: ['errors', 'system', 'core', 'ctl', 'features', 'setup'],
+  router: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'ctl', 'features', 'agent'],
   lab: ['errors', 'system', 'core'],
   demo: ['errors', 'system', 'core', 'ctl', 'features', 'lab'],
   sim: ['errors', 'core', 'ports', 'runtime'],

@@ -45,7 +45,7 @@ export class AgentLog implements Log {
   }
 
   /** A logger for one component, which can have its own level. */
-  of(part: 'ha' | 'api' | 'postgresql' | 'config' | 'dcs' | 'watchdog'): Log {
+  of(part: 'ha' | 'api' | 'postgresql' | 'config' | 'dcs' | 'watchdog' | 'features'): Log {
     const name = `${ROOT}.${part}`;
     return { log: (level, text, fields = {}) => this.#take(name, level, text, fields) };
   }

@@ -45,7 +45,7 @@ export class Audit {
     const actor = actorOf(message, this.#parts.user());
     const what = plain(`${endpoint.method} ${request.path} ${bodySummary(endpoint, request)}`);
     // Record a slow request at once, so that it precedes the events it causes and is on record if the agent crashes.
-    if (endpoint.isPatient === true) this.#record('request.asked', what, actor);
+    if (endpoint.isPatient === true && endpoint.isFeature !== true) this.#record('request.asked', what, actor);
     return ({ status, contentType, body = '' }) => {
       const reply = contentType === 'text/html' ? body : '';
       this.#record('request.answered', `${what}: ${plain(`${status} ${reply}`)}`, actor);
@@ -62,7 +62,8 @@ export class Audit {
   }
 }
 
-function bodySummary({ path }: Endpoint, { body }: ApiRequest): string {
+function bodySummary({ path, isFeature }: Endpoint, { body }: ApiRequest): string {
+  if (isFeature === true) return Object.keys(body).join(', ');
   if (path === '/config' || path === '/kornak/trial') return changedPaths({}, body).join(', ');
   return Object.keys(body).length === 0 ? '' : compactJson(withoutSecrets(body));
 }

@@ -45,10 +45,10 @@ export function getConfig(_: ApiRequest, { situation }: HandlerContext): Answer 
   return raw === undefined ? page(502, API_ERRORS.noConfig()) : json(200, withoutSecrets(raw));
 }
 
-export function getMetrics(_: ApiRequest, { situation, meter, scope, name }: HandlerContext): Answer {
+export function getMetrics(_: ApiRequest, { situation, meter, scope, name, features }: HandlerContext): Answer {
   if (situation === undefined) return errorText(503, API_ERRORS.starting());
   const body = exposition([...PATRONI_METRICS, ...OWN_METRICS], readingOf(situation, meter), { scope, name });
-  return { status: 200, contentType: 'text/plain', body };
+  return { status: 200, contentType: 'text/plain', body: body + (features?.metrics() ?? '') };
 }
 
 export function etcdUnreachable(): Answer {

@@ -25,6 +25,9 @@ export interface Keys {
   readonly events: string;
   readonly audit: string;
   readonly rolling: string;
+  /** The root of the features' keys, which the HA loop ignores, and of their journal. */
+  readonly features: string;
+  readonly featureEvents: string;
   member(name: string): string;
   vote(name: string): string;
   unguarded(name: string): string;
@@ -61,6 +64,8 @@ export function keysBelow(prefix: string): Keys {
     events: `${prefix}kornak/events`,
     audit: `${prefix}kornak/audit`,
     rolling: `${prefix}kornak/rolling`,
+    features: `${prefix}kornak/features`,
+    featureEvents: `${prefix}kornak/features/events`,
     member: (name) => members + name,
     vote: (name) => votes + name,
     unguarded: (name) => unguardedMarks + name,

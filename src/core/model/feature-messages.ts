@@ -40,3 +40,46 @@ export interface MemberStatus {
   /** The rule that decided the cycle. */
   readonly rule: string;
 }
+
+/** A reply whose body is already serialized, so that the agent only copies it. */
+export interface SerializedReply {
+  readonly status: number;
+  readonly json: string;
+}
+
+/** What the host needs to know about the member. It is sent again when it changes. */
+export interface MemberSetup {
+  /** The member's file merged with its environment, and the dynamic configuration. */
+  readonly local: JsonRecord;
+  readonly shared: JsonRecord;
+  readonly configPaths: readonly string[];
+  readonly dataDir: string;
+  readonly stateDir: string;
+  readonly binDir: string | undefined;
+  readonly runAs:
+    | { readonly user: string; readonly uid: number; readonly gid: number; readonly home?: string | undefined }
+    | undefined;
+}
+
+/** Sent on every change and as a liveness check. The next one is sent only after the host has acknowledged it. */
+export interface StateMessage {
+  readonly kind: 'state';
+  /** Undefined if it has not changed. */
+  readonly setup: MemberSetup | undefined;
+  readonly status: MemberStatus | undefined;
+  /** Where the running server accepts local connections. */
+  readonly server: { readonly host: string; readonly port: number };
+}
+
+export type AgentMessage = StateMessage | { readonly kind: 'request'; readonly id: number; readonly request: FeatureRequest };
+
+export type HostMessage =
+  /** `metrics` is in Prometheus' text format. `isBusy`: a task is running. */
+  | { readonly kind: 'ack'; readonly metrics: string; readonly isBusy: boolean }
+  | ({ readonly kind: 'reply'; readonly id: number } & SerializedReply)
+  | {
+      readonly kind: 'log';
+      readonly level: 'DEBUG' | 'INFO' | 'WARNING' | 'ERROR' | 'CRITICAL';
+      readonly text: string;
+      readonly fields: JsonRecord;
+    };

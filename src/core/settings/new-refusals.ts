@@ -1,6 +1,9 @@
 import { decodeDynamicConfig } from './dynamic-config.ts';
 import { settingProblemToText } from './setting-problem.ts';
 
+/** Finds errors in the settings that the core does not read. */
+export type RefuseConfig = (document: unknown) => readonly string[];
+
 function refusalsOf(document: unknown): readonly string[] {
   const { problems } = decodeDynamicConfig(document);
   // Members tolerate a standby_cluster section without a source, but writing one could promote the cluster by accident.
@@ -13,7 +16,7 @@ function refusalsOf(document: unknown): readonly string[] {
  * The errors in `after` that `before` did not have, one line each. Existing errors are allowed, so that a broken document can be fixed
  * step by step.
  */
-export function newRefusals(before: unknown, after: unknown): readonly string[] {
-  const known = refusalsOf(before ?? {});
-  return refusalsOf(after).filter((line) => !known.includes(line));
+export function newRefusals(before: unknown, after: unknown, others: RefuseConfig = () => []): readonly string[] {
+  const known = [...refusalsOf(before ?? {}), ...others(before ?? {})];
+  return [...refusalsOf(after), ...others(after)].filter((line) => !known.includes(line));
 }

@@ -14,7 +14,7 @@ import { CTL_ERRORS } from '../../errors/ctl.ts';
 const BUDGET_MS = 5_000;
 const RECORD_MAX = 400;
 /** A key that identifies a cluster, relative to the namespace. A cluster name may contain slashes. */
-const CLUSTER_KEY = /^(.+?)\/(?:initialize|config|members\/[^/]+)$/;
+const CLUSTER_KEY = /^(?!.*\/kornak\/features\/)(.+?)\/(?:initialize|config|members\/[^/]+)$/;
 
 type Outcome = Awaited<ReturnType<EtcdStore['txn']>>;
 
@@ -83,6 +83,7 @@ function readingOf(stored: readonly StoredKey[], revision: number, keys: Keys): 
     nested: stored.flatMap(({ key }) => /^.+(?=\/initialize$)/.exec(key.slice(keys.prefix.length)) ?? []),
     events: () => journalEntries(keys.events, stored),
     audit: () => journalEntries(keys.audit, stored),
+    featureEvents: () => journalEntries(keys.featureEvents, stored),
     rolling: stored.find(({ key }) => key === keys.rolling),
   };
 }

@@ -3,6 +3,7 @@ import { changedPaths } from '../../../core/settings/changed-paths.ts';
 import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { withoutSecrets, withSecretsOf } from '../../../core/settings/hidden-secrets.ts';
 import { mergePatch } from '../../../core/settings/merge-patch.ts';
+import { featureRefusals } from '../../../config/features/feature-settings.ts';
 import { newRefusals } from '../../../core/settings/new-refusals.ts';
 import { settingProblemToText } from '../../../core/settings/setting-problem.ts';
 import { tooManyStandbys } from '../../../core/settings/too-many-standbys.ts';
@@ -49,7 +50,7 @@ export async function editConfig(options: EditConfigOptions, session: Session): 
     return 0;
   }
   if (!options.isQuiet) await terminal.page(diffText(raw, changed));
-  const refusals = [...unknown, ...newRefusals(raw, changed)];
+  const refusals = [...unknown, ...newRefusals(raw, changed, featureRefusals)];
   if (refusals.length > 0) throw new Refusal(CTL_ERRORS.invalidChange({ detail: refusals.join('; ') }));
   const paths = changedPaths(raw, changed);
   const overrides = await overrideWarnings({ cluster, view, paths }, session);

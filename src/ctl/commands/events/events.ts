@@ -55,7 +55,7 @@ async function follow(
 }
 
 function wanted(reading: ClusterReading, { member, kind = '' }: EventsOptions): readonly StoredEvent[] {
-  const all = storedEventsOf([reading.events(), reading.audit()]);
+  const all = storedEventsOf([reading.events(), reading.audit(), reading.featureEvents?.() ?? []]);
   return all.filter((event) => event.kind.startsWith(kind) && event.member === (member ?? event.member));
 }
 

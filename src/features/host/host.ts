@@ -1,0 +1,125 @@
+// The feature host: the features of one machine, and what they share. The agent or `kornak router` provides its settings.
+import { type ApiClientOptions, apiClient } from '../../api/client.ts';
+import { exposition } from '../../api/metrics/exposition.ts';
+import type { FeatureSources } from '../../config/features/feature-settings.ts';
+import { FEATURE_NAMES } from '../../config/features/index.ts';
+import { keysFor } from '../../core/layout/keys.ts';
+import type { FeatureReply, FeatureRequest } from '../../core/model/feature-messages.ts';
+import { etcdDcs } from '../../ctl/cluster/etcd-dcs.ts';
+import { HOST_ERRORS } from '../../errors/features/host.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
+import type { Log } from '../../ports/log.ts';
+import { AuditTrail } from '../../store/audit-trail.ts';
+import type { EtcdStore } from '../../store/etcd-store.ts';
+import { PROCESS_CLOCK } from '../../system/process-clock.ts';
+import type { ClusterState, LocalMember } from '../feature.ts';
+import type { Registry } from '../registry.ts';
+import { refused } from '../reply.ts';
+import { ClusterFeed } from './cluster-feed.ts';
+import { FeatureSlot } from './feature-slot.ts';
+import { logFailure, problemOf } from './problem-of.ts';
+import type { Shared } from './running-feature.ts';
+
+export interface HostOptions {
+  readonly registry: Registry;
+  readonly namespace: string;
+  readonly scope: string;
+  readonly name: string;
+  readonly stateDir: string;
+  readonly store: EtcdStore;
+  /** Returns the same object until the configuration changes, so that TLS files are read once. */
+  readonly access: () => ApiClientOptions;
+  readonly member: LocalMember | undefined;
+  readonly log: Log;
+  /** Called when the cluster's keys have changed, before the features hear of it. */
+  readonly onCluster?: (cluster: ClusterState) => void;
+}
+
+const RECONCILE_MS = 1_000;
+/** Features start without a view of the cluster if etcd takes longer. */
+const FIRST_VIEW_MS = 1_000;
+
+export class Host {
+  readonly #options: HostOptions;
+  readonly #feed: ClusterFeed;
+  readonly #slots = new Map<string, FeatureSlot>();
+  readonly #ready: Promise<void>;
+  #reconciler: NodeJS.Timeout | undefined;
+  #isStopped = false;
+
+  constructor(options: HostOptions) {
+    const { registry, namespace, scope, store, access, onCluster } = options;
+    const clusterKeys = keysFor(namespace, scope);
+    this.#options = options;
+    this.#feed = new ClusterFeed(store, clusterKeys, () => {
+      onCluster?.(this.#feed.state());
+      this.changed();
+    });
+    const shared: Shared = {
+      ...options,
+      clusterKeys,
+      clock: PROCESS_CLOCK,
+      feed: this.#feed,
+      events: new AuditTrail(store, clusterKeys.featureEvents),
+      dcs: etcdDcs(store, namespace),
+      callApi: (call) => apiClient(access())(call),
+      callApiAs: (userAgent) => (call) => apiClient({ ...access(), userAgent })(call),
+    };
+    for (const name of FEATURE_NAMES) {
+      const load = registry[name];
+      if (load !== undefined) this.#slots.set(name, new FeatureSlot(name, load, shared));
+    }
+    const late = new Promise<void>((resolve) => PROCESS_CLOCK.after(FIRST_VIEW_MS, resolve));
+    this.#ready = Promise.race([this.#feed.start(), late]);
+  }
+
+  get isBusy(): boolean {
+    return [...this.#slots.values()].some(({ running }) => running?.isBusy === true);
+  }
+
+  configure(sources: FeatureSources): void {
+    for (const slot of this.#slots.values()) slot.configure(sources);
+    void this.#ready.then(() => this.#reconcile());
+  }
+
+  changed(): void {
+    for (const { running } of this.#slots.values()) running?.changed();
+  }
+
+  /** Never rejects. */
+  async handle(request: FeatureRequest): Promise<FeatureReply> {
+    const { feature, method, path } = request;
+    const slot = this.#slots.get(feature);
+    if (slot === undefined) return refused(404, HOST_ERRORS.noRoute({ feature, method, path }));
+    try {
+      await this.#ready;
+      return await (await slot.ensureStarted()).handle(request);
+    } catch (error) {
+      if (error instanceof KornakError) return refused(409, error.problem);
+      logFailure(this.#options.log, feature, error);
+      return refused(500, problemOf(feature, error));
+    }
+  }
+
+  /** In Prometheus' text format. */
+  metrics(): string {
+    const { scope, name } = this.#options;
+    const all = [...this.#slots.values()].flatMap(({ running }) => running?.metrics() ?? []);
+    const declared = all.map((metric) => ({ ...metric, read: () => (metric.samples.length > 0 ? metric.samples : undefined) }));
+    return exposition(declared, undefined, { scope, name });
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    clearTimeout(this.#reconciler);
+    await Promise.all([...this.#slots.values()].map((slot) => slot.stop()));
+    this.#feed.stop();
+  }
+
+  #reconcile(): void {
+    clearTimeout(this.#reconciler);
+    if (this.#isStopped) return;
+    for (const slot of this.#slots.values()) slot.reconcile();
+    this.#reconciler = setTimeout(() => this.#reconcile(), RECONCILE_MS);
+  }
+}

@@ -1,0 +1,52 @@
+// Finds the route for a request, and declares the routes that every feature has.
+import type { FeatureRequest } from '../../core/model/feature-messages.ts';
+import { HOST_ERRORS } from '../../errors/features/host.ts';
+import type { FeatureRoute, RouteRequest } from '../feature.ts';
+import { ok, refused } from '../reply.ts';
+import type { TaskRunner } from './task-runner.ts';
+
+const getTask: FeatureRoute<TaskRunner>['handle'] = ({ params: { id = '' } }, tasks) => {
+  const task = tasks.get(id);
+  return task === undefined ? refused(404, HOST_ERRORS.noTask({ id })) : ok(task);
+};
+
+export const TASK_ROUTES: readonly FeatureRoute<TaskRunner>[] = [
+  { method: 'GET', path: '/tasks', doc: 'The recent tasks of this member, newest first.', handle: (_, tasks) => ok(tasks.list()) },
+  { method: 'GET', path: '/tasks/:id', doc: 'One task, with its progress or its result.', handle: getTask },
+  {
+    method: 'DELETE',
+    path: '/tasks/:id',
+    doc: 'Cancels a running task.',
+    handle(request, tasks) {
+      tasks.cancel(request.params['id'] ?? '');
+      return getTask(request, tasks);
+    },
+  },
+];
+
+export function matchRoute<State>(
+  routes: readonly FeatureRoute<State>[],
+  request: FeatureRequest,
+): { readonly route: FeatureRoute<State>; readonly request: RouteRequest } | undefined {
+  const given = segmentsOf(request.path).map(decodeSegment);
+  for (const route of routes) {
+    const wanted = segmentsOf(route.path);
+    if (route.method !== request.method || wanted.length !== given.length) continue;
+    if (!wanted.every((part, index) => part.startsWith(':') || part === given[index])) continue;
+    const params = wanted.flatMap((part, index) => (part.startsWith(':') ? [[part.slice(1), given[index] ?? ''] as const] : []));
+    return { route, request: { ...request, params: Object.fromEntries(params) } };
+  }
+  return undefined;
+}
+
+function segmentsOf(path: string): readonly string[] {
+  return path.split('/').filter((part) => part !== '');
+}
+
+function decodeSegment(segment: string): string {
+  try {
+    return decodeURIComponent(segment);
+  } catch {
+    return segment;
+  }
+}

@@ -1,0 +1,182 @@
+// One started feature: its context, its requests and its stop. An error in the feature is logged and goes no further.
+import { setMaxListeners } from 'node:events';
+import type { FeatureName, FeatureSettings } from '../../config/features/index.ts';
+import type { Keys } from '../../core/layout/keys.ts';
+import type { FeatureReply, FeatureRequest } from '../../core/model/feature-messages.ts';
+import { HOST_ERRORS } from '../../errors/features/host.ts';
+import { problemFields } from '../../errors/problem.ts';
+import type { Log } from '../../ports/log.ts';
+import type { AuditTrail } from '../../store/audit-trail.ts';
+import { deadlineIn, pause, within } from '../../system/deadline.ts';
+import { ensureDirectory } from '../../system/write-file.ts';
+import type { Feature, FeatureContext, FeatureEvent, FeatureMetric, HeldKey } from '../feature.ts';
+import { refused } from '../reply.ts';
+import type { ClusterFeed } from './cluster-feed.ts';
+import { featureKeys } from './feature-keys.ts';
+import { logFailure, problemOf } from './problem-of.ts';
+import { matchRoute, TASK_ROUTES } from './routes.ts';
+import { TaskRunner } from './task-runner.ts';
+
+const STOP_MS = 3_000;
+const EVENT_TEXT_MAX = 500;
+
+/** What all features of a host share. */
+export interface Shared extends Pick<
+  FeatureContext,
+  'scope' | 'name' | 'member' | 'callApi' | 'callApiAs' | 'dcs' | 'store' | 'clock' | 'log'
+> {
+  readonly stateDir: string;
+  readonly clusterKeys: Keys;
+  readonly feed: ClusterFeed;
+  readonly events: AuditTrail<StoredFeatureEvent>;
+}
+
+export interface StoredFeatureEvent extends Omit<FeatureEvent, 'problem'> {
+  readonly member: string;
+  readonly wallAt: string;
+  /** The feature's name. */
+  readonly rule: string;
+}
+
+export interface CurrentSettings {
+  settings(): FeatureSettings[FeatureName];
+  isConfigured(): boolean;
+}
+
+export class RunningFeature {
+  readonly #feature: Feature;
+  readonly #shared: Shared;
+  readonly #log: Log;
+  readonly #dir: string;
+  readonly #stopped = new AbortController();
+  readonly #listeners: (() => void)[] = [];
+  readonly #cleanUps: (() => void | Promise<void>)[] = [];
+  readonly #held = new Set<HeldKey>();
+  /** The last failure of each piece of repeated work. */
+  readonly #failures = new WeakMap<object, string>();
+  readonly #tasks: TaskRunner;
+  #state: unknown;
+
+  constructor(feature: Feature, shared: Shared) {
+    const { name } = feature;
+    const { signal } = this.#stopped;
+    setMaxListeners(0, signal);
+    this.#feature = feature;
+    this.#shared = shared;
+    this.#log = { log: (level, text, fields) => shared.log.log(level, text, { feature: name, ...fields }) };
+    this.#dir = `${shared.stateDir}/features/${name}`;
+    const place = { dir: `${this.#dir}/tasks`, owner: shared.member?.runAs, log: this.#log, signal };
+    this.#tasks = new TaskRunner({ feature: name, member: shared.name, ...place });
+  }
+
+  get isBusy(): boolean {
+    return this.#tasks.isBusy;
+  }
+
+  /** If it rejects, call `stop`. */
+  async start(current: CurrentSettings): Promise<void> {
+    const { stateDir, member } = this.#shared;
+    // Alerts must work on a full disk, so a feature starts without its directory too.
+    for (const dir of [`${stateDir}/features`, this.#dir])
+      await ensureDirectory(dir, member?.runAs).catch((error: unknown) =>
+        logFailure(this.#log, this.#feature.name, error),
+      );
+    await this.#tasks.load();
+    this.#state = await this.#feature.start(this.#context(current));
+  }
+
+  changed(): void {
+    for (const listener of this.#listeners) void this.#guarded(listener);
+  }
+
+  async handle(request: FeatureRequest): Promise<FeatureReply> {
+    const own = matchRoute(this.#feature.routes, request);
+    if (own !== undefined) return own.route.handle(own.request, this.#state);
+    const common = matchRoute(TASK_ROUTES, request);
+    if (common !== undefined) return common.route.handle(common.request, this.#tasks);
+    const { feature, method, path } = request;
+    return refused(404, HOST_ERRORS.noRoute({ feature, method, path }));
+  }
+
+  metrics(): readonly FeatureMetric[] {
+    try {
+      return this.#feature.metrics?.(this.#state) ?? [];
+    } catch (error) {
+      this.#logOnce(this.#feature, error);
+      return [];
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort();
+    const deadline = deadlineIn(this.#shared.clock, STOP_MS);
+    await within(Promise.all([this.#tasks.allEnded(), ...this.#cleanUps.map((work) => this.#guarded(work))]), deadline);
+    await within(Promise.all([...this.#held].map((key) => key.release())), deadline);
+  }
+
+  #context(current: CurrentSettings): FeatureContext {
+    const { scope, name, member, callApi, dcs, store, clock, feed, clusterKeys } = this.#shared;
+    const root = `${clusterKeys.features}/${this.#feature.name}/`;
+    return {
+      scope,
+      name,
+      member,
+      callApi,
+      dcs,
+      store,
+      clock,
+      settings: () => current.settings(),
+      isConfigured: () => current.isConfigured(),
+      callApiAs: (identity) => this.#shared.callApiAs(identity),
+      cluster: () => feed.state(),
+      onChange: (listener) => void this.#listeners.push(listener),
+      onStop: (cleanUp) => void this.#cleanUps.push(cleanUp),
+      repeat: (intervalMs, work) => void this.#repeat(intervalMs, work),
+      signal: this.#stopped.signal,
+      keys: featureKeys({ store, feed, clock, root, held: this.#held }),
+      tasks: this.#tasks,
+      publish: (event) => this.#publish(event),
+      log: this.#log,
+      dir: this.#dir,
+    };
+  }
+
+  async #repeat(intervalMs: number, work: () => void | Promise<void>): Promise<void> {
+    const { signal } = this.#stopped;
+    // The first run waits until a synchronous `start` has returned.
+    await Promise.resolve();
+    while (!signal.aborted) {
+      await this.#guarded(work);
+      await pause(intervalMs, deadlineIn(this.#shared.clock, intervalMs, signal));
+    }
+  }
+
+  async #guarded(work: () => void | Promise<void>): Promise<void> {
+    try {
+      await work();
+      this.#failures.delete(work);
+    } catch (error) {
+      this.#logOnce(work, error);
+    }
+  }
+
+  #logOnce(source: object, error: unknown): void {
+    const { code } = problemOf(this.#feature.name, error);
+    if (this.#failures.get(source) !== code) logFailure(this.#log, this.#feature.name, error);
+    this.#failures.set(source, code);
+  }
+
+  #publish({
+    kind,
+    text,
+    problem,
+    evidence = {},
+    level = problem === undefined ? 'INFO' : 'WARNING',
+  }: FeatureEvent): void {
+    const { name: member, clock, events } = this.#shared;
+    const failure = problem && problemFields(problem);
+    this.#log.log(level, text, { event: kind, ...evidence, ...failure });
+    const origin = { member, wallAt: clock.wallAt(), rule: this.#feature.name };
+    void events.add({ kind, text: text.slice(0, EVENT_TEXT_MAX), level, evidence, ...origin, ...failure });
+  }
+}

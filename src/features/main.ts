@@ -1,0 +1,5 @@
+// The entry point of the feature host, which the agent starts. Its argument only identifies it in the process list.
+import { attach } from './host/attach.ts';
+import { FEATURES } from './registry.ts';
+
+attach(FEATURES);

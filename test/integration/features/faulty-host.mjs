@@ -1,0 +1,33 @@
+// A feature host whose features misbehave on request.
+import { spawn } from 'node:child_process';
+import { attach } from '../../../dist/features/host/attach.js';
+
+const route = (path, handle) => ({ method: 'GET', path, doc: '', handle });
+const ok = (body) => ({ status: 200, body });
+const leaked = [];
+
+const routes = [
+  route('/pid', () => ok(process.pid)),
+  route('/child', () => ok(spawn('sleep', ['300']).pid)),
+  route('/throw', () => Promise.reject(new Error('broken route'))),
+  route('/throw-later', () => ok(void setImmediate(() => Promise.reject(new Error('broken timer'))))),
+  route('/spin', () => {
+    for (;;);
+  }),
+  route('/leak', () => {
+    for (;;) leaked.push(Array.from({ length: 100_000 }, Math.random));
+  }),
+  route('/task', async (_, { tasks }) =>
+    ok(await tasks.start('wait', ({ signal }) => new Promise((_done, fail) => signal.addEventListener('abort', fail)))),
+  ),
+  route('/write/:value', async ({ params }, { keys }) => {
+    await keys.update('note', () => ({ version: 1, value: params.value }));
+    return ok(keys.get('note').value);
+  }),
+  route('/hold', async (_, { keys }) => ok((await keys.hold('lock', { version: 1 })) !== undefined)),
+];
+
+attach({
+  monitor: async () => ({ name: 'monitor', routes, start: (context) => context }),
+  dump: async () => ({ name: 'dump', routes, start: () => Promise.reject(new Error('broken start')) }),
+});
