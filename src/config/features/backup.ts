@@ -1,7 +1,152 @@
-import { plainSection } from '../settings/declaration.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+import { integerFromText } from '../../core/settings/quantity.ts';
+import { InvalidValue, kind, plainSection } from '../settings/declaration.ts';
+import { duration, flag, integer, oneLineSecret, oneOf, parseText, text } from '../settings/kinds.ts';
+import { fullPath, REPOSITORY } from './backup-repository.ts';
+import { cronExpression, timeZone } from './schedule-kinds.ts';
 
-export const BACKUP_SETTINGS = plainSection({})({
-  key: 'backup',
-  default: {},
-  description: 'Physical backups with pgBackRest.',
+const size = kind({ types: ['integer', 'text'], unit: 'bytes' }, (value) => {
+  const bytes = integerFromText(value, 'B');
+  if (bytes === undefined || (bytes !== 0 && bytes < 2 ** 20))
+    throw new InvalidValue('must be 0, or a size of at least 1MB, such as 512MB or 4GB');
+  return bytes;
 });
+
+const stanza = kind({ types: ['text'] }, (value) => {
+  const name = parseText(value);
+  if (!/^\w[\w-]*$/.test(name) || name === 'global')
+    throw new InvalidValue('must consist of letters, digits, _ and -, and must not be global');
+  return name;
+});
+
+export interface DrillCheck {
+  readonly database: string | undefined;
+  readonly sql: string;
+}
+
+function parseCheck(item: unknown): DrillCheck {
+  const { database, sql, ...others } = isRecord(item) ? item : { database: undefined, sql: item };
+  if (typeof sql !== 'string' || sql.trim() === '' || Object.keys(others).length > 0)
+    throw new InvalidValue('must be a list of SQL statements, or of maps with the keys database and sql');
+  return { database: database === undefined ? undefined : parseText(database), sql: sql.trim() };
+}
+
+const checks = kind({ types: ['list', 'text'] }, (value) => (Array.isArray(value) ? value : [value]).map(parseCheck));
+
+const SCHEDULE = plainSection({
+  full: cronExpression({ key: 'full', default: '0 1 * * 0', description: 'When to take a full backup, or off.' }),
+  diff: cronExpression({
+    key: 'diff',
+    default: '0 1 * * 1-6',
+    description: 'When to take a differential backup, or off.',
+  }),
+  incr: cronExpression({ key: 'incr', default: 'off', description: 'When to take an incremental backup, or off.' }),
+  drill: cronExpression({ key: 'drill', default: '0 4 * * 0', description: 'When to run a restore drill, or off.' }),
+  verify: cronExpression({ key: 'verify', default: 'off', description: 'When to verify the repository, or off.' }),
+  timeZone: timeZone({ key: 'time_zone', default: 'UTC', description: 'Time zone of the schedules.' }),
+});
+
+const RETENTION = plainSection({
+  full: integer({ key: 'full', default: 2, min: 1, max: 9_999, description: 'Number of full backups to keep.' }),
+  days: integer({
+    key: 'days',
+    min: 1,
+    max: 99_999,
+    description: 'Keep what is needed to restore this many days back. It replaces full.',
+  }),
+  diff: integer({
+    key: 'diff',
+    min: 1,
+    max: 9_999,
+    description: 'Number of differential backups to keep. By default, they expire with their full backup.',
+  }),
+});
+
+const DRILL = plainSection({
+  directory: fullPath({
+    key: 'directory',
+    fromEtcd: 'never',
+    description: 'Where a drill creates its scratch directory. The default is in the state directory.',
+  }),
+  amcheck: flag({ key: 'amcheck', default: true, description: 'Run pg_amcheck, on PostgreSQL 14 and later.' }),
+  checks: checks({
+    key: 'sql',
+    default: [],
+    example: 'sql: [{database: shop, sql: SELECT count(*) > 0 FROM orders}]',
+    description: 'Queries to run on the restored copy. The drill fails if one of them fails or returns false.',
+  }),
+});
+
+export const BACKUP_SETTINGS = plainSection({
+  repository: REPOSITORY,
+  stanza: stanza({ key: 'stanza', description: 'Name of the pgBackRest stanza. The default is the scope.' }),
+  isEncrypted: flag({
+    key: 'encrypt',
+    default: false,
+    description: 'Require a passphrase on every member. A passphrase alone also turns encryption on.',
+  }),
+  passphrase: oneLineSecret({
+    key: 'passphrase',
+    env: 'BACKUP_PASSPHRASE',
+    fromEtcd: 'never',
+    description: 'Passphrase that encrypts the repository. It cannot be changed later.',
+  }),
+  passphraseFile: fullPath({ key: 'passphrase_file', description: 'File that holds the passphrase.' }),
+  schedule: SCHEDULE({ key: 'schedule', default: {}, description: 'Cron expressions for automatic runs.' }),
+  retention: RETENTION({ key: 'retention', default: {}, description: 'Which backups are kept, with their WAL.' }),
+  drill: DRILL({ key: 'drill', default: {}, description: 'Restore drills.' }),
+  prefersReplica: flag({
+    key: 'prefer_replica',
+    default: true,
+    description: 'Run backups and drills on a healthy replica if there is one.',
+  }),
+  port: integer({
+    key: 'port',
+    default: 8432,
+    min: 1,
+    max: 65_535,
+    description: "Port of the primary's pgBackRest server. It is open only while a replica takes a backup.",
+  }),
+  clonesReplicas: flag({
+    key: 'clone_replicas',
+    default: false,
+    description: 'Create replicas from the repository, and use create_replica_methods only if that fails.',
+  }),
+  keepWalBytes: size({
+    key: 'keep_unarchived_wal',
+    default: '4GB',
+    description: 'How much unarchived WAL a replica keeps, so that it can archive it after a failover.',
+  }),
+  queueMaxBytes: size({
+    key: 'archive_queue_max',
+    default: 0,
+    description: 'Drop unarchived WAL beyond this size, instead of filling the disk of the primary. 0 never drops any.',
+  }),
+  compression: oneOf(
+    'zst',
+    'lz4',
+    'gz',
+    'bz2',
+    'none',
+  )({ key: 'compression', default: 'zst', description: 'Compression of backups and WAL.' }),
+  processes: integer({
+    key: 'processes',
+    default: 2,
+    min: 1,
+    max: 999,
+    description: 'Number of processes that compress and transfer files.',
+  }),
+  timeoutMs: duration({
+    key: 'timeout',
+    default: 86_400,
+    min: 1,
+    description: 'Time that a backup, a verification or a drill may take.',
+  }),
+  program: text({ key: 'program', default: 'pgbackrest', fromEtcd: 'never', description: 'The pgBackRest program.' }),
+})({ key: 'backup', default: {}, description: 'Physical backups with pgBackRest.' });
+
+export type BackupSettings = ReturnType<typeof BACKUP_SETTINGS.decode>;
+
+export function hasRepository({ repository: { path, s3 } }: BackupSettings): boolean {
+  return path !== undefined || s3.bucket !== undefined || s3.endpoint !== undefined;
+}

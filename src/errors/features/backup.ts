@@ -1,1 +1,194 @@
-export const BACKUP_ERRORS = {};
+// KN01xx: physical backups.
+import { defineError } from '../problem.ts';
+
+export const BACKUP_ERRORS = {
+  // Setup.
+  notConfigured: defineError({
+    code: 'KN0101',
+    message: 'no backup repository is configured',
+    hint: 'run "kornakctl edit-config -s kornak.backup.repository.path=DIR", with a directory that all members share',
+  }),
+  settingMissing: defineError({
+    code: 'KN0102',
+    message: 'kornak.backup.{setting} is not set',
+    hint: 'set it in {places}',
+  }),
+  secretUnusable: defineError({
+    code: 'KN0103',
+    message: 'cannot use the secret in {path}: {detail}',
+    hint: 'the file must hold one line, and the account that runs PostgreSQL must be able to read it',
+  }),
+  programMissing: defineError({
+    code: 'KN0104',
+    message: 'cannot run {program}: {detail}',
+    hint: 'install pgBackRest on every member (on Debian, "apt-get install pgbackrest"), or set kornak.backup.program',
+  }),
+  programTooOld: defineError({
+    code: 'KN0105',
+    message: 'pgBackRest {found} is too old; {needed} or later is required{purpose}',
+    hint: 'install the same newer version on every member, for example from the PostgreSQL package repository',
+  }),
+  ownArchiving: defineError({
+    code: 'KN0106',
+    message: '{setting} is already set in {source}, so Kornak leaves archiving alone and takes no backups',
+    hint: 'keep using your own setup, or remove that setting to let Kornak archive and back up',
+  }),
+  restartPending: defineError({
+    code: 'KN0107',
+    message: 'archive_mode is off on {member} until PostgreSQL is restarted',
+    hint: 'run "kornakctl restart {scope} --pending"',
+  }),
+  memberCannotArchive: defineError({
+    code: 'KN0108',
+    message: 'member {member} has not set up archiving; if it becomes the leader, backups and archiving stop',
+    hint: 'run this version of Kornak on it, or give it the nofailover tag',
+  }),
+  standbyCluster: defineError({
+    code: 'KN0109',
+    message: 'a standby cluster takes no backups',
+    hint: 'back up the primary cluster; backups start here when this cluster is promoted',
+  }),
+  notReady: defineError({
+    code: 'KN0110',
+    message: 'backups are not ready on {member}: {detail}',
+    hint: 'check the member with "kornakctl list", and try again',
+  }),
+
+  // The repository.
+  repositoryUnreachable: defineError({
+    code: 'KN0120',
+    message: 'cannot access the backup repository {repository}: {detail}',
+    hint: 'check that it is mounted or reachable, and that the account that runs PostgreSQL may read and write it',
+  }),
+  repositoryFull: defineError({
+    code: 'KN0121',
+    message: 'the backup repository {repository} is full: {detail}',
+    hint: 'enlarge it, or lower kornak.backup.retention and run "kornakctl backup expire"; WAL accumulates on the primary meanwhile',
+  }),
+  wrongPassphrase: defineError({
+    code: 'KN0122',
+    message:
+      'cannot read the backup repository {repository}: the passphrase does not match, or its info files are damaged',
+    hint: 'give every member the passphrase with which the repository was created, or none if it is not encrypted',
+  }),
+  otherCluster: defineError({
+    code: 'KN0123',
+    message: 'stanza {stanza} in {repository} belongs to another cluster: {detail}',
+    hint: 'choose another repository or kornak.backup.stanza; a major upgrade also needs a new stanza',
+  }),
+  noStanza: defineError({
+    code: 'KN0124',
+    message: 'the backup repository {repository} has no stanza {stanza}',
+    hint: 'check that all members mount the same storage there; to start an empty repository, run "kornakctl backup create"',
+  }),
+  accessDenied: defineError({
+    code: 'KN0125',
+    message: 'the backup repository {repository} refused the request: {detail}',
+    hint: 'check the bucket, region, key and key_secret in kornak.backup.repository.s3',
+  }),
+  noBackup: defineError({
+    code: 'KN0126',
+    message: 'the repository has no backup that can be restored',
+    hint: 'run "kornakctl backup list" to see why, and "kornakctl backup create" to take one',
+  }),
+  unknownBackup: defineError({
+    code: 'KN0127',
+    message: 'the repository has no backup {label}',
+    hint: 'run "kornakctl backup list" to see the backups',
+  }),
+  corrupt: defineError({
+    code: 'KN0128',
+    message: 'the backup repository is damaged: {detail}',
+    hint: 'run "kornakctl backup create --type full" now, and check the storage of the repository',
+  }),
+  walMissing: defineError({
+    code: 'KN0129',
+    message: 'WAL is missing from the archive: {detail}',
+    hint: 'no restore can pass a gap; "kornakctl backup list" shows what can be restored, and a new backup starts a new range',
+  }),
+  archivingFails: defineError({
+    code: 'KN0130',
+    message: 'WAL archiving is failing on {member}: {detail}',
+    hint: "look for the cause in PostgreSQL's log; WAL accumulates on the primary until it is fixed",
+  }),
+
+  // Operations.
+  busy: defineError({
+    code: 'KN0140',
+    message: 'another operation is using the repository: {detail}',
+    hint: 'wait until it has finished; "kornakctl backup status" shows its progress',
+  }),
+  failed: defineError({
+    code: 'KN0141',
+    message: 'pgBackRest {command} failed: {detail}',
+    hint: "look for the cause in this message and in PostgreSQL's log, then try again",
+  }),
+  timedOut: defineError({
+    code: 'KN0142',
+    message: '{operation} did not finish in time',
+    hint: 'check the speed of the repository, or raise kornak.backup.timeout',
+  }),
+  cancelled: defineError({
+    code: 'KN0143',
+    message: '{operation} was cancelled',
+    hint: 'run it again; existing backups are not affected',
+  }),
+  notLeader: defineError({
+    code: 'KN0144',
+    message: '{member} is not the primary',
+    hint: 'send the request to the primary; if the leader has just changed, try again',
+  }),
+  invalidRequest: defineError({
+    code: 'KN0145',
+    message: 'invalid request: {detail}',
+    hint: 'run "kornakctl backup --help" to see the options',
+  }),
+  replicaUnusable: defineError({
+    code: 'KN0146',
+    message: 'cannot use replica {member}: {detail}',
+    hint: "check that it is streaming, and that it can reach the primary's kornak.backup.port",
+  }),
+  lastFullBackup: defineError({
+    code: 'KN0147',
+    message: 'cannot expire {label}: no other backup could be restored',
+    hint: 'run "kornakctl backup create --type full" first',
+  }),
+  pageErrors: defineError({
+    code: 'KN0148',
+    message: 'backup {label} contains pages with invalid checksums, so the database itself is damaged',
+    hint: 'keep the older backups, and run pg_amcheck on the member that was backed up',
+  }),
+
+  // Scratch copies and drills.
+  noSpace: defineError({
+    code: 'KN0160',
+    message: 'not enough disk space in {dir}: {needed} is needed and {free} is free',
+    hint: 'free some space, or use a larger disk; for drills, set kornak.backup.drill.directory',
+  }),
+  recoveryFailed: defineError({
+    code: 'KN0161',
+    message: 'PostgreSQL could not recover the restored copy: {detail}',
+    hint: 'run "kornakctl backup verify"; if the backup or its WAL is damaged, take a new full backup',
+  }),
+  newTablespace: defineError({
+    code: 'KN0162',
+    message:
+      "tablespace {name} is newer than backup {label}; replaying its creation here would overwrite the live server's files",
+    hint: 'take a new backup, or restore on a host that is not a member',
+  }),
+  amcheckFailed: defineError({
+    code: 'KN0163',
+    message: 'pg_amcheck failed on the restored copy: {detail}',
+    hint: 'run pg_amcheck on the live cluster too, because a backup contains any corruption that the database had',
+  }),
+  checkFailed: defineError({
+    code: 'KN0164',
+    message: 'the drill query "{sql}" {detail}',
+    hint: 'check the data, or correct kornak.backup.drill.sql',
+  }),
+  scratchUnusable: defineError({
+    code: 'KN0165',
+    message: 'cannot use {dir} for the restored copy: {detail}',
+    hint: 'choose a directory in which the account that runs PostgreSQL may write',
+  }),
+};

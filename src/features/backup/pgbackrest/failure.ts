@@ -1,0 +1,38 @@
+// Maps pgBackRest's messages to the error catalog. Its exit codes are too coarse: a full disk and a lost mount share one.
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import type { Problem } from '../../../errors/problem.ts';
+import type { Repository } from './repository.ts';
+
+const DETAIL_CHARS_MAX = 500;
+const NO_SPACE = /No space left on device|Disk quota exceeded|QuotaExceeded|StorageFull|Insufficient Storage/i;
+const UNREADABLE_INFO = /unable to load info file[^]*(CryptoError|FormatError|ChecksumError)/;
+const NO_ACCESS =
+  /unable to (load info file|list file info|create path|get address|verify certificate|find hostname)|HostConnectError|unable to connect to '[^' ]+:\d+|timeout (connecting|after)|HTTP request failed|TLS error/;
+const DAMAGED =
+  /ChecksumError|CryptoError|FormatError|FileMissingError|checksum|zst error|zlib|lz4 error|unable to (flush|open missing file)|unexpected eof/;
+
+/** The errors and warnings in pgBackRest's output as one line, without hints, retries and undecrypted bytes. */
+function detailOf(output: string): string {
+  const lines = output.split('\n').map((line) => line.replace(/^(P\d+ +)?((ERROR|WARN): )?(\[\d+\]: )?/, '').trim());
+  const useful = lines.filter((line) => line !== '' && !/^HINT:|on (\d+ )?retr(y|ies)|^\*\*\*/.test(line));
+  const detail = [...new Set(useful)].join(' ').replaceAll(/[\p{C}\uFFFD]/gu, '');
+  return detail.length > DETAIL_CHARS_MAX ? `${detail.slice(0, DETAIL_CHARS_MAX)}…` : detail;
+}
+
+/** `output` is what a failed command printed, or the status message of `info`. */
+export function problemFromOutput(
+  { location: repository, stanza }: Pick<Repository, 'location' | 'stanza'>,
+  command: string,
+  output: string,
+): Problem {
+  const detail = detailOf(output);
+  if (NO_SPACE.test(output) && command !== 'restore') return BACKUP_ERRORS.repositoryFull({ repository, detail });
+  if (UNREADABLE_INFO.test(output)) return BACKUP_ERRORS.wrongPassphrase({ repository });
+  if (/do(es)? not match (the database|stanza)|is this the correct stanza/.test(output))
+    return BACKUP_ERRORS.otherCluster({ repository, stanza, detail });
+  if (/unable to acquire lock/.test(output)) return BACKUP_ERRORS.busy({ detail });
+  if (/HTTP request failed with 40[0134]/.test(output)) return BACKUP_ERRORS.accessDenied({ repository, detail });
+  if (NO_ACCESS.test(output) || command === 'info') return BACKUP_ERRORS.repositoryUnreachable({ repository, detail });
+  if (command === 'restore' && DAMAGED.test(output)) return BACKUP_ERRORS.corrupt({ detail });
+  return BACKUP_ERRORS.failed({ command, detail });
+}

@@ -1,0 +1,119 @@
+// Parses the output of `pgbackrest info` and `repo-ls`. Pure.
+import { LSN_ZERO, type Lsn, lsnFromText } from '../../../core/model/lsn.ts';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import type { BackupType } from '../status.ts';
+import { problemFromOutput } from './failure.ts';
+import type { Repository } from './repository.ts';
+
+export interface Backup {
+  readonly label: string;
+  readonly type: BackupType;
+  /** The backups whose files it needs. */
+  readonly references: readonly string[];
+  /** pgBackRest records whole seconds, rounded down. */
+  readonly startedAtMs: number;
+  readonly finishedAtMs: number;
+  readonly timeline: number;
+  readonly startLsn: Lsn;
+  readonly stopLsn: Lsn;
+  readonly startSegment: string;
+  readonly stopSegment: string;
+  readonly databaseBytes: number;
+  readonly repositoryBytes: number;
+  readonly hasPageErrors: boolean;
+  /** Empty unless the information was requested for this backup alone. */
+  readonly tablespaceOids: readonly number[];
+}
+
+/** The newest database in a stanza. Backups from before a `stanza-upgrade` are left out. */
+export interface StanzaInfo {
+  readonly systemId: string;
+  readonly majorVersion: number;
+  /** Its directory in the archive, such as `15-1`. */
+  readonly archiveId: string;
+  readonly isEncrypted: boolean;
+  /** Oldest first. */
+  readonly backups: readonly Backup[];
+}
+
+interface Range<Value> {
+  readonly start: Value;
+  readonly stop: Value;
+}
+
+interface BackupJson {
+  readonly label: string;
+  readonly type: BackupType;
+  readonly reference: readonly string[] | null;
+  readonly database: { readonly id: number };
+  readonly timestamp: Range<number>;
+  readonly archive: Range<string | null>;
+  readonly lsn?: Range<string>;
+  readonly info: { readonly size: number; readonly repository: { readonly delta: number } };
+  readonly error?: boolean;
+  readonly tablespace?: readonly { readonly oid: number }[] | null;
+}
+
+interface StanzaJson {
+  readonly cipher: string;
+  readonly db: readonly { readonly id: number; readonly 'system-id': string; readonly version: string }[];
+  readonly backup: readonly BackupJson[];
+  readonly repo?: readonly { readonly status: { readonly code: number; readonly message: string } }[];
+}
+
+const OTHER_ERROR = 99;
+
+/** Throws KornakError if the stanza is missing or unreadable, which `info` reports with exit code 0. */
+export function infoFromJson(text: string, repository: Pick<Repository, 'location' | 'stanza'>): StanzaInfo {
+  // A system identifier has more digits than a number can hold.
+  const [stanza] = JSON.parse(text.replaceAll(/("system-id":)(\d+)/g, '$1"$2"')) as readonly StanzaJson[];
+  const failure = stanza?.repo?.find(({ status }) => status.code === OTHER_ERROR)?.status.message;
+  if (failure !== undefined) throw new KornakError(problemFromOutput(repository, 'info', failure));
+  const database = stanza?.db.toSorted((a, b) => a.id - b.id).at(-1);
+  if (stanza === undefined || database === undefined)
+    throw new KornakError(BACKUP_ERRORS.noStanza({ repository: repository.location, stanza: repository.stanza }));
+  return {
+    systemId: database['system-id'],
+    majorVersion: Number(database.version),
+    archiveId: `${database.version}-${database.id}`,
+    isEncrypted: stanza.cipher !== 'none',
+    backups: stanza.backup.filter((each) => each.database.id === database.id).flatMap(backupFromJson),
+  };
+}
+
+/** An offline backup has no WAL range, and is left out. */
+function backupFromJson(json: BackupJson): readonly Backup[] {
+  const { label, type, timestamp, archive, lsn, info } = json;
+  if (archive.start === null || archive.stop === null || lsn === undefined) return [];
+  return [
+    {
+      label,
+      type,
+      references: json.reference ?? [],
+      startedAtMs: timestamp.start * 1000,
+      finishedAtMs: timestamp.stop * 1000,
+      timeline: Number.parseInt(archive.start.slice(0, 8), 16),
+      startLsn: lsnFromText(lsn.start) ?? LSN_ZERO,
+      stopLsn: lsnFromText(lsn.stop) ?? LSN_ZERO,
+      startSegment: archive.start,
+      stopSegment: archive.stop,
+      databaseBytes: info.size,
+      repositoryBytes: info.repository.delta,
+      hasPageErrors: json.error === true,
+      tablespaceOids: (json.tablespace ?? []).map(({ oid }) => oid),
+    },
+  ];
+}
+
+/** The WAL segments and history files in the output of `repo-ls`, with the time at which each was stored. */
+export function archivedFromJson(text: string): ReadonlyMap<string, number> {
+  const files = new Map<string, number>();
+  const entries = JSON.parse(text) as Readonly<Record<string, { readonly size?: number; readonly time?: number }>>;
+  for (const [path, { size = 0, time = 0 }] of Object.entries(entries)) {
+    const match = /^(?:[0-9A-F]{16}\/([0-9A-F]{24})-[0-9a-f]{40}(?:\.\w+)?|([0-9A-F]{8}\.history))$/.exec(path);
+    const name = match?.[1] ?? match?.[2];
+    if (name !== undefined && size > 0) files.set(name, time * 1000);
+  }
+  return files;
+}

@@ -1,0 +1,64 @@
+// Restores a backup into an empty directory.
+import { statfs } from 'node:fs/promises';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import type { Deadline } from '../../../system/deadline.ts';
+import { commandQuote } from '../../../system/shell-quote.ts';
+import type { Backup } from '../pgbackrest/info.ts';
+import { configArguments, type Repository } from '../pgbackrest/repository.ts';
+import { fractionFromLine, runPgBackRest } from '../pgbackrest/run.ts';
+import { sizeToText } from '../sizes.ts';
+
+export interface RestoreFiles {
+  readonly label: string;
+  readonly dataDir: string;
+  /** Receives all tablespaces. If undefined, they go to their original paths, which must be empty. */
+  readonly tablespaceDir: string | undefined;
+  /** A directory of the caller's own. pgBackRest empties its spool, so the live server's must not be used. */
+  readonly spoolDir: string;
+  /** Further options, such as `--delta` to resume. */
+  readonly args?: readonly string[];
+  readonly deadline: Deadline;
+  readonly onProgress?: (fraction: number) => void;
+}
+
+/** For the WAL that recovery keeps, and for the live server if it shares the disk. */
+const SPARE_BYTES = 512 * 2 ** 20;
+
+/** Throws KornakError unless the existing directory `dir` has room for the backup. */
+export async function assertRoomFor({ databaseBytes }: Pick<Backup, 'databaseBytes'>, dir: string): Promise<void> {
+  const { bavail, bsize } = await statfs(dir);
+  const needed = databaseBytes * 1.1 + SPARE_BYTES;
+  if (bavail * bsize < needed)
+    throw new KornakError(BACKUP_ERRORS.noSpace({ dir, needed: sizeToText(needed), free: sizeToText(bavail * bsize) }));
+}
+
+/** Writes no recovery settings and no signal file. Links in the data directory, such as pg_wal, become directories. */
+export async function restoreFiles(repository: Repository, wanted: RestoreFiles): Promise<void> {
+  const { label, dataDir, tablespaceDir, spoolDir, deadline, onProgress } = wanted;
+  await runPgBackRest(repository, {
+    command: 'restore',
+    args: [
+      `--set=${label}`,
+      `--pg1-path=${dataDir}`,
+      `--spool-path=${spoolDir}`,
+      '--type=none',
+      ...(tablespaceDir === undefined ? [] : [`--tablespace-map-all=${tablespaceDir}`]),
+      ...(wanted.args ?? []),
+    ],
+    deadline,
+    onLine: (line) => {
+      const fraction = fractionFromLine(line);
+      if (fraction !== undefined) onProgress?.(fraction);
+    },
+  });
+}
+
+/**
+ * The restore_command of a restored copy. PostgreSQL takes any exit code below 126 for the end of the archive, so every other failure
+ * becomes 126, which stops recovery instead of ending it early.
+ */
+export function restoreCommandFor(repository: Repository, dataDir: string): string {
+  const words = [repository.program, ...configArguments(repository), `--pg1-path=${dataDir}`, '--no-archive-async'];
+  return `${words.map(commandQuote).join(' ')} archive-get %f "%p"; s=$?; [ $s -le 1 ] || s=126; exit $s`;
+}
