@@ -1,3 +1,101 @@
-import { plainSection } from '../settings/declaration.ts';
+import { integerFromText } from '../../core/settings/quantity.ts';
+import { InvalidValue, kind, plainSection } from '../settings/declaration.ts';
+import { duration, flag, integer, trimmedText } from '../settings/kinds.ts';
+import { channelList, secretUrl } from './alert-channels.ts';
 
-export const ALERTS_SETTINGS = plainSection({})({ key: 'alerts', default: {}, description: 'Notifications.' });
+const size = kind({ types: ['integer', 'text'], unit: 'bytes' }, (value) => {
+  const bytes = integerFromText(value, 'B');
+  if (bytes === undefined || bytes < 1) throw new InvalidValue('must be a positive size, such as 512MB or 2GB');
+  return bytes;
+});
+
+export const ALERTS_SETTINGS = plainSection({
+  isEnabled: flag({
+    key: 'enabled',
+    default: true,
+    description: 'Evaluate alerts. Write `true` to get their metrics without a channel. `false` stops notifications.',
+  }),
+  channels: channelList({
+    key: 'channels',
+    default: [],
+    fromEtcd: 'never',
+    example: '[{webhook: {url: "https://example.com/hook"}}]',
+    description: 'Where notifications go. Each item has one of `webhook`, `slack`, `telegram`, `smtp` and `command`.',
+  }),
+  heartbeatUrl: secretUrl({
+    key: 'heartbeat_url',
+    fromEtcd: 'never',
+    description:
+      'Requested regularly while the cluster has a primary, so that an outside service can notice an outage.',
+  }),
+  heartbeatIntervalMs: duration({
+    key: 'heartbeat_interval',
+    default: 60,
+    min: 1,
+    max: 86_400,
+    description: 'Time between two heartbeat requests.',
+  }),
+  noPrimaryDelayMs: duration({
+    key: 'no_primary_delay',
+    default: 5,
+    description: 'Time without a primary before `no_primary` fires.',
+  }),
+  delayMs: duration({
+    key: 'delay',
+    default: 15,
+    description: 'Time that any other problem must last before its alert fires, and be gone before it is resolved.',
+  }),
+  failoverWindowMs: duration({
+    key: 'failover_window',
+    default: 300,
+    min: 10,
+    description: 'Time after a failover until its alert is resolved.',
+  }),
+  replicaLagBytes: size({
+    key: 'replica_lag',
+    default: '64MB',
+    description: 'Lag above which `replica_lagging` fires.',
+  }),
+  slotRetentionBytes: size({
+    key: 'slot_retention',
+    default: '2GB',
+    description: 'WAL retained by a replication slot above which `slot_retention` fires.',
+  }),
+  diskUsedPercent: integer({
+    key: 'disk_used_percent',
+    default: 85,
+    min: 1,
+    max: 100,
+    description: 'Usage of the data or WAL file system at which `disk_filling` fires.',
+  }),
+  etcdQuotaPercent: integer({
+    key: 'etcd_quota_percent',
+    default: 80,
+    min: 1,
+    max: 100,
+    description: "Share of etcd's quota at which `etcd_quota` fires.",
+  }),
+  backupAgeMs: duration({
+    key: 'backup_age',
+    default: '26h',
+    min: 1,
+    description: 'Age of the newest backup above which `backup_too_old` fires.',
+  }),
+  certificateExpiryMs: duration({
+    key: 'certificate_expiry',
+    default: '14d',
+    description: 'Remaining validity of a certificate below which `certificate_expiring` fires.',
+  }),
+  collectIntervalMs: duration({
+    key: 'collect_interval',
+    default: 30,
+    min: 1,
+    max: 3600,
+    description: "Time between two readings of disks, slots, the archiver, certificates, backups and etcd's quota.",
+  }),
+  runbookUrl: trimmedText({
+    key: 'runbook_url',
+    default: 'docs/operate/alerts.md',
+    description: "The runbook page that notifications link to. The alert's name is appended as an anchor.",
+  }),
+})({ key: 'alerts', default: {}, description: 'Alerts and their notifications.' });

@@ -27,7 +27,8 @@ export function maskedForMessage(text: string): string {
 }
 
 /** Keys whose value is or contains a secret. The path of a password file is not a secret. */
-const SECRET_KEY = /pass(?!file$)|secret|token|auth_data|^auth(entication)?$|conninfo|^https?_extra_headers$/i;
+const SECRET_KEY =
+  /pass(?!file$)|secret|token|auth_data|^auth(entication)?$|conninfo|^https?_extra_headers$|^channels$|^heartbeat_url$/i;
 const NO_SECRET = /^(pgpass|server_tokens|password_encryption)$/;
 
 /** A value below such a key must not be shown at all. */
