@@ -8,6 +8,7 @@ import { withoutOlderForms } from './sources/older-forms.ts';
 import { readConfigPath } from './sources/read-config-path.ts';
 import { localOnlyPaths } from './features/feature-settings.ts';
 import { refuse, type Report } from './report.ts';
+import { withSecretFiles } from './sources/secret-files.ts';
 import { reviewIntent } from './review/review-intent.ts';
 import { reviewKeys } from './review/review-keys.ts';
 import { reviewSecurity } from './review/review-security.ts';
@@ -36,7 +37,8 @@ export async function load(paths: readonly string[], env: Environment): Promise<
   const files = (await Promise.all(paths.map(readConfigPath))).flat();
   const whole = paths.length === 0 ? wholeConfiguration(env) : undefined;
   // If one variable holds the entire configuration, the other variables are ignored.
-  return whole === undefined ? decodeFiles(files, env) : decodeFiles([whole], {});
+  const merged = whole === undefined ? mergeFiles(files, env) : mergeFiles([whole], {});
+  return decodeMerged(hasError(merged.findings) ? merged : { ...merged, document: await withSecretFiles(merged) });
 }
 
 /** Like `load`, but a missing file is accepted if the environment is complete. Container images name a file even if it does not exist. */
@@ -53,8 +55,12 @@ export async function loadAtStart(paths: readonly string[], env: Environment): P
   };
 }
 
-/** Like `load`, for files that are already in memory. */
+/** Like `load`, for files that are already in memory. It does not read password files. */
 export function decodeFiles(files: readonly YamlFile[], env: Environment): Loaded {
+  return decodeMerged(mergeFiles(files, env));
+}
+
+function mergeFiles(files: readonly YamlFile[], env: Environment): Report {
   const environment = configFromEnvironment(env);
   const findings = [...files.flatMap((file) => file.findings), ...environment.findings];
   const layers = files.flatMap(({ map, places }) => (map === undefined ? [] : [{ map, places }]));
@@ -66,6 +72,10 @@ export function decodeFiles(files: readonly YamlFile[], env: Environment): Loade
     findings.push(
       finding({ kind: 'limitExceeded', path: [], reason: `the configuration ${exceeded}`, severity: 'error' }),
     );
+  return { document: merged, findings };
+}
+
+function decodeMerged({ document: merged, findings }: Report): Loaded {
   const { document, findings: taken } = correctFileNameKeys({ ...merged, map: withoutOlderForms(merged.map) });
   const place = (path: Path): Location | undefined => locate(document, path);
   if (hasError(findings)) return { config: undefined, findings: errorsFirst(findings), document, place };

@@ -14,6 +14,7 @@ import type { LocalSetting } from '../config/settings/declaration.ts';
 import { EMPTY_DOCUMENT, mapAt, overlay } from '../config/sources/config-document.ts';
 import { configFromEnvironment, type Environment, wholeConfiguration } from '../config/sources/environment.ts';
 import { readConfigPath } from '../config/sources/read-config-path.ts';
+import { withSecretFiles } from '../config/sources/secret-files.ts';
 import type { SettingMap } from '../core/settings/read-settings.ts';
 import { Refusal } from '../system/refusal.ts';
 import { dcsFromUrl } from './cluster/dcs-url.ts';
@@ -64,7 +65,10 @@ export async function readCtlDocument({ configFile }: CtlOptions, env: Environme
   const layers = [...files.map(({ map = {}, places }) => ({ map, places })), configFromEnvironment(env).document];
   const report = { document: layers.reduce(overlay, EMPTY_DOCUMENT), findings: files.flatMap((file) => file.findings) };
   throwFirstError(report);
-  return report;
+  // The user may not be allowed to read the member's other secrets.
+  const document = await withSecretFiles(report, (name) => /^(ctl|etcd3|restapi\.authentication)\./.test(name));
+  throwFirstError(report);
+  return { ...report, document };
 }
 
 /** Throws Refusal if the section is invalid. */

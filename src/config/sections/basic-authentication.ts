@@ -1,6 +1,6 @@
 import { Redacted } from '../../core/model/redacted.ts';
-import { InvalidValue, kind, plainSection } from '../settings/declaration.ts';
-import { parseCredential } from '../settings/kinds.ts';
+import { InvalidValue, kind, section } from '../settings/declaration.ts';
+import { fileOf, parseCredential } from '../settings/kinds.ts';
 
 export interface BasicAuthentication {
   readonly username: string;
@@ -13,11 +13,13 @@ const password = kind({ types: ['text'] }, (value, place) => new Redacted(parseC
 
 /** The two ways to give credentials in `restapi` and `ctl`. `env` is the first part of the variables' names. */
 export function basicAuthentication(env: string, description: string) {
+  const settings = {
+    username: name({ key: 'username', env: `${env}_USERNAME`, isRequired: true, description: 'User name.' }),
+    password: password({ key: 'password', env: `${env}_PASSWORD`, isRequired: true, description: 'Password.' }),
+  };
+  const ignored = { passwordFile: fileOf(settings.password) };
   return {
-    authentication: plainSection({
-      username: name({ key: 'username', env: `${env}_USERNAME`, isRequired: true, description: 'User name.' }),
-      password: password({ key: 'password', env: `${env}_PASSWORD`, isRequired: true, description: 'Password.' }),
-    })({ key: 'authentication', description }),
+    authentication: section(settings, { ignored, finish: (values) => values })({ key: 'authentication', description }),
     auth: kind(
       { types: ['text'] },
       parsePair,

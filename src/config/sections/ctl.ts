@@ -1,5 +1,5 @@
 import { section, type ValuesOf } from '../settings/declaration.ts';
-import { flag, secret, text } from '../settings/kinds.ts';
+import { fileOf, flag, secret, text } from '../settings/kinds.ts';
 import { basicAuthentication } from './basic-authentication.ts';
 
 const SETTINGS = {
@@ -14,7 +14,7 @@ const SETTINGS = {
     key: 'cacert',
     env: 'CTL_CACERT',
     description:
-      'CA file for verifying server certificates. The default is restapi.cafile. Agents use it only with certfile.',
+      'CA file for verifying server certificates. The default is restapi.cafile. Agents use it only with certfile or kornak.verify_peers.',
   }),
   certFile: text({ key: 'certfile', env: 'CTL_CERTFILE', description: 'Client certificate, in PEM format.' }),
   keyFile: text({ key: 'keyfile', env: 'CTL_KEYFILE', description: 'Private key, if it is not in certfile.' }),
@@ -29,6 +29,7 @@ const SETTINGS = {
 export type CtlAccess = Omit<ValuesOf<typeof SETTINGS>, 'auth'>;
 
 export const CTL = section(SETTINGS, {
+  ignored: { keyPasswordFile: fileOf(SETTINGS.keyPassword) },
   finish: ({ auth, ...values }): CtlAccess => ({ ...values, authentication: values.authentication ?? auth }),
 })({
   key: 'ctl',

@@ -1,7 +1,7 @@
 import { Redacted } from '../../core/model/redacted.ts';
 import { refuse } from '../report.ts';
 import { InvalidValue, kind, type Place, section, type ValuesOf } from '../settings/declaration.ts';
-import { flag, integer, oneOf, secret, text, trimmedText } from '../settings/kinds.ts';
+import { fileOf, flag, integer, oneOf, secret, text, trimmedText } from '../settings/kinds.ts';
 import { valueAt } from '../sources/config-document.ts';
 import { hostPortText, splitHostPort } from '../values/address.ts';
 
@@ -82,6 +82,7 @@ export interface EtcdConfig extends Omit<Values, 'host' | 'hosts' | 'port' | 'ur
 
 export const ETCD = section(SETTINGS, {
   ignored: {
+    passwordFile: fileOf(SETTINGS.password),
     namespace: {
       key: 'namespace',
       env: 'ETCD3_NAMESPACE',

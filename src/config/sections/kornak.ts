@@ -35,6 +35,12 @@ const SETTINGS = {
     default: true,
     description: 'Test changed PostgreSQL settings, and reject those with which PostgreSQL would not start.',
   }),
+  verifiesPeers: flag({
+    key: 'verify_peers',
+    env: 'VERIFY_PEERS',
+    default: false,
+    description: "Verify the CA and the host name in the certificates of other members' REST APIs.",
+  }),
   ...FEATURE_SETTINGS,
 };
 

@@ -2,7 +2,7 @@
 import { userInfo } from 'node:os';
 import type { Redacted } from '../../core/model/redacted.ts';
 import { type Kind, type LocalSetting, plainSection, section } from '../settings/declaration.ts';
-import { oneLineSecret, oneOf, text } from '../settings/kinds.ts';
+import { fileOf, oneLineSecret, oneOf, text } from '../settings/kinds.ts';
 
 /** A PostgreSQL role and how to connect as it. */
 export interface Credentials {
@@ -55,6 +55,7 @@ function role(prefix: string, isNameRequired = false): Kind<Credentials> {
     sslnegotiation: option('sslnegotiation', 'TLS negotiation mode'),
   };
   return section(settings, {
+    ignored: { passwordFile: fileOf(settings.password), sslPasswordFile: fileOf(settings.sslPassword) },
     finish: ({ username, password, sslPassword, ...options }) => ({
       username: username ?? systemUser(),
       password,

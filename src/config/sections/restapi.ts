@@ -2,7 +2,18 @@ import { isIP } from 'node:net';
 import { settledConnectAddress } from '../decode/connect-address.ts';
 import { refuse, warn } from '../report.ts';
 import { below, kind, type LocalInfo, type Place, section, type ValuesOf } from '../settings/declaration.ts';
-import { flag, hostPort, integer, oneOf, parseLines, parseMap, secret, text, trimmedText } from '../settings/kinds.ts';
+import {
+  fileOf,
+  flag,
+  hostPort,
+  integer,
+  oneOf,
+  parseLines,
+  parseMap,
+  secret,
+  text,
+  trimmedText,
+} from '../settings/kinds.ts';
 import { type HostPort, hostPortText } from '../values/address.ts';
 import { basicAuthentication } from './basic-authentication.ts';
 
@@ -120,7 +131,10 @@ export function threadSetting(key: string, env: string, types: LocalInfo['types'
 }
 
 export const RESTAPI = section(SETTINGS, {
-  ignored: { poolSize: threadSetting('thread_pool_size', 'RESTAPI_THREAD_POOL_SIZE', ['integer']) },
+  ignored: {
+    keyPasswordFile: fileOf(SETTINGS.keyPassword),
+    poolSize: threadSetting('thread_pool_size', 'RESTAPI_THREAD_POOL_SIZE', ['integer']),
+  },
   // `ctl` inherits the CA file even if this member does not serve HTTPS.
   finish: (values, place) => ({ config: finish(values, place), caFile: values.caFile }),
 })({

@@ -22,6 +22,8 @@ export interface LocalInfo extends SettingInfo {
   readonly fromEtcd?: 'never' | 'unprivileged';
   /** For keys of `postgresql`: a change is tested against PostgreSQL before it is applied. */
   readonly isTried?: true;
+  /** Names a file that holds the value of the key without `_file`. See ../sources/secret-files.ts. */
+  readonly isSecretFile?: true;
   readonly settings?: Readonly<Record<string, LocalInfo>>;
 }
 

@@ -7,7 +7,7 @@ import { durationMsFromText, integerFromText } from '../../core/settings/quantit
 import { refuse, warn } from '../report.ts';
 import { type HostPort, splitHostPort } from '../values/address.ts';
 import { commandWords } from '../values/shell-words.ts';
-import { InvalidValue, type Kind, kind, type Place } from './declaration.ts';
+import { InvalidValue, type Kind, kind, type LocalInfo, type Place } from './declaration.ts';
 
 /** YAML changes some unquoted values: 0123 becomes 83. So a number or boolean is not accepted as text. */
 export function parseAnyText(value: unknown): string {
@@ -52,6 +52,18 @@ export const oneLineSecret = kind(
   { types: ['text'] },
   (value, place) => new Redacted(singleLine(parseCredential(value, place))),
 );
+
+/** Declares `KEY_file` for a secret. The loader reads the file, so the setting belongs among a section's `ignored` keys. */
+export function fileOf({ key, env, effect }: LocalInfo): LocalInfo {
+  return {
+    key: `${key}_file`,
+    types: ['text'],
+    isSecretFile: true,
+    ...(typeof env === 'string' && { env: `${env}_FILE` }),
+    ...(effect && { effect }),
+    description: `Absolute path of a file that contains ${key}. Use one of the two.`,
+  };
+}
 
 /** Made absolute, because the agent and PostgreSQL have different working directories. */
 export const absolutePath = kind({ types: ['text'] }, (value) => resolve(parseText(value)));

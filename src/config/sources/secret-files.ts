@@ -1,0 +1,70 @@
+// Reads the secrets that a configuration keeps in files. Each one is put into the document as if it had been written there.
+import { readFile, stat } from 'node:fs/promises';
+import { isAbsolute } from 'node:path';
+import { mergePatch } from '../../core/settings/merge-patch.ts';
+import type { SettingMap } from '../../core/settings/read-settings.ts';
+import { errorCode } from '../checks/observed.ts';
+import { type Path, pathKey } from '../finding.ts';
+import { refuse, type Report, warn } from '../report.ts';
+import { LOCAL_CATALOG } from '../settings/catalog.ts';
+import { type ConfigDocument, locate, valueAt } from './config-document.ts';
+
+const BYTES_MAX = 4096;
+
+/** Adds every problem to the report. `isWanted` selects settings by their dotted name. */
+export async function withSecretFiles(report: Report, isWanted = (_name: string) => true): Promise<ConfigDocument> {
+  let { document } = report;
+  for (const { path, name, isSecretFile } of LOCAL_CATALOG) {
+    if (!isSecretFile || !isWanted(name) || !isSet(valueAt(document, path))) continue;
+    const target = [...path.slice(0, -1), path.at(-1)?.replace(/_file$/, '') ?? ''];
+    if (isSet(valueAt(document, target))) {
+      const reason = `cannot be combined with ${target.join('.')}`;
+      refuse(report, 'conflictingSettings', { path, reason, remedy: 'remove one of the two' });
+      continue;
+    }
+    const secret = await secretAt(report, path);
+    if (secret !== undefined) document = withValue(document, target, secret, path);
+  }
+  return document;
+}
+
+/** The text of a file that holds one secret, without the line break at its end. */
+export function secretFromText(text: string): string {
+  return text.replace(/^\ufeff/, '').replace(/\r?\n$/, '');
+}
+
+function isSet(value: unknown): boolean {
+  return (value ?? '') !== '';
+}
+
+async function secretAt(report: Report, path: Path): Promise<string | undefined> {
+  const file = valueAt(report.document, path);
+  const fail = (reason: string): undefined => void refuse(report, 'unusablePath', { path, reason });
+  if (typeof file !== 'string' || !isAbsolute(file)) return fail('must be an absolute path');
+  try {
+    const found = await stat(file);
+    if (!found.isFile() || found.size > BYTES_MAX)
+      return fail(`${file} is not a regular file of at most ${BYTES_MAX} bytes`);
+    const secret = secretFromText(await readFile(file, 'utf8'));
+    if (secret === '') return fail(`${file} is empty`);
+    if (/[\r\n\0]/.test(secret)) return fail(`${file} must contain a single line of text`);
+    if ((found.mode & 0o004) !== 0)
+      warn(report, 'ineffectiveSecurity', {
+        path,
+        reason: `every user can read ${file}`,
+        remedy: 'run chmod o-r on it',
+      });
+    return secret;
+  } catch (error) {
+    return fail(`${file} cannot be read (${errorCode(error)})`);
+  }
+}
+
+function withValue(document: ConfigDocument, path: Path, value: string, source: Path): ConfigDocument {
+  const patch = path.reduceRight<unknown>((inner, key) => ({ [key]: inner }), value) as SettingMap;
+  const place = locate(document, source);
+  return {
+    map: mergePatch(document.map, patch).value,
+    places: place === undefined ? document.places : new Map([...document.places, [pathKey(path), place]]),
+  };
+}
