@@ -1,0 +1,65 @@
+// Reads the roles and databases that a change of access depends on.
+import type { LocalMember } from '../../feature.ts';
+
+export type RunSql = LocalMember['sql'];
+
+export interface Role {
+  readonly name: string;
+  /** Keywords of CREATE ROLE, such as LOGIN and SUPERUSER. */
+  readonly attributes: readonly string[];
+  readonly memberOf: readonly string[];
+  readonly comment: string | null;
+  /** A secret: the stored SCRAM verifier or MD5 hash. */
+  readonly verifier: string | null;
+  /** Databases on which it has a privilege of its own. */
+  readonly grantedOn: readonly string[];
+  /** Databases that it owns, or in which it owns objects or has privileges on them. */
+  readonly neededIn: readonly string[];
+}
+
+export interface Catalog {
+  readonly roles: readonly Role[];
+  readonly databases: readonly { readonly name: string; readonly owner: string }[];
+}
+
+/** What can be seen only from inside a database. */
+export interface DatabaseContents {
+  readonly schemas: readonly string[];
+  /** Roles that get privileges on the tables that the database's owner creates. */
+  readonly defaultGrantees: readonly string[];
+}
+
+export const SQL_TIMEOUT_MS = 20_000;
+
+const ROLES = `
+  SELECT r.rolname::text AS name, r.rolpassword AS verifier, shobj_description(r.oid, 'pg_authid') AS comment,
+    array_remove(ARRAY[CASE WHEN rolcanlogin THEN 'LOGIN' END, CASE WHEN rolsuper THEN 'SUPERUSER' END,
+      CASE WHEN rolreplication THEN 'REPLICATION' END, CASE WHEN rolcreatedb THEN 'CREATEDB' END,
+      CASE WHEN rolcreaterole THEN 'CREATEROLE' END, CASE WHEN rolbypassrls THEN 'BYPASSRLS' END], NULL) AS attributes,
+    ARRAY(SELECT DISTINCT pg_get_userbyid(roleid)::text FROM pg_auth_members WHERE member = r.oid ORDER BY 1) AS "memberOf",
+    ARRAY(SELECT DISTINCT datname::text FROM pg_database, aclexplode(datacl) a WHERE a.grantee = r.oid ORDER BY 1) AS "grantedOn",
+    ARRAY(SELECT DISTINCT d.datname::text FROM pg_database d WHERE d.datdba = r.oid OR EXISTS (
+      SELECT FROM pg_shdepend s WHERE s.dbid = d.oid AND s.refclassid = 'pg_authid'::regclass AND s.refobjid = r.oid
+    ) ORDER BY 1) AS "neededIn"
+  FROM pg_authid r WHERE r.rolname !~ '^pg_' ORDER BY 1`;
+
+const DATABASES = `SELECT datname::text AS name, pg_get_userbyid(datdba)::text AS owner FROM pg_database ORDER BY 1`;
+
+const CONTENTS = `
+  SELECT ARRAY(SELECT nspname::text FROM pg_namespace WHERE nspname !~ '^pg_' AND nspname <> 'information_schema' ORDER BY 1) AS schemas,
+    ARRAY(SELECT DISTINCT rolname::text FROM pg_default_acl, aclexplode(defaclacl) a, pg_roles r, pg_database
+      WHERE r.oid = a.grantee AND datname = current_database() AND defaclrole = datdba AND defaclobjtype = 'r') AS "defaultGrantees"`;
+
+export function readCatalog(sql: RunSql): Promise<Catalog> {
+  return sql({ timeoutMs: SQL_TIMEOUT_MS }, async (query) => ({
+    roles: (await query(ROLES)) as unknown as Catalog['roles'],
+    databases: (await query(DATABASES)) as unknown as Catalog['databases'],
+  }));
+}
+
+export function readContents(sql: RunSql, database: string): Promise<DatabaseContents> {
+  return sql(
+    { timeoutMs: SQL_TIMEOUT_MS, database },
+    async (query) => (await query(CONTENTS))[0] as unknown as DatabaseContents,
+  );
+}

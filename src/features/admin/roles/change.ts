@@ -1,0 +1,99 @@
+// Plans and runs one change to users or databases, as the superuser of the local server.
+import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
+import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { readCatalog, readContents, type RunSql, SQL_TIMEOUT_MS } from './catalog.ts';
+import { groupOf, planDatabase } from './plan-database.ts';
+import {
+  type Grant,
+  grantsOf,
+  otherMemberships,
+  planDrop,
+  planPassword,
+  planUser,
+  type UserSpec,
+} from './plan-user.ts';
+import { saltOf, type ScramSalt } from './scram.ts';
+import type { SqlStep } from './steps.ts';
+
+export type AccessChange =
+  | { readonly kind: 'create-database'; readonly name: string }
+  | ({ readonly kind: 'create-user' } & UserSpec)
+  | { readonly kind: 'set-password'; readonly name: string; readonly verifier: string }
+  | { readonly kind: 'drop-user'; readonly name: string };
+
+export interface UserInfo {
+  readonly name: string;
+  readonly attributes: readonly string[];
+  readonly grants: readonly Grant[];
+  readonly memberOf: readonly string[];
+  readonly password: 'scram' | 'md5' | 'none';
+  readonly salt: ScramSalt | undefined;
+}
+
+/** Keeps verifiers out of the server's log and out of pg_stat_statements. */
+const QUIET = [
+  `SET log_statement = 'none'`,
+  `SET log_min_error_statement = 'panic'`,
+  'SET log_min_duration_statement = -1',
+  'SET log_transaction_sample_rate = 0',
+  `SELECT set_config(name, '-1', false) FROM pg_settings WHERE name = 'log_min_duration_sample'`,
+  'SET pg_stat_statements.track_utility = off',
+  'SET track_activities = off',
+];
+
+/** Every role except the three roles of each database. */
+export async function listUsers(sql: RunSql): Promise<readonly UserInfo[]> {
+  const catalog = await readCatalog(sql);
+  return catalog.roles
+    .filter((role) => groupOf(role) === undefined)
+    .map((role) => {
+      const salt = saltOf(role.verifier ?? undefined);
+      return {
+        name: role.name,
+        attributes: role.attributes,
+        grants: grantsOf(role, catalog).filter(({ database }) => !/^template[01]$/.test(database)),
+        memberOf: otherMemberships(role, catalog),
+        password: role.verifier === null ? 'none' : salt === undefined ? 'md5' : 'scram',
+        salt,
+      };
+    });
+}
+
+/** Empty if the change has been made already. `agentRoles` are the roles that the agent logs in as. */
+export async function planChange(
+  sql: RunSql,
+  change: AccessChange,
+  agentRoles: readonly string[],
+): Promise<readonly SqlStep[]> {
+  const catalog = await readCatalog(sql);
+  const { name } = change;
+  if (change.kind === 'create-user') return planUser(change, catalog);
+  if (change.kind === 'create-database') {
+    const exists = catalog.databases.some((each) => each.name === name) && name !== 'template0';
+    return planDatabase(name, catalog, exists ? await readContents(sql, name) : undefined);
+  }
+  if (agentRoles.includes(name)) throw new Refusal(ADMIN_ERRORS.agentRole({ name }));
+  return change.kind === 'drop-user' ? planDrop(name, catalog) : planPassword(name, change.verifier, catalog);
+}
+
+/** Rejects with `SqlFailure`. After an interruption, a new plan contains the steps that are left. */
+export async function runSteps(sql: RunSql, steps: readonly SqlStep[]): Promise<void> {
+  for (const step of steps) {
+    try {
+      await runStep(sql, step);
+    } catch (error) {
+      // Without an error code from the server, the step may still complete.
+      const hasFailed = error instanceof SqlFailure && /^[0-9A-Z]{5}$/.test(error.code ?? '');
+      if (hasFailed && step.undo !== undefined) await runStep(sql, { statements: step.undo }).catch(() => undefined);
+      throw error;
+    }
+  }
+}
+
+function runStep(sql: RunSql, { database, statements, isAlone }: SqlStep): Promise<void> {
+  return sql({ timeoutMs: SQL_TIMEOUT_MS, ...(database !== undefined && { database }) }, async (query) => {
+    for (const text of QUIET) await query(text);
+    for (const text of isAlone ? statements : ['BEGIN', ...statements, 'COMMIT']) await query(text);
+  });
+}

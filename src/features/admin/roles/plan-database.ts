@@ -1,0 +1,115 @@
+// Plans a database with three group roles. Users get their rights as members of those.
+import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
+import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
+import { literal } from '../../../postgres/sql/sql-connection.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import type { Catalog, DatabaseContents, Role } from './catalog.ts';
+import { checkName, type SqlStep } from './steps.ts';
+
+const SUFFIXES = { owner: '_owner', 'read-write': '_rw', 'read-only': '_ro' } as const;
+export type GroupAccess = keyof typeof SUFFIXES;
+const GROUPS = Object.keys(SUFFIXES) as readonly GroupAccess[];
+
+const PRIVILEGES = {
+  'read-write': {
+    database: 'CONNECT, TEMPORARY',
+    tables: 'SELECT, INSERT, UPDATE, DELETE',
+    sequences: 'USAGE, SELECT',
+  },
+  'read-only': { database: 'CONNECT', tables: 'SELECT', sequences: 'SELECT' },
+} as const;
+
+export function groupName(database: string, access: GroupAccess): string {
+  return `${database}${SUFFIXES[access]}`;
+}
+
+/** Marks a group role as Kornak's. Another role with the same name may have members who should not get access. */
+function groupComment(access: GroupAccess): string {
+  return `Kornak: ${access} role`;
+}
+
+/** Undefined unless `planDatabase` created the role. */
+export function groupOf({
+  name,
+  comment,
+}: Role): { readonly database: string; readonly access: GroupAccess } | undefined {
+  const access = GROUPS.find((each) => comment === groupComment(each) && name.endsWith(SUFFIXES[each]));
+  return access && { database: name.slice(0, -SUFFIXES[access].length), access };
+}
+
+/**
+ * An existing database keeps its owner and its grants, and gains the read-write and read-only roles. `contents` is undefined if the
+ * database does not exist. Throws Refusal if the name is invalid or one of the roles exists with other rights.
+ */
+export function planDatabase(
+  name: string,
+  catalog: Catalog,
+  contents: DatabaseContents | undefined,
+): readonly SqlStep[] {
+  checkName(name, SUFFIXES.owner.length);
+  if (/^template[01]$/.test(name))
+    throw new Refusal(ADMIN_ERRORS.invalidName({ name: JSON.stringify(name), reason: 'PostgreSQL reserves it' }));
+  const existing = catalog.databases.find((each) => each.name === name);
+  const owner = existing?.owner ?? groupName(name, 'owner');
+  const isOwn = owner === groupName(name, 'owner');
+  const missing = GROUPS.filter((access) => (isOwn || access !== 'owner') && !hasGroup(catalog, name, access));
+  const createGroups = missing.flatMap((access) => {
+    const role = identifier(groupName(name, access));
+    return [`CREATE ROLE ${role} NOLOGIN`, `COMMENT ON ROLE ${role} IS ${literal(groupComment(access))}`];
+  });
+  const { schemas = ['public'], defaultGrantees = [] } = contents ?? {};
+  const grants = (['read-write', 'read-only'] as const)
+    .filter((access) => !defaultGrantees.includes(groupName(name, access)))
+    .flatMap((access) => grantsTo(access, { name, owner, schemas }));
+  const inside = grants.length > 0 && isOwn ? [...closeToPublic(name, owner, schemas), ...grants] : grants;
+  if (existing !== undefined)
+    return inside.length === 0 ? [] : [{ database: name, statements: [...createGroups, ...inside] }];
+  return [
+    { statements: createGroups },
+    {
+      statements: [`CREATE DATABASE ${identifier(name)} OWNER ${identifier(owner)}`],
+      isAlone: true,
+      undo: missing.map((access) => `DROP ROLE ${identifier(groupName(name, access))}`),
+    } as const,
+    { database: name, statements: inside },
+  ].filter(({ statements }) => statements.length > 0);
+}
+
+function hasGroup({ roles }: Catalog, database: string, access: GroupAccess): boolean {
+  const name = groupName(database, access);
+  const role = roles.find((each) => each.name === name);
+  if (role === undefined) return false;
+  const extra = [...role.attributes, ...role.memberOf.map((group) => `membership in ${group}`)];
+  if (groupOf(role) !== undefined && extra.length === 0) return true;
+  const difference = extra.length > 0 ? `it has ${extra.join(', ')}` : 'Kornak did not create it';
+  throw new Refusal(ADMIN_ERRORS.roleConflict({ name, difference }));
+}
+
+/** Before PostgreSQL 15, every role may create objects in the schema public. */
+function closeToPublic(name: string, owner: string, schemas: readonly string[]): readonly string[] {
+  const ofSchema = [
+    'REVOKE CREATE ON SCHEMA public FROM PUBLIC',
+    `GRANT USAGE, CREATE ON SCHEMA public TO ${identifier(owner)}`,
+  ];
+  return [`REVOKE ALL ON DATABASE ${identifier(name)} FROM PUBLIC`, ...(schemas.includes('public') ? ofSchema : [])];
+}
+
+function grantsTo(
+  access: keyof typeof PRIVILEGES,
+  { name, owner, schemas }: { readonly name: string; readonly owner: string; readonly schemas: readonly string[] },
+): readonly string[] {
+  const { database, tables, sequences } = PRIVILEGES[access];
+  const to = `TO ${identifier(groupName(name, access))}`;
+  const all = schemas.map(identifier).join(', ');
+  const present = [
+    `GRANT USAGE ON SCHEMA ${all} ${to}`,
+    `GRANT ${tables} ON ALL TABLES IN SCHEMA ${all} ${to}`,
+    `GRANT ${sequences} ON ALL SEQUENCES IN SCHEMA ${all} ${to}`,
+  ];
+  const future = ['USAGE ON SCHEMAS', `${tables} ON TABLES`, `${sequences} ON SEQUENCES`];
+  return [
+    `GRANT ${database} ON DATABASE ${identifier(name)} ${to}`,
+    ...(schemas.length > 0 ? present : []),
+    ...future.map((what) => `ALTER DEFAULT PRIVILEGES FOR ROLE ${identifier(owner)} GRANT ${what} ${to}`),
+  ];
+}

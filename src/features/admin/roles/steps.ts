@@ -1,0 +1,45 @@
+// The unit in which changes to roles and databases are planned, shown and run.
+import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
+import { literal } from '../../../postgres/sql/sql-connection.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { saltOf } from './scram.ts';
+
+export interface SqlStep {
+  /** Undefined if any database will do. */
+  readonly database?: string;
+  /** Run in one transaction, unless `isAlone` is set. They may contain a password verifier: see `shownSteps`. */
+  readonly statements: readonly string[];
+  /** A single statement that PostgreSQL does not allow in a transaction. */
+  readonly isAlone?: true;
+  /** Reverts the earlier steps if this one fails. */
+  readonly undo?: readonly string[];
+}
+
+const NAME_BYTES_MAX = 63;
+
+/** Throws Refusal if PostgreSQL would reject or truncate the name. `spareBytes` leaves room for a suffix. */
+export function checkName(name: string, spareBytes = 0): void {
+  const refuse = (reason: string): never => {
+    throw new Refusal(ADMIN_ERRORS.invalidName({ name: JSON.stringify(name), reason }));
+  };
+  const bytesMax = NAME_BYTES_MAX - spareBytes;
+  if (name === '') refuse('it is empty');
+  if (/[\p{Cc}\p{Cs}\ufffd]/u.test(name)) refuse('it contains a control character or invalid UTF-8');
+  if (Buffer.byteLength(name) > bytesMax) refuse(`it is longer than ${bytesMax} bytes`);
+  if (/^(pg_|public$|none$)/.test(name)) refuse('PostgreSQL reserves it');
+}
+
+/** PostgreSQL would take any other text for a plain password. */
+export function passwordClause(verifier: string): string {
+  if (saltOf(verifier) === undefined)
+    throw new Refusal(ADMIN_ERRORS.invalidPassword({ reason: 'it was not sent as a SCRAM verifier' }));
+  return `PASSWORD ${literal(verifier)}`;
+}
+
+/** The plan as psql input, without verifiers. */
+export function shownSteps(steps: readonly SqlStep[]): readonly string[] {
+  return steps.flatMap(({ database, statements }) => [
+    ...(database === undefined ? [] : [`-- in database ${database}`]),
+    ...statements.map((text) => `${text.replace(/'SCRAM-SHA-256\$[^']*'$/, "'***'")};`),
+  ]);
+}

@@ -1,0 +1,53 @@
+import { describe, expect, it } from 'vitest';
+import { firewallText } from '../../../src/setup/firewall/formats.ts';
+import { type FirewallHost, firewallRules } from '../../../src/setup/firewall/rules.ts';
+
+const member: FirewallHost['ports'] = [
+  { service: 'postgresql', port: 5432 },
+  { service: 'restapi', port: 8008 },
+];
+const etcd: FirewallHost['ports'] = [
+  { service: 'etcd-client', port: 2379 },
+  { service: 'etcd-peer', port: 2380 },
+];
+const hosts: readonly FirewallHost[] = [
+  { name: 'pg1', addresses: ['10.0.0.1'], ports: [...member, ...etcd] },
+  { name: 'pg2', addresses: ['10.0.0.2'], ports: member },
+  { name: 'etcd', addresses: ['10.0.0.3'], ports: etcd },
+  { name: 'proxy', addresses: ['10.0.0.4'], ports: [{ service: 'proxy', port: 5000 }] },
+];
+
+describe('firewall rules', () => {
+  it('open each port only to the hosts that use it', () => {
+    const [first] = firewallRules({ hosts, clients: ['10.1.0.0/16'], admins: ['10.9.0.9'] });
+    expect(Object.fromEntries(first?.rules.map(({ port, sources }) => [port, sources.join(' ')]) ?? [])).toEqual({
+      2379: '10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.9.0.9',
+      2380: '10.0.0.1 10.0.0.3',
+      5432: '10.0.0.1 10.0.0.2 10.0.0.4 10.1.0.0/16 10.9.0.9',
+      8008: '10.0.0.1 10.0.0.2 10.0.0.4 10.9.0.9',
+    });
+  });
+
+  it('allow SSH and never close its port', () => {
+    const host = { name: 'pg1', addresses: ['10.0.0.1'], ports: member, sshPorts: [8008] };
+    const [ufw, nftables] = (['ufw', 'nftables'] as const).map(
+      (format) => firewallRules({ hosts: [host], clients: [] }).map((rules) => firewallText(rules, format))[0],
+    );
+    expect(ufw).toContain('ufw allow 8008/tcp');
+    expect(ufw).not.toContain('deny 8008');
+    expect(nftables).toContain('policy accept');
+    expect(nftables).not.toContain('8008 drop');
+  });
+
+  it("keep a host's name inside the comment", () => {
+    const text = firewallText({ name: 'a\nflush ruleset', sshPorts: [], rules: [] }, 'ufw');
+    expect(text).toBe('# Kornak firewall rules for a?flush ruleset\n');
+  });
+
+  it.each(['', 'db.example.com', '10.0.0.0/33', '10.0.0.0/', '10.0.0.1; reboot', '10.0.0', 'fe80::1%eth0'])(
+    'refuse the network "%s"',
+    (network) => {
+      expect(() => firewallRules({ hosts, clients: [network] })).toThrow(/is not an IP address or a network/);
+    },
+  );
+});
