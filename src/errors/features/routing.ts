@@ -164,8 +164,8 @@ export const ROUTING_ERRORS = {
   }),
   pauseLost: defineError({
     code: 'KN0456',
-    message: 'PgBouncer was restarted or resumed while it was holding clients; pausing it again',
-    hint: "some clients may have seen errors; check PgBouncer's log",
+    message: 'lost the connection to PgBouncer while it was holding clients; pausing it again',
+    hint: "if it was restarted, its clients have seen errors; check PgBouncer's log",
   }),
 
   // Holding clients.
@@ -189,8 +189,13 @@ export const ROUTING_ERRORS = {
     message: 'the router on {router} has stopped reporting',
     hint: 'start it, or run "kornakctl routing forget {router}" if it was removed',
   }),
-  noOfflineRouter: defineError({
+  notLeader: defineError({
     code: 'KN0464',
+    message: 'only the leader can ask proxies to hold clients',
+    hint: 'send the request to the leader',
+  }),
+  noOfflineRouter: defineError({
+    code: 'KN0465',
     message: 'there is no offline router named {router}',
     hint: 'see "kornakctl routing status"; a running router must be stopped first',
   }),

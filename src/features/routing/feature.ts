@@ -1,3 +1,70 @@
-import type { Feature } from '../feature.ts';
+import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
+import type { Feature, FeatureContext, FeatureMetric } from '../feature.ts';
+import { ok, refused } from '../reply.ts';
+import { ClientHold } from './client-hold.ts';
+import { proxyId, registeredProxies, routingStatus } from './records.ts';
+import { Router } from './router.ts';
+import type { ProxyReport } from './status.ts';
 
-export const routingFeature: Feature<'routing', undefined> = { name: 'routing', routes: [], start: () => undefined };
+interface Routing {
+  readonly context: FeatureContext<'routing'>;
+  readonly router: Router;
+  readonly hold: ClientHold;
+}
+
+export const routingFeature: Feature<'routing', Routing> = {
+  name: 'routing',
+  start: (context) => ({ context, router: new Router(context), hold: new ClientHold(context) }),
+  routes: [
+    {
+      method: 'GET',
+      path: '/status',
+      doc: 'Every registered proxy and where it points.',
+      handle: (_, { context }) => ok(routingStatus(context.keys, context.cluster().view)),
+    },
+    {
+      method: 'POST',
+      path: '/hold',
+      doc: 'Pauses every registered PgBouncer, for at most pause_timeout. The leader calls it before a planned stop.',
+      handle: async (_, { hold }) => ok({ paused: await hold.begin() }),
+    },
+    {
+      method: 'DELETE',
+      path: '/hold',
+      doc: 'Ends that pause as soon as a primary is running.',
+      async handle(_, { hold }) {
+        await hold.end();
+        return ok({});
+      },
+    },
+    {
+      method: 'DELETE',
+      path: '/routers/:name',
+      doc: 'Removes the proxies of an offline router from the status.',
+      async handle({ params: { name: router = '' } }, { context: { keys } }) {
+        const offline = registeredProxies(keys).filter((it) => it.router === router && it.state === 'offline');
+        if (offline.length === 0) return refused(404, ROUTING_ERRORS.noOfflineRouter({ router }));
+        for (const proxy of offline) await keys.update(`proxies/${proxyId(proxy)}`, () => undefined);
+        return ok({ removed: offline.length });
+      },
+    },
+  ],
+  metrics({ router }) {
+    const gauge = (name: string, help: string, holds: (report: ProxyReport) => boolean): FeatureMetric => ({
+      name,
+      type: 'gauge',
+      help,
+      samples: router.workers.flatMap(({ identity, report }) =>
+        report === undefined ? [] : [{ value: Number(holds(report)), labels: { proxy: identity.kind } }],
+      ),
+    });
+    return [
+      gauge('kornak_routing_proxy_ok', '1 if the proxy on this machine is up to date.', (it) => !it.problem),
+      gauge(
+        'kornak_routing_proxy_paused',
+        '1 while it holds clients.',
+        (it) => (it.hold?.state ?? 'failed') !== 'failed',
+      ),
+    ];
+  },
+};

@@ -7,6 +7,8 @@ export type ProxyKind = 'haproxy' | 'pgbouncer';
 export interface ProxyReport {
   /** The member that receives writes. Absent if there is none, or if PgBouncer connects through HAProxy. */
   readonly writesTo?: string | undefined;
+  /** HAProxy: the cluster has a running primary, and it alone receives writes. */
+  readonly isReady?: boolean | undefined;
   /** HAProxy: the members that receive reads. */
   readonly readsFrom?: readonly string[] | undefined;
   /** PgBouncer: the address that it connects to. */

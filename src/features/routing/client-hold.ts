@@ -1,0 +1,83 @@
+// The leader's side of a pause: asks every registered PgBouncer to hold its clients, and waits for their answers.
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
+import type { Problem } from '../../errors/problem.ts';
+import type { FeatureContext } from '../feature.ts';
+import { type Hold, proxyName, registeredProxies, VERSION } from './records.ts';
+import type { ProxyStatus } from './status.ts';
+
+const POLL_MS = 10;
+
+export class ClientHold {
+  readonly #context: FeatureContext<'routing'>;
+  #release: (() => Promise<void>) | undefined;
+
+  constructor(context: FeatureContext<'routing'>) {
+    this.#context = context;
+  }
+
+  /** Returns the proxies that hold their clients. Throws KornakError if the planned stop must be cancelled. */
+  async begin(): Promise<readonly string[]> {
+    await this.end();
+    const { drainTimeoutMs, pauseTimeoutMs, onDrainTimeout } = this.#context.settings();
+    const leader = this.#context.cluster().view?.leader;
+    if (leader?.name !== this.#context.name) throw new KornakError(ROUTING_ERRORS.notLeader());
+    const hold = { id: randomUUID(), term: leader.term, pauseMs: Math.round(pauseTimeoutMs) };
+    const drainMs = Math.min(drainTimeoutMs, pauseTimeoutMs / 2);
+    await this.#request(hold);
+    const proxies = await this.#awaitAnswers(hold, drainMs);
+    const namesIn = (state: string): readonly string[] =>
+      proxies.filter((proxy) => answerOf(proxy, hold) === state).map(proxyName);
+    if (namesIn('draining').length > 0) {
+      const values = { proxies: namesIn('draining').join(', '), seconds: drainMs / 1_000 };
+      if (onDrainTimeout === 'cancel') {
+        await this.end();
+        throw new KornakError(ROUTING_ERRORS.notDrained(values));
+      }
+      this.#warn(ROUTING_ERRORS.closingTransactions(values));
+    }
+    for (const proxy of proxies.filter((it) => (answerOf(it, hold) ?? 'failed') === 'failed')) {
+      const reason = proxy.problem?.message ?? 'its router did not answer';
+      this.#warn(ROUTING_ERRORS.notPaused({ proxy: proxyName(proxy), reason }));
+    }
+    return [...namesIn('paused'), ...namesIn('draining')];
+  }
+
+  /** Withdraws the request. Each router resumes once a primary is running. */
+  async end(): Promise<void> {
+    const release = this.#release;
+    this.#release = undefined;
+    await release?.();
+  }
+
+  async #request(hold: Hold): Promise<void> {
+    const key = await this.#context.keys.hold(`holds/${hold.id}`, { version: VERSION, ...hold });
+    const timer = setTimeout(() => void key?.release(), hold.pauseMs).unref();
+    this.#release = async () => {
+      clearTimeout(timer);
+      await key?.release();
+    };
+  }
+
+  async #awaitAnswers(hold: Hold, withinMs: number): Promise<readonly ProxyStatus[]> {
+    const { keys, clock, signal } = this.#context;
+    const deadlineMs = clock.bootMs() + withinMs;
+    const isPending = (proxy: ProxyStatus): boolean =>
+      proxy.state !== 'offline' && (answerOf(proxy, hold) ?? 'draining') === 'draining';
+    for (;;) {
+      const proxies = registeredProxies(keys).filter(({ kind }) => kind === 'pgbouncer');
+      if (!proxies.some(isPending) || clock.bootMs() >= deadlineMs || signal.aborted) return proxies;
+      await sleep(POLL_MS);
+    }
+  }
+
+  #warn(problem: Problem): void {
+    this.#context.publish({ kind: 'routing.hold_incomplete', level: 'WARNING', text: problem.message, problem });
+  }
+}
+
+function answerOf({ hold: answer }: ProxyStatus, { id }: Hold): string | undefined {
+  return answer?.id === id ? answer.state : undefined;
+}

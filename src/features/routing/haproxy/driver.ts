@@ -1,0 +1,130 @@
+// Keeps one HAProxy up to date through its runtime socket.
+import type { ClusterView } from '../../../core/model/cluster.ts';
+import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import type { Problem } from '../../../errors/problem.ts';
+import { type DriverContext, problemOf, type ProxyDriver } from '../driver.ts';
+import { routedMembers, runningPrimary } from '../members.ts';
+import type { ProxyIdentity, ProxyReport } from '../status.ts';
+import { BACKENDS, CHECK_OPTIONS } from './config.ts';
+import { NameCache } from './name-cache.ts';
+import {
+  addCommands,
+  healthCommands,
+  memberOf,
+  missingServers,
+  moveCommands,
+  pathOf,
+  removeCommands,
+  type Situation,
+  writeServerOf,
+} from './plan.ts';
+import { readServerOptions, readServers, runCommands, type Server } from './runtime-socket.ts';
+
+export interface HaproxySettings {
+  readonly socket: string;
+  readonly removeAfterMs: number;
+}
+
+/** Longer than the interval of the checks, after which they have seen a change too. */
+const RECENT_MS = 3_000;
+
+export class HaproxyDriver implements ProxyDriver {
+  readonly identity: ProxyIdentity;
+  readonly #settings: HaproxySettings;
+  readonly #context: DriverContext;
+  readonly #names = new NameCache();
+  #roles = { text: '', sinceMs: 0 };
+  /** Since when each server has had no member and has been down. */
+  #absentSinceMs = new Map<string, number>();
+
+  constructor(settings: HaproxySettings, context: DriverContext) {
+    this.identity = { kind: 'haproxy', router: context.name, address: settings.socket };
+    this.#settings = settings;
+    this.#context = context;
+  }
+
+  async sync(): Promise<ProxyReport> {
+    const servers = await this.#read();
+    const { view, isCurrent } = this.#context.cluster();
+    if (view === undefined) return {};
+    let situation = this.#situation(view, servers);
+    // Without etcd, HAProxy's checks know more than the router does.
+    if (!isCurrent) return reportOf(situation);
+    const health = healthCommands(situation);
+    if (health.length > 0) {
+      await runCommands(this.#settings.socket, health);
+      situation = { ...situation, servers: await this.#read() };
+    }
+    const problem = await this.#updateMembers(situation).then(() => this.#problemIn(situation), problemOf);
+    return { ...reportOf(situation), problem };
+  }
+
+  async #read(): Promise<readonly Server[]> {
+    const all = await readServers(this.#settings.socket);
+    const servers = all.filter(({ backend }) => backend === BACKENDS.write || backend === BACKENDS.read);
+    if (servers.some(({ backend }) => backend === BACKENDS.write)) return servers;
+    throw new KornakError(ROUTING_ERRORS.backendMissing({ backend: BACKENDS.write }));
+  }
+
+  #situation(view: ClusterView, servers: readonly Server[]): Situation {
+    const nowMs = this.#context.clock.bootMs();
+    const text = JSON.stringify([view.leader, view.members.map(({ name, data }) => [name, data.role, data.state])]);
+    if (text !== this.#roles.text) this.#roles = { text, sinceMs: nowMs };
+    const members = routedMembers(view);
+    this.#names.keepOnly(members.flatMap(({ postgres, api }) => [postgres.host, api.host]));
+    const isChangeRecent = nowMs - this.#roles.sinceMs < RECENT_MS;
+    return { view, members, servers, resolve: (host) => this.#names.resolve(host), isChangeRecent };
+  }
+
+  async #updateMembers(situation: Situation): Promise<void> {
+    const moves = moveCommands(situation);
+    if (moves.length > 0) await this.#change('updated the address of a member in HAProxy', moves);
+    for (const missing of missingServers(situation)) {
+      const options = (await readServerOptions(this.#settings.socket)) ?? CHECK_OPTIONS;
+      const text = `added member ${missing.member.name} to HAProxy backend ${missing.backend}`;
+      await this.#change(text, addCommands(missing, options));
+    }
+    for (const server of this.#expiredServers(situation))
+      await this.#change(`removed server ${pathOf(server)} from HAProxy`, removeCommands(server));
+  }
+
+  async #change(text: string, commands: readonly string[]): Promise<void> {
+    await runCommands(this.#settings.socket, commands);
+    this.#context.log.log('INFO', text);
+    this.#context.wake(100);
+  }
+
+  /** A member that is only down keeps its server for a while, so that the checks find it again even if the router dies. */
+  #expiredServers(situation: Situation): readonly Server[] {
+    const nowMs = this.#context.clock.bootMs();
+    const isAbsent = (server: Server): boolean => !server.isUp && memberOf(server, situation) === undefined;
+    const absent = runningPrimary(situation.view) === undefined ? [] : situation.servers.filter(isAbsent);
+    const sinceMs = (server: Server): number => this.#absentSinceMs.get(pathOf(server)) ?? nowMs;
+    this.#absentSinceMs = new Map(absent.map((server) => [pathOf(server), sinceMs(server)]));
+    return absent.filter((server) => nowMs - sinceMs(server) >= this.#settings.removeAfterMs);
+  }
+
+  #problemIn(situation: Situation): Problem | undefined {
+    for (const { name, postgres, api } of situation.members) {
+      const detail = this.#names.errorOf(postgres.host) ?? this.#names.errorOf(api.host);
+      if (detail !== undefined) return ROUTING_ERRORS.nameUnresolved({ member: name, detail });
+    }
+    const member = runningPrimary(situation.view);
+    const server = writeServerOf(member, situation);
+    if (member === undefined || server === undefined || (server.isUp && !server.isDisabled)) return undefined;
+    const reason = server.isDisabled ? 'its server is in maintenance or drain mode' : 'its health check fails';
+    return ROUTING_ERRORS.primaryNotServed({ member, reason });
+  }
+}
+
+function reportOf(situation: Situation): ProxyReport {
+  const serving = (backend: string): readonly string[] =>
+    situation.servers
+      .filter((server) => server.backend === backend && server.isUp && !server.isDisabled)
+      .map((server) => memberOf(server, situation)?.name ?? server.name);
+  const [writers, readers] = [serving(BACKENDS.write), serving(BACKENDS.read)];
+  const writesTo = writers.length === 1 ? writers[0] : undefined;
+  const isReady = writesTo !== undefined && writesTo === runningPrimary(situation.view);
+  return { writesTo, isReady, readsFrom: (readers.length > 0 ? readers : writers).toSorted() };
+}

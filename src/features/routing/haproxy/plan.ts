@@ -1,0 +1,135 @@
+// Decides which runtime commands bring HAProxy in line with the cluster. The router only speeds up what HAProxy's own checks
+// would do. It never uses maintenance mode to steer clients, because that would outlast a router that dies.
+import type { HostPort } from '../../../config/values/address.ts';
+import type { ClusterView } from '../../../core/model/cluster.ts';
+import { type RoutedMember, runningPrimary } from '../members.ts';
+import { BACKENDS, serverArguments, serverName } from './config.ts';
+import type { Server } from './runtime-socket.ts';
+
+export interface Situation {
+  readonly view: ClusterView;
+  readonly members: readonly RoutedMember[];
+  /** Of both backends. */
+  readonly servers: readonly Server[];
+  /** The IP addresses of a host. Empty while they are unknown. */
+  readonly resolve: (host: string) => readonly string[];
+  /** A role has just changed, so the checks are out of date. At other times the checks win, because the view may be stale. */
+  readonly isChangeRecent: boolean;
+}
+
+/** By name, or by address in a configuration that uses other names. */
+export function memberOf(server: Server, { members, resolve }: Situation): RoutedMember | undefined {
+  return (
+    members.find(({ name }) => serverName(name) === server.name) ??
+    members.find(({ postgres }) => isAt(server.address, postgres, resolve))
+  );
+}
+
+export function writeServerOf(member: string | undefined, situation: Situation): Server | undefined {
+  if (member === undefined) return undefined;
+  return situation.servers.find((it) => it.backend === BACKENDS.write && memberOf(it, situation)?.name === member);
+}
+
+/** Servers go down first, so that two are never up for writes. */
+export function healthCommands(situation: Situation): readonly string[] {
+  const servers = situation.servers.filter(({ isDisabled }) => !isDisabled);
+  const primary = writeServerOf(runningPrimary(situation.view), situation);
+  const down = servers.filter((server) => server.isUp && shouldGoDown(server, primary, situation));
+  const up = servers.filter((server) => server === primary && shouldGoUp(server, situation));
+  return [
+    ...down.map((it) => `set server ${pathOf(it)} health down`),
+    ...up.map((it) => `set server ${pathOf(it)} health up`),
+  ];
+}
+
+function shouldGoUp({ isUp, lastCheck }: Server, { isChangeRecent }: Situation): boolean {
+  // The agent is being replaced and its leader lock is still valid. This resets the count of failed checks.
+  if (isUp) return lastCheck === 'refused' || (isChangeRecent && lastCheck === 'failed');
+  return isChangeRecent || lastCheck === 'none';
+}
+
+function shouldGoDown(server: Server, primary: Server | undefined, situation: Situation): boolean {
+  const mayOverride = situation.isChangeRecent || server.lastCheck !== 'passed';
+  if (server.backend === BACKENDS.read) return mayOverride && cannotServeReads(server, situation);
+  return (mayOverride || primary?.lastCheck === 'passed') && cannotServeWrites(server, situation);
+}
+
+/** A leader that is about to stop stays up, so that open transactions can finish. */
+function cannotServeWrites(server: Server, situation: Situation): boolean {
+  const { leader, members } = situation.view;
+  const name = memberOf(server, situation)?.name;
+  if (leader !== undefined)
+    return name === undefined ? writeServerOf(leader.name, situation) !== undefined : name !== leader.name;
+  // In failsafe mode, a primary keeps serving without a leader key.
+  const data = members.find((member) => member.name === name)?.data;
+  return data !== undefined && (data.role !== 'primary' || data.state !== 'running');
+}
+
+/** Only the checks bring a replica up, because they know the lag limit and the tags. */
+function cannotServeReads(server: Server, situation: Situation): boolean {
+  const { leader, members } = situation.view;
+  const name = memberOf(server, situation)?.name;
+  const member = members.find((it) => it.name === name);
+  return member !== undefined && (member.name === leader?.name || member.data.state !== 'running');
+}
+
+export interface MissingServer {
+  readonly backend: string;
+  /** With IP addresses: HAProxy does not resolve names at run time. */
+  readonly member: RoutedMember;
+}
+
+export function missingServers(situation: Situation): readonly MissingServer[] {
+  return [...new Set(situation.servers.map(({ backend }) => backend))].flatMap((backend) => {
+    const present = situation.servers.filter((it) => it.backend === backend).map((it) => memberOf(it, situation));
+    return situation.members
+      .filter((member) => !present.includes(member))
+      .flatMap((member) => resolved(member, situation) ?? [])
+      .map((member) => ({ backend, member }));
+  });
+}
+
+/** A new server starts in maintenance mode, and would count as up when it leaves it. */
+export function addCommands({ backend, member }: MissingServer, options: string): readonly string[] {
+  const path = pathOf({ backend, name: serverName(member.name) });
+  return [
+    `add server ${path} ${serverArguments(member)} ${options}`,
+    `enable health ${path}`,
+    `set server ${path} state ready`,
+    `set server ${path} health down`,
+  ];
+}
+
+export function removeCommands(server: Server): readonly string[] {
+  const path = pathOf(server);
+  return [`set server ${path} state maint`, `shutdown sessions server ${path}`, `del server ${path}`];
+}
+
+/** For members that have come back at another address. */
+export function moveCommands(situation: Situation): readonly string[] {
+  return situation.servers.flatMap((server) => {
+    const member = memberOf(server, situation);
+    const target = member && resolved(member, situation);
+    if (member === undefined || target === undefined) return [];
+    const { resolve } = situation;
+    if (isAt(server.address, member.postgres, resolve) && isAt(server.checkAddress, member.api, resolve)) return [];
+    return [
+      `set server ${pathOf(server)} addr ${target.postgres.host} port ${target.postgres.port}`,
+      `set server ${pathOf(server)} check-addr ${target.api.host} port ${target.api.port}`,
+    ];
+  });
+}
+
+export function pathOf({ backend, name }: Pick<Server, 'backend' | 'name'>): string {
+  return `${backend}/${name}`;
+}
+
+function isAt(actual: HostPort, wanted: HostPort, resolve: Situation['resolve']): boolean {
+  return actual.port === wanted.port && resolve(wanted.host).includes(actual.host);
+}
+
+function resolved({ name, postgres, api }: RoutedMember, { resolve }: Situation): RoutedMember | undefined {
+  const [[postgresHost], [apiHost]] = [resolve(postgres.host), resolve(api.host)];
+  if (postgresHost === undefined || apiHost === undefined) return undefined;
+  return { name, postgres: { ...postgres, host: postgresHost }, api: { ...api, host: apiHost } };
+}

@@ -1,0 +1,93 @@
+// HAProxy's runtime API. Every function throws KornakError.
+import { connect } from 'node:net';
+import type { HostPort } from '../../../config/values/address.ts';
+import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import { OPTIONS_VARIABLE } from './config.ts';
+
+export interface Server {
+  readonly backend: string;
+  readonly name: string;
+  /** The host is an IP address, or `-` if its name did not resolve. */
+  readonly address: HostPort;
+  readonly checkAddress: HostPort;
+  readonly isUp: boolean;
+  /** An operator has put it in maintenance or drain mode. */
+  readonly isDisabled: boolean;
+  /** `refused`: nothing listens on the check's port. `none`: it has not been checked yet. */
+  readonly lastCheck: 'passed' | 'failed' | 'refused' | 'none';
+}
+
+const TIMEOUT_MS = 2_000;
+const REPLY_MAX = 16 * 1024 * 1024;
+/** Commands that succeed print nothing, or one of these. */
+const SUCCESS = /^(|New server registered\.|Server deleted\.|(IP changed|no need to change|port changed).*)$/;
+/** Values in the output of "show servers state". */
+const [OP_STOPPED, ADMIN_FORCED_MAINT, ADMIN_FORCED_DRAIN, STATUS_L4CON] = ['0', 0x01, 0x08, '8'];
+const CHECK_RESULTS: Readonly<Record<string, Server['lastCheck']>> = { 2: 'failed', 3: 'passed', 4: 'passed' };
+
+export async function readServers(socket: string): Promise<readonly Server[]> {
+  const [level = '', ...lines] = (await send(socket, 'show cli level; show servers state')).split('\n');
+  // Checked on every read, so that the mistake shows before a failover depends on it.
+  if (level !== 'admin')
+    throw new KornakError(ROUTING_ERRORS.socketDenied({ socket, detail: `its level is "${level.slice(0, 80)}"` }));
+  const header = lines.findIndex((line) => line.startsWith('# '));
+  const columns = lines[header]?.slice(2).split(' ') ?? [];
+  return lines
+    .slice(header + 1)
+    .filter((line) => line !== '')
+    .map((line) => {
+      const values = line.split(' ');
+      return serverFrom((column) => values[columns.indexOf(column)] ?? '');
+    });
+}
+
+/** The options that the generated configuration gives to every server. Undefined for other configurations. */
+export async function readServerOptions(socket: string): Promise<string | undefined> {
+  const reply = (await send(socket, `show env ${OPTIONS_VARIABLE}`)).trim();
+  return reply.startsWith(`${OPTIONS_VARIABLE}=`) ? reply.slice(OPTIONS_VARIABLE.length + 1) : undefined;
+}
+
+/** Sends the commands in one line, so that HAProxy runs them together. */
+export async function runCommands(socket: string, commands: readonly string[]): Promise<void> {
+  const command = commands.join('; ');
+  const detail = (await send(socket, command)).split('\n').find((line) => !SUCCESS.test(line.trim()));
+  if (detail !== undefined) throw new KornakError(ROUTING_ERRORS.commandRefused({ command, detail }));
+}
+
+function serverFrom(field: (column: string) => string): Server {
+  const address = { host: field('srv_addr'), port: Number(field('srv_port')) };
+  const checkHost = field('srv_check_addr');
+  return {
+    backend: field('be_name'),
+    name: field('srv_name'),
+    address,
+    checkAddress: { host: checkHost === '-' ? address.host : checkHost, port: Number(field('srv_check_port')) },
+    isUp: field('srv_op_state') !== OP_STOPPED,
+    isDisabled: (Number(field('srv_admin_state')) & (ADMIN_FORCED_MAINT | ADMIN_FORCED_DRAIN)) !== 0,
+    lastCheck:
+      field('srv_check_status') === STATUS_L4CON ? 'refused' : (CHECK_RESULTS[field('srv_check_result')] ?? 'none'),
+  };
+}
+
+function send(socket: string, line: string): Promise<string> {
+  return new Promise((resolve, reject) => {
+    let reply = '';
+    const connection = connect({ path: socket }).setEncoding('utf8');
+    const timer = setTimeout(() => connection.destroy(new Error(`no answer within ${TIMEOUT_MS} ms`)), TIMEOUT_MS);
+    connection.on('data', (chunk: string) => {
+      reply += chunk;
+      if (reply.length > REPLY_MAX) connection.destroy(new Error('the answer is too long'));
+    });
+    connection.on('end', () => {
+      if (reply === '') connection.destroy(new Error('it closed the connection without an answer'));
+      else resolve(reply);
+    });
+    connection.on('error', ({ code, message: detail }: NodeJS.ErrnoException) => {
+      const error = code === 'EACCES' || code === 'EPERM' ? ROUTING_ERRORS.socketDenied : ROUTING_ERRORS.socketMissing;
+      reject(new KornakError(error({ socket, detail: code === 'ENOENT' ? 'the socket does not exist' : detail })));
+    });
+    connection.on('close', () => clearTimeout(timer));
+    connection.write(`${line}\n`);
+  });
+}

@@ -1,0 +1,106 @@
+// A connection to PgBouncer's admin console. Every method throws KornakError.
+import { Socket } from 'node:net';
+import { Client, type ClientConfig, DatabaseError } from 'pg';
+import { hostPortText } from '../../../config/values/address.ts';
+import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
+
+/** Plain JSON, because it is also passed to the resumer. */
+export interface ConsoleLogin {
+  readonly host: string;
+  readonly port: number;
+  readonly username: string;
+  readonly password: string | undefined;
+}
+
+type Row = Readonly<Record<string, unknown>>;
+
+const TIMEOUT_MS = 2_000;
+
+export class AdminConsole {
+  /** Resolves when the connection has ended. */
+  readonly ended: Promise<void>;
+  readonly #login: ConsoleLogin;
+  readonly #socket = new Socket();
+  readonly #client: Client;
+
+  private constructor(login: ConsoleLogin, ssl: ClientConfig['ssl']) {
+    const { host, port, username: user, password = '' } = login;
+    this.#login = login;
+    this.#client = new Client({
+      host,
+      port,
+      user,
+      password: () => password,
+      database: 'pgbouncer',
+      application_name: 'kornak',
+      ssl,
+      stream: () => this.#socket,
+      connectionTimeoutMillis: TIMEOUT_MS,
+    });
+    // The running query receives the error too.
+    this.#client.on('error', () => undefined);
+    this.ended = new Promise((resolve) => this.#socket.once('close', () => resolve()));
+  }
+
+  /** Like sslmode=prefer: over TCP it uses TLS if PgBouncer offers it, and does not verify the certificate. */
+  static async open(login: ConsoleLogin, usesTls = !login.host.startsWith('/')): Promise<AdminConsole> {
+    const admin = new AdminConsole(login, usesTls && { rejectUnauthorized: false });
+    try {
+      await admin.#client.connect();
+      return admin;
+    } catch (error) {
+      admin.close();
+      if (usesTls && /does not support SSL/.test(reasonOf(error))) return AdminConsole.open(login, false);
+      throw admin.#failure(error);
+    }
+  }
+
+  get isOpen(): boolean {
+    return !this.#socket.destroyed;
+  }
+
+  async query(command: string): Promise<readonly Row[]> {
+    const timer = setTimeout(() => this.#socket.destroy(new Error(`no answer within ${TIMEOUT_MS} ms`)), TIMEOUT_MS);
+    return this.#send(command).finally(() => clearTimeout(timer));
+  }
+
+  /** Resolves when all transactions have ended, or with false if it was already paused. `close` ends the wait, not the pause. */
+  pause(): Promise<boolean> {
+    return succeedsUnless(/already suspended\/paused/, this.#send('PAUSE'));
+  }
+
+  /** False if it was not paused. */
+  resume(): Promise<boolean> {
+    return succeedsUnless(/not paused/, this.query('RESUME'));
+  }
+
+  close(): void {
+    this.#socket.destroy();
+  }
+
+  async #send(command: string): Promise<readonly Row[]> {
+    try {
+      return (await this.#client.query<Row>(command)).rows;
+    } catch (error) {
+      throw this.#failure(error);
+    }
+  }
+
+  #failure(error: unknown): KornakError {
+    const problem = error instanceof DatabaseError ? ROUTING_ERRORS.consoleRefused : ROUTING_ERRORS.consoleUnreachable;
+    return new KornakError(problem({ address: hostPortText(this.#login), detail: reasonOf(error) }));
+  }
+}
+
+/** PgBouncer gives all its errors the same SQLSTATE, so only the text tells them apart. */
+async function succeedsUnless(harmless: RegExp, command: Promise<unknown>): Promise<boolean> {
+  try {
+    await command;
+    return true;
+  } catch (error) {
+    if (harmless.test(reasonOf(error))) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,166 @@
+// Keeps one PgBouncer pointed at the primary, and pauses it when the leader asks.
+import { createHash } from 'node:crypto';
+import { join } from 'node:path';
+import { type HostPort, hostPortText } from '../../../config/values/address.ts';
+import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import { type DriverContext, problemOf, type ProxyDriver } from '../driver.ts';
+import { routedMembers, runningPrimary } from '../members.ts';
+import { currentHold, registeredProxies } from '../records.ts';
+import type { ProxyIdentity, ProxyReport } from '../status.ts';
+import { AdminConsole, type ConsoleLogin } from './console.ts';
+import { pointFileAt } from './databases-file.ts';
+import { Pause, type PauseOptions } from './pause.ts';
+import { readPauseRecord } from './pause-record.ts';
+
+export interface PgbouncerSettings extends ConsoleLogin {
+  readonly databasesFile: string | undefined;
+}
+
+/** How long an HAProxy without a router needs to find the primary: another member, or the same one after a restart. */
+const CHECKS_MS = { newLeader: 7_000, sameLeader: 1_000 };
+const RETRY_MS = 100;
+
+export class PgbouncerDriver implements ProxyDriver {
+  readonly identity: ProxyIdentity;
+  readonly #databasesFile: string | undefined;
+  readonly #context: DriverContext;
+  readonly #pauseOptions: PauseOptions;
+  #admin: AdminConsole | undefined;
+  #pause: Pause | undefined;
+  /** The request that was last taken up. Undefined until the record of an earlier router has been read. */
+  #lastHoldId: string | undefined;
+  #primarySinceMs: number | undefined;
+
+  constructor({ databasesFile, ...login }: PgbouncerSettings, context: DriverContext) {
+    this.identity = { kind: 'pgbouncer', router: context.name, address: hostPortText(login) };
+    this.#databasesFile = databasesFile;
+    this.#context = context;
+    const hash = createHash('sha256').update(this.identity.address).digest('hex').slice(0, 12);
+    this.#pauseOptions = { login, context, recordFile: join(context.dir, `pause-${hash}.json`) };
+  }
+
+  async sync(): Promise<ProxyReport> {
+    this.#lastHoldId ??= await this.#adopt();
+    this.#takeUpHold();
+    const id = this.#pause?.record.id;
+    try {
+      if (this.#admin?.isOpen !== true) this.#admin = await AdminConsole.open(this.#pauseOptions.login);
+      const report = await this.#route(this.#admin);
+      const state = await this.#holdClients(this.#admin, report);
+      return { ...report, hold: id === undefined || state === undefined ? undefined : { id, state } };
+    } catch (error) {
+      const isHolding = id !== undefined && (this.#pause?.leftMs ?? 0) > 0;
+      if (isHolding) this.#context.wake(RETRY_MS);
+      return { problem: problemOf(error), hold: isHolding ? { id, state: 'failed' } : undefined };
+    }
+  }
+
+  close(): void {
+    this.#admin?.close();
+    this.#pause?.disconnect();
+  }
+
+  /** Continues the pause of a router that died. Returns the id of its request. */
+  async #adopt(): Promise<string> {
+    const record = await readPauseRecord(this.#pauseOptions.recordFile);
+    if (record?.isOver === false) {
+      // The boot clock starts again after a reboot.
+      const untilMs = Math.min(record.untilMs, Math.round(this.#context.clock.bootMs() + record.pauseMs));
+      this.#pause = new Pause({ ...record, untilMs }, this.#pauseOptions, true);
+    }
+    return record?.id ?? '';
+  }
+
+  #takeUpHold(): void {
+    const hold = currentHold(this.#context.keys);
+    if (hold === undefined || hold.id === this.#lastHoldId || !this.#isRequested(hold.id)) return;
+    const untilMs = Math.round(this.#context.clock.bootMs() + hold.pauseMs);
+    this.#pause?.disconnect();
+    this.#pause = new Pause({ ...hold, untilMs, isOver: false }, this.#pauseOptions, this.#pause?.isOurs ?? false);
+    this.#lastHoldId = hold.id;
+    this.#context.log.log('INFO', 'pausing PgBouncer for a planned stop of the primary');
+  }
+
+  #isRequested(id: string): boolean {
+    const hold = currentHold(this.#context.keys);
+    return hold?.id === id && hold.term === this.#context.cluster().view?.leader?.term;
+  }
+
+  /** Returns the state of the pause, if there still is one. */
+  async #holdClients(admin: AdminConsole, report: ProxyReport): Promise<'draining' | 'paused' | undefined> {
+    const pause = this.#pause;
+    if (pause === undefined) return undefined;
+    const waitMs = this.#untilReadyMs(pause, report);
+    if (waitMs > 0 && pause.leftMs > 0) {
+      this.#context.wake(Math.min(waitMs, pause.leftMs));
+      return pause.maintain(admin);
+    }
+    await pause.end(admin);
+    this.#pause = undefined;
+    const problem = waitMs > 0 ? ROUTING_ERRORS.pauseExpired() : undefined;
+    if (problem === undefined) this.#context.log.log('INFO', 'the primary is ready; PgBouncer no longer holds clients');
+    else this.#context.publish({ kind: 'routing.pause_expired', level: 'WARNING', text: problem.message, problem });
+    return undefined;
+  }
+
+  /** The time until new connections are known to reach a running primary. */
+  #untilReadyMs({ record }: Pause, report: ProxyReport): number {
+    const { view } = this.#context.cluster();
+    const primary = this.#isRequested(record.id) ? undefined : view && runningPrimary(view);
+    const nowMs = this.#context.clock.bootMs();
+    this.#primarySinceMs = primary === undefined ? undefined : (this.#primarySinceMs ?? nowMs);
+    if (primary === undefined || this.#primarySinceMs === undefined) return Infinity;
+    if (this.#databasesFile !== undefined) return report.writesTo === primary ? 0 : Infinity;
+    if (this.#haproxyReaches(primary)) return 0;
+    return this.#primarySinceMs + CHECKS_MS[view?.leader?.term === record.term ? 'sameLeader' : 'newLeader'] - nowMs;
+  }
+
+  /** PgBouncer is assumed to use the HAProxy on its own machine, if there is one. */
+  #haproxyReaches(primary: string): boolean {
+    const all = registeredProxies(this.#context.keys).filter(({ kind }) => kind === 'haproxy');
+    const local = all.filter(({ router }) => router === this.identity.router);
+    const used = local.length > 0 ? local : all;
+    return used.length > 0 && used.every((it) => it.state !== 'offline' && it.isReady && it.writesTo === primary);
+  }
+
+  /** A problem with the file is returned, not thrown, because it must not prevent a pause or its end. */
+  async #route(admin: AdminConsole): Promise<ProxyReport> {
+    const { view, isCurrent } = this.#context.cluster();
+    const members = view === undefined ? [] : routedMembers(view);
+    const primary = members.find(({ name }) => isCurrent && name === (view && runningPrimary(view)));
+    const problem =
+      primary === undefined || this.#databasesFile === undefined
+        ? undefined
+        : await repoint(admin, this.#databasesFile, primary.postgres).then(() => undefined, problemOf);
+    const upstreams = new Set((await readDatabases(admin)).values());
+    const reached = members.filter(({ postgres }) => upstreams.has(hostPortText(postgres)));
+    const writesTo = (problem === undefined && reached.find((member) => member === primary)) || reached[0];
+    return { upstream: [...upstreams].join(', ') || undefined, writesTo: writesTo?.name, problem };
+  }
+}
+
+/** RELOAD reports success even for a broken file, so the result is read back. */
+async function repoint(admin: AdminConsole, file: string, target: HostPort): Promise<void> {
+  const { isChanged, names } = await pointFileAt(file, target);
+  const mismatch = async (): Promise<string | undefined> => {
+    const databases = await readDatabases(admin);
+    const name = names.find((it) => it !== '*' && databases.get(it) !== hostPortText(target));
+    if (name === undefined) return undefined;
+    return `database ${name} ${databases.has(name) ? `still points at ${databases.get(name)}` : 'is missing'}`;
+  };
+  if (!isChanged && (await mismatch()) === undefined) return;
+  await admin.query('RELOAD');
+  const detail = await mismatch();
+  if (detail !== undefined) throw new KornakError(ROUTING_ERRORS.reloadIneffective({ file, detail }));
+}
+
+/** The address of each database, by name. */
+async function readDatabases(admin: AdminConsole): Promise<ReadonlyMap<string, string>> {
+  const rows = await admin.query('SHOW DATABASES');
+  return new Map(
+    rows.flatMap(({ name, host, port }) =>
+      typeof host === 'string' ? [[String(name), hostPortText({ host, port: Number(port) })] as const] : [],
+    ),
+  );
+}

@@ -1,0 +1,25 @@
+// The record of the latest pause. A restarted router continues from it, and the resumer checks it before it acts.
+import { readFile } from 'node:fs/promises';
+import { countField, recordFromJson, textField } from '../../../core/layout/fields.ts';
+import { writeFileIfChanged } from '../../../system/write-file.ts';
+import { type Hold, VERSION } from '../records.ts';
+
+export interface PauseRecord extends Hold {
+  /** The deadline, by the boot clock. */
+  readonly untilMs: number;
+  readonly isOver: boolean;
+}
+
+/** Undefined if the file is missing or invalid. */
+export async function readPauseRecord(path: string): Promise<PauseRecord | undefined> {
+  const record = recordFromJson(await readFile(path, 'utf8').catch(() => ''));
+  if (record?.['version'] !== VERSION) return undefined;
+  const id = textField(record, 'id');
+  const [term, pauseMs, untilMs] = ['term', 'pauseMs', 'untilMs'].map((field) => countField(record, field));
+  if (id === undefined || term === undefined || pauseMs === undefined || untilMs === undefined) return undefined;
+  return { id, term, pauseMs, untilMs, isOver: record['isOver'] === true };
+}
+
+export async function writePauseRecord(path: string, record: PauseRecord): Promise<void> {
+  await writeFileIfChanged({ path, mode: 0o600, owner: undefined }, JSON.stringify({ version: VERSION, ...record }));
+}

@@ -1,0 +1,118 @@
+// One pause of PgBouncer, from the leader's request until RESUME.
+import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
+import type { DriverContext } from '../driver.ts';
+import { AdminConsole, type ConsoleLogin } from './console.ts';
+import { type PauseRecord, writePauseRecord } from './pause-record.ts';
+import { startResumer } from './start-resumer.ts';
+
+export interface PauseOptions {
+  readonly login: ConsoleLogin;
+  readonly recordFile: string;
+  readonly context: DriverContext;
+}
+
+/** A PAUSE command. It needs its own connection, because it is answered only when all transactions have ended. */
+interface Attempt {
+  readonly admin: AdminConsole;
+  outcome: 'waiting' | 'drained' | 'already paused' | KornakError;
+}
+
+const POLL_MS = 50;
+
+export class Pause {
+  readonly record: PauseRecord;
+  readonly #options: PauseOptions;
+  /** A PAUSE of ours may be in effect. One that an operator has issued is not ours to end. */
+  #isOurs: boolean;
+  #attempt: Attempt | undefined;
+  #dismissResumer: (() => void) | undefined;
+
+  constructor(record: PauseRecord, options: PauseOptions, isOurs: boolean) {
+    this.record = record;
+    this.#options = options;
+    this.#isOurs = isOurs;
+  }
+
+  get isOurs(): boolean {
+    return this.#isOurs;
+  }
+
+  get leftMs(): number {
+    return this.record.untilMs - this.#options.context.clock.bootMs();
+  }
+
+  /** Pauses PgBouncer, or pauses it again after it was restarted. Throws KornakError. */
+  async maintain(admin: AdminConsole): Promise<'draining' | 'paused'> {
+    if (this.#attempt?.admin.isOpen === false) {
+      const problem = ROUTING_ERRORS.pauseLost();
+      this.#options.context.publish({ kind: 'routing.pause_lost', level: 'WARNING', text: problem.message, problem });
+      this.#attempt = undefined;
+    }
+    const { outcome } = (this.#attempt ??= await this.#send());
+    if (outcome instanceof KornakError) {
+      this.disconnect();
+      throw outcome;
+    }
+    if (outcome !== 'already paused') return outcome === 'drained' ? 'paused' : 'draining';
+    if ((await admin.query('SHOW SERVERS')).length === 0) return 'paused';
+    this.#options.context.wake(POLL_MS);
+    return 'draining';
+  }
+
+  /** Throws KornakError if PgBouncer may still be paused. */
+  async end(admin: AdminConsole): Promise<void> {
+    if (this.#isOurs) await admin.resume();
+    this.disconnect();
+    await this.#disarm();
+  }
+
+  /** PgBouncer stays paused until the resumer or the next router ends the pause. */
+  disconnect(): void {
+    this.#attempt?.admin.close();
+    this.#attempt = undefined;
+  }
+
+  async #send(): Promise<Attempt> {
+    const { login, context } = this.#options;
+    await this.#arm();
+    const attempt: Attempt = { admin: await AdminConsole.open(login), outcome: 'waiting' };
+    void attempt.admin.ended.then(() => context.wake());
+    void this.#awaitAnswer(attempt).then(() => context.wake());
+    return attempt;
+  }
+
+  async #awaitAnswer(attempt: Attempt): Promise<void> {
+    const wasOurs = this.#isOurs;
+    this.#isOurs = true;
+    try {
+      const isNew = await attempt.admin.pause();
+      this.#isOurs = isNew || wasOurs;
+      if (!this.#isOurs) await this.#disarm();
+      attempt.outcome = isNew ? 'drained' : 'already paused';
+    } catch (error) {
+      attempt.outcome = error as KornakError;
+    }
+  }
+
+  async #arm(): Promise<void> {
+    const { login, recordFile } = this.#options;
+    if (this.#dismissResumer !== undefined) return;
+    try {
+      await writePauseRecord(recordFile, this.record);
+      this.#dismissResumer = await startResumer({ login, recordFile, id: this.record.id, delayMs: this.leftMs });
+    } catch (error) {
+      throw new KornakError(ROUTING_ERRORS.resumerFailed({ detail: reasonOf(error) }));
+    }
+    // The resumer may already have acted, and nothing would end a PAUSE that follows.
+    if (this.leftMs < POLL_MS) throw new KornakError(ROUTING_ERRORS.resumerFailed({ detail: 'it took too long' }));
+  }
+
+  async #disarm(): Promise<void> {
+    this.#dismissResumer?.();
+    this.#dismissResumer = undefined;
+    // If this fails, the next router sends a needless RESUME.
+    await writePauseRecord(this.#options.recordFile, { ...this.record, isOver: true }).catch(() => undefined);
+  }
+}

@@ -1,0 +1,43 @@
+// A separate program that ends a pause at its deadline, because PgBouncer stays paused if the router dies. It reads its order
+// from stdin, prints one line when it is ready, and exits early once the router has recorded the end of the pause.
+import { json } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { AdminConsole } from './console.ts';
+import { readPauseRecord } from './pause-record.ts';
+import type { ResumerOrder } from './start-resumer.ts';
+
+const POLL_MS = 250;
+const RETRY_MS = 1_000;
+const TRIES_MAX = 60;
+
+const { login, recordFile, id, delayMs } = (await json(process.stdin)) as ResumerOrder;
+// performance.now() counts from the start of this process, so the time that it took to load is included.
+let deadlineMs = delayMs;
+// A service manager that stops the router signals this process too.
+for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => (deadlineMs = 0));
+process.stdout.on('error', () => undefined).write('ready\n');
+
+for (let tries = 0; tries < TRIES_MAX && (await isNeeded());) {
+  const leftMs = deadlineMs - performance.now();
+  if (leftMs <= 0 && (await resume())) break;
+  if (leftMs <= 0) tries += 1;
+  await sleep(leftMs > 0 ? Math.min(leftMs, POLL_MS) : RETRY_MS);
+}
+
+/** An unreadable record is no reason to leave clients waiting. */
+async function isNeeded(): Promise<boolean> {
+  const record = await readPauseRecord(recordFile);
+  return record === undefined || (record.id === id && !record.isOver);
+}
+
+/** False if it should be tried again. */
+async function resume(): Promise<boolean> {
+  try {
+    const admin = await AdminConsole.open(login);
+    await admin.resume().finally(() => admin.close());
+    return true;
+  } catch (error) {
+    // A PgBouncer that is not running will not be paused when it starts.
+    return /ECONNREFUSED|ENOENT/.test(String(error));
+  }
+}

@@ -1,0 +1,91 @@
+// The feature's keys in etcd. Routers and the leader communicate only through them, so a router needs no listening port.
+//   proxies/ID  what a router last reported about a proxy
+//   online/ID   exists while that router is alive
+//   holds/ID    the leader's request to hold clients
+import { countField, textField } from '../../core/layout/fields.ts';
+import type { ClusterView } from '../../core/model/cluster.ts';
+import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
+import type { ErrorCode, Problem } from '../../errors/problem.ts';
+import type { FeatureKeys } from '../feature.ts';
+import { runningPrimary } from './members.ts';
+import type { ProxyIdentity, ProxyReport, ProxyStatus, RoutingStatus } from './status.ts';
+
+export const VERSION = 1;
+
+export type RoutingKeys = Pick<FeatureKeys, 'list'>;
+
+export interface Hold {
+  readonly id: string;
+  /** The request ends with this leader term. */
+  readonly term: number;
+  /** Each router measures this from when it sees the request, so clocks need not agree. */
+  readonly pauseMs: number;
+}
+
+/** Starts with the kind, because the agent looks for `online/pgbouncer` before a planned stop. */
+export function proxyId({ kind, router, address }: ProxyIdentity): string {
+  return [kind, router, address].map(encodeURIComponent).join(',');
+}
+
+export function proxyName({ kind, router }: ProxyIdentity): string {
+  return `${kind === 'haproxy' ? 'HAProxy' : 'PgBouncer'} on ${router}`;
+}
+
+export function routingStatus(keys: RoutingKeys, view: ClusterView | undefined): RoutingStatus {
+  return { primary: view && runningPrimary(view), proxies: registeredProxies(keys) };
+}
+
+export function registeredProxies(keys: RoutingKeys): readonly ProxyStatus[] {
+  const online = new Set(keys.list('online/').map(({ key }) => key));
+  return keys
+    .list('proxies/')
+    .flatMap(({ value }) => decodeProxy(value) ?? [])
+    .map((proxy) => withState(proxy, online.has(`online/${proxyId(proxy)}`)))
+    .toSorted((a, b) => `${a.router} ${a.kind}`.localeCompare(`${b.router} ${b.kind}`));
+}
+
+/** The newest request. */
+export function currentHold(keys: RoutingKeys): Hold | undefined {
+  const value = keys.list('holds/').toSorted((a, b) => b.revision - a.revision)[0]?.value;
+  if (value?.['version'] !== VERSION) return undefined;
+  const [id, term, pauseMs] = [textField(value, 'id'), countField(value, 'term'), countField(value, 'pauseMs')];
+  return id === undefined || term === undefined || pauseMs === undefined ? undefined : { id, term, pauseMs };
+}
+
+function withState(proxy: ProxyIdentity & ProxyReport, isOnline: boolean): ProxyStatus {
+  if (!isOnline) return { ...proxy, state: 'offline', problem: ROUTING_ERRORS.routerOffline({ router: proxy.router }) };
+  if (proxy.problem !== undefined || proxy.hold?.state === 'failed') return { ...proxy, state: 'failing' };
+  return { ...proxy, state: proxy.hold?.state ?? 'ok' };
+}
+
+function decodeProxy(value: JsonRecord): (ProxyIdentity & ProxyReport) | undefined {
+  const { version, kind, readsFrom } = value;
+  const [router, address] = [textField(value, 'router'), textField(value, 'address')];
+  if (version !== VERSION || (kind !== 'haproxy' && kind !== 'pgbouncer')) return undefined;
+  if (router === undefined || address === undefined) return undefined;
+  return {
+    kind,
+    router,
+    address,
+    writesTo: textField(value, 'writesTo'),
+    readsFrom: Array.isArray(readsFrom) ? readsFrom.map(String) : undefined,
+    isReady: value['isReady'] === true,
+    upstream: textField(value, 'upstream'),
+    hold: decodeAnswer(value['hold']),
+    problem: decodeProblem(value['problem']),
+  };
+}
+
+function decodeAnswer(value: unknown): ProxyReport['hold'] {
+  if (!isRecord(value)) return undefined;
+  const id = textField(value, 'id');
+  const state = (['draining', 'paused', 'failed'] as const).find((known) => known === value['state']);
+  return id === undefined || state === undefined ? undefined : { id, state };
+}
+
+function decodeProblem(value: unknown): Problem | undefined {
+  if (!isRecord(value)) return undefined;
+  const [code, message, hint = ''] = ['code', 'message', 'hint'].map((field) => textField(value, field));
+  return code === undefined || message === undefined ? undefined : { code: code as ErrorCode, message, hint };
+}

@@ -1,0 +1,57 @@
+// Runs a worker for each proxy in this machine's settings.
+import type { FeatureContext } from '../feature.ts';
+import type { DriverContext, ProxyDriver } from './driver.ts';
+import { HaproxyDriver } from './haproxy/driver.ts';
+import { PgbouncerDriver } from './pgbouncer/driver.ts';
+import type { ProxyKind } from './status.ts';
+import { ProxyWorker } from './worker.ts';
+
+/** Changes in the cluster act at once. This interval notices a proxy that was restarted or reloaded. */
+const POLL_MS = 1_000;
+
+export class Router {
+  readonly #context: FeatureContext<'routing'>;
+  readonly #running = new Map<ProxyKind, { readonly settings: string; readonly worker: ProxyWorker }>();
+
+  constructor(context: FeatureContext<'routing'>) {
+    this.#context = context;
+    context.onChange(() => this.#wakeAll());
+    context.repeat(POLL_MS, async () => {
+      await this.#configure();
+      this.#wakeAll();
+    });
+    context.onStop(async () => {
+      await Promise.all(this.workers.map((worker) => worker.stop()));
+    });
+  }
+
+  get workers(): readonly ProxyWorker[] {
+    return [...this.#running.values()].map(({ worker }) => worker);
+  }
+
+  #wakeAll(): void {
+    for (const worker of this.workers) worker.wake();
+  }
+
+  async #configure(): Promise<void> {
+    const { haproxy, pgbouncer } = this.#context.settings();
+    const revealed = pgbouncer && { ...pgbouncer, password: pgbouncer.password?.reveal() };
+    await this.#replace('haproxy', haproxy, HaproxyDriver);
+    await this.#replace('pgbouncer', revealed, PgbouncerDriver);
+  }
+
+  async #replace<Settings>(
+    kind: ProxyKind,
+    wanted: Settings | undefined,
+    Driver: new (settings: Settings, context: DriverContext) => ProxyDriver,
+  ): Promise<void> {
+    const running = this.#running.get(kind);
+    const settings = JSON.stringify(wanted);
+    if (running?.settings === settings) return;
+    this.#running.delete(kind);
+    await running?.worker.stop();
+    if (wanted === undefined || this.#context.signal.aborted) return;
+    const worker = new ProxyWorker(this.#context, (context) => new Driver(wanted, context));
+    this.#running.set(kind, { settings, worker });
+  }
+}

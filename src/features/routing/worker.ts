@@ -1,0 +1,129 @@
+// Runs the driver of one proxy whenever something changes, and publishes its report.
+import { problemFields } from '../../errors/problem.ts';
+import type { FeatureContext, HeldKey } from '../feature.ts';
+import { type DriverContext, problemOf, type ProxyDriver } from './driver.ts';
+import { proxyId, proxyName, VERSION } from './records.ts';
+import type { ProxyIdentity, ProxyReport } from './status.ts';
+
+export class ProxyWorker {
+  readonly #context: FeatureContext;
+  readonly #driver: ProxyDriver;
+  readonly #id: string;
+  /** These run independently, so that a slow etcd never delays an update of the proxy. */
+  readonly #syncs = new Coalesced(() => this.#sync());
+  readonly #publications = new Coalesced(() => this.#publish());
+  #report: ProxyReport | undefined;
+  #registration: HeldKey | undefined;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(context: FeatureContext, createDriver: (context: DriverContext) => ProxyDriver) {
+    this.#context = context;
+    const { name, clock, log, dir, keys } = context;
+    this.#driver = createDriver({
+      name,
+      clock,
+      log,
+      dir,
+      keys,
+      cluster: () => context.cluster(),
+      publish: (event) => context.publish(event),
+      wake: (delayMs) => this.wake(delayMs),
+    });
+    this.#id = proxyId(this.#driver.identity);
+  }
+
+  get identity(): ProxyIdentity {
+    return this.#driver.identity;
+  }
+
+  /** Undefined before the first attempt. */
+  get report(): ProxyReport | undefined {
+    return this.#report;
+  }
+
+  /** A delay replaces any earlier one. */
+  wake(delayMs = 0): void {
+    if (delayMs <= 0) return this.#syncs.request();
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#syncs.request(), delayMs).unref();
+  }
+
+  /** Unregisters the proxy. If etcd does not answer, it shows as offline instead. */
+  async stop(): Promise<void> {
+    await Promise.all([this.#syncs.stop(), this.#publications.stop()]);
+    this.#driver.close?.();
+    await this.#context.keys.update(`proxies/${this.#id}`, () => undefined).catch(() => undefined);
+    await this.#registration?.release();
+  }
+
+  async #sync(): Promise<void> {
+    const report = await this.#driver.sync().catch((error: unknown): ProxyReport => ({ problem: problemOf(error) }));
+    this.#announce(this.#report, report);
+    this.#report = report;
+    this.#publications.request();
+  }
+
+  #announce(before: ProxyReport | undefined, { problem, writesTo }: ProxyReport): void {
+    const name = proxyName(this.identity);
+    if (problem !== undefined && problem.code !== before?.problem?.code)
+      this.#context.publish({ kind: 'routing.failing', level: 'WARNING', text: problem.message, problem });
+    if (problem === undefined && before?.problem !== undefined)
+      this.#context.publish({ kind: 'routing.recovered', text: `${name} is up to date again` });
+    if (writesTo !== undefined && writesTo !== before?.writesTo)
+      this.#context.log.log('INFO', `${name} sends writes to ${writesTo}`);
+  }
+
+  /** Compares with what etcd has, so a failed write is repeated after the next sync. */
+  async #publish(): Promise<void> {
+    const { keys, log } = this.#context;
+    if (!this.#context.cluster().isCurrent) return;
+    const text = JSON.stringify({ version: VERSION, ...this.identity, ...this.#report });
+    try {
+      // The key of a router that was killed remains until its lease expires.
+      if (keys.get(`online/${this.#id}`) === undefined) {
+        await this.#registration?.release();
+        this.#registration = await keys.hold(`online/${this.#id}`, { version: VERSION });
+      }
+      const stored = keys.get(`proxies/${this.#id}`);
+      if (JSON.stringify(stored?.value) === text) return;
+      await keys.write(`proxies/${this.#id}`, JSON.parse(text) as Record<string, unknown>, stored?.revision ?? 0);
+    } catch (error) {
+      const problem = problemOf(error);
+      log.log(
+        'DEBUG',
+        `cannot publish the state of ${proxyName(this.identity)}: ${problem.message}`,
+        problemFields(problem),
+      );
+    }
+  }
+}
+
+/** Runs work that never rejects, one run at a time. Requests during a run cause one more. */
+class Coalesced {
+  readonly #work: () => Promise<void>;
+  #running: Promise<void> | undefined;
+  #isWanted = false;
+  #isStopped = false;
+
+  constructor(work: () => Promise<void>) {
+    this.#work = work;
+  }
+
+  request(): void {
+    this.#isWanted = true;
+    if (!this.#isStopped) this.#running ??= Promise.resolve().then(() => this.#run());
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    while (this.#isWanted && !this.#isStopped) {
+      this.#isWanted = false;
+      await this.#work();
+    }
+    this.#running = undefined;
+  }
+}
