@@ -27,6 +27,7 @@ import type { EtcdStore } from '../store/etcd-store.ts';
 import { CallbackRunner } from './callbacks/callback-runner.ts';
 import { followMembers } from './etcd-members.ts';
 import { watchEtcdSpace } from './etcd-space.ts';
+import { ClientHold } from './features/client-hold.ts';
 import { composeFeatures } from './features/compose-features.ts';
 import { GuardClient } from './guard/guard-client.ts';
 import { HttpPeers } from './http-peers.ts';
@@ -101,10 +102,11 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   });
   const postgres = viewOf(
     () => [live.now, gate.leadsStandby],
-    () => serverOptions(live.now, around, gate.leadsStandby),
+    () => ({ ...serverOptions(live.now, around, gate.leadsStandby), holdClients: () => hold.begin() }),
   );
   const ports = portsOf(initial, postgres);
   const features = composeFeatures({ ...initial, postgres, log: log.of('features') }, () => runtime.runtimeApi);
+  const hold: ClientHold = new ClientHold({ features, store, keys: keysBelow(storePrefix), log: log.of('features') });
   const self = selfOf(live, gate, { initialConfig: initial.initialConfig, unmanagedPid: place.unmanagedPid });
   const runtime: Runtime = createRuntime(ports, {
     self,
@@ -118,6 +120,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   runtimeApi.onSnapshot((snapshot) => gate.look(snapshot));
   runtimeApi.onSnapshot(settingsKeeper(live, tried, place, log.of('config')));
   runtimeApi.onSnapshot(() => features.wake());
+  runtimeApi.onSnapshot((snapshot) => hold.look(snapshot));
   const api = apiOf(initial, runtimeApi, configApiOf(live, tried, runtimeApi), features);
   return {
     runtime,

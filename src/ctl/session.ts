@@ -17,6 +17,8 @@ export interface ClusterReading {
   readonly events: () => readonly unknown[];
   readonly audit: () => readonly unknown[];
   readonly featureEvents?: () => readonly unknown[];
+  /** A feature's own keys, with names relative to its root. */
+  readonly featureKeys?: (feature: string) => readonly StoredKey[];
   /** The record of a rolling restart, if there is one. */
   readonly rolling?: StoredKey | undefined;
 }

@@ -1,6 +1,7 @@
 import type { Redacted } from '../core/model/redacted.ts';
 import type { BootstrapMethod, ReplicaMethod } from '../core/model/user-programs.ts';
 import type { RoleSettings } from '../core/settings/role-settings.ts';
+import type { Problem } from '../errors/problem.ts';
 import type { LogLevel } from '../ports/log.ts';
 import type { SystemAccount } from '../system/as-account.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -62,6 +63,8 @@ export interface PostgresOptions {
   /** Hooks that run before a promotion and before a stop. */
   readonly prePromote?: Hook | undefined;
   readonly beforeStop?: Hook | undefined;
+  /** Asks PgBouncer to hold clients before a planned stop of the primary. A problem cancels the stop. Never rejects. */
+  readonly holdClients?: (() => Promise<Problem | undefined>) | undefined;
   /** Options of initdb as arguments, `--` included. */
   readonly initdbOptions: readonly string[];
   /** Appended to the pg_hba.conf of a new cluster, unless pg_hba is configured. */

@@ -94,6 +94,8 @@ export type Job =
        * server then counts as stopped, and the next job on its data directory lets the archiver finish.
        */
       readonly leavesArchiver?: boolean;
+      /** First asks PgBouncer to hold clients. The job fails, with the server still running, if that cancels the stop. */
+      readonly holdsClients?: boolean;
       readonly why: string;
       /** The primary must not restart as primary: writes standby.signal and archives the end of its WAL. */
       readonly asStandby?: true;

@@ -84,6 +84,10 @@ function readingOf(stored: readonly StoredKey[], revision: number, keys: Keys): 
     events: () => journalEntries(keys.events, stored),
     audit: () => journalEntries(keys.audit, stored),
     featureEvents: () => journalEntries(keys.featureEvents, stored),
+    featureKeys(feature) {
+      const root = `${keys.features}/${feature}/`;
+      return stored.flatMap((it) => (it.key.startsWith(root) ? [{ ...it, key: it.key.slice(root.length) }] : []));
+    },
     rolling: stored.find(({ key }) => key === keys.rolling),
   };
 }

@@ -1,9 +1,7 @@
 // What the router needs from each kind of proxy.
-import { CTL_ERRORS } from '../../errors/ctl.ts';
-import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
 import type { FeatureContext } from '../feature.ts';
+import { problemOf as featureProblemOf } from '../host/problem-of.ts';
 import type { RoutingKeys } from './records.ts';
 import type { ProxyIdentity, ProxyReport } from './status.ts';
 
@@ -21,5 +19,5 @@ export interface DriverContext extends Pick<FeatureContext, 'name' | 'cluster' |
 }
 
 export function problemOf(error: unknown): Problem {
-  return error instanceof KornakError ? error.problem : CTL_ERRORS.internal({ detail: reasonOf(error) });
+  return featureProblemOf('routing', error);
 }

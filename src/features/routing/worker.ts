@@ -73,17 +73,23 @@ export class ProxyWorker {
       this.#context.log.log('INFO', `${name} sends writes to ${writesTo}`);
   }
 
+  /** The key of a router that was killed remains until its lease expires, and then this one takes its place. */
+  async #register(): Promise<void> {
+    const { keys } = this.#context;
+    const key = `online/${this.#id}`;
+    // The watch may not have delivered our own key yet.
+    if (keys.get(key) !== undefined || (await keys.read(key)) !== undefined) return;
+    await this.#registration?.release();
+    this.#registration = await keys.hold(key, { version: VERSION });
+  }
+
   /** Compares with what etcd has, so a failed write is repeated after the next sync. */
   async #publish(): Promise<void> {
     const { keys, log } = this.#context;
     if (!this.#context.cluster().isCurrent) return;
     const text = JSON.stringify({ version: VERSION, ...this.identity, ...this.#report });
     try {
-      // The key of a router that was killed remains until its lease expires.
-      if (keys.get(`online/${this.#id}`) === undefined) {
-        await this.#registration?.release();
-        this.#registration = await keys.hold(`online/${this.#id}`, { version: VERSION });
-      }
+      await this.#register();
       const stored = keys.get(`proxies/${this.#id}`);
       if (JSON.stringify(stored?.value) === text) return;
       await keys.write(`proxies/${this.#id}`, JSON.parse(text) as Record<string, unknown>, stored?.revision ?? 0);

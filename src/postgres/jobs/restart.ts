@@ -8,7 +8,8 @@ type Restart = Extract<Job, { kind: 'restart' }>;
 
 export async function restart(context: JobContext, job: Restart): Promise<JobFacts> {
   const { follow, settings, patience } = job;
-  await stop(context, { kind: 'stop', mode: 'fast', checkpointFirst: true, patience, why: 'restart' });
+  const holdsClients = job.role === 'primary';
+  await stop(context, { kind: 'stop', mode: 'fast', checkpointFirst: true, holdsClients, patience, why: 'restart' });
   const starting = { ...context, deadline: atMost(context.deadline, job.startWithinMs) };
   if (job.role === 'primary') return startPrimary(starting, { kind: 'startPrimary', settings });
   return startStandby(starting, { kind: 'startStandby', follow, settings });

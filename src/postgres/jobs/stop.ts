@@ -2,7 +2,7 @@ import type { Job, JobFacts } from '../../core/model/job.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { CheckpointWork } from '../status/checkpoint-work.ts';
-import { atMost, type Deadline, deadlineIn, isOver, poll, remainingMs } from '../../system/deadline.ts';
+import { atMost, type Deadline, deadlineIn, isOver, poll, remainingMs, within } from '../../system/deadline.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import { killServer, signal } from '../control/kill-server.ts';
 import { isOnlyArchiving } from '../wal/last-archiving.ts';
@@ -33,6 +33,7 @@ export async function stop(context: JobContext, job: Stop): Promise<JobFacts> {
     if (job.checkpointFirst) await checkpointWhileServing(serving);
     if (context.deadline.signal.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelled());
     await beforeStop(serving);
+    if (job.holdsClients === true) await holdClients(serving);
     await shutDown(context, postmaster, job);
   }
   const facts = await shutdownFacts(context);
@@ -80,6 +81,16 @@ async function beforeStop(context: JobContext): Promise<void> {
   if (why === undefined) options.note?.('before_stop succeeded');
   else options.note?.(`${why}; stopping PostgreSQL anyway`, 'WARNING');
   assertNotCancelled(context);
+}
+
+async function holdClients(context: JobContext): Promise<void> {
+  const { options, deadline } = context;
+  if (options.holdClients === undefined) return;
+  assertNotCancelled(context);
+  context.progress('waiting for PgBouncer to hold clients');
+  const refusal = await within(options.holdClients(), deadline);
+  assertNotCancelled(context);
+  if (refusal !== undefined) throw new JobFailure(refusal);
 }
 
 async function waitOrKill(context: JobContext, postmaster: PostmasterId, job: Stop): Promise<void> {

@@ -1,3 +1,4 @@
+import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import type { EventKind } from '../../model/event.ts';
 import type { FinishedJob } from '../../model/job.ts';
 import { JOB_KINDS } from '../../model/job-kinds.ts';
@@ -32,6 +33,13 @@ type Note = (mem: Memory, ended: FinishedJob, obs: Observation) => Noted;
 
 function failure(ended: FinishedJob): string | undefined {
   return ended.outcome.kind === 'failed' ? ended.outcome.why : undefined;
+}
+
+/** Why a planned stop was cancelled while the primary was still serving. */
+function notDrained({ outcome }: FinishedJob): string | undefined {
+  return outcome.kind === 'failed' && outcome.problem?.code === ROUTING_ERRORS.notDrained.code
+    ? outcome.why
+    : undefined;
 }
 
 function event(kind: EventKind, text: string, ended: FinishedJob): EventDraft {
@@ -77,6 +85,11 @@ function noteRestart(mem: Memory, ended: FinishedJob, obs: Observation): Noted {
     const restart = { requestId, outcome: { ok: true, text: 'restarted successfully' } };
     const memory = { ...mem, restart, startTries: 0, holdOffMs: 0, crashRecovered: false };
     return { memory, events: [event('postgres.started', 'PostgreSQL restarted', ended)] };
+  }
+  const why = notDrained(ended);
+  if (why !== undefined) {
+    const restart = { requestId, outcome: { ok: false, text: `restart cancelled: ${why}` } };
+    return { memory: { ...mem, restart }, events: [failed(ended)] };
   }
   const stillStarts = obs.postgres.postmaster !== undefined && obs.postgres.starting;
   const restart = {
@@ -175,6 +188,11 @@ function notePrePromote(mem: Memory, ended: FinishedJob, obs: Observation): Note
 }
 
 function noteStop(mem: Memory, ended: FinishedJob): Noted {
+  const why = notDrained(ended);
+  if (why !== undefined && mem.switchover !== undefined) {
+    const switchoverRefused = { revision: mem.switchover.revision, why };
+    return { memory: { ...mem, switchover: undefined, switchoverRefused }, events: [failed(ended)] };
+  }
   if (ended.outcome.kind === 'failed') {
     // If PostgreSQL stops anyway, it is restarted under the lease that is still held.
     const switchover = mem.switchover?.stoppedMs === undefined ? undefined : mem.switchover;

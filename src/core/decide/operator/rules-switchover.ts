@@ -46,6 +46,7 @@ function wrongRequest(ctx: Context, request: FailoverRequest): string | undefine
 function objection(ctx: Context, { request, revision }: Asked): string | undefined {
   const wrong = wrongRequest(ctx, request);
   if (wrong !== undefined) return wrong;
+  if (ctx.mem.switchoverRefused?.revision === revision) return ctx.mem.switchoverRefused.why;
   const when = dueOf(ctx, request);
   if (when !== 'now') return when === 'stale' ? `its scheduled time, ${request.scheduledAt}, has passed` : undefined;
   if (ctx.paused && request.candidate === undefined) return 'a candidate must be named in maintenance mode';
@@ -94,6 +95,8 @@ function begin(ctx: Context): Ruling | undefined {
         mode: 'fast',
         checkpointFirst: false,
         leavesArchiver: true,
+        // A manual failover names no leader, and must not wait for a proxy.
+        holdsClients: it.request.leader !== undefined,
         why: `switchover to ${it.name}`,
       }),
     ],

@@ -28,6 +28,8 @@ export interface OperatorMemory {
   readonly switchoverAsked: { readonly revision: number; readonly sinceMs: number } | undefined;
   /** A checkpoint was started for the request with this /failover revision. */
   readonly checkpointedFor: { readonly revision: number; readonly sinceMs: number } | undefined;
+  /** The request with this /failover revision must be refused, because transactions did not finish in time. */
+  readonly switchoverRefused: { readonly revision: number; readonly why: string } | undefined;
   /** The running restart, and its outcome until that is reported. A scheduled restart has no request id. */
   readonly restart:
     | {
@@ -45,6 +47,7 @@ export const INITIAL_OPERATOR_MEMORY: OperatorMemory = {
   switchover: undefined,
   switchoverAsked: undefined,
   checkpointedFor: undefined,
+  switchoverRefused: undefined,
   restart: undefined,
   scheduledRestart: undefined,
   restartFailedTerm: undefined,

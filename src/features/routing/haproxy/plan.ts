@@ -42,9 +42,10 @@ export function healthCommands(situation: Situation): readonly string[] {
   ];
 }
 
-function shouldGoUp({ isUp, lastCheck }: Server, { isChangeRecent }: Situation): boolean {
+function shouldGoUp({ isUp, lastCheck }: Server, { isChangeRecent, servers }: Situation): boolean {
+  const isAnyPassing = servers.some((it) => it.backend === BACKENDS.write && it.lastCheck === 'passed');
   // The agent is being replaced and its leader lock is still valid. This resets the count of failed checks.
-  if (isUp) return lastCheck === 'refused' || (isChangeRecent && lastCheck === 'failed');
+  if (isUp) return isChangeRecent ? lastCheck !== 'passed' : lastCheck === 'refused' && !isAnyPassing;
   return isChangeRecent || lastCheck === 'none';
 }
 

@@ -11,7 +11,7 @@ import type { ProxyIdentity, ProxyReport } from '../status.ts';
 import { AdminConsole, type ConsoleLogin } from './console.ts';
 import { pointFileAt } from './databases-file.ts';
 import { Pause, type PauseOptions } from './pause.ts';
-import { readPauseRecord } from './pause-record.ts';
+import { machineMs, readPauseRecord } from './pause-record.ts';
 
 export interface PgbouncerSettings extends ConsoleLogin {
   readonly databasesFile: string | undefined;
@@ -65,8 +65,8 @@ export class PgbouncerDriver implements ProxyDriver {
   async #adopt(): Promise<string> {
     const record = await readPauseRecord(this.#pauseOptions.recordFile);
     if (record?.isOver === false) {
-      // The boot clock starts again after a reboot.
-      const untilMs = Math.min(record.untilMs, Math.round(this.#context.clock.bootMs() + record.pauseMs));
+      // The record may be from before a reboot.
+      const untilMs = Math.min(record.untilMs, machineMs() + record.pauseMs);
       this.#pause = new Pause({ ...record, untilMs }, this.#pauseOptions, true);
     }
     return record?.id ?? '';
@@ -75,7 +75,7 @@ export class PgbouncerDriver implements ProxyDriver {
   #takeUpHold(): void {
     const hold = currentHold(this.#context.keys);
     if (hold === undefined || hold.id === this.#lastHoldId || !this.#isRequested(hold.id)) return;
-    const untilMs = Math.round(this.#context.clock.bootMs() + hold.pauseMs);
+    const untilMs = machineMs() + hold.pauseMs;
     this.#pause?.disconnect();
     this.#pause = new Pause({ ...hold, untilMs, isOver: false }, this.#pauseOptions, this.#pause?.isOurs ?? false);
     this.#lastHoldId = hold.id;

@@ -5,9 +5,14 @@ import { writeFileIfChanged } from '../../../system/write-file.ts';
 import { type Hold, VERSION } from '../records.ts';
 
 export interface PauseRecord extends Hold {
-  /** The deadline, by the boot clock. */
+  /** The deadline, by `machineMs`. */
   readonly untilMs: number;
   readonly isOver: boolean;
+}
+
+/** A monotonic clock that all processes on this machine share. It starts again at boot. */
+export function machineMs(): number {
+  return Number(process.hrtime.bigint() / 1_000_000n);
 }
 
 /** Undefined if the file is missing or invalid. */

@@ -4,7 +4,7 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import type { DriverContext } from '../driver.ts';
 import { AdminConsole, type ConsoleLogin } from './console.ts';
-import { type PauseRecord, writePauseRecord } from './pause-record.ts';
+import { machineMs, type PauseRecord, writePauseRecord } from './pause-record.ts';
 import { startResumer } from './start-resumer.ts';
 
 export interface PauseOptions {
@@ -40,7 +40,7 @@ export class Pause {
   }
 
   get leftMs(): number {
-    return this.record.untilMs - this.#options.context.clock.bootMs();
+    return this.record.untilMs - machineMs();
   }
 
   /** Pauses PgBouncer, or pauses it again after it was restarted. Throws KornakError. */
@@ -51,10 +51,7 @@ export class Pause {
       this.#attempt = undefined;
     }
     const { outcome } = (this.#attempt ??= await this.#send());
-    if (outcome instanceof KornakError) {
-      this.disconnect();
-      throw outcome;
-    }
+    if (outcome instanceof KornakError) throw outcome;
     if (outcome !== 'already paused') return outcome === 'drained' ? 'paused' : 'draining';
     if ((await admin.query('SHOW SERVERS')).length === 0) return 'paused';
     this.#options.context.wake(POLL_MS);
@@ -93,6 +90,8 @@ export class Pause {
       attempt.outcome = isNew ? 'drained' : 'already paused';
     } catch (error) {
       attempt.outcome = error as KornakError;
+      // After a lost connection the outcome is unknown, but a refusal is certain.
+      if (attempt.outcome.problem.code === ROUTING_ERRORS.consoleRefused.code) this.#isOurs = wasOurs;
     }
   }
 

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { resumerProgram } from '../../own-programs.ts';
 import type { ConsoleLogin } from './console.ts';
 
 export interface ResumerOrder {
@@ -9,13 +9,15 @@ export interface ResumerOrder {
   readonly delayMs: number;
 }
 
-/** The path is the same from src/ and from dist/, so that tests of the source start the built program. */
-const PROGRAM = fileURLToPath(new URL('../../../../dist/features/routing/pgbouncer/resumer.js', import.meta.url));
 const READY_WITHIN_MS = 5_000;
 
 /** Resolves once the resumer is running in its own session, with a function that ends it. */
 export function startResumer(order: ResumerOrder): Promise<() => void> {
-  const child = spawn(process.execPath, [PROGRAM], { cwd: '/', detached: true, stdio: ['pipe', 'pipe', 'ignore'] });
+  const child = spawn(process.execPath, [resumerProgram], {
+    cwd: '/',
+    detached: true,
+    stdio: ['pipe', 'pipe', 'ignore'],
+  });
   const dismiss = (): void => void child.kill('SIGKILL');
   const timer = setTimeout(dismiss, READY_WITHIN_MS);
   child.unref();

@@ -1,0 +1,50 @@
+import { spacedJson } from '../../../core/layout/compact-json.ts';
+import { oneLine } from '../../../core/layout/one-line.ts';
+import { namedCluster } from '../../../ctl/cluster/named-cluster.ts';
+import { readExisting } from '../../../ctl/cluster/read-cluster.ts';
+import type { Session } from '../../../ctl/session.ts';
+import type { Terminal } from '../../../ctl/terminal/terminal.ts';
+import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { haproxyConfig, type HaproxyOptions } from '../haproxy/config.ts';
+import { reviewHaproxyConfig } from '../haproxy/review.ts';
+import { routedMembers } from '../members.ts';
+
+export interface HaproxyFlags extends Omit<HaproxyOptions, 'scope' | 'members' | 'maxLagBytes'> {
+  readonly maxLag?: number;
+}
+
+export async function generateHaproxy(
+  cluster: string | undefined,
+  flags: HaproxyFlags,
+  session: Session,
+): Promise<number> {
+  const { terminal } = session;
+  const scope = namedCluster(cluster, session);
+  const { view } = await readExisting(scope, session);
+  const members = routedMembers(view);
+  if (members.length === 0) throw new Refusal(ROUTING_ERRORS.noMembers({ cluster: scope }));
+  terminal.out(haproxyConfig({ ...flags, scope, members, maxLagBytes: flags.maxLag }).trimEnd());
+  const known = new Set([...view.members.map(({ name }) => name), ...Object.keys(view.failsafe.value ?? {})]);
+  for (const name of [...known].filter((it) => !members.some((member) => member.name === it)))
+    terminal.talk(`Warning: member ${oneLine(name)} is left out, because it has not published valid addresses`);
+  if (flags.caFile === undefined && members.some(({ api }) => api.isTls))
+    terminal.talk("Warning: the checks do not verify the members' certificates; add --ca-file");
+  return 0;
+}
+
+export async function checkHaproxy(file: string, isJson: boolean, terminal: Terminal): Promise<number> {
+  const findings = reviewHaproxyConfig(await terminal.read(file));
+  if (findings === undefined) throw new Refusal(ROUTING_ERRORS.noPostgresBackend({ file }));
+  if (isJson) terminal.out(spacedJson(findings));
+  else {
+    for (const { line, code, message, hint } of findings)
+      terminal.out(`${file}:${line}: ${code}: ${oneLine(message)}\n  hint: ${hint}`);
+    terminal.out(findings.length === 0 ? `${file}: no problems found` : summary(findings.length));
+  }
+  return findings.length === 0 ? 0 : 1;
+}
+
+function summary(count: number): string {
+  return `${count} ${count === 1 ? 'problem' : 'problems'}; "kornakctl haproxy generate" prints a configuration without them`;
+}

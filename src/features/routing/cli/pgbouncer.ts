@@ -1,0 +1,68 @@
+import { writeFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import type { ClusterView } from '../../../core/model/cluster.ts';
+import { namedCluster } from '../../../ctl/cluster/named-cluster.ts';
+import { readExisting } from '../../../ctl/cluster/read-cluster.ts';
+import type { Session } from '../../../ctl/session.ts';
+import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { exists } from '../../../system/write-file.ts';
+import { type RoutedMember, routedMembers, runningPrimary } from '../members.ts';
+import { databasesSection, PGBOUNCER_DEFAULTS, pgbouncerConfig, type PgbouncerOptions } from '../pgbouncer/config.ts';
+import { type AuthFlags, createAuth } from './create-auth.ts';
+
+export interface PgbouncerFlags extends Omit<PgbouncerOptions, 'scope' | 'upstream' | 'clientTls'>, AuthFlags {
+  readonly haproxyHost?: string;
+  readonly haproxyPort?: number;
+  readonly certFile?: string;
+  readonly keyFile?: string;
+  readonly serverSslmode?: PgbouncerOptions['serverSslMode'];
+  readonly createAuth?: boolean;
+}
+
+export async function generatePgbouncer(
+  cluster: string | undefined,
+  flags: PgbouncerFlags,
+  session: Session,
+): Promise<number> {
+  const scope = namedCluster(cluster, session);
+  const authFile = resolve(flags.authFile ?? PGBOUNCER_DEFAULTS.authFile);
+  const databasesFile = flags.databasesFile === undefined ? undefined : resolve(flags.databasesFile);
+  // Invalid options are refused before anything is changed.
+  const config = pgbouncerConfig({ ...optionsOf(flags), scope, authFile, databasesFile });
+  const { view } = await readExisting(scope, session);
+  if (flags.createAuth === true) await createAuth(primaryOf(scope, view), authFile, flags, session.terminal);
+  else session.terminal.talk('Note: clients can log in only after this command has been run with --create-auth');
+  if (databasesFile !== undefined && !(await exists(databasesFile))) {
+    await writeFile(databasesFile, databasesSection(primaryOf(scope, view).postgres), { flag: 'wx' }).catch(
+      (error: unknown) => {
+        throw new Refusal(ROUTING_ERRORS.fileNotWritten({ file: databasesFile, detail: reasonOf(error) }));
+      },
+    );
+    session.terminal.talk(`Created ${databasesFile}; name it in kornak.routing.pgbouncer.databases_file`);
+  }
+  session.terminal.out(config.trimEnd());
+  return 0;
+}
+
+function optionsOf(flags: PgbouncerFlags): Omit<PgbouncerOptions, 'scope'> {
+  const { certFile, keyFile } = flags;
+  if (certFile !== undefined && keyFile === undefined)
+    throw new Refusal(ROUTING_ERRORS.optionNeedsOther({ option: '--cert-file', other: '--key-file' }));
+  if (keyFile !== undefined && certFile === undefined)
+    throw new Refusal(ROUTING_ERRORS.optionNeedsOther({ option: '--key-file', other: '--cert-file' }));
+  const { host, port } = PGBOUNCER_DEFAULTS.upstream;
+  return {
+    ...flags,
+    upstream: { host: flags.haproxyHost ?? host, port: flags.haproxyPort ?? port },
+    clientTls: certFile === undefined || keyFile === undefined ? undefined : { certFile, keyFile },
+    serverSslMode: flags.serverSslmode,
+  };
+}
+
+function primaryOf(cluster: string, view: ClusterView): RoutedMember {
+  const primary = routedMembers(view).find(({ name }) => name === runningPrimary(view));
+  if (primary === undefined) throw new Refusal(ROUTING_ERRORS.noPrimary({ cluster }));
+  return primary;
+}

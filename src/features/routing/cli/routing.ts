@@ -1,0 +1,61 @@
+import { spacedJson } from '../../../core/layout/compact-json.ts';
+import { recordFromJson } from '../../../core/layout/fields.ts';
+import { oneLine } from '../../../core/layout/one-line.ts';
+import { namedCluster } from '../../../ctl/cluster/named-cluster.ts';
+import { readExisting } from '../../../ctl/cluster/read-cluster.ts';
+import { callFeature } from '../../../ctl/feature-client.ts';
+import { prettyTable } from '../../../ctl/output/pretty-table.ts';
+import type { Session } from '../../../ctl/session.ts';
+import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
+import { formatProblem } from '../../../errors/problem.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { proxyName, routingStatus } from '../records.ts';
+import type { ProxyStatus, RoutingStatus } from '../status.ts';
+
+const COLUMNS = ['Router', 'Proxy', 'Address', 'State', 'Writes to', 'Reads from'].map((title) => ({ title }));
+
+/** Reads only etcd, so it works while no member answers. */
+export async function showRouting(named: string | undefined, isJson: boolean, session: Session): Promise<number> {
+  const cluster = namedCluster(named, session);
+  const { view, featureKeys } = await readExisting(cluster, session);
+  const keys = (featureKeys?.('routing') ?? []).map(({ key, value, modRevision }) => ({
+    key,
+    value: recordFromJson(value) ?? {},
+    revision: modRevision,
+  }));
+  const status = routingStatus({ list: (prefix) => keys.filter(({ key }) => key.startsWith(prefix)) }, view);
+  session.terminal.out(isJson ? spacedJson(JSON.parse(JSON.stringify(status))) : statusText(cluster, status));
+  return status.proxies.some(({ problem }) => problem !== undefined) ? 1 : 0;
+}
+
+function statusText(cluster: string, { primary, proxies }: RoutingStatus): string {
+  if (proxies.length === 0) return `No proxy is registered for ${cluster}. Set kornak.routing where a proxy runs.`;
+  const title = oneLine(` Cluster: ${cluster} (primary: ${primary ?? 'none'}) `);
+  const problems = proxies.flatMap(({ problem, ...proxy }) =>
+    problem === undefined
+      ? []
+      : [
+          formatProblem({
+            ...problem,
+            message: oneLine(`${proxyName(proxy)}: ${problem.message}`),
+            hint: oneLine(problem.hint),
+          }),
+        ],
+  );
+  return [prettyTable(COLUMNS, proxies.map(rowOf), title), ...problems].join('\n');
+}
+
+function rowOf({ router, kind, address, state, writesTo, upstream, readsFrom = [] }: ProxyStatus): readonly string[] {
+  return [router, kind, address, state, writesTo ?? upstream ?? '', readsFrom.join(', ')].map(oneLine);
+}
+
+export async function forgetRouter(named: string | undefined, router: string, session: Session): Promise<number> {
+  const cluster = namedCluster(named, session);
+  const { view } = await readExisting(cluster, session);
+  const member = view.members.find(({ name }) => name === view.leader?.name) ?? view.members[0];
+  if (member === undefined) throw new Refusal(ROUTING_ERRORS.noMembers({ cluster }));
+  const path = `/routers/${encodeURIComponent(router)}`;
+  await callFeature(session, member, { feature: 'routing', method: 'DELETE', path });
+  session.terminal.out(`Success: removed the proxies of ${router}`);
+  return 0;
+}
