@@ -28,9 +28,9 @@ export interface AlertStatus {
   readonly summary: string;
   readonly hint: string;
   readonly runbook: string;
-  readonly startedAt: string;
-  readonly resolvedAt?: string | undefined;
-  readonly isSilenced: boolean;
+  readonly started_at: string;
+  readonly resolved_at?: string | undefined;
+  readonly is_silenced: boolean;
 }
 
 /** Created by `POST /kornak/alerts/silences` with a `SilenceRequest`, and ended by `DELETE /kornak/alerts/silences/ID`. */
@@ -41,7 +41,7 @@ export interface SilenceStatus {
   /** Empty for any member. */
   readonly member: string;
   readonly reason: string;
-  readonly endsAt: string;
+  readonly ends_at: string;
 }
 
 export interface SilenceRequest {
@@ -54,8 +54,8 @@ export interface SilenceRequest {
 export interface AttemptHistory {
   /** `unused` until the first attempt since the feature host started. */
   readonly state: 'ok' | 'failing' | 'unused';
-  readonly lastSuccessAt?: string | undefined;
-  readonly lastFailureAt?: string | undefined;
+  readonly last_success_at?: string | undefined;
+  readonly last_failure_at?: string | undefined;
   /** Present while the state is `failing`. */
   readonly error?: string | undefined;
   readonly sent: number;
@@ -81,7 +81,7 @@ export interface TestResponse {
 export interface TestResult {
   readonly channel: string;
   readonly target: string;
-  readonly durationMs: number;
+  readonly duration_ms: number;
   /** Absent if the receiver accepted the notification. */
   readonly error?: string | undefined;
 }
