@@ -1,5 +1,5 @@
-// Installs PostgreSQL and etcd with apt without changing the host's services. By default, Debian's packages would create and start a
-// cluster and an etcd, which would occupy the ports.
+// Installs PostgreSQL, etcd and the proxies with apt without changing the host's services. By default, Debian's packages would create and
+// start a cluster and an etcd, which would occupy the ports.
 import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
@@ -12,6 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { PROXIES } from './programs.mjs';
 import { SetupError } from './setup-error.mjs';
 
 const policyPath = '/usr/sbin/policy-rc.d';
@@ -40,7 +41,7 @@ export function packagesFor(missing) {
   const server = () => (known('postgresql-15') ? 'postgresql-15' : 'postgresql');
   const postgres = missing.postgres.length > 0 ? [server()] : [];
   const etcd = missing.etcd.length > 0 ? ['etcd-server', 'etcd-client'] : [];
-  return [...postgres, ...etcd];
+  return [...postgres, ...etcd, ...missing.proxies];
 }
 
 /** Replaces a file with `lines` until the returned function is called. A file left by a killed run is not treated as the original. */
@@ -54,23 +55,25 @@ function replaceForNow(path, lines, mode) {
   return () => (existsSync(saved) ? renameSync(saved, path) : rmSync(path, { force: true }));
 }
 
-/** The links that make init or systemd start etcd at boot. */
-function etcdStartLinks() {
+/** The links that make init or systemd start a service at boot. */
+function startLinks(service) {
   const inFolder = (folder, pattern) => {
     const names = existsSync(folder) ? readdirSync(folder) : [];
     return names.filter((name) => pattern.test(name)).map((name) => join(folder, name));
   };
-  const levels = [2, 3, 4, 5].flatMap((level) => inFolder(`/etc/rc${level}.d`, /^S\d\detcd$/));
-  const units = inFolder('/etc/systemd/system', /\.wants$/).flatMap((folder) => inFolder(folder, /^etcd2?\.service$/));
+  const levels = [2, 3, 4, 5].flatMap((level) => inFolder(`/etc/rc${level}.d`, new RegExp(`^S\\d\\d${service}$`)));
+  const units = inFolder('/etc/systemd/system', /\.wants$/).flatMap((folder) =>
+    inFolder(folder, new RegExp(`^${service}2?\\.service$`)),
+  );
   return [...levels, ...units];
 }
 
-function disableEtcd() {
-  if (etcdStartLinks().length === 0) return;
-  run('deb-systemd-helper', ['disable', 'etcd.service'], { quiet: true });
-  run('update-rc.d', ['etcd', 'disable'], { quiet: true });
-  const left = etcdStartLinks();
-  if (left.length > 0) console.error(`etcd will still start at boot, because of ${left.join(', ')}.`);
+function disable(service) {
+  if (startLinks(service).length === 0) return;
+  run('deb-systemd-helper', ['disable', `${service}.service`], { quiet: true });
+  run('update-rc.d', [service, 'disable'], { quiet: true });
+  const left = startLinks(service);
+  if (left.length > 0) console.error(`${service} will still start at boot, because of ${left.join(', ')}.`);
 }
 
 /** The settings come from postgresql-common, which creates nothing, so it is installed before the server. */
@@ -86,12 +89,22 @@ function installPostgres(name) {
   }
 }
 
-function installEtcd(names) {
-  const startedBefore = etcdStartLinks().length > 0;
+function installService(service, names) {
+  const startedBefore = startLinks(service).length > 0;
   try {
     apt(['install', '-y', '--no-install-recommends', ...names]);
   } finally {
-    if (!startedBefore) disableEtcd();
+    if (!startedBefore) disable(service);
+  }
+}
+
+/** The demo runs without the proxies, so a failure is only reported. */
+function installProxy(name) {
+  try {
+    installService(name, [name]);
+  } catch (error) {
+    if (!(error instanceof SetupError)) throw error;
+    console.error(`${error.message} Continuing without ${name}.`);
   }
 }
 
@@ -113,9 +126,10 @@ export function installPackages(names) {
     const letServicesStart = replaceForNow(policyPath, ['#!/bin/sh', 'exit 101'], 0o755);
     try {
       const etcd = names.filter((name) => name.startsWith('etcd'));
-      if (etcd.length > 0) installEtcd(etcd);
+      if (etcd.length > 0) installService('etcd', etcd);
       const postgres = names.find((name) => name.startsWith('postgresql'));
       if (postgres !== undefined) installPostgres(postgres);
+      for (const name of names.filter((it) => PROXIES.includes(it))) installProxy(name);
     } finally {
       letServicesStart();
     }

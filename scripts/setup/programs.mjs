@@ -4,6 +4,9 @@ import { delimiter, join } from 'node:path';
 
 const postgresTools = ['postgres', 'initdb', 'pg_ctl', 'pg_basebackup', 'pg_rewind', 'pg_controldata'];
 
+/** Optional, so they are installed only together with a required program. The packages have the same names. */
+export const PROXIES = ['haproxy', 'pgbouncer'];
+
 function isExecutable(path) {
   try {
     accessSync(path, constants.X_OK);
@@ -44,5 +47,7 @@ function missingPostgresTools() {
 /** The missing programs, grouped by product. */
 export function missingPrograms() {
   const etcd = pathFolders().some((folder) => isExecutable(join(folder, 'etcd'))) ? [] : ['etcd'];
-  return { postgres: missingPostgresTools(), etcd };
+  const folders = [...pathFolders(), '/usr/sbin'];
+  const proxies = PROXIES.filter((name) => !folders.some((folder) => isExecutable(join(folder, name))));
+  return { postgres: missingPostgresTools(), etcd, proxies };
 }

@@ -1,15 +1,15 @@
 import { LOOPBACK } from '../lab/network/host.ts';
-import type { MemberPorts } from './ports.ts';
 import { SUPERUSER } from './member-file.ts';
 
 /** A libpq URL that connects to the current primary. It refers to a password file, so the password is never displayed. */
-export function connectionString(members: readonly MemberPorts[], passwordFile: string): string {
-  const hosts = members.map(({ postgres }) => `${LOOPBACK}:${postgres}`).join(',');
+export function connectionString(ports: readonly number[], passwordFile: string): string {
+  const hosts = ports.map((port) => `${LOOPBACK}:${port}`).join(',');
   const passfile = encodeURIComponent(passwordFile).replaceAll('%2F', '/');
-  return `postgresql://${SUPERUSER}@${hosts}/postgres?target_session_attrs=read-write&passfile=${passfile}`;
+  const choice = ports.length > 1 ? 'target_session_attrs=read-write&' : '';
+  return `postgresql://${SUPERUSER}@${hosts}/postgres?${choice}passfile=${passfile}`;
 }
 
 /** Lines of libpq's password file. */
-export function passwordFileText(members: readonly MemberPorts[], password: string): string {
-  return members.map(({ postgres }) => `${LOOPBACK}:${postgres}:*:${SUPERUSER}:${password}\n`).join('');
+export function passwordFileText(ports: readonly number[], password: string): string {
+  return ports.map((port) => `${LOOPBACK}:${port}:*:${SUPERUSER}:${password}\n`).join('');
 }

@@ -5,6 +5,7 @@ import { EtcdCluster } from '../lab/etcd/etcd-cluster.ts';
 import type { Program } from '../lab/process/launch.ts';
 import { ClusterWatch } from './cluster-watch.ts';
 import { configFileOf, type DemoHome, logFileOf } from './demo-home.ts';
+import { DemoProxies } from './demo-proxies.ts';
 import { lastLinesOf } from './file-tail.ts';
 import { DemoMember } from './member.ts';
 import type { ProcessId } from '../lab/process/processes.ts';
@@ -25,14 +26,14 @@ export interface DemoClusterOptions {
 
 const READY_WITHIN_MS = 120_000;
 const POLL_MS = 200;
-/** The primary counts as serving if it acknowledged a write this recently. */
-const FRESH_ACK_MS = 500;
 const LOG_LINES = 12;
 
 export class DemoCluster {
   readonly members: readonly DemoMember[];
   readonly writer: DemoWriter;
   readonly watch: ClusterWatch;
+  /** Undefined until the cluster is ready. */
+  proxies: DemoProxies | undefined;
   readonly #options: DemoClusterOptions;
   readonly #etcd: EtcdCluster;
   readonly #topologyWatch: TopologyWatch;
@@ -57,7 +58,7 @@ export class DemoCluster {
         }),
     );
     const targets = this.members.map(({ node }) => node.target);
-    this.writer = new DemoWriter(targets);
+    this.writer = new DemoWriter(targets, { table: 'kornak_demo', timeoutMs: 1_000 });
     this.#topologyWatch = new TopologyWatch(targets);
     this.watch = new ClusterWatch(this.members, ({ member, text, rule, wallAt }) =>
       options.onEvent(member, rule === '' ? text : `${text} [${rule}]`, wallAt),
@@ -79,6 +80,22 @@ export class DemoCluster {
         throw this.#notStarted(DEMO_ERRORS.clusterNotReady({ seconds: READY_WITHIN_MS / 1_000 }));
       await sleep(POLL_MS);
     }
+    if (!signal.aborted) await this.#startProxies(signal);
+  }
+
+  async #startProxies(signal: AbortSignal): Promise<void> {
+    const { home, onActivity, onEvent } = this.#options;
+    const member = this.members[0]?.node;
+    if (member === undefined) return;
+    onActivity('setting up HAProxy and PgBouncer');
+    this.proxies = new DemoProxies({
+      home,
+      member,
+      etcdEndpoints: this.#etcd.endpoints,
+      onStart: (program) => this.#record(program),
+      report: (text) => onEvent('demo', text),
+    });
+    await this.proxies.start(signal);
   }
 
   /** The cluster is healthy and has a synchronous standby, so that the first fault cannot lose a commit. */
@@ -89,8 +106,7 @@ export class DemoCluster {
 
   async outcome(): Promise<Outcome> {
     const topology = await this.topology();
-    const silenceMs = this.writer.ledger.silenceMs(performance.now());
-    const isServed = silenceMs !== undefined && silenceMs < FRESH_ACK_MS;
+    const isServed = this.writer.isServed && this.proxies?.writer?.isServed !== false;
     return {
       topology,
       expected: this.members.filter(({ harm }) => harm === 'none').map(({ name }) => name),
@@ -104,7 +120,7 @@ export class DemoCluster {
 
   /** Stops everything that was started, even after a partial start. */
   async stop(): Promise<void> {
-    await Promise.all([this.writer.stop(), this.watch.stop()]);
+    await Promise.all([this.writer.stop(), this.watch.stop(), this.proxies?.stop()]);
     this.#topologyWatch.close();
     await Promise.all(this.members.map((member) => member.stop()));
     await this.#etcd.stop();

@@ -7,6 +7,7 @@ import { type MemberPlace, memberFileText } from './member-file.ts';
 import { abortProcesses, memberProcesses } from '../lab/cluster/member-processes.ts';
 import type { DemoOptions } from './options.ts';
 import { choosePorts, type DemoPorts } from './ports.ts';
+import type { ProxyPorts } from '../lab/proxy/proxies.ts';
 import { identify, signalAll, waitForExit } from '../lab/process/processes.ts';
 import { findServerOwner, giveTo, requireReachable, type ServerOwner } from '../lab/process/postgres-account.ts';
 import {
@@ -25,7 +26,9 @@ export interface DemoHome {
   readonly resumed: boolean;
   readonly record: DemoRecord;
   readonly members: readonly MemberPlace[];
-  readonly connection: string;
+  readonly proxyPorts: ProxyPorts;
+  /** Connection strings that lead to the primary: through a list of the members, and through PgBouncer. */
+  readonly connections: { readonly direct: string; readonly proxied: string };
 }
 
 const ETCD_COUNT = 3;
@@ -52,30 +55,31 @@ async function populate(
   if (directory.left !== undefined) await stopLeftovers(path, directory.left);
   const resumed = resumable(directory);
   if (directory.left !== undefined && resumed === undefined) emptyStateDirectory(path);
-  const record = await newRecord(options, directory, resumed);
+  const memberCount = resumed?.memberCount ?? options.memberCount;
+  const { proxies, ...ports } = await choosePorts({ memberCount, etcdCount: ETCD_COUNT, before: resumed?.ports });
+  const record = newRecord(options.keep || directory.existed, ports, resumed);
   writeRecord(path, record);
-  const { ports } = record;
   const members = memberPlaces(path, ports);
   for (const member of members) writeMemberFiles(path, { member, owner, record });
   const passwordFile = join(path, 'pgpass');
-  writePrivate(passwordFile, passwordFileText(ports.members, record.passwords.superuser));
-  const connection = connectionString(ports.members, passwordFile);
-  return { path, kept: record.kept, resumed: resumed !== undefined, record, members, connection };
+  const servers = ports.members.map(({ postgres }) => postgres);
+  const clientPorts = [...servers, proxies.pgbouncer, proxies.write, proxies.read];
+  writePrivate(passwordFile, passwordFileText(clientPorts, record.passwords.superuser));
+  const connections = {
+    direct: connectionString(servers, passwordFile),
+    proxied: connectionString([proxies.pgbouncer], passwordFile),
+  };
+  return { path, kept: record.kept, resumed: resumed !== undefined, record, members, proxyPorts: proxies, connections };
 }
 
-async function newRecord(
-  options: DemoOptions,
-  { existed }: StateDirectory,
-  resumed: DemoRecord | undefined,
-): Promise<DemoRecord> {
-  const memberCount = resumed?.memberCount ?? options.memberCount;
+function newRecord(kept: boolean, ports: DemoPorts, resumed: DemoRecord | undefined): DemoRecord {
   return {
     version: 1,
     demo: identify(process.pid),
     started: [],
-    kept: options.keep || existed,
-    memberCount,
-    ports: await choosePorts({ memberCount, etcdCount: ETCD_COUNT, before: resumed?.ports }),
+    kept,
+    memberCount: ports.members.length,
+    ports,
     passwords: resumed?.passwords ?? newPasswords(),
   };
 }

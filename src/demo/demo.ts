@@ -82,6 +82,7 @@ class Demo {
   readonly #startedMs = performance.now();
   readonly #startedAt = Date.now();
   #activity = 'preparing';
+  #connection: string | undefined;
 
   constructor(run: DemoRun, home: DemoHome) {
     this.#run = run;
@@ -99,6 +100,8 @@ class Demo {
     try {
       await this.#cluster.start(interrupted);
       if (interrupted.aborted) throw new StartError(DEMO_ERRORS.interrupted());
+      const { direct, proxied } = this.#home.connections;
+      this.#connection = this.#cluster.proxies?.writer === undefined ? direct : proxied;
       this.#cluster.writer.ledger.measureFrom(performance.now());
       this.#setActivity(`the cluster is ready after ${seconds(this.#sinceStartMs(), 1)}`);
       await this.#performAll();
@@ -148,8 +151,13 @@ class Demo {
     this.#setActivity('checking that every acknowledged row exists');
     const { writer } = this.#cluster;
     const outageMs = writer.ledger.longestGapMs(performance.now());
-    await writer.stop();
-    const lost = await writer.verify(this.#verifyDeadline());
+    const proxied = this.#cluster.proxies?.writer;
+    const writers = proxied === undefined ? [writer] : [writer, proxied];
+    await Promise.all(writers.map((each) => each.stop()));
+    const deadline = this.#verifyDeadline();
+    const counts = await Promise.all(writers.map((each) => each.verify(deadline)));
+    const known = counts.reduce<number>((sum, count) => sum + (count ?? 0), 0);
+    const lost = known === 0 && counts.includes(undefined) ? undefined : known;
     // Refresh the state for the final screen.
     await this.#cluster.watch.poll();
     return {
@@ -157,6 +165,7 @@ class Demo {
       outageMs,
       acknowledged: writer.ledger.count,
       lost,
+      errors: (proxied ?? writer).failureCount,
       ...countStreaming(outcome),
     };
   }
@@ -175,7 +184,7 @@ class Demo {
       activity: this.#activity,
       members: watch.picture(),
       events: this.#events,
-      connection: this.#home.connection,
+      connection: this.#connection,
       writer: {
         writesTo: writer.writesTo,
         acknowledged: writer.ledger.count,
@@ -183,6 +192,7 @@ class Demo {
         presentOutageMs: writer.isStopped ? undefined : writer.ledger.presentOutageMs(nowMs),
         lastOutageMs: writer.ledger.lastOutage?.gapMs,
         lost: writer.lostCount,
+        proxyErrors: this.#cluster.proxies?.writer?.failureCount,
       },
     };
   }

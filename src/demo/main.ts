@@ -12,6 +12,7 @@ const NOT_STARTED: Verdict = {
   outageMs: 0,
   acknowledged: 0,
   lost: undefined,
+  errors: 0,
   streaming: 0,
   shouldStream: 0,
 };

@@ -20,6 +20,8 @@ export type ReadOptions =
 export const USAGE = `usage: kornak demo [--script "WORDS"] [--dir DIR] [--keep] [--members N]
 
 Starts three etcd members and three agents, each with its own PostgreSQL, and shows how they fail over.
+If HAProxy and PgBouncer are installed, they run in front of the cluster. In the last line, errors=N counts the
+statements that failed for a client of the printed connection string.
 
   --script "WORDS"  actions to run, such as "wait 5; kill-leader; wait 10; restore; wait 10; quit"
                     kill-leader kill-postgres kill-agent freeze-leader switchover restore wait SECONDS quit

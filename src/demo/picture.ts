@@ -16,6 +16,8 @@ export interface WriterPicture {
   readonly presentOutageMs: number | undefined;
   readonly lastOutageMs: number | undefined;
   readonly lost: number | undefined;
+  /** The failed statements of the writer that goes through PgBouncer, if there is one. */
+  readonly proxyErrors?: number | undefined;
 }
 
 export interface Picture {
@@ -25,6 +27,7 @@ export interface Picture {
   readonly members: readonly MemberPicture[];
   /** The newest last. */
   readonly events: readonly ShownEvent[];
-  readonly connection: string;
+  /** Undefined until the cluster is ready. */
+  readonly connection: string | undefined;
   readonly writer: WriterPicture;
 }

@@ -10,6 +10,7 @@ const WRITER_EVERY_MS = 10_000;
 
 export class PlainView implements View {
   readonly #print: (line: string) => void;
+  #picture: (() => Picture) | undefined;
   #timer: NodeJS.Timeout | undefined;
   #topology = '';
   #hadOutage = false;
@@ -21,6 +22,7 @@ export class PlainView implements View {
   }
 
   begin(picture: () => Picture): void {
+    this.#picture = picture;
     this.#timer = setInterval(() => this.#printChanges(picture()), POLL_MS);
   }
 
@@ -30,6 +32,8 @@ export class PlainView implements View {
 
   end(): void {
     clearInterval(this.#timer);
+    // A short script may end before the next poll.
+    if (this.#picture !== undefined) this.#reportConnection(this.#picture());
   }
 
   #printChanges(picture: Picture): void {
@@ -47,8 +51,8 @@ export class PlainView implements View {
     this.#line(sinceStartMs, `writer: ${writerText(writer)}`);
   }
 
-  #reportConnection({ sinceStartMs, writer, connection }: Picture): void {
-    if (this.#connectionReported || writer.acknowledged === 0) return;
+  #reportConnection({ sinceStartMs, connection }: Picture): void {
+    if (this.#connectionReported || connection === undefined) return;
     this.#connectionReported = true;
     this.#line(sinceStartMs, `connect with: psql '${connection}'`);
   }

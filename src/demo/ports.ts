@@ -1,6 +1,7 @@
 import { DEMO_ERRORS } from '../errors/demo.ts';
 import { LOOPBACK } from '../lab/network/host.ts';
 import { isPortFree, tryListen } from '../lab/network/ports.ts';
+import type { ProxyPorts } from '../lab/proxy/proxies.ts';
 import { StartError } from '../lab/start-error.ts';
 
 export interface MemberPorts {
@@ -20,6 +21,7 @@ export interface DemoPorts {
 
 /** Non-default ports, to avoid conflicts with a PostgreSQL or etcd on this host. */
 const BASE = { claim: 22_300, etcdClient: 22_379, etcdPeer: 22_679, postgres: 25_432, restapi: 28_008 } as const;
+const PROXY_BASE = { haproxy: 25_000, pgbouncer: 26_432 } as const;
 const BLOCKS_MAX = 20;
 const BLOCK_PORTS = 10;
 const TRIES_MAX = 200;
@@ -32,7 +34,11 @@ export interface PortRequest {
 }
 
 /** Chooses free ports in a block that this demo reserves. Most are bound only seconds later, so another demo must not use the block. */
-export async function choosePorts({ memberCount, etcdCount, before }: PortRequest): Promise<DemoPorts> {
+export async function choosePorts({
+  memberCount,
+  etcdCount,
+  before,
+}: PortRequest): Promise<DemoPorts & { readonly proxies: ProxyPorts }> {
   const offset = (await claimBlock()) * BLOCK_PORTS;
   const taken = new Set<number>();
   const take = (preferred: number | undefined, base: number): Promise<number> =>
@@ -52,7 +58,9 @@ export async function choosePorts({ memberCount, etcdCount, before }: PortReques
       peer: preferred === undefined ? await take(undefined, BASE.etcdPeer) : await requireFree(preferred.peer),
     });
   }
-  return { members, etcd };
+  const haproxy = (): Promise<number> => take(undefined, PROXY_BASE.haproxy);
+  const [write, read, stats] = [await haproxy(), await haproxy(), await haproxy()];
+  return { members, etcd, proxies: { write, read, stats, pgbouncer: await take(undefined, PROXY_BASE.pgbouncer) } };
 }
 
 /** Reserves a block by listening on its marker port until this process exits. */

@@ -90,11 +90,16 @@ export function writerText({ writesTo, acknowledged, ratePerSecond, ...rest }: W
 function writerLines(writer: WriterPicture, { columns, palette }: ScreenOptions): readonly string[] {
   const text = clip(writerText(writer), columns - 8);
   const isBad = writer.presentOutageMs !== undefined || (writer.lost ?? 0) > 0;
-  return [`${palette.bold('Writer')}  ${isBad ? palette.red(text) : text}`];
+  const proxied = clip(`errors through PgBouncer and HAProxy: ${writer.proxyErrors}`, columns - 8);
+  return [
+    `${palette.bold('Writer')}  ${isBad ? palette.red(text) : text}`,
+    ...(writer.proxyErrors === undefined ? [] : [`${palette.bold('Proxy')}   ${proxied}`]),
+  ];
 }
 
 /** Wrapped instead of clipped, so that it can be copied. */
-function connectionLines(connection: string, { columns, palette }: ScreenOptions): readonly string[] {
+function connectionLines(connection: string | undefined, { columns, palette }: ScreenOptions): readonly string[] {
+  if (connection === undefined) return [];
   const command = `psql '${connection}'`;
   const chunks = Array.from({ length: Math.ceil(command.length / columns) }, (_, index) =>
     command.slice(index * columns, (index + 1) * columns),

@@ -15,6 +15,8 @@ export interface Verdict {
   readonly acknowledged: number;
   /** undefined: no primary could be asked. */
   readonly lost: number | undefined;
+  /** Statements that failed for the client of the printed connection string. */
+  readonly errors: number;
   readonly streaming: number;
   readonly shouldStream: number;
 }
@@ -37,13 +39,14 @@ export function countStreaming({ topology, expected }: Outcome): Pick<Verdict, '
 
 /** The line that scripts read. */
 export function verdictLine(verdict: Verdict): string {
-  const { recovered, outageMs, acknowledged, lost, streaming, shouldStream } = verdict;
+  const { recovered, outageMs, acknowledged, lost, streaming, shouldStream, errors } = verdict;
   return [
     `demo: recovered=${recovered ? 'yes' : 'no'}`,
     `outage=${(outageMs / 1_000).toFixed(2)}s`,
     `acknowledged=${acknowledged}`,
     `lost=${lost ?? 'unknown'}`,
     `streaming=${streaming}/${shouldStream}`,
+    `errors=${errors}`,
   ].join(' ');
 }
 

@@ -3,15 +3,30 @@ import { Ledger } from '../lab/writer/ledger.ts';
 import { RowWriter } from '../lab/writer/row-writer.ts';
 import type { Session, SqlTarget } from '../lab/writer/session.ts';
 
-const TABLE = { name: 'kornak_demo', column: 'number' };
-const CREATE = `CREATE TABLE IF NOT EXISTS kornak_demo (number bigint PRIMARY KEY, at timestamptz NOT NULL DEFAULT now())`;
+const COLUMNS = 'number bigint PRIMARY KEY, at timestamptz NOT NULL DEFAULT now()';
+/** A write this recent shows that the cluster serves this client. */
+const FRESH_ACK_MS = 500;
 
 export class DemoWriter extends RowWriter {
+  readonly #table: string;
   #hasTable = false;
   #lostCount: number | undefined;
 
-  constructor(targets: readonly SqlTarget[]) {
-    super({ targets, table: TABLE, ledger: new Ledger({ keepsHistory: false }), timeoutMs: 1_000 });
+  constructor(
+    targets: readonly SqlTarget[],
+    { table, ...limits }: { readonly table: string; readonly timeoutMs?: number },
+  ) {
+    super({
+      targets,
+      table: { name: table, column: 'number' },
+      ledger: new Ledger({ keepsHistory: false }),
+      ...limits,
+    });
+    this.#table = table;
+  }
+
+  get isServed(): boolean {
+    return (this.ledger.silenceMs(performance.now()) ?? Infinity) < FRESH_ACK_MS;
   }
 
   /** The result of the last successful `verify`. */
@@ -41,8 +56,10 @@ export class DemoWriter extends RowWriter {
   }
 
   async #prepareTable({ client }: Session): Promise<void> {
-    await client.query(CREATE);
-    const { rows } = await client.query<{ last: string }>('SELECT coalesce(max(number), 0) AS last FROM kornak_demo');
+    await client.query(`CREATE TABLE IF NOT EXISTS ${this.#table} (${COLUMNS})`);
+    const { rows } = await client.query<{ last: string }>(
+      `SELECT coalesce(max(number), 0) AS last FROM ${this.#table}`,
+    );
     this.ledger.continueAfter(Number(rows[0]?.last ?? 0));
     this.#hasTable = true;
   }

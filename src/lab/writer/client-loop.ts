@@ -7,6 +7,7 @@ const RECONNECT_MS = 20;
 export abstract class ClientLoop {
   /** Why steps failed, oldest first. Only the most recent ones are kept. */
   readonly failures: string[] = [];
+  #failureCount = 0;
   readonly #stopping = new AbortController();
   #session: Session | undefined;
   #loop: Promise<void> | undefined;
@@ -21,6 +22,10 @@ export abstract class ClientLoop {
     const timer = setTimeout(() => this.#session?.close(), graceMs);
     await this.#loop;
     clearTimeout(timer);
+  }
+
+  get failureCount(): number {
+    return this.#failureCount;
   }
 
   get isStopped(): boolean {
@@ -45,7 +50,9 @@ export abstract class ClientLoop {
     try {
       while (!this.isStopped) await this.step(session);
     } catch (error) {
-      if (!this.isStopped) this.failures.push(String(error));
+      if (this.isStopped) return;
+      this.#failureCount += 1;
+      this.failures.push(String(error));
       if (this.failures.length > 1_000) this.failures.shift();
     } finally {
       session.close();

@@ -6,7 +6,7 @@ import { DemoRig, lastLine } from './demo-rig.ts';
 
 /** Where .ci/run installs it. */
 const NODE_24_BIN = '/opt/kornak-test/node-24/bin';
-const RECOVERED = /^demo: recovered=yes outage=\d+\.\d\ds acknowledged=\d+ lost=0 streaming=2\/2$/;
+const RECOVERED = /^demo: recovered=yes outage=\d+\.\d\ds acknowledged=\d+ lost=0 streaming=2\/2 errors=\d+$/;
 const FAILOVER = 'wait 1; kill-leader; wait 10; restore; wait 1; quit';
 
 test('the leader dies, the cluster recovers, and the old leader comes back as a replica', async () => {
@@ -37,5 +37,5 @@ test('a demo that cannot start reports why and changes nothing', async () => {
   const { code, text } = await demo.run('--dir', '/proc', '--script', 'quit');
   expect(code).toBe(3);
   expect(text).toContain('error KN9101: /proc ');
-  expect(lastLine(text)).toBe('demo: recovered=no outage=0.00s acknowledged=0 lost=unknown streaming=0/0');
+  expect(lastLine(text)).toBe('demo: recovered=no outage=0.00s acknowledged=0 lost=unknown streaming=0/0 errors=0');
 });

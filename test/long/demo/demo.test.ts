@@ -28,6 +28,6 @@ test('a signal stops everything immediately, including frozen processes', async 
   );
   running.process.kill('SIGTERM');
   await running.ended;
-  expect(lastLine(running.text())).toMatch(/^demo: recovered=no .* streaming=\d\/\d$/);
+  expect(lastLine(running.text())).toMatch(/^demo: recovered=no .* streaming=\d\/\d errors=\d+$/);
   expect(demo.leftProcesses()).toEqual([]);
 });

@@ -37,10 +37,7 @@ test('passwords are random and need no quoting anywhere', () => {
 });
 
 test('the connection string names all members and the password file', () => {
-  const members = [
-    { postgres: 1, restapi: 2 },
-    { postgres: 3, restapi: 4 },
-  ];
+  const members = [1, 3];
   expect(connectionString(members, '/tmp/a b/pgpass')).toBe(
     'postgresql://postgres@127.0.0.1:1,127.0.0.1:3/postgres?target_session_attrs=read-write&passfile=/tmp/a%20b/pgpass',
   );

@@ -16,6 +16,7 @@ const whole: Outcome = {
 
 const verdict: Verdict = {
   recovered: true,
+  errors: 2,
   outageMs: 3_214,
   acknowledged: 1_834,
   lost: 0,
@@ -24,7 +25,7 @@ const verdict: Verdict = {
 };
 
 test('the last line is the one that scripts read', () => {
-  expect(verdictLine(verdict)).toBe('demo: recovered=yes outage=3.21s acknowledged=1834 lost=0 streaming=1/1');
+  expect(verdictLine(verdict)).toBe('demo: recovered=yes outage=3.21s acknowledged=1834 lost=0 streaming=1/1 errors=2');
 });
 
 test('an unknown number of lost rows is not reported as zero', () => {

@@ -1,0 +1,64 @@
+// HAProxy and PgBouncer in front of the demo's cluster, and a second writer that goes through them. The demo also runs without them.
+import { join } from 'node:path';
+import type { Member } from '../lab/cluster/member.ts';
+import type { Program } from '../lab/process/launch.ts';
+import { Proxies } from '../lab/proxy/proxies.ts';
+import { missingProxies } from '../lab/proxy/proxy-program.ts';
+import { holdsWithin } from '../lab/wait.ts';
+import type { DemoHome } from './demo-home.ts';
+import { SCOPE } from './member-file.ts';
+import { DemoWriter } from './writer.ts';
+
+export interface DemoProxiesOptions {
+  readonly home: DemoHome;
+  readonly member: Member;
+  readonly etcdEndpoints: readonly string[];
+  readonly onStart: (program: Program) => void;
+  readonly report: (text: string) => void;
+}
+
+const FIRST_WRITE_WITHIN_MS = 10_000;
+const WITHOUT = 'clients connect to the members directly, and see errors during a switchover';
+
+export class DemoProxies {
+  readonly #options: DemoProxiesOptions;
+  readonly #proxies: Proxies;
+  #writer: DemoWriter | undefined;
+
+  constructor(options: DemoProxiesOptions) {
+    const { home, member, etcdEndpoints, onStart } = options;
+    const dir = join(home.path, 'proxy');
+    this.#options = options;
+    this.#proxies = new Proxies({ dir, scope: SCOPE, etcdEndpoints, member, ports: home.proxyPorts, onStart });
+  }
+
+  /** Undefined unless the proxies are running. */
+  get writer(): DemoWriter | undefined {
+    return this.#writer;
+  }
+
+  /** Never rejects. */
+  async start(signal: AbortSignal): Promise<void> {
+    const { report } = this.#options;
+    const missing = missingProxies();
+    if (missing.length > 0) return report(`not installed: ${missing.join(' and ')}; ${WITHOUT}`);
+    try {
+      await this.#proxies.start(signal);
+    } catch (error) {
+      await this.#proxies.stop();
+      if (!signal.aborted) report(`the proxies did not start (${String(error).split('\n')[0]}); ${WITHOUT}`);
+      return;
+    }
+    const { pgbouncer, write, read, stats } = this.#proxies.ports;
+    report(`PgBouncer is on port ${pgbouncer}; HAProxy on ${write} (writes), ${read} (reads), ${stats} (statistics)`);
+    // It has no timeout, because PgBouncer makes it wait during a switchover.
+    this.#writer = new DemoWriter([this.#proxies.target('pgbouncer')], { table: 'kornak_demo_proxied' });
+    this.#writer.start();
+    await holdsWithin(() => signal.aborted || this.#writer?.isServed === true, FIRST_WRITE_WITHIN_MS);
+  }
+
+  async stop(): Promise<void> {
+    await this.#writer?.stop();
+    await this.#proxies.stop();
+  }
+}
