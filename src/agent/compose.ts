@@ -38,6 +38,7 @@ import { storedConfig } from './open-store.ts';
 import type { Place } from './prepare.ts';
 import { Refusal } from '../system/refusal.ts';
 import { guardProgram } from './own-programs.ts';
+import { serviceStatusReporter } from './service-status.ts';
 import { configApiOf } from './settings/config-api.ts';
 import type { LiveConfig } from './settings/live-config.ts';
 import { selfOf } from './settings/self-of.ts';
@@ -121,6 +122,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   runtimeApi.onSnapshot(settingsKeeper(live, tried, place, log.of('config')));
   runtimeApi.onSnapshot(() => features.wake());
   runtimeApi.onSnapshot((snapshot) => hold.look(snapshot));
+  runtimeApi.onSnapshot(serviceStatusReporter(live.now.scope));
   const api = apiOf(initial, runtimeApi, configApiOf(live, tried, runtimeApi), features);
   return {
     runtime,

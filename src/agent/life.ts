@@ -46,7 +46,7 @@ export async function live(initial: InitialState): Promise<number> {
   process.on('SIGHUP', readAgain);
   process.on('SIGUSR2', () => agent.runtime.requestUpgrade());
   // Report readiness without waiting for etcd. Otherwise the service manager would time out during an etcd outage.
-  void notify('READY=1', log);
+  void notify('READY=1\nSTATUS=waiting for etcd', log);
   try {
     // An agent that is waiting for etcd can still be stopped.
     await Promise.race([agent.start(() => stopping.isAsked), ended.promise]);

@@ -1,6 +1,7 @@
 // The entry point of the agent. Each mode loads its modules on demand, so that the supervisor stays small and starts quickly.
 import { formatProblem } from '../errors/problem.ts';
 import { AgentLog } from './log/agent-log.ts';
+import { isJournal, withPriority } from './log/journal.ts';
 import { readArguments, usage } from './arguments.ts';
 import type { Arguments } from './arguments.ts';
 import { ownVersion } from './member-version.ts';
@@ -28,7 +29,8 @@ export async function main(args: readonly string[]): Promise<number> {
     return await (reaped ?? dispatch(wanted));
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    process.stderr.write(`${formatProblem(error.problem)}\n`);
+    const text = `${formatProblem(error.problem)}\n`;
+    process.stderr.write(isJournal(process.stderr.fd) ? withPriority('ERROR', text) : text);
     return error instanceof WrongUsage ? exitUsage : exitRefused;
   }
 }

@@ -34,6 +34,9 @@ export interface CtlOptions {
   readonly isInsecure: boolean;
 }
 
+/** The files of the package's systemd units. */
+const SERVICE_FILES = ['/etc/kornak/kornak.yml', '/etc/kornak/router.yml'];
+
 /** Throws Refusal if a setting is unusable or no etcd is configured. `warn` gets security settings and values that may be misread. */
 export async function loadCtlConfig(
   options: CtlOptions,
@@ -58,8 +61,9 @@ export async function loadCtlConfig(
   };
 }
 
-export async function readCtlDocument({ configFile }: CtlOptions, env: Environment): Promise<Report> {
-  const path = configFile ?? namedFile(env) ?? defaultFiles().find((file) => existsSync(file));
+export async function readCtlDocument(options: CtlOptions, env: Environment): Promise<Report> {
+  const { configFile } = options;
+  const path = configFile ?? namedFile(env) ?? defaultFiles(options, env).find((file) => existsSync(file));
   if (path !== undefined && !existsSync(path)) throw new Refusal(CTL_ERRORS.configFileMissing({ path }));
   const files = path === undefined ? [wholeConfiguration(env) ?? []].flat() : await readConfigPath(path);
   const layers = [...files.map(({ map = {}, places }) => ({ map, places })), configFromEnvironment(env).document];
@@ -93,9 +97,18 @@ function namedFile(env: Environment): string | undefined {
   );
 }
 
-function defaultFiles(): readonly string[] {
+/** The service's file is the last resort, because it must not replace a cluster that the caller has named in another way. */
+function defaultFiles({ dcsUrl }: CtlOptions, env: Environment): readonly string[] {
+  const isNamed =
+    dcsUrl !== undefined ||
+    wholeConfiguration(env) !== undefined ||
+    ETCD.key in configFromEnvironment(env).document.map;
   const folder = join(homedir(), '.config');
-  return [join(folder, 'kornak', 'kornakctl.yaml'), join(folder, 'patroni', 'patronictl.yaml')];
+  return [
+    join(folder, 'kornak', 'kornakctl.yaml'),
+    join(folder, 'patroni', 'patronictl.yaml'),
+    ...(isNamed ? [] : SERVICE_FILES),
+  ];
 }
 
 /** `-d` replaces only the address. Credentials and certificates still come from the file. */

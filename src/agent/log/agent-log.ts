@@ -4,6 +4,7 @@ import { DEFAULT_LOG, type LogConfig } from '../../config/sections/log.ts';
 import { AGENT_ERRORS } from '../../errors/agent.ts';
 import { problemFields } from '../../errors/problem.ts';
 import type { Log, LogBacklog, LogLevel } from '../../ports/log.ts';
+import { isJournal, withPriority } from './journal.ts';
 import { appendToLog } from './log-file.ts';
 import { LEVEL_NUMBERS, logLine } from './log-line.ts';
 
@@ -20,6 +21,7 @@ const HEARTBEAT = /^(PAUSE: )?no action/;
  */
 export class AgentLog implements Log {
   readonly #fd: number;
+  readonly #isJournal: boolean;
   #settings: LogConfig;
   #lastHeartbeat: string | undefined;
   /** Why the last write to the log file failed. */
@@ -34,6 +36,7 @@ export class AgentLog implements Log {
   constructor(settings: Partial<LogConfig> = {}, fd = 2) {
     this.#settings = { ...DEFAULT_LOG, ...settings };
     this.#fd = fd;
+    this.#isJournal = isJournal(fd);
   }
 
   configure(settings: Partial<LogConfig>): void {
@@ -87,7 +90,12 @@ export class AgentLog implements Log {
     return loggers[name] ?? loggers[ROOT] ?? level;
   }
 
-  #line(name: string, level: LogLevel, text: string, all: Fields = {}): string {
+  #line(name: string, level: LogLevel, text: string, fields: Fields = {}): string {
+    const line = this.#formatted(name, level, text, fields);
+    return this.#isJournal && this.#settings.dir === undefined ? withPriority(level, line) : line;
+  }
+
+  #formatted(name: string, level: LogLevel, text: string, all: Fields): string {
     const record = { at: new Date(), name, level, text, fields: all };
     const { error, ...fields } = all;
     if (!(error instanceof Error)) return logLine(record, this.#settings);

@@ -6,6 +6,7 @@ import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { serverEnvironment } from './server-environment.ts';
 import { asAccount } from '../../system/as-account.ts';
 import { livePostmaster, pidFrom, postmasterAtWork } from './find-postmaster.ts';
+import { mustResetOomScore, OOM_VARIABLES, resetOomScore } from './oom-score.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
 import { isAlive, isSameProcess, readProcess } from '../../system/process-table.ts';
@@ -109,9 +110,11 @@ export class Postmaster {
     // A stale pid file that names another process would block the start. PostgreSQL ignores the pid in
     // PG_GRANDPARENT_PID.
     const added = stalePid === undefined ? {} : { PG_GRANDPARENT_PID: String(stalePid) };
-    const env = { ...serverEnvironment(process.env, this.#options), ...added };
+    const isProtected = mustResetOomScore(process.env);
+    const env = { ...serverEnvironment(process.env, this.#options), ...added, ...(isProtected && OOM_VARIABLES) };
     // The postmaster changes to its data directory itself.
     const child = spawn(command, commandArgs, { cwd: '/', env, detached: true, stdio: ['ignore', log, log] });
+    if (isProtected) resetOomScore(child.pid);
     child.unref();
     return child;
   }

@@ -10,7 +10,8 @@ test('no code is used twice', () => {
 });
 
 test.each(ERROR_AREAS)('every error in "$title" has a code of its area, a message and a hint', (area) => {
-  const isComplete = ({ code, message, hint }) => new RegExp(`^${area.prefix}\\d{3}$`).test(code) && message && hint;
+  const isComplete = ({ code, message, hint }) =>
+    /^KN\d{4}$/.test(code) && code.startsWith(area.prefix) && message && hint;
   expect(templatesOf(area).filter((template) => !isComplete(template))).toEqual([]);
 });
 

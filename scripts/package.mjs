@@ -1,0 +1,164 @@
+// `npm run package`: builds the Debian package in build/.
+import { execFileSync, spawnSync } from 'node:child_process';
+import {
+  chmodSync,
+  cpSync,
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { gzipSync } from 'node:zlib';
+import { copyLicenses, copyrightText } from './package/copyright.mjs';
+import { addNodeRuntime, NODE_PREFIX } from './package/node-runtime.mjs';
+
+const root = resolve(import.meta.dirname, '..');
+const build = join(root, 'build');
+const HOME = 'usr/lib/kornak';
+const DOC = 'usr/share/doc/kornak';
+const TOOLS = {
+  'dpkg-deb': 'dpkg',
+  strip: 'binutils',
+  micromamba: 'micromamba, which fetches Node.js from conda-forge',
+};
+const COMPLETIONS = {
+  bash: 'usr/share/bash-completion/completions/kornakctl',
+  zsh: 'usr/share/zsh/vendor-completions/_kornakctl',
+  fish: 'usr/share/fish/vendor_completions.d/kornakctl.fish',
+};
+/** Files that a running program never reads. */
+const UNUSED = /(\.(map|ts|mts|cts|tsbuildinfo)|\/(\.[^/]+|(readme|changelog|history)[^/]*))$/i;
+
+const output = (program, args, cwd = root) =>
+  execFileSync(program, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
+
+function put(path, content) {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, content);
+}
+
+function addProgram(stage) {
+  const home = join(stage, HOME);
+  for (const name of [
+    'bin',
+    'dist',
+    'package.json',
+    'package-lock.json',
+    ...readdirSync(root).filter((it) => it.endsWith('.schema.json')),
+  ])
+    cpSync(join(root, name), join(home, name), { recursive: true });
+  output(
+    'npm',
+    ['ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund', '--no-bin-links', '--prefix', home],
+    home,
+  );
+  for (const path of ['package-lock.json', 'dist/sim']) rmSync(join(home, path), { recursive: true, force: true });
+  for (const path of readdirSync(home, { recursive: true }))
+    if (UNUSED.test(`/${path}`) || /koffi-.*musl|musl_[^/]+$/.test(path))
+      rmSync(join(home, path), { recursive: true, force: true });
+  for (const path of readdirSync(home, { recursive: true }))
+    if (path.endsWith('.node')) output('strip', ['--strip-unneeded', join(home, path)]);
+  for (const name of readdirSync(join(home, 'bin'))) {
+    const path = join(home, 'bin', name);
+    put(path, readFileSync(path, 'utf8').replace(/^#!.*/, `#!${NODE_PREFIX}/bin/node`));
+  }
+  mkdirSync(join(stage, 'usr/bin'));
+  for (const name of ['kornak', 'kornakctl']) symlinkSync(`../lib/kornak/bin/${name}`, join(stage, 'usr/bin', name));
+  cpSync(join(root, 'packaging/systemd'), join(stage, 'lib/systemd/system'), { recursive: true });
+}
+
+async function addDocumentation(stage, { version, maintainer, date }) {
+  const compressed = (text) => gzipSync(text, { level: 9 });
+  const { manPages } = await import('./package/man-pages.mjs');
+  for (const [name, text] of Object.entries(manPages({ version, date: date.toISOString().slice(0, 10) })))
+    put(join(stage, `usr/share/man/man1/${name}.1.gz`), compressed(text));
+  for (const [shell, path] of Object.entries(COMPLETIONS))
+    put(join(stage, path), output(process.execPath, ['bin/kornakctl', 'completion', shell]));
+  for (const name of ['docs', 'README.md', 'openapi.json'])
+    cpSync(join(root, name), join(stage, DOC, name), { recursive: true });
+  put(join(stage, DOC, 'NEWS.gz'), compressed(readFileSync(join(root, 'CHANGELOG.md'))));
+  const signature = ` -- ${maintainer}  ${date.toUTCString().replace('GMT', '+0000')}`;
+  const entry = `kornak (${version}) stable; urgency=medium\n\n  * See NEWS.gz for the changes in this version.\n\n${signature}\n`;
+  put(join(stage, DOC, 'changelog.gz'), compressed(entry));
+}
+
+/** Sets Debian's file modes, and returns the regular files. */
+function normalize(stage) {
+  const files = [];
+  for (const path of ['.', ...readdirSync(stage, { recursive: true }).toSorted()]) {
+    const stat = lstatSync(join(stage, path));
+    if (stat.isSymbolicLink()) continue;
+    const isProgram = /^usr\/lib\/kornak\/(node\/)?bin\/[a-z]+$/.test(path);
+    chmodSync(join(stage, path), stat.isDirectory() || isProgram ? 0o755 : 0o644);
+    if (stat.isFile()) files.push({ path, size: stat.size });
+  }
+  return files;
+}
+
+function addControl(stage, values) {
+  const source = join(root, 'packaging/debian');
+  put(join(stage, 'usr/share/lintian/overrides/kornak'), readFileSync(join(source, 'lintian-overrides')));
+  const files = normalize(stage);
+  const fields = { ...values, size: files.reduce((sum, { size }) => sum + Math.ceil(size / 1024), 0) };
+  const control = join(stage, 'DEBIAN');
+  put(
+    join(control, 'control'),
+    readFileSync(join(source, 'control'), 'utf8').replaceAll(/@(\w+)@/g, (_, name) => fields[name.toLowerCase()]),
+  );
+  put(
+    join(control, 'md5sums'),
+    output(
+      'md5sum',
+      files.map(({ path }) => path),
+      stage,
+    ),
+  );
+  for (const name of ['triggers', 'postinst', 'prerm', 'postrm']) {
+    cpSync(join(source, name), join(control, name));
+    chmodSync(join(control, name), name === 'triggers' ? 0o644 : 0o755);
+  }
+}
+
+async function main() {
+  const { values } = parseArgs({
+    options: { version: { type: 'string' }, out: { type: 'string' }, fast: { type: 'boolean' } },
+  });
+  const missing = Object.keys(TOOLS).find((tool) => spawnSync(tool, ['--version']).error !== undefined);
+  if (missing !== undefined) throw new Error(`${missing} is not on PATH; install ${TOOLS[missing]}`);
+  process.umask(0o022);
+  const release = {
+    version: values.version ?? JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version,
+    architecture: output('dpkg', ['--print-architecture']).trim(),
+    maintainer: `${process.env.DEBFULLNAME ?? 'Kornak maintainers'} <${process.env.DEBEMAIL ?? 'maintainers@kornak.invalid'}>`,
+    date: new Date(Number(process.env.SOURCE_DATE_EPOCH) * 1000 || Date.now()),
+  };
+  execFileSync(process.execPath, [join(root, 'scripts/build.mjs')], { stdio: 'inherit' });
+  const out = resolve(values.out ?? build);
+  for (const dir of [build, out]) mkdirSync(dir, { recursive: true });
+  const stage = mkdtempSync(join(build, 'package-'));
+  try {
+    addProgram(stage);
+    const runtime = addNodeRuntime(stage, join(build, 'node-runtime'));
+    copyLicenses(runtime, join(stage, NODE_PREFIX, 'licenses'));
+    put(join(stage, DOC, 'copyright'), copyrightText(root, runtime));
+    await addDocumentation(stage, release);
+    addControl(stage, release);
+    const file = join(out, `kornak_${release.version}_${release.architecture}.deb`);
+    // Debian 12's lintian rejects zstd.
+    output('dpkg-deb', ['--root-owner-group', ...(values.fast ? ['-Zgzip', '-z1'] : ['-Zxz']), '--build', stage, file]);
+    console.log(file);
+  } finally {
+    rmSync(stage, { recursive: true, force: true });
+  }
+}
+
+await main().catch((error) => {
+  console.error(`error: ${error.message}`);
+  process.exitCode = 1;
+});
