@@ -16,7 +16,7 @@ import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { copyLicenses, copyrightText } from './package/copyright.mjs';
-import { addNodeRuntime, NODE_PREFIX } from './package/node-runtime.mjs';
+import { addNodeRuntime, NODE_PREFIX, NODE_PROGRAM } from './package/node-runtime.mjs';
 
 const root = resolve(import.meta.dirname, '..');
 const build = join(root, 'build');
@@ -36,11 +36,16 @@ const COMPLETIONS = {
 const UNUSED = /(\.(map|ts|mts|cts|tsbuildinfo)|\/(\.[^/]+|(readme|changelog|history)[^/]*))$/i;
 
 const output = (program, args, cwd = root) =>
-  execFileSync(program, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
+  execFileSync(program, args, { cwd, encoding: 'utf8', maxBuffer: 1e8, stdio: ['ignore', 'pipe', 'inherit'] });
 
 function put(path, content) {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, content);
+}
+
+/** Relative and sorted. Unlike a recursive readdir, it does not follow links out of the package. */
+function pathsBelow(dir) {
+  return output('find', ['.', '-mindepth', '1', '-printf', '%P\\0'], dir).split('\0').slice(0, -1).toSorted();
 }
 
 function addProgram(stage) {
@@ -59,14 +64,14 @@ function addProgram(stage) {
     home,
   );
   for (const path of ['package-lock.json', 'dist/sim']) rmSync(join(home, path), { recursive: true, force: true });
-  for (const path of readdirSync(home, { recursive: true }))
+  for (const path of pathsBelow(home))
     if (UNUSED.test(`/${path}`) || /koffi-.*musl|musl_[^/]+$/.test(path))
       rmSync(join(home, path), { recursive: true, force: true });
-  for (const path of readdirSync(home, { recursive: true }))
+  for (const path of pathsBelow(home))
     if (path.endsWith('.node')) output('strip', ['--strip-unneeded', join(home, path)]);
   for (const name of readdirSync(join(home, 'bin'))) {
     const path = join(home, 'bin', name);
-    put(path, readFileSync(path, 'utf8').replace(/^#!.*/, `#!${NODE_PREFIX}/bin/node`));
+    put(path, readFileSync(path, 'utf8').replace(/^#!.*/, `#!${NODE_PROGRAM}`));
   }
   mkdirSync(join(stage, 'usr/bin'));
   for (const name of ['kornak', 'kornakctl']) symlinkSync(`../lib/kornak/bin/${name}`, join(stage, 'usr/bin', name));
@@ -91,10 +96,10 @@ async function addDocumentation(stage, { version, maintainer, date }) {
 /** Sets Debian's file modes, and returns the regular files. */
 function normalize(stage) {
   const files = [];
-  for (const path of ['.', ...readdirSync(stage, { recursive: true }).toSorted()]) {
+  for (const path of ['.', ...pathsBelow(stage)]) {
     const stat = lstatSync(join(stage, path));
     if (stat.isSymbolicLink()) continue;
-    const isProgram = /^usr\/lib\/kornak\/(node\/)?bin\/[a-z]+$/.test(path);
+    const isProgram = /^usr\/lib\/kornak\/(node\/)?bin\/[a-z-]+$/.test(path);
     chmodSync(join(stage, path), stat.isDirectory() || isProgram ? 0o755 : 0o644);
     if (stat.isFile()) files.push({ path, size: stat.size });
   }

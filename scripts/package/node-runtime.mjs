@@ -1,9 +1,11 @@
 // Copies conda-forge's Node.js 24 and the libraries that it loads into the package.
 import { execFileSync } from 'node:child_process';
-import { chmodSync, copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 export const NODE_PREFIX = '/usr/lib/kornak/node';
+/** Its own name tells it apart from the host's Node.js in a process list. */
+export const NODE_PROGRAM = `${NODE_PREFIX}/bin/kornak-node`;
 
 /** Downloads it into `cache` once. Returns the conda packages whose files were copied, with their licenses. */
 export function addNodeRuntime(stage, cache) {
@@ -20,8 +22,8 @@ export function addNodeRuntime(stage, cache) {
   for (const file of files) {
     copyFileSync(join(cache, file), join(target, file));
     execFileSync('strip', ['--strip-unneeded', join(target, file)]);
-    chmodSync(join(target, file), file === 'bin/node' ? 0o755 : 0o644);
   }
+  renameSync(join(target, 'bin/node'), join(stage, NODE_PROGRAM));
   // Trust what the host trusts.
   symlinkSync('/etc/ssl/certs/ca-certificates.crt', join(target, 'ssl/cert.pem'));
   symlinkSync('/etc/ssl/certs', join(target, 'ssl/certs'));

@@ -1,0 +1,16 @@
+import { execFile, spawnSync } from 'node:child_process';
+import { resolve } from 'node:path';
+import { promisify } from 'node:util';
+
+export function hasPrograms(...programs: string[]): boolean {
+  return programs.every((program) => spawnSync('which', [program]).status === 0);
+}
+
+/** Returns the path of the .deb file. */
+export async function buildPackage(out: string, version: string): Promise<string> {
+  const args = ['scripts/package.mjs', '--fast', '--out', out, '--version', version];
+  const { stdout } = await promisify(execFile)(process.execPath, args, {
+    cwd: resolve(import.meta.dirname, '../../..'),
+  });
+  return stdout.trim().split('\n').at(-1) ?? '';
+}
