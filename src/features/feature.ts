@@ -5,6 +5,7 @@ import type { LocalConfig } from '../config/local-config.ts';
 import type { ClusterView } from '../core/model/cluster.ts';
 import type { FeatureReply, FeatureRequest, MemberStatus } from '../core/model/feature-messages.ts';
 import type { JsonRecord } from '../core/model/json-record.ts';
+import type { Redacted } from '../core/model/redacted.ts';
 import type { TaskProgress, TaskRecord } from '../core/model/task.ts';
 import type { Dcs } from '../ctl/session.ts';
 import type { Problem } from '../errors/problem.ts';
@@ -107,6 +108,8 @@ export interface LocalMember {
   readonly binDir: string | undefined;
   /** Set if the agent runs as root. Run PostgreSQL's programs as this account, with `asAccount`. */
   readonly runAs: SystemAccount | undefined;
+  /** Asks the agent to reload its files, and PostgreSQL with them. Does not wait. */
+  reload(): void;
   /** Opens a superuser connection to the local server for `work`, and always closes it. Rejects with `SqlFailure`. */
   sql<T>(options: SqlOptions, work: (query: Query) => Promise<T>): Promise<T>;
 }
@@ -116,6 +119,8 @@ export interface SqlOptions {
   readonly timeoutMs: number;
   /** Defaults to `postgresql.database`. */
   readonly database?: string;
+  /** Replaces the superuser's configured password. */
+  readonly password?: Redacted<string>;
   readonly signal?: AbortSignal;
 }
 

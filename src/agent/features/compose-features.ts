@@ -41,6 +41,7 @@ export function composeFeatures(
       const { host, port } = localPlace(postgres);
       return { status: snapshot && memberStatusOf(snapshot, clock.bootMs()), server: { host, port } };
     },
+    onReload: () => runtimeApi().reload(),
     log,
     clock,
   });

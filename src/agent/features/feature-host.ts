@@ -23,6 +23,7 @@ export interface FeatureHostOptions {
   /** Its fields must keep their identity while they are unchanged. */
   readonly setup: () => MemberSetup;
   readonly state: () => Pick<StateMessage, 'status' | 'server'>;
+  readonly onReload?: () => void;
   readonly log: Log;
   readonly clock: Clock;
   readonly limits?: HostLimits;
@@ -176,6 +177,7 @@ export class FeatureHost implements FeatureApi {
   }
 
   #receive(run: Run, message: Exclude<HostMessage, { kind: 'reply' }>): void {
+    if (message.kind === 'reload') return this.#options.onReload?.();
     if (message.kind === 'ack') {
       run.metrics = message.metrics;
       run.isBusy = message.isBusy;

@@ -76,6 +76,8 @@ export type AgentMessage = StateMessage | { readonly kind: 'request'; readonly i
 export type HostMessage =
   /** `metrics` is in Prometheus' text format. `isBusy`: a task is running. */
   | { readonly kind: 'ack'; readonly metrics: string; readonly isBusy: boolean }
+  /** Asks the agent to reload its configuration. */
+  | { readonly kind: 'reload' }
   | ({ readonly kind: 'reply'; readonly id: number } & SerializedReply)
   | {
       readonly kind: 'log';

@@ -51,7 +51,7 @@ export function attach(registry: Registry): void {
 }
 
 async function open(registry: Registry, setup: MemberSetup, state: StateMessage): Promise<Attached> {
-  const member = new AttachedMember(setup, state);
+  const member = new AttachedMember(setup, state, () => send({ kind: 'reload' }));
   const { scope, name, storePrefix, etcd } = member.config();
   const store = new EtcdStore(await etcdOptionsOf(etcd, PROCESS_CLOCK, systemAuthorities));
   const namespace = storePrefix.slice(0, -`/${scope}/`.replaceAll(/\/+/g, '/').length);

@@ -15,11 +15,13 @@ export class AttachedMember implements LocalMember {
   readonly stateDir: string;
   readonly binDir: string | undefined;
   readonly runAs: MemberSetup['runAs'];
+  readonly reload: () => void;
   #config: LocalConfig;
   #access: ApiClientOptions;
   #state: StateMessage;
 
-  constructor(setup: MemberSetup, state: StateMessage) {
+  constructor(setup: MemberSetup, state: StateMessage, reload: () => void) {
+    this.reload = reload;
     ({ configPaths: this.configPaths, dataDir: this.dataDir, stateDir: this.stateDir, binDir: this.binDir, runAs: this.runAs } = setup);
     const config = configOf(setup);
     if (config === undefined) throw new Error("the member's configuration is invalid");
@@ -47,9 +49,10 @@ export class AttachedMember implements LocalMember {
     return this.#state.status;
   }
 
-  sql<T>({ timeoutMs, database, signal }: SqlOptions, work: (query: Query) => Promise<T>): Promise<T> {
+  sql<T>({ timeoutMs, database, password, signal }: SqlOptions, work: (query: Query) => Promise<T>): Promise<T> {
     const { postgresql } = this.#config;
-    const place = { ...this.#state.server, database: database ?? postgresql.database, login: postgresql.superuser };
+    const login = { ...postgresql.superuser, password: password ?? postgresql.superuser.password };
+    const place = { ...this.#state.server, database: database ?? postgresql.database, login };
     const deadline = deadlineIn(PROCESS_CLOCK, timeoutMs, signal);
     return withConnection(place, 'features', deadline, async (connection) => {
       // The server then ends a statement that this side has given up on.
