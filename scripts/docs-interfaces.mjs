@@ -5,6 +5,8 @@ import { PATRONI_METRICS } from '../src/api/metrics/patroni-metrics.ts';
 import { answersOf, openApiDocument } from '../src/api/openapi/document.ts';
 import { ownVersion } from '../src/ctl/own-version.ts';
 import { ctlProgram } from '../src/cli/program.ts';
+import { TASK_ROUTES } from '../src/features/host/routes.ts';
+import { FEATURES } from '../src/features/registry.ts';
 import { table, writeOrCheck } from './generated.mjs';
 
 const code = (text) => `\`${text}\``;
@@ -13,6 +15,17 @@ const endpoints = [HEALTH_CHECK, ...CONTRACT].map((it) => [
   it.isUnsafe ? 'yes' : '',
   Object.keys(answersOf(it)).join(' '),
   it.doc.replaceAll('|', '\\|'),
+]);
+const features = await Promise.all(Object.values(FEATURES).map((load) => load()));
+const below = (name, routes) =>
+  routes.map(({ method, path, doc }) => ({ method, path: `/kornak/${name}${path}`, doc }));
+const featureRoutes = [
+  ...features.flatMap(({ name, routes }) => below(name, routes)),
+  ...below(':feature', TASK_ROUTES),
+];
+const featureRows = featureRoutes.map(({ method, path, doc }) => [
+  code(`${method} ${path}`),
+  doc.replaceAll('|', '\\|'),
 ]);
 const metrics = [...PATRONI_METRICS, ...OWN_METRICS].map(({ name, type, help }) => [code(name), type, help]);
 
@@ -23,9 +36,17 @@ ${code('HEAD')} and ${code('OPTIONS')} are always health checks, and so is a ${c
 
 ${table(['request', 'guarded', 'answers', 'what'], endpoints)}
 
+## Features
+
+These routes are all guarded, and take and return JSON. An error has the fields ${code('code')}, ${code('message')} and ${code('hint')}. A long operation returns 202 and
+a task, which you poll until its ${code('state')} is no longer ${code('running')}. Status 503 means that the feature host is restarting.
+
+${table(['request', 'what'], featureRows)}
+
 ## Metrics
 
-Each has the labels ${code('scope')} and ${code('name')}.
+Each has the labels ${code('scope')} and ${code('name')}. While the feature host runs, there are also ${code('kornak_feature_host_up')},
+${code('kornak_feature_host_restarts_total')}, and the metrics that each feature's page lists.
 
 ${table(['name', 'type', 'what'], metrics)}
 `;
@@ -49,7 +70,7 @@ Completion: ${code('source <(kornakctl completion bash)')}, the same with ${code
 ${helpOf(ctlProgram({}))}`;
 
 writeOrCheck('docs:interfaces', {
-  'openapi.json': `${JSON.stringify(openApiDocument(ownVersion()), null, 2)}\n`,
+  'openapi.json': `${JSON.stringify(openApiDocument(ownVersion(), featureRoutes), null, 2)}\n`,
   'docs/reference/rest.md': rest,
   'docs/reference/kornakctl.md': ctl,
 });

@@ -1,6 +1,7 @@
 import { STATUS_CODES } from 'node:http';
 import { CONTRACT, HEALTH_CHECK } from '../contract.ts';
 import type { Endpoint } from '../endpoint.ts';
+import { FEATURE_RESPONSES, featurePaths, type FeatureRouteInfo } from './feature-paths.ts';
 import { componentSchemas, type JsonSchema, schemaOrReference } from './json-schema.ts';
 import { HEALTH_SHAPE, type Shape, SHAPES } from './shapes.ts';
 
@@ -36,7 +37,7 @@ export function answersOf(endpoint: Endpoint): Shape['answers'] {
   };
 }
 
-export function openApiDocument(version: string): JsonSchema {
+export function openApiDocument(version: string, featureRoutes: readonly FeatureRouteInfo[] = []): JsonSchema {
   const [get, bare] = [operation(HEALTH_CHECK), operation(HEALTH_CHECK, null)];
   const check = { get, head: bare, options: bare };
   const paths: Record<string, object> = {
@@ -63,8 +64,8 @@ export function openApiDocument(version: string): JsonSchema {
   return {
     openapi: '3.1.0',
     info: { title: 'Kornak', version },
-    paths,
-    components: { schemas: componentSchemas(), headers, securitySchemes },
+    paths: { ...paths, ...featurePaths(featureRoutes) },
+    components: { schemas: componentSchemas(), headers, responses: FEATURE_RESPONSES, securitySchemes },
   };
 }
 

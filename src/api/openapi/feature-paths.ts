@@ -1,0 +1,48 @@
+// The routes of features in the OpenAPI document. Their bodies are described only as JSON.
+import type { Endpoint } from '../endpoint.ts';
+
+/** `path` is complete, and has segments such as `:id`. */
+export type FeatureRouteInfo = Pick<Endpoint, 'method' | 'path' | 'doc'>;
+
+const TEXT = { type: 'string' };
+const PROBLEM = {
+  type: 'object',
+  properties: { code: TEXT, message: TEXT, hint: TEXT },
+  required: ['code', 'message', 'hint'],
+};
+
+export const FEATURE_RESPONSES = {
+  FeatureResult: { description: 'The result, or with status 202 a task.', content: { 'application/json': {} } },
+  FeatureProblem: {
+    description: 'The request failed.',
+    content: { 'application/json': { schema: PROBLEM }, 'text/html': {} },
+  },
+};
+
+export function featurePaths(routes: readonly FeatureRouteInfo[]): Readonly<Record<string, object>> {
+  const paths: Record<string, object> = {};
+  for (const { method, path, doc } of routes) {
+    const template = path.replaceAll(/:(\w+)/g, '{$1}');
+    const parameters = [...path.matchAll(/:(\w+)/g)].map(([, name]) => ({
+      name,
+      in: 'path',
+      required: true,
+      schema: TEXT,
+    }));
+    const operation = {
+      description: doc,
+      security: [{ basic: [] }],
+      requestBody: method === 'GET' || method === 'DELETE' ? undefined : { content: { 'application/json': {} } },
+      responses: {
+        '2XX': { $ref: '#/components/responses/FeatureResult' },
+        default: { $ref: '#/components/responses/FeatureProblem' },
+      },
+    };
+    paths[template] = {
+      ...(parameters.length > 0 && { parameters }),
+      ...paths[template],
+      [method.toLowerCase()]: operation,
+    };
+  }
+  return paths;
+}
