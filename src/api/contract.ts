@@ -25,7 +25,7 @@ const CHECK_AGE_MS = 1_000;
 const DOCUMENT_AGE_MS = 500;
 const CHECK = { ...OPEN, maxAgeMs: CHECK_AGE_MS } as const;
 const DOCUMENT = { ...OPEN, maxAgeMs: DOCUMENT_AGE_MS } as const;
-const COSTLY = { ...DOCUMENT, isCostly: true } as const;
+const COSTLY = { ...DOCUMENT, isCostly: true, isCached: true } as const;
 const UNSAFE = { isUnsafe: true, body: 'required' } as const;
 /** Switchover requests are validated against a recent snapshot, which includes the effect of earlier requests. */
 const REQUEST_AGE_MS = 500;

@@ -43,6 +43,8 @@ export interface Endpoint {
   readonly isPatient?: true;
   /** The response can be large, so such requests are served one at a time. */
   readonly isCostly?: true;
+  /** The response depends only on the snapshot, and is reused for a moment. */
+  readonly isCached?: true;
   /** Forwarded to the feature host. Its body may hold secrets under any name. */
   readonly isFeature?: true;
   /** One sentence for the reference. */

@@ -5,9 +5,10 @@ import type { ConfigApi } from '../ports/config-api.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
 import type { Admission } from './http/admission.ts';
 import { type Answer, errorText, page } from './http/answer.ts';
+import type { AnswerCache } from './http/answer-cache.ts';
 import type { Audit } from './security/audit.ts';
 import { endpointFor } from './contract.ts';
-import type { Endpoint, HandlerContext } from './endpoint.ts';
+import type { ApiRequest, Endpoint } from './endpoint.ts';
 import { type FeatureAccess, featureEndpointFor } from './feature-endpoint.ts';
 import type { Meter } from './metrics/meter.ts';
 import { queryFrom } from './http/query.ts';
@@ -23,6 +24,7 @@ export interface Responder {
   readonly admission: Admission;
   readonly audit: Audit;
   readonly turnstile: Turnstile;
+  readonly cache: AnswerCache;
   readonly meter: Meter;
   readonly startedMs: number;
   readonly features?: FeatureAccess | undefined;
@@ -66,17 +68,26 @@ async function answerOf(endpoint: Endpoint, request: IncomingMessage, responder:
 
 async function handle(
   endpoint: Endpoint,
-  request: Parameters<Endpoint['handle']>[0],
+  request: ApiRequest,
   responder: Responder,
   from: string | undefined,
 ): Promise<Answer> {
-  const { runtimeApi, configApi, scope, name, startedMs, meter, turnstile } = responder;
-  const { maxAgeMs } = endpoint;
+  const { runtimeApi, turnstile, cache } = responder;
+  const { path, maxAgeMs, isCached } = endpoint;
+  const cached = (): Answer | undefined => isCached && cache.get(path, runtimeApi.snapshot(), runtimeApi.nowMs());
   if (maxAgeMs !== undefined) await runtimeApi.fresh(maxAgeMs, FRESH_MS);
+  const ready = cached();
+  if (ready !== undefined) return ready;
   if (endpoint.isCostly === true && !(await turnstile.pass(from))) return errorText(429, API_ERRORS.tooManyRequests());
-  const snapshot = runtimeApi.snapshot();
-  const situation = snapshot && situationOf(snapshot, runtimeApi.nowMs());
-  const context: HandlerContext = {
+  return cached() ?? compute(endpoint, request, responder);
+}
+
+async function compute(endpoint: Endpoint, request: ApiRequest, responder: Responder): Promise<Answer> {
+  const { runtimeApi, configApi, scope, name, startedMs, meter, cache } = responder;
+  const [snapshot, atMs] = [runtimeApi.snapshot(), runtimeApi.nowMs()];
+  const situation = snapshot && situationOf(snapshot, atMs);
+  const features = responder.features?.features;
+  const answer = await endpoint.handle(request, {
     runtimeApi,
     configApi,
     scope,
@@ -84,9 +95,10 @@ async function handle(
     startedMs,
     meter,
     situation,
-    features: responder.features?.features,
-  };
-  return endpoint.handle(request, context);
+    features,
+  });
+  if (endpoint.isCached === true && snapshot !== undefined) cache.set(endpoint.path, { snapshot, atMs, answer });
+  return answer;
 }
 
 function isSmallBody({ isForMembers }: Endpoint, bytes: number): boolean {

@@ -9,6 +9,7 @@ import type { RuntimeApi } from '../ports/runtime-api.ts';
 import type { Log, LogBacklog } from '../ports/log.ts';
 import { Admission } from './http/admission.ts';
 import { type Answer, errorText } from './http/answer.ts';
+import { AnswerCache, bodyBytes } from './http/answer-cache.ts';
 import type { ApiSettings } from './api-settings.ts';
 import { Audit } from './security/audit.ts';
 import { LineStreams } from './http/line-stream.ts';
@@ -57,6 +58,7 @@ export function createApiServer(runtimeApi: RuntimeApi, options: ApiOptions): Ap
     audit,
     meter,
     turnstile: new Turnstile(),
+    cache: new AnswerCache(),
     startedMs: 0,
     features: options.features && { features: options.features, requiresIdentity },
   };
@@ -123,12 +125,9 @@ async function answered(request: IncomingMessage, responder: Responder, log: Log
   }
 }
 
-function send(
-  request: IncomingMessage,
-  response: ServerResponse,
-  { status, contentType, body, code, headers }: Answer,
-): void {
-  const bytes = Buffer.from(body ?? '', 'utf8');
+function send(request: IncomingMessage, response: ServerResponse, answer: Answer): void {
+  const { status, contentType, code, headers } = answer;
+  const bytes = bodyBytes(answer);
   // Unread request bytes would be parsed as the next request.
   if (!request.complete) response.setHeader('Connection', 'close');
   // Disconnect a client that does not read the response. Node.js switches to the keep-alive timeout once it is sent.
