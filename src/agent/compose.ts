@@ -166,6 +166,7 @@ function apiOf(
     features,
     log: log.of('api'),
     logBacklog: () => log.backlog(),
+    recentLog: () => log.recent.list(),
     onAudit: (entry) => void trail.add(entry),
   });
 }

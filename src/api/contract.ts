@@ -5,7 +5,7 @@ import type { Endpoint } from './endpoint.ts';
 import { deleteFailsafe, getFailsafe, postFailsafe } from './peers/failsafe-handlers.ts';
 import { deleteDivergence, getDivergence, postReinitialize } from './operations/healing-handlers.ts';
 import { getHeartbeat } from './peers/heartbeat-handler.ts';
-import { getExplain, getRecovery, postBootstrap } from './operations/own-handlers.ts';
+import { getExplain, getRecentLog, getRecovery, postBootstrap } from './operations/own-handlers.ts';
 import {
   getCluster,
   getConfig,
@@ -113,6 +113,14 @@ const ENDPOINTS = [
     body: 'none',
     doc: 'Every setting in effect on this member and its source, with secrets shown as ***.',
     handle: getEffectiveConfig,
+  },
+  {
+    method: 'GET',
+    path: '/kornak/recent-log',
+    isUnsafe: true,
+    body: 'none',
+    doc: "The last 1,000 lines of the agent's log.",
+    handle: getRecentLog,
   },
   {
     method: 'POST',

@@ -1,5 +1,6 @@
 import type { ConfigApi } from '../ports/config-api.ts';
 import type { FeatureApi } from '../ports/feature-api.ts';
+import type { RecentLine } from '../ports/log.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
 import type { Answer } from './http/answer.ts';
 import type { Meter } from './metrics/meter.ts';
@@ -22,6 +23,7 @@ export interface HandlerContext {
   readonly name: string;
   readonly startedMs: number;
   readonly meter: Meter;
+  readonly recentLog?: (() => readonly RecentLine[]) | undefined;
   readonly features?: FeatureApi | undefined;
   /** Undefined until the first HA cycle has completed. */
   readonly situation: Situation | undefined;

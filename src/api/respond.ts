@@ -26,6 +26,7 @@ export interface Responder {
   readonly turnstile: Turnstile;
   readonly cache: AnswerCache;
   readonly meter: Meter;
+  readonly recentLog: HandlerContext['recentLog'];
   readonly startedMs: number;
   readonly features?: FeatureAccess | undefined;
 }
@@ -95,6 +96,7 @@ async function compute(endpoint: Endpoint, request: ApiRequest, responder: Respo
     startedMs,
     meter,
     situation,
+    recentLog: responder.recentLog,
     features,
   });
   if (endpoint.isCached === true && snapshot !== undefined) cache.set(endpoint.path, { snapshot, atMs, answer });

@@ -6,7 +6,7 @@ import { problemFields } from '../errors/problem.ts';
 import type { ConfigApi } from '../ports/config-api.ts';
 import type { FeatureApi } from '../ports/feature-api.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
-import type { Log, LogBacklog } from '../ports/log.ts';
+import type { Log, LogBacklog, RecentLine } from '../ports/log.ts';
 import { Admission } from './http/admission.ts';
 import { type Answer, errorText } from './http/answer.ts';
 import { AnswerCache, bodyBytes } from './http/answer-cache.ts';
@@ -25,6 +25,7 @@ export interface ApiOptions extends ApiSettings {
   readonly features?: FeatureApi;
   readonly log: Log;
   readonly logBacklog?: () => LogBacklog;
+  readonly recentLog?: () => readonly RecentLine[];
   /** Stores an audit entry, in addition to the log line. */
   readonly onAudit?: (entry: AuditEntry) => void;
 }
@@ -60,6 +61,7 @@ export function createApiServer(runtimeApi: RuntimeApi, options: ApiOptions): Ap
     turnstile: new Turnstile(),
     cache: new AnswerCache(),
     startedMs: 0,
+    recentLog: options.recentLog,
     features: options.features && { features: options.features, requiresIdentity },
   };
   const streams = new LineStreams();

@@ -10,3 +10,11 @@ export interface LogBacklog {
   readonly waiting: number;
   readonly lost: number;
 }
+
+/** A log line as it was written. */
+export interface RecentLine {
+  /** Higher for each later line. */
+  readonly id: number;
+  readonly at_ms: number;
+  readonly text: string;
+}

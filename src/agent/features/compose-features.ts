@@ -8,6 +8,7 @@ import type { Place } from '../prepare.ts';
 import type { LiveConfig } from '../settings/live-config.ts';
 import { FeatureHost } from './feature-host.ts';
 import { memberStatusOf } from './member-status.ts';
+import { ServerAddresses } from './server-addresses.ts';
 
 export interface FeatureParts {
   readonly live: LiveConfig;
@@ -24,6 +25,7 @@ export function composeFeatures(
   runtimeApi: () => RuntimeApi,
 ): FeatureHost {
   const { dataDir, stateDir, binDir, runAs } = place;
+  const addresses = new ServerAddresses();
   return new FeatureHost({
     program: featureHostProgram,
     labels: { scope: live.now.scope, name: live.now.name },
@@ -39,9 +41,11 @@ export function composeFeatures(
     state() {
       const snapshot = runtimeApi().snapshot();
       const { host, port } = localPlace(postgres);
-      return { status: snapshot && memberStatusOf(snapshot, clock.bootMs()), server: { host, port } };
+      const status = snapshot && { ...memberStatusOf(snapshot, clock.bootMs()), connUrls: addresses.connUrls() };
+      return { status, server: { host, port } };
     },
     onReload: () => runtimeApi().reload(),
+    onCycle: () => addresses.note(runtimeApi().snapshot()?.lastCluster?.view.members ?? [], clock.bootMs()),
     log,
     clock,
   });

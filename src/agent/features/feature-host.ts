@@ -4,7 +4,13 @@ import { Allowance } from '../../api/http/allowance.ts';
 import { exposition, metricsOf } from '../../api/metrics/exposition.ts';
 import { isFeatureConfigured } from '../../config/features/feature-settings.ts';
 import { FEATURE_NAMES } from '../../config/features/index.ts';
-import type { FeatureRequest, HostMessage, MemberSetup, SerializedReply, StateMessage } from '../../core/model/feature-messages.ts';
+import type {
+  FeatureRequest,
+  HostMessage,
+  MemberSetup,
+  SerializedReply,
+  StateMessage,
+} from '../../core/model/feature-messages.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { FeatureApi } from '../../ports/feature-api.ts';
@@ -24,6 +30,8 @@ export interface FeatureHostOptions {
   readonly setup: () => MemberSetup;
   readonly state: () => Pick<StateMessage, 'status' | 'server'>;
   readonly onReload?: () => void;
+  /** Called after each HA cycle, even while no host is running. */
+  readonly onCycle?: () => void;
   readonly log: Log;
   readonly clock: Clock;
   readonly limits?: HostLimits;
@@ -38,7 +46,11 @@ const RESTART_MAX_MS = 30_000;
 
 const HOST_METRICS = [
   metricsOf<Health>('kornak', 'gauge')('feature_host_up', '1 if the feature host is running.', ({ isUp }) => isUp),
-  metricsOf<Health>('kornak', 'counter')('feature_host_restarts_total', 'Unexpected exits of the feature host.', ({ exits }) => exits),
+  metricsOf<Health>('kornak', 'counter')(
+    'feature_host_restarts_total',
+    'Unexpected exits of the feature host.',
+    ({ exits }) => exits,
+  ),
 ];
 
 interface Health {
@@ -50,7 +62,11 @@ interface Health {
 interface Run {
   readonly host: HostProcess;
   readonly startedMs: number;
-  sent?: { readonly setup: MemberSetup; readonly state: ReturnType<FeatureHostOptions['state']>; readonly atMs: number };
+  sent?: {
+    readonly setup: MemberSetup;
+    readonly state: ReturnType<FeatureHostOptions['state']>;
+    readonly atMs: number;
+  };
   metrics: string;
   isBusy: boolean;
 }
@@ -73,6 +89,7 @@ export class FeatureHost implements FeatureApi {
 
   /** Call it after each HA cycle. The work is deferred, so that it never runs inside the cycle. */
   wake(): void {
+    this.#options.onCycle?.();
     if (this.#run !== undefined || this.#isWanted()) this.#checkIn(0);
   }
 
@@ -187,6 +204,10 @@ export class FeatureHost implements FeatureApi {
     }
     const suppressed = message.level === 'DEBUG' ? 0 : this.#logLines.take(performance.now());
     if (suppressed === undefined) return;
-    this.#options.log.log(message.level, message.text, suppressed === 0 ? message.fields : { ...message.fields, suppressed });
+    this.#options.log.log(
+      message.level,
+      message.text,
+      suppressed === 0 ? message.fields : { ...message.fields, suppressed },
+    );
   }
 }

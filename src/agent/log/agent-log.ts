@@ -7,6 +7,7 @@ import type { Log, LogBacklog, LogLevel } from '../../ports/log.ts';
 import { isJournal, withPriority } from './journal.ts';
 import { appendToLog } from './log-file.ts';
 import { LEVEL_NUMBERS, logLine } from './log-line.ts';
+import { RecentLines } from './recent-lines.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -20,6 +21,7 @@ const HEARTBEAT = /^(PAUSE: )?no action/;
  * overflow the queue are counted, and the count is logged when writing resumes.
  */
 export class AgentLog implements Log {
+  readonly recent = new RecentLines();
   readonly #fd: number;
   readonly #isJournal: boolean;
   #settings: LogConfig;
@@ -81,7 +83,9 @@ export class AgentLog implements Log {
       this.#lost += 1;
       return;
     }
-    this.#waiting.push(this.#line(name, level, text, fields));
+    const line = this.#line(name, level, text, fields);
+    this.recent.add(line);
+    this.#waiting.push(line);
     if (!this.#isWriting) this.#writeNext();
   }
 

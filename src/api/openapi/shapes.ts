@@ -102,6 +102,7 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   'POST /mpp': CITUS,
   'GET /kornak/heartbeat': { mediaType: 'application/x-ndjson', answers: { 200: 'A stream of JSON lines.' } },
   'GET /kornak/config': { answers: { 200: z.array(map('`key`, `value` and `source`.')) } },
+  'GET /kornak/recent-log': { answers: { 200: z.array(map('`id`, `at_ms` and `text`.')) } },
   'POST /kornak/trial': {
     takes: configSchema,
     answers: { 200: z.array(map('`means`, `outcome` and `text`.')), 409: 'Another configuration is being tested.' },

@@ -36,10 +36,15 @@ export function getExplain(_: ApiRequest, { runtimeApi, situation, scope, name }
     failsafe: failsafeFields(situation, nowMs),
     leader_heartbeat: heartbeatFields(situation, nowMs),
     store: situation.observation.cluster.kind === 'seen' ? undefined : situation.observation.cluster.why,
+    last_known: lastKnownFields(situation),
     nonsense: situation.view?.nonsense,
     events: snapshot.events,
     cluster_events: situation.view === undefined ? [] : situation.clusterEvents(),
   });
+}
+
+export function getRecentLog(_: ApiRequest, { recentLog }: HandlerContext): Answer {
+  return json(200, recentLog?.() ?? []);
 }
 
 export function getRecovery(_: ApiRequest, { runtimeApi, situation, scope, name }: HandlerContext): Answer {
@@ -47,6 +52,13 @@ export function getRecovery(_: ApiRequest, { runtimeApi, situation, scope, name 
   if (situation === undefined || snapshot === undefined) return errorText(503, API_ERRORS.starting());
   const { rule, why } = snapshot;
   return json(200, recoveryDocument(situation, { scope, name, rule, why }));
+}
+
+/** Lets kornakctl find the members while etcd is down. */
+function lastKnownFields({ lastView }: Situation): unknown {
+  if (lastView === undefined) return undefined;
+  const members = Object.fromEntries(lastView.members.map(({ name, data }) => [name, data.apiUrl]));
+  return { leader: lastView.leader?.name, members };
 }
 
 function healingFields({ healing }: Situation, nowMs: number): unknown {

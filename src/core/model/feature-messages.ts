@@ -37,6 +37,8 @@ export interface MemberStatus {
   readonly isPaused: boolean;
   /** The REST API URLs of all members, as last seen. */
   readonly apiUrls: Readonly<Record<string, string>>;
+  /** The PostgreSQL addresses of the members that this agent has seen in the last day. */
+  readonly connUrls?: Readonly<Record<string, string>>;
   /** The rule that decided the cycle. */
   readonly rule: string;
 }
@@ -71,7 +73,8 @@ export interface StateMessage {
   readonly server: { readonly host: string; readonly port: number };
 }
 
-export type AgentMessage = StateMessage | { readonly kind: 'request'; readonly id: number; readonly request: FeatureRequest };
+export type AgentMessage =
+  StateMessage | { readonly kind: 'request'; readonly id: number; readonly request: FeatureRequest };
 
 export type HostMessage =
   /** `metrics` is in Prometheus' text format. `isBusy`: a task is running. */
