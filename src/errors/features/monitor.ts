@@ -67,4 +67,9 @@ export const MONITOR_ERRORS = {
     message: 'the members have different values of shared_preload_libraries: {values}',
     hint: 'set one list that includes pg_stat_statements with "kornakctl edit-config -p shared_preload_libraries=LIST", and run the command again',
   }),
+  preloadNotApplied: defineError({
+    code: 'KN0614',
+    message: 'shared_preload_libraries was changed in the cluster configuration, but has not been applied on {members}',
+    hint: 'run "kornakctl doctor" to see whether the setting was rejected, and then run the command again',
+  }),
 };

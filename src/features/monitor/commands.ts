@@ -1,3 +1,148 @@
-import type { CommandDefinition } from '../../ctl/command-definition.ts';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type CommandDefinition, type GlobalOptions, withSession } from '../../ctl/command-definition.ts';
+import { withZone } from '../../ctl/output/local-time.ts';
+import { addWatchOptions, collect, type WatchFlags, watchIntervalMs } from '../../ctl/shared-options.ts';
+import type { DoctorOptions } from './doctor/show-doctor.ts';
+import { LINES_MAX, LOG_SOURCES } from './logs/logs.ts';
+import type { LogsOptions } from './logs/show-logs.ts';
+import type { StatsOptions } from './stats/show-stats.ts';
+import { DEFAULT_LIMIT, LIMIT_MAX, QUERY_SORTS, STATS_VIEWS, type StatsView, TABLE_SORTS } from './stats/stats.ts';
+import { withPlainErrors } from './text.ts';
 
-export const MONITOR_COMMANDS: readonly CommandDefinition[] = [];
+const VIEWS: Readonly<Record<StatsView, string>> = {
+  replication: 'Show the standbys of a member, with their state and lag',
+  wal: 'Show the size of the WAL directory, what retains it, and the state of archiving',
+  slots: 'Show replication slots and the WAL that they retain',
+  connections: 'Show connection counts and the sessions with the oldest transactions',
+  queries: 'Show the slowest queries, from pg_stat_statements',
+  tables: 'Show the size, row counts and activity of tables',
+  locks: 'Show sessions that wait for a lock, and those that block them',
+};
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1e3, m: 6e4, min: 6e4, h: 3.6e6, d: 8.64e7 };
+
+const statsCommand: CommandDefinition = (program, parts) => {
+  const stats = program.command('stats').description("Show PostgreSQL's statistics");
+  for (const view of STATS_VIEWS) {
+    const command = addWatchOptions(stats.command(`${view} [cluster]`))
+      .description(VIEWS[view])
+      .option('-m, --member <name>', 'ask this member instead of the leader')
+      .option('--json', 'print a JSON object; with --watch, one per line')
+      .addOption(memberUrlOption());
+    addViewOptions(command, view);
+    command.action(
+      withSession(
+        program,
+        parts,
+        async (session, cluster: string | undefined, flags: StatsOptions & WatchFlags & { enable?: true }) => {
+          const options = { ...flags, view, cluster, everyMs: watchIntervalMs(flags) };
+          if (flags.enable !== true) return (await import('./stats/show-stats.ts')).showStats(options, session);
+          return withPlainErrors((await import('./stats/enable-statements.ts')).enableStatements(options, session));
+        },
+      ),
+    );
+  }
+};
+
+function addViewOptions(command: Command, view: StatsView): void {
+  if (view === 'replication' || view === 'wal' || view === 'slots') return;
+  command
+    .option('--database <name>', 'show only this database')
+    .option('-n, --limit <count>', 'number of rows', countUpTo(LIMIT_MAX), DEFAULT_LIMIT);
+  if (view !== 'tables') command.option('--wide', 'do not shorten queries');
+  const sorts = view === 'queries' ? QUERY_SORTS : TABLE_SORTS;
+  if (view === 'queries' || view === 'tables')
+    command.addOption(new Option('--sort <order>', 'order of the rows').choices(sorts).default(sorts[0]));
+  if (view === 'queries')
+    command.addOption(
+      new Option('--enable', 'set up pg_stat_statements on all members').conflicts(['watch', 'W', 'member']),
+    );
+}
+
+const doctorCommand: CommandDefinition = (program, { open, terminal, done }) => {
+  program
+    .command('doctor [cluster]')
+    .description(
+      'Check the cluster and show how to fix each problem; exits 0 (ok), 1 (warning), 2 (critical) or 3 (not checked)',
+    )
+    .option('--bundle [file]', 'also write logs, state and settings to a .tar.gz file, without secrets')
+    .option('--json', 'print the report as a JSON object')
+    .addOption(memberUrlOption())
+    .action(async (cluster: string | undefined, flags: DoctorOptions) => {
+      const { showDoctor } = await import('./doctor/show-doctor.ts');
+      done(await showDoctor({ ...flags, cluster }, terminal, () => open(program.opts<GlobalOptions>())));
+    });
+};
+
+const logsCommand: CommandDefinition = (program, parts) => {
+  program
+    .command('logs [cluster]')
+    .description('Show the agent, PostgreSQL, etcd and HAProxy logs of all members in time order')
+    .option(
+      '--since <time>',
+      'start at a time such as "2026-05-01 03:00" or 03:00, or this long ago: 90s, 10m, 2h, 1d',
+      parseTime,
+    )
+    .addOption(
+      new Option('--until <time>', 'end at this time; written like --since').argParser(parseTime).conflicts('follow'),
+    )
+    .option(
+      '-n, --lines <count>',
+      'show only the last entries (default: 200, or all with --since)',
+      countUpTo(LINES_MAX),
+    )
+    .option('-f, --follow', 'keep printing new entries')
+    .option('-m, --member <name>', 'show only this member; may be repeated', collect, [])
+    .option('--source <name>', `show only this log: ${LOG_SOURCES.join(', ')}; may be repeated`, addSources, [])
+    .option('--json', 'print one JSON object per line')
+    .addOption(memberUrlOption())
+    .action(
+      withSession(program, parts, async (session, cluster: string | undefined, flags: LogsOptions) => {
+        if (flags.since !== undefined && flags.until !== undefined && flags.since > flags.until)
+          program.error('error: --since is later than --until', { exitCode: 2 });
+        const { showLogs } = await import('./logs/show-logs.ts');
+        return withPlainErrors(showLogs({ ...flags, cluster }, session));
+      }),
+    );
+};
+
+export const MONITOR_COMMANDS: readonly CommandDefinition[] = [doctorCommand, logsCommand, statsCommand];
+
+function memberUrlOption(): Option {
+  return new Option(
+    '--member-url <url>',
+    "a member's REST API, to find the members while etcd is down; may be repeated",
+  )
+    .default([])
+    .argParser((url: string, earlier: readonly string[]) => {
+      if (/^https?:\/\/[^@]+$/.test(url) && URL.canParse(url)) return [...earlier, url];
+      throw new InvalidArgumentError('It must be a URL such as http://10.0.0.1:8008.');
+    });
+}
+
+function countUpTo(max: number): (text: string) => number {
+  return (text) => {
+    if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max) return Number(text);
+    throw new InvalidArgumentError(`It must be a whole number from 1 to ${max}.`);
+  };
+}
+
+function addSources(text: string, earlier: readonly string[]): readonly string[] {
+  const names = text.split(',');
+  if (names.every((name) => LOG_SOURCES.some((source) => source === name))) return [...earlier, ...names];
+  throw new InvalidArgumentError(`It must be one of ${LOG_SOURCES.join(', ')}.`);
+}
+
+/** Returns ISO 8601 in UTC. A time of day means its most recent occurrence. */
+function parseTime(text: string): string {
+  const now = new Date();
+  const [, amount, unit = ''] = /^(\d{1,6}(?:\.\d+)?) ?(s|m|min|h|d)(?: ago)?$/.exec(text.trim()) ?? [];
+  if (amount !== undefined)
+    return new Date(Math.max(0, now.getTime() - Number(amount) * (UNIT_MS[unit] ?? 0))).toISOString();
+  const [, hours, minutes, seconds = '0'] = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?$/.exec(text.trim()) ?? [];
+  const at = new Date(hours === undefined ? (withZone(text) ?? Number.NaN) : now);
+  if (hours !== undefined && at.setHours(Number(hours), Number(minutes), Number(seconds), 0) > now.getTime())
+    at.setDate(at.getDate() - 1);
+  if (Number.isNaN(at.getTime()))
+    throw new InvalidArgumentError('It must be a time such as "2026-05-01 03:00" or 03:00, or a duration such as 10m.');
+  return at.toISOString();
+}

@@ -39,6 +39,10 @@ export class EtcdProbe {
     this.#login = new Login(username === undefined ? undefined : { username, password });
   }
 
+  get endpoints(): readonly string[] {
+    return this.#target.options.endpoints;
+  }
+
   /** Never rejects. Half of the time is for the configured endpoints, and the rest for the members that they name. */
   async health(budgetMs: number): Promise<EtcdHealth> {
     const { options, isFixed } = this.#target;

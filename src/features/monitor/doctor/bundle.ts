@@ -1,0 +1,152 @@
+// `doctor --bundle`: one archive of the report, the cluster's state, and each member's settings, statistics and logs.
+import { execFile } from 'node:child_process';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { storedEventsOf } from '../../../api/status/stored-event.ts';
+import type { Member } from '../../../core/model/cluster.ts';
+import { HIDDEN } from '../../../core/settings/mask.ts';
+import { callMember, failureDetail } from '../../../ctl/cluster/call-member.ts';
+import { callFeature } from '../../../ctl/feature-client.ts';
+import { ownVersion } from '../../../ctl/own-version.ts';
+import type { Session } from '../../../ctl/session.ts';
+import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
+import type { EffectiveValue } from '../../../ports/config-api.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import type { FoundMembers } from '../find-members.ts';
+import { inTimeOrder, LINES_MAX, LOG_SOURCES, type LogEntry, type MemberLogs } from '../logs/logs.ts';
+import { logLine } from '../logs/show-logs.ts';
+import { errorText } from '../query.ts';
+import { withoutSecretText, withoutSecretValues } from '../secrets.ts';
+import { plain } from '../text.ts';
+import type { Evidence } from './evidence.ts';
+import { reportLines } from './print-report.ts';
+import type { DoctorReport } from './report.ts';
+
+export interface Examination {
+  readonly report: DoctorReport;
+  readonly evidence: Evidence;
+  readonly found: FoundMembers;
+}
+
+type File = readonly [name: string, text: string];
+
+const BUDGET_MS = 12_000;
+const TAR_MS = 60_000;
+const ARCHIVE_BYTES_MAX = 256 * 1024 * 1024;
+/** Views with query text are left out, because it may contain personal data. */
+const VIEWS = ['replication', 'wal', 'slots'];
+
+/** Returns the path. An existing file is never replaced. */
+export async function writeBundle(
+  wanted: string | undefined,
+  examination: Examination,
+  session: Session,
+): Promise<string> {
+  const { report } = examination;
+  const name = `kornak-${fileName(report.cluster)}-${report.checked_at.replaceAll(/[-:]|\.\d+/g, '')}`;
+  const path = resolve(wanted ?? `${name}.tar.gz`);
+  const files = await bundleFiles(examination, session);
+  try {
+    await writeFile(path, await archiveOf(name, files), { flag: 'wx', mode: 0o600 });
+    return path;
+  } catch (error) {
+    throw new Refusal(MONITOR_ERRORS.bundleFailed({ path, detail: errorText(error) }));
+  }
+}
+
+async function archiveOf(folder: string, files: readonly File[]): Promise<Buffer> {
+  const dir = await mkdtemp(join(tmpdir(), 'kornak-bundle-'));
+  try {
+    for (const [name, text] of files) {
+      await mkdir(dirname(join(dir, folder, name)), { recursive: true });
+      await writeFile(join(dir, folder, name), `${text}\n`);
+    }
+    const options = { encoding: 'buffer', maxBuffer: ARCHIVE_BYTES_MAX, timeout: TAR_MS } as const;
+    return (await promisify(execFile)('tar', ['-czf', '-', '-C', dir, folder], options)).stdout;
+  } finally {
+    await rm(dir, { recursive: true, force: true });
+  }
+}
+
+/** Distinct names stay distinct, and none can leave the folder. */
+function fileName(name: string): string {
+  return name.replaceAll(/^\.|[^\w.-]/g, (character) => `%${character.charCodeAt(0).toString(16)}`).slice(0, 200);
+}
+
+function json(name: string, value: unknown): File {
+  const text = (_: string, inner: unknown): unknown => (typeof inner === 'bigint' ? String(inner) : inner);
+  return [name, JSON.stringify(withoutSecretValues(value), text, 2)];
+}
+
+async function bundleFiles({ report, evidence, found }: Examination, session: Session): Promise<readonly File[]> {
+  const missing: string[] = [];
+  const members = await Promise.all(found.members.map((member) => memberFiles(member, evidence, session, missing)));
+  const { reading } = found;
+  const width = Math.max(0, ...found.members.map(({ name }) => name.length));
+  const logs = inTimeOrder(members.flatMap((each) => each.logs)).map((entry) => logLine(entry, width));
+  const about = [
+    `kornakctl ${ownVersion()}, ${report.checked_at}`,
+    `Times in logs.txt are in ${new Intl.DateTimeFormat().resolvedOptions().timeZone}.`,
+  ];
+  return [
+    [
+      'report.txt',
+      [...about, '', ...reportLines(report), ...missing.map(plain)].map((line) => withoutSecretText(line)).join('\n'),
+    ],
+    ['logs.txt', logs.join('\n')],
+    json('report.json', report),
+    json('etcd.json', evidence.etcd ?? null),
+    json('proxies.json', evidence.routing ?? null),
+    json('backups.json', evidence.backup ?? null),
+    json('cluster.json', reading === undefined ? null : { ...reading.view, config: reading.config }),
+    json('events.json', reading === undefined ? [] : storedEventsOf([reading.events(), reading.audit()])),
+    ...members.flatMap(({ files }) => files),
+  ];
+}
+
+/** Adds what could not be collected to `missing`. */
+async function memberFiles(
+  member: Member,
+  evidence: Evidence,
+  session: Session,
+  missing: string[],
+): Promise<{ files: readonly File[]; logs: readonly LogEntry[] }> {
+  const { status, explanation, inspection } = evidence.members.find(({ name }) => name === member.name) ?? {};
+  const attempt = <T>(what: string, work: Promise<T>): Promise<T | undefined> =>
+    work.catch((error: unknown) => void missing.push(`Not collected: ${what} of ${member.name}: ${errorText(error)}`));
+  const feature = <T>(path: string): Promise<T> =>
+    callFeature<T>(session, member, { feature: 'monitor', path, budgetMs: BUDGET_MS });
+  const document = async (path: '/patroni' | '/kornak/explain' | '/kornak/config'): Promise<unknown> => {
+    const reply = await callMember(member, { method: 'GET', path, budgetMs: BUDGET_MS }, session);
+    if (reply.kind !== 'answered' || !/^[[{]/.test(reply.body)) throw new Error(failureDetail(reply));
+    return JSON.parse(reply.body);
+  };
+  if (status === undefined) return { files: [], logs: [] };
+  if (inspection === undefined) missing.push(`Not collected: logs and statistics of ${member.name}`);
+  const requests = Object.entries({
+    status: document('/patroni'),
+    ...(explanation && {
+      explain: document('/kornak/explain'),
+      settings: document('/kornak/config').then(settingsByKey),
+    }),
+    ...(inspection && { inspection: Promise.resolve(inspection), parameters: feature('/parameters') }),
+    ...(inspection && Object.fromEntries(VIEWS.map((view) => [view, feature(`/stats/${view}`)]))),
+  }).map(async ([name, work]) =>
+    json(`members/${fileName(member.name)}/${name}.json`, (await attempt(name, work)) ?? null),
+  );
+  // One request for each source, so that a busy log does not crowd out the others.
+  const logs = (inspection === undefined ? [] : LOG_SOURCES).map(async (source) => {
+    const found = await attempt(`${source} log`, feature<MemberLogs>(`/logs?source=${source}&lines=${LINES_MAX}`));
+    missing.push(...(found?.notes ?? []).map(({ text }) => `Not collected: ${source} log of ${member.name}: ${text}`));
+    return found?.entries ?? [];
+  });
+  return { files: await Promise.all(requests), logs: (await Promise.all(logs)).flat() };
+}
+
+/** Keyed by setting, so that secrets are recognized by their names. */
+function settingsByKey(rows: unknown): unknown {
+  if (!Array.isArray(rows)) return HIDDEN;
+  return Object.fromEntries((rows as readonly EffectiveValue[]).map(({ key, ...rest }) => [key, rest]));
+}

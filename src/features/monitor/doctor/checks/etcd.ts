@@ -1,0 +1,171 @@
+// etcd: quorum, latency, quota and compaction.
+import { type EndpointHealth, type EtcdHealth, quotaUsed } from '../../etcd/etcd-health.ts';
+import { shellCommand, size } from '../../text.ts';
+import type { Evidence } from '../evidence.ts';
+import type { Finding } from '../report.ts';
+import { type Check, logsCommand } from './check.ts';
+
+const SLOW_MS = 200;
+const QUOTA_USED = { warning: 0.8, critical: 0.95 };
+/** A cluster under load adds about 2,000 revisions an hour. */
+const NEVER_COMPACTED_REVISIONS = 10_000;
+const HISTORY_REVISIONS_MAX = 1_000_000;
+const RESTART_ETCD = shellCommand('systemctl', 'restart', 'etcd');
+
+function etcdctl(endpoints: readonly EndpointHealth[], ...words: readonly string[]): string {
+  return shellCommand('etcdctl', `--endpoints=${endpoints.map(({ url }) => url).join(',')}`, ...words);
+}
+
+function healthy({ endpoints }: EtcdHealth): readonly EndpointHealth[] {
+  return endpoints.filter(({ state }) => state === 'healthy');
+}
+
+function stateLine({ url, state, error }: EndpointHealth): string {
+  return `${url}: ${state === 'no-quorum' ? 'running without a quorum' : state}${error === null ? '' : ` (${error})`}`;
+}
+
+function outage({ etcd, etcdError, view, members }: Evidence): Finding | undefined {
+  if (view !== undefined || etcd?.has_quorum === true) return undefined;
+  const endpoints = etcd?.endpoints ?? [];
+  const evidence = endpoints.length === 0 ? [etcdError ?? 'no answer'] : endpoints.map(stateLine);
+  const connected = members.filter(
+    ({ explanation }) => explanation !== undefined && explanation.etcdError === undefined,
+  );
+  const finding = { id: 'etcd-unavailable', severity: 'critical', member: null } as const;
+  if (endpoints.some(({ state }) => state === 'denied'))
+    return {
+      ...finding,
+      summary: 'etcd refuses the credentials',
+      evidence,
+      fix: "Correct etcd3.username and etcd3.password, and give that user access to the cluster's keys.",
+      commands: [etcdctl(endpoints, 'user', 'list')],
+    };
+  const isRunning = endpoints.some(({ state }) => state === 'no-quorum');
+  return {
+    ...finding,
+    summary: `etcd ${isRunning ? 'has lost its quorum' : 'is unreachable'}, so no failover is possible`,
+    evidence: [...evidence, ...connected.map(({ name }) => `${name} has not reported a problem with etcd`)],
+    fix: 'Start the etcd members that are down, or repair the network to them. Do not restart the primary or its agent meanwhile.',
+    commands: [RESTART_ETCD, etcdctl(endpoints, 'endpoint', 'health')],
+  };
+}
+
+function membersDown(etcd: EtcdHealth): Finding | undefined {
+  const down = etcd.endpoints.filter(({ state }) => state !== 'healthy');
+  if (down.length === 0) return undefined;
+  const up = new Set(healthy(etcd).map(({ member_id: id, url }) => id ?? url)).size;
+  const isLast = etcd.member_count !== null && up < etcd.member_count && up <= Math.floor(etcd.member_count / 2) + 1;
+  return {
+    id: 'etcd-member-down',
+    severity: 'warning',
+    member: null,
+    summary: `${down.length} of ${etcd.endpoints.length} etcd endpoints cannot be used${isLast ? '; one more failure loses the quorum' : ''}`,
+    evidence: down.map(stateLine),
+    fix: 'Start etcd on that host, or repair the network to it. If the member was replaced, remove it from etcd and from etcd3.hosts.',
+    commands: [RESTART_ETCD, etcdctl(down, 'endpoint', 'health')],
+  };
+}
+
+function latency(etcd: EtcdHealth): Finding | undefined {
+  const slow = healthy(etcd).filter(({ latency_ms: ms }) => (ms ?? 0) > SLOW_MS);
+  if (slow.length === 0) return undefined;
+  return {
+    id: 'etcd-slow',
+    severity: 'warning',
+    member: null,
+    summary: 'etcd is slow, which delays a failover and can make the leader lose its lease',
+    evidence: slow.map(
+      ({ url, latency_ms: ms }) => `${url}: the fastest of up to three reads took ${ms} ms (limit: ${SLOW_MS} ms)`,
+    ),
+    fix: "Check the network and the load of the etcd hosts. Give etcd a disk that PostgreSQL's writes do not saturate.",
+    commands: [etcdctl(slow, 'endpoint', 'health')],
+  };
+}
+
+/** Members may be at different revisions, and a revision that one has not reached cannot be compacted. */
+function compactCommands(etcd: EtcdHealth): readonly string[] {
+  const endpoints = healthy(etcd);
+  const revision = Math.min(...endpoints.map((each) => each.revision ?? 1));
+  const isCompacted = endpoints.some((each) => (each.compact_revision ?? 0) >= revision);
+  return [
+    ...(isCompacted ? [] : [etcdctl(endpoints, 'compact', '--physical', String(revision))]),
+    etcdctl(endpoints, 'defrag'),
+  ];
+}
+
+function quota(etcd: EtcdHealth): Finding | undefined {
+  const used = quotaUsed(etcd) ?? 0;
+  const isFull = etcd.alarms.includes('NOSPACE');
+  if (!isFull && used < QUOTA_USED.warning) return undefined;
+  return {
+    id: 'etcd-quota',
+    severity: isFull || used >= QUOTA_USED.critical ? 'critical' : 'warning',
+    member: null,
+    summary: isFull
+      ? 'etcd is full and refuses writes, so no failover is possible'
+      : `etcd has used ${Math.floor(used * 100)}% of its quota`,
+    evidence: [
+      ...(isFull ? ['the NOSPACE alarm is raised'] : []),
+      ...healthy(etcd).flatMap(({ url, size_bytes: bytes, quota_bytes: limit }) =>
+        bytes === null
+          ? []
+          : [`${url}: the database has ${size(bytes)}, and the quota is ${limit === null ? 'unknown' : size(limit)}`],
+      ),
+    ],
+    fix: 'Compact and defragment etcd, and start it with --auto-compaction-retention=1h. If that frees too little, raise --quota-backend-bytes.',
+    commands: [...compactCommands(etcd), ...(isFull ? [etcdctl(healthy(etcd), 'alarm', 'disarm')] : [])],
+  };
+}
+
+function compaction(etcd: EtcdHealth): Finding | undefined {
+  const known = healthy(etcd).find((each) => each.revision !== null && each.compact_revision !== null);
+  const [revision, compacted] = [known?.revision ?? 0, known?.compact_revision ?? 0];
+  if (revision - compacted < (compacted === 0 ? NEVER_COMPACTED_REVISIONS : HISTORY_REVISIONS_MAX)) return undefined;
+  return {
+    id: 'etcd-compaction',
+    severity: 'warning',
+    member: null,
+    summary: 'etcd is not being compacted, and will grow until it is full',
+    evidence: [
+      `it is at revision ${revision}, and ${compacted === 0 ? 'has never been compacted' : `was last compacted at ${compacted}`}`,
+    ],
+    fix: 'Compact it now, and start every etcd member with --auto-compaction-retention=1h.',
+    commands: compactCommands(etcd),
+  };
+}
+
+function corruption(etcd: EtcdHealth): Finding | undefined {
+  if (!etcd.alarms.includes('CORRUPT')) return undefined;
+  return {
+    id: 'etcd-corrupt',
+    severity: 'critical',
+    member: null,
+    summary: 'etcd has detected corrupt data and refuses requests',
+    evidence: ['the CORRUPT alarm is raised'],
+    fix: 'Replace the etcd member that the alarm names, and then disarm the alarm.',
+    commands: [etcdctl(etcd.endpoints, 'alarm', 'list')],
+  };
+}
+
+const etcdItself: Check = (evidence) => {
+  const { etcd } = evidence;
+  const findings = etcd?.has_quorum === true ? [quota(etcd), membersDown(etcd), latency(etcd), compaction(etcd)] : [];
+  return [etcd && corruption(etcd), outage(evidence), ...findings].filter((finding) => finding !== undefined);
+};
+
+const membersCutOff: Check = ({ cluster, view, members, leader }) =>
+  (view === undefined ? [] : members).flatMap(({ name, explanation }) =>
+    explanation?.etcdError === undefined
+      ? []
+      : {
+          id: 'member-without-etcd',
+          severity: name === leader ? 'critical' : 'warning',
+          member: name,
+          summary: `${name} cannot reach etcd`,
+          evidence: [explanation.etcdError],
+          fix: `Repair the network from ${name} to etcd, or correct the etcd3 section of its file and restart its agent.`,
+          commands: [`${logsCommand(cluster, name)} --source agent`],
+        },
+  );
+
+export const ETCD_CHECKS: readonly Check[] = [etcdItself, membersCutOff];

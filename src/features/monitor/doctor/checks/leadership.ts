@@ -1,0 +1,198 @@
+// Exactly one primary, and members that can replace it.
+import { whyNoPrimary } from '../../../../core/explain/no-primary.ts';
+import { slotNameOf } from '../../../../core/layout/slot-name.ts';
+import { shellCommand, size } from '../../text.ts';
+import { type Evidence, isPrimary, type MemberEvidence, runningLeader } from '../evidence.ts';
+import type { Finding } from '../report.ts';
+import { type Check, commandsIn, ctl, logsCommand, sentence } from './check.ts';
+
+const START_AGENT = shellCommand('systemctl', 'restart', 'kornak');
+
+function isPaused({ view, members }: Evidence): boolean {
+  return view?.config.value?.paused ?? members.some(({ status }) => status?.isPaused);
+}
+
+function unmanagedPrimaries({ members }: Evidence): ReadonlyMap<string, string> {
+  const reported = members.flatMap(({ inspection }) => inspection?.unmanaged_primaries ?? []);
+  const isSilent = (name: string): boolean => members.every((each) => each.name !== name || each.status === undefined);
+  return new Map(reported.filter(({ member }) => isSilent(member)).map(({ member, address }) => [member, address]));
+}
+
+const multiplePrimaries: Check = (evidence) => {
+  const { cluster, leader } = evidence;
+  const managed = evidence.members.filter(isPrimary);
+  const unmanaged = unmanagedPrimaries(evidence);
+  const names = [...managed.map(({ name }) => name), ...unmanaged.keys()].toSorted();
+  if (names.length < 2) return [];
+  const extra = names.filter((name) => name !== leader);
+  const lock = (name: string): string => (name === leader ? 'holds the leader lock' : 'does not hold the leader lock');
+  const needsResume = isPaused(evidence);
+  const steps = [
+    leader !== undefined && names.includes(leader)
+      ? `Keep clients away from ${extra.join(' and ')}.`
+      : 'Decide which member has the data to keep.',
+    'Commits that exist only on a member without the lock are removed when it rejoins, so export any that you need first.',
+    ...(unmanaged.size > 0
+      ? [`Then start the agent on ${[...unmanaged.keys()].join(' and ')}, or stop PostgreSQL there.`]
+      : []),
+    needsResume
+      ? 'End maintenance mode, so that the agents demote the extra primary.'
+      : 'A running agent demotes the extra primary by itself.',
+  ];
+  return [
+    {
+      id: 'multiple-primaries',
+      severity: 'critical',
+      member: null,
+      summary: `${names.length} members accept writes: ${names.join(', ')}`,
+      evidence: [
+        ...managed.map(
+          ({ name, status }) => `${name} is a primary on timeline ${status?.timeline ?? '?'} and ${lock(name)}`,
+        ),
+        ...[...unmanaged].map(
+          ([name, address]) => `${name} is a primary at ${address}, ${lock(name)}, and its agent does not answer`,
+        ),
+      ],
+      fix: steps.join(' '),
+      commands: [
+        ...(unmanaged.size > 0 ? [START_AGENT] : []),
+        ...(needsResume ? [ctl('resume', cluster)] : []),
+        ctl('divergence', 'list', cluster),
+      ],
+    },
+  ];
+};
+
+const noPrimary: Check = (evidence) => {
+  const { cluster, view, members, leader } = evidence;
+  if (runningLeader(evidence) !== undefined || members.some(isPrimary)) return [];
+  const outage = view && whyNoPrimary(view);
+  // A leader that does not answer may still be serving. It is reported as unreachable.
+  const isLeaderSilent = members.some(({ name, status }) => name === leader && status === undefined);
+  if (outage === undefined && (isLeaderSilent || !evidence.hasAllMembers)) return [];
+  const hint =
+    outage?.hint ??
+    (view === undefined
+      ? 'restore etcd first, because no leader can be elected without it'
+      : `read the log of ${leader ?? 'the members'}`);
+  return [
+    {
+      id: 'no-primary',
+      severity: 'critical',
+      member: null,
+      summary: `the cluster has no primary${outage === undefined ? '' : `: ${outage.reason}`}`,
+      evidence: members.map(({ name, status, explanation }) =>
+        status === undefined
+          ? `${name} does not answer`
+          : `${name} is ${status.state} (${status.role})${explanation ? `: ${explanation.why}` : ''}`,
+      ),
+      fix: sentence(hint),
+      commands: [...commandsIn(hint), ctl('explain', cluster)],
+    },
+  ];
+};
+
+const unreachableMembers: Check = ({ members, leader }) =>
+  members
+    .filter(({ status }) => status === undefined)
+    .map(({ name, key, error }) => ({
+      id: 'member-unreachable',
+      severity: name === leader ? 'critical' : 'warning',
+      member: name,
+      summary: `the agent of ${name === leader ? 'leader' : 'member'} ${name} does not answer`,
+      evidence: [`${key.apiUrl ?? 'no api_url'}: ${error}`],
+      fix: /certificate|TLS|SSL/i.test(error ?? '')
+        ? `Check the certificate of the REST API on ${name}, and ctl.cacert and ctl.certfile on this machine.`
+        : `Check that the host of ${name} is up and that its REST API port is open to this machine. If the agent is not running or hangs, restart it there.`,
+      commands: [START_AGENT],
+    }));
+
+/** A member's key expires soon after its agent stops, but the cluster keeps its slot for member_slots_ttl. */
+export function missingMembers({ view }: Evidence): readonly string[] {
+  if (view === undefined) return [];
+  const present = new Set(view.members.map(({ name }) => slotNameOf(name)));
+  const names = [
+    ...view.sync.value.voters,
+    view.sync.value.leader,
+    view.term.value?.name,
+    ...Object.keys(view.failsafe.value ?? {}),
+  ];
+  return view.status.retainSlots
+    .filter((slot) => !present.has(slot))
+    .map((slot) => names.find((name) => name !== undefined && slotNameOf(name) === slot) ?? slot);
+}
+
+const absentMembers: Check = (evidence) =>
+  missingMembers(evidence).map((name) => {
+    const slot = runningLeader(evidence)?.inspection?.facts.postgres?.slots.find(
+      (each) => each.name === slotNameOf(name),
+    );
+    return {
+      id: 'member-missing',
+      severity: 'warning',
+      member: name,
+      summary: `member ${name} has left the cluster`,
+      evidence: [
+        'its key in etcd has expired, so its agent is stopped or cannot reach etcd',
+        ...(slot === undefined
+          ? []
+          : [`its replication slot retains ${size(slot.retained_bytes ?? 0)} of WAL on the leader`]),
+      ],
+      fix: `Start the agent on ${name}. If the member was removed on purpose, this clears when member_slots_ttl has passed.`,
+      commands: [START_AGENT],
+    };
+  });
+
+function memberTrouble(
+  { name, key, status, explanation, inspection }: MemberEvidence,
+  { cluster, leader }: Evidence,
+): Finding | undefined {
+  if (status === undefined) return undefined;
+  const unfit = key.kornak?.unfit;
+  const sqlError = inspection?.facts.postgres_error ?? undefined;
+  if (status.state === 'running' && unfit === undefined && sqlError === undefined) return undefined;
+  const condition =
+    status.state === 'running'
+      ? `is unhealthy: ${unfit ?? 'it does not answer queries'}`
+      : `is not running (state: ${status.state})`;
+  const details = [explanation?.repair?.why ?? explanation?.why, sqlError];
+  return {
+    id: 'postgres-down',
+    severity: name === leader ? 'critical' : 'warning',
+    member: name,
+    summary: `PostgreSQL on ${name} ${condition}`,
+    evidence: details.filter((text) => text !== undefined),
+    fix:
+      status.isPaused && status.state === 'stopped'
+        ? 'The agent does not start PostgreSQL in maintenance mode. End maintenance mode when your work is done.'
+        : sentence(
+            explanation?.hint ??
+              'unless it is being restarted or cloned, find the cause in its log; the agent keeps trying to start it',
+          ),
+    commands: [status.isPaused && status.state === 'stopped' ? ctl('resume', cluster) : logsCommand(cluster, name)],
+  };
+}
+
+const maintenanceMode: Check = (evidence) =>
+  isPaused(evidence)
+    ? [
+        {
+          id: 'maintenance-mode',
+          severity: 'warning',
+          member: null,
+          summary: 'the cluster is in maintenance mode, so there is no automatic failover',
+          evidence: ['pause is true in the cluster configuration'],
+          fix: 'End maintenance mode when your work is done.',
+          commands: [ctl('resume', evidence.cluster)],
+        },
+      ]
+    : [];
+
+export const LEADERSHIP_CHECKS: readonly Check[] = [
+  multiplePrimaries,
+  noPrimary,
+  unreachableMembers,
+  absentMembers,
+  (evidence) => evidence.members.flatMap((member) => memberTrouble(member, evidence) ?? []),
+  maintenanceMode,
+];

@@ -1,0 +1,163 @@
+// Certificates, the REST API and pg_hba.conf.
+import { duration, shellCommand } from '../../text.ts';
+import type { Evidence } from '../evidence.ts';
+import type { HbaRule, Inspection } from '../inspection.ts';
+import type { Finding } from '../report.ts';
+import { type Check, ctl } from './check.ts';
+
+const DAY_MS = 86_400_000;
+const EXPIRY_DAYS = { warning: 30, critical: 7 };
+
+interface Inspected extends Inspection {
+  readonly name: string;
+}
+
+function inspected({ members }: Evidence): readonly Inspected[] {
+  return members.flatMap(({ name, inspection }) => (inspection === undefined ? [] : [{ ...inspection, name }]));
+}
+
+const certificates: Check = (evidence) => {
+  const inFiles = inspected(evidence).flatMap(({ name, facts }) =>
+    facts.certificates.map((each) => ({ ...each, member: name, place: `${each.path} (${each.setting})` })),
+  );
+  // A server keeps presenting an old certificate until it is reloaded.
+  const served = evidence.certificates
+    .filter(({ member, expires_at: at }) => !inFiles.some((each) => each.member === member && each.expires_at === at))
+    .map((each) => ({ ...each, place: `presented by ${each.url}` }));
+  return [...inFiles, ...served].flatMap(({ member, place, subject, expires_at: at }) => {
+    const leftMs = Date.parse(at) - evidence.nowMs;
+    if (!(leftMs < EXPIRY_DAYS.warning * DAY_MS)) return [];
+    const span = duration(Math.abs(leftMs) / 1000);
+    return {
+      id: 'certificate-expiring',
+      severity: leftMs < EXPIRY_DAYS.critical * DAY_MS ? 'critical' : 'warning',
+      member,
+      summary: `a certificate of ${member ?? 'etcd'} ${leftMs > 0 ? `expires in ${span}` : `expired ${span} ago`}`,
+      evidence: [place, `${subject || 'it'} is valid until ${at}`],
+      fix:
+        member === null
+          ? "Replace the certificate on etcd's host, and restart etcd there."
+          : `Replace the certificate on ${member}, and reload the member.`,
+      commands: [
+        member === null ? shellCommand('systemctl', 'restart', 'etcd') : ctl('reload', evidence.cluster, member),
+      ],
+    };
+  });
+};
+
+const openApi: Check = (evidence) => {
+  const open = inspected(evidence).filter(({ api }) => !api.is_authenticated);
+  if (open.length === 0) return [];
+  const isExposed = open.some(({ api }) => !api.is_restricted);
+  return [
+    {
+      id: 'api-unauthenticated',
+      severity: isExposed ? 'critical' : 'warning',
+      member: null,
+      summary: `the REST API of ${open.map(({ name }) => name).join(', ')} needs no authentication, so whoever reaches it can run commands as postgres`,
+      evidence: open.map(
+        ({ name, api, config_file: file }) =>
+          `${name} listens on ${api.listen}; ${file} has neither restapi.authentication nor restapi.verify_client`,
+      ),
+      fix: 'Set restapi.authentication with the same username and password in the file of every member, and reload them.',
+      commands: [ctl('reload', evidence.cluster)],
+    },
+  ];
+};
+
+const unverifiedPeers: Check = (evidence) => {
+  const usesTls = evidence.members.some(({ key }) => key.apiUrl?.startsWith('https:'));
+  const trusting = inspected(evidence).filter(({ api }) => !api.verifies_peers);
+  if (!usesTls || trusting.length === 0) return [];
+  return [
+    {
+      id: 'peers-unverified',
+      severity: 'warning',
+      member: null,
+      summary: "members do not verify each other's certificates, so an impostor could obtain the REST API password",
+      evidence: trusting.map(({ name, config_file: file }) => `${name}: kornak.verify_peers is off in ${file}`),
+      fix: 'Check that each certificate names the host in restapi.connect_address and that ctl.cacert has its authority. Then set kornak.verify_peers to true in the file of every member, and reload them.',
+      commands: [ctl('reload', evidence.cluster)],
+    },
+  ];
+};
+
+function isWorldOpen({ address, netmask }: HbaRule): boolean {
+  return address === 'all' || netmask === '0.0.0.0' || netmask === '::';
+}
+
+function isLocal({ type, address }: HbaRule): boolean {
+  return type === 'local' || /^(?:localhost|samehost|127\.[\d.]+|::1)$/.test(address ?? '');
+}
+
+interface HbaProblem extends Pick<Finding, 'id' | 'severity' | 'summary'> {
+  readonly matches: (rule: HbaRule) => boolean;
+  readonly action: string;
+}
+
+/** A rule counts for the first problem that it matches. */
+const HBA_PROBLEMS: readonly HbaProblem[] = [
+  {
+    id: 'hba-invalid',
+    severity: 'critical',
+    matches: ({ error }) => error !== null,
+    summary: 'pg_hba.conf has errors, so PostgreSQL will not start again',
+    action: 'Correct these lines',
+  },
+  {
+    id: 'hba-trust',
+    severity: 'critical',
+    matches: (rule) => rule.method === 'trust' && (!isLocal(rule) || isWorldOpen(rule)),
+    summary: 'pg_hba.conf lets other hosts log in without a password',
+    action: 'Replace trust with scram-sha-256',
+  },
+  {
+    id: 'hba-trust',
+    severity: 'warning',
+    matches: ({ method }) => method === 'trust',
+    summary: 'pg_hba.conf lets every account on the host log in without a password',
+    action: 'Replace trust with peer or scram-sha-256',
+  },
+  {
+    id: 'hba-world-open',
+    severity: 'warning',
+    matches: (rule) => isWorldOpen(rule) && rule.method !== 'reject',
+    summary: 'pg_hba.conf accepts logins from any address',
+    action: 'Replace the address with the networks of your clients and members',
+  },
+];
+
+function ruleText({ line, type, databases, users, address, netmask, method, error }: HbaRule): string {
+  const fields = [type, databases?.join(','), users?.join(','), address, netmask, method];
+  return `line ${line ?? '?'}: ${error ?? fields.filter((field) => typeof field === 'string').join(' ')}`;
+}
+
+const hba: Check = (evidence) =>
+  HBA_PROBLEMS.flatMap((problem) => {
+    const affected = inspected(evidence).flatMap(({ name, hba: facts, config_file: file }) => {
+      const rules = facts?.rules.filter((rule) => HBA_PROBLEMS.find(({ matches }) => matches(rule)) === problem) ?? [];
+      if (facts === null || rules.length === 0) return [];
+      const places = {
+        cluster: 'postgresql.pg_hba of the cluster configuration',
+        member: `postgresql.pg_hba of ${file} on ${name}`,
+        file: `${facts.file} on ${name}`,
+      };
+      return [{ name, rules, isShared: facts.source === 'cluster', place: places[facts.source] }];
+    });
+    if (affected.length === 0) return [];
+    const { id, severity, summary, action } = problem;
+    const commands = affected.map(({ name, isShared }) =>
+      isShared ? ctl('edit-config', evidence.cluster) : ctl('reload', evidence.cluster, name),
+    );
+    return {
+      id,
+      severity,
+      member: affected.length === 1 ? (affected[0]?.name ?? null) : null,
+      summary,
+      evidence: affected.flatMap(({ name, rules }) => rules.map((rule) => `${name}, ${ruleText(rule)}`)),
+      fix: `${action} in ${[...new Set(affected.map(({ place }) => place))].join(', and in ')}.`,
+      commands: [...new Set(commands)],
+    };
+  });
+
+export const SECURITY_CHECKS: readonly Check[] = [certificates, openApi, hba, unverifiedPeers];

@@ -1,0 +1,127 @@
+// Disk space, and what makes WAL accumulate.
+import { slotNameOf } from '../../../../core/layout/slot-name.ts';
+import { isRecord } from '../../../../core/model/json-record.ts';
+import type { DiskFacts, MemberFacts, SlotRow } from '../../facts/member-facts.ts';
+import { duration, size } from '../../text.ts';
+import { type Evidence, runningLeader } from '../evidence.ts';
+import type { Finding, Severity } from '../report.ts';
+import { type Check, ctl, editCommand, logsCommand, sqlCommand } from './check.ts';
+import { missingMembers } from './leadership.ts';
+
+const DISK_USED = { warning: 0.85, critical: 0.95 };
+/** An inactive slot that retains less may belong to a consumer that is only reconnecting. */
+const RETAINED_BYTES_MIN = 16 * 1024 * 1024;
+const XMIN_AGE_MAX = 10_000_000;
+const ARCHIVE_WAIT_SECONDS_MAX = 600;
+
+function allFacts({ members }: Evidence): readonly MemberFacts[] {
+  return members.flatMap(({ name, inspection }) =>
+    inspection === undefined ? [] : [{ ...inspection.facts, member: name }],
+  );
+}
+
+function diskFinding(disk: DiskFacts, { member, postgres }: MemberFacts, cluster: string): Finding | undefined {
+  const used = disk.total_bytes > 0 ? 1 - disk.free_bytes / disk.total_bytes : 0;
+  if (used < DISK_USED.warning) return undefined;
+  const retained = disk.uses.includes('wal') ? (postgres?.slots[0]?.retained_bytes ?? 0) : 0;
+  const holdsData = disk.uses.some((use) => use !== 'log' && use !== 'state');
+  return {
+    id: 'disk-space',
+    severity: used >= DISK_USED.critical && holdsData ? 'critical' : 'warning',
+    member,
+    summary: `a disk of ${member} is ${Math.floor(used * 100)}% full`,
+    evidence: [
+      `${disk.path} (${disk.uses.join(', ')}) has ${size(disk.free_bytes)} free of ${size(disk.total_bytes)}`,
+      ...(retained < RETAINED_BYTES_MIN ? [] : [`slot ${postgres?.slots[0]?.name} retains ${size(retained)} of WAL`]),
+    ],
+    fix: 'Enlarge the disk or free space. Look at WAL, tables and old data directories. Never delete files in pg_wal.',
+    commands: [
+      ctl('stats', 'wal', cluster, '--member', member),
+      ctl('stats', 'tables', cluster, '--member', member, '--sort', 'size'),
+      ctl('divergence', 'list', cluster),
+    ],
+  };
+}
+
+/** Replicas keep inactive copies of the leader's slots, and the slots of members are judged with those members. */
+function expectedSlots(facts: MemberFacts, evidence: Evidence): ReadonlySet<string> | undefined {
+  const names = [...evidence.members.map(({ name }) => name), ...missingMembers(evidence)].map(slotNameOf);
+  const leader = runningLeader(evidence);
+  if (!evidence.hasAllMembers) return undefined;
+  if (leader?.name === facts.member) return new Set(names);
+  const permanent = Object.keys(evidence.view?.config.value?.permanentSlots ?? {});
+  const ofLeader = leader?.inspection?.facts.postgres?.slots.map(({ name }) => name);
+  return ofLeader && new Set([...names, ...permanent, ...ofLeader]);
+}
+
+function slotSeverity(
+  { retained_bytes: retained, wal_status: status, xmin_age: age }: SlotRow,
+  { disks }: MemberFacts,
+): Severity {
+  const free = disks.find(({ uses }) => uses.includes('wal'))?.free_bytes ?? Infinity;
+  if ((retained ?? 0) > free) return 'critical';
+  return (retained ?? 0) >= RETAINED_BYTES_MIN || status === 'lost' || (age ?? 0) > XMIN_AGE_MAX ? 'warning' : 'notice';
+}
+
+function slotFinding(slot: SlotRow, facts: MemberFacts, { cluster, view }: Evidence): Finding {
+  const { member } = facts;
+  const section = ['permanent_replication_slots', 'permanent_slots', 'slots'].find((key) => {
+    const slots = view?.config.raw?.[key];
+    return isRecord(slots) && Object.hasOwn(slots, slot.name);
+  });
+  const isLost = slot.wal_status === 'lost';
+  return {
+    id: 'slot-abandoned',
+    severity: slotSeverity(slot, facts),
+    member,
+    summary: `replication slot ${slot.name} on ${member} has no consumer and ${isLost ? 'has lost its WAL' : `retains ${size(slot.retained_bytes ?? 0)} of WAL`}`,
+    evidence: [
+      `it is an inactive ${slot.type} slot${slot.database === null ? '' : ` in database ${slot.database}`}`,
+      ...(slot.xmin_age === null ? [] : [`it holds back vacuum by ${slot.xmin_age} transactions`]),
+      ...(section === undefined ? [] : [`it is listed under ${section} in the cluster configuration`]),
+    ],
+    fix: `${isLost ? 'Its consumer must be resynchronized' : 'Start its consumer'}. If the slot is no longer needed, remove it; the consumer cannot continue after that.`,
+    commands: [
+      section === undefined
+        ? sqlCommand(cluster, member, `select pg_drop_replication_slot('${slot.name}')`)
+        : editCommand(cluster, `${section}.${slot.name}=null`),
+    ],
+  };
+}
+
+const abandonedSlots: Check = (evidence) =>
+  allFacts(evidence).flatMap((facts) => {
+    const expected = expectedSlots(facts, evidence);
+    return (facts.postgres?.slots ?? [])
+      .filter((slot) => !slot.is_active && expected?.has(slot.name) === false)
+      .filter((slot) => slot.retained_bytes !== null || slot.wal_status === 'lost')
+      .map((slot) => slotFinding(slot, facts, evidence));
+  });
+
+function archiverFinding({ member, postgres }: MemberFacts, cluster: string): Finding | undefined {
+  if (postgres === null) return undefined;
+  const { archiver } = postgres;
+  const waitedSeconds = archiver.oldest_waiting_seconds ?? 0;
+  if (!archiver.is_failing && waitedSeconds < ARCHIVE_WAIT_SECONDS_MAX) return undefined;
+  return {
+    id: 'archiving-failing',
+    severity: waitedSeconds < ARCHIVE_WAIT_SECONDS_MAX ? 'warning' : 'critical',
+    member,
+    summary: `WAL archiving is ${archiver.is_failing ? 'failing' : 'not keeping up'} on ${member}`,
+    evidence: [
+      `${archiver.waiting_files} files are waiting, the oldest for ${duration(waitedSeconds)}`,
+      ...(archiver.is_failing ? [`archiving ${archiver.last_failed_wal} failed at ${archiver.last_failed_at}`] : []),
+    ],
+    fix: "Correct archive_command or its destination; PostgreSQL's log has the command's error. Until then, WAL fills the disk and recent commits are in no backup.",
+    commands: [`${logsCommand(cluster, member)} --source postgres`],
+  };
+}
+
+export const STORAGE_CHECKS: readonly Check[] = [
+  (evidence) =>
+    allFacts(evidence).flatMap((facts) =>
+      facts.disks.flatMap((disk) => diskFinding(disk, facts, evidence.cluster) ?? []),
+    ),
+  abandonedSlots,
+  (evidence) => allFacts(evidence).flatMap((facts) => archiverFinding(facts, evidence.cluster) ?? []),
+];

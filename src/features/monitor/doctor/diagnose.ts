@@ -1,0 +1,39 @@
+import { CONSISTENCY_CHECKS } from './checks/consistency.ts';
+import { ETCD_CHECKS } from './checks/etcd.ts';
+import { LEADERSHIP_CHECKS } from './checks/leadership.ts';
+import { REPLICATION_CHECKS } from './checks/replication.ts';
+import { SECURITY_CHECKS } from './checks/security.ts';
+import { SERVICE_CHECKS } from './checks/services.ts';
+import { STORAGE_CHECKS } from './checks/storage.ts';
+import type { Evidence } from './evidence.ts';
+import { type DoctorReport, SEVERITIES } from './report.ts';
+
+/** Findings of equal severity keep this order, which puts causes before their effects. */
+const CHECKS = [
+  ETCD_CHECKS,
+  LEADERSHIP_CHECKS,
+  REPLICATION_CHECKS,
+  STORAGE_CHECKS,
+  SERVICE_CHECKS,
+  CONSISTENCY_CHECKS,
+  SECURITY_CHECKS,
+].flat();
+
+export function diagnose(evidence: Evidence): DoctorReport {
+  const findings = CHECKS.flatMap((check) => check(evidence)).toSorted(
+    (a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity),
+  );
+  const worst = findings[0]?.severity ?? 'notice';
+  const unknown = {
+    subject: evidence.members.length === 0 ? 'the members' : 'further members',
+    reason: 'they cannot be listed without etcd; name them with --member-url',
+  };
+  return {
+    cluster: evidence.cluster,
+    checked_at: new Date(evidence.nowMs).toISOString(),
+    status: worst === 'notice' ? 'ok' : worst,
+    members: evidence.members.map(({ name }) => name),
+    findings,
+    skipped: [...(evidence.hasAllMembers ? [] : [unknown]), ...evidence.skipped],
+  };
+}

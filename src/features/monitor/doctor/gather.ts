@@ -1,0 +1,171 @@
+// Measures etcd, the members, the proxies and the backups in parallel, within a fixed time.
+import { recordFromJson } from '../../../core/layout/fields.ts';
+import { keysFor } from '../../../core/layout/keys.ts';
+import type { Member } from '../../../core/model/cluster.ts';
+import { callMember } from '../../../ctl/cluster/call-member.ts';
+import { callFeature, type FeatureCall } from '../../../ctl/feature-client.ts';
+import type { EtcdSettings } from '../../../ctl/session.ts';
+import { HOST_ERRORS } from '../../../errors/features/host.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import type { BackupStatus } from '../../backup/status.ts';
+import type { RoutingStatus } from '../../routing/status.ts';
+import { EtcdProbe } from '../etcd/etcd-probe.ts';
+import { type Access, findMembers, type FoundMembers } from '../find-members.ts';
+import { errorText } from '../query.ts';
+import { explanationFrom, statusFrom } from './documents.ts';
+import type { Evidence, MemberEvidence, ServedCertificate } from './evidence.ts';
+import type { Inspection } from './inspection.ts';
+import type { Skipped } from './report.ts';
+import { servedCertificate } from './served-certificate.ts';
+
+export interface DoctorAccess extends Access {
+  /** If undefined, etcd is judged only by whether the cluster can be read. A probe is closed after use. */
+  readonly etcd?: EtcdSettings | EtcdProbe | undefined;
+}
+
+/** From the start. It leaves time to start and to print within 10 s. */
+const TOTAL_MS = 7_500;
+const ETCD_MS = 5_000;
+const DOCUMENT_MS = 4_000;
+const CLOCK_MS = 1_000;
+const OLDER = 'it runs Patroni or an older version of Kornak';
+
+interface Run {
+  readonly access: DoctorAccess;
+  readonly leftMs: () => number;
+  readonly skipped: Skipped[];
+}
+
+/** Throws Refusal only if etcd has no such cluster. */
+export async function gatherEvidence(
+  cluster: string,
+  access: DoctorAccess,
+  apiUrls: readonly string[] = [],
+): Promise<{ readonly evidence: Evidence; readonly found: FoundMembers }> {
+  const endMs = performance.now() + TOTAL_MS;
+  const run: Run = { access, leftMs: () => Math.max(1, Math.round(endMs - performance.now())), skipped: [] };
+  const fromEtcd = examineEtcd(cluster, access);
+  const found = await findMembers(cluster, access, apiUrls);
+  const [{ etcd, served }, members, routing, backup, certificates] = await Promise.all([
+    fromEtcd,
+    Promise.all(found.members.map((member) => examineMember(member, run))),
+    featureStatus<RoutingStatus>('routing', found, run),
+    featureStatus<BackupStatus>('backup', found, run),
+    certificatesOf(found.members.map(({ name, data }) => [name, data.apiUrl ?? ''])),
+  ]);
+  const evidence = {
+    cluster,
+    nowMs: Date.now(),
+    view: found.reading?.view,
+    etcdError: found.etcdError,
+    etcd,
+    leader: found.leader,
+    hasAllMembers: found.isComplete,
+    members,
+    certificates: [...served, ...certificates],
+    routing,
+    backup,
+    skipped: run.skipped.toSorted((a, b) => a.subject.localeCompare(b.subject)),
+  };
+  return { evidence, found };
+}
+
+async function examineEtcd(
+  cluster: string,
+  { etcd }: DoctorAccess,
+): Promise<Pick<Evidence, 'etcd'> & { served: readonly ServedCertificate[] }> {
+  if (etcd === undefined) return { etcd: undefined, served: [] };
+  const probe =
+    etcd instanceof EtcdProbe ? etcd : new EtcdProbe({ ...etcd, key: keysFor(etcd.namespace, cluster).leader });
+  const [health, served] = await Promise.all([
+    probe.health(ETCD_MS).finally(() => probe.close()),
+    certificatesOf(probe.endpoints.map((url) => [null, url])),
+  ]);
+  return { etcd: health, served };
+}
+
+async function certificatesOf(
+  servers: readonly (readonly [member: string | null, url: string])[],
+): Promise<readonly ServedCertificate[]> {
+  const found = servers.map(async ([member, url]) => {
+    const expiry = await servedCertificate(url, DOCUMENT_MS);
+    return expiry === undefined ? [] : [{ ...expiry, member, url: new URL(url).origin }];
+  });
+  return (await Promise.all(found)).flat();
+}
+
+async function examineMember(member: Member, run: Run): Promise<MemberEvidence> {
+  const get = (path: '/patroni' | '/kornak/explain') =>
+    callMember(member, { method: 'GET', path, budgetMs: Math.min(DOCUMENT_MS, run.leftMs()) }, run.access);
+  const [statusReply, explainReply, inspected] = await Promise.all([
+    get('/patroni'),
+    get('/kornak/explain'),
+    inspect(member, run),
+  ]);
+  const [statusDocument = {}, explainDocument = {}] = [statusReply, explainReply].map((reply) =>
+    reply.kind === 'answered' ? recordFromJson(reply.body) : undefined,
+  );
+  const status = statusFrom(statusDocument);
+  const error =
+    statusReply.kind === 'answered' ? `HTTP ${statusReply.status} without a status document` : statusReply.why;
+  if (status !== undefined && inspected.why !== undefined)
+    run.skipped.push({
+      subject: `disks, slots, archiving, clock and security of ${member.name}`,
+      reason: inspected.why,
+    });
+  return {
+    name: member.name,
+    key: member.data,
+    status,
+    error: status === undefined ? error : undefined,
+    explanation: explanationFrom(explainDocument),
+    inspection: inspected.inspection,
+    isOlder: inspected.why === OLDER,
+    clock: inspected.clock,
+  };
+}
+
+/** The clock is read afterwards, because the first request may have to wait for the feature host to start. */
+async function inspect(
+  member: Member,
+  run: Run,
+): Promise<Partial<Pick<MemberEvidence, 'inspection' | 'clock'>> & { why?: string }> {
+  const ask = <Body>(path: string, budgetMs: number) =>
+    callFeature<Body>(run.access, member, { feature: 'monitor', path, budgetMs });
+  try {
+    const inspection = await ask<Inspection>('/inspection', run.leftMs());
+    const sentMs = Date.now();
+    const reading = await ask<{ clock_ms: number }>('/clock', Math.min(CLOCK_MS, run.leftMs())).catch(() => undefined);
+    return { inspection, clock: reading && { minMs: reading.clock_ms - Date.now(), maxMs: reading.clock_ms - sentMs } };
+  } catch (error) {
+    return { why: isUnsupported(error) ? OLDER : errorText(error) };
+  }
+}
+
+/** Prefers the leader's answer, because only the primary knows the state of archiving. */
+async function featureStatus<Status>(
+  feature: FeatureCall['feature'],
+  { members, leader }: FoundMembers,
+  run: Run,
+): Promise<Status | undefined> {
+  const asked = members.toSorted((a, b) => Number(b.name === leader) - Number(a.name === leader)).slice(0, 3);
+  const answers = asked.map((member) =>
+    callFeature<Status>(run.access, member, { feature, path: '/status', budgetMs: run.leftMs() }).then(
+      (status) => ({ status }),
+      (error: unknown) => ({ error }),
+    ),
+  );
+  const errors: unknown[] = [];
+  for (const pending of answers) {
+    const answer = await pending;
+    if ('status' in answer) return answer.status;
+    if (!isUnsupported(answer.error)) errors.push(answer.error);
+  }
+  if (errors.length > 0)
+    run.skipped.push({ subject: feature === 'routing' ? 'proxies' : 'backups', reason: errorText(errors[0]) });
+  return undefined;
+}
+
+function isUnsupported(error: unknown): boolean {
+  return error instanceof KornakError && error.problem.code === HOST_ERRORS.unsupported.code;
+}

@@ -1,0 +1,101 @@
+// Answers an inspection request on the local member.
+import { isDeepStrictEqual } from 'node:util';
+import { withPath } from '../../../api/client.ts';
+import type { LocalConfig } from '../../../config/local-config.ts';
+import { hostPortText } from '../../../config/values/address.ts';
+import { upstreamOf } from '../../../core/decide/replica/upstream.ts';
+import { ownVersion } from '../../../ctl/own-version.ts';
+import { withConnection } from '../../../postgres/sql/sql-connection.ts';
+import { deadlineIn } from '../../../system/deadline.ts';
+import type { FeatureContext, LocalMember } from '../../feature.ts';
+import { collectMemberFacts } from '../facts/collect.ts';
+import { ownUnit } from '../logs/journal.ts';
+import { jsonRows, selectRow } from '../query.ts';
+import { fromDisk } from '../time-limits.ts';
+import type { ApiProtection, HbaFacts, Inspection } from './inspection.ts';
+import { otherServices, servicePlaces } from './other-services.ts';
+
+type Context = FeatureContext<'monitor'>;
+
+const SQL_MS = 2_500;
+const AGENT_MS = 1_000;
+const PEER_MS = 1_500;
+const HBA = `select current_setting('hba_file') as file, ${jsonRows(`
+  select line_number as line, type, database as databases, user_name as users, address, netmask, auth_method as method, error
+  from pg_hba_file_rules`)} as rules`;
+
+export async function inspectMember(context: Context, member: LocalMember): Promise<Inspection> {
+  const config = member.config();
+  const [facts, hba, services, primaries] = await Promise.all([
+    collectMemberFacts(member),
+    member
+      .sql({ timeoutMs: SQL_MS }, (query) => selectRow<Omit<HbaFacts, 'source'>>(query, HBA))
+      .catch(() => undefined),
+    fromDisk('other services', () => otherServices(member.dataDir, servicePlaces(process.env, ownUnit()))),
+    unmanagedPrimaries(context, member),
+  ]);
+  return {
+    facts,
+    agent_version: ownVersion(),
+    config_file: member.configPaths[0] ?? "the agent's environment",
+    api: apiProtection(config),
+    hba:
+      hba === undefined
+        ? null
+        : { ...hba, source: hbaSource(context, config, facts.postgres?.is_in_recovery === true) },
+    other_services: services ?? [],
+    unmanaged_primaries: primaries,
+  };
+}
+
+function isLoopback(host: string): boolean {
+  return /^(?:localhost|127\.[\d.]+|::1)$/.test(host);
+}
+
+function apiProtection({ restapi, kornak }: LocalConfig): ApiProtection {
+  return {
+    listen: hostPortText(restapi.listen),
+    is_authenticated: restapi.authentication !== undefined || (restapi.tls?.verifyClient ?? 'none') !== 'none',
+    is_restricted: isLoopback(restapi.listen.host) || restapi.allowlist !== undefined || restapi.allowsMembers,
+    is_tls: restapi.tls !== undefined,
+    verifies_peers: kornak.verifiesPeers,
+  };
+}
+
+function hbaSource(context: Context, { postgresql }: LocalConfig, isReplica: boolean): HbaFacts['source'] {
+  const lines = postgresql.byRole[isReplica ? 'replica' : 'primary'].pgHba ?? postgresql.pgHba ?? [];
+  if (lines.length === 0) return 'file';
+  return isDeepStrictEqual(lines, context.cluster().view?.config.value?.pgHba) ? 'cluster' : 'member';
+}
+
+/** Connects only to addresses that a member has published, and only if its agent cannot be asked. */
+async function unmanagedPrimaries(context: Context, member: LocalMember): Promise<Inspection['unmanaged_primaries']> {
+  const { apiUrls = {}, connUrls = {} } = member.status() ?? {};
+  const marks = (context.cluster().view?.unguarded ?? []).map(({ name, connUrl }) => [name, connUrl] as const);
+  const others = [...new Map([...marks, ...Object.entries(connUrls)])].filter(([name]) => name !== context.name);
+  const found = others.map(async ([name, connUrl]) => {
+    const url = withPath(apiUrls[name] ?? '', '/liveness');
+    const reply = url === undefined ? undefined : await context.callApi({ method: 'GET', url, budgetMs: AGENT_MS });
+    const server = reply?.kind === 'answered' ? undefined : upstreamOf(connUrl);
+    if (server === undefined || !(await isPrimaryOfCluster(context, member, server))) return [];
+    return [{ member: name, address: hostPortText(server) }];
+  });
+  return (await Promise.all(found)).flat();
+}
+
+/** Uses the replication login, which pg_hba.conf allows between members. The address may belong to another cluster by now. */
+function isPrimaryOfCluster(
+  context: Context,
+  member: LocalMember,
+  server: { host: string; port: number },
+): Promise<boolean> {
+  const { database, replication: login } = member.config().postgresql;
+  const deadline = deadlineIn(context.clock, PEER_MS);
+  return withConnection({ ...server, database, login, replication: 'true' }, 'doctor', deadline, async (connection) => {
+    const name = await connection.value('SHOW cluster_name', 'cluster_name', deadline);
+    return (
+      name === context.scope &&
+      (await connection.value('SHOW transaction_read_only', 'transaction_read_only', deadline)) === 'off'
+    );
+  }).catch(() => false);
+}

@@ -1,0 +1,53 @@
+// The response of `GET /kornak/monitor/inspection`: what doctor needs from one member. It costs more than the facts alone.
+import type { MemberFacts } from '../facts/member-facts.ts';
+
+export interface Inspection {
+  readonly facts: MemberFacts;
+  readonly agent_version: string;
+  /** The member's configuration file, for use in messages. */
+  readonly config_file: string;
+  readonly api: ApiProtection;
+  /** Null if PostgreSQL did not answer. */
+  readonly hba: HbaFacts | null;
+  readonly other_services: readonly OtherService[];
+  /** The members whose agent does not answer, but whose PostgreSQL is running as a primary. */
+  readonly unmanaged_primaries: readonly { readonly member: string; readonly address: string }[];
+}
+
+export interface ApiProtection {
+  readonly listen: string;
+  /** Changes need a password or a client certificate. */
+  readonly is_authenticated: boolean;
+  /** It listens on a loopback address or has an allowlist. */
+  readonly is_restricted: boolean;
+  readonly is_tls: boolean;
+  readonly verifies_peers: boolean;
+}
+
+export interface HbaFacts {
+  readonly file: string;
+  /** Where the lines are maintained: /config, the member's file, or pg_hba.conf itself. */
+  readonly source: 'cluster' | 'member' | 'file';
+  readonly rules: readonly HbaRule[];
+}
+
+/** A row of pg_hba_file_rules, without the options, which may hold secrets. */
+export interface HbaRule {
+  readonly line: number | null;
+  readonly type: string | null;
+  readonly databases: readonly string[] | null;
+  readonly users: readonly string[] | null;
+  readonly address: string | null;
+  readonly netmask: string | null;
+  readonly method: string | null;
+  readonly error: string | null;
+}
+
+/** A service that would start PostgreSQL on the member's data directory. */
+export interface OtherService {
+  readonly kind: 'debian-cluster' | 'systemd-unit';
+  /** Such as `15/main` or `postgresql-16.service`. */
+  readonly name: string;
+  /** start.conf, or the unit file. */
+  readonly file: string;
+}

@@ -1,0 +1,126 @@
+// Finds the members of a cluster in etcd or, while etcd is down, by asking the members whose address is known.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { withPath } from '../../api/client.ts';
+import { recordFromJson, textField } from '../../core/layout/fields.ts';
+import type { Member } from '../../core/model/cluster.ts';
+import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { noSuchCluster } from '../../ctl/cluster/read-cluster.ts';
+import { tryRead } from '../../ctl/cluster/try-read.ts';
+import type { ClusterReading, Session } from '../../ctl/session.ts';
+import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { orAfter } from './time-limits.ts';
+
+export type Access = Pick<Session, 'dcs' | 'callApi' | 'ownApiUrl'>;
+
+export interface FoundMembers {
+  readonly cluster: string;
+  readonly members: readonly Member[];
+  /** The holder of the leader lock. Without etcd, the last one that a member saw. */
+  readonly leader: string | undefined;
+  /** Undefined if etcd did not answer. `etcdError` then has the reason. */
+  readonly reading: ClusterReading | undefined;
+  readonly etcdError: string | undefined;
+  /** False if the cluster may have more members. */
+  readonly isComplete: boolean;
+}
+
+interface Known {
+  readonly urls: readonly (readonly [name: string, apiUrl: string])[];
+  readonly leader?: string | undefined;
+  readonly isComplete?: boolean;
+}
+
+const ETCD_MS = 2_500;
+/** The members are asked only if etcd takes longer than this. */
+const HEAD_START_MS = 500;
+
+/** Takes 2.5 s at most. `apiUrls` are members that the operator named. Throws Refusal if etcd has no such cluster. */
+export async function findMembers(cluster: string, access: Access, apiUrls: readonly string[]): Promise<FoundMembers> {
+  const fromEtcd = orAfter(tryRead(cluster, access), ETCD_MS, { why: `etcd did not answer within ${ETCD_MS} ms` });
+  const early = await Promise.race([fromEtcd, sleep(HEAD_START_MS, undefined, { ref: false })]);
+  const seeds = early !== undefined && 'view' in early ? [] : [access.ownApiUrl ?? [], apiUrls].flat();
+  const fromMembers = Promise.all(seeds.map((url) => knownTo(url, cluster, access)));
+  const reading = await fromEtcd;
+  if ('view' in reading) {
+    if (reading.isAbsent === true) throw new Refusal(await noSuchCluster(cluster, access));
+    const { members, leader } = reading.view;
+    return { cluster, members, leader: leader?.name, reading, etcdError: undefined, isComplete: true };
+  }
+  const known = await fromMembers;
+  return {
+    cluster,
+    members: membersOf(known),
+    leader: known.find(({ leader }) => leader !== undefined)?.leader,
+    reading: undefined,
+    etcdError: reading.why,
+    isComplete: known.some(({ isComplete }) => isComplete),
+  };
+}
+
+/** Throws Refusal if no member is known. */
+export function requireMembers({ cluster, members, etcdError }: FoundMembers): readonly Member[] {
+  if (members.length > 0) return members;
+  throw new Refusal(MONITOR_ERRORS.noMemberFound({ cluster, detail: etcdError ?? 'no agent is running' }));
+}
+
+/** Throws Refusal if there is no such member. */
+export function memberNamed(found: FoundMembers, name: string): Member {
+  const members = requireMembers(found);
+  const member = members.find((each) => each.name === name);
+  if (member !== undefined) return member;
+  const names = members.map((each) => each.name).join(', ');
+  throw new Refusal(MONITOR_ERRORS.noSuchMember({ cluster: found.cluster, member: name, members: names }));
+}
+
+/** Patroni and Kornak 0.1 name the other members only in failsafe mode. */
+async function knownTo(apiUrl: string, cluster: string, { callApi }: Access): Promise<Known> {
+  const get = async (path: string): Promise<JsonRecord> => {
+    const reply = await callApi({
+      method: 'GET',
+      url: withPath(apiUrl, path) ?? '',
+      budgetMs: ETCD_MS - HEAD_START_MS,
+    });
+    return (reply.kind === 'answered' ? recordFromJson(reply.body) : undefined) ?? {};
+  };
+  const [status, explanation, failsafe] = await Promise.all([
+    get('/patroni'),
+    get('/kornak/explain'),
+    get('/failsafe'),
+  ]);
+  const agent = recordIn(status, 'patroni');
+  if (agent['scope'] !== cluster) return { urls: [] };
+  const lastKnown = recordIn(explanation, 'last_known');
+  const others = [...urlsIn(recordIn(lastKnown, 'members')), ...urlsIn(failsafe)];
+  const own = withPath(apiUrl, '/patroni') ?? apiUrl;
+  const name = textField(agent, 'name') ?? others.find(([, url]) => url === own)?.[0] ?? new URL(own).host;
+  const isPrimary = ['primary', 'master', 'standby_leader'].includes(textField(status, 'role') ?? '');
+  const leader = textField(lastKnown, 'leader') ?? (isPrimary ? name : undefined);
+  return { urls: [...others, [name, own]], leader, isComplete: others.length > 0 };
+}
+
+export function recordIn(record: JsonRecord | undefined, key: string): JsonRecord {
+  const value = record?.[key];
+  return isRecord(value) ? value : {};
+}
+
+function urlsIn(record: JsonRecord): Known['urls'] {
+  return Object.entries(record).flatMap(([name, url]) =>
+    typeof url === 'string' && /^https?:/.test(url) ? [[name, url] as const] : [],
+  );
+}
+
+/** One member for each name and address. Names that a list gave come first, because a member may not report its own. */
+function membersOf(known: readonly Known[]): readonly Member[] {
+  const urls = known.toSorted((a, b) => b.urls.length - a.urls.length).flatMap((each) => each.urls);
+  return urls
+    .filter(([name, url], index) => urls.findIndex((other) => other[0] === name || other[1] === url) === index)
+    .map(([name, apiUrl]) => memberAt(name, apiUrl))
+    .toSorted((a, b) => a.name.localeCompare(b.name));
+}
+
+/** A member of which only the address is known. */
+export function memberAt(name: string, apiUrl: string): Member {
+  const data = { apiUrl, connUrl: undefined, state: 'unknown', role: 'unknown', version: undefined };
+  return { name, data, leaseId: undefined, modRevision: 0 };
+}

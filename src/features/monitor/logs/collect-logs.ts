@@ -1,0 +1,95 @@
+// Answers a logs request on the local member.
+import { recordFromJson } from '../../../core/layout/fields.ts';
+import type { LocalConfig } from '../../../config/local-config.ts';
+import { isRecord } from '../../../core/model/json-record.ts';
+import { choice, countParameter, InvalidParameter, type Parameters } from '../parameters.ts';
+import { errorText } from '../query.ts';
+import { secretsIn, withoutSecretText } from '../secrets.ts';
+import { orAfter } from '../time-limits.ts';
+import { type Cursor, DEFAULT_LINES, inTimeOrder, LINES_MAX, LOG_SOURCES, type LogEntry } from './logs.ts';
+import type { LogSource, LogWindow, MemberLogs, SourceLogs } from './logs.ts';
+import type { LogSources } from './sources.ts';
+
+const SOURCE_MS = 5_000;
+const ENTRY_CHARS_MAX = 8_000;
+/** Of the JSON response. */
+const BYTES_MAX = 3 * 1024 * 1024;
+
+/** `parameters` are `since`, `until`, `lines`, `source` and `after`. */
+export async function collectLogs(
+  sources: Pick<LogSources, 'read'>,
+  config: LocalConfig,
+  parameters: Parameters,
+): Promise<MemberLogs> {
+  const atMs = Date.now();
+  const window = windowOf(parameters);
+  const wanted = parameters['source']?.split(',').map((name) => choice('source', name, LOG_SOURCES)) ?? LOG_SOURCES;
+  const reads = [...new Set(wanted)].map(async (source) =>
+    (await readSource(sources, source, window)).map((logs) => ({ ...logs, source })),
+  );
+  const parts = (await Promise.all(reads)).flat();
+  const all = parts.flatMap(({ source, records }) =>
+    records.map(({ atMs: ms, text }) => ({ time: new Date(ms).toISOString(), member: config.name, source, text })),
+  );
+  const entries = newest(inTimeOrder(all).slice(-window.lines), secretsIn(config));
+  const cursor: Cursor = {
+    atMs,
+    positions: Object.fromEntries(parts.flatMap(({ positions }) => Object.entries(positions))),
+  };
+  return {
+    entries,
+    is_truncated: entries.length < all.length || parts.some(({ isTruncated }) => isTruncated),
+    notes: parts.flatMap(({ source, note }) => (note === undefined ? [] : [{ source, text: note }])),
+    cursor: Buffer.from(JSON.stringify(cursor)).toString('base64url'),
+  };
+}
+
+function readSource(
+  sources: Pick<LogSources, 'read'>,
+  source: LogSource,
+  window: LogWindow,
+): Promise<readonly SourceLogs[]> {
+  const failed = (note: string): readonly SourceLogs[] => [{ records: [], positions: {}, isTruncated: false, note }];
+  const reading = sources.read(source, window).catch((error: unknown) => failed(errorText(error)));
+  return orAfter(reading, SOURCE_MS, failed(`the log could not be read within ${SOURCE_MS / 1000} s`));
+}
+
+/** The newest entries that fit in a response, without secrets. */
+function newest(entries: readonly LogEntry[], secrets: readonly string[]): readonly LogEntry[] {
+  const kept: LogEntry[] = [];
+  let bytes = 0;
+  for (const entry of entries.toReversed()) {
+    const text = withoutSecretText(entry.text, secrets);
+    const shown = { ...entry, text: text.length > ENTRY_CHARS_MAX ? `${text.slice(0, ENTRY_CHARS_MAX)}...` : text };
+    bytes += Buffer.byteLength(JSON.stringify(shown));
+    if (bytes > BYTES_MAX) break;
+    kept.push(shown);
+  }
+  return kept.toReversed();
+}
+
+function windowOf(parameters: Parameters): LogWindow {
+  const { after } = parameters;
+  return {
+    sinceMs: timeParameter(parameters, 'since'),
+    untilMs: timeParameter(parameters, 'until'),
+    lines: countParameter(parameters, 'lines', LINES_MAX) ?? DEFAULT_LINES,
+    after: after === undefined ? undefined : cursorFrom(after),
+  };
+}
+
+function timeParameter(parameters: Parameters, name: string): number | undefined {
+  const text = parameters[name];
+  if (text === undefined) return undefined;
+  const atMs = /^\d{4}-\d\d-\d\dT/.test(text) ? Date.parse(text) : Number.NaN;
+  if (Number.isNaN(atMs)) throw new InvalidParameter(name, text, 'a time such as 2026-05-01T03:00:00Z');
+  return atMs;
+}
+
+function cursorFrom(text: string): Cursor {
+  const { atMs, positions } = recordFromJson(Buffer.from(text, 'base64url').toString()) ?? {};
+  const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
+  if (isCount(atMs) && isRecord(positions) && Object.values(positions).every(isCount))
+    return { atMs, positions: positions as Cursor['positions'] };
+  throw new InvalidParameter('after', text, 'the cursor of an earlier response');
+}

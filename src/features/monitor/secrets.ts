@@ -1,0 +1,45 @@
+// Removes secrets from query text, log lines and settings before they leave a member or enter a bundle.
+import { Redacted } from '../../core/model/redacted.ts';
+import { HIDDEN, isSecretPath, masked } from '../../core/settings/mask.ts';
+
+/** `PASSWORD 'x'` in SQL, in any kind of quotes. The closing quote is missing if PostgreSQL has truncated the statement. */
+const SQL_PASSWORD =
+  /(\bpassword\s{0,64})(?:E'(?:[^'\\]|\\.|'')*'?|(?:U&)?'(?:[^']|'')*'?|\$(\w{0,63})\$[^]*?(?:\$\2\$|$))/gi;
+const PASSWORD_HASH = /SCRAM-SHA-256\$\d+:[\w+/=$:]+|\bmd5[0-9a-f]{32}\b/g;
+/** Replacing a shorter text everywhere would make a log unreadable. */
+const KNOWN_LENGTH_MIN = 4;
+const DEPTH_MAX = 16;
+
+/** Masks the `known` secrets, and whatever has the form of one. */
+export function withoutSecretText(text: string, known: readonly string[] = []): string {
+  const rest = known.reduce((result, secret) => result.replaceAll(secret, HIDDEN), text);
+  return masked(rest.replaceAll(SQL_PASSWORD, `$1'${HIDDEN}'`).replaceAll(PASSWORD_HASH, HIDDEN));
+}
+
+/** The text of every secret in a decoded configuration, longest first. */
+export function secretsIn(config: unknown): readonly string[] {
+  const found = new Set(collect(config, 0).filter((secret) => secret.length >= KNOWN_LENGTH_MIN));
+  return [...found].toSorted((a, b) => b.length - a.length);
+}
+
+function collect(value: unknown, depth: number): readonly string[] {
+  if (value instanceof Redacted) {
+    const secret: unknown = value.reveal();
+    return typeof secret === 'string' ? [secret] : [];
+  }
+  if (typeof value !== 'object' || value === null || depth > DEPTH_MAX) return [];
+  return Object.values(value).flatMap((inner: unknown) => collect(inner, depth + 1));
+}
+
+/** Keys, webhook addresses and headers, which messages never show and `isSecretPath` therefore need not know. */
+const MORE_SECRET_KEYS = /(?:^|[_-])(?:key|key_id|headers|channels|heartbeat|heartbeat_url|env)$/i;
+
+/** A copy of a JSON document for other people to read. It masks more than the REST API does. A key may be a dotted path. */
+export function withoutSecretValues(value: unknown, key = ''): unknown {
+  const path = key.split('.');
+  if (value !== null && (isSecretPath(path) || path.some((each) => MORE_SECRET_KEYS.test(each)))) return HIDDEN;
+  if (typeof value === 'string') return withoutSecretText(value);
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map((item: unknown) => withoutSecretValues(item));
+  return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, withoutSecretValues(inner, name)]));
+}

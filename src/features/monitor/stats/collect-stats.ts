@@ -1,0 +1,142 @@
+// Answers a stats request on the local member. Every request has its own connections and one time limit.
+import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import type { LocalMember, Query } from '../../feature.ts';
+import { ARCHIVER, RECEIVER, REPLICATION, SLOTS, WAL_END } from '../facts/postgres-facts.ts';
+import { choice, countParameter, InvalidParameter, type Parameters } from '../parameters.ts';
+import { errorText, jsonRows, selectRow, selectRows } from '../query.ts';
+import { secretsIn, withoutSecretText } from '../secrets.ts';
+import { connectionStats, lockStats, relationNames } from './activity.ts';
+import { statementRows } from './statements.ts';
+import { DEFAULT_LIMIT, LIMIT_MAX, QUERY_SORTS, type Stats, type StatsData, type StatsRequest } from './stats.ts';
+import { type StatsView, TABLE_SORTS } from './stats.ts';
+import { type DatabaseTables, databaseTables, topTables } from './tables.ts';
+
+interface Server {
+  readonly name: string;
+  /** Uses what is left of the request's time. */
+  readonly sql: <T>(work: (query: Query) => Promise<T>, database?: string) => Promise<T>;
+}
+
+const TIMEOUT_MS = 10_000;
+/** A statistics query must not queue behind a migration, or appear among the slow queries. */
+const SESSION_SETTINGS = `select set_config('lock_timeout', '2s', false), set_config('pg_stat_statements.track', 'none', false)`;
+
+const WAL = `
+  select ${WAL_END}::text as lsn, directory_bytes, file_count,
+    pg_size_bytes(current_setting('max_wal_size')) as max_wal_size_bytes,
+    coalesce((select greatest(${WAL_END} - restart_lsn, 0) from pg_replication_slots
+      where restart_lsn is not null order by restart_lsn limit 1), 0) as retained_by_slots_bytes,
+    greatest(${WAL_END} - redo_lsn, 0) as since_checkpoint_bytes, checkpoint_time as last_checkpoint_at,
+    ${jsonRows(ARCHIVER)} -> 0 as archiver
+  from pg_control_checkpoint(),
+    (select coalesce(sum(size), 0) as directory_bytes, count(*) as file_count from pg_ls_waldir()) files`;
+
+const COLLECTORS: {
+  readonly [View in StatsView]: (server: Server, request: StatsRequest) => Promise<StatsData[View]>;
+} = {
+  replication: ({ sql }) =>
+    sql((query) => selectRow(query, `select ${jsonRows(RECEIVER)} -> 0 as receiver, ${jsonRows(REPLICATION)} as rows`)),
+  wal: ({ sql }) => sql((query) => selectRow(query, WAL)),
+  slots: ({ sql }) => sql(async (query) => ({ rows: await selectRows(query, SLOTS) })),
+  connections: ({ sql }, request) => sql((query) => connectionStats(query, request)),
+  queries: ({ sql, name }, request) => {
+    const sort = choice('sort', request.sort ?? QUERY_SORTS[0], QUERY_SORTS);
+    return sql(async (query) => ({ rows: await statementRows(query, name, sort, request) }));
+  },
+  tables,
+  locks,
+};
+
+/** `parameters` are `limit`, `sort` and `database`. Throws KornakError. */
+export async function collectStats<View extends StatsView>(
+  member: LocalMember,
+  view: View,
+  parameters: Parameters,
+): Promise<Stats<View>> {
+  const server = serverOf(member);
+  const { sort, database } = parameters;
+  const request = { limit: countParameter(parameters, 'limit', LIMIT_MAX) ?? DEFAULT_LIMIT, sort, database };
+  if (sort !== undefined && view !== 'queries' && view !== 'tables')
+    throw new InvalidParameter('sort', sort, `left out, because ${view} has a fixed order`);
+  if (database !== undefined) await databasesOf(server, database);
+  const data = withMaskedQueries(await COLLECTORS[view](server, request), secretsIn(member.config()));
+  return { view, member: server.name, taken_at: new Date().toISOString(), ...data } as Stats<View>;
+}
+
+/** The time limit starts with this call. */
+export function serverOf(member: LocalMember): Server {
+  const { name } = member.config();
+  const endMs = performance.now() + TIMEOUT_MS;
+  const sql: Server['sql'] = async (work, database) => {
+    const timeoutMs = Math.ceil(endMs - performance.now());
+    try {
+      if (timeoutMs <= 0) throw new Error(`the request took longer than ${TIMEOUT_MS / 1000} s`);
+      return await member.sql({ timeoutMs, ...(database !== undefined && { database }) }, async (query) => {
+        await query(SESSION_SETTINGS);
+        return work(query);
+      });
+    } catch (error) {
+      if (error instanceof KornakError && error.problem.code === MONITOR_ERRORS.statementsOff.code) throw error;
+      throw new KornakError(MONITOR_ERRORS.queryFailed({ member: name, detail: errorText(error) }), { cause: error });
+    }
+  };
+  return { name, sql };
+}
+
+function withMaskedQueries<Data extends object>(data: Data, secrets: readonly string[]): Data {
+  if (!('rows' in data)) return data;
+  const rows = (data.rows as readonly { readonly query?: string | null }[]).map((row) =>
+    typeof row.query === 'string' ? { ...row, query: withoutSecretText(row.query, secrets) } : row,
+  );
+  return { ...data, rows };
+}
+
+/** All databases that are not templates, or only `wanted`. Throws if `wanted` does not exist. */
+async function databasesOf({ sql }: Server, wanted: string | undefined): Promise<readonly string[]> {
+  const all = await sql((query) =>
+    selectRows<{ name: string; is_template: boolean }>(
+      query,
+      'select datname as name, datistemplate as is_template from pg_database where datallowconn order by 1',
+    ),
+  );
+  const names = all.filter((row) => !row.is_template).map(({ name }) => name);
+  if (wanted === undefined) return names;
+  if (all.some(({ name }) => name === wanted)) return [wanted];
+  throw new KornakError(MONITOR_ERRORS.noSuchDatabase({ database: wanted, databases: names.join(', ') }));
+}
+
+/** Reads one database at a time, so that it takes only one of the server's connections. */
+async function tables(
+  server: Server,
+  { limit, database: wanted, ...request }: StatsRequest,
+): Promise<StatsData['tables']> {
+  const sort = choice('sort', request.sort ?? TABLE_SORTS[0], TABLE_SORTS);
+  let found: DatabaseTables = { table_count: 0, rows: [] };
+  const skipped: { database: string; reason: string }[] = [];
+  const databases = await databasesOf(server, wanted);
+  for (const database of databases) {
+    try {
+      const { table_count: count, rows } = await server.sql((query) => databaseTables(query, sort, limit), database);
+      found = { table_count: found.table_count + count, rows: topTables([...found.rows, ...rows], sort, limit) };
+    } catch (error) {
+      if (databases.length === 1) throw error;
+      skipped.push({ database, reason: errorText(error instanceof Error ? error.cause : error) });
+    }
+  }
+  return { ...found, skipped };
+}
+
+async function locks({ sql }: Server, request: StatsRequest): Promise<StatsData['locks']> {
+  const { waiting_count: count, rows } = await sql((query) => lockStats(query, request));
+  const names = new Map<string | null, ReadonlyMap<number, string> | undefined>();
+  for (const { database, relation } of rows) {
+    if (database === null || relation === null || names.has(database)) continue;
+    const oids = rows.flatMap((row) => (row.database === database ? (row.relation ?? []) : []));
+    names.set(database, await sql((query) => relationNames(query, oids), database).catch(() => undefined));
+  }
+  const named = rows.map(({ relation, ...row }) =>
+    relation === null ? row : { ...row, target: `${row.target} ${names.get(row.database)?.get(relation) ?? relation}` },
+  );
+  return { waiting_count: count, rows: named };
+}

@@ -1,0 +1,55 @@
+// Formats values for a terminal. Query text, names and log lines come from other people, and must not control it.
+import { oneLine } from '../../core/layout/one-line.ts';
+import { sizeText } from '../../core/model/size-text.ts';
+import { Refusal } from '../../system/refusal.ts';
+
+/** These reorder the text around them. */
+const DIRECTION_MARKS = /[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
+
+/** One line, with escape sequences in place of control characters. */
+export function plain(text: string): string {
+  return oneLine(text).replaceAll(DIRECTION_MARKS, escaped);
+}
+
+/** JSON.stringify leaves some characters that a terminal interprets. Escaping them does not change the value. */
+export function plainJson(value: unknown): string {
+  return JSON.stringify(value)
+    .replaceAll(/[\u007f-\u009f\u2028\u2029]/g, escaped)
+    .replaceAll(DIRECTION_MARKS, escaped);
+}
+
+function escaped(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+}
+
+export function size(bytes: number): string {
+  return sizeText(BigInt(Math.round(bytes)));
+}
+
+export function duration(seconds: number): string {
+  if (seconds < 1) return `${Math.round(seconds * 1000)} ms`;
+  if (seconds < 120) return `${Number(seconds.toFixed(1))} s`;
+  if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`;
+  return seconds < 172_800 ? `${Math.floor(seconds / 3_600)} h` : `${Math.floor(seconds / 86_400)} days`;
+}
+
+/** A command line that is safe to paste into a POSIX shell. */
+export function shellCommand(...words: readonly string[]): string {
+  return words.map(shellWord).join(' ');
+}
+
+function shellWord(word: string): string {
+  if (/^[\w@%+=:,./-]+$/.test(word)) return word;
+  return word.includes("'") && !/["$`\\!]/.test(word) ? `"${word}"` : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}
+
+/** An error message may quote a name or a server's response. */
+export async function withPlainErrors<T>(work: Promise<T>): Promise<T> {
+  try {
+    return await work;
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    const { problem } = error;
+    throw new Refusal({ ...problem, message: plain(problem.message), hint: plain(problem.hint) });
+  }
+}
