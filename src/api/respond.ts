@@ -8,7 +8,7 @@ import { type Answer, errorText, page } from './http/answer.ts';
 import type { AnswerCache } from './http/answer-cache.ts';
 import type { Audit } from './security/audit.ts';
 import { endpointFor } from './contract.ts';
-import type { ApiRequest, Endpoint } from './endpoint.ts';
+import type { ApiRequest, Endpoint, HandlerContext } from './endpoint.ts';
 import { type FeatureAccess, featureEndpointFor } from './feature-endpoint.ts';
 import type { Meter } from './metrics/meter.ts';
 import { queryFrom } from './http/query.ts';
