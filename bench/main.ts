@@ -14,6 +14,7 @@ import { measureRest } from './cost/rest.ts';
 import { measureSupervise } from './cost/supervise.ts';
 import { outage } from './outage.ts';
 import { REPORT_FOLDER, writeReport } from './report/write-report.ts';
+import { measureRouting, ROUTING_PARTS } from './routing/measure.ts';
 import { SETUPS } from './stability/disturbances.ts';
 import { measureStability } from './stability/measure.ts';
 
@@ -27,6 +28,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- clusters [--seconds S] [--sizes 1,10,50]
        npm run bench -- outage   [--runs N] [--seconds S]
        npm run bench -- supervise [--runs N]
+       npm run bench -- routing  [--runs N] [--fault ${ROUTING_PARTS.join('|')}]...
        npm run bench -- report
 Starts clusters on this machine, measures them and removes them. Results are appended to --journal (build/bench/runs.jsonl).
 report turns the journal into build/bench/report.md. --json FILE also writes the results of this run to FILE.
@@ -134,6 +136,8 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
     for (const row of await outage(runs, seconds)) journal.add('outage', PRODUCTS.kornak, { ...row });
   },
   supervise: () => measureSupervise({ runs, journal, say }),
+  routing: () =>
+    measureRouting({ runs: count(values.runs ?? '20', '--runs'), only: faults(ROUTING_PARTS), journal, say }),
   report: () => writeReport(values.journal, REPORT_FOLDER),
 };
 

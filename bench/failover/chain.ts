@@ -39,7 +39,7 @@ export function wallOffsetMs(): number {
   return Date.now() - performance.now();
 }
 
-function logMoment(text: string, sinceWallMs: number, message: string): number | undefined {
+export function logMoment(text: string, sinceWallMs: number, message: string): number | undefined {
   for (const line of text.split('\n')) {
     const [, at, said] = STAMP.exec(line) ?? [];
     if (at === undefined || said === undefined || !said.startsWith(message)) continue;

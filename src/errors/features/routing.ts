@@ -132,6 +132,11 @@ export const ROUTING_ERRORS = {
     message: 'cannot resolve the address of member {member}: {detail}',
     hint: 'make its connect_address resolvable on the proxy machine',
   }),
+  noSuchCluster: defineError({
+    code: 'KN0446',
+    message: 'etcd has no cluster named {cluster}',
+    hint: "check scope and namespace in the router's file, or start the cluster",
+  }),
   consoleUnreachable: defineError({
     code: 'KN0450',
     message: 'cannot reach PgBouncer at {address}: {detail}',

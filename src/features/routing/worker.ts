@@ -1,5 +1,6 @@
 // Runs the driver of one proxy whenever something changes, and publishes its report.
-import { problemFields } from '../../errors/problem.ts';
+import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
+import { type Problem, problemFields } from '../../errors/problem.ts';
 import type { FeatureContext, HeldKey } from '../feature.ts';
 import { type DriverContext, problemOf, type ProxyDriver } from './driver.ts';
 import { proxyId, proxyName, VERSION } from './records.ts';
@@ -57,10 +58,18 @@ export class ProxyWorker {
   }
 
   async #sync(): Promise<void> {
-    const report = await this.#driver.sync().catch((error: unknown): ProxyReport => ({ problem: problemOf(error) }));
+    const result = await this.#driver.sync().catch((error: unknown): ProxyReport => ({ problem: problemOf(error) }));
+    const report = { ...result, problem: result.problem ?? this.#clusterProblem() };
     this.#announce(this.#report, report);
     this.#report = report;
     this.#publications.request();
+  }
+
+  /** Otherwise a router with a mistyped scope would wait in silence. */
+  #clusterProblem(): Problem | undefined {
+    const { view } = this.#context.cluster();
+    const isAbsent = view?.members.length === 0 && view.initialize.value === undefined;
+    return isAbsent ? ROUTING_ERRORS.noSuchCluster({ cluster: this.#context.scope }) : undefined;
   }
 
   #announce(before: ProxyReport | undefined, { problem, writesTo }: ProxyReport): void {

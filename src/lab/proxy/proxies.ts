@@ -5,7 +5,6 @@ import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import type { Member } from '../cluster/member.ts';
 import { KORNAK } from '../cluster/product.ts';
 import { LOOPBACK } from '../network/host.ts';
-import { freePorts } from '../network/ports.ts';
 import type { Program } from '../process/launch.ts';
 import { findServerOwner, giveTo } from '../process/postgres-account.ts';
 import { run, runChecked } from '../process/run.ts';
@@ -33,11 +32,6 @@ export interface ProxiesOptions {
   /** The authentication file of a PgBouncer that already serves this cluster. */
   readonly authFile?: string;
   readonly onStart?: (program: Program) => void;
-}
-
-export async function freeProxyPorts(): Promise<ProxyPorts> {
-  const [write = 0, read = 0, stats = 0, pgbouncer = 0] = await freePorts(4);
-  return { write, read, stats, pgbouncer };
 }
 
 export class Proxies {

@@ -51,7 +51,7 @@ function failed(ended: FinishedJob, kind: EventKind = 'job.failed'): EventDraft 
   const text = `${JOB_KINDS[job.kind].activity} failed: ${failure(ended) ?? 'it returned no result'}`;
   return {
     ...event(kind, text, ended),
-    level: wasCancelled === true || MINOR_JOBS.has(job.kind) ? 'WARNING' : 'ERROR',
+    level: wasCancelled === true || MINOR_JOBS.has(job.kind) || notDrained(ended) !== undefined ? 'WARNING' : 'ERROR',
     problem: outcome.kind === 'failed' ? outcome.problem : undefined,
   };
 }

@@ -32,7 +32,8 @@ function drop(revision: number, why: string): Ruling {
 function refuse(ctx: Context): Ruling | undefined {
   const it = asked(ctx);
   if (it === undefined || !serves(ctx) || isPreparing(ctx, it)) return undefined;
-  const why = objection(ctx, it);
+  const { switchoverRefused } = ctx.mem;
+  const why = switchoverRefused?.revision === it.revision ? switchoverRefused.why : objection(ctx, it);
   return why === undefined ? undefined : drop(it.revision, why);
 }
 
@@ -46,7 +47,6 @@ function wrongRequest(ctx: Context, request: FailoverRequest): string | undefine
 function objection(ctx: Context, { request, revision }: Asked): string | undefined {
   const wrong = wrongRequest(ctx, request);
   if (wrong !== undefined) return wrong;
-  if (ctx.mem.switchoverRefused?.revision === revision) return ctx.mem.switchoverRefused.why;
   const when = dueOf(ctx, request);
   if (when !== 'now') return when === 'stale' ? `its scheduled time, ${request.scheduledAt}, has passed` : undefined;
   if (ctx.paused && request.candidate === undefined) return 'a candidate must be named in maintenance mode';

@@ -45,9 +45,9 @@ export class PgbouncerDriver implements ProxyDriver {
     this.#takeUpHold();
     const id = this.#pause?.record.id;
     try {
-      if (this.#admin?.isOpen !== true) this.#admin = await AdminConsole.open(this.#pauseOptions.login);
-      const report = await this.#route(this.#admin);
-      const state = await this.#holdClients(this.#admin, report);
+      const admin = await this.#console();
+      const report = await this.#route(admin);
+      const state = await this.#holdClients(admin, report);
       return { ...report, hold: id === undefined || state === undefined ? undefined : { id, state } };
     } catch (error) {
       const isHolding = id !== undefined && (this.#pause?.leftMs ?? 0) > 0;
@@ -59,6 +59,11 @@ export class PgbouncerDriver implements ProxyDriver {
   close(): void {
     this.#admin?.close();
     this.#pause?.disconnect();
+  }
+
+  async #console(): Promise<AdminConsole> {
+    if (this.#admin?.isOpen !== true) this.#admin = await AdminConsole.open(this.#pauseOptions.login);
+    return this.#admin;
   }
 
   /** Continues the pause of a router that died. Returns the id of its request. */
@@ -109,8 +114,11 @@ export class PgbouncerDriver implements ProxyDriver {
     const { view } = this.#context.cluster();
     const primary = this.#isRequested(record.id) ? undefined : view && runningPrimary(view);
     const nowMs = this.#context.clock.bootMs();
-    this.#primarySinceMs = primary === undefined ? undefined : (this.#primarySinceMs ?? nowMs);
-    if (primary === undefined || this.#primarySinceMs === undefined) return Infinity;
+    if (primary === undefined) {
+      this.#primarySinceMs = undefined;
+      return Infinity;
+    }
+    this.#primarySinceMs ??= nowMs;
     if (this.#databasesFile !== undefined) return report.writesTo === primary ? 0 : Infinity;
     if (this.#haproxyReaches(primary)) return 0;
     return this.#primarySinceMs + CHECKS_MS[view?.leader?.term === record.term ? 'sameLeader' : 'newLeader'] - nowMs;

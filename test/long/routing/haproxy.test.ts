@@ -1,0 +1,143 @@
+// The generated configuration and the driver on a real HAProxy. The members are mocks: a REST API, and a port that says its name.
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer as createHttpsServer } from 'node:https';
+import { type AddressInfo, connect, createServer, type Server } from 'node:net';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import type { Member } from '../../../src/core/model/cluster.ts';
+import { haproxyConfig } from '../../../src/features/routing/haproxy/config.ts';
+import { HaproxyDriver } from '../../../src/features/routing/haproxy/driver.ts';
+import { readServers } from '../../../src/features/routing/haproxy/runtime-socket.ts';
+import { routedMembers } from '../../../src/features/routing/members.ts';
+import { freePorts } from '../../../src/lab/network/ports.ts';
+import { until } from '../../../src/lab/wait.ts';
+import { member, view } from '../../support/core-builders.ts';
+import { NEEDS_PROXIES } from '../../support/routing.ts';
+import { asNobody, DriverRig } from './driver-rig.ts';
+
+async function listening(server: Server): Promise<number> {
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return (server.address() as AddressInfo).port;
+}
+
+function nameBehind(port: number): Promise<string> {
+  return new Promise((resolve) => {
+    const socket = connect(port, '127.0.0.1').setEncoding('utf8');
+    socket
+      .on('data', resolve)
+      .on('error', () => resolve(''))
+      .on('close', () => resolve(''));
+  });
+}
+
+async function setUp(edit = (text: string): string => text) {
+  const rig = new DriverRig();
+  const { caFile, certFile, keyFile } = rig.certificates();
+  const tls = { ca: readFileSync(caFile), cert: readFileSync(certFile), key: readFileSync(keyFile), requestCert: true };
+  const [socket, clientCertFile] = [join(rig.dir, 'socket'), join(rig.dir, 'client.pem')];
+  writeFileSync(clientCertFile, Buffer.concat([tls.cert, tls.key]));
+  const truth = { primary: 'a', lagging: [] as string[] };
+  const mock = async (name: string, host = '127.0.0.1'): Promise<Member> => {
+    const api = createHttpsServer(tls, ({ url }, response) => {
+      const isReplica = truth.primary !== name && url === '/replica?lag=1024' && !truth.lagging.includes(name);
+      response.writeHead((url === '/primary' ? truth.primary === name : isReplica) ? 200 : 503).end();
+    });
+    const port = await listening(createServer((client) => client.on('error', () => undefined).end(name)));
+    return member(name, { connUrl: `postgres://${host}:${port}/`, apiUrl: `https://${host}:${await listening(api)}/` });
+  };
+  const [a, b] = [await mock('a'), await mock('b')];
+  const [writePort = 0, readPort = 0, statsPort = 0] = await freePorts(3);
+  const members = routedMembers(view({ members: [a, b] }));
+  const ports = { bind: '127.0.0.1', writePort, readPort, statsPort };
+  const file = join(rig.dir, 'haproxy.cfg');
+  writeFileSync(
+    file,
+    edit(
+      haproxyConfig({ scope: 'demo', members, ...ports, socket, caFile, clientCertFile, user: '', maxLagBytes: 1024 }),
+    ),
+  );
+  const haproxy = await rig.start({ name: 'haproxy', file, port: statsPort });
+  rig.show([a, b]);
+  const driver = new HaproxyDriver({ socket, removeAfterMs: 0 }, rig.context);
+  const reaches = (port: number, name: string) =>
+    until(`port leads to ${name}`, async () => (await nameBehind(port)) === name);
+  return { rig, truth, mock, a, b, haproxy, driver, reaches, ...ports };
+}
+
+const codeOf = (driver: HaproxyDriver) =>
+  driver.sync().then(
+    ({ problem }) => problem?.code,
+    (error: { problem: { code: string } }) => error.problem.code,
+  );
+
+describe.skipIf(NEEDS_PROXIES[0])('HAProxy', () => {
+  test('finds the primary without a router, and never sends a write to a replica that it has seen', async () => {
+    const { truth, reaches, writePort, readPort, statsPort } = await setUp();
+    const first = await Promise.all(Array.from({ length: 10 }, () => nameBehind(writePort)));
+    expect(first).not.toContain('b');
+    await Promise.all([reaches(writePort, 'a'), reaches(readPort, 'b')]);
+    expect(await (await fetch(`http://127.0.0.1:${statsPort}/`)).text()).toContain('Statistics Report');
+    Object.assign(truth, { primary: 'b', lagging: ['a'] });
+    await reaches(writePort, 'b');
+    await until('reads avoid the lagging replica', async () => {
+      const names = await Promise.all(Array.from({ length: 6 }, () => nameBehind(readPort)));
+      return names.every((name) => name === 'b');
+    });
+  });
+
+  test('switches with one sync, before any check has run', async () => {
+    const { rig, a, b, driver, writePort, reaches } = await setUp((text) =>
+      text.replace(/inter 2s downinter 500ms/, 'inter 1h'),
+    );
+    await reaches(writePort, 'a');
+    rig.isCurrent = false;
+    rig.show([b, a]);
+    expect(await driver.sync()).toMatchObject({ writesTo: 'a', isReady: false });
+    rig.isCurrent = true;
+    expect(await driver.sync()).toMatchObject({ writesTo: 'b', isReady: true });
+    expect(await nameBehind(writePort)).toBe('b');
+  });
+
+  test('learns of added, moved and removed members without a reload, and again after a restart', async () => {
+    const { rig, truth, mock, a, b, haproxy, driver, reaches, writePort } = await setUp();
+    const c = await mock('c d', 'localhost');
+    rig.show([a, b, c]);
+    await until('it gets reads', async () => (await driver.sync()).readsFrom?.join() === 'b,c d');
+    // Its checks use TLS like the others, so HAProxy finds it without the router.
+    truth.primary = 'c d';
+    await reaches(writePort, 'c d');
+
+    const moved = await mock('c d');
+    rig.show([moved, b]);
+    const servers = async () =>
+      (await readServers(join(rig.dir, 'socket'))).filter(({ backend }) => backend === 'primary');
+    await until('a is removed', async () => (await codeOf(driver)) === undefined && (await servers()).length === 2);
+    const [wanted] = routedMembers(view({ members: [moved] }));
+    expect(await servers()).toMatchObject([
+      { name: 'b' },
+      { address: wanted?.postgres, checkAddress: { port: wanted?.api.port } },
+    ]);
+
+    await haproxy.kill();
+    expect(await codeOf(driver)).toBe('KN0440');
+    await haproxy.start();
+    await until('it is up to date', async () => (await driver.sync()).writesTo === 'c d');
+  });
+
+  test.runIf(process.getuid?.() === 0)('a socket without permission is reported', async () => {
+    const { driver } = await setUp();
+    expect(await asNobody(() => codeOf(driver))).toBe('KN0441');
+  });
+
+  test.each([
+    ['level admin', 'level operator', 'KN0441'],
+    ['stats socket /', '#', 'KN0440'],
+    [/(?<!\/)primary\b/g, 'other', 'KN0442'],
+    [/server a \S+/, '$& disabled', 'KN0444'],
+  ])('replacing %s with %s is reported as %s', async (from, to, code) => {
+    const { driver } = await setUp((text) => text.replace(from, to));
+    await until(`it reports ${code}`, async () => (await codeOf(driver)) === code, 5_000);
+  });
+});

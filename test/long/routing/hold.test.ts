@@ -1,0 +1,160 @@
+// Planned stops of the primary behind real proxies, and what happens when something goes wrong during one.
+import { describe, expect, onTestFinished, test } from 'vitest';
+import type { Proxies } from '../../../src/lab/proxy/proxies.ts';
+import { newClient } from '../../../src/lab/writer/session.ts';
+import { LONG_LEASE, shareCluster, startMembers } from '../../support/cluster-fixtures.ts';
+import { type TestCluster, until } from '../../support/kornak-cluster.ts';
+import { memberBehind, NEEDS_PROXIES, ownProxies, startClients, switchOver } from '../../support/routing.ts';
+import { patchConfig } from '../../support/sync-cluster.ts';
+
+describe.skipIf(NEEDS_PROXIES[0])('a cluster behind HAProxy and PgBouncer', () => {
+  let cluster: TestCluster;
+  shareCluster({ members: ['a', 'b'], dcs: { kornak: LONG_LEASE } }, (created) => startMembers((cluster = created)));
+
+  /** All PgBouncers of a cluster share one role, and so one password. */
+  const prepared = (name: string, isDirect = false) =>
+    ownProxies(cluster, { name, isDirect, authFile: `${cluster.member('a').dir}/pgpass-pgbouncer` });
+
+  async function started(name: string, isDirect = false): Promise<Proxies> {
+    const proxies = await prepared(name, isDirect);
+    await proxies.start();
+    return proxies;
+  }
+
+  async function configure(routing: Record<string, unknown>): Promise<void> {
+    await patchConfig(await cluster.primary(), { kornak: { routing } });
+    onTestFinished(async () => patchConfig(await cluster.primary(), { kornak: { routing: null } }));
+  }
+
+  async function openTransaction(proxies: Proxies) {
+    const client = newClient(proxies.target('pgbouncer'), { connectionTimeoutMillis: 10_000 });
+    onTestFinished(() => client.end());
+    await client.connect();
+    await client.query('begin');
+    return client;
+  }
+
+  const pausing = (proxies: Proxies) =>
+    until('PgBouncer is paused', () => proxies.pgbouncer.log().includes('PAUSE command issued'));
+  const events = async () => (await cluster.ctl('events')).stdout;
+
+  test('two PgBouncers, one of them direct, hold clients through a restart and a rolling restart', async () => {
+    const all = [await started('one'), await started('two', true)];
+    const clients = await Promise.all(all.map((proxies) => startClients(cluster, proxies.target('pgbouncer'))));
+    const leader = await cluster.healthy();
+    expect((await leader.api('/restart', { method: 'POST' })).text).toBe('restarted successfully');
+    await Promise.all(clients.map((each) => each.served()));
+    expect((await cluster.ctl('restart', cluster.scope, '--rolling', '--force')).stdout).toContain('Success: rolling');
+    await Promise.all(clients.map((each) => each.served()));
+    expect(clients.flatMap(({ failures }) => failures)).toEqual([]);
+    const primary = await cluster.healthy();
+    expect(primary).not.toBe(leader);
+    expect(await all[1]?.status()).toContainEqual(
+      expect.objectContaining({ kind: 'pgbouncer', writesTo: primary.name }),
+    );
+    expect(await events()).not.toContain('pause_timeout');
+  });
+
+  test('an open transaction cancels a switchover and a restart, unless it may be closed', async () => {
+    await configure({ drain_timeout: 4 });
+    const proxies = await started('drain');
+    const clients = await startClients(cluster, proxies.target('pgbouncer'));
+    const transaction = await openTransaction(proxies);
+    const leader = await cluster.healthy();
+    await expect(switchOver(cluster)).rejects.toThrow('503 Switchover failed');
+    expect(await events()).toContain(
+      'switchover refused: transactions on PgBouncer on drain did not finish within 4 s',
+    );
+    await clients.served();
+    expect((await leader.api('/restart', { method: 'POST' })).text).toContain('restart cancelled: transactions on');
+    await clients.served();
+    await transaction.query('select 1');
+
+    await configure({ on_drain_timeout: 'close' });
+    expect(await switchOver(cluster)).not.toBe(leader);
+    await expect(transaction.query('select 1')).rejects.toThrow();
+    await clients.served();
+    expect(clients.failures).toEqual([]);
+  });
+
+  test('a manual failover does not wait for a proxy', async () => {
+    const proxies = await started('failover');
+    await openTransaction(proxies);
+    const leader = await cluster.healthy();
+    const body = { candidate: cluster.others(leader)[0]?.name };
+    expect((await leader.api('/failover', { method: 'POST', body })).status).toBe(200);
+    expect(proxies.pgbouncer.log()).not.toContain('PAUSE');
+    await cluster.primary(60_000, leader);
+    await cluster.healthy();
+  });
+
+  test('a pause ends although the router is killed, and HAProxy finds the primary by itself', async () => {
+    await configure({ pause_timeout: 15 });
+    const proxies = await started('killed');
+    const clients = await startClients(cluster, proxies.target('pgbouncer'));
+    const transaction = await openTransaction(proxies);
+    await configure({ on_drain_timeout: 'close' });
+    const switched = switchOver(cluster);
+    await pausing(proxies);
+    await proxies.router.kill();
+    await transaction.query('commit');
+    const primary = await switched;
+    await clients.served();
+    expect(await memberBehind(cluster, proxies.target('pgbouncer'))).toBe(primary.name);
+    await until('it shows as offline', async () => (await proxies.status()).every(({ state }) => state === 'offline'));
+    expect((await cluster.ctl('routing', 'status')).code).toBe(1);
+    expect((await cluster.ctl('routing', 'forget', 'killed')).code).toBe(0);
+    expect(await proxies.status()).toEqual([]);
+  });
+
+  test('a pause ends although the agent of the leader is killed', async () => {
+    await configure({ pause_timeout: 8 });
+    const proxies = await started('agent');
+    const clients = await startClients(cluster, proxies.target('pgbouncer'));
+    const transaction = await openTransaction(proxies);
+    const leader = await cluster.healthy();
+    void leader.api('/restart', { method: 'POST' }).catch(() => undefined);
+    await pausing(proxies);
+    await leader.killAgent();
+    await transaction.query('commit');
+    await until('the pause ends', () => proxies.pgbouncer.log().includes('RESUME command issued'));
+    leader.start();
+    await cluster.healthy();
+    await clients.served();
+  });
+
+  test('proxies that are restarted in the middle of a switchover, or are down, do not disturb it', async () => {
+    const proxies = await started('restarted');
+    await openTransaction(proxies);
+    const switched = switchOver(cluster);
+    await pausing(proxies);
+    await Promise.all([proxies.pgbouncer.kill(), proxies.haproxy.kill()]);
+    await Promise.all([proxies.pgbouncer.start(), proxies.haproxy.start()]);
+    const primary = await switched;
+    await until('both are up to date', () => proxies.isHealthy());
+    expect(await memberBehind(cluster, proxies.target('pgbouncer'))).toBe(primary.name);
+
+    await proxies.pgbouncer.kill();
+    expect(await switchOver(cluster)).not.toBe(primary);
+    expect(await events()).toContain('continuing without a pause of PgBouncer on restarted: cannot reach PgBouncer');
+  });
+
+  test('the feature also runs in the feature host of a member', async () => {
+    const proxies = await prepared('hosted');
+    await proxies.configure();
+    await Promise.all([proxies.haproxy.start(), proxies.pgbouncer.start()]);
+    const host = await cluster.healthy();
+    await host.edit({ kornak: { routing: await proxies.settings() } });
+    host.signal('SIGHUP');
+    const states = async () => (await host.api('/kornak/routing/status')).text.match(/"state": ?"ok"/g)?.length;
+    await until('both proxies are registered', async () => (await states()) === 2);
+    const clients = await startClients(cluster, proxies.target('pgbouncer'));
+    await switchOver(cluster);
+    await clients.served();
+    expect(clients.failures).toEqual([]);
+    expect((await host.api('/metrics')).text).toMatch(/^kornak_routing_proxy_ok\{.*proxy="haproxy".*\} 1$/m);
+    await host.edit({ kornak: { routing: null } });
+    host.signal('SIGHUP');
+    await until('they are unregistered', async () => (await states()) === undefined);
+  });
+});

@@ -1,0 +1,120 @@
+// The agent's side of holding clients.
+import { describe, expect, test } from 'vitest';
+import { ClientHold } from '../../../src/agent/features/client-hold.ts';
+import { decide } from '../../../src/core/decide/decide.ts';
+import { keysBelow } from '../../../src/core/layout/keys.ts';
+import type { FailoverRequest } from '../../../src/core/model/cluster.ts';
+import type { Job } from '../../../src/core/model/job.ts';
+import type { Observation } from '../../../src/core/model/observation.ts';
+import { seen } from '../../../src/core/model/seen.ts';
+import type { Snapshot } from '../../../src/core/model/snapshot.ts';
+import { HOST_ERRORS } from '../../../src/errors/features/host.ts';
+import { ROUTING_ERRORS } from '../../../src/errors/features/routing.ts';
+import type { Problem } from '../../../src/errors/problem.ts';
+import {
+  down,
+  held,
+  leaderKey,
+  memory,
+  NOW_MS,
+  observation,
+  peerStatus,
+  primary,
+  runningJob,
+  sender,
+  view,
+} from '../../support/core-builders.ts';
+
+const NOT_DRAINED = ROUTING_ERRORS.notDrained({ proxies: 'PgBouncer on p', seconds: 5 });
+const STOP: Job = { kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'switchover' };
+const serving = { checkpointTerm: 10, historyTerm: 10, servingTerm: 10, statusAtMs: NOW_MS, role: 'primary' } as const;
+const ready = memory({ ...serving, checkpointedFor: { revision: 60, sinceMs: NOW_MS - 100 } });
+
+function leading(request?: FailoverRequest, more: Partial<Omit<Observation, 'cluster'>> = {}): Observation {
+  return observation({
+    postgres: primary({ senders: [sender('b')] }),
+    lease: held(),
+    peers: new Map([['b', seen(peerStatus(), NOW_MS)]]),
+    cluster: view({ leader: leaderKey('a'), failover: { value: request, revision: 60 } }),
+    ...more,
+  });
+}
+
+const notDrained = (job: Job) => ({
+  ended: {
+    job,
+    outcome: { kind: 'failed', why: NOT_DRAINED.message, problem: NOT_DRAINED },
+    startedMs: NOW_MS - 9,
+    endedMs: NOW_MS,
+  } as const,
+});
+
+describe('the HA loop', () => {
+  test.each([
+    [{ leader: 'a', candidate: 'b' }, true],
+    [{ candidate: 'b' }, false],
+  ])('holds clients for the request %j: %s', (request, holdsClients) => {
+    expect(decide(leading(request), ready).plan.steps).toMatchObject([{ job: { kind: 'stop', holdsClients } }]);
+  });
+
+  test('drops a switchover whose transactions did not finish, instead of starting it again', () => {
+    const request = { leader: 'a', candidate: 'b' };
+    const decision = decide(leading(request, notDrained(STOP)), decide(leading(request), ready).memory);
+    expect(decision).toMatchObject({ rule: 'S30', plan: { steps: [{ kind: 'writeFailover', value: undefined }] } });
+    expect(decision.why).toContain(NOT_DRAINED.message);
+  });
+
+  test('does not count a cancelled restart as a failed one', () => {
+    const started = decide(leading(undefined, { requests: [{ kind: 'restart', id: 7, wish: {} }] }), ready);
+    const [job = STOP] = started.plan.steps.flatMap((step) => (step.kind === 'startJob' ? [step.job] : []));
+    const decision = decide(leading(undefined, notDrained(job)), started.memory);
+    expect(decision.plan.steps).toMatchObject([{ ok: false, text: `restart cancelled: ${NOT_DRAINED.message}` }]);
+    expect(decision.memory.restartFailedTerm).toBeUndefined();
+  });
+});
+
+describe('the agent', () => {
+  function rig(isRegistered: boolean, failure?: Problem) {
+    const calls: string[] = [];
+    const keyValues = isRegistered ? [{ key: 'k', value: '{}', modRevision: 1, leaseId: undefined }] : [];
+    const hold = new ClientHold({
+      keys: keysBelow('/service/demo/'),
+      log: { log: () => undefined },
+      store: { range: () => Promise.resolve({ kind: 'ok', revision: 1, keyValues }) },
+      features: {
+        call({ method }) {
+          calls.push(method);
+          return Promise.resolve({ status: failure === undefined ? 200 : 409, json: JSON.stringify(failure ?? {}) });
+        },
+      },
+    });
+    const look = async (more: Partial<Omit<Observation, 'cluster'>> = {}) => {
+      hold.look({ observation: leading(undefined, more) } as Snapshot);
+      await new Promise(setImmediate);
+    };
+    return { hold, calls, look };
+  }
+
+  test('does not start the feature host if no PgBouncer is registered', async () => {
+    const { hold, calls, look } = rig(false);
+    expect(await hold.begin()).toBeUndefined();
+    await look();
+    expect(calls).toEqual([]);
+  });
+
+  test('cancels the stop only for open transactions', async () => {
+    expect(await rig(true, NOT_DRAINED).hold.begin()).toEqual(NOT_DRAINED);
+    expect(await rig(true, HOST_ERRORS.unavailable({ detail: 'killed' })).hold.begin()).toBeUndefined();
+  });
+
+  test('withdraws the request once, when the primary serves again', async () => {
+    const { hold, calls, look } = rig(true);
+    await hold.begin();
+    await look({ job: runningJob(STOP) });
+    await look({ postgres: down() });
+    expect(calls).toEqual(['POST']);
+    await look();
+    await look();
+    expect(calls).toEqual(['POST', 'DELETE']);
+  });
+});
