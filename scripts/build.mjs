@@ -1,9 +1,10 @@
 // Builds dist/ from src/ and records when the build started, so that the launchers can detect a stale build. --all also type-checks the
-// simulation and the benchmarks.
+// simulation, the benchmarks and the dashboard's front end.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { buildSync } from 'esbuild';
+import { buildWeb } from './build-web.mjs';
 
 const root = resolve(import.meta.dirname, '..');
 const programs = ['src/agent', 'src/cli', 'src/demo', 'src/guard', 'src/router'];
@@ -15,7 +16,7 @@ function dropOrphans(dist, src) {
   if (!existsSync(dist)) return;
   for (const entry of readdirSync(dist, { recursive: true, withFileTypes: true })) {
     const made = /\.(js|js\.map|d\.ts)$/;
-    if (entry.parentPath === bundles) continue;
+    if (entry.parentPath === bundles || entry.parentPath === join(dist, 'web')) continue;
     if (!entry.isFile() || !made.test(entry.name)) continue;
     const path = join(entry.parentPath, entry.name);
     const source = join(src, relative(dist, path)).replace(made, '.ts');
@@ -53,7 +54,7 @@ function build(extraProjects) {
   const dist = join(root, 'dist');
   const startedAt = new Date();
   dropOrphans(dist, join(root, 'src'));
-  const status = compile(programs);
+  const status = compile(programs) || buildWeb(root);
   if (status === 0) {
     bundle();
     const stamp = join(dist, '.built');

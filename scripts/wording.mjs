@@ -10,6 +10,7 @@ const CHECKED = [
   'SECURITY.md',
   'docs',
   'src',
+  'web',
   'bench',
   'test',
   'scripts',
@@ -56,7 +57,7 @@ const paths = process.argv.length > 2 ? process.argv.slice(2) : CHECKED;
 const findings = paths
   .flatMap((path) => filesIn(resolve(root, path)))
   .map((path) => relative(root, path))
-  .filter((file) => /\.(ts|mjs|md|svg)$/.test(file) && !SKIPPED.test(file))
+  .filter((file) => /\.(tsx?|mjs|md|svg)$/.test(file) && !SKIPPED.test(file))
   .flatMap(findingsIn);
 for (const finding of findings) console.error(finding);
 process.exitCode = findings.length === 0 ? 0 : 1;

@@ -43,6 +43,8 @@ export interface ApiCall {
   readonly url: string;
   readonly body?: unknown;
   readonly budgetMs: number;
+  /** Overrides the client's `userAgent` for this call. */
+  readonly userAgent?: string;
 }
 
 const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
@@ -89,12 +91,12 @@ export function beginRequest(target: URL, options: ApiClientOptions): ClientRequ
     : httpRequest(target, settings);
 }
 
-function callOnce({ method, url, body, budgetMs }: ApiCall, options: ApiClientOptions): Promise<ApiReply> {
+function callOnce({ method, url, body, budgetMs, userAgent }: ApiCall, options: ApiClientOptions): Promise<ApiReply> {
   const target = httpUrlFrom(url);
   if (target === undefined) return Promise.resolve({ kind: 'unreachable', why: `${url} is not a valid REST API URL` });
   const bytes = body === undefined ? undefined : Buffer.from(compactJson(body), 'utf8');
   const isTls = target.protocol === 'https:';
-  const settings = settingsOf(method, bytes?.length ?? 0, options);
+  const settings = settingsOf(method, bytes?.length ?? 0, { ...options, ...(userAgent && { userAgent }) });
   return new Promise((resolve) => {
     const sent = isTls ? httpsRequest(target, { ...settings, ...trust(options) }) : httpRequest(target, settings);
     let isUnsent = true;

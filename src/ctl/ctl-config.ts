@@ -61,6 +61,19 @@ export async function loadCtlConfig(
   };
 }
 
+/** Decodes one section below `kornak:` of the file that kornakctl reads. Throws Refusal if it is invalid. */
+export async function loadKornakSection<Value>(
+  setting: LocalSetting<Value>,
+  options: CtlOptions,
+  env: Environment,
+): Promise<Value> {
+  const report = await readCtlDocument(options, env);
+  const written = mapAt(report.document, ['kornak'])[setting.key];
+  const value = setting.decode(written, { path: ['kornak', setting.key], report });
+  throwFirstError(report);
+  return value;
+}
+
 export async function readCtlDocument(options: CtlOptions, env: Environment): Promise<Report> {
   const { configFile } = options;
   const path = configFile ?? namedFile(env) ?? defaultFiles(options, env).find((file) => existsSync(file));

@@ -37,8 +37,8 @@ export interface Dcs {
   writeRolling(cluster: string, record: JsonRecord | undefined, revision: number): Promise<number>;
   /** Deletes every key of the cluster if the leader is still the one in `seen`. Throws like writeConfig. */
   remove(cluster: string, seen: ClusterView): Promise<void>;
-  /** Adds an audit entry for a change that was written directly to etcd. Best effort. */
-  record(cluster: string, text: string): Promise<void>;
+  /** Adds an audit entry for a change that was written directly to etcd. Best effort. `caller` defaults to the local user. */
+  record(cluster: string, text: string, caller?: string): Promise<void>;
 }
 
 export interface EtcdSettings {

@@ -63,13 +63,13 @@ export function etcdDcs(store: Pick<EtcdStore, 'range' | 'txn'>, namespace: stri
       );
       if (outcome.kind !== 'done') throw writeRefusal(outcome, 'remove the cluster', CTL_ERRORS.removeConflict());
     },
-    record: (cluster, text) =>
+    record: (cluster, text, caller = operatorIdentity()) =>
       new AuditTrail(store, keysFor(namespace, cluster).audit).add({
         kind: 'request.answered',
         member: 'kornakctl',
         wallAt: new Date().toISOString(),
         text: text.slice(0, RECORD_MAX),
-        evidence: { claims: operatorIdentity() },
+        evidence: { claims: caller },
       }),
   };
 }

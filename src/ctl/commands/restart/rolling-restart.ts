@@ -42,7 +42,7 @@ export async function rollingRestart(options: RollingOptions, session: Session):
   const { cluster, timeout, isForced } = options;
   const withinMs = timeoutMsOf(timeout, WAIT_MS);
   const { view, chosen } = await chosenMembers({ cluster, members: [], role: 'any' }, session);
-  for (const warning of warningsOf(view)) session.terminal.talk(`Warning: ${warning}`);
+  for (const warning of rollingWarnings(view)) session.terminal.talk(`Warning: ${warning}`);
   const question = `Are you sure you want to restart members ${memberNames(chosen)} one at a time, including the leader?`;
   if (!isForced && !(await session.terminal.confirm(question)))
     throw new Refusal(CTL_ERRORS.declined({ action: 'restart' }));
@@ -62,7 +62,7 @@ export async function rollingRestart(options: RollingOptions, session: Session):
   return 0;
 }
 
-function warningsOf(view: ClusterView): readonly string[] {
+export function rollingWarnings(view: ClusterView): readonly string[] {
   const promotable = promotableStandbys(view).length;
   const { synchronousModeStrict, synchronousNodeCount = 1 } = view.config.value ?? {};
   if (promotable === 0) return ['no replica can be promoted, so writes will fail while the leader restarts'];

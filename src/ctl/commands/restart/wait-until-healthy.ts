@@ -63,7 +63,7 @@ export async function waitUntilHealthy(
   }
 }
 
-function assertRestartable({ config, members, failover }: ClusterView): void {
+export function assertRestartable({ config, members, failover }: ClusterView): void {
   if (failover.value?.scheduledAt !== undefined) throw new Refusal(CTL_ERRORS.rollingSwitchoverScheduled());
   if (config.value?.paused === true) throw new Refusal(CTL_ERRORS.rollingPaused());
   for (const { name, data } of members) {

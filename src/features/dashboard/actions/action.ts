@@ -1,0 +1,25 @@
+import { z } from 'zod';
+import { recordFromJson } from '../../../core/layout/fields.ts';
+import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import type { Action } from '../protocol.ts';
+
+const NAME = z.string().min(1).max(256);
+
+const ACTION = z.discriminatedUnion('kind', [
+  z.object({ kind: z.literal('switchover'), leader: NAME, candidate: NAME }),
+  z.object({ kind: z.literal('restart'), isPendingOnly: z.boolean() }),
+  z.object({ kind: z.literal('reinitialize'), member: NAME }),
+  z.object({ kind: z.literal('pause') }),
+  z.object({ kind: z.literal('resume') }),
+  z.object({ kind: z.literal('backup'), type: z.enum(['full', 'diff', 'incr']) }),
+  z.object({ kind: z.literal('edit-config'), yaml: z.string(), revision: z.int() }),
+]);
+
+/** Parses a request body. Throws Refusal if it is not an action. */
+export function actionFrom(body: string): Action {
+  const { data, error } = ACTION.safeParse(recordFromJson(body));
+  if (data !== undefined) return data;
+  const detail = error.issues.map(({ path, message }) => `${path.join('.') || 'body'}: ${message}`).join('; ');
+  throw new Refusal(DASHBOARD_ERRORS.invalidRequest({ detail }));
+}

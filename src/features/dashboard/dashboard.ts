@@ -1,0 +1,148 @@
+// Everything that the pages show, and when it is refreshed. With no page open, only the charts are sampled.
+import { yamlBlock } from '../../config/yaml/yaml-text.ts';
+import type { Member } from '../../core/model/cluster.ts';
+import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
+import { callMember, failedRequest } from '../../ctl/cluster/call-member.ts';
+import { listedAnswer } from '../../ctl/cluster/listed-answer.ts';
+import { callFeature } from '../../ctl/feature-client.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
+import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
+import { Refusal } from '../../system/refusal.ts';
+import type { StatsData } from '../monitor/stats/stats.ts';
+import { Operations } from './actions/operations.ts';
+import { Hub } from './hub.ts';
+import type { ConfigDocument, EffectiveSetting, StatsTable, StatsTopic } from './protocol.ts';
+import type { DashboardSource } from './source.ts';
+import { ClusterMonitor, TICK_MS } from './state/cluster-monitor.ts';
+import { History, SAMPLE_MS } from './state/history.ts';
+import { valueText } from './state/members.ts';
+import { ReportPoller } from './state/report-poller.ts';
+import { collectCounters, earlierSamples } from './state/sampler.ts';
+import { statsTable } from './state/stats-tables.ts';
+
+const HEARTBEAT_MS = 2_000;
+const ASK_MS = 10_000;
+/** Pages share one answer for this long, so that more pages do not mean more queries. */
+const CACHE_MS = { settings: 1_000, locks: 5_000, queries: 15_000, tables: 60_000 } as const;
+
+export class Dashboard {
+  readonly source: DashboardSource;
+  readonly history = new History();
+  readonly operations: Operations;
+  readonly #hub = new Hub();
+  readonly #monitor: ClusterMonitor;
+  readonly #reports: ReportPoller;
+  readonly #stopping = new AbortController();
+  readonly #cache = new Map<string, { readonly untilMs: number; readonly answer: Promise<unknown> }>();
+  #sampleTimer: NodeJS.Timeout | undefined;
+  #pageTimers: readonly NodeJS.Timeout[] = [];
+  #isSeeded = false;
+
+  constructor(source: DashboardSource) {
+    const hub = this.#hub;
+    const monitor = new ClusterMonitor(source, hub);
+    this.source = source;
+    this.#monitor = monitor;
+    this.#reports = new ReportPoller(source, monitor, hub);
+    const onEnd = (): void => {
+      this.#reports.expire();
+      void monitor.refresh();
+    };
+    this.operations = new Operations({ source, monitor, hub, signal: this.#stopping.signal, onEnd });
+    void this.#sampleRepeatedly();
+  }
+
+  /** Sends server-sent events to `listener` until the returned function is called. */
+  watch(listener: (frame: Uint8Array) => void): () => void {
+    const isFirst = !this.#hub.hasListeners;
+    this.#beat();
+    const unsubscribe = this.#hub.subscribe(listener);
+    if (isFirst) {
+      const tick = (): void => {
+        this.#monitor.tick();
+        this.#reports.tick();
+      };
+      this.#pageTimers = [setInterval(tick, TICK_MS), setInterval(() => this.#beat(), HEARTBEAT_MS)];
+      void this.#monitor.refresh();
+    }
+    return () => {
+      unsubscribe();
+      if (!this.#hub.hasListeners) this.#pageTimers.forEach(clearInterval);
+    };
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+    this.#monitor.stop();
+    clearTimeout(this.#sampleTimer);
+    this.#pageTimers.forEach(clearInterval);
+  }
+
+  configDocument(): ConfigDocument {
+    const { raw, revision = 0 } = this.#monitor.facts().view?.config ?? {};
+    if (raw === undefined) throw new Refusal(CTL_ERRORS.noConfigKey({ cluster: this.source.cluster }));
+    return { yaml: yamlBlock(withoutSecrets(raw)), revision };
+  }
+
+  settings(name: string): Promise<readonly EffectiveSetting[]> {
+    return this.#shared('settings', name, async (member) => {
+      const reply = await callMember(member, { method: 'GET', path: '/kornak/config', budgetMs: ASK_MS }, this.source);
+      const values = listedAnswer(reply);
+      if (values === undefined)
+        throw member.data.kornak === undefined
+          ? new Refusal(CTL_ERRORS.notKornak({ name }))
+          : failedRequest(name, reply);
+      return values.map(({ key, value, source }) => ({
+        key: String(key),
+        value: valueText(value ?? null),
+        source: String(source),
+      }));
+    });
+  }
+
+  stats(topic: StatsTopic, name: string): Promise<StatsTable> {
+    const path = `/stats/${topic}${topic === 'tables' ? '?sort=size' : ''}`;
+    return this.#shared(topic, name, async (member) =>
+      statsTable(topic, await callFeature<StatsData[StatsTopic]>(this.source, member, { feature: 'monitor', path })),
+    );
+  }
+
+  #shared<T>(topic: keyof typeof CACHE_MS, name: string, ask: (member: Member) => Promise<T>): Promise<T> {
+    const member = this.#monitor.reachable().find((it) => it.name === name);
+    if (member === undefined) return Promise.reject(new Refusal(DASHBOARD_ERRORS.noMemberAnswers({ name })));
+    const key = `${topic} ${name}`;
+    const cached = this.#cache.get(key);
+    if (cached !== undefined && performance.now() < cached.untilMs) return cached.answer as Promise<T>;
+    const answer = ask(member);
+    const keep = (forMs: number) => (): unknown => this.#cache.set(key, { untilMs: performance.now() + forMs, answer });
+    keep(Infinity)();
+    answer.then(keep(CACHE_MS[topic]), keep(CACHE_MS.settings));
+    return answer;
+  }
+
+  #beat(): void {
+    this.#hub.publish('heartbeat', { now: Date.now(), servedBy: this.source.name });
+  }
+
+  async #sampleRepeatedly(): Promise<void> {
+    const startMs = performance.now();
+    await this.#sample().catch((error: unknown) => this.source.logError(error));
+    const delayMs = Math.max(TICK_MS, SAMPLE_MS - (performance.now() - startMs));
+    if (!this.#stopping.signal.aborted) this.#sampleTimer = setTimeout(() => void this.#sampleRepeatedly(), delayMs);
+  }
+
+  async #sample(): Promise<void> {
+    const { source, history } = this;
+    const monitor = this.#monitor;
+    await monitor.refresh();
+    const at = Date.now();
+    history.add(at, await collectCounters(source, monitor));
+    const others = monitor.reachable().filter(({ name }) => name !== source.name);
+    if (!this.#isSeeded && others.length > 0) {
+      this.#isSeeded = true;
+      history.prepend(await earlierSamples(source, others));
+    }
+    this.#hub.publish('sampled', at);
+    if (this.#hub.hasListeners) await monitor.readUnstoredEvents();
+  }
+}

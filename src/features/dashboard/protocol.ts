@@ -1,0 +1,251 @@
+// What the dashboard's server and its pages exchange. The front end in web/ imports these types, so this file imports nothing.
+// Times are epoch milliseconds.
+
+export type Role = 'viewer' | 'operator';
+export type Level = 'ok' | 'warning' | 'critical';
+
+export interface Failure {
+  readonly code?: string | undefined;
+  readonly message: string;
+  readonly hint?: string | undefined;
+}
+
+export interface SessionInfo {
+  readonly cluster: string;
+  /** Undefined if no users are configured. */
+  readonly user?: string | undefined;
+  readonly role: Role;
+  readonly csrfToken: string;
+}
+
+export interface MemberRow {
+  readonly name: string;
+  readonly role: 'primary' | 'standby leader' | 'replica' | 'unknown';
+  /** The member's own state, `streaming`, `unreachable` or `down`. */
+  readonly state: string;
+  readonly level: Level;
+  /** Why it is in that state, if known. */
+  readonly detail?: string | undefined;
+  readonly address?: string | undefined;
+  readonly timeline?: number | undefined;
+  readonly lsn?: string | undefined;
+  readonly version?: string | undefined;
+  /** The member that it replicates from, or should. */
+  readonly upstream?: string | undefined;
+  /** Undefined unless it is streaming. */
+  readonly mode?: 'sync' | 'quorum' | 'async' | undefined;
+  readonly lagBytes?: number | undefined;
+  readonly tags: readonly string[];
+  /** Undefined if no restart is pending. */
+  readonly pendingRestart?:
+    readonly { readonly name: string; readonly from: string; readonly to: string }[] | undefined;
+}
+
+export interface Verdict {
+  readonly level: Level;
+  /** Whether the cluster is healthy, and whether a failover now would lose data. */
+  readonly sentence: string;
+  readonly detail?: string | undefined;
+  readonly hint?: string | undefined;
+}
+
+export interface Overview {
+  readonly verdict: Verdict;
+  readonly leader?: string | undefined;
+  readonly members: readonly MemberRow[];
+  /** The members that an election would consider, best first. */
+  readonly candidates: readonly string[];
+  readonly synchronousMode: string;
+  readonly isPaused: boolean;
+  /** While etcd is unreachable, everything that comes from it dates from `lastSeenAt`. */
+  readonly etcd: {
+    readonly isReachable: boolean;
+    readonly isFailsafe: boolean;
+    readonly lastSeenAt?: number | undefined;
+  };
+  readonly configRevision: number;
+}
+
+export interface TimelineEntry {
+  readonly at: number;
+  readonly kind: string;
+  readonly level: Level;
+  readonly member: string;
+  readonly text: string;
+  /** The user who asked, or the member that decided. */
+  readonly actor: string;
+  readonly rule?: string | undefined;
+  readonly facts: readonly string[];
+  readonly code?: string | undefined;
+  readonly hint?: string | undefined;
+}
+
+export interface LeaderChange {
+  readonly at: number;
+  readonly kind: 'failover' | 'switchover';
+  readonly from?: string | undefined;
+  readonly to: string;
+  readonly timeline?: number | undefined;
+  readonly cause: string;
+  /** Undefined if the change was automatic. */
+  readonly actor?: string | undefined;
+  readonly totalMs: number;
+  readonly steps: readonly {
+    readonly name: string;
+    readonly member: string;
+    readonly text: string;
+    readonly startMs: number;
+    readonly durationMs: number;
+  }[];
+}
+
+/** Both lists are newest first. */
+export interface Timeline {
+  readonly entries: readonly TimelineEntry[];
+  readonly changes: readonly LeaderChange[];
+}
+
+/** Data from another feature. After a failed refresh, `value` is the last one received, at `at`. */
+export interface Report<Value> {
+  readonly state: 'loading' | 'off' | 'ok' | 'failed';
+  readonly value?: Value | undefined;
+  readonly at?: number | undefined;
+  readonly failure?: Failure | undefined;
+}
+
+/** An active alert, or a finding of `doctor`. */
+export interface Issue {
+  readonly level: 'critical' | 'warning' | 'info';
+  readonly title: string;
+  readonly evidence: readonly string[];
+  readonly fix?: string | undefined;
+  /** Shell commands that carry out the fix. */
+  readonly commands: readonly string[];
+  readonly since?: number | undefined;
+  readonly isSilenced?: boolean | undefined;
+}
+
+export interface Proxy {
+  readonly level: Level;
+  readonly text: string;
+  /** The member that it sends writes to. */
+  readonly target?: string | undefined;
+}
+
+export interface ProxyHost {
+  readonly host: string;
+  readonly proxies: readonly Proxy[];
+}
+
+export interface Span {
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface Backups {
+  readonly repository: string;
+  readonly ranges: readonly Span[];
+  readonly gaps: readonly (Span & { readonly text: string })[];
+  readonly backups: readonly (Span & {
+    readonly label: string;
+    readonly type: string;
+    /** `ok`, or why it may not be usable. */
+    readonly state: string;
+    readonly databaseBytes: number;
+    readonly storedBytes: number;
+  })[];
+  readonly drills: readonly {
+    readonly at: number;
+    readonly isPassed: boolean;
+    readonly durationMs: number;
+    readonly text: string;
+  }[];
+  readonly problems: readonly Failure[];
+}
+
+export interface Reports {
+  readonly alerts: Report<readonly Issue[]>;
+  readonly findings: Report<readonly Issue[]>;
+  readonly proxies: Report<readonly ProxyHost[]>;
+  readonly backups: Report<Backups>;
+}
+
+/** One point of the charts. The values are by member name. */
+export interface Sample {
+  readonly at: number;
+  readonly lagBytes: Readonly<Record<string, number>>;
+  readonly transactionsPerS: Readonly<Record<string, number>>;
+  readonly connections: Readonly<Record<string, number>>;
+  readonly walBytesPerS: Readonly<Record<string, number>>;
+}
+
+export type StatsTopic = 'queries' | 'tables' | 'locks';
+
+export interface StatsTable {
+  readonly columns: readonly {
+    readonly title: string;
+    readonly format: 'text' | 'sql' | 'count' | 'bytes' | 'ms' | 'percent';
+  }[];
+  readonly rows: readonly (readonly (string | number | null)[])[];
+  readonly note?: string | undefined;
+}
+
+export interface EffectiveSetting {
+  readonly key: string;
+  readonly value: string;
+  readonly source: string;
+}
+
+/** The dynamic configuration, with its secrets masked. */
+export interface ConfigDocument {
+  readonly yaml: string;
+  readonly revision: number;
+}
+
+export type Action =
+  | { readonly kind: 'switchover'; readonly leader: string; readonly candidate: string }
+  | { readonly kind: 'restart'; readonly isPendingOnly: boolean }
+  | { readonly kind: 'reinitialize'; readonly member: string }
+  | { readonly kind: 'pause' }
+  | { readonly kind: 'resume' }
+  | { readonly kind: 'backup'; readonly type: 'full' | 'diff' | 'incr' }
+  | ({ readonly kind: 'edit-config' } & ConfigDocument);
+
+export interface Plan {
+  readonly steps: readonly string[];
+  readonly warnings: readonly string[];
+  /** The kornakctl command that does the same. */
+  readonly command: string;
+  /** For a configuration change. */
+  readonly diff?: readonly string[] | undefined;
+  readonly validation?: readonly string[] | undefined;
+  /** Why the action cannot run. */
+  readonly refusal?: Failure | undefined;
+}
+
+export interface Operation {
+  readonly id: string;
+  readonly kind: Action['kind'];
+  readonly title: string;
+  readonly user: string;
+  readonly startedAt: number;
+  readonly endedAt?: number | undefined;
+  readonly state: 'running' | 'succeeded' | 'failed';
+  readonly progress?: { readonly text: string; readonly fraction?: number | undefined } | undefined;
+  readonly lines: readonly string[];
+  readonly failure?: Failure | undefined;
+}
+
+/** The server-sent events, by name. Each replaces the previous one of its name. */
+export interface Topics {
+  readonly overview: Overview;
+  readonly timeline: Timeline;
+  readonly reports: Reports;
+  readonly operations: readonly Operation[];
+  /** The dashboards of the other members, for when this one stops answering. */
+  readonly peers: readonly { readonly name: string; readonly url: string }[];
+  /** The time of the newest chart sample. */
+  readonly sampled: number;
+  /** Sent every two seconds, so that a page notices a silent connection. */
+  readonly heartbeat: { readonly now: number; readonly servedBy: string };
+}

@@ -1,0 +1,104 @@
+// Polls the other features while a page is open.
+import type { Member } from '../../../core/model/cluster.ts';
+import { callFeature } from '../../../ctl/feature-client.ts';
+import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import { failureOf } from '../failure.ts';
+import type { Hub } from '../hub.ts';
+import type { Report, Reports } from '../protocol.ts';
+import type { DashboardSource } from '../source.ts';
+import type { DashboardStatus } from '../status.ts';
+import type { ClusterMonitor } from './cluster-monitor.ts';
+import { REPORT_READERS } from './report-readers.ts';
+
+type Name = keyof Reports | 'peers';
+
+const INTERVAL_MS: Readonly<Record<Name, number>> = {
+  alerts: 5_000,
+  proxies: 5_000,
+  backups: 30_000,
+  findings: 60_000,
+  peers: 60_000,
+};
+/** After a change in the cluster or a failure, a report is due this soon. */
+const SOON_MS = 3_000;
+const LOADING = { state: 'loading' } as const;
+
+export class ReportPoller {
+  readonly #source: DashboardSource;
+  readonly #monitor: ClusterMonitor;
+  readonly #hub: Hub;
+  readonly #dueMs = new Map<Name, number>();
+  readonly #running = new Set<Name>();
+  #reports: Reports = { alerts: LOADING, findings: LOADING, proxies: LOADING, backups: LOADING };
+  #shape = '';
+
+  constructor(source: DashboardSource, monitor: ClusterMonitor, hub: Hub) {
+    this.#source = source;
+    this.#monitor = monitor;
+    this.#hub = hub;
+    hub.publish('reports', this.#reports);
+  }
+
+  /** Starts the reads that are due. */
+  tick(): void {
+    const overview = this.#hub.latest('overview');
+    if (overview === undefined) return;
+    const { leader, etcd, members, configRevision } = overview;
+    const shape = JSON.stringify([
+      leader,
+      etcd.isReachable,
+      configRevision,
+      members.map((it) => [it.level, it.pendingRestart]),
+    ]);
+    if (shape !== this.#shape) this.expire();
+    this.#shape = shape;
+    for (const name of Object.keys(INTERVAL_MS) as Name[])
+      if (!this.#running.has(name) && performance.now() >= (this.#dueMs.get(name) ?? 0)) void this.#poll(name);
+  }
+
+  expire(): void {
+    for (const [name, dueMs] of this.#dueMs) this.#dueMs.set(name, Math.min(dueMs, performance.now() + SOON_MS));
+  }
+
+  async #poll(name: Name): Promise<void> {
+    this.#running.add(name);
+    this.#dueMs.set(name, performance.now() + INTERVAL_MS[name]);
+    await (name === 'peers' ? this.#findPeers() : this.#refresh(name));
+    this.#running.delete(name);
+  }
+
+  async #refresh(name: keyof Reports): Promise<void> {
+    let report: Report<unknown>;
+    try {
+      const value = await REPORT_READERS[name](this.#source, this.#memberToAsk());
+      report = { state: value === undefined ? 'off' : 'ok', value, at: Date.now() };
+    } catch (error) {
+      if (!(error instanceof KornakError)) this.#source.logError(error);
+      report = { ...this.#reports[name], state: 'failed', failure: failureOf(error) };
+    }
+    this.#reports = { ...this.#reports, [name]: report };
+    this.#hub.publish('reports', this.#reports);
+  }
+
+  /** The leader if it answers and runs Kornak, because only the primary knows the state of the archive. */
+  #memberToAsk(): Member {
+    const members = this.#monitor.reachable();
+    const [first] = members.toSorted(
+      (a, b) => Number(b.data.kornak !== undefined) - Number(a.data.kornak !== undefined),
+    );
+    if (first === undefined) throw new KornakError(DASHBOARD_ERRORS.noMemberAnswers({ name: 'any member' }));
+    return first;
+  }
+
+  async #findPeers(): Promise<void> {
+    const others = this.#monitor.reachable().filter(({ name }) => name !== this.#source.name);
+    this.#hub.publish('peers', (await Promise.all(others.map((member) => this.#peerOf(member)))).flat());
+  }
+
+  async #peerOf(member: Member): Promise<readonly { readonly name: string; readonly url: string }[]> {
+    const call = { feature: 'dashboard', path: '/status' } as const;
+    const { url } = (await callFeature<DashboardStatus>(this.#source, member, call).catch(() => undefined)) ?? {};
+    return typeof url === 'string' && /^https?:\/\//.test(url) ? [{ name: member.name, url }] : [];
+  }
+}

@@ -1,0 +1,123 @@
+// Reads the other features' routes, and converts their responses for the pages.
+import type { Member } from '../../../core/model/cluster.ts';
+import { masked } from '../../../core/settings/mask.ts';
+import { callFeature } from '../../../ctl/feature-client.ts';
+import type { AlertsStatus } from '../../alerts/status.ts';
+import { gapToText } from '../../backup/archive/coverage.ts';
+import type { BackupListing, BackupStatus, RunRecord } from '../../backup/status.ts';
+import type { DoctorReport } from '../../monitor/doctor/report.ts';
+import type { ProxyStatus, RoutingStatus } from '../../routing/status.ts';
+import type { Backups, Issue, Proxy, Reports } from '../protocol.ts';
+import type { DashboardSource } from '../source.ts';
+
+/** Resolves to undefined if the feature is not configured. */
+type Reader<Name extends keyof Reports> = (source: DashboardSource, member: Member) => Promise<Reports[Name]['value']>;
+
+const DOCTOR_MS = 25_000;
+const PROXY_NAMES = { haproxy: 'HAProxy', pgbouncer: 'PgBouncer' } as const;
+
+export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } = {
+  async alerts(source, member) {
+    const { alerts } = await callFeature<AlertsStatus>(source, member, { feature: 'alerts', path: '/status' });
+    return alerts.map(({ severity, title, summary, hint, started_at: startedAt, is_silenced: isSilenced }) => ({
+      level: severity,
+      title,
+      evidence: [masked(summary)],
+      fix: hint,
+      commands: [],
+      since: Date.parse(startedAt),
+      isSilenced,
+    }));
+  },
+  async findings(source, member) {
+    return findingsOf(
+      await callFeature<DoctorReport>(source, member, { feature: 'monitor', path: '/doctor', budgetMs: DOCTOR_MS }),
+    );
+  },
+  async proxies(source, member) {
+    const { proxies } = await callFeature<RoutingStatus>(source, member, { feature: 'routing', path: '/status' });
+    const hosts = [...new Set(proxies.map(({ router }) => router))].toSorted();
+    const onHost = (host: string) => ({ host, proxies: proxies.filter(({ router }) => router === host).map(proxyOf) });
+    return hosts.length === 0 ? undefined : hosts.map(onHost);
+  },
+  async backups(source, member) {
+    const status = await callFeature<BackupStatus>(source, member, { feature: 'backup', path: '/status' });
+    return status.configured ? backupsOf(status, Date.now()) : undefined;
+  },
+};
+
+function findingsOf({ findings, skipped }: DoctorReport): readonly Issue[] {
+  const found = findings.map(({ severity, summary, evidence, fix, commands }): Issue => ({
+    level: severity === 'notice' ? 'info' : severity,
+    title: masked(summary),
+    evidence: evidence.map(masked),
+    fix,
+    commands,
+  }));
+  const evidence = skipped.map(({ subject, reason }) => masked(`${subject}: ${reason}`));
+  const incomplete: Issue = { level: 'info', title: 'Some checks could not run', evidence, commands: [] };
+  return skipped.length === 0 ? found : [...found, incomplete];
+}
+
+function proxyOf({ kind, state, writesTo, upstream }: ProxyStatus): Proxy {
+  const name = PROXY_NAMES[kind];
+  if (state === 'offline') return { level: 'critical', text: `${name} is not reporting` };
+  if (state === 'failing') return { level: 'critical', text: `${name} cannot be updated` };
+  if (state !== 'ok') return { level: 'warning', text: `${name} holds clients` };
+  if (writesTo !== undefined) return { level: 'ok', text: `${name} writes to ${writesTo}`, target: writesTo };
+  return upstream === undefined
+    ? { level: 'critical', text: `${name} has no primary` }
+    : { level: 'ok', text: `${name} through HAProxy` };
+}
+
+export function backupsOf(status: BackupStatus, now: number): Backups {
+  const { listing, problems, last_drill: last, last_successful_drill: passed } = status;
+  const drills = [passed?.finished_at === last?.finished_at ? null : passed, last].filter((drill) => drill !== null);
+  return {
+    repository: listing?.repository ?? '',
+    ranges: (listing?.restorable ?? []).map(({ from, to }) => ({ from: Date.parse(from), to: Date.parse(to) })),
+    gaps: listing === null ? [] : gapsOf(listing, now),
+    backups: (listing?.backups ?? []).map((backup) => ({
+      from: Date.parse(backup.started_at),
+      to: Date.parse(backup.finished_at),
+      label: backup.label,
+      type: backup.type,
+      state: backup.state,
+      databaseBytes: backup.database_bytes,
+      storedBytes: backup.repository_bytes,
+    })),
+    drills: drills.map(drillOf),
+    problems: problems.map(({ code, message, hint }) => ({ code, message: masked(message), hint })),
+  };
+}
+
+/** The archive knows a gap by its WAL segments. In time, it lasts from the end of one range to the start of the next. */
+function gapsOf({ restorable, gaps }: BackupListing, now: number): Backups['gaps'] {
+  const isOpen = gaps.some(({ is_covered: isCovered }) => !isCovered);
+  const spans = restorable.flatMap(({ to }, index) => {
+    const next = restorable[index + 1];
+    if (next === undefined) return isOpen ? [{ from: Date.parse(to), to: now }] : [];
+    return [{ from: Date.parse(to), to: Date.parse(next.from) }];
+  });
+  return spans
+    .map((span, index) => {
+      const gap = spans.length === gaps.length ? gaps[index] : undefined;
+      return { ...span, text: `The archive lacks ${gap === undefined ? 'WAL from this time' : gapToText(gap)}` };
+    })
+    .filter(({ from, to }) => from < to);
+}
+
+function drillOf({
+  ok,
+  finished_at: at,
+  duration_ms: durationMs,
+  label,
+  member,
+  problem,
+}: RunRecord): Backups['drills'][number] {
+  const text =
+    problem === undefined
+      ? `Restored and checked ${label ?? 'the latest backup'} on ${member}`
+      : masked(problem.message);
+  return { at: Date.parse(at), isPassed: ok, durationMs, text };
+}

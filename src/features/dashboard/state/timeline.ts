@@ -1,0 +1,117 @@
+// Turns the stored events and audit entries into the timeline, and groups them into leader changes.
+import {
+  failoverChain,
+  lastRoleChange,
+  type LinkName,
+  type RoleChange,
+  type StoredEvent,
+} from '../../../core/explain/failover-chain.ts';
+import { textField } from '../../../core/layout/fields.ts';
+import { withoutSecrets } from '../../../core/settings/hidden-secrets.ts';
+import { masked } from '../../../core/settings/mask.ts';
+import { factsOf } from '../../../ctl/output/event-text.ts';
+import type { LeaderChange, Level, Timeline, TimelineEntry } from '../protocol.ts';
+
+const ENTRIES_MAX = 300;
+const CHANGES_MAX = 20;
+/** How long before a leader change a request may have caused it. */
+const REQUEST_MS = 60_000;
+
+const CRITICAL = /^leader\.lost$|\.(crashed|fenced|unfenced|failed|unfit)$/;
+const WARNING = /^(leader\.suspected|failsafe\.began|cluster\.paused)$|\.(blocked|refused|clash|unready|healing)$/;
+
+/** A step is named after the moment that ends it. */
+const STEP_NAMES: Readonly<Record<LinkName, string>> = {
+  fault: 'Failure',
+  suspected: 'Detect the failure',
+  'key gone': 'Wait for the leader lock',
+  'key taken': 'Elect the new leader',
+  'promote sent': 'Prepare the promotion',
+  writable: 'Promote PostgreSQL',
+};
+
+/** `events` are sorted by time. */
+export function timelineOf(events: readonly StoredEvent[]): Timeline {
+  return { entries: events.slice(-ENTRIES_MAX).map(entryOf).toReversed(), changes: leaderChanges(events) };
+}
+
+function isRequest({ kind }: StoredEvent): boolean {
+  return kind.startsWith('request.');
+}
+
+function entryOf(event: StoredEvent): TimelineEntry {
+  const { wallMs, kind, member, rule, text, evidence, code, hint } = event;
+  return {
+    at: wallMs,
+    kind,
+    level: levelOf(event),
+    member,
+    text: masked(text),
+    actor: isRequest(event) ? requesterOf(event) : member,
+    rule: rule === '?' ? undefined : rule,
+    facts: factsOf(withoutSecrets(evidence)),
+    code,
+    hint,
+  };
+}
+
+function levelOf({ kind, code }: StoredEvent): Level {
+  if (CRITICAL.test(kind)) return 'critical';
+  return WARNING.test(kind) || code !== undefined ? 'warning' : 'ok';
+}
+
+/** The client's own claim comes first, because all clients share one REST API user. */
+function requesterOf({ evidence }: StoredEvent): string {
+  return ['claims', 'certificate', 'user', 'from'].map((name) => textField(evidence, name)).find(Boolean) ?? 'unknown';
+}
+
+function leaderChanges(events: readonly StoredEvent[]): readonly LeaderChange[] {
+  const decisions = events.filter((event) => !isRequest(event));
+  const promotions = decisions.flatMap((event, at) => (event.kind === 'postgres.promoted' ? [at] : []));
+  return promotions
+    .slice(-CHANGES_MAX)
+    .flatMap((at) => {
+      const change = lastRoleChange(decisions.slice(0, at + 1), decisions[at]?.member);
+      // If the promotion's own election is no longer stored, an earlier one is found.
+      return change !== undefined && change.story.at(-1) === decisions[at] ? [changeOf(change, events)] : [];
+    })
+    .toReversed();
+}
+
+function changeOf(change: RoleChange, events: readonly StoredEvent[]): LeaderChange {
+  const { leader, previous, timeline, isSwitchover, links, totalMs } = failoverChain(change);
+  const [first] = links;
+  const startMs = first?.wallMs ?? change.taken.wallMs;
+  const steps = links.slice(1).map(({ name, member, text, wallMs, afterMs = 0 }) => ({
+    name: isSwitchover && name === 'key gone' ? 'Stop the old primary' : STEP_NAMES[name],
+    member,
+    text: masked(text),
+    // Clock skew between two members can make an interval negative.
+    startMs: Math.max(0, Math.round(wallMs - afterMs - startMs)),
+    durationMs: Math.max(0, Math.round(afterMs)),
+  }));
+  const request = requestBehind(change.taken.wallMs, startMs, events);
+  return {
+    at: change.story.at(-1)?.wallMs ?? startMs,
+    kind: isSwitchover ? 'switchover' : 'failover',
+    from: previous,
+    to: leader,
+    timeline,
+    cause: masked((first ?? change.taken).text),
+    actor: request && requesterOf(request),
+    totalMs: Math.max(0, Math.round(totalMs)),
+    steps,
+  };
+}
+
+/** The request for a leader change that was still unanswered when the change began. */
+function requestBehind(takenMs: number, startMs: number, events: readonly StoredEvent[]): StoredEvent | undefined {
+  const last = events.findLast(
+    (event) =>
+      isRequest(event) &&
+      /^POST \/(switchover|failover)\b/.test(event.text) &&
+      event.wallMs <= takenMs &&
+      event.wallMs >= startMs - REQUEST_MS,
+  );
+  return last?.kind === 'request.asked' ? last : undefined;
+}

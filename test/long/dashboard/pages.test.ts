@@ -1,0 +1,178 @@
+// Every page in Chromium, against a cluster in memory.
+import type { Browser, Page } from 'playwright-core';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import {
+  chromiumMissing,
+  DESKTOP,
+  inspect,
+  launchBrowser,
+  logIn,
+  newProfile,
+  openPage,
+  PAGES,
+  PHONE,
+} from '../../support/browser.ts';
+import { MockCluster } from '../../support/mock-cluster.ts';
+import { MARKUP, mockUser, serveMock, withFeatures } from '../../support/mock-dashboard.ts';
+
+const USERS = [mockUser('alice', 'operator', 'secret')];
+
+describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
+  let browser: Browser;
+  beforeAll(async () => {
+    browser = await launchBrowser();
+    return () => browser.close();
+  });
+
+  async function visit(cluster: MockCluster, users = USERS) {
+    const problems: string[] = [];
+    const served = await serveMock(cluster, users);
+    const profile = await newProfile(browser, problems);
+    onTestFinished(async () => {
+      await profile.close();
+      expect([...problems, ...cluster.errors]).toEqual([]);
+    });
+    const page = users.length === 0 ? await profile.newPage() : await logIn(profile, served.url, 'alice', 'secret');
+    if (users.length === 0) await page.goto(served.url);
+    return { ...served, page };
+  }
+
+  async function inspectAll(page: Page, state: string): Promise<void> {
+    const looks = [
+      ['light', DESKTOP],
+      ['dark', DESKTOP],
+      [state === 'healthy' ? 'light' : 'dark', PHONE],
+    ] as const;
+    for (const [colorScheme, size] of looks) {
+      await page.emulateMedia({ colorScheme });
+      await page.setViewportSize(size);
+      for (const title of PAGES) {
+        await openPage(page, title);
+        await inspect(page, `${state}-${size === PHONE ? 'phone' : colorScheme}-${title}`);
+      }
+    }
+  }
+
+  test('are accessible in both themes and on a phone while the cluster is healthy', async () => {
+    const { page } = await visit(withFeatures(new MockCluster()));
+    await page.getByText('The cluster is healthy, and a failover now would lose no data.').waitFor();
+    await inspectAll(page, 'healthy');
+  });
+
+  test('are accessible during an outage, and show alerts and findings with their fixes', async () => {
+    const cluster = withFeatures(new MockCluster());
+    const { page } = await visit(cluster);
+    const startedAt = new Date().toISOString();
+    const alert = {
+      severity: 'critical',
+      title: 'No primary',
+      summary: 'No member accepts writes.',
+      hint: 'run "kornakctl explain"',
+      started_at: startedAt,
+    };
+    const finding = {
+      severity: 'warning',
+      summary: 'Slot old_etl retains 14 GB of WAL',
+      evidence: ['It has been inactive for 3 days.'],
+      fix: 'Drop the slot if its client is gone.',
+      commands: [`kornakctl query -c "select pg_drop_replication_slot('old_etl')"`],
+    };
+    cluster.routes['GET /kornak/alerts/status'] = () => ({ alerts: [alert] });
+    cluster.routes['GET /kornak/monitor/doctor'] = () => ({ findings: [finding], skipped: [] });
+    delete cluster.routes['GET /kornak/backup/status'];
+    cluster.leader = undefined;
+    Object.assign(cluster.members.pg1, { answers: false, hasKey: false });
+    Object.assign(cluster.members.pg2, { state: 'stopped', upstream: undefined });
+    const pending = {
+      pending_restart: true,
+      pending_restart_reason: { max_connections: { old_value: '100', new_value: '200' } },
+    };
+    Object.assign(cluster.members.pg3, { upstream: undefined, data: pending });
+
+    await page.getByText('The cluster has no primary, and no replica can take over.').waitFor();
+    await page.getByText('Run "kornakctl explain".').waitFor();
+    await page.getByText('pg_drop_replication_slot').waitFor();
+    await inspectAll(page, 'outage');
+  });
+
+  test('explain what is missing when nothing else is configured', async () => {
+    const cluster = new MockCluster();
+    cluster.routes['GET /kornak/backup/status'] = () => ({ configured: false });
+    cluster.routes['GET /kornak/routing/status'] = () => ({ proxies: [] });
+    cluster.routes['GET /kornak/alerts/status'] = () => ({ alerts: [] });
+    cluster.members.pg3.upstream = 'pg2';
+    const { page } = await visit(cluster, []);
+    await page.getByText('No proxies are registered').waitFor();
+    await inspect(page, 'bare-Overview');
+    await openPage(page, 'Backups');
+    await page.getByText('Backups are not configured').waitFor();
+    await inspect(page, 'bare-Backups');
+    await openPage(page, 'Actions');
+    await page.getByText('This dashboard is read-only').waitFor();
+    await inspect(page, 'bare-Actions');
+  });
+
+  test('render markup in queries, events and tags as text', async () => {
+    const cluster = withFeatures(new MockCluster());
+    cluster.events.push({ kind: 'job.failed', member: MARKUP, wallAt: new Date().toISOString(), text: MARKUP });
+    cluster.members.pg2.data = { tags: { zone: MARKUP } };
+    const { page } = await visit(cluster);
+    for (const title of ['Overview', 'Events', 'Performance'] as const) {
+      await openPage(page, title);
+      await page.getByText(MARKUP).first().waitFor();
+      expect(await page.locator('main img').count()).toBe(0);
+    }
+  });
+
+  test('mark their data as stale while the server is away, and reconnect', async () => {
+    const cluster = withFeatures(new MockCluster());
+    const { page, listener } = await visit(cluster, []);
+    await page.getByText('No alert is active').waitFor();
+    await listener.close();
+    await page.getByRole('alert').getByText('This page is out of date').waitFor();
+    await page.getByRole('alert').getByRole('link', { name: 'pg2' }).waitFor();
+    await inspect(page, 'stale-Overview');
+
+    cluster.members.pg3.answers = false;
+    await serveMock(cluster, [], listener.port);
+    await page.getByRole('heading', { name: /^pg3 is unreachable/ }).waitFor();
+    expect(await page.getByRole('alert').count()).toBe(0);
+  });
+
+  test('stay live in more tabs than the browser has connections, also after the first tab is closed', async () => {
+    const cluster = new MockCluster();
+    const { page, url } = await visit(cluster);
+    const tabs = await Promise.all(Array.from({ length: 7 }, () => page.context().newPage()));
+    for (const tab of tabs) await tab.goto(url);
+    await page.close();
+    cluster.members.pg3.answers = false;
+    for (const tab of tabs) await tab.getByRole('heading', { name: /^pg3 is unreachable/ }).waitFor();
+  });
+
+  test('apply a configuration change after showing its diff, with the keyboard alone', async () => {
+    const cluster = withFeatures(new MockCluster());
+    const { page } = await visit(cluster);
+    await openPage(page, 'Configuration');
+    const editor = page.getByRole('textbox', { name: 'Cluster configuration' });
+    await editor.fill((await editor.inputValue()).replace('ttl: 30', 'ttl: 45'));
+    for (const key of ['Tab', 'Enter']) await page.keyboard.press(key);
+    await page.getByRole('dialog').getByText('+ttl: 45').waitFor();
+    await inspect(page, 'dialog-diff');
+    expect(cluster.config['ttl']).toBe(30);
+
+    for (const key of ['Tab', 'Enter']) await page.keyboard.press(key);
+    await page.getByRole('dialog').getByText('Succeeded').waitFor();
+    await inspect(page, 'dialog-done');
+    expect(cluster.config['ttl']).toBe(45);
+  });
+
+  test('return to the login after a logout, and refuse a wrong password', async () => {
+    const { page } = await visit(new MockCluster());
+    await page.getByRole('button', { name: 'Log out' }).click();
+    await page.getByLabel('User name').fill('alice');
+    await page.getByLabel('Password').fill('wrong');
+    await page.keyboard.press('Enter');
+    await page.getByRole('alert').getByText('KN0909').waitFor();
+    await inspect(page, 'login');
+  });
+});

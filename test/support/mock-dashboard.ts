@@ -1,0 +1,195 @@
+// Serves the dashboard for a `MockCluster`, with answers from the other features.
+import { scryptSync } from 'node:crypto';
+import { onTestFinished } from 'vitest';
+import type { DashboardUser } from '../../src/config/features/dashboard.ts';
+import type { JsonRecord } from '../../src/core/model/json-record.ts';
+import { Redacted } from '../../src/core/model/redacted.ts';
+import type { BackupEntry, BackupListing, BackupType } from '../../src/features/backup/status.ts';
+import { Dashboard } from '../../src/features/dashboard/dashboard.ts';
+import type { Sample } from '../../src/features/dashboard/protocol.ts';
+import { listen, type Listener } from '../../src/features/dashboard/server/listen.ts';
+import type { QueryRow } from '../../src/features/monitor/stats/stats.ts';
+import type { RoutingStatus } from '../../src/features/routing/status.ts';
+import type { MockCluster } from './mock-cluster.ts';
+
+export const MARKUP = '<img src=x onerror=alert(1)>';
+const HOUR_MS = 3_600_000;
+
+export interface MockDashboard {
+  readonly url: string;
+  readonly listener: Listener;
+}
+
+/** Serves until the test ends. */
+export async function serveMock(
+  cluster: MockCluster,
+  users: readonly DashboardUser[],
+  port = 0,
+): Promise<MockDashboard> {
+  const dashboard = new Dashboard(cluster.source());
+  const address = { host: '127.0.0.1', port };
+  const listener = await listen(dashboard, {
+    address,
+    tls: undefined,
+    users: () => users,
+    hostNames: () => ['db.test'],
+    onLogin() {},
+  });
+  onTestFinished(async () => {
+    dashboard.stop();
+    await listener.close();
+  });
+  return { url: `http://127.0.0.1:${listener.port}/`, listener };
+}
+
+/** The hash has the lowest cost, to keep tests fast. */
+export function mockUser(name: string, role: DashboardUser['role'], password: string): DashboardUser {
+  const salt = Buffer.alloc(16);
+  const key = scryptSync(password, salt, 32, { N: 2, r: 8, p: 1 });
+  return { name, role, password: new Redacted({ logCost: 1, blockSize: 8, parallelism: 1, salt, key }) };
+}
+
+function hoursAgo(hours: number): string {
+  return new Date(Date.now() - hours * HOUR_MS).toISOString();
+}
+
+/** The events of a failover from pg2 to pg1 that ended at `endMs`. */
+export function failoverEvents(endMs: number): JsonRecord[] {
+  const event = (beforeMs: number, member: string, kind: string, [text, evidence = {}]: [string, JsonRecord?]) => ({
+    kind,
+    member,
+    wallAt: new Date(endMs - beforeMs).toISOString(),
+    rule: 'V1',
+    text,
+    evidence,
+  });
+  return [
+    event(1_900, 'pg2', 'postgres.crashed', ['PostgreSQL exited unexpectedly']),
+    event(1_300, 'pg2', 'leader.released', ['released the leader lock']),
+    event(700, 'pg1', 'leader.acquired', [
+      'acquiring the leader lock as the best candidate',
+      { previous: 'pg2', vacantMs: 500 },
+    ]),
+    event(0, 'pg1', 'postgres.promoted', [
+      'promoted PostgreSQL',
+      { timeline: 3, keyAgoMs: 650, sentAgoMs: 600, openAgoMs: 0 },
+    ]),
+  ];
+}
+
+function samples(): readonly Sample[] {
+  return Array.from({ length: 355 }, (_, index) => {
+    const load = 1 + Math.sin(index / 30) / 3 + Math.sin(index * 1.7) / 12;
+    return {
+      at: Date.now() - (356 - index) * 10_000,
+      lagBytes: { pg2: 20_000 * load, pg3: 150_000 * load ** 5 },
+      transactionsPerS: { pg1: 900 * load, pg2: 300 * load, pg3: 120 },
+      connections: { pg1: Math.round(40 * load), pg2: 12, pg3: 7 },
+      walBytesPerS: { pg1: 2_500_000 * load },
+    };
+  });
+}
+
+function listing(): BackupListing {
+  const backup = (hours: number, type: BackupType): BackupEntry => ({
+    label: `20260101-0${hours}0F`,
+    type,
+    started_at: hoursAgo(hours + 0.1),
+    finished_at: hoursAgo(hours),
+    timeline: 3,
+    start_lsn: '0/0',
+    stop_lsn: '0/0',
+    database_bytes: 48e9,
+    repository_bytes: type === 'full' ? 11e9 : 7e8,
+    state: 'ok',
+  });
+  const range = (from: number, to: number) => ({
+    from: hoursAgo(from),
+    to: hoursAgo(to),
+    from_lsn: '0/0',
+    to_lsn: '0/0',
+    backups: [],
+  });
+  return {
+    repository: 's3://backups/shop',
+    stanza: 'shop',
+    encrypted: true,
+    backups: [
+      backup(150, 'full'),
+      backup(126, 'incr'),
+      backup(102, 'diff'),
+      backup(70, 'full'),
+      backup(46, 'incr'),
+      backup(22, 'incr'),
+    ],
+    restorable: [range(150, 78), range(70, 0.01)],
+    gaps: [{ first: '000000020000001A00000031', last: '000000020000001A00000033', files: 3, is_covered: true }],
+  };
+}
+
+function query(text: string, meanMs: number): QueryRow {
+  return {
+    query_id: '1',
+    database: 'shop',
+    user: 'app',
+    calls: 1_204,
+    total_ms: meanMs * 1_204,
+    mean_ms: meanMs,
+    max_ms: meanMs * 4,
+    rows: 1,
+    cache_hit_percent: 99.2,
+    query: text,
+  };
+}
+
+/** Gives every page something to show. */
+export function withFeatures(cluster: MockCluster): MockCluster {
+  const drill = {
+    ok: true,
+    member: 'pg3',
+    started_at: hoursAgo(30.2),
+    finished_at: hoursAgo(30),
+    duration_ms: 712_000,
+  };
+  cluster.events = failoverEvents(Date.now() - 2 * HOUR_MS);
+  cluster.members.pg3.lagBytes = 183_000;
+  Object.assign(cluster.routes, {
+    'GET /kornak/alerts/status': () => ({ alerts: [] }),
+    'GET /kornak/monitor/doctor': () => ({ findings: [], skipped: [] }),
+    'GET /kornak/routing/status': (): RoutingStatus => ({
+      proxies: ['lb1', 'lb2'].map((router) => ({
+        kind: 'haproxy',
+        router,
+        address: '',
+        state: 'ok',
+        writesTo: cluster.leader,
+      })),
+    }),
+    'GET /kornak/backup/status': () => ({
+      configured: true,
+      problems: [],
+      running: null,
+      listing: listing(),
+      last_drill: drill,
+      last_successful_drill: drill,
+    }),
+    'GET /kornak/dashboard/status': () => ({ url: 'http://127.0.0.1:1/' }),
+    'GET /kornak/dashboard/history': samples,
+    'GET /kornak/dashboard/counters': () => ({ transactions: Date.now(), connections: 21 }),
+    'GET /kornak/monitor/stats/queries': () => ({
+      rows: [
+        query(
+          'select o.id, sum(l.price) from orders o join lines l on l.order_id = o.id where o.customer_id = $1 group by 1',
+          412.7,
+        ),
+        query(`select '${MARKUP}'`, 0.31),
+      ],
+    }),
+    'GET /kornak/config': () => [
+      { key: 'loop_wait', value: 10, source: '/config' },
+      { key: 'postgresql.data_dir', value: '/var/lib/postgresql/17/shop', source: '/etc/kornak/kornak.yml:14:3' },
+      { key: 'postgresql.parameters.max_connections', value: '100', source: 'default' },
+    ],
+  });
+  return cluster;
+}

@@ -1,0 +1,101 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
+import { DASHBOARD_ERRORS } from '../../../src/errors/features/dashboard.ts';
+import { Operations } from '../../../src/features/dashboard/actions/operations.ts';
+import { Hub } from '../../../src/features/dashboard/hub.ts';
+import type { Action, Operation } from '../../../src/features/dashboard/protocol.ts';
+import { ClusterMonitor } from '../../../src/features/dashboard/state/cluster-monitor.ts';
+import { MockCluster } from '../../support/mock-cluster.ts';
+
+const SWITCHOVER = { kind: 'switchover', leader: 'pg1', candidate: 'pg2' } as const;
+
+async function operationsOn(cluster: MockCluster) {
+  const [source, hub, stopping] = [cluster.source(), new Hub(), new AbortController()];
+  const monitor = new ClusterMonitor(source, hub);
+  await monitor.refresh();
+  onTestFinished(() => {
+    stopping.abort();
+    monitor.stop();
+    expect(cluster.errors).toEqual([]);
+  });
+  const operations = new Operations({ source, monitor, hub, signal: stopping.signal, onEnd() {} });
+  return {
+    plan: (action: Action) => operations.plan(action, 'alice'),
+    start: (action: Action) => operations.start(action, 'alice'),
+    run(action: Action): Promise<Operation> {
+      const { id } = operations.start(action, 'alice');
+      return vi.waitUntil(() => hub.latest('operations')?.find((it) => it.id === id && it.state !== 'running'), {
+        interval: 5,
+        timeout: 10_000,
+      });
+    },
+  };
+}
+
+test.each<[string, Action, string]>([
+  ['a leader that has changed', { ...SWITCHOVER, leader: 'pg3' }, CTL_ERRORS.notTheLeader.code],
+  ['a candidate that is not synchronous', { ...SWITCHOVER, candidate: 'pg3' }, DASHBOARD_ERRORS.unfitCandidate.code],
+  ['reinitializing the leader', { kind: 'reinitialize', member: 'pg1' }, CTL_ERRORS.noMatchingMember.code],
+  ['resuming a cluster that is not paused', { kind: 'resume' }, CTL_ERRORS.notPaused.code],
+  ['a configuration that is not YAML', { kind: 'edit-config', yaml: 'a: [', revision: 1 }, CTL_ERRORS.invalidYaml.code],
+  ['an invalid value', { kind: 'edit-config', yaml: 'ttl: soon', revision: 1 }, CTL_ERRORS.invalidChange.code],
+  [
+    'an edit of an older configuration',
+    { kind: 'edit-config', yaml: 'ttl: 40', revision: 0 },
+    DASHBOARD_ERRORS.configChanged.code,
+  ],
+])('the plan refuses %s', async (_, action, code) => {
+  const { plan } = await operationsOn(new MockCluster());
+  expect(await plan(action)).toMatchObject({ steps: [], refusal: { code } });
+});
+
+test('the plan of a rolling restart has the synchronous standby after the others, and the leader last', async () => {
+  const cluster = new MockCluster();
+  const { plan } = await operationsOn(cluster);
+  const { steps } = await plan({ kind: 'restart', isPendingOnly: false });
+  expect(steps.map((step) => /^\D+\d/.exec(step)?.[0])).toEqual(['Restart pg3', 'Restart pg2', 'Switch over from pg1']);
+  expect((await plan({ kind: 'restart', isPendingOnly: true })).steps).toEqual([]);
+  expect(cluster.calls.filter(({ method }) => method !== 'GET')).toEqual([]);
+});
+
+test('a switchover names its user to the member and in the audit', async () => {
+  const cluster = new MockCluster();
+  cluster.routes['POST /switchover'] = () => {
+    cluster.leader = 'pg2';
+    cluster.members.pg2.role = 'primary';
+    return 'Successfully switched over';
+  };
+  expect(await (await operationsOn(cluster)).run(SWITCHOVER)).toMatchObject({ state: 'succeeded', user: 'alice' });
+  expect(cluster.calls.find(({ method }) => method === 'POST')).toMatchObject({
+    userAgent: 'alice (dashboard)',
+    body: { leader: 'pg1', candidate: 'pg2' },
+  });
+  expect(cluster.audit).toEqual(['alice (dashboard): Switchover from pg1 to pg2: succeeded']);
+});
+
+test("an action that the member refuses fails with the member's answer", async () => {
+  const { failure } = await (await operationsOn(new MockCluster())).run(SWITCHOVER);
+  expect(failure).toMatchObject({ code: DASHBOARD_ERRORS.actionFailed.code, message: expect.stringContaining('503') });
+});
+
+test('a rolling restart cannot start during a switchover', async () => {
+  const cluster = new MockCluster();
+  cluster.routes['POST /switchover'] = () => new Promise(() => undefined);
+  const { start } = await operationsOn(cluster);
+  start(SWITCHOVER);
+  expect(() => start({ kind: 'restart', isPendingOnly: false })).toThrow('another action is still running');
+});
+
+test('a configuration change keeps a masked secret, and never shows it', async () => {
+  const cluster = new MockCluster();
+  cluster.config = { ttl: 30, custom: { password: 'hunter2' } };
+  const { plan, run } = await operationsOn(cluster);
+  const action = { kind: 'edit-config', yaml: "ttl: 45\ncustom: {password: '***'}", revision: 1 } as const;
+  const planned = await plan(action);
+  expect(planned.diff).toEqual(expect.arrayContaining(['-ttl: 30', '+ttl: 45']));
+  expect(cluster.config['ttl']).toBe(30);
+  const done = await run(action);
+  expect(cluster.config).toEqual({ ttl: 45, custom: { password: 'hunter2' } });
+  expect(JSON.stringify([planned, done])).not.toContain('hunter2');
+  expect((await run(action)).failure?.code).toBe(DASHBOARD_ERRORS.configChanged.code);
+});

@@ -1,0 +1,64 @@
+import { expect, test } from 'vitest';
+import { storedEventsOf } from '../../../src/api/status/stored-event.ts';
+import { History } from '../../../src/features/dashboard/state/history.ts';
+import { timelineOf } from '../../../src/features/dashboard/state/timeline.ts';
+import { failoverEvents } from '../../support/mock-dashboard.ts';
+
+const END = Date.parse('2026-03-01T03:00:00Z');
+
+function request(kind: string, atMs: number, text = 'POST /failover {}'): object {
+  return {
+    kind,
+    member: 'pg1',
+    wallAt: new Date(atMs).toISOString(),
+    text,
+    evidence: { user: 'api', claims: 'alice (dashboard)' },
+  };
+}
+
+test('the steps of a failover follow each other and add up to its duration', () => {
+  const [change] = timelineOf(storedEventsOf([failoverEvents(END)])).changes;
+  expect(change).toMatchObject({ kind: 'failover', from: 'pg2', to: 'pg1', totalMs: 1_900, actor: undefined });
+  expect(change?.cause).toBe('PostgreSQL exited unexpectedly');
+  expect(change?.steps.map(({ startMs, durationMs }) => [startMs, durationMs])).toEqual([
+    [0, 700],
+    [700, 550],
+    [1_250, 50],
+    [1_300, 600],
+  ]);
+});
+
+test('every recorded leader change is listed once, newest first', () => {
+  const lonePromotion = failoverEvents(END + 7_200_000).slice(-1);
+  const events = storedEventsOf([failoverEvents(END), failoverEvents(END + 3_600_000), lonePromotion]);
+  expect(timelineOf(events).changes.map(({ at }) => at)).toEqual([END + 3_600_000, END]);
+});
+
+test('a leader change is attributed to a request only while that is unanswered', () => {
+  const actorWith = (requests: object[]) =>
+    timelineOf(storedEventsOf([failoverEvents(END), requests])).changes[0]?.actor;
+  const asked = request('request.asked', END - 5_000);
+  expect(actorWith([asked, request('request.answered', END + 100)])).toBe('alice (dashboard)');
+  expect(actorWith([asked, request('request.answered', END - 4_000)])).toBeUndefined();
+});
+
+test('secrets in an event are masked', () => {
+  const event = { ...request('job.failed', END, 'cannot connect: password=hunter2'), evidence: { token: 'hunter3' } };
+  const timeline = timelineOf(storedEventsOf([[event]]));
+  expect(timeline.entries).toMatchObject([{ level: 'critical', actor: 'pg1' }]);
+  expect(JSON.stringify(timeline)).not.toContain('hunter');
+});
+
+test('the charts show rates, leave a gap when a counter is reset, and keep one hour', () => {
+  const history = new History();
+  const add = (seconds: number, transactions: number) =>
+    history.add(seconds * 1000, [
+      { name: 'pg1', transactions, connections: 3, lagBytes: undefined, walPosition: undefined },
+    ]);
+  add(10, 100);
+  add(20, 350);
+  add(30, 5);
+  expect(history.samples.map(({ transactionsPerS }) => transactionsPerS)).toEqual([{}, { pg1: 25 }, {}]);
+  add(3_625, 5);
+  expect(history.samples.map(({ at }) => at / 1000)).toEqual([30, 3_625]);
+});

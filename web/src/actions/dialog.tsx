@@ -1,0 +1,190 @@
+// Every action goes through this dialog: plan, confirmation, progress.
+import { type ComponentChildren, createContext } from 'preact';
+import { useContext, useEffect, useRef, useState } from 'preact/hooks';
+import { post, type Reply } from '../api.ts';
+import { FailureNotice, Loading, Notice } from '../components/status.tsx';
+import { sentence } from '../format.ts';
+import type { Live } from '../live.ts';
+import type { Action, Operation, Plan, SessionInfo } from '../protocol.ts';
+import { OperationProgress, OperationState } from './operation.tsx';
+
+interface ActionRequest {
+  readonly action: Action;
+  readonly title: string;
+  /** The text of the button that confirms. */
+  readonly verb: string;
+  readonly onSuccess?: () => void;
+}
+
+interface Access {
+  readonly live: Live;
+  readonly session: SessionInfo;
+}
+
+const Dialogs = createContext<{
+  readonly open?: (request: ActionRequest) => void;
+  readonly obstacle?: string | undefined;
+}>({});
+
+/** Why no action can be started now. */
+export function obstacleOf({ live, session }: Access): string | undefined {
+  if (session.user === undefined) return 'This dashboard is read-only, because no users are configured.';
+  if (session.role !== 'operator') return 'You are logged in as a viewer. Changes need the operator role.';
+  if (live.isStale) return 'There is no connection to the dashboard.';
+  return live.overview?.etcd.isReachable === true ? undefined : 'etcd is unreachable.';
+}
+
+export function ActionDialogProvider({ live, session, children }: Access & { readonly children: ComponentChildren }) {
+  const [request, setRequest] = useState<ActionRequest>();
+  return (
+    <Dialogs.Provider value={{ open: setRequest, obstacle: obstacleOf({ live, session }) }}>
+      {children}
+      {request && (
+        <ActionDialog request={request} live={live} session={session} onClose={() => setRequest(undefined)} />
+      )}
+    </Dialogs.Provider>
+  );
+}
+
+export function ActionButton({
+  isPrimary,
+  isDisabled,
+  children,
+  ...request
+}: ActionRequest & {
+  readonly isPrimary?: boolean;
+  readonly isDisabled?: boolean;
+  readonly children: ComponentChildren;
+}) {
+  const { open, obstacle } = useContext(Dialogs);
+  return (
+    <button
+      type="button"
+      class={isPrimary === true ? 'button primary' : 'button'}
+      disabled={isDisabled === true || obstacle !== undefined}
+      title={obstacle}
+      onClick={() => open?.(request)}
+    >
+      {children}
+    </button>
+  );
+}
+
+function ActionDialog({
+  request,
+  live,
+  session,
+  onClose,
+}: Access & { readonly request: ActionRequest; readonly onClose: () => void }) {
+  const { action, title, verb, onSuccess } = request;
+  const dialog = useRef<HTMLDialogElement>(null);
+  const closeButton = useRef<HTMLButtonElement>(null);
+  const [plan, setPlan] = useState<Reply<Plan>>();
+  const [started, setStarted] = useState<Reply<Operation> | 'sent'>();
+  const accepted = started === 'sent' ? undefined : started;
+  const operation = live.operations?.find(({ id }) => id === accepted?.value?.id) ?? accepted?.value;
+  useEffect(() => {
+    dialog.current?.showModal();
+    void post<Plan>('plan', action, session.csrfToken).then(setPlan);
+  }, [action]);
+  useEffect(() => {
+    if (operation?.state === 'succeeded') onSuccess?.();
+  }, [operation?.state]);
+
+  const confirm = (): void => {
+    setStarted('sent');
+    closeButton.current?.focus();
+    void post<Operation>('operations', action, session.csrfToken).then(setStarted);
+  };
+  return (
+    <dialog ref={dialog} onClose={onClose} aria-labelledby="dialog-title">
+      <h2 id="dialog-title">{title}</h2>
+      <div class="dialog-body stack" tabIndex={0} role="group" aria-label="Details">
+        {started === undefined ? (
+          <PlanView plan={plan} />
+        ) : (
+          <Outcome reply={accepted} operation={operation} live={live} />
+        )}
+      </div>
+      <div class="dialog-foot">
+        <button type="button" class="button" ref={closeButton} autofocus onClick={() => dialog.current?.close()}>
+          {started === undefined ? 'Cancel' : 'Close'}
+        </button>
+        {started === undefined && (
+          <button
+            type="button"
+            class={action.kind === 'reinitialize' ? 'button danger' : 'button primary'}
+            disabled={!isRunnable(plan) || live.isStale}
+            onClick={confirm}
+          >
+            {verb}
+          </button>
+        )}
+      </div>
+    </dialog>
+  );
+}
+
+function isRunnable(plan: Reply<Plan> | undefined): boolean {
+  return plan?.value !== undefined && plan.value.refusal === undefined && plan.value.steps.length > 0;
+}
+
+function Outcome({
+  reply,
+  operation,
+  live,
+}: {
+  readonly reply: Reply<Operation> | undefined;
+  readonly operation: Operation | undefined;
+  readonly live: Live;
+}) {
+  if (reply?.failure !== undefined) return <FailureNotice failure={reply.failure} />;
+  if (operation === undefined) return <Loading text="Starting…" />;
+  const isRunning = operation.state === 'running';
+  return (
+    <>
+      <p role={isRunning ? undefined : 'status'}>
+        <OperationState operation={operation} now={live.now} />
+      </p>
+      {isRunning && live.isStale && (
+        <Notice level="warning" title="The connection is lost, so the result is unknown." />
+      )}
+      <OperationProgress operation={operation} />
+      {isRunning && <p class="muted">The action continues if you close this window.</p>}
+    </>
+  );
+}
+
+function PlanView({ plan }: { readonly plan: Reply<Plan> | undefined }) {
+  if (plan === undefined) return <Loading text="Checking the cluster…" />;
+  if (plan.failure !== undefined) return <FailureNotice failure={plan.failure} />;
+  const { steps, warnings, command, diff = [], validation = [], refusal } = plan.value;
+  return (
+    <>
+      {refusal && <FailureNotice failure={refusal} />}
+      {refusal === undefined && steps.length === 0 && <Notice level="info" title="There is nothing to change." />}
+      {warnings.map((warning) => (
+        <Notice key={warning} level="warning" title={sentence(warning)} />
+      ))}
+      {diff.length > 0 && (
+        <pre class="diff">
+          {diff.map((line) => (
+            <span data-mark={line.charAt(0)}>{line}</span>
+          ))}
+        </pre>
+      )}
+      {validation.length > 0 && <pre>{validation.join('\n')}</pre>}
+      {steps.length > 0 && (
+        <ol class="steps">
+          {steps.map((step) => (
+            <li key={step}>{step}</li>
+          ))}
+        </ol>
+      )}
+      <div>
+        <p class="muted note">The same with kornakctl</p>
+        <pre>{command}</pre>
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,142 @@
+import { useMemo, useState } from 'preact/hooks';
+import { Icon } from '../components/icon.tsx';
+import { Card, Empty, Search, Segments } from '../components/layout.tsx';
+import { Loading } from '../components/status.tsx';
+import { changeTitle, Waterfall } from '../components/waterfall.tsx';
+import { ago, clock, dateTime, duration, longDay, sentence, TIME_ZONE } from '../format.ts';
+import type { PageProps } from '../live.ts';
+import type { LeaderChange, TimelineEntry } from '../protocol.ts';
+
+const isRequest = ({ kind }: TimelineEntry): boolean => kind.startsWith('request.');
+const FILTERS = { all: () => true, problems: ({ level }: TimelineEntry) => level !== 'ok', requests: isRequest };
+const FILTER_NAMES = [
+  ['all', 'All'],
+  ['problems', 'Problems'],
+  ['requests', 'Audit'],
+] as const;
+
+export function EventsPage({ live: { timeline, now } }: PageProps) {
+  if (timeline === undefined) return <Loading />;
+  return (
+    <>
+      <Card title="Leader changes">
+        {timeline.changes.length === 0 && (
+          <Empty title="No leader change is recorded">
+            Each failover and switchover appears here, with the duration of its steps.
+          </Empty>
+        )}
+        {timeline.changes.map((change, index) => (
+          <Change key={change.at} change={change} now={now} isOpen={index === 0} />
+        ))}
+      </Card>
+      <Entries entries={timeline.entries} />
+    </>
+  );
+}
+
+function Change({
+  change,
+  now,
+  isOpen,
+}: {
+  readonly change: LeaderChange;
+  readonly now: number;
+  readonly isOpen: boolean;
+}) {
+  return (
+    <details class="row" open={isOpen}>
+      <summary>
+        <Icon name="chevron" />
+        <b>{changeTitle(change)}</b>
+        {change.timeline !== undefined && <span class="tag">timeline {change.timeline}</span>}
+        <span class="muted">
+          {dateTime(change.at)} · {ago(change.at, now)}
+        </span>
+        <b class="end">{duration(change.totalMs)}</b>
+      </summary>
+      <Waterfall change={change} />
+    </details>
+  );
+}
+
+function Entries({ entries }: { readonly entries: readonly TimelineEntry[] }) {
+  const [filter, setFilter] = useState<keyof typeof FILTERS>('all');
+  const [search, setSearch] = useState('');
+  const list = useMemo(() => {
+    const shown = entries
+      .filter(FILTERS[filter])
+      .filter(({ text, kind, actor, code }) =>
+        `${text} ${kind} ${actor} ${code ?? ''}`.toLowerCase().includes(search.toLowerCase()),
+      );
+    if (shown.length === 0) return <Empty title="No matching events" />;
+    return [...new Set(shown.map(({ at }) => longDay(at)))].map((date) => (
+      <div key={date}>
+        <div class="day">
+          <h3>
+            {date} ({TIME_ZONE})
+          </h3>
+          <span>Actor</span>
+          <span>Event</span>
+        </div>
+        {shown
+          .filter(({ at }) => longDay(at) === date)
+          .map((entry) => (
+            <Entry key={`${entry.at} ${entry.member} ${entry.text}`} entry={entry} />
+          ))}
+      </div>
+    ));
+  }, [entries, filter, search]);
+  const controls = (
+    <>
+      <Segments label="Kind of event" value={filter} options={FILTER_NAMES} onChange={setFilter} />
+      <Search label="Search events" value={search} onChange={setSearch} />
+    </>
+  );
+  return (
+    <Card title="Timeline" aside={controls}>
+      {list}
+    </Card>
+  );
+}
+
+function Entry({ entry }: { readonly entry: TimelineEntry }) {
+  const { at, kind, level, member, text, actor, rule, facts, code, hint } = entry;
+  return (
+    <details class="entry">
+      <summary>
+        <time class="muted">{clock(at)}</time>
+        {level === 'ok' ? (
+          <Icon name={isRequest(entry) ? 'user' : 'dot'} />
+        ) : (
+          <span class={level}>
+            <Icon name={level} label={level} />
+          </span>
+        )}
+        <span class="entry-text">{text}</span>
+        <span class="entry-actor">{actor}</span>
+        <span class="code">{kind}</span>
+      </summary>
+      <dl class="pairs">
+        <dt>Recorded by</dt>
+        <dd>
+          {member}
+          {rule !== undefined && `, rule ${rule}`}
+        </dd>
+        {facts.length > 0 && (
+          <>
+            <dt>Evidence</dt>
+            <dd>{facts.join(', ')}</dd>
+          </>
+        )}
+        {hint !== undefined && (
+          <>
+            <dt>Hint</dt>
+            <dd>
+              {sentence(hint)} <span class="code">{code}</span>
+            </dd>
+          </>
+        )}
+      </dl>
+    </details>
+  );
+}

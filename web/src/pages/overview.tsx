@@ -1,0 +1,164 @@
+import { Icon } from '../components/icon.tsx';
+import { Card, Table, WhenLoaded } from '../components/layout.tsx';
+import { Status } from '../components/status.tsx';
+import { Topology } from '../components/topology.tsx';
+import { changeTitle } from '../components/waterfall.tsx';
+import { ago, bytes, capitalized, duration, sentence } from '../format.ts';
+import type { Live, PageProps } from '../live.ts';
+import type { Issue, MemberRow, Report, Verdict } from '../protocol.ts';
+
+const MEMBER_COLUMNS = [
+  { title: 'Member' },
+  { title: 'Role' },
+  { title: 'State' },
+  { title: 'Lag', class: 'number' },
+  { title: 'Timeline', class: 'number' },
+  { title: 'WAL position', class: 'number' },
+  { title: 'Address' },
+  { title: 'Version' },
+];
+
+export function OverviewPage({ live, overview }: PageProps) {
+  const { alerts, findings, proxies } = live.reports ?? {};
+  const hasIssues = [alerts, findings].some((report) => report?.value?.some(({ level }) => level !== 'info'));
+  const members = (
+    <Card key="members" title="Members">
+      <Table label="Members" columns={MEMBER_COLUMNS} rows={overview.members.map(memberCells)} />
+    </Card>
+  );
+  const issues = (
+    <div key="issues" class="columns">
+      <Issues title="Alerts" none="No alert is active." report={alerts} now={live.now} />
+      <Issues title="Doctor" none="No problem was found." report={findings} now={live.now} />
+    </div>
+  );
+  return (
+    <>
+      <Headline verdict={overview.verdict} live={live} />
+      <Card title="Topology" aside={<ProxyNote report={proxies} />}>
+        <Topology overview={overview} proxies={proxies?.state === 'ok' ? (proxies.value ?? []) : []} />
+      </Card>
+      {hasIssues ? [issues, members] : [members, issues]}
+    </>
+  );
+}
+
+function Headline({
+  verdict: { level, sentence: text, detail, hint },
+  live,
+}: {
+  readonly verdict: Verdict;
+  readonly live: Live;
+}) {
+  const [change] = live.timeline?.changes ?? [];
+  return (
+    <section class={`verdict ${level}`} aria-label="Health">
+      <Icon name={level} />
+      <div class="verdict-text">
+        <h2 aria-live="polite">{live.isStale ? `Last known state: ${text}` : text}</h2>
+        {detail !== undefined && <p>{sentence(detail)}</p>}
+        {hint !== undefined && <p>{sentence(hint)}</p>}
+      </div>
+      {change && (
+        <a class="last-change" href="#/events">
+          <span>
+            <span class="muted">Last leader change, {ago(change.at, live.now)}</span>
+            <b>
+              {changeTitle(change)} in {duration(change.totalMs)}
+            </b>
+          </span>
+          <Icon name="chevron" />
+        </a>
+      )}
+    </section>
+  );
+}
+
+function ProxyNote({ report }: { readonly report: Report<unknown> | undefined }) {
+  if (report?.state === 'off')
+    return (
+      <span>
+        No proxies are registered. <code>kornak.routing</code> adds HAProxy and PgBouncer.
+      </span>
+    );
+  return report?.state === 'failed' ? (
+    <span title={report.failure?.message}>The state of the proxies is unknown.</span>
+  ) : null;
+}
+
+function memberCells({ name, role, level, state, detail, lagBytes, timeline, lsn, address, version, tags }: MemberRow) {
+  return [
+    <>
+      <b>{name}</b>{' '}
+      {tags.map((tag) => (
+        <span key={tag} class="tag">
+          {tag}
+        </span>
+      ))}
+    </>,
+    role === 'unknown' ? null : capitalized(role),
+    <>
+      <Status level={level}>{capitalized(state)}</Status>
+      {detail !== undefined && <p class="muted note">{detail}</p>}
+    </>,
+    lagBytes === undefined ? null : bytes(lagBytes),
+    timeline,
+    lsn,
+    address,
+    version,
+  ];
+}
+
+function Issues({
+  title,
+  none,
+  report,
+  now,
+}: {
+  readonly title: string;
+  readonly none: string;
+  readonly report: Report<readonly Issue[]> | undefined;
+  readonly now: number;
+}) {
+  return (
+    <Card title={title} aside={report?.at === undefined ? undefined : `Checked ${ago(report.at, now)}`}>
+      <WhenLoaded data={report ?? {}}>
+        {(issues) =>
+          issues.length === 0 ? (
+            <Status level="ok">{none}</Status>
+          ) : (
+            <ul class="issues">
+              {issues.map((issue) => (
+                <IssueItem issue={issue} now={now} />
+              ))}
+            </ul>
+          )
+        }
+      </WhenLoaded>
+    </Card>
+  );
+}
+
+function IssueItem({ issue, now }: { readonly issue: Issue; readonly now: number }) {
+  const { level, title, evidence, fix, commands, since, isSilenced } = issue;
+  return (
+    <li class={level}>
+      <Icon name={level} label={level} />
+      <div>
+        <p>
+          <b>{title}</b> {isSilenced === true && <span class="tag">silenced</span>}{' '}
+          {since !== undefined && <span class="muted">{ago(since, now)}</span>}
+        </p>
+        {evidence.map((line) => (
+          <p class="muted">{line}</p>
+        ))}
+        {fix !== undefined && (
+          <p>
+            <span class="fix">Fix</span> {sentence(fix)}
+          </p>
+        )}
+        {commands.length > 0 && <pre>{commands.join('\n')}</pre>}
+      </div>
+    </li>
+  );
+}

@@ -1,0 +1,78 @@
+import { useState } from 'preact/hooks';
+import { useFetched } from '../api.ts';
+import { Chart, type Metric } from '../components/chart.tsx';
+import { Card, Empty, Segments, Table, WhenLoaded } from '../components/layout.tsx';
+import { useMemberChoice } from '../components/member-choice.tsx';
+import { bytes, count, duration } from '../format.ts';
+import type { PageProps } from '../live.ts';
+import type { Sample, StatsTable, StatsTopic } from '../protocol.ts';
+
+const METRICS: readonly Metric[] = [
+  { title: 'Replication lag', field: 'lagBytes', format: bytes, isBytes: true },
+  { title: 'Transactions per second', field: 'transactionsPerS', format: count, isBytes: false },
+  { title: 'Connections', field: 'connections', format: count, isBytes: false },
+  { title: 'WAL written per second', field: 'walBytesPerS', format: bytes, isBytes: true },
+];
+
+const TOPICS = [
+  ['queries', 'Slow queries'],
+  ['tables', 'Tables'],
+  ['locks', 'Locks'],
+] as const;
+const NONE = {
+  queries: 'No query is recorded yet',
+  tables: 'There are no tables',
+  locks: 'No session waits for a lock',
+};
+const NUMBERS = { count, bytes, ms: duration, percent: (value: number) => `${count(value)}%` };
+
+export function PerformancePage({ live, overview }: PageProps) {
+  const history = useFetched<readonly Sample[]>('history', live.sampled);
+  const [topic, setTopic] = useState<StatsTopic>('queries');
+  const [member, memberSelect] = useMemberChoice(overview);
+  const stats = useFetched<StatsTable>(`stats/${topic}?member=${encodeURIComponent(member)}`, live.sampled);
+  const members = overview.members.map(({ name }) => name);
+  return (
+    <>
+      <WhenLoaded data={history}>
+        {(samples) => (
+          <div class="columns">
+            {METRICS.map((metric) => (
+              <Chart key={metric.field} metric={metric} samples={samples} members={members} />
+            ))}
+          </div>
+        )}
+      </WhenLoaded>
+      <Card
+        title="Activity"
+        aside={
+          <>
+            <Segments label="Statistics" value={topic} options={TOPICS} onChange={setTopic} />
+            {memberSelect}
+          </>
+        }
+      >
+        <WhenLoaded data={stats}>{(table) => <Stats topic={topic} table={table} />}</WhenLoaded>
+      </Card>
+    </>
+  );
+}
+
+function Stats({ topic, table: { columns, rows, note } }: { readonly topic: StatsTopic; readonly table: StatsTable }) {
+  if (rows.length === 0) return <Empty title={NONE[topic]}>{note}</Empty>;
+  const cell = (value: string | number | null, at: number) => {
+    const format = columns[at]?.format ?? 'text';
+    if (format === 'sql') return value === null ? null : <div class="query">{value}</div>;
+    return format === 'text' || typeof value !== 'number' ? value : NUMBERS[format](value);
+  };
+  return (
+    <>
+      <Table
+        label={`Statistics of ${topic}`}
+        columns={columns.map(({ title, format }) => ({ title, class: format in NUMBERS ? 'number' : undefined }))}
+        rows={rows.map((row) => row.map(cell))}
+      />
+      {note && <p class="muted note">{note}</p>}
+    </>
+  );
+}

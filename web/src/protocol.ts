@@ -1,0 +1,1 @@
+export type * from '../../src/features/dashboard/protocol.ts';
