@@ -6,8 +6,7 @@ export type Severity = (typeof SEVERITIES)[number];
 interface AlertInfo {
   readonly title: string;
   readonly severity: Severity;
-  /** `member`: only the affected member can observe it. `cluster`: every member can. */
-  readonly seenBy: 'cluster' | 'member';
+  readonly about: 'cluster' | 'member';
   /** The first thing to do. */
   readonly hint: string;
 }
@@ -16,79 +15,79 @@ export const ALERTS = {
   no_primary: {
     title: 'no primary',
     severity: 'critical',
-    seenBy: 'cluster',
+    about: 'cluster',
     hint: 'run "kornakctl explain" to see what prevents a failover',
   },
   failover: {
     title: 'failover happened',
     severity: 'info',
-    seenBy: 'cluster',
+    about: 'cluster',
     hint: 'run "kornakctl explain" to see the cause',
   },
   member_down: {
     title: 'member down',
     severity: 'warning',
-    seenBy: 'cluster',
+    about: 'member',
     hint: 'start the member, or run "kornakctl alerts forget MEMBER" if it was removed on purpose',
   },
   replica_lagging: {
     title: 'replica lagging',
     severity: 'warning',
-    seenBy: 'cluster',
+    about: 'member',
     hint: 'run "kornakctl stats replication" and "kornakctl doctor"',
   },
   sync_degraded: {
     title: 'synchronous replication degraded',
     severity: 'warning',
-    seenBy: 'cluster',
+    about: 'cluster',
     hint: 'run "kornakctl list", and bring back the missing replicas',
   },
   etcd_unreachable: {
     title: 'etcd unreachable',
     severity: 'critical',
-    seenBy: 'cluster',
+    about: 'cluster',
     hint: 'restore the etcd quorum; no failover is possible without it',
   },
   etcd_quota: {
     title: 'etcd near its quota',
     severity: 'warning',
-    seenBy: 'cluster',
+    about: 'cluster',
     hint: 'compact and defragment etcd; "kornakctl doctor" prints the commands',
   },
   slot_retention: {
     title: 'slot retaining too much WAL',
     severity: 'warning',
-    seenBy: 'member',
+    about: 'member',
     hint: 'run "kornakctl stats slots", then start the consumer or drop the slot',
   },
   disk_filling: {
     title: 'disk filling',
     severity: 'warning',
-    seenBy: 'member',
+    about: 'member',
     hint: 'run "kornakctl stats wal" and free space, but never delete files in pg_wal',
   },
   archiving_failing: {
     title: 'archiving failing',
     severity: 'critical',
-    seenBy: 'member',
+    about: 'member',
     hint: 'run "kornakctl logs" to see the error of archive_command',
   },
   backup_too_old: {
     title: 'backup too old',
     severity: 'warning',
-    seenBy: 'cluster',
+    about: 'cluster',
     hint: 'run "kornakctl backup status", then take a backup',
   },
   drill_failed: {
     title: 'restore drill failed',
     severity: 'warning',
-    seenBy: 'cluster',
+    about: 'cluster',
     hint: 'run "kornakctl backup status" to see the error',
   },
   certificate_expiring: {
     title: 'certificate expiring',
     severity: 'warning',
-    seenBy: 'member',
+    about: 'member',
     hint: 'renew the certificate, then run "kornakctl reload"',
   },
 } as const satisfies Readonly<Record<string, AlertInfo>>;

@@ -1,3 +1,105 @@
-import type { Feature } from '../feature.ts';
+import { randomBytes } from 'node:crypto';
+import { textField } from '../../core/layout/fields.ts';
+import type { FeatureReply } from '../../core/model/feature-messages.ts';
+import { ALERTS_ERRORS } from '../../errors/features/alerts.ts';
+import type { Feature, RouteRequest } from '../feature.ts';
+import { ok, refused } from '../reply.ts';
+import { Alerting } from './alerting.ts';
+import { testNotification } from './channels/notification.ts';
+import { missingMembers } from './conditions/members.ts';
+import { metricsOf, silenceStatus, statusOf } from './current-status.ts';
+import { LedgerFile } from './ledger/ledger-file.ts';
+import { withoutMember } from './ledger/roster.ts';
+import { requestedSilence, withSilenceEnded } from './ledger/silences.ts';
+import { currentView } from './observer.ts';
+import type { TestResponse } from './status.ts';
 
-export const alertsFeature: Feature<'alerts', undefined> = { name: 'alerts', routes: [], start: () => undefined };
+const ROUND_INTERVAL_MS = 1_000;
+/** Requests reuse readings of this age, so that frequent polling costs little. */
+const FRESH_MS = 2_000;
+
+export const alertsFeature: Feature<'alerts', Alerting> = {
+  name: 'alerts',
+  metrics: metricsOf,
+  async start(context) {
+    const file = new LedgerFile(context.dir, context.log);
+    await file.load();
+    const alerting = new Alerting(context, file);
+    context.repeat(ROUND_INTERVAL_MS, () => {
+      void alerting.collector.refresh(context.settings().collectIntervalMs);
+      return alerting.evaluate();
+    });
+    context.onStop(() => file.save());
+    return alerting;
+  },
+  routes: [
+    { method: 'GET', path: '/status', doc: 'Active alerts, silences and the state of the channels.', handle: status },
+    { method: 'GET', path: '/report', doc: 'The alert state that members exchange. Internal.', handle: report },
+    {
+      method: 'POST',
+      path: '/test',
+      doc: 'Sends a test notification to every channel, or to `channel`.',
+      handle: test,
+    },
+    { method: 'POST', path: '/silences', doc: 'Silences `alert` for `seconds`.', handle: silence },
+    { method: 'DELETE', path: '/silences/:id', doc: 'Ends a silence.', handle: endSilence },
+    { method: 'POST', path: '/forget', doc: 'Stops expecting the removed `member` to return.', handle: forget },
+  ],
+};
+
+async function status(_: RouteRequest, alerting: Alerting): Promise<FeatureReply> {
+  await alerting.catchUp(FRESH_MS);
+  return ok(statusOf(alerting));
+}
+
+async function report({ query: { pull, fresh } }: RouteRequest, alerting: Alerting): Promise<FeatureReply> {
+  if (fresh === 'true') await Promise.all([alerting.firstRound(), alerting.collector.refresh(FRESH_MS)]);
+  if (pull !== undefined) {
+    await alerting.peers.pull(pull);
+    alerting.flush();
+  }
+  return ok(alerting.report());
+}
+
+async function test({ body }: RouteRequest, alerting: Alerting): Promise<FeatureReply> {
+  const channel = textField(body, 'channel');
+  const outboxes = alerting.outboxes.filter((outbox) => channel === undefined || outbox.channel.name === channel);
+  if (channel !== undefined && outboxes.length === 0) return refused(404, ALERTS_ERRORS.noSuchChannel({ channel }));
+  const notification = testNotification(newId(), alerting.context.clock.wallAt(), alerting.sender);
+  const results = await Promise.all(outboxes.map((outbox) => outbox.test(notification)));
+  return ok({ results } satisfies TestResponse);
+}
+
+async function silence({ body }: RouteRequest, alerting: Alerting): Promise<FeatureReply> {
+  await alerting.catchUp(FRESH_MS);
+  const created = requestedSilence(body, alerting.ledger, newId().slice(0, 8), alerting.wallMs);
+  if (typeof created === 'string') return refused(400, ALERTS_ERRORS.invalidSilence({ detail: created }));
+  await alerting.commit({ ...alerting.ledger, silences: [...alerting.ledger.silences, created] });
+  return { status: 201, body: silenceStatus(created) };
+}
+
+async function endSilence({ params: { id = '' } }: RouteRequest, alerting: Alerting): Promise<FeatureReply> {
+  await alerting.catchUp(0);
+  const found = alerting.ledger.silences.find((each) => each.id === id && each.endsMs > alerting.wallMs);
+  if (found === undefined) return refused(404, ALERTS_ERRORS.noSuchSilence({ id }));
+  await alerting.commit(withSilenceEnded(alerting.ledger, id));
+  return ok({ id });
+}
+
+async function forget({ body }: RouteRequest, alerting: Alerting): Promise<FeatureReply> {
+  const name = textField(body, 'member') ?? '';
+  await alerting.catchUp(0);
+  const view = currentView(alerting.context);
+  const refusal = (detail: string): FeatureReply => refused(409, ALERTS_ERRORS.cannotForget({ name, detail }));
+  if (view === undefined) return refusal('etcd is unreachable');
+  if (view.members.some((member) => member.name === name)) return refusal('it is still registered in etcd');
+  const isKnown = alerting.ledger.roster.some((member) => member.name === name);
+  if (!isKnown && !missingMembers(view, alerting.ledger.roster).includes(name))
+    return refusal('no member has that name');
+  await alerting.commit(withoutMember(alerting.ledger, name));
+  return ok({ member: name });
+}
+
+function newId(): string {
+  return randomBytes(8).toString('hex');
+}

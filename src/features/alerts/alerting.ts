@@ -1,0 +1,191 @@
+// The evaluation loop of one member: observe, consult the other members, fire or resolve, and send.
+import { deadlineIn, within } from '../../system/deadline.ts';
+import type { FeatureContext } from '../feature.ts';
+import { ALERTS } from './catalog.ts';
+import { channelOf } from './channels/channel.ts';
+import { Heartbeat } from './channels/heartbeat.ts';
+import type { Sender } from './channels/notification.ts';
+import { Outbox, type OutboxParts } from './channels/outbox.ts';
+import { Collector } from './collector.ts';
+import { combined, type Finding, UNKNOWN } from './conditions/finding.ts';
+import { type Ledger, mergeLedgers, pruned } from './ledger/ledger.ts';
+import type { LedgerFile } from './ledger/ledger-file.ts';
+import { withQueued } from './ledger/queue.ts';
+import { withRemembered, withView } from './ledger/roster.ts';
+import { type Change, isContradicted, isDue, pendingChanges, withChange } from './ledger/transitions.ts';
+import { currentView, type Observation, Observer } from './observer.ts';
+import { Peers } from './peers.ts';
+import type { Report } from './report.ts';
+
+/** Catches up on changes that were missed, such as during a network partition. */
+const EXCHANGE_INTERVAL_MS = 30_000;
+/** A round that took longer was suspended, and its observation is out of date. */
+const ROUND_MS_MAX = 10_000;
+const SAVE_MS = 500;
+
+export class Alerting {
+  readonly context: FeatureContext<'alerts'>;
+  readonly collector: Collector;
+  readonly heartbeat: Heartbeat;
+  readonly peers: Peers;
+  readonly #file: LedgerFile;
+  readonly #observer: Observer;
+  #outboxes: readonly Outbox[] = [];
+  #channelSettings: unknown;
+  #observation: Observation = { verdict: UNKNOWN, unreachable: [] };
+  #pending: readonly Change[] = [];
+  #round: Promise<void> | undefined;
+  #isNew = true;
+
+  constructor(context: FeatureContext<'alerts'>, file: LedgerFile) {
+    this.context = context;
+    this.collector = new Collector(context);
+    this.heartbeat = new Heartbeat(context);
+    this.#file = file;
+    this.#observer = new Observer(context);
+    this.peers = new Peers(
+      context,
+      () => this.ledger,
+      (other) => this.#store(mergeLedgers(this.ledger, other)),
+    );
+  }
+
+  get ledger(): Ledger {
+    return this.#file.ledger;
+  }
+
+  get wallMs(): number {
+    return Date.parse(this.context.clock.wallAt());
+  }
+
+  get sender(): Sender {
+    const { scope, name } = this.context;
+    return { scope, name, runbookUrl: this.context.settings().runbookUrl };
+  }
+
+  /** The problems that this member sees now, whether or not they have fired. */
+  get findings(): readonly Finding[] {
+    return [...this.#observation.verdict.findings, ...this.collector.verdict.findings];
+  }
+
+  /** A channel keeps its outbox while its destination stays the same. */
+  get outboxes(): readonly Outbox[] {
+    const settings = this.context.settings();
+    if (settings === this.#channelSettings) return this.#outboxes;
+    this.#channelSettings = settings;
+    const channels = (settings.isEnabled ? settings.channels : []).map((each) => channelOf(each, this.context.clock));
+    this.#outboxes = channels.map((channel) => {
+      const known = this.#outboxes.find((each) => each.channel.id === channel.id && each.channel.name === channel.name);
+      return Object.assign(known ?? new Outbox(channel, this.#outboxParts()), { channel });
+    });
+    return this.#outboxes;
+  }
+
+  report(): Report {
+    return {
+      version: 1,
+      member: this.context.name,
+      seesPrimary: this.#observer.hasPrimary,
+      findings: this.findings,
+      channels: this.outboxes.map(({ channel }) => channel.id),
+      replicaLagBytes: this.context.settings().replicaLagBytes,
+      ledger: this.ledger,
+    };
+  }
+
+  /** Runs a round, or joins the one that is running. */
+  evaluate(): Promise<void> {
+    this.#round ??= this.#runRound().finally(() => {
+      this.#round = undefined;
+      this.#isNew = false;
+    });
+    return this.#round;
+  }
+
+  /** The feature may have been started for the request that it is about to answer. */
+  async firstRound(): Promise<void> {
+    if (this.#isNew) await Promise.all([this.evaluate(), this.collector.refresh(Infinity)]);
+  }
+
+  /** Brings this member up to date for an operator's request. */
+  async catchUp(ageMaxMs: number): Promise<void> {
+    await this.firstRound();
+    if (this.peers.ageMs >= ageMaxMs) await this.peers.exchange(this.#observation.unreachable);
+  }
+
+  /** Records a change on this member's disk and on the other members, as far as they answer. */
+  async commit(ledger: Ledger): Promise<void> {
+    this.#store(ledger);
+    const saved = within(this.#file.save(), deadlineIn(this.context.clock, SAVE_MS));
+    await Promise.all([saved, this.peers.exchange(this.#observation.unreachable, true)]);
+  }
+
+  /** Sends what is due. */
+  flush(): void {
+    for (const outbox of this.outboxes) outbox.flush();
+  }
+
+  async #runRound(): Promise<void> {
+    const { clock } = this.context;
+    const startMs = clock.bootMs();
+    const view = currentView(this.context);
+    const remembered = this.context.member?.status()?.apiUrls ?? {};
+    this.#store(view === undefined ? withRemembered(this.ledger, remembered) : withView(this.ledger, view));
+    this.#observation = await this.#observer.observe(this.ledger);
+    const isChanging = this.#dueChanges(startMs).length > 0;
+    const isSending = this.outboxes.some(({ hasDue }) => hasDue);
+    const isBehind = this.context.isConfigured() && this.peers.ageMs > EXCHANGE_INTERVAL_MS;
+    if (isChanging || isSending || isBehind) {
+      await this.peers.exchange(this.#observation.unreachable);
+      if (clock.bootMs() - startMs > ROUND_MS_MAX) return;
+      await this.#applyChanges(startMs);
+      this.flush();
+    }
+    if (this.#observer.hasPrimary) void this.heartbeat.beat();
+    // Retries a write that has failed.
+    void this.#file.save();
+  }
+
+  #dueChanges(observedMs: number): readonly Change[] {
+    const verdict = combined([this.#observation.verdict, this.collector.verdict]);
+    this.#pending = pendingChanges(this.ledger, verdict, this.#pending, observedMs);
+    return this.#pending.filter((change) => isDue(change, this.context.settings(), this.context.clock.bootMs()));
+  }
+
+  async #applyChanges(observedMs: number): Promise<void> {
+    const { clock, scope, log } = this.context;
+    const due = this.#dueChanges(observedMs);
+    const accepted = due.filter((change) => !isContradicted(change, this.peers.reports));
+    // A contradicted change starts its delay again, except for "no primary", which must fire as soon as the others agree.
+    this.#pending = this.#pending.filter((change) => !due.includes(change) || change.subject.alert === 'no_primary');
+    if (accepted.length === 0) return;
+    let ledger = this.ledger;
+    for (const change of accepted) {
+      ledger = withChange(ledger, change, scope, Math.round(this.wallMs - (clock.bootMs() - change.sinceMs)));
+      const { alert, member, summary } = change.subject;
+      const fields = { alert, ...(member !== '' && { affected: member }) };
+      if (change.kind === 'fire') log.log('WARNING', `alert "${ALERTS[alert].title}" is firing: ${summary}`, fields);
+      else log.log('INFO', `alert "${ALERTS[alert].title}" is resolved`, fields);
+    }
+    await this.commit(ledger);
+  }
+
+  /** Every change passes through here, which queues its notifications and keeps the ledger bounded. */
+  #store(ledger: Ledger): void {
+    const channels = this.outboxes.map(({ channel }) => channel);
+    const queued = withQueued(ledger, channels, this.wallMs);
+    if (queued !== this.ledger) this.#file.set(pruned(queued, this.wallMs));
+  }
+
+  #outboxParts(): OutboxParts {
+    const { clock, log } = this.context;
+    return {
+      clock,
+      log,
+      ledger: () => this.ledger,
+      update: (ledger) => this.#store(ledger),
+      sender: () => this.sender,
+      position: (channelId) => this.peers.positionFor(channelId),
+    };
+  }
+}

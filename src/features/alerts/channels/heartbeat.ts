@@ -1,0 +1,45 @@
+import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';
+import { problemFields } from '../../../errors/problem.ts';
+import type { FeatureContext } from '../../feature.ts';
+import type { AttemptHistory } from '../status.ts';
+import { attempt, NO_ATTEMPTS, withAttempt } from './attempt.ts';
+import { secretsInUrl, sendHttp } from './http.ts';
+
+const TIMEOUT_MS = 10_000;
+const RETRY_MS = 10_000;
+
+type HeartbeatContext = Pick<FeatureContext<'alerts'>, 'settings' | 'clock' | 'log'>;
+
+/** Tells an outside service that the cluster is up. That service raises the alarm when the requests stop. */
+export class Heartbeat {
+  readonly #context: HeartbeatContext;
+  #history = NO_ATTEMPTS;
+  #lastMs = -Infinity;
+  #isSending = false;
+
+  constructor(context: HeartbeatContext) {
+    this.#context = context;
+  }
+
+  status(): AttemptHistory | undefined {
+    return this.#context.settings().heartbeatUrl === undefined ? undefined : this.#history;
+  }
+
+  /** Sends a request if one is due. Never rejects. */
+  async beat(): Promise<void> {
+    const { clock, log } = this.#context;
+    const { heartbeatUrl, heartbeatIntervalMs } = this.#context.settings();
+    const wasFailing = this.#history.state === 'failing';
+    const intervalMs = wasFailing ? Math.min(heartbeatIntervalMs, RETRY_MS) : heartbeatIntervalMs;
+    if (heartbeatUrl === undefined || this.#isSending || clock.bootMs() - this.#lastMs < intervalMs) return;
+    this.#lastMs = clock.bootMs();
+    this.#isSending = true;
+    const url = heartbeatUrl.reveal();
+    const result = await attempt((signal) => sendHttp({ url }, signal), TIMEOUT_MS, secretsInUrl(url));
+    this.#isSending = false;
+    this.#history = withAttempt(this.#history, result, clock.wallAt());
+    if (result.error === undefined || wasFailing) return;
+    const problem = ALERTS_ERRORS.heartbeatFailed({ detail: result.error });
+    log.log('WARNING', problem.message, problemFields(problem));
+  }
+}

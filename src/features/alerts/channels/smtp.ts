@@ -1,0 +1,59 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import type { ChannelTarget } from '../../../config/features/alert-channels.ts';
+import { secureContextOf } from './http.ts';
+import { type Notification, subjectOf, textOf } from './notification.ts';
+
+type Smtp = ChannelTarget<'smtp'>;
+
+const IMPLICIT_TLS_PORT = 465;
+const LOOPBACK = /^(localhost|::1|127(\.\d{1,3}){3})$/i;
+
+/** By default, a password never crosses the network unencrypted, and a local mail server needs no valid certificate. */
+export function tlsOptionsOf({ tls, host, port, password }: Pick<Smtp, 'tls' | 'host' | 'port' | 'password'>): {
+  readonly secure: boolean;
+  readonly requireTLS: boolean;
+  readonly ignoreTLS: boolean;
+} {
+  const isAuto = tls === 'auto';
+  const secure = tls === 'implicit' || (isAuto && port === IMPLICIT_TLS_PORT);
+  const ignoreTLS = !secure && (tls === 'none' || (isAuto && LOOPBACK.test(host)));
+  return { secure, ignoreTLS, requireTLS: !secure && !ignoreTLS && (tls === 'starttls' || password !== undefined) };
+}
+
+/** Rejects if the message should be sent again. Returns a warning if some recipients were refused for good. */
+export async function sendMail(
+  smtp: Smtp,
+  notification: Notification,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { host, port, from, to, username: user, password, caFile } = smtp;
+  const { createTransport } = await import('nodemailer');
+  const security = tlsOptionsOf(smtp);
+  const tls = security.ignoreTLS ? {} : { secureContext: await secureContextOf(caFile) };
+  // nodemailer limits each step, but cannot be cancelled. Owning the socket limits the whole conversation.
+  const connection = connect({ host, port, signal }).on('error', () => undefined);
+  try {
+    await once(connection, 'connect');
+    const auth = user === undefined ? {} : { auth: { user, pass: password?.reveal() ?? '' } };
+    const transport = createTransport({ host, port, connection, tls, ...security, ...auth });
+    const { id, status } = notification;
+    const { rejectedErrors = [] } = await transport.sendMail({
+      from,
+      to: [...to],
+      subject: subjectOf(notification),
+      text: `${textOf(notification)}\n`,
+      messageId: `<${id}.${status}@kornak>`,
+      ...(status === 'resolved' && { inReplyTo: `<${id}.firing@kornak>`, references: `<${id}.firing@kornak>` }),
+      headers: { 'Auto-Submitted': 'auto-generated' },
+    });
+    if (rejectedErrors.length === 0) return undefined;
+    const refusals = rejectedErrors
+      .map(({ recipient, response }) => `${recipient} was refused: ${response}`)
+      .join('; ');
+    if (rejectedErrors.some(({ responseCode = 0 }) => responseCode < 500)) throw new Error(refusals);
+    return refusals;
+  } finally {
+    connection.destroy();
+  }
+}

@@ -1,0 +1,32 @@
+import type { BackupStatus } from '../../backup/status.ts';
+import { clusterVerdict, combined, UNKNOWN, type Verdict } from './finding.ts';
+import { durationText } from './wording.ts';
+
+type Backups = Pick<BackupStatus, 'listing' | 'last_backup' | 'last_attempt' | 'last_drill' | 'running' | 'problems'>;
+
+export const NO_BACKUP_ALERTS: Verdict = combined([
+  clusterVerdict('backup_too_old', undefined),
+  clusterVerdict('drill_failed', undefined),
+]);
+
+export function backupsVerdict(status: Backups, nowMs: number, ageMaxMs: number): Verdict {
+  const drill = status.last_drill;
+  const failure = `the drill on ${drill?.member} at ${drill?.finished_at} failed: ${drill?.problem?.message ?? 'no reason was recorded'}`;
+  return combined([
+    ageVerdict(status, nowMs, ageMaxMs),
+    clusterVerdict('drill_failed', drill?.ok === false ? failure : undefined),
+  ]);
+}
+
+function ageVerdict(status: Backups, nowMs: number, ageMaxMs: number): Verdict {
+  const { listing, last_backup: backup, last_attempt: attempt, running, problems } = status;
+  const problem = attempt?.problem ?? (listing === null ? problems[0] : undefined);
+  const cause = problem === undefined ? '' : `: ${problem.message}`;
+  if (backup === null) {
+    const isStarting = problem === undefined && (listing === null || running !== null);
+    return isStarting ? UNKNOWN : clusterVerdict('backup_too_old', `no usable backup is known${cause}`);
+  }
+  const ageMs = nowMs - Date.parse(backup.finished_at);
+  const summary = `the newest usable backup, ${backup.label}, is ${durationText(ageMs)} old${cause}`;
+  return clusterVerdict('backup_too_old', ageMs > ageMaxMs ? summary : undefined);
+}

@@ -1,0 +1,91 @@
+// The alerts that follow from the members' keys in etcd.
+import { slotNameOf } from '../../../core/layout/slot-name.ts';
+import type { ClusterView, Member } from '../../../core/model/cluster.ts';
+import { sizeText } from '../../../core/model/size-text.ts';
+import { flagOf, isNeverLeader } from '../../../core/model/tags.ts';
+import type { KnownMember } from '../ledger/ledger.ts';
+import { clusterVerdict, combined, UNKNOWN, type Verdict, verdictOn } from './finding.ts';
+
+/** A member that is still being created has never been up. */
+const NOT_DOWN: ReadonlySet<string> = new Set([
+  'running',
+  'creating replica',
+  'initializing new cluster',
+  'running custom bootstrap script',
+  'starting after custom bootstrap',
+]);
+
+export function isInitialized({ initialize }: ClusterView): boolean {
+  return (initialize.value ?? '') !== '';
+}
+
+export function membersVerdict(view: ClusterView, roster: readonly KnownMember[], lagBytesMax: number): Verdict {
+  if (!isInitialized(view)) return UNKNOWN;
+  const missing = missingMembers(view, roster);
+  const present = view.members.map(({ name }) => name);
+  const removed: Verdict = {
+    findings: [],
+    covers: ({ member }) => member !== '' && !present.includes(member) && !missing.includes(member),
+  };
+  return combined([
+    removed,
+    ...missing.map((member) =>
+      verdictOn({ alert: 'member_down', member }, `${member} is no longer registered in etcd`),
+    ),
+    ...view.members.flatMap((member) => [stateVerdict(member), lagVerdict(member, view, BigInt(lagBytesMax))]),
+    syncVerdict(view),
+  ]);
+}
+
+/** The key of a dead member expires. The leader keeps its slot for a while, which names members that the roster lacks. */
+export function missingMembers({ members, status }: ClusterView, roster: readonly KnownMember[]): readonly string[] {
+  const absent = roster.filter(({ name }) => !members.some((member) => slotNameOf(member.name) === slotNameOf(name)));
+  const knownSlots = new Set([...members, ...roster].map(({ name }) => slotNameOf(name)));
+  return [
+    ...absent.filter(({ isForgotten }) => !isForgotten).map(({ name }) => name),
+    ...status.retainSlots.filter((slot) => !knownSlots.has(slot)),
+  ];
+}
+
+function stateVerdict({ name, data: { state } }: Member): Verdict {
+  const summary = NOT_DOWN.has(state) ? undefined : `PostgreSQL on ${name} is not running; its state is "${state}"`;
+  return verdictOn({ alert: 'member_down', member: name }, summary);
+}
+
+function lagVerdict({ name, data }: Member, { leader, status }: ClusterView, bytesMax: bigint): Verdict {
+  const subject = { alert: 'replica_lagging', member: name } as const;
+  if (leader?.name === name) return verdictOn(subject, undefined);
+  if (leader === undefined || data.state !== 'running') return UNKNOWN;
+  // Older Patroni versions do not publish a replication state.
+  if (data.replicationState !== 'streaming' && (data.kornak ?? data.replicationState) !== undefined)
+    return verdictOn(
+      subject,
+      `${name} is not streaming WAL${data.kornak?.healing ? `: ${data.kornak.healing.why}` : ''}`,
+    );
+  const position = relevantPosition(data);
+  if (position === undefined || status.optime === undefined) return UNKNOWN;
+  const lag = status.optime - position;
+  const summary = `${name} is ${sizeText(lag)} behind ${leader.name} (threshold ${sizeText(bytesMax)})`;
+  return verdictOn(subject, lag > bytesMax ? summary : undefined);
+}
+
+/** A replica that serves no reads and is never promoted may delay replay on purpose. */
+function relevantPosition({ tags, receiveLsn, replayLsn, xlogLocation }: Member['data']): bigint | undefined {
+  const isDelayed = isNeverLeader(tags) && flagOf(tags?.['noloadbalance']) === true;
+  return (isDelayed ? receiveLsn : replayLsn) ?? xlogLocation;
+}
+
+function syncVerdict({ config: { value: config }, leader, sync, members }: ClusterView): Verdict {
+  if (config?.synchronousMode === 'off') return clusterVerdict('sync_degraded', undefined);
+  if (config === undefined || leader === undefined) return UNKNOWN;
+  const { voters, quorum } = sync.value;
+  // Strict mode keeps the name of a dead standby in /sync.
+  const running = members.filter(
+    ({ name, data }) => data.state === 'running' && voters.some((voter) => voter.toLowerCase() === name.toLowerCase()),
+  );
+  const count = Math.min(running.length, Math.max(0, voters.length - quorum));
+  if (count >= config.synchronousNodeCount) return clusterVerdict('sync_degraded', undefined);
+  const effect = config.synchronousModeStrict ? 'commits are blocked' : 'commits are stored only on the primary';
+  const summary = `${leader.name} has ${count} of ${config.synchronousNodeCount} synchronous standbys`;
+  return clusterVerdict('sync_degraded', count === 0 ? `${summary}; ${effect}` : summary);
+}

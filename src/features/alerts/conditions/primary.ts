@@ -1,0 +1,70 @@
+// Whether the cluster has a primary. The members are asked directly, because a leader lock outlives its holder and etcd may be down.
+import { type CallApi, withPath } from '../../../api/client.ts';
+import { whyNoPrimary } from '../../../core/explain/no-primary.ts';
+import { recordFromJson, textField } from '../../../core/layout/fields.ts';
+import type { ClusterView } from '../../../core/model/cluster.ts';
+import { listText } from './wording.ts';
+
+export interface Address {
+  readonly name: string;
+  readonly apiUrl: string;
+}
+
+export interface Probe {
+  readonly name: string;
+  /** The leader of a standby cluster counts as its primary. */
+  readonly isPrimary: boolean;
+  readonly isReachable: boolean;
+  /** It receives WAL from another server. */
+  readonly isStreaming: boolean;
+  /** The role and state, or why there was no answer. */
+  readonly detail: string;
+}
+
+const PRIMARY_ROLES: ReadonlySet<string> = new Set(['primary', 'master', 'standby_leader']);
+
+/** Never rejects. Patroni answers the same request. */
+export async function probeMember({ name, apiUrl }: Address, callApi: CallApi, budgetMs: number): Promise<Probe> {
+  const reply = await callApi({ method: 'GET', url: withPath(apiUrl, '/leader') ?? apiUrl, budgetMs });
+  if (reply.kind !== 'answered')
+    return { name, isPrimary: false, isReachable: false, isStreaming: false, detail: reply.why };
+  const status = recordFromJson(reply.body) ?? {};
+  const [role = '', state = `HTTP ${reply.status}`] = [textField(status, 'role'), textField(status, 'state')];
+  return {
+    name,
+    // A primary that is too busy to answer its agent has the state "unknown".
+    isPrimary: reply.status === 200 && PRIMARY_ROLES.has(role) && (state === 'running' || state === 'unknown'),
+    isReachable: true,
+    isStreaming: textField(status, 'replication_state') === 'streaming',
+    detail: `${role} ${state}`.trim(),
+  };
+}
+
+export interface PrimarySigns {
+  readonly probes: readonly Probe[];
+  /** Undefined while etcd is unreachable. */
+  readonly view: ClusterView | undefined;
+  /** How long the holder of the leader lock has not answered, while etcd was reachable. */
+  readonly leaderSilentMs: number;
+}
+
+/** etcd removes a key a little after its lease has ended. */
+const EXPIRY_MARGIN_MS = 5_000;
+
+/** Undefined if there is a primary. */
+export function noPrimarySummary({ probes, view, leaderSilentMs }: PrimarySigns): string | undefined {
+  if (probes.some(({ isPrimary }) => isPrimary)) return undefined;
+  const members = probes.map(({ name, isReachable, detail }) => `${name}: ${isReachable ? detail : 'unreachable'}`);
+  const seen = `no member accepts writes (${listText(members) ?? 'no member is known'})`;
+  if (view === undefined) return `${seen}, and etcd is unreachable`;
+  const reason = whyNoPrimary(view)?.reason;
+  const { ttlMs = Infinity, paused = false } = view.config.value ?? {};
+  // The leader still renews its lock, so only its REST API is out of reach.
+  if (reason === undefined && leaderSilentMs > ttlMs + EXPIRY_MARGIN_MS) return undefined;
+  // In maintenance mode, PostgreSQL keeps running without its agent.
+  const isAgentMissing = probes.some(({ isReachable }) => !isReachable) || view.unguarded.length > 0;
+  const replicas = probes.filter(({ isReachable }) => isReachable);
+  if (paused && isAgentMissing && replicas.length > 0 && replicas.every(({ isStreaming }) => isStreaming))
+    return undefined;
+  return reason === undefined ? seen : `${seen}: ${reason}`;
+}

@@ -1,0 +1,35 @@
+import type { ClusterView } from '../../../core/model/cluster.ts';
+import { noSuchCluster } from '../../../ctl/cluster/read-cluster.ts';
+import { tryRead } from '../../../ctl/cluster/try-read.ts';
+import type { Session } from '../../../ctl/session.ts';
+import { deadlineIn, within } from '../../../system/deadline.ts';
+import { PROCESS_CLOCK } from '../../../system/process-clock.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import type { Address } from '../conditions/primary.ts';
+import { addressesOf } from '../ledger/roster.ts';
+import { fetchReport } from '../report.ts';
+
+export type Located =
+  | { readonly members: readonly Address[]; readonly view: ClusterView }
+  | { readonly members: readonly Address[]; readonly view: undefined; readonly etcdError: string };
+
+/** Without etcd, the member whose file was given with -c names the others. Each of the two attempts gets `stepMs`. */
+export async function findMembers(cluster: string, session: Session, stepMs = 6_000): Promise<Located> {
+  const reading = (await within(tryRead(cluster, session), deadlineIn(PROCESS_CLOCK, stepMs))) ?? {
+    why: 'etcd did not answer in time',
+  };
+  if (!('why' in reading)) {
+    if (reading.isAbsent === true) throw new Refusal(await noSuchCluster(cluster, session));
+    const { view } = reading;
+    return { view, members: view.members.map(({ name, data }) => ({ name, apiUrl: data.apiUrl ?? '' })) };
+  }
+  const apiUrl = cluster === session.scope ? session.ownApiUrl : undefined;
+  const report = apiUrl === undefined ? reading : await fetchReport(apiUrl, session.callApi, { fresh: 'true' }, stepMs);
+  if ('why' in report) return { view: undefined, etcdError: reading.why, members: [] };
+  const others = addressesOf(report.ledger).filter(({ name }) => name !== report.member);
+  return {
+    view: undefined,
+    etcdError: reading.why,
+    members: [{ name: report.member, apiUrl: apiUrl ?? '' }, ...others],
+  };
+}

@@ -1,0 +1,100 @@
+// A member's alerts as the REST API and the metrics show them.
+import type { FeatureMetric } from '../feature.ts';
+import type { Alerting } from './alerting.ts';
+import { ALERT_NAMES, ALERTS } from './catalog.ts';
+import { keyOf } from './conditions/finding.ts';
+import type { Incident, Silence } from './ledger/ledger.ts';
+import { isSilenced, rankOf } from './ledger/queue.ts';
+import { isActive, plainSummary } from './ledger/transitions.ts';
+import type { AlertsStatus, AlertStatus, ChannelStatus, SilenceStatus } from './status.ts';
+
+const RESOLVED_SHOWN = 20;
+
+export function statusOf(alerting: Alerting): AlertsStatus {
+  const { ledger, wallMs, sender } = alerting;
+  const findings = [...alerting.peers.reports.flatMap((report) => report.findings), ...alerting.findings];
+  const current = new Map(findings.map((finding) => [keyOf(finding), finding]));
+  const active = ledger.incidents.filter(isActive);
+  const shown = (incident: Incident): AlertStatus => {
+    const { id, alert, member, startedMs, resolvedMs } = incident;
+    const { title, severity, hint } = ALERTS[alert];
+    const { summary } = (isActive(incident) ? current.get(keyOf(incident)) : undefined) ?? incident;
+    return {
+      id,
+      alert,
+      title,
+      severity,
+      member,
+      summary: plainSummary(summary),
+      hint,
+      runbook: `${sender.runbookUrl}#${alert}`,
+      started_at: new Date(startedMs).toISOString(),
+      resolved_at: resolvedMs === undefined ? undefined : new Date(resolvedMs).toISOString(),
+      is_silenced: isSilenced(ledger, incident, wallMs),
+    };
+  };
+  return {
+    member: sender.name,
+    alerts: active.toSorted((a, b) => rankOf(b) - rankOf(a) || a.startedMs - b.startedMs).map(shown),
+    pending: [...current.values()]
+      .filter((finding) => !active.some((incident) => keyOf(incident) === keyOf(finding)))
+      .map(({ alert, member, summary }) => ({ alert, member, summary: plainSummary(summary) })),
+    resolved: ledger.incidents
+      .filter((incident) => !isActive(incident))
+      .toSorted((a, b) => (b.resolvedMs ?? 0) - (a.resolvedMs ?? 0))
+      .slice(0, RESOLVED_SHOWN)
+      .map(shown),
+    silences: ledger.silences.filter(({ endsMs }) => endsMs > wallMs).map(silenceStatus),
+    channels: alerting.outboxes.map((outbox) => outbox.status()),
+    heartbeat: alerting.heartbeat.status(),
+  };
+}
+
+export function silenceStatus({ id, alert, member, reason, endsMs }: Silence): SilenceStatus {
+  return { id, alert, member, reason, ends_at: new Date(endsMs).toISOString() };
+}
+
+export function metricsOf({ ledger, outboxes }: Alerting): readonly FeatureMetric[] {
+  const active = ledger.incidents.filter(isActive);
+  const channels = outboxes.map((outbox) => outbox.status());
+  const byChannel = (read: (channel: ChannelStatus) => number): FeatureMetric['samples'] =>
+    channels.map((channel) => ({ labels: { channel: channel.name }, value: read(channel) }));
+  return [
+    {
+      name: 'kornak_alert_firing',
+      type: 'gauge',
+      help: '1 for each active alert. The label member is empty for the cluster.',
+      samples: ALERT_NAMES.flatMap((alert) => {
+        const members = active.filter((incident) => incident.alert === alert).map(({ member }) => member);
+        return [...new Set(['', ...members])].map((member) => ({
+          labels: { alert, member },
+          value: Number(members.includes(member)),
+        }));
+      }),
+    },
+    {
+      name: 'kornak_alert_channel_failing',
+      type: 'gauge',
+      help: '1 if the last attempt to send on a channel failed.',
+      samples: byChannel(({ state }) => Number(state === 'failing')),
+    },
+    {
+      name: 'kornak_alert_queue_length',
+      type: 'gauge',
+      help: 'Notifications waiting for delivery.',
+      samples: byChannel(({ queued }) => queued),
+    },
+    {
+      name: 'kornak_alert_notifications_sent_total',
+      type: 'counter',
+      help: 'Notifications that this member delivered.',
+      samples: byChannel(({ sent }) => sent),
+    },
+    {
+      name: 'kornak_alert_notifications_dropped_total',
+      type: 'counter',
+      help: 'Notifications discarded because the queue was full or they were too old.',
+      samples: byChannel(({ dropped }) => dropped),
+    },
+  ];
+}

@@ -1,0 +1,60 @@
+// The notifications that a channel is owed. The queue is derived from the ledger, so it is bounded and shared with it.
+import { ALERTS, type Severity, severityRank } from '../catalog.ts';
+import type { Subject } from '../conditions/finding.ts';
+import { DELIVERY_MS, type Incident, type Ledger, STAGE } from './ledger.ts';
+import { isActive } from './transitions.ts';
+
+export interface QueuedNotification {
+  readonly incident: Incident;
+  readonly status: 'firing' | 'resolved';
+}
+
+export interface Subscriber {
+  readonly id: string;
+  readonly minSeverity: Severity;
+}
+
+export function isSilenced({ silences }: Ledger, subject: Subject, nowMs: number): boolean {
+  return silences.some(
+    ({ alert, member, endsMs }) =>
+      endsMs > nowMs && (alert === 'all' || alert === subject.alert) && (member === '' || member === subject.member),
+  );
+}
+
+/** Queues the active alerts that a channel has not had yet. Returns `ledger` itself if there are none. */
+export function withQueued(ledger: Ledger, channels: readonly Subscriber[], nowMs: number): Ledger {
+  let result = ledger;
+  for (const incident of ledger.incidents.filter((each) => isActive(each) && !isSilenced(ledger, each, nowMs)))
+    for (const { id, minSeverity } of channels)
+      if (incident.stages[id] === undefined && rankOf(incident) >= severityRank(minSeverity))
+        result = withStage(result, incident.id, id, STAGE.queued);
+  return result;
+}
+
+export function withSent(ledger: Ledger, { incident, status }: QueuedNotification, channel: string): Ledger {
+  return withStage(ledger, incident.id, channel, status === 'firing' ? STAGE.firingSent : STAGE.resolvedSent);
+}
+
+function withStage(ledger: Ledger, id: string, channel: string, stage: number): Ledger {
+  const advanced = (incident: Incident): Incident => ({
+    ...incident,
+    stages: { ...incident.stages, [channel]: Math.max(stage, incident.stages[channel] ?? stage) },
+  });
+  return { ...ledger, incidents: ledger.incidents.map((each) => (each.id === id ? advanced(each) : each)) };
+}
+
+/** The next notification of each incident, the most urgent first. "Resolved" follows only after "firing" has been accepted. */
+export function queueOf({ incidents }: Ledger, channel: string, nowMs: number): readonly QueuedNotification[] {
+  return incidents
+    .filter(({ resolvedMs = nowMs }) => nowMs - resolvedMs < DELIVERY_MS)
+    .flatMap((incident): QueuedNotification[] => {
+      const stage = incident.stages[channel];
+      if (stage === STAGE.queued) return [{ incident, status: 'firing' }];
+      return stage === STAGE.firingSent && !isActive(incident) ? [{ incident, status: 'resolved' }] : [];
+    })
+    .toSorted((a, b) => rankOf(b.incident) - rankOf(a.incident) || a.incident.startedMs - b.incident.startedMs);
+}
+
+export function rankOf({ alert }: Subject): number {
+  return severityRank(ALERTS[alert].severity);
+}

@@ -1,0 +1,40 @@
+// The members that the cluster is expected to have. etcd forgets a member when its key expires, and may itself be down.
+import type { ClusterView } from '../../../core/model/cluster.ts';
+import { isInitialized } from '../conditions/members.ts';
+import type { KnownMember, Ledger } from './ledger.ts';
+
+/** Returns `ledger` itself if the view adds nothing. */
+export function withView(ledger: Ledger, view: ClusterView): Ledger {
+  const systemId = isInitialized(view) ? (view.initialize.value ?? '') : ledger.systemId;
+  let result = systemId === ledger.systemId ? ledger : { ...ledger, systemId };
+  for (const { name, data } of view.members) {
+    const { apiUrl = '' } = data;
+    const known = ledger.roster.find((member) => member.name === name);
+    if (known?.apiUrl !== apiUrl || known.isForgotten)
+      result = withMember(result, { name, apiUrl, isForgotten: false });
+  }
+  return result;
+}
+
+/** Adds the members that the agent remembers, for a process that has started while etcd is down. */
+export function withRemembered(ledger: Ledger, apiUrls: Readonly<Record<string, string>>): Ledger {
+  return Object.entries(apiUrls)
+    .filter(([name]) => !ledger.roster.some((member) => member.name === name))
+    .reduce((result, [name, apiUrl]) => withMember(result, { name, apiUrl, isForgotten: false }), ledger);
+}
+
+export function withoutMember(ledger: Ledger, name: string): Ledger {
+  return withMember(ledger, { name, apiUrl: '', isForgotten: true });
+}
+
+function withMember(ledger: Ledger, member: Omit<KnownMember, 'generation'>): Ledger {
+  const generation = (ledger.roster.find(({ name }) => name === member.name)?.generation ?? 0) + 1;
+  return {
+    ...ledger,
+    roster: [...ledger.roster.filter(({ name }) => name !== member.name), { ...member, generation }],
+  };
+}
+
+export function addressesOf({ roster }: Ledger): readonly KnownMember[] {
+  return roster.filter(({ apiUrl }) => apiUrl !== '');
+}

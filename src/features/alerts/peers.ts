@@ -1,0 +1,76 @@
+import type { FeatureContext } from '../feature.ts';
+import type { Address } from './conditions/primary.ts';
+import type { Ledger } from './ledger/ledger.ts';
+import { addressesOf } from './ledger/roster.ts';
+import { fetchReport, type Report, type ReportQuery } from './report.ts';
+
+const FETCH_MS = 1_500;
+
+type PeerContext = Pick<FeatureContext, 'name' | 'member' | 'callApi' | 'clock'>;
+
+/**
+ * Exchanges reports with the other members over their REST APIs. A member only ever fetches, from addresses that it learned
+ * from etcd. To spread a change, it asks the others to fetch from it.
+ */
+export class Peers {
+  readonly #context: PeerContext;
+  readonly #ledger: () => Ledger;
+  readonly #merge: (other: Ledger) => void;
+  readonly #reports = new Map<string, Report>();
+  #exchangedMs = -Infinity;
+
+  constructor(context: PeerContext, ledger: () => Ledger, merge: (other: Ledger) => void) {
+    this.#context = context;
+    this.#ledger = ledger;
+    this.#merge = merge;
+  }
+
+  /** The reports of the members that answered last time. */
+  get reports(): readonly Report[] {
+    return [...this.#reports.values()];
+  }
+
+  get ageMs(): number {
+    return this.#context.clock.bootMs() - this.#exchangedMs;
+  }
+
+  /** Members take turns in the order of their names. A machine without an agent comes last, because no member knows of it. */
+  positionFor(channelId: string): number {
+    const { name, member } = this.#context;
+    const isEarlier = (report: Report): boolean => member === undefined || report.member < name;
+    return this.reports.filter((report) => report.channels.includes(channelId) && isEarlier(report)).length;
+  }
+
+  /** Fetches every report, except from `skipped`. With `hasNews`, each member also fetches this one's. */
+  async exchange(skipped: readonly string[], hasNews = false): Promise<void> {
+    const asked = this.#others().filter(({ name }) => !skipped.includes(name));
+    for (const name of this.#reports.keys()) if (!asked.some((each) => each.name === name)) this.#reports.delete(name);
+    await Promise.all(asked.map((member) => this.#fetch(member, hasNews ? { pull: this.#context.name } : {})));
+    this.#exchangedMs = this.#context.clock.bootMs();
+  }
+
+  /** Does nothing if the member is unknown. */
+  async pull(name: string): Promise<void> {
+    const member = this.#others().find((each) => each.name === name);
+    if (member !== undefined) await this.#fetch(member, {});
+  }
+
+  #others(): readonly Address[] {
+    return addressesOf(this.#ledger()).filter(({ name }) => name !== this.#context.name);
+  }
+
+  async #fetch(member: Address, query: ReportQuery): Promise<void> {
+    const report = await fetchReport(member.apiUrl, this.#context.callApi, query, FETCH_MS);
+    // The address of a removed member may belong to another cluster by now.
+    if ('why' in report || report.member !== member.name || !this.#isSameCluster(report.ledger)) {
+      this.#reports.delete(member.name);
+      return;
+    }
+    this.#reports.set(member.name, report);
+    this.#merge(report.ledger);
+  }
+
+  #isSameCluster({ systemId }: Ledger): boolean {
+    return [systemId, ''].includes(this.#ledger().systemId) || systemId === '';
+  }
+}

@@ -1,0 +1,134 @@
+// Grafana dashboards, in the JSON model that its import dialog and its provisioning read.
+import { lagQuery } from './rules.ts';
+
+interface Panel {
+  readonly title: string;
+  readonly expr: string;
+  /** A panel without a legend shows one number. */
+  readonly legend?: string;
+  readonly unit?: string;
+}
+
+const IN = '{scope="$scope"}';
+const NAME = '{{name}}';
+const DATASOURCE = { type: 'prometheus', uid: '${datasource}' };
+const GRID_WIDTH = 24;
+const STAT = { w: 6, h: 4 };
+const GRAPH = { w: 12, h: 8 };
+
+function rate(metric: string): string {
+  return `rate(${metric}${IN}[$__rate_interval])`;
+}
+
+const CLUSTER: readonly Panel[] = [
+  { title: 'Primaries', expr: `sum(patroni_primary${IN} + patroni_standby_leader${IN}) or vector(0)` },
+  { title: 'Members up', expr: 'sum(up{job="kornak", scope="$scope"})' },
+  { title: 'Synchronous standbys', expr: `sum(patroni_sync_standby${IN} + patroni_quorum_standby${IN})` },
+  { title: 'Active alerts', expr: `sum(max by (alert, member) (kornak_alert_firing${IN}))` },
+  { title: 'Primary', expr: `patroni_primary${IN}`, legend: NAME },
+  { title: 'Replication lag', expr: lagQuery(IN), legend: NAME, unit: 'bytes' },
+  {
+    title: 'WAL written',
+    // The position drops to 0 on a replica, which would look like a counter reset.
+    expr: `${rate('patroni_xlog_location')} and min_over_time(patroni_xlog_location${IN}[$__rate_interval]) > 0`,
+    legend: NAME,
+    unit: 'Bps',
+  },
+  { title: 'Alerts', expr: `max by (alert) (kornak_alert_firing${IN})`, legend: '{{alert}}' },
+  { title: 'Timeline', expr: `patroni_postgres_timeline${IN}`, legend: NAME },
+  { title: 'Remaining leader lease', expr: `kornak_lease_margin_seconds${IN}`, legend: NAME, unit: 's' },
+  {
+    title: 'Time since etcd answered',
+    expr: `timestamp(patroni_dcs_last_seen${IN}) - patroni_dcs_last_seen${IN}`,
+    legend: NAME,
+    unit: 's',
+  },
+  {
+    title: 'HA cycle, 99th percentile',
+    expr: `histogram_quantile(0.99, sum by (name, le) (${rate('kornak_cycle_seconds_bucket')}))`,
+    legend: NAME,
+    unit: 's',
+  },
+  { title: 'Pending restart', expr: `patroni_pending_restart${IN}`, legend: NAME },
+  { title: 'Maintenance mode', expr: `patroni_is_paused${IN}`, legend: NAME },
+];
+
+function perMember(title: string, expr: string, unit?: string): Panel {
+  return { title, expr: `sum by (name) (${expr})`, legend: NAME, ...(unit && { unit }) };
+}
+
+/** From postgres-exporter. */
+const POSTGRESQL: readonly Panel[] = [
+  perMember('Commits', rate('pg_stat_database_xact_commit'), 'ops'),
+  perMember('Rollbacks', rate('pg_stat_database_xact_rollback'), 'ops'),
+  {
+    title: 'Connections, share of max_connections',
+    expr: `sum by (name) (pg_stat_database_numbackends${IN}) / max by (name) (pg_settings_max_connections${IN})`,
+    legend: NAME,
+    unit: 'percentunit',
+  },
+  { title: 'Sessions by state', expr: `sum by (state) (pg_stat_activity_count${IN})`, legend: '{{state}}' },
+  {
+    title: 'Longest transaction',
+    expr: `max by (name) (pg_stat_activity_max_tx_duration${IN})`,
+    legend: NAME,
+    unit: 's',
+  },
+  { title: 'Locks', expr: `sum by (mode) (pg_locks_count${IN})`, legend: '{{mode}}' },
+  perMember('Blocks read from outside shared buffers', rate('pg_stat_database_blks_read'), 'ops'),
+  perMember('Temporary files', rate('pg_stat_database_temp_bytes'), 'Bps'),
+  perMember('Deadlocks', rate('pg_stat_database_deadlocks'), 'ops'),
+  {
+    title: 'Database size',
+    expr: `max by (datname) (pg_database_size_bytes${IN})`,
+    legend: '{{datname}}',
+    unit: 'bytes',
+  },
+];
+
+/** By file name. */
+export function dashboards(hasExporter: boolean): Readonly<Record<string, unknown>> {
+  return {
+    'kornak-cluster.json': dashboard('kornak-cluster', 'Kornak: cluster', CLUSTER),
+    ...(hasExporter && { 'kornak-postgresql.json': dashboard('kornak-postgresql', 'Kornak: PostgreSQL', POSTGRESQL) }),
+  };
+}
+
+function dashboard(uid: string, title: string, panels: readonly Panel[]): unknown {
+  const scopes = 'label_values(up{job="kornak"}, scope)';
+  return {
+    uid,
+    title,
+    tags: ['kornak'],
+    schemaVersion: 39,
+    refresh: '30s',
+    time: { from: 'now-6h', to: 'now' },
+    templating: {
+      list: [
+        { type: 'datasource', name: 'datasource', label: 'Data source', query: 'prometheus' },
+        { type: 'query', name: 'scope', label: 'Cluster', datasource: DATASOURCE, query: scopes, refresh: 1 },
+      ],
+    },
+    panels: placed(panels),
+  };
+}
+
+/** Fills the grid row by row. */
+function placed(panels: readonly Panel[]): readonly unknown[] {
+  let [x, y] = [0, 0];
+  return panels.map(({ title, expr, legend, unit = 'none' }, index) => {
+    const isStat = legend === undefined;
+    const gridPos = { x, y, ...(isStat ? STAT : GRAPH) };
+    x = (x + gridPos.w) % GRID_WIDTH;
+    if (x === 0) y += gridPos.h;
+    return {
+      id: index + 1,
+      type: isStat ? 'stat' : 'timeseries',
+      title,
+      gridPos,
+      datasource: DATASOURCE,
+      fieldConfig: { defaults: { unit }, overrides: [] },
+      targets: [{ refId: 'A', datasource: DATASOURCE, expr, legendFormat: legend, instant: isStat, range: !isStat }],
+    };
+  });
+}

@@ -1,0 +1,96 @@
+// Alert rules for Prometheus. Those that must work while agents are down use the agents' basic metrics. The others repeat the
+// alerts that the members evaluate, so that each threshold is set in one place.
+import { ALERT_NAMES, type AlertName, ALERTS, type Severity } from '../catalog.ts';
+
+export interface RuleSettings {
+  readonly replicaLagBytes: number;
+  readonly runbookUrl: string;
+}
+
+interface Query {
+  readonly expr: string;
+  readonly for?: string;
+}
+
+interface Description {
+  readonly title: string;
+  readonly severity: Severity;
+  readonly about: 'cluster' | 'member';
+  readonly hint: string;
+}
+
+const UP = 'up{job="kornak"}';
+const SERVING = '(patroni_primary == 1 or patroni_standby_leader == 1) and patroni_postgres_running == 1';
+
+/** Each replica's distance from the most advanced member. A position that does not apply to a member's role is reported as 0. */
+export function lagQuery(selector = ''): string {
+  const leader = `max by (scope) (patroni_xlog_location${selector} > 0 or patroni_xlog_received_location${selector})`;
+  const replayed = `max by (scope, name) (patroni_xlog_replayed_location${selector} > 0)`;
+  return `clamp_min(${leader} - on (scope) group_right () ${replayed}, 0)`;
+}
+
+/** Gives every alert about a member the same labels. */
+function byMember(expr: string): string {
+  return `max by (scope, member) (label_replace(${expr}, "member", "$1", "name", "(.*)"))`;
+}
+
+function queryOf(alert: AlertName, { replicaLagBytes }: RuleSettings): Query {
+  const notStreaming = 'patroni_postgres_streaming == 0 and patroni_replica == 1 and patroni_postgres_running == 1';
+  const direct: Partial<Record<AlertName, Query>> = {
+    // `up` exists even when every member is down.
+    no_primary: { expr: `max by (scope) (${UP}) unless max by (scope) (${SERVING})`, for: '10s' },
+    member_down: { expr: byMember(`${UP} == 0 or patroni_postgres_running == 0`), for: '30s' },
+    replica_lagging: { expr: byMember(`${lagQuery()} > ${replicaLagBytes} or (${notStreaming})`), for: '1m' },
+    // Comparing the time with Prometheus' clock would make the rule depend on clock skew.
+    etcd_unreachable: {
+      expr: 'max by (scope) (changes(patroni_dcs_last_seen[30s]) == 0 and on (scope, name) up == 1)',
+      for: '30s',
+    },
+  };
+  return direct[alert] ?? { expr: `max by (scope, member) (kornak_alert_firing{alert="${alert}"}) == 1` };
+}
+
+const PROMETHEUS_ONLY: Readonly<Record<string, Description & Query>> = {
+  multiple_primaries: {
+    title: 'more than one primary',
+    severity: 'critical',
+    about: 'cluster',
+    hint: 'run "kornakctl doctor"',
+    expr: 'count by (scope) (patroni_primary == 1 and patroni_postgres_running == 1) > 1',
+    for: '10s',
+  },
+  alerts_not_evaluated: {
+    title: 'alerts are not evaluated',
+    severity: 'warning',
+    about: 'member',
+    hint: 'run "kornakctl edit-config -s kornak.alerts.enabled=true"',
+    expr: byMember(`${UP} == 1 unless on (scope, name) kornak_alert_firing`),
+    for: '10m',
+  },
+  channel_failing: {
+    title: 'notification channel failing',
+    severity: 'warning',
+    about: 'member',
+    hint: 'run "kornakctl alerts test"',
+    expr: byMember('kornak_alert_channel_failing == 1 and kornak_alert_queue_length > 0'),
+    for: '5m',
+  },
+};
+
+export function ruleFile(settings: RuleSettings): unknown {
+  const rules = [
+    ...ALERT_NAMES.map((name) => [name, { ...ALERTS[name], ...queryOf(name, settings) }] as const),
+    ...Object.entries(PROMETHEUS_ONLY),
+  ].map(([name, { title, severity, about, hint, expr, for: delay }]) => ({
+    alert: `Kornak${name.replaceAll(/(?:^|_)(\w)/g, (_, letter: string) => letter.toUpperCase())}`,
+    expr,
+    for: delay,
+    labels: { severity },
+    annotations: {
+      summary: `{{ $labels.scope }}: ${title}${about === 'member' ? ' ({{ $labels.member }})' : ''}`,
+      description: hint,
+      runbook_url: `${settings.runbookUrl.replaceAll('{', '%7B')}#${name}`,
+    },
+  }));
+  return { groups: [{ name: 'kornak', interval: '5s', rules }] };
+}
