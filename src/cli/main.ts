@@ -65,7 +65,8 @@ async function openSession(
 /** Prints the error once and returns the exit code. */
 export function exitCodeOf(error: unknown, terminal: Terminal): number {
   // Commander has already printed its own errors.
-  if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
+  // Its code for wrong usage is 1. `check` sets 3, because 2 means "critical" to its callers.
+  if (error instanceof CommanderError) return error.exitCode === 1 ? 2 : error.exitCode;
   if (error instanceof Aborted) terminal.talk('Aborted!');
   terminal.talk(formatProblem(problemOf(error)));
   if (!(error instanceof KornakError) && error instanceof Error) terminal.talk(error.stack ?? '');

@@ -66,7 +66,7 @@ export const ALERTS_SETTINGS = plainSection({
     default: 85,
     min: 1,
     max: 100,
-    description: 'Usage of the data or WAL file system at which `disk_filling` fires.',
+    description: "Usage of one of the member's file systems at which `disk_filling` fires.",
   }),
   etcdQuotaPercent: integer({
     key: 'etcd_quota_percent',

@@ -16,7 +16,7 @@ export const ALERTS = {
     title: 'no primary',
     severity: 'critical',
     about: 'cluster',
-    hint: 'run "kornakctl explain" to see what prevents a failover',
+    hint: 'run "kornakctl list" to see what prevents a failover',
   },
   failover: {
     title: 'failover happened',

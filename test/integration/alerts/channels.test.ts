@@ -1,0 +1,186 @@
+// Each kind of channel against a receiver on the loopback address.
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { type Channel, channelOf } from '../../../src/features/alerts/channels/channel.ts';
+import { notificationOf } from '../../../src/features/alerts/channels/notification.ts';
+import { freePorts } from '../../../src/lab/network/ports.ts';
+import { PROCESS_CLOCK } from '../../../src/system/process-clock.ts';
+import { alertSettings, incident } from '../../support/alert-builders.ts';
+import { makeCertificates } from '../../support/certificates.ts';
+import { smtpSettings, startHttpReceiver, startSmtpReceiver } from '../../support/receivers.ts';
+
+const MEMBER = 'pg2\r\nBcc: other@example.com';
+const SUMMARY = 'slot <!channel> *x* & $(touch y) `z`\u001b[2J';
+const SHOWN = 'slot <!channel> *x* & $(touch y) `z`\\u001b[2J';
+const NOTIFICATION = notificationOf(
+  { status: 'firing', incident: incident({ id: 'abc', alert: 'slot_retention', member: MEMBER, summary: SUMMARY }) },
+  { scope: 'main', name: 'pg1', runbookUrl: 'https://example.com/runbook' },
+);
+const DELIVERED = { isDelivered: true, error: undefined };
+
+const certificates = makeCertificates();
+const keyPair = {
+  key: readFileSync(certificates.serverKey, 'utf8'),
+  cert: readFileSync(certificates.serverCert, 'utf8'),
+};
+afterAll(() => certificates.remove());
+
+function send(written: object): ReturnType<Channel['send']> {
+  const [settings] = alertSettings({ channels: [written] }).channels;
+  if (settings === undefined) throw new Error('no channel');
+  return channelOf(settings, PROCESS_CLOCK).send(NOTIFICATION);
+}
+
+async function closing<Receiver extends { close(): void }>(starting: Promise<Receiver>): Promise<Receiver> {
+  const receiver = await starting;
+  onTestFinished(() => receiver.close());
+  return receiver;
+}
+
+describe('HTTP channels', () => {
+  test('a webhook gets JSON, its headers and an idempotency key', async () => {
+    const { url, requests } = await closing(startHttpReceiver());
+    expect(await send({ webhook: { url: `${url}/hook`, headers: { Authorization: 'Bearer abcdef' } } })).toEqual(
+      DELIVERED,
+    );
+    expect(requests).toMatchObject([
+      {
+        method: 'POST',
+        headers: {
+          authorization: 'Bearer abcdef',
+          'idempotency-key': 'abc-firing',
+          'content-type': 'application/json',
+        },
+        body: { id: 'abc', status: 'firing', member: MEMBER, runbook: 'https://example.com/runbook#slot_retention' },
+      },
+    ]);
+  });
+
+  test('Slack gets text without markup or mentions', async () => {
+    const { url, requests } = await closing(startHttpReceiver());
+    expect(await send({ slack: { url } })).toEqual(DELIVERED);
+    expect(requests[0]?.body).toMatchObject({ mrkdwn: false });
+    expect(requests[0]?.body['text']).toContain('slot &lt;!channel&gt; *x* &amp; $(touch y)');
+  });
+
+  test('Telegram gets plain text', async () => {
+    const { url, requests } = await closing(startHttpReceiver());
+    expect(await send({ telegram: { api_url: url, token: '123:abc', chat_id: -100 } })).toEqual(DELIVERED);
+    expect(requests).toMatchObject([{ path: '/bot123:abc/sendMessage', body: { chat_id: '-100' } }]);
+    expect(requests[0]?.body['text']).toContain(SHOWN);
+    expect(requests[0]?.body).not.toHaveProperty('parse_mode');
+  });
+
+  test('an error page is reported on one line, without the secrets that it repeats', async () => {
+    const receiver = await closing(startHttpReceiver());
+    receiver.respond = (response, { path, headers }) =>
+      response.writeHead(500).end(`no route\n${path} for ${headers.authorization}\u001b${'x'.repeat(100_000)}`);
+    const webhook = {
+      url: `${receiver.url}/hook/T0P-S3CRET-PATH?k=s3cret-query`,
+      headers: { Authorization: 'Bearer s3cret-header' },
+    };
+    const { isDelivered, error = '' } = await send({ webhook });
+    expect(isDelivered).toBe(false);
+    expect(error).toMatch(/^HTTP 500: no route \/hook\/\*\*\*\?k=\*\*\* for Bearer \*\*\*\\u001bx+…$/);
+  });
+
+  test('a redirect is not followed', async () => {
+    const receiver = await closing(startHttpReceiver());
+    receiver.respond = (response) => response.writeHead(307, { Location: '/other' }).end();
+    expect((await send({ webhook: { url: receiver.url } })).error).toBe('HTTP 307: redirects are not followed');
+    expect(receiver.requests).toHaveLength(1);
+  });
+
+  test('a receiver that is down is reported', async () => {
+    const [port] = await freePorts(1);
+    expect((await send({ webhook: { url: `http://127.0.0.1:${port}/` } })).error).toContain('ECONNREFUSED');
+  });
+
+  test('HTTPS needs a trusted certificate', async () => {
+    const { url } = await closing(startHttpReceiver(keyPair));
+    expect((await send({ webhook: { url } })).error).toContain('certificate');
+    expect(await send({ webhook: { url, ca_file: certificates.ca } })).toEqual(DELIVERED);
+  });
+});
+
+test.each(['webhook', 'smtp'])('%s: a silent receiver is disconnected at the timeout', async (type) => {
+  const server = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  const closed = new Promise((resolve) => server.on('connection', (socket) => socket.resume().on('close', resolve)));
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const mail = { host: '127.0.0.1', port, from: 'a@example.com', to: 'b@example.com' };
+  const result = await send({ timeout: 1, [type]: type === 'smtp' ? mail : { url: `http://127.0.0.1:${port}` } });
+  expect(result).toEqual({ isDelivered: false, error: 'no answer within 1 s' });
+  await closed;
+});
+
+describe('SMTP', () => {
+  test('a name cannot add a header or a recipient', async () => {
+    const smtp = await closing(startSmtpReceiver());
+    expect(await send({ smtp: smtpSettings(smtp) })).toEqual(DELIVERED);
+    const [mail] = smtp.mails;
+    expect(mail?.recipients).toEqual(['dba@example.com']);
+    expect(mail?.headers).not.toHaveProperty('bcc');
+    expect(mail?.headers).toMatchObject({
+      'message-id': '<abc.firing@kornak>',
+      'content-type': 'text/plain; charset=utf-8',
+    });
+    expect(mail?.body).toContain(SHOWN);
+  });
+
+  test('a wrong password is reported and not shown', async () => {
+    const smtp = await closing(startSmtpReceiver());
+    const { isDelivered, error } = await send({ smtp: { ...smtpSettings(smtp), password: 'wr0ng-one' } });
+    expect({ isDelivered, error }).toEqual({
+      isDelivered: false,
+      error: 'Invalid login: 535 Invalid username or password',
+    });
+  });
+
+  test('an unknown recipient is reported, and the others are not mailed again', async () => {
+    const smtp = await closing(startSmtpReceiver());
+    const result = await send({ smtp: { ...smtpSettings(smtp), to: ['nobody@example.com', 'dba@example.com'] } });
+    expect(result).toEqual({ isDelivered: true, error: 'nobody@example.com was refused: 550 No such user' });
+  });
+
+  test.each(['starttls', 'implicit'])('tls: %s verifies the certificate', async (tls) => {
+    const smtp = await closing(startSmtpReceiver({ ...keyPair, secure: tls === 'implicit' }));
+    expect((await send({ smtp: { ...smtpSettings(smtp), tls } })).error).toContain('certificate');
+    expect(await send({ smtp: { ...smtpSettings(smtp), tls, ca_file: certificates.ca } })).toEqual(DELIVERED);
+    expect(smtp.mails).toMatchObject([{ isEncrypted: true }]);
+  });
+
+  test('tls: starttls sends nothing to a server without TLS', async () => {
+    const smtp = await closing(startSmtpReceiver());
+    expect((await send({ smtp: { ...smtpSettings(smtp), tls: 'starttls' } })).error).toContain('STARTTLS');
+    expect(smtp.mails).toEqual([]);
+  });
+});
+
+describe('command', () => {
+  test('gets JSON on stdin and text in its environment', async () => {
+    const dir = mkdtempSync(join(tmpdir(), 'kornak-alert-'));
+    onTestFinished(() => rmSync(dir, { recursive: true }));
+    const command = `sh -c 'cd ${dir}; cat > input; printf %s "$ALERT_STATUS $ALERT_TEXT" > text'`;
+    expect(await send({ command })).toEqual(DELIVERED);
+    expect(JSON.parse(readFileSync(join(dir, 'input'), 'utf8'))).toMatchObject({ id: 'abc', summary: SUMMARY });
+    expect(readFileSync(join(dir, 'text'), 'utf8')).toMatch(/^firing \[WARNING\] main: slot/);
+    expect(readFileSync(join(dir, 'text'), 'utf8')).toContain(SHOWN);
+  });
+
+  test.each([
+    [`sh -c 'echo pager is down >&2; exit 4'`, 'sh failed (exit code 4): pager is down'],
+    ['/nonexistent/pager', 'pager could not be started'],
+    ['sleep 60', 'no answer within 1 s'],
+  ])('reports the failure of %s', async (command, error) => {
+    expect(await send({ command, timeout: 1 })).toEqual({
+      isDelivered: false,
+      error: expect.stringContaining(error) as string,
+    });
+  });
+});

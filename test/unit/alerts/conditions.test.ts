@@ -1,0 +1,191 @@
+import { describe, expect, test } from 'vitest';
+import type { StoredEvent } from '../../../src/core/explain/failover-chain.ts';
+import type { ClusterView, MemberData } from '../../../src/core/model/cluster.ts';
+import { backupsVerdict } from '../../../src/features/alerts/conditions/backups.ts';
+import { failoverVerdict } from '../../../src/features/alerts/conditions/failover.ts';
+import { keyOf, type Verdict } from '../../../src/features/alerts/conditions/finding.ts';
+import { membersVerdict } from '../../../src/features/alerts/conditions/members.ts';
+import { noPrimarySummary, probeMember } from '../../../src/features/alerts/conditions/primary.ts';
+import { quotaVerdict, resourcesVerdict } from '../../../src/features/alerts/conditions/resources.ts';
+import type { KnownMember } from '../../../src/features/alerts/ledger/ledger.ts';
+import type { BackupEntry, RunRecord } from '../../../src/features/backup/status.ts';
+import type { MemberFacts } from '../../../src/features/monitor/facts/member-facts.ts';
+import { alertSettings, healthyView, probe } from '../../support/alert-builders.ts';
+import { at, configKey, member, patroniMember, syncOf } from '../../support/core-builders.ts';
+
+const keysOf = ({ findings }: Verdict): string[] => findings.map(keyOf);
+const NOW_MS = Date.parse('2030-01-10T00:00:00Z');
+
+describe('members', () => {
+  const verdict = (view: Partial<ClusterView>, roster: KnownMember[] = []): Verdict =>
+    membersVerdict(healthyView(view), roster, 100);
+  const withB = (data: Partial<MemberData>, make = member): Partial<ClusterView> => ({
+    members: [
+      member('a', { role: 'primary' }),
+      make('b', { replicationState: 'streaming', replayLsn: at(1000), ...data }),
+    ],
+  });
+  const known = (name: string, isForgotten = false): KnownMember => ({ name, apiUrl: '', isForgotten, generation: 1 });
+  const sync = (config: object, voters: string[], quorum = 0): Partial<ClusterView> => ({
+    config: configKey({ synchronous_mode: true, ...config }),
+    sync: { value: syncOf('a', voters, quorum), revision: 1 },
+  });
+
+  test.each<[string, Partial<ClusterView>, string[]]>([
+    ['a healthy cluster', {}, []],
+    ['a crashed server', withB({ state: 'crashed' }), ['member_down/b']],
+    ['a replica that is being created', withB({ state: 'creating replica' }), []],
+    ['a cluster that is being created', { ...withB({ state: 'stopped' }), initialize: { value: '', revision: 1 } }, []],
+    ['lag at the threshold', withB({ replayLsn: at(900) }), []],
+    ['lag above the threshold', withB({ replayLsn: at(899) }), ['replica_lagging/b']],
+    ['a replica that does not stream', withB({ replicationState: 'in archive recovery' }), ['replica_lagging/b']],
+    [
+      'a delayed replica',
+      withB({ replayLsn: at(1), receiveLsn: at(1000), tags: { nofailover: true, noloadbalance: true } }),
+      [],
+    ],
+    ['an old Patroni', { members: [member('a'), patroniMember('b', { xlogLocation: at(1000) })] }, []],
+    ['enough synchronous standbys', sync({}, ['B']), []],
+    ['no synchronous standby', sync({}, []), ['sync_degraded/']],
+    ['a dead standby in strict mode', sync({ synchronous_mode_strict: true }, ['gone']), ['sync_degraded/']],
+    ['a quorum of one where two are wanted', sync({ synchronous_node_count: 2 }, ['b', 'c'], 1), ['sync_degraded/']],
+  ])('%s', (_, view, expected) => {
+    expect(keysOf(verdict(view))).toEqual(expected);
+  });
+
+  test('a member whose key has expired is down until it is forgotten', () => {
+    const status = { optime: at(1000), slots: {}, retainSlots: ['a', 'pg_4'] };
+    expect(keysOf(verdict({ status }))).toEqual(['member_down/pg_4']);
+    expect(keysOf(verdict({ status }, [known('pg-4')]))).toEqual(['member_down/pg-4']);
+    const forgotten = verdict({ status }, [known('pg-4', true)]);
+    expect(keysOf(forgotten)).toEqual([]);
+    expect(forgotten.covers({ alert: 'disk_filling', member: 'pg-4' })).toBe(true);
+  });
+
+  test('the other alerts of a member are not resolved because it went down', () => {
+    expect(verdict({}, [known('d')]).covers({ alert: 'disk_filling', member: 'd' })).toBe(false);
+    expect(verdict(withB({ state: 'stopped' })).covers({ alert: 'replica_lagging', member: 'b' })).toBe(false);
+  });
+});
+
+describe('no primary', () => {
+  const probes = [probe('a', { isReachable: false, isStreaming: false }), probe('b')];
+
+  test.each([
+    [200, { role: 'primary', state: 'running' }, true],
+    [200, { role: 'master', state: 'running' }, true],
+    [200, { role: 'standby_leader', state: 'running' }, true],
+    [200, { role: 'primary', state: 'crashed' }, false],
+    [200, { role: 'replica', state: 'running' }, false],
+    [503, { role: 'primary', state: 'running' }, false],
+  ])('status %i with %j is a primary: %s', async (status, body, isPrimary) => {
+    const callApi = () => Promise.resolve({ kind: 'answered', status, body: JSON.stringify(body) } as const);
+    expect(await probeMember({ name: 'a', apiUrl: 'http://a/patroni' }, callApi, 1)).toMatchObject({ isPrimary });
+  });
+
+  test('does not wait for the lock of a dead leader to expire', () => {
+    expect(noPrimarySummary({ probes, view: healthyView(), leaderSilentMs: 5_000 })).toContain('a: unreachable');
+  });
+
+  test('a leader that keeps renewing its lock is alive', () => {
+    expect(noPrimarySummary({ probes, view: healthyView(), leaderSilentMs: 36_000 })).toBeUndefined();
+  });
+
+  test('a primary may run without its agent in maintenance mode', () => {
+    const view = healthyView({ config: configKey({ pause: true }), leader: undefined });
+    expect(noPrimarySummary({ probes, view, leaderSilentMs: 0 })).toBeUndefined();
+    const idle = [probes[0] ?? probe('a'), probe('b', { isStreaming: false })];
+    expect(noPrimarySummary({ probes: idle, view, leaderSilentMs: 0 })).toContain('maintenance mode');
+  });
+});
+
+describe('failover', () => {
+  const event = (kind: string, name: string, agoMs: number, evidence = {}): StoredEvent => ({
+    kind,
+    member: name,
+    wallMs: NOW_MS - agoMs,
+    wallAt: '',
+    rule: '',
+    text: '',
+    evidence,
+  });
+  const promotion = [event('leader.acquired', 'a', 900, { previous: 'b' }), event('postgres.promoted', 'a', 100)];
+  const switchover = [event('switchover.started', 'b', 2000), event('leader.released', 'b', 1000), ...promotion];
+  const history = [{ timeline: 1, lsn: at(5), reason: '', at: new Date(NOW_MS).toISOString(), newLeader: 'a' }];
+  const findings = (events: StoredEvent[], afterMs = 0) =>
+    failoverVerdict({
+      view: healthyView({ history: { value: history, revision: 1 } }),
+      events: () => events,
+      nowMs: NOW_MS + afterMs,
+      windowMs: 60_000,
+    }).findings;
+
+  test('fires until the end of its window', () => {
+    expect(findings(promotion, 59_000)).toMatchObject([{ summary: 'a took over from b at 2030-01-10T00:00:00.000Z' }]);
+    expect(findings(promotion, 60_000)).toEqual([]);
+  });
+
+  test('a switchover is not a failover, even after an agent restart', () => {
+    expect(findings(switchover)).toEqual([]);
+    expect(
+      findings([...switchover, event('postgres.demoted', 'b', -500), event('leader.acquired', 'a', -9000)]),
+    ).toEqual([]);
+  });
+
+  test('the same member becoming primary again is not a failover', () => {
+    expect(findings([event('leader.acquired', 'a', 900, { previous: 'a' })])).toEqual([]);
+  });
+});
+
+describe('resources', () => {
+  const facts = (freeBytes: number, expiresAt: string): MemberFacts => ({
+    member: 'a',
+    clock_ms: NOW_MS,
+    disks: [{ path: '/data', uses: ['data'], total_bytes: 1000, free_bytes: freeBytes }],
+    certificates: [{ setting: 'restapi.certfile', path: '/a.crt', subject: '', expires_at: expiresAt }],
+    postgres: null,
+    postgres_error: 'down',
+  });
+
+  test('disks and certificates are checked while PostgreSQL is down, and nothing that needs it is resolved', () => {
+    const verdict = resourcesVerdict(facts(150, '2030-01-09T00:00:00Z'), alertSettings());
+    expect(verdict.findings.map(({ summary }) => summary)).toEqual([
+      'the file system of /data is 85% full, with 150 bytes free',
+      '/a.crt (restapi.certfile) expired at 2030-01-09T00:00:00Z',
+    ]);
+    expect(verdict.covers({ alert: 'archiving_failing', member: 'a' })).toBe(false);
+    expect(keysOf(resourcesVerdict(facts(151, '2030-01-24T00:00:00Z'), alertSettings()))).toEqual([]);
+  });
+
+  test("etcd's NOSPACE alarm fires whatever its size, and an unknown size resolves nothing", () => {
+    const health = { has_quorum: true, endpoints: [], member_count: 1, alarms: [] };
+    expect(keysOf(quotaVerdict({ ...health, alarms: ['NOSPACE'] }, 80))).toEqual(['etcd_quota/']);
+    expect(quotaVerdict(health, 80).covers({ alert: 'etcd_quota', member: '' })).toBe(false);
+  });
+});
+
+describe('backups', () => {
+  type Status = Parameters<typeof backupsVerdict>[0];
+  const listing = { repository: '', stanza: '', encrypted: false, backups: [], restorable: [], gaps: [] };
+  const backup = (finishedAt: string): BackupEntry => ({ label: 'F', finished_at: finishedAt }) as BackupEntry;
+  const failed: RunRecord = { ok: false, member: 'a', started_at: '', finished_at: '', duration_ms: 1 };
+  const none: Status = {
+    listing,
+    last_backup: null,
+    last_attempt: null,
+    last_drill: null,
+    running: null,
+    problems: [],
+  };
+
+  test.each<[string, Partial<Status>, string[]]>([
+    ['a recent backup', { last_backup: backup('2030-01-09T00:00:00Z') }, []],
+    ['an old backup', { last_backup: backup('2030-01-08T23:59:59Z') }, ['backup_too_old/']],
+    ['no backup', {}, ['backup_too_old/']],
+    ['the first backup in progress', { running: { kind: 'backup', member: 'a', task: '1' } }, []],
+    ['a repository that has not been read yet', { listing: null }, []],
+    ['a failed drill', { last_backup: backup('2030-01-10T00:00:00Z'), last_drill: failed }, ['drill_failed/']],
+  ])('%s', (_, status, expected) => {
+    expect(keysOf(backupsVerdict({ ...none, ...status }, NOW_MS, 86_400_000))).toEqual(expected);
+  });
+});
