@@ -71,7 +71,7 @@ function lagOf(lsn: Lsn | undefined, optime: Lsn | undefined): LagShown {
 
 const ADDRESS = /^postgres(?:ql)?:\/\/(?:[^@/]*@)?(?:\[([^\]]*)\]|([^:/?]*))(?::(\d{1,5}))?(?:[/?]|$)/;
 
-function addressOf(connUrl: string | undefined): Pick<ShownMember, 'host' | 'port'> {
+export function addressOf(connUrl: string | undefined): Pick<ShownMember, 'host' | 'port'> {
   const match = connUrl === undefined ? null : ADDRESS.exec(connUrl);
   if (match === null) return { host: undefined, port: undefined };
   return { host: match[1] ?? match[2], port: match[3] === undefined ? 5432 : Number(match[3]) };

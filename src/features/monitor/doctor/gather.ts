@@ -167,5 +167,6 @@ async function featureStatus<Status>(
 }
 
 function isUnsupported(error: unknown): boolean {
-  return error instanceof KornakError && error.problem.code === HOST_ERRORS.unsupported.code;
+  const codes = [HOST_ERRORS.unsupported.code, HOST_ERRORS.noRoute.code];
+  return error instanceof KornakError && codes.includes(error.problem.code);
 }

@@ -1,9 +1,9 @@
 // Answers an inspection request on the local member.
 import { isDeepStrictEqual } from 'node:util';
 import { withPath } from '../../../api/client.ts';
+import { addressOf } from '../../../api/status/cluster-document.ts';
 import type { LocalConfig } from '../../../config/local-config.ts';
 import { hostPortText } from '../../../config/values/address.ts';
-import { upstreamOf } from '../../../core/decide/replica/upstream.ts';
 import { ownVersion } from '../../../ctl/own-version.ts';
 import { withConnection } from '../../../postgres/sql/sql-connection.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
@@ -76,9 +76,10 @@ async function unmanagedPrimaries(context: Context, member: LocalMember): Promis
   const found = others.map(async ([name, connUrl]) => {
     const url = withPath(apiUrls[name] ?? '', '/liveness');
     const reply = url === undefined ? undefined : await context.callApi({ method: 'GET', url, budgetMs: AGENT_MS });
-    const server = reply?.kind === 'answered' ? undefined : upstreamOf(connUrl);
-    if (server === undefined || !(await isPrimaryOfCluster(context, member, server))) return [];
-    return [{ member: name, address: hostPortText(server) }];
+    const { host, port } = addressOf(connUrl);
+    if (reply?.kind === 'answered' || host === undefined || port === undefined) return [];
+    const isPrimary = await isPrimaryOfCluster(context, member, { host, port });
+    return isPrimary ? [{ member: name, address: hostPortText({ host, port }) }] : [];
   });
   return (await Promise.all(found)).flat();
 }

@@ -13,7 +13,7 @@ export interface ServicePlaces {
 }
 
 const UNIT_DIRS = ['/etc/systemd/system', '/run/systemd/system', '/usr/lib/systemd/system', '/lib/systemd/system'];
-const STARTS_POSTGRES = /^ExecStart=.*\b(?:postgres|postmaster|pg_ctl)(?:\s|$)/m;
+const STARTS_POSTGRES = /^ExecStart=(?:.*\/|[-+@!]*)(?:postgres|postmaster|pg_ctl)(?:\s|$)/m;
 const PATRONI_FILE = /^ExecStart=\S*(?:\s+\S*)?\/patroni(?:\.py)?\s+["']?(\/[^\s"']+)/m;
 /** `-D DIR`, `--pgdata=DIR` and `PGDATA=DIR`. */
 const DATA_DIR = /(?:\s-D\s*|--pgdata[= ]|\bPGDATA=)["']?(\/[^\s"']*)/g;
@@ -80,10 +80,7 @@ async function unitText(
     const main = await readFile(file, 'utf8').catch(() => undefined);
     if (main === undefined) continue;
     if (main === '') return undefined;
-    const texts = [main];
-    for (const dir of paths.toReversed().map((path) => `${path}.d`))
-      for (const dropIn of await namesIn(dir))
-        if (dropIn.endsWith('.conf')) texts.push(await textOf(join(dir, dropIn)));
+    const texts = [main, ...(await dropIns(paths.toReversed()))];
     const instance = /@(.*)$/.exec(basename(name, '.service'))?.[1] ?? '';
     const text = texts
       .join('\n')
@@ -94,8 +91,16 @@ async function unitText(
   return undefined;
 }
 
+async function dropIns(unitPaths: readonly string[]): Promise<readonly string[]> {
+  const texts: string[] = [];
+  for (const dir of unitPaths.map((path) => `${path}.d`))
+    for (const name of await namesIn(dir)) if (name.endsWith('.conf')) texts.push(await textOf(join(dir, name)));
+  return texts;
+}
+
 async function dataDirOf(unit: string): Promise<string | undefined> {
-  const commands = unit.slice(Math.max(0, unit.search(/^ExecStart=\s*$(?![^]*^ExecStart=\s*$)/m)));
+  // An empty ExecStart= in a drop-in discards the earlier ones.
+  const commands = unit.split(/^ExecStart= *$/m).at(-1) ?? '';
   const patroniFile = PATRONI_FILE.exec(commands)?.[1];
   if (patroniFile !== undefined)
     return lastMatch(await textOf(patroniFile), /^[^#\n]*\bdata_dir["']?:\s*["']?(\/[^\s"',}]*)/gm);

@@ -15,6 +15,8 @@ export interface EndpointResult {
   readonly members: readonly unknown[] | undefined;
 }
 
+type Read = Pick<EndpointHealth, 'state' | 'error' | 'latency_ms' | 'revision'>;
+
 /** The metrics page is large, and the values taken from it change slowly. */
 const METRICS_EVERY_MS = 60_000;
 const METRIC =
@@ -68,22 +70,28 @@ export class EndpointCheck {
     return bodyOf(await this.#gateway.call('/maintenance/alarm', { action: 'GET' }, endMs))['alarms'];
   }
 
-  async #fastestRead(endMs: number): Promise<Pick<EndpointHealth, 'state' | 'error' | 'latency_ms' | 'revision'>> {
-    let best: { latency_ms: number; revision: number | null } | undefined;
-    for (let count = 0; count < READS_MAX && (best?.latency_ms ?? Infinity) > QUICK_MS; count += 1) {
-      const reply = await this.#gateway.call('/kv/range', this.#read, endMs);
-      if (reply.kind !== 'ok') {
-        if (best !== undefined) break;
-        const isDenied = reply.kind === 'rejected' && !concernsOneMember(reply.why);
-        return { state: isDenied ? 'denied' : 'no-quorum', error: reply.why, latency_ms: null, revision: null };
-      }
-      const { header } = reply.body;
-      best = {
-        latency_ms: Math.min(best?.latency_ms ?? Infinity, Math.round(this.#clock.bootMs() - reply.sentAtMs)),
-        revision: int64From(isRecord(header) ? header['revision'] : undefined) ?? null,
-      };
+  async #fastestRead(endMs: number): Promise<Read> {
+    let best = await this.#timedRead(endMs);
+    for (let count = 1; count < READS_MAX && (best.latency_ms ?? 0) > QUICK_MS; count += 1) {
+      const next = await this.#timedRead(endMs);
+      if ((next.latency_ms ?? Infinity) < (best.latency_ms ?? 0)) best = next;
     }
-    return { state: 'healthy', error: null, latency_ms: null, revision: null, ...best };
+    return best;
+  }
+
+  async #timedRead(endMs: number): Promise<Read> {
+    const reply = await this.#gateway.call('/kv/range', this.#read, endMs);
+    if (reply.kind !== 'ok') {
+      const isDenied = reply.kind === 'rejected' && !concernsOneMember(reply.why);
+      return { state: isDenied ? 'denied' : 'no-quorum', error: reply.why, latency_ms: null, revision: null };
+    }
+    const { header } = reply.body;
+    return {
+      state: 'healthy',
+      error: null,
+      latency_ms: Math.round(this.#clock.bootMs() - reply.sentAtMs),
+      revision: int64From(isRecord(header) ? header['revision'] : undefined) ?? null,
+    };
   }
 
   async #currentMetrics(endMs: number): Promise<ReadonlyMap<string, number>> {

@@ -19,8 +19,12 @@ interface Server {
 }
 
 const TIMEOUT_MS = 10_000;
-/** A statistics query must not queue behind a migration, or appear among the slow queries. */
-const SESSION_SETTINGS = `select set_config('lock_timeout', '2s', false), set_config('pg_stat_statements.track', 'none', false)`;
+/**
+ * A statistics query must not queue behind a migration, or appear among the slow queries. An SQL_ASCII server would refuse to send
+ * query text that is not valid UTF-8.
+ */
+const SESSION_SETTINGS = `select set_config('lock_timeout', '2s', false), set_config('pg_stat_statements.track', 'none', false),
+  case when current_setting('server_encoding') = 'SQL_ASCII' then set_config('client_encoding', 'SQL_ASCII', false) end`;
 
 const WAL = `
   select ${WAL_END}::text as lsn, directory_bytes, file_count,
@@ -61,7 +65,7 @@ export async function collectStats<View extends StatsView>(
     throw new InvalidParameter('sort', sort, `left out, because ${view} has a fixed order`);
   if (database !== undefined) await databasesOf(server, database);
   const data = withMaskedQueries(await COLLECTORS[view](server, request), secretsIn(member.config()));
-  return { view, member: server.name, taken_at: new Date().toISOString(), ...data } as Stats<View>;
+  return { view, member: server.name, taken_at: new Date().toISOString(), ...data };
 }
 
 /** The time limit starts with this call. */

@@ -143,35 +143,42 @@ const absentMembers: Check = (evidence) =>
     };
   });
 
-function memberTrouble(
-  { name, key, status, explanation, inspection }: MemberEvidence,
-  { cluster, leader }: Evidence,
-): Finding | undefined {
+/** Undefined if the server is healthy, or if the member did not answer. */
+function conditionOf({ key, status, inspection }: MemberEvidence): string | undefined {
   if (status === undefined) return undefined;
-  const unfit = key.kornak?.unfit;
-  const sqlError = inspection?.facts.postgres_error ?? undefined;
-  if (status.state === 'running' && unfit === undefined && sqlError === undefined) return undefined;
-  const condition =
-    status.state === 'running'
-      ? `is unhealthy: ${unfit ?? 'it does not answer queries'}`
-      : `is not running (state: ${status.state})`;
-  const details = [explanation?.repair?.why ?? explanation?.why, sqlError];
-  return {
-    id: 'postgres-down',
-    severity: name === leader ? 'critical' : 'warning',
-    member: name,
-    summary: `PostgreSQL on ${name} ${condition}`,
-    evidence: details.filter((text) => text !== undefined),
-    fix:
-      status.isPaused && status.state === 'stopped'
-        ? 'The agent does not start PostgreSQL in maintenance mode. End maintenance mode when your work is done.'
-        : sentence(
-            explanation?.hint ??
-              'unless it is being restarted or cloned, find the cause in its log; the agent keeps trying to start it',
-          ),
-    commands: [status.isPaused && status.state === 'stopped' ? ctl('resume', cluster) : logsCommand(cluster, name)],
-  };
+  if (status.state !== 'running') return `is not running (state: ${status.state})`;
+  if (key.kornak?.unfit !== undefined) return `is unhealthy: ${key.kornak.unfit}`;
+  return inspection?.facts.postgres === null ? 'does not answer queries' : undefined;
 }
+
+function serverFix({ name, status, explanation }: MemberEvidence, cluster: string): Pick<Finding, 'fix' | 'commands'> {
+  if (status?.isPaused === true && status.state === 'stopped')
+    return {
+      fix: 'The agent does not start PostgreSQL in maintenance mode. End maintenance mode when your work is done.',
+      commands: [ctl('resume', cluster)],
+    };
+  const hint = explanation?.hint ?? 'unless it is being restarted or cloned, find the cause in its log';
+  return { fix: sentence(hint), commands: [logsCommand(cluster, name)] };
+}
+
+const serversDown: Check = ({ cluster, leader, members }) =>
+  members.flatMap((member) => {
+    const { name, explanation, inspection } = member;
+    const condition = conditionOf(member);
+    if (condition === undefined) return [];
+    const details = [explanation?.repair?.why ?? explanation?.why, inspection?.facts.postgres_error];
+    return {
+      id: 'postgres-down',
+      severity: name === leader ? 'critical' : 'warning',
+      member: name,
+      summary: `PostgreSQL on ${name} ${condition}`,
+      evidence: [
+        `its agent reports the role ${member.status?.role}`,
+        ...details.filter((text) => typeof text === 'string'),
+      ],
+      ...serverFix(member, cluster),
+    };
+  });
 
 const maintenanceMode: Check = (evidence) =>
   isPaused(evidence)
@@ -193,6 +200,6 @@ export const LEADERSHIP_CHECKS: readonly Check[] = [
   noPrimary,
   unreachableMembers,
   absentMembers,
-  (evidence) => evidence.members.flatMap((member) => memberTrouble(member, evidence) ?? []),
+  serversDown,
   maintenanceMode,
 ];

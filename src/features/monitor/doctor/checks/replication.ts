@@ -32,27 +32,34 @@ function needsStreaming({ status }: Standby, { view }: Evidence): boolean {
   return status.role !== 'standby_leader' || view?.config.value?.standbyCluster?.host !== undefined;
 }
 
+function causeOf({ name, explanation }: Standby): string {
+  const { repair, why, code } = explanation ?? {};
+  if (code !== undefined) return `${code}: ${repair?.why ?? why}`;
+  return repair?.why ?? `${name} has not reported a cause`;
+}
+
+function repairFix({ name, explanation }: Standby, cluster: string): Pick<Finding, 'fix' | 'commands'> {
+  const method = explanation?.repair?.method ?? 'stream';
+  const logs = logsCommand(cluster, name);
+  if (method !== 'stream')
+    return {
+      fix: `The agent is repairing it (method: ${method}). Wait, and read its log if that does not finish.`,
+      commands: [logs],
+    };
+  const hint = sentence(explanation?.hint ?? "find the cause in PostgreSQL's log");
+  return { fix: `${hint} After changing a member's file, reload it.`, commands: [logs, ctl('reload', cluster)] };
+}
+
 function broken(standby: Standby, evidence: Evidence): Finding | undefined {
   if (!needsStreaming(standby, evidence) || isStreaming(standby, evidence) !== false) return undefined;
-  const { cluster } = evidence;
-  const { name, explanation } = standby;
-  const { repair, why, code, hint } = explanation ?? {};
-  const cause = repair?.why ?? (code === undefined ? undefined : why);
-  const isRepairing = repair !== undefined && repair.method !== 'stream';
   const lag = lagOf(standby, evidence);
   return {
     id: 'replication-broken',
     severity: standbys(evidence).some((each) => isStreaming(each, evidence) !== false) ? 'warning' : 'critical',
-    member: name,
-    summary: `${name} is not streaming WAL`,
-    evidence: [
-      cause === undefined ? `${name} has not reported a cause` : `${code ?? 'cause'}: ${cause}`,
-      ...(lag === undefined ? [] : [`it is ${size(lag)} behind the leader`]),
-    ],
-    fix: isRepairing
-      ? `The agent is repairing it (method: ${repair.method}). Wait, and read its log if that does not finish.`
-      : `${sentence(hint ?? "find the cause in PostgreSQL's log")} After changing a member's file, reload it.`,
-    commands: [logsCommand(cluster, name), ...(isRepairing ? [] : [ctl('reload', cluster)])],
+    member: standby.name,
+    summary: `${standby.name} is not streaming WAL`,
+    evidence: [causeOf(standby), ...(lag === undefined ? [] : [`it is ${size(lag)} behind the leader`])],
+    ...repairFix(standby, evidence.cluster),
   };
 }
 
@@ -82,7 +89,7 @@ function lagging(standby: Standby, evidence: Evidence): Finding | undefined {
   const { cluster, view } = evidence;
   const { name, status } = standby;
   const lag = lagOf(standby, evidence) ?? 0;
-  const limit = Math.max(Number(view?.config.value?.maximumLagOnFailoverBytes ?? 0), LAG_BYTES_MIN);
+  const limit = Math.max(view?.config.value?.maximumLagOnFailoverBytes ?? 0, LAG_BYTES_MIN);
   if (lag <= limit || !needsStreaming(standby, evidence)) return undefined;
   const unreplayed = Math.min(lag, Math.max(0, (status.receivedLsn ?? 0) - (status.lsn ?? 0)));
   return {

@@ -1,38 +1,46 @@
 // Proxies and backups. Their features diagnose them, and doctor passes that on.
 import { BACKUP_ERRORS } from '../../../../errors/features/backup.ts';
 import type { ProxyStatus } from '../../../routing/status.ts';
+import { durationMsFromText } from '../../../../core/settings/quantity.ts';
+import { recordIn } from '../../find-members.ts';
+import { duration } from '../../text.ts';
 import { isPrimary } from '../evidence.ts';
 import type { Finding } from '../report.ts';
 import { type Check, commandsIn, ctl, sentence } from './check.ts';
 
+const BACKUP_AGE_MS = 26 * 3_600_000;
 const NAMES = { haproxy: 'HAProxy', pgbouncer: 'PgBouncer' } as const;
 
 function proxyFinding(proxy: ProxyStatus, primary: string | undefined, cluster: string): Finding | undefined {
-  const name = `${NAMES[proxy.kind]} on ${proxy.router}`;
+  const { problem, state, writesTo, router } = proxy;
+  const name = `${NAMES[proxy.kind]} on ${router}`;
   const status = ctl('routing', 'status', cluster);
-  const { problem, state, writesTo } = proxy;
   if (state === 'offline')
     return {
       id: 'proxy-offline',
       severity: 'warning',
       member: null,
       summary: `${name} is no longer being updated`,
-      evidence: [
-        `the router on ${proxy.router} has stopped reporting; it last sent writes to ${writesTo ?? 'no member'}`,
-      ],
-      fix: `Start the agent or the router on ${proxy.router}. If that proxy is gone for good, forget it.`,
-      commands: [status, ctl('routing', 'forget', proxy.router, cluster)],
+      evidence: [`the router on ${router} has stopped reporting about ${proxy.address}`],
+      fix: `Start the agent or the router on ${router}. If that proxy is gone for good, forget it.`,
+      commands: [status, ctl('routing', 'forget', router, cluster)],
     };
-  const isMisrouted = primary !== undefined && writesTo !== undefined && writesTo !== primary;
-  if (problem === undefined && !isMisrouted) return undefined;
+  const failing = { id: 'proxy-failing', severity: 'critical', member: null } as const;
+  if (problem !== undefined)
+    return {
+      ...failing,
+      summary: `${name} is not working`,
+      evidence: [`${problem.code}: ${problem.message}`],
+      fix: sentence(problem.hint),
+      commands: [status],
+    };
+  if (primary === undefined || writesTo === undefined || writesTo === primary) return undefined;
   return {
-    id: 'proxy-failing',
-    severity: 'critical',
-    member: null,
-    summary: isMisrouted ? `${name} sends writes to ${writesTo} instead of ${primary}` : `${name} is not working`,
-    evidence: [problem === undefined ? `its address is ${proxy.address}` : `${problem.code}: ${problem.message}`],
-    fix: sentence(problem?.hint ?? `if this lasts, read the log of the router on ${proxy.router}`),
-    commands: [...commandsIn(problem?.hint ?? ''), status],
+    ...failing,
+    summary: `${name} sends writes to ${writesTo} instead of ${primary}`,
+    evidence: [`the router on ${router} reports this about ${proxy.address}`],
+    fix: `If this lasts, read the log of the router on ${router}.`,
+    commands: [status],
   };
 }
 
@@ -66,4 +74,27 @@ const backups: Check = ({ backup, cluster, members }) => {
     }));
 };
 
-export const SERVICE_CHECKS: readonly Check[] = [proxies, backups];
+/** Uses the same limit as the alert. */
+const backupAge: Check = ({ backup, cluster, view, nowMs }) => {
+  const last = backup?.last_backup;
+  const setting = recordIn(recordIn(view?.config.raw, 'kornak'), 'alerts')['backup_age'];
+  const limitMs = durationMsFromText(setting) ?? BACKUP_AGE_MS;
+  const ageMs = last ? nowMs - Date.parse(last.finished_at) : 0;
+  if (!last || ageMs <= limitMs) return [];
+  return [
+    {
+      id: 'backup-old',
+      severity: 'warning',
+      member: null,
+      summary: `the last usable backup is ${duration(ageMs / 1000)} old`,
+      evidence: [
+        `${last.label} finished at ${last.finished_at}`,
+        `kornak.alerts.backup_age is ${duration(limitMs / 1000)}`,
+      ],
+      fix: 'Take a backup now, and check kornak.backup.schedule.',
+      commands: [ctl('backup', 'create', cluster)],
+    },
+  ];
+};
+
+export const SERVICE_CHECKS: readonly Check[] = [proxies, backups, backupAge];
