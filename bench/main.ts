@@ -12,6 +12,7 @@ import { measureIdle } from './cost/idle.ts';
 import { measureList } from './cost/list.ts';
 import { measureRest } from './cost/rest.ts';
 import { measureSupervise } from './cost/supervise.ts';
+import { measureTables } from './cost/tables.ts';
 import { outage } from './outage.ts';
 import { REPORT_FOLDER, writeReport } from './report/write-report.ts';
 import { measureRouting, ROUTING_PARTS } from './routing/measure.ts';
@@ -29,6 +30,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- outage   [--runs N] [--seconds S]
        npm run bench -- supervise [--runs N]
        npm run bench -- routing  [--runs N] [--fault ${ROUTING_PARTS.join('|')}]...
+       npm run bench -- tables   [--runs N] [--sizes 20000]
        npm run bench -- report
 Starts clusters on this machine, measures them and removes them. Results are appended to --journal (build/bench/runs.jsonl).
 report turns the journal into build/bench/report.md. --json FILE also writes the results of this run to FILE.
@@ -138,6 +140,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   supervise: () => measureSupervise({ runs, journal, say }),
   routing: () =>
     measureRouting({ runs: count(values.runs ?? '20', '--runs'), only: faults(ROUTING_PARTS), journal, say }),
+  tables: () => measureTables({ sizes: sizes([20_000]), runs, journal, say }),
   report: () => writeReport(values.journal, REPORT_FOLDER),
 };
 

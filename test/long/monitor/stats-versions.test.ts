@@ -1,4 +1,4 @@
-// Every statistics view on every supported version of PostgreSQL, on a primary and on a standby.
+// Every statistics view on every installed version of PostgreSQL, on a primary and on a standby.
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { LocalConfig } from '../../../src/config/local-config.ts';
 import type { LocalMember } from '../../../src/features/feature.ts';
@@ -36,9 +36,10 @@ function localMember({ options }: PostgresMember): LocalMember {
   return { sql, config: () => ({ name: options.memberName }) as LocalConfig } as LocalMember;
 }
 
-describe.for([13, 14, 15, 16, 17, 18])('statistics on PostgreSQL %i', (version) => {
-  const binDir = binDirOf(version);
-  if (binDir === undefined) return void it.skip('is not installed', () => undefined);
+const installed = [13, 14, 15, 16, 17, 18].filter((version) => binDirOf(version) !== undefined);
+
+describe.for(installed)('statistics on PostgreSQL %i', (version) => {
+  const binDir = binDirOf(version) ?? '';
   let bench: PostgresBench;
   let primary: PostgresMember;
   let [a, b] = [] as unknown as [LocalMember, LocalMember];
@@ -64,20 +65,32 @@ describe.for([13, 14, 15, 16, 17, 18])('statistics on PostgreSQL %i', (version) 
   afterAll(() => bench.close());
 
   it('shows replication, slots, WAL and a failing archiver', async () => {
-    expect((await collectStats(a, 'replication', {})).rows).toMatchObject([{ state: 'streaming', replay_lag_bytes: expect.any(Number) as number }]);
+    expect((await collectStats(a, 'replication', {})).rows).toMatchObject([
+      { state: 'streaming', replay_lag_bytes: expect.any(Number) as number },
+    ]);
     expect((await collectStats(b, 'replication', {})).receiver).toMatchObject({ status: 'streaming', slot_name: 'b' });
-    expect((await collectStats(a, 'slots', {})).rows).toMatchObject([{ name: 'b', is_active: true, wal_status: 'reserved' }]);
+    expect((await collectStats(a, 'slots', {})).rows).toMatchObject([
+      { name: 'b', is_active: true, wal_status: 'reserved' },
+    ]);
     await primary.sql('select pg_switch_wal()');
-    await until('the archiver fails', async () => (await a.sql({ timeoutMs: 5_000 }, postgresFacts)).archiver.is_failing);
+    await until(
+      'the archiver fails',
+      async () => (await a.sql({ timeoutMs: 5_000 }, postgresFacts)).archiver.is_failing,
+    );
     const [files] = await primary.sql('select sum(size)::float8 as bytes from pg_ls_waldir()');
     expect((await collectStats(a, 'wal', {})).directory_bytes).toBeGreaterThanOrEqual(Number(files?.['bytes']));
-    expect((await b.sql({ timeoutMs: 5_000 }, postgresFacts)).archiver).toMatchObject({ is_enabled: false, is_failing: false });
+    expect((await b.sql({ timeoutMs: 5_000 }, postgresFacts)).archiver).toMatchObject({
+      is_enabled: false,
+      is_failing: false,
+    });
   });
 
   it('ranks tables, with the counts of pg_stat_user_tables', async () => {
     await until('the counts arrive', async () => (await collectStats(a, 'tables', {})).rows[0]?.dead_rows === 1);
-    const first = async (sort: string) => (await collectStats(a, 'tables', { sort, limit: '1' })).rows.map(({ table }) => table);
-    for (const sort of TABLE_SORTS) expect([sort, await first(sort)]).toEqual([sort, [['dead', 'scans'].includes(sort) ? 'small' : 'big']]);
+    const first = async (sort: string) =>
+      (await collectStats(a, 'tables', { sort, limit: '1' })).rows.map(({ table }) => table);
+    for (const sort of TABLE_SORTS)
+      expect([sort, await first(sort)]).toEqual([sort, [['dead', 'scans'].includes(sort) ? 'small' : 'big']]);
     const { rows, table_count: count } = await collectStats(a, 'tables', { sort: 'name' });
     expect(count).toBe(2);
     expect(rows).toMatchObject(
@@ -85,7 +98,9 @@ describe.for([13, 14, 15, 16, 17, 18])('statistics on PostgreSQL %i', (version) 
         pg_total_relation_size(relid)::int as total_bytes from pg_stat_user_tables order by 1`),
     );
     expect((await collectStats(a, 'tables', { database: ODD_DATABASE })).rows).toEqual([]);
-    await expect(collectStats(a, 'tables', { database: 'nope' })).rejects.toMatchObject({ problem: { code: 'KN0604' } });
+    await expect(collectStats(a, 'tables', { database: 'nope' })).rejects.toMatchObject({
+      problem: { code: 'KN0604' },
+    });
   });
 
   it('names the blocker of a lock, and does not wait for the locked table', async () => {
@@ -103,7 +118,10 @@ describe.for([13, 14, 15, 16, 17, 18])('statistics on PostgreSQL %i', (version) 
     expect(second).toMatchObject({ blocked_by: [first?.pid], mode: 'AccessShareLock', target: 'relation public.big' });
     expect(second?.query).not.toContain('hunter2');
     expect(await collectStats(a, 'connections', {})).toMatchObject({ idle_in_transaction: 1, waiting_for_lock: 1 });
-    expect((await collectStats(a, 'tables', { sort: 'name' })).rows[0]).toMatchObject({ table: 'big', total_bytes: null });
+    expect((await collectStats(a, 'tables', { sort: 'name' })).rows[0]).toMatchObject({
+      table: 'big',
+      total_bytes: null,
+    });
   });
 
   it('shows the slowest query once the extension exists, and answers every view on the standby', async () => {
@@ -118,7 +136,10 @@ describe.for([13, 14, 15, 16, 17, 18])('statistics on PostgreSQL %i', (version) 
   });
 
   it('reads an extension that was not updated after an upgrade', async () => {
-    await primary.sql('drop extension if exists pg_stat_statements', `create extension pg_stat_statements version '1.7'`);
+    await primary.sql(
+      'drop extension if exists pg_stat_statements',
+      `create extension pg_stat_statements version '1.7'`,
+    );
     expect((await collectStats(a, 'queries', { sort: 'total' })).rows).not.toEqual([]);
   });
 });

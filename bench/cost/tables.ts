@@ -1,0 +1,73 @@
+// The time of `kornakctl stats tables` in a database with many tables.
+import { type Stats, TABLE_SORTS } from '../../src/features/monitor/stats/stats.ts';
+import { prepareCluster } from '../../src/lab/cluster/cluster.ts';
+import type { Member } from '../../src/lab/cluster/member.ts';
+import { KORNAK } from '../../src/lab/cluster/product.ts';
+import { runChecked } from '../../src/lab/process/run.ts';
+import type { Journal } from '../journal.ts';
+import { summarise, summaryToText } from '../summary.ts';
+
+export interface TablesOrder {
+  readonly sizes: readonly number[];
+  readonly runs: number;
+  readonly journal: Journal;
+  readonly say: (line: string) => void;
+}
+
+/** A transaction holds a lock for each table that it creates. */
+const TABLES_PER_TRANSACTION = 500;
+const BATCH_MS = 120_000;
+
+/** From the start of kornakctl until it exits. The first run also starts the feature host. */
+export async function measureTables({ sizes, runs, journal, say }: TablesOrder): Promise<void> {
+  const parameters = { fsync: 'off', shared_buffers: '128MB', autovacuum: 'off' };
+  for (const tables of sizes) {
+    const cluster = await prepareCluster({
+      members: ['a'],
+      seed: true,
+      parameters,
+      dcs: { kornak: { leader_ttl: 20 } },
+    });
+    try {
+      cluster.startAll();
+      const primary = await cluster.primary(120_000);
+      await createTables(primary, tables);
+      const timed = async (sort: string, isFirst = false): Promise<number> => {
+        const fromMs = performance.now();
+        const text = await runChecked(KORNAK.ctl(primary.file, 'stats', 'tables', '--json', '--sort', sort));
+        const tookMs = performance.now() - fromMs;
+        if ((JSON.parse(text) as Stats<'tables'>).table_count !== tables)
+          throw new Error(`stats tables printed ${text}`);
+        journal.add('tables', KORNAK, { tables, sort, isFirst, tookMs });
+        return tookMs;
+      };
+      say(`${tables} tables, first request: ${summaryToText(summarise([await timed(TABLE_SORTS[0], true)]))}`);
+      for (const sort of TABLE_SORTS)
+        say(`${tables} tables, --sort ${sort}: ${await repeated(runs, () => timed(sort))}`);
+    } finally {
+      await cluster.stop();
+    }
+  }
+}
+
+async function repeated(runs: number, timed: () => Promise<number>): Promise<string> {
+  const times: number[] = [];
+  while (times.length < runs) times.push(await timed());
+  return summaryToText(summarise(times));
+}
+
+/** Each table has a primary key and a row. */
+async function createTables(primary: Member, count: number): Promise<void> {
+  const client = primary.client(BATCH_MS);
+  await client.connect();
+  try {
+    for (let first = 0; first < count; first += TABLES_PER_TRANSACTION) {
+      const numbers = Array.from({ length: Math.min(TABLES_PER_TRANSACTION, count - first) }, (_, at) => first + at);
+      await client.query(
+        numbers.map((n) => `create table t${n} (id int primary key); insert into t${n} values (1)`).join(';'),
+      );
+    }
+  } finally {
+    await client.end();
+  }
+}

@@ -1,0 +1,133 @@
+// Cases that are hard to produce on a real cluster. test/long/monitor has a real one for each finding.
+import { expect, it } from 'vitest';
+import { diagnose } from '../../../src/features/monitor/doctor/diagnose.ts';
+import { statusFrom } from '../../../src/features/monitor/doctor/documents.ts';
+import type { Evidence, MemberEvidence } from '../../../src/features/monitor/doctor/evidence.ts';
+import { reportLines } from '../../../src/features/monitor/doctor/print-report.ts';
+import { memberAt } from '../../../src/features/monitor/find-members.ts';
+
+const PRIMARY = { state: 'running', role: 'master', xlog: { location: 100 }, replication: [{ application_name: 'b' }] };
+const REPLICA = { state: 'running', role: 'replica', xlog: { replayed_location: 100 } };
+
+/** As Patroni 3.0 reports it. */
+function member(name: string, document: Record<string, unknown>, more: Partial<MemberEvidence> = {}): MemberEvidence {
+  const [key, status] = [memberAt(name, 'http://host/patroni').data, statusFrom(document)];
+  return {
+    name,
+    key,
+    status,
+    error: 'refused',
+    explanation: undefined,
+    inspection: undefined,
+    isOlder: true,
+    clock: undefined,
+    ...more,
+  };
+}
+
+function evidence(members: readonly MemberEvidence[], more: Partial<Evidence> = {}): Evidence {
+  const etcd = { has_quorum: true, endpoints: [], member_count: 1, alarms: [] };
+  const absent = { view: undefined, etcdError: undefined, routing: undefined, backup: undefined };
+  return {
+    ...absent,
+    cluster: 'c',
+    nowMs: 0,
+    etcd,
+    leader: 'a',
+    hasAllMembers: true,
+    members,
+    certificates: [],
+    skipped: [],
+    ...more,
+  };
+}
+
+const found = (given: Evidence): readonly string[] =>
+  diagnose(given).findings.map(({ id, member: name }) => `${id} ${name}`);
+
+it("judges Patroni's replicas by the primary's senders, and accepts nostream", () => {
+  const members = [
+    member('a', PRIMARY),
+    member('b', REPLICA),
+    member('c', REPLICA),
+    member('d', { ...REPLICA, tags: { nostream: true } }),
+  ];
+  expect(found(evidence(members))).toEqual(['replication-broken c']);
+});
+
+it('does not claim an outage when only the agent of the leader is silent', () => {
+  expect(found(evidence([member('a', {}), member('b', REPLICA)]))).toEqual(['member-unreachable a']);
+});
+
+it('does not claim an outage when members may be unknown', () => {
+  const report = diagnose(evidence([member('b', REPLICA)], { hasAllMembers: false, leader: undefined }));
+  expect([report.findings, report.skipped.map(({ subject }) => subject)]).toEqual([[], ['further members']]);
+});
+
+it('accepts a standby cluster', () => {
+  expect(
+    found(
+      evidence([
+        member('a', { ...REPLICA, role: 'standby_leader', replication: PRIMARY.replication }),
+        member('b', REPLICA),
+      ]),
+    ),
+  ).toEqual([]);
+});
+
+it.each<[string, readonly (readonly [number, number])[], readonly string[]]>([
+  [
+    'one of three',
+    [
+      [0, 5],
+      [0, 5],
+      [-4_000, -3_990],
+    ],
+    ['c'],
+  ],
+  [
+    'one of two',
+    [
+      [0, 5],
+      [4_000, 4_010],
+    ],
+    ['b'],
+  ],
+  [
+    'none if only this machine is wrong',
+    [
+      [9_000, 9_005],
+      [9_000, 9_005],
+    ],
+    [],
+  ],
+  [
+    'none if a slow answer explains it',
+    [
+      [0, 5],
+      [-500, 3_000],
+    ],
+    [],
+  ],
+])('finds the skewed clock: %s', (_, bounds, names) => {
+  const members = bounds.map(([minMs, maxMs], at) =>
+    member('abc'.charAt(at), at === 0 ? PRIMARY : { ...REPLICA, replication_state: 'streaming' }, {
+      clock: { minMs, maxMs },
+    }),
+  );
+  expect(found(evidence(members))).toEqual(names.map((name) => `clock-skew ${name}`));
+});
+
+it('names a corrupt etcd', () => {
+  const etcd = { has_quorum: true, endpoints: [], member_count: 3, alarms: ['CORRUPT'] };
+  expect(found(evidence([member('a', PRIMARY)], { etcd }))).toEqual(['etcd-corrupt null']);
+});
+
+it('lists the most urgent finding first, and prints names as plain text and as one word of a command', () => {
+  const name = 'x; reboot\u001B[2J';
+  const report = diagnose(evidence([member('a', { ...PRIMARY, pending_restart: true }), member(name, REPLICA)]));
+  expect(report.findings.map(({ severity }) => severity)).toEqual(['critical', 'warning']);
+  const lines = reportLines(report);
+  expect(lines.join('')).not.toMatch(/\p{Cc}/u);
+  expect(lines).toContain(String.raw`    kornakctl logs c --member 'x; reboot\u001b[2J' --since 10m`);
+});

@@ -1,0 +1,76 @@
+import { describe, expect, it } from 'vitest';
+import { shellWords } from '../../../src/config/values/shell-words.ts';
+import { Redacted } from '../../../src/core/model/redacted.ts';
+import { secretsIn, withoutSecretText, withoutSecretValues } from '../../../src/features/monitor/secrets.ts';
+import { librariesToSet, type MemberStatements } from '../../../src/features/monitor/stats/enable-statements.ts';
+import { plainJson, shellCommand } from '../../../src/features/monitor/text.ts';
+
+it.each(['a b', "it's", `"'$(reboot)`, '`x`;y', '', '*'])('quotes %j as one word of a command', (word) => {
+  expect(shellWords(shellCommand('echo', word))).toEqual(['echo', word]);
+  expect(shellCommand(word)).toMatch(/^'|^"[^$`]*"$/);
+});
+
+it('escapes terminal controls in JSON without changing the value', () => {
+  const value = ['\u001B[2J\u009B\u202E\u007F'];
+  expect(plainJson(value)).toMatch(/^[ -~]+$/);
+  expect(JSON.parse(plainJson(value))).toEqual(value);
+});
+
+describe('secrets', () => {
+  it.each([
+    "alter role a password 'hunter2'",
+    "CREATE USER a ENCRYPTED PASSWORD E'x\\'hunter2' login",
+    "alter role a password 'x''hunter2",
+    'alter role a password $p$hunter2$p$',
+    "create subscription s connection 'host=h password=hunter2'",
+    'postgres://u:hunter2@host/db',
+  ])('masks %s', (text) => {
+    expect(withoutSecretText(text)).not.toContain('hunter2');
+  });
+
+  it('masks a configured secret wherever it appears', () => {
+    const secrets = secretsIn({ channels: [{ url: new Redacted('hunter2') }] });
+    expect(withoutSecretText('failed: hunter2', secrets)).toBe('failed: ***');
+  });
+
+  it('masks settings by name', () => {
+    const settings = {
+      'kornak.alerts.channels': [{ slack: { url: 'https://chat.example/hunter2' } }],
+      kornak: { backup: { repository: { s3: { key: 'hunter2', key_secret: 'hunter2' } }, passphrase: 'hunter2' } },
+      'restapi.keyfile': '/etc/key.pem',
+    };
+    const shown = JSON.stringify(withoutSecretValues(settings));
+    expect(shown).not.toContain('hunter2');
+    expect(shown).toContain('/etc/key.pem');
+  });
+});
+
+describe('enabling pg_stat_statements', () => {
+  const state = (more: Partial<MemberStatements>): MemberStatements => ({
+    member: 'a',
+    preload: '',
+    schema: null,
+    is_available: true,
+    is_loaded: false,
+    is_set_locally: false,
+    is_set_by_alter_system: false,
+    has_exec_columns: true,
+    ...more,
+  });
+
+  it('keeps the libraries that are already loaded', () => {
+    expect(librariesToSet([state({ preload: 'auto_explain' })])).toBe('auto_explain,pg_stat_statements');
+    expect(librariesToSet([state({ preload: 'auto_explain, "$libdir/pg_stat_statements"' })])).toBeUndefined();
+  });
+
+  it.each([
+    ['KN0606', { is_available: false }],
+    ['KN0607', { is_set_locally: true }],
+    ['KN0607', { is_set_by_alter_system: true }],
+    ['KN0613', { preload: 'timescaledb' }],
+  ])('refuses with %s if a member has %j', (code, more) => {
+    expect(() => librariesToSet([state({}), state(more)])).toThrow(
+      expect.objectContaining({ problem: expect.objectContaining({ code }) as unknown }),
+    );
+  });
+});
