@@ -39,6 +39,7 @@ import type { Place } from './prepare.ts';
 import { Refusal } from '../system/refusal.ts';
 import { guardProgram } from './own-programs.ts';
 import { serviceStatusReporter } from './service-status.ts';
+import { withBackups } from './settings/backup-options.ts';
 import { configApiOf } from './settings/config-api.ts';
 import type { LiveConfig } from './settings/live-config.ts';
 import { selfOf } from './settings/self-of.ts';
@@ -103,7 +104,10 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   });
   const postgres = viewOf(
     () => [live.now, gate.leadsStandby],
-    () => ({ ...serverOptions(live.now, around, gate.leadsStandby), holdClients: () => hold.begin() }),
+    () => ({
+      ...withBackups(serverOptions(live.now, around, gate.leadsStandby), live.outcome),
+      holdClients: () => hold.begin(),
+    }),
   );
   const ports = portsOf(initial, postgres);
   const features = composeFeatures({ ...initial, postgres, log: log.of('features') }, () => runtime.runtimeApi);

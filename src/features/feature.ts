@@ -110,6 +110,8 @@ export interface LocalMember {
   readonly runAs: SystemAccount | undefined;
   /** Asks the agent to reload its files, and PostgreSQL with them. Does not wait. */
   reload(): void;
+  /** Where the local server accepts connections: a host or a socket directory, and a port. */
+  server(): { readonly host: string; readonly port: number };
   /** Opens a superuser connection to the local server for `work`, and always closes it. Rejects with `SqlFailure`. */
   sql<T>(options: SqlOptions, work: (query: Query) => Promise<T>): Promise<T>;
 }

@@ -56,6 +56,8 @@ export interface PostgresOptions {
   readonly pgHba?: readonly string[] | undefined;
   readonly pgIdent?: readonly string[] | undefined;
   readonly recoveryConf?: Readonly<Record<string, unknown>> | undefined;
+  /** archive_command and restore_command of Kornak's own backups, if they are configured. Any setting of the user's wins. */
+  readonly archiving?: (() => Readonly<Record<string, string>> | undefined) | undefined;
   /** Settings for the current role, which override all of the above. */
   readonly roleSettings?: (isPrimary: boolean) => RoleSettings;
   /** The nostream tag: this member never streams from another. */

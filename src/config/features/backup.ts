@@ -140,6 +140,7 @@ export const BACKUP_SETTINGS = plainSection({
     key: 'timeout',
     default: 86_400,
     min: 1,
+    max: 20 * 86_400,
     description: 'Time that a backup, a verification or a drill may take.',
   }),
   program: text({ key: 'program', default: 'pgbackrest', fromEtcd: 'never', description: 'The pgBackRest program.' }),

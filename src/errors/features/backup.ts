@@ -35,8 +35,8 @@ export const BACKUP_ERRORS = {
   }),
   restartPending: defineError({
     code: 'KN0107',
-    message: 'archive_mode is off on {member} until PostgreSQL is restarted',
-    hint: 'run "kornakctl restart {scope} --pending"',
+    message: 'archiving starts on {member} when PostgreSQL is restarted',
+    hint: 'run "kornakctl restart {scope} {member}"',
   }),
   memberCannotArchive: defineError({
     code: 'KN0108',
@@ -52,6 +52,16 @@ export const BACKUP_ERRORS = {
     code: 'KN0110',
     message: 'backups are not ready on {member}: {detail}',
     hint: 'check the member with "kornakctl list", and try again',
+  }),
+  ownRestoreCommand: defineError({
+    code: 'KN0111',
+    message: 'restore_command is already set on {member}, so Kornak leaves it alone',
+    hint: 'remove it to let this replica fetch WAL from the backup repository',
+  }),
+  noLocalSettings: defineError({
+    code: 'KN0112',
+    message: 'no member answered, and the backup repository is not known on this host: {detail}',
+    hint: "run the command with a member's file (-c FILE) on that member's host, or name the directory with --repository",
   }),
 
   // The repository.
@@ -148,15 +158,25 @@ export const BACKUP_ERRORS = {
     message: 'cannot use replica {member}: {detail}',
     hint: "check that it is streaming, and that it can reach the primary's kornak.backup.port",
   }),
-  lastFullBackup: defineError({
+  lastGoodBackup: defineError({
     code: 'KN0147',
-    message: 'cannot expire {label}: no other backup could be restored',
+    message: 'cannot expire {label}: the remaining backups could not be restored',
     hint: 'run "kornakctl backup create --type full" first',
   }),
   pageErrors: defineError({
     code: 'KN0148',
     message: 'backup {label} contains pages with invalid checksums, so the database itself is damaged',
     hint: 'keep the older backups, and run pg_amcheck on the member that was backed up',
+  }),
+  leaderChanged: defineError({
+    code: 'KN0149',
+    message: 'the {operation} was cancelled because {member} is no longer the primary',
+    hint: 'run it again; a scheduled run is repeated automatically',
+  }),
+  noLeader: defineError({
+    code: 'KN0150',
+    message: 'cluster {cluster} has no leader',
+    hint: 'run "kornakctl list" to see the members; "kornakctl backup list" works without a leader',
   }),
 
   // Scratch copies and drills.

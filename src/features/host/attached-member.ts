@@ -22,7 +22,13 @@ export class AttachedMember implements LocalMember {
 
   constructor(setup: MemberSetup, state: StateMessage, reload: () => void) {
     this.reload = reload;
-    ({ configPaths: this.configPaths, dataDir: this.dataDir, stateDir: this.stateDir, binDir: this.binDir, runAs: this.runAs } = setup);
+    ({
+      configPaths: this.configPaths,
+      dataDir: this.dataDir,
+      stateDir: this.stateDir,
+      binDir: this.binDir,
+      runAs: this.runAs,
+    } = setup);
     const config = configOf(setup);
     if (config === undefined) throw new Error("the member's configuration is invalid");
     this.#config = config;
@@ -49,6 +55,10 @@ export class AttachedMember implements LocalMember {
     return this.#state.status;
   }
 
+  server(): StateMessage['server'] {
+    return this.#state.server;
+  }
+
   sql<T>({ timeoutMs, database, password, signal }: SqlOptions, work: (query: Query) => Promise<T>): Promise<T> {
     const { postgresql } = this.#config;
     const login = { ...postgresql.superuser, password: password ?? postgresql.superuser.password };
@@ -57,7 +67,9 @@ export class AttachedMember implements LocalMember {
     return withConnection(place, 'features', deadline, async (connection) => {
       // The server then ends a statement that this side has given up on.
       await connection.query(`SET statement_timeout = ${literal(String(Math.ceil(timeoutMs)))}`, deadline);
-      return work((text, values) => connection.query(values === undefined ? text : { text, values: [...values] }, deadline));
+      return work((text, values) =>
+        connection.query(values === undefined ? text : { text, values: [...values] }, deadline),
+      );
     });
   }
 }

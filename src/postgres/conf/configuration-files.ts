@@ -9,6 +9,7 @@ import { isRecoveryParameter } from '../../core/settings/recovery-parameters.ts'
 import { type ServerParameter, serverParameters } from '../../core/settings/server-parameters.ts';
 import { allEnded } from '../../system/all-ended.ts';
 import { writeAccessFile } from './access-files.ts';
+import { withArchiving } from './archiving.ts';
 import { prepareBaseConf } from './base-conf.ts';
 import { primaryConninfo, upstreamFromConninfo, withLoginOf } from '../sql/conninfo.ts';
 import { directoryVersion } from '../data/data-directory.ts';
@@ -119,7 +120,8 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
     followed === undefined
       ? primaryLines()
       : recoveryLines(options, recovery, followed, await remoteRecovery(options, wanted));
-  const named = [...texts.map(({ name, text }) => [name, text] as const), ...files.parameters];
+  const managed = [...texts.map(({ name, text }) => [name, text] as const), ...files.parameters];
+  const named = await withArchiving(options, managed, recovery);
   // In parallel, because a promotion waits for these writes.
   await allEnded([
     writeConf(options, target(configDirOf(options), confNamesOf(options).conf), named, lines),

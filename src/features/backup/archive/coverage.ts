@@ -9,6 +9,8 @@ import type { ArchiveGap, BackupEntry, RestorableRange } from '../status.ts';
 export interface Catalog extends StanzaInfo {
   /** WAL segments and history files by name, with the time at which each was stored. */
   readonly archived: ReadonlyMap<string, number>;
+  /** Labels of backups that `info` lists, although their directory is gone. */
+  readonly deleted?: readonly string[];
   /** The timeline that a restore follows, and its ancestors, oldest first. */
   readonly timeline: number;
   readonly history: readonly HistoryEntry[];
@@ -106,7 +108,7 @@ function lastNumber(catalog: Catalog, path: WalPath, archivedLsn: Lsn | undefine
 
 export function coverageOf(catalog: Catalog, { damaged = [], archivedLsn }: CoverageOptions = {}): Coverage {
   const path = new WalPath(catalog, segmentBytesOf(catalog.backups));
-  const bad = new Set(damaged);
+  const bad = new Set([...damaged, ...(catalog.deleted ?? [])]);
   const hasFile = (name: string): boolean => catalog.archived.has(name) && !bad.has(name);
   const states = new Map(catalog.backups.map((backup) => [backup, stateOf(backup, path, hasFile, bad)]));
   const usable = catalog.backups.filter((backup) => states.get(backup) === 'ok');

@@ -42,7 +42,9 @@ export async function readCatalog(repository: Repository, deadline: Deadline, ti
   const history: readonly HistoryEntry[] = archived.has(name)
     ? historyFromText(await runPgBackRest(repository, { command: 'repo-get', args: [`${path}/${name}`], deadline }))
     : [];
-  return { ...info, archived, timeline: target, history };
+  const dirs = await runPgBackRest(repository, { command: 'repo-ls', args: [`backup/${repository.stanza}`], deadline });
+  const deleted = info.backups.map(({ label }) => label).filter((label) => !dirs.split('\n').includes(label));
+  return { ...info, archived, deleted, timeline: target, history };
 }
 
 /** A history file without segments may be a placeholder, or the trace of a promotion that never took writes. */

@@ -26,20 +26,24 @@ export function runAttached(run: ProgramRun, signal: 'TERM' | 'QUIT' = 'TERM'): 
   return runProgram({ ...run, program: 'setpriv', args: ['--pdeathsig', signal, '--', run.program, ...run.args] });
 }
 
+/** Adds to `env` the removal of the variables that would override the configuration. */
+export function withoutOverrides(env: Readonly<NodeJS.ProcessEnv> = {}): NodeJS.ProcessEnv {
+  const overrides = Object.keys(process.env).filter((name) => name.startsWith('PGBACKREST_'));
+  return { ...Object.fromEntries(overrides.map((name) => [name, undefined])), ...env };
+}
+
 /** Returns the standard output. Throws KornakError if the command fails. */
 export async function runPgBackRest(repository: Repository, run: PgBackRestRun): Promise<string> {
   const { program, runAs } = repository;
   const { command, args = [], deadline, onLine } = run;
   const logging = [`--log-level-console=${onLine === undefined ? 'off' : 'detail'}`, '--log-level-stderr=warn'];
-  // These variables would override the configuration.
-  const overrides = Object.keys(process.env).filter((name) => name.startsWith('PGBACKREST_'));
   let output = '';
   const result = await runAttached({
     program,
     args: [...configArguments(repository), ...logging, command, ...args],
     runAs,
     deadline,
-    env: { ...Object.fromEntries(overrides.map((name) => [name, undefined])), ...run.env },
+    env: withoutOverrides(run.env),
     onStdout: (chunk) => {
       output += chunk;
       if (onLine === undefined) return;

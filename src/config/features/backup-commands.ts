@@ -1,0 +1,34 @@
+// The commands through which PostgreSQL and the agent use the scripts that the backup feature writes. The scripts need neither the
+// agent nor the feature host to be running.
+import { commandQuote } from '../../system/shell-quote.ts';
+
+export const BACKUP_SCRIPTS = { pgbackrest: 'pgbackrest', restoreWal: 'restore-wal', clone: 'clone' } as const;
+
+/** The backup feature's directory. */
+export function backupDirOf(stateDir: string): string {
+  return `${stateDir}/features/backup`;
+}
+
+/** PostgreSQL treats the exit code of a missing command as fatal, so each command tests for its script first. */
+export function archivingCommands(dir: string): Readonly<Record<'archive_command' | 'restore_command', string>> {
+  const run = (name: string): string => {
+    const script = commandQuote(`${dir}/${name}`);
+    return `test -f ${script} && sh ${script}`;
+  };
+  return {
+    archive_command: `${run(BACKUP_SCRIPTS.pgbackrest)} archive-push "%p"`,
+    restore_command: `${run(BACKUP_SCRIPTS.restoreWal)} %f "%p"`,
+  };
+}
+
+/** Deletes the script and waits for the feature host to write it again, so that it never names an outdated backup. */
+export function cloneCommand(dir: string): readonly string[] {
+  const wait = 'rm -f "$1"; for i in $(seq 200); do [ -f "$1" ] && exec sh "$1"; sleep 0.1; done';
+  return [
+    'sh',
+    '-c',
+    `${wait}; echo "backups are not set up on this member" >&2; exit 1`,
+    'sh',
+    `${dir}/${BACKUP_SCRIPTS.clone}`,
+  ];
+}

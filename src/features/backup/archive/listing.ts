@@ -1,0 +1,17 @@
+import type { Repository } from '../pgbackrest/repository.ts';
+import type { BackupListing } from '../status.ts';
+import type { Catalog, Coverage } from './coverage.ts';
+
+export function listingOf(
+  repository: Repository,
+  catalog: Catalog,
+  { backups, restorable, gaps }: Coverage,
+): BackupListing {
+  const { location, stanza } = repository;
+  return { repository: location, stanza, encrypted: catalog.isEncrypted, backups, restorable, gaps };
+}
+
+/** The newest backup from which recovery reaches the end of the archive. */
+export function currentBackup({ restorable, gaps }: Pick<Coverage, 'restorable' | 'gaps'>): string | undefined {
+  return gaps.every((gap) => gap.is_covered) ? restorable.at(-1)?.backups.at(-1) : undefined;
+}

@@ -1,0 +1,101 @@
+// kornakctl backup create, verify, expire and drill.
+import type { Member } from '../../../core/model/cluster.ts';
+import type { TaskRecord } from '../../../core/model/task.ts';
+import { callFeature, followTask } from '../../../ctl/feature-client.ts';
+import type { Session } from '../../../ctl/session.ts';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import type { BackupResult } from '../operations/backup.ts';
+import type { DrillResult } from '../operations/drill.ts';
+import type { ExpireResult } from '../operations/expire.ts';
+import type { VerifyResult } from '../operations/verify.ts';
+import { sizeToText } from '../sizes.ts';
+import { durationToText, leaderOf, reportingFailure, timeToText } from './shared.ts';
+
+export interface OperationFlags {
+  readonly cluster?: string | undefined;
+  readonly type?: string;
+  readonly member?: string;
+  readonly label?: string;
+  readonly dryRun?: true;
+  readonly force?: true;
+  readonly wait: boolean;
+  readonly json?: true;
+}
+
+const TYPE_NAMES = { full: 'Full', diff: 'Differential', incr: 'Incremental' } as const;
+
+function backupLines({ backup, member, duration_ms: ms, expired, notes }: BackupResult): readonly string[] {
+  const sizes = `${sizeToText(backup.database_bytes)}, stored as ${sizeToText(backup.repository_bytes)}`;
+  return [
+    `${TYPE_NAMES[backup.type]} backup ${backup.label} of ${member} finished in ${durationToText(ms)} (${sizes})`,
+    ...notes.map((note) => `Note: ${note}`),
+    ...(expired.length === 0 ? [] : expireLines({ expired, dry_run: false })),
+  ];
+}
+
+function expireLines({ expired, dry_run: isDryRun }: ExpireResult): readonly string[] {
+  return [
+    expired.length === 0 ? 'No backup to expire' : `${isDryRun ? 'Would expire' : 'Expired'} ${expired.join(', ')}`,
+  ];
+}
+
+function verifyLines({ backups, wal_segments: segments, duration_ms: ms }: VerifyResult): readonly string[] {
+  return [
+    `The repository is sound (backups: ${backups}, WAL segments: ${segments}, no gaps); checked in ${durationToText(ms)}`,
+  ];
+}
+
+function drillLines(result: DrillResult): readonly string[] {
+  const commit = result.last_commit_at === null ? '' : `, last commit at ${timeToText(result.last_commit_at)}`;
+  return [
+    `Drill of backup ${result.label} passed on ${result.member} in ${durationToText(result.duration_ms)}`,
+    `  restored in ${durationToText(result.restore_ms)}, up to ${result.replayed_lsn}${commit}`,
+    `  pg_amcheck ${result.amcheck}; queries passed: ${result.queries}`,
+  ];
+}
+
+const OPERATIONS = {
+  create: { path: '/backups', lines: backupLines },
+  verify: { path: '/verify', lines: verifyLines },
+  expire: { path: '/expire', lines: expireLines },
+  drill: { path: '/drill', lines: drillLines },
+} as const;
+
+export type OperationName = keyof typeof OPERATIONS;
+
+export function runOperation(name: OperationName, flags: OperationFlags, session: Session): Promise<number> {
+  const { terminal } = session;
+  const { path, lines } = OPERATIONS[name];
+  const { type, member, label, dryRun, json: isJson = false } = flags;
+  return reportingFailure(terminal, isJson, async () => {
+    const leader = await leaderOf(flags.cluster, session);
+    if (name === 'expire' && label !== undefined && !dryRun && !flags.force)
+      await confirmExpiry(session, leader, label);
+    const task = await start(session, leader, path, { type, member, label, dry_run: dryRun });
+    if (!flags.wait) {
+      const started = `Started ${task.kind} on ${leader.name} as task ${task.id}; "kornakctl backup status" shows its progress`;
+      terminal.out(isJson ? JSON.stringify({ ok: true, task }) : started);
+      return 0;
+    }
+    const result = await followTask<BackupResult & DrillResult & VerifyResult & ExpireResult>(
+      session,
+      leader,
+      'backup',
+      task,
+    );
+    terminal.out(isJson ? JSON.stringify({ ...result, ok: true }) : lines(result).join('\n'));
+    return 0;
+  });
+}
+
+function start(session: Session, leader: Member, path: string, body: object): Promise<TaskRecord> {
+  return callFeature<TaskRecord>(session, leader, { feature: 'backup', method: 'POST', path, body });
+}
+
+async function confirmExpiry(session: Session, leader: Member, label: string): Promise<void> {
+  const trial = await start(session, leader, '/expire', { label, dry_run: true });
+  const { expired } = await followTask<ExpireResult>(session, leader, 'backup', trial);
+  if (!(await session.terminal.confirm(`Delete ${expired.join(', ')} and the WAL that only they need?`)))
+    throw new Refusal(BACKUP_ERRORS.cancelled({ operation: 'expire' }));
+}

@@ -1,0 +1,41 @@
+import type { Member } from '../../../core/model/cluster.ts';
+import { namedCluster } from '../../../ctl/cluster/named-cluster.ts';
+import { readExisting } from '../../../ctl/cluster/read-cluster.ts';
+import type { Session } from '../../../ctl/session.ts';
+import type { Terminal } from '../../../ctl/terminal/terminal.ts';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import { Refusal } from '../../../system/refusal.ts';
+
+export async function leaderOf(named: string | undefined, session: Session): Promise<Member> {
+  const cluster = namedCluster(named, session);
+  const { view } = await readExisting(cluster, session);
+  const leader = view.members.find(({ name }) => name === view.leader?.name);
+  if (leader === undefined) throw new Refusal(BACKUP_ERRORS.noLeader({ cluster }));
+  return leader;
+}
+
+/** With `--json`, a failure also prints an object. The error still reaches stderr and sets the exit code. */
+export async function reportingFailure(
+  terminal: Terminal,
+  isJson: boolean,
+  work: () => Promise<number>,
+): Promise<number> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!(error instanceof KornakError)) throw error;
+    const { message, code, hint } = error.problem;
+    if (isJson) terminal.out(JSON.stringify({ ok: false, error: message, code, hint }));
+    throw error instanceof Refusal ? error : new Refusal(error.problem);
+  }
+}
+
+/** `2024-01-16 12:00:00+00`, which `kornakctl restore --to-time` accepts. */
+export function timeToText(iso: string): string {
+  return `${iso.slice(0, 19).replace('T', ' ')}+00`;
+}
+
+export function durationToText(ms: number): string {
+  return ms < 120_000 ? `${(ms / 1000).toFixed(1)} s` : `${Math.round(ms / 60_000)} min`;
+}

@@ -1,0 +1,88 @@
+// The shell scripts that PostgreSQL and the agent run. They work while the agent and the feature host are down. Pure.
+import { BACKUP_SCRIPTS } from '../../../config/features/backup-commands.ts';
+import { shellQuote } from '../../../system/shell-quote.ts';
+import { configArguments, type Repository } from '../pgbackrest/repository.ts';
+
+type Place = Pick<Repository, 'program' | 'dir' | 'stanza'>;
+
+const HEADER = '#!/bin/sh\n# Written by kornak: do not edit.';
+/** Exists from a clone until the replica has reached the end of the archive. */
+const CLONED = 'restore-wal.cloned';
+
+export function wrapperScript(place: Place): string {
+  return `${HEADER}
+# Runs pgBackRest with this member's configuration and stanza, and without PGBACKREST_ variables, which would override them.
+exec env -i PATH="$PATH" ${[place.program, ...configArguments(place)].map(shellQuote).join(' ')} "$@"
+`;
+}
+
+/**
+ * PostgreSQL runs restore_command several times during a promotion. The script waits 0.7 s at most, and after a failure it skips the
+ * repository for some seconds, so a promotion waits only once. A slow download continues in pgBackRest's asynchronous process.
+ */
+export function restoreWalScript({ dir, stanza }: Place, dataDir: string): string {
+  return `${HEADER}
+# The restore_command of a replica. Exit code 1 makes PostgreSQL stream the file instead, or ask again later.
+dir=${shellQuote(dir)}
+file=$1 target=$2
+get() {
+  limit=$1
+  shift
+  timeout -s KILL "$limit" sh "$dir/${BACKUP_SCRIPTS.pgbackrest}" --log-level-console=off "$@" archive-get "$file" "$target"
+}
+
+# pg_rewind is calling. No failover waits for it.
+if [ ! -f ${shellQuote(`${dataDir}/postmaster.pid`)} ]; then
+  get 30 --no-archive-async && exit 0
+  exit 1
+fi
+
+read -r now _ </proc/uptime
+now=\${now%.*} failed=
+[ -f "$dir/restore-wal.failed" ] && read -r failed <"$dir/restore-wal.failed"
+if [ -n "$failed" ] && [ "$now" -ge "$failed" ] && [ "$now" -le $((failed + 5)) ]; then
+  [ -f "$dir/spool/archive/${stanza}/in/$file" ] || exit 1
+fi
+
+# Prefetching pays off only while the replica is catching up.
+patience=0.7 prefetch=
+[ -f "$dir/${CLONED}" ] && patience=30
+[ -f "$dir/restore-wal.idle" ] && prefetch=--no-archive-async
+get "$patience" $prefetch
+case $?:$file in
+0:*.history) exit 0 ;;
+1:*.history) ;;
+0:*)
+  rm -f "$dir/restore-wal.idle"
+  exit 0
+  ;;
+1:*)
+  touch "$dir/restore-wal.idle"
+  rm -f "$dir/${CLONED}"
+  ;;
+*)
+  echo "kornak: the backup repository did not deliver $file in time, or failed" >&2
+  rm -f "$dir/restore-wal.idle" "$dir/${CLONED}"
+  echo "$now" >"$dir/restore-wal.failed"
+  ;;
+esac
+exit 1
+`;
+}
+
+/** The backup to restore, or why the agent must use its next method. */
+export type CloneSource = { readonly label: string; readonly walDir: string | undefined } | { readonly whyNot: string };
+
+export function cloneScript(dir: string, source: CloneSource): string {
+  if ('whyNot' in source) return `${HEADER}\necho ${shellQuote(source.whyNot)} >&2\nexit 1\n`;
+  const link = source.walDir === undefined ? [] : [`--link-map=pg_wal=${source.walDir}`];
+  const words = [
+    `${dir}/${BACKUP_SCRIPTS.pgbackrest}`,
+    '--io-timeout=20',
+    'restore',
+    `--set=${source.label}`,
+    '--type=none',
+    ...link,
+  ];
+  return `${HEADER}\nsh ${words.map(shellQuote).join(' ')} && touch ${shellQuote(`${dir}/${CLONED}`)}\n`;
+}

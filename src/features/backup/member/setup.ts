@@ -1,0 +1,157 @@
+// Keeps this member's pgBackRest files in line with the settings.
+import { join } from 'node:path';
+import { BACKUP_SCRIPTS } from '../../../config/features/backup-commands.ts';
+import { type BackupSettings, hasRepository } from '../../../config/features/backup.ts';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import type { Problem } from '../../../errors/problem.ts';
+import { walDirectory } from '../../../postgres/clone/clone-tablespaces.ts';
+import { pgpassText } from '../../../postgres/conf/pgpass.ts';
+import { directoryVersion } from '../../../postgres/data/data-directory.ts';
+import { defaultPassword, withDefaultOptions } from '../../../postgres/sql/libpq-defaults.ts';
+import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
+import { type Deadline, deadlineIn } from '../../../system/deadline.ts';
+import { exists, writeFileIfChanged } from '../../../system/write-file.ts';
+import type { FeatureContext, LocalMember } from '../../feature.ts';
+import { problemOf } from '../../host/problem-of.ts';
+import { type ConfigInput, locationOf, stanzaOf } from '../pgbackrest/config.ts';
+import { type Repository, writeRepository } from '../pgbackrest/repository.ts';
+import { checkProgram } from '../pgbackrest/run.ts';
+import { recordAt, type RepositoryState, stateOf } from '../records.ts';
+import { type CloneSource, cloneScript, restoreWalScript, wrapperScript } from './scripts.ts';
+
+export type BackupContext = FeatureContext<'backup'>;
+
+const SETUP_MS = 20_000;
+/** A secret file or the program may change without a change of settings. */
+const REFRESH_MS = { working: 60_000, failing: 3_000 };
+
+export class Setup {
+  readonly context: BackupContext;
+  readonly member: LocalMember;
+  #outcome: Promise<Repository> | undefined;
+  #last: { readonly settings: BackupSettings; readonly server: string; readonly atMs: number } | undefined;
+  /** Why the files could not be written. Earlier files stay, so archiving continues with them. */
+  problem: Problem | undefined;
+
+  constructor(context: BackupContext, member: LocalMember) {
+    this.context = context;
+    this.member = member;
+  }
+
+  get isConfigured(): boolean {
+    return hasRepository(this.context.settings());
+  }
+
+  get isPrimary(): boolean {
+    return this.member.status()?.isPrimary === true;
+  }
+
+  /** Identifies the repository and the stanza. */
+  get id(): string {
+    const settings = this.context.settings();
+    return `${locationOf(settings)} ${stanzaOf(settings, this.context.scope)}`;
+  }
+
+  get state(): RepositoryState {
+    return stateOf(this.context.keys, this.id);
+  }
+
+  deadline(budgetMs: number, signal = this.context.signal): Deadline {
+    return deadlineIn(this.context.clock, budgetMs, signal);
+  }
+
+  /** Writes the files if they may be outdated. Rejects with KornakError if pgBackRest or a setting is unusable. */
+  repository(): Promise<Repository> {
+    const { database, superuser } = this.member.config().postgresql;
+    const server = {
+      dataDir: this.member.dataDir,
+      port: this.member.server().port,
+      user: superuser.username,
+      database,
+    };
+    const now = {
+      settings: this.context.settings(),
+      server: JSON.stringify(server),
+      atMs: this.context.clock.bootMs(),
+    };
+    const isFresh =
+      this.#last?.settings === now.settings &&
+      this.#last.server === now.server &&
+      now.atMs - this.#last.atMs < REFRESH_MS[this.problem === undefined ? 'working' : 'failing'];
+    if (this.#outcome !== undefined && isFresh) return this.#outcome;
+    this.#last = now;
+    const earlier = this.#outcome?.catch(() => undefined) ?? Promise.resolve();
+    this.#outcome = earlier.then(() => this.#write(now.settings, server));
+    return this.#outcome;
+  }
+
+  async #write(settings: BackupSettings, server: NonNullable<ConfigInput['server']>): Promise<Repository> {
+    const { dir, scope } = this.context;
+    const { runAs, dataDir } = this.member;
+    const deadline = this.deadline(SETUP_MS);
+    try {
+      if (!hasRepository(settings)) throw new KornakError(BACKUP_ERRORS.notConfigured());
+      await checkProgram({ program: settings.program, runAs }, await directoryVersion(dataDir), deadline);
+      const repository = await writeRepository(
+        { settings, stanza: stanzaOf(settings, scope), dir, server },
+        runAs,
+        deadline,
+      );
+      await this.#put(BACKUP_SCRIPTS.pgbackrest, wrapperScript(repository), 0o750);
+      await this.#put(BACKUP_SCRIPTS.restoreWal, restoreWalScript(repository, dataDir));
+      this.problem = undefined;
+      return repository;
+    } catch (error) {
+      this.problem = problemOf('backup', error);
+      throw new KornakError(this.problem);
+    }
+  }
+
+  async #put(name: string, text: string, mode = 0o600): Promise<string> {
+    const path = join(this.context.dir, name);
+    await writeFileIfChanged({ path, mode, owner: this.member.runAs }, text);
+    return path;
+  }
+
+  /** The agent deletes the script when it starts a clone, and waits for a new one. */
+  async writeCloneScript(): Promise<void> {
+    const { context } = this;
+    if (!context.settings().clonesReplicas || !context.cluster().isCurrent) return;
+    if (await exists(join(context.dir, BACKUP_SCRIPTS.clone))) return;
+    await this.repository().catch(() => undefined);
+    await this.#put(BACKUP_SCRIPTS.clone, cloneScript(context.dir, this.#cloneSource()));
+  }
+
+  #cloneSource(): CloneSource {
+    const { postgresql } = this.member.config();
+    const { view } = this.context.cluster();
+    const archive = recordAt(this.context.keys, 'archive');
+    const leader = view?.members.find(({ name }) => name === view.leader?.name);
+    const parameters = { ...view?.config.value?.parameters, ...postgresql.parameters, ...postgresql.recoveryConf };
+    if (this.problem !== undefined) return { whyNot: this.problem.message };
+    if (parameters['restore_command'] !== undefined)
+      return { whyNot: BACKUP_ERRORS.ownRestoreCommand({ member: this.context.name }).message };
+    if (archive === undefined || archive.clone_from === null || archive.timeline !== leader?.data.timeline)
+      return { whyNot: 'no backup with a complete WAL archive is known' };
+    return { label: archive.clone_from, walDir: walDirectory(postgresql.basebackupArguments)[0] };
+  }
+
+  /** The variables with which pgBackRest's libpq logs in as the superuser. The password is in a private file. */
+  async loginEnvironment(): Promise<NodeJS.ProcessEnv> {
+    const { superuser, database } = this.member.config().postgresql;
+    const { username, options = {}, sslPassword } = withDefaultOptions(superuser);
+    const server = this.member.server();
+    const password =
+      superuser.password?.reveal() ?? (await defaultPassword({ ...server, databases: [database], username })).password;
+    const service = Object.entries({ ...options, host: server.host, sslpassword: sslPassword?.reveal() ?? '' });
+    const lines = service.filter(([, value]) => value !== '').map(([name, value]) => `${name}=${value}\n`);
+    return {
+      PGSERVICE: 'kornak',
+      PGSERVICEFILE: await this.#put('pg_service.conf', `[kornak]\n${lines.join('')}`),
+      PGPASSFILE: await this.#put('pgpass', password === undefined ? '' : pgpassText(server, username, password)),
+      PGCONNECT_TIMEOUT: '10',
+      PGOPTIONS: sessionOptions(0, await directoryVersion(this.member.dataDir)),
+    };
+  }
+}

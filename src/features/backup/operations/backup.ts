@@ -1,0 +1,116 @@
+// Takes a backup, on a replica if possible.
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import { isOver } from '../../../system/deadline.ts';
+import { logFailure, problemOf } from '../../host/problem-of.ts';
+import { fractionFromLine, runPgBackRest } from '../pgbackrest/run.ts';
+import type { BackupEntry, BackupType, RunRecord } from '../status.ts';
+import { effectiveType, expiryRefusal } from './choices.ts';
+import type { Operation } from './coordinator.ts';
+import { chooseReplica, runOnReplica } from './delegate.ts';
+import { expire } from './expire.ts';
+import { type Findings, recorded } from './recorded.ts';
+import { withServer } from './standby-link.ts';
+
+export interface BackupRequest {
+  readonly type: BackupType;
+  /** The member to read from. By default a replica, or else the primary. */
+  readonly member?: string | undefined;
+  /** An operator's request may start an empty repository where one with backups used to be. */
+  readonly isManual?: boolean;
+}
+
+export interface BackupResult extends RunRecord {
+  readonly backup: BackupEntry;
+  readonly expired: readonly string[];
+  /** Deviations from the request. */
+  readonly notes: readonly string[];
+}
+
+export function takeBackup(operation: Operation, request: BackupRequest): Promise<BackupResult> {
+  const { setup, watcher, task } = operation;
+  return recorded(operation, 'backup', async (findings) => {
+    task.progress({ phase: 'checking the repository' });
+    await setup.repository();
+    await watcher.readServer();
+    watcher.assertReady();
+    const before = await watcher.inspect(request.isManual);
+    const type = effectiveType(request.type, before.coverage.backups);
+    const notes =
+      type === request.type
+        ? []
+        : [`took a ${type} backup, because there is no sound backup to base a ${request.type} backup on`];
+    const label = await copy(operation, { ...request, type }, findings, notes);
+    findings.label = label;
+    task.progress({ phase: 'checking the backup' });
+    const { backups } = (await watcher.inspect()).coverage;
+    const backup = backups.find((each) => each.label === label);
+    if (backup?.state === 'page_errors') throw new KornakError(BACKUP_ERRORS.pageErrors({ label }));
+    if (backup?.state !== 'ok')
+      throw new KornakError(BACKUP_ERRORS.walMissing({ detail: `backup ${label} cannot be restored` }));
+    // Only now, so that a bad backup never displaces a good one.
+    const expired = expiryRefusal(backups, undefined) === undefined ? await expireAfterBackup(operation, notes) : [];
+    return [{ backup, expired, notes }, `${backup.type} backup ${label} finished on ${findings.member}`];
+  });
+}
+
+async function expireAfterBackup(operation: Operation, notes: string[]): Promise<readonly string[]> {
+  try {
+    return await expire(operation, {});
+  } catch (error) {
+    logFailure(operation.setup.context.log, 'backup', error);
+    notes.push(`old backups were not expired: ${problemOf('backup', error).message}`);
+    return [];
+  }
+}
+
+async function copy(
+  operation: Operation,
+  { type, member }: BackupRequest,
+  findings: Findings,
+  notes: string[],
+): Promise<string> {
+  const { context } = operation.setup;
+  const replica = await chooseReplica(operation, member);
+  if (replica === undefined) return runBackup(operation, type, []);
+  try {
+    findings.member = replica.name;
+    return await withServer(operation, replica, (link) =>
+      runOnReplica<string>(operation, replica, '/replica/backup', { type, link }),
+    );
+  } catch (error) {
+    const problem = problemOf('backup', error);
+    if (member !== undefined || isOver(operation.deadline) || problem.code === BACKUP_ERRORS.repositoryFull.code)
+      throw error;
+    const text = `used the primary, because the backup on ${replica.name} failed: ${problem.message}`;
+    context.publish({ kind: 'backup.replica_failed', text, problem });
+    notes.push(text);
+    findings.member = context.name;
+    return runBackup(operation, type, []);
+  }
+}
+
+/** Runs pgBackRest on this member, and returns the label. */
+export async function runBackup(
+  { setup, task, deadline }: Operation,
+  type: BackupType,
+  args: readonly string[],
+): Promise<string> {
+  let label: string | undefined;
+  task.progress({ phase: 'starting the backup' });
+  await runPgBackRest(await setup.repository(), {
+    command: 'backup',
+    args: [`--type=${type}`, '--no-expire-auto', ...args],
+    env: await setup.loginEnvironment(),
+    deadline,
+    onLine: (line) => {
+      const fraction = fractionFromLine(line);
+      if (fraction !== undefined) task.progress({ phase: 'copying files', fraction });
+      if (/^P00 +INFO: .*backup stop/.test(line)) task.progress({ phase: 'waiting for the WAL archive' });
+      label = /^P00 +INFO: new backup label = (\S+)/.exec(line)?.[1] ?? label;
+    },
+  });
+  if (label === undefined)
+    throw new KornakError(BACKUP_ERRORS.failed({ command: 'backup', detail: 'it reported no label' }));
+  return label;
+}

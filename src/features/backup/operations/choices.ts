@@ -1,0 +1,59 @@
+// The decisions of backups and expiry. Pure.
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import type { Problem } from '../../../errors/problem.ts';
+import type { Coverage } from '../archive/coverage.ts';
+import { currentBackup } from '../archive/listing.ts';
+import type { BackupEntry, BackupType } from '../status.ts';
+
+export interface Standby {
+  readonly name: string;
+  readonly lagBytes: number;
+  /** Commits wait for it. */
+  readonly isSynchronous: boolean;
+}
+
+/** pgBackRest gives a standby one minute to replay up to the start of the backup. */
+const LAG_BYTES_MAX = 64 * 2 ** 20;
+
+/** Prefers a replica whose load cannot slow down commits. */
+export function bestReplica(streaming: readonly Standby[]): string | undefined {
+  return streaming
+    .filter(({ lagBytes }) => lagBytes <= LAG_BYTES_MAX)
+    .toSorted((a, b) => Number(a.isSynchronous) - Number(b.isSynchronous) || a.name.localeCompare(b.name))[0]?.name;
+}
+
+/** pgBackRest would build on a backup that is damaged or belongs to an abandoned timeline. */
+export function effectiveType(wanted: BackupType, backups: readonly BackupEntry[]): BackupType {
+  const isSound = (backup: BackupEntry | undefined): boolean => backup?.state === 'ok';
+  if (wanted === 'full' || !isSound(backups.findLast(({ type }) => type === 'full'))) return 'full';
+  return wanted === 'incr' && isSound(backups.at(-1)) ? 'incr' : 'diff';
+}
+
+/** Why a backup is needed now, regardless of the schedule. */
+export function reasonForBackup(coverage: Coverage): 'first' | 'gap' | undefined {
+  // Another backup of a damaged database would be no better.
+  if (currentBackup(coverage) !== undefined || coverage.backups.at(-1)?.state === 'page_errors') return undefined;
+  return coverage.backups.length === 0 ? 'first' : 'gap';
+}
+
+/** The count to give pgBackRest so that `wanted` good full backups remain. It would count damaged ones too. */
+export function fullBackupsToKeep(backups: readonly BackupEntry[], wanted: number): number {
+  const fulls = backups.filter(({ type }) => type === 'full');
+  const oldestKept = fulls.filter(({ state }) => state === 'ok').slice(-wanted)[0];
+  return Math.max(wanted, fulls.length - (oldestKept === undefined ? 0 : fulls.indexOf(oldestKept)));
+}
+
+/** Why pgBackRest must not expire `label`, or apply the retention if it is undefined. */
+export function expiryRefusal(backups: readonly BackupEntry[], label: string | undefined): Problem | undefined {
+  const isGood = ({ state }: BackupEntry): boolean => state === 'ok';
+  if (label === undefined) {
+    const newest = backups.findLast(({ type }) => type === 'full');
+    return newest === undefined || isGood(newest) ? undefined : BACKUP_ERRORS.lastGoodBackup({ label: 'old backups' });
+  }
+  const index = backups.findIndex((backup) => backup.label === label);
+  if (index < 0) return BACKUP_ERRORS.unknownBackup({ label });
+  // The label of a differential or incremental backup begins with that of its full backup.
+  const remains = (backup: BackupEntry, at: number): boolean =>
+    at < index || !backup.label.startsWith(label.slice(0, 16));
+  return backups.filter(remains).some(isGood) ? undefined : BACKUP_ERRORS.lastGoodBackup({ label });
+}

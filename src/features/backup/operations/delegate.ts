@@ -1,0 +1,75 @@
+// Hands the heavy part of an operation to a replica.
+import type { Member } from '../../../core/model/cluster.ts';
+import type { TaskRecord } from '../../../core/model/task.ts';
+import { callFeature } from '../../../ctl/feature-client.ts';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
+import { isOver, pause } from '../../../system/deadline.ts';
+import { recordAt } from '../records.ts';
+import { bestReplica } from './choices.ts';
+import type { Operation } from './coordinator.ts';
+
+const SQL_MS = 5_000;
+const POLL_MS = 200;
+const CALL_MS = 5_000;
+const SILENCE_MS = 20_000;
+const STREAMING = `SELECT application_name AS name, sync_state <> 'async' AS is_synchronous,
+  pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn)::text AS lag FROM pg_stat_replication
+  WHERE state = 'streaming' AND replay_lsn IS NOT NULL`;
+
+/** The replica to use, or undefined for the primary. Throws KornakError if `wanted` is neither the primary nor a usable replica. */
+export async function chooseReplica({ setup }: Operation, wanted: string | undefined): Promise<Member | undefined> {
+  const { context } = setup;
+  if (wanted === context.name || (wanted === undefined && !context.settings().prefersReplica)) return undefined;
+  const members = context.cluster().view?.members ?? [];
+  const readiness = (name: string) => recordAt(context.keys, `members/${name}`)?.problem;
+  const streaming = (await setup.member.sql({ timeoutMs: SQL_MS }, (query) => query(STREAMING)))
+    .map((row) => ({
+      name: String(row['name']),
+      lagBytes: Number(row['lag']),
+      isSynchronous: row['is_synchronous'] === true,
+    }))
+    .filter(({ name }) => readiness(name) === null && (wanted === undefined || name === wanted));
+  const best = bestReplica(streaming);
+  const replica = members.find(({ name }) => name === best);
+  if (replica !== undefined || wanted === undefined) return replica;
+  const isMember = members.some(({ name }) => name === wanted);
+  const detail = isMember
+    ? (readiness(wanted)?.message ?? 'it is not streaming, lags, or has not set up backups')
+    : 'no such member';
+  throw new KornakError(BACKUP_ERRORS.replicaUnusable({ member: wanted, detail }));
+}
+
+/** Starts a task on the replica and follows it. The replica cancels it by itself when this operation ends. */
+export async function runOnReplica<Result>(
+  { setup: { context }, task, deadline }: Operation,
+  replica: Member,
+  path: string,
+  body: object,
+): Promise<Result> {
+  const unusable = (error: unknown): KornakError =>
+    new KornakError(BACKUP_ERRORS.replicaUnusable({ member: replica.name, detail: reasonOf(error) }));
+  const start = { feature: 'backup', method: 'POST', path, body: { ...body, task: task.id } } as const;
+  let record = await callFeature<TaskRecord>(context, replica, start).catch((error: unknown) => {
+    throw unusable(error);
+  });
+  const follow = { feature: 'backup', path: `/tasks/${record.id}`, budgetMs: CALL_MS } as const;
+  for (let heardAtMs = context.clock.bootMs(); record.state === 'running';) {
+    if (record.progress !== undefined)
+      task.progress({ ...record.progress, phase: `${record.progress.phase} on ${replica.name}` });
+    await pause(POLL_MS, deadline);
+    if (isOver(deadline))
+      throw new KornakError(
+        BACKUP_ERRORS[deadline.signal.aborted ? 'cancelled' : 'timedOut']({ operation: record.kind }),
+      );
+    try {
+      record = await callFeature<TaskRecord>(context, replica, follow);
+      heardAtMs = context.clock.bootMs();
+    } catch (error) {
+      if (context.clock.bootMs() - heardAtMs > SILENCE_MS) throw unusable(error);
+    }
+  }
+  if (record.problem === undefined) return record.result as Result;
+  throw record.state === 'failed' ? new KornakError(record.problem) : unusable(record.problem.message);
+}

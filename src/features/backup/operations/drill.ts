@@ -1,0 +1,97 @@
+// A drill proves that the latest backup and the archive after it can be restored. The primary plans it, and a replica runs it.
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import { atMost, poll } from '../../../system/deadline.ts';
+import { problemOf } from '../../host/problem-of.ts';
+import { gapToText } from '../archive/coverage.ts';
+import type { Inspection } from '../archive/inspect.ts';
+import type { RunRecord } from '../status.ts';
+import type { Operation } from './coordinator.ts';
+import { chooseReplica, runOnReplica } from './delegate.ts';
+import { type DrillFacts, type DrillPlan, runDrill } from './run-drill.ts';
+import { type Findings, recorded } from './recorded.ts';
+
+export interface DrillRequest {
+  /** By default, the latest backup. */
+  readonly label?: string | undefined;
+  readonly member?: string | undefined;
+}
+
+export type DrillResult = RunRecord & DrillFacts;
+
+const ARCHIVE_MS = 30_000;
+const POLL_MS = 100;
+
+/** The latest backup is chosen even if it is known to be bad, so that an older one cannot hide that. */
+export function planDrill(
+  { catalog, coverage }: Pick<Inspection, 'catalog' | 'coverage'>,
+  label: string | undefined,
+): DrillPlan {
+  const onTimeline = coverage.backups.filter(({ state }) => state !== 'other_timeline');
+  const backup = label === undefined ? onTimeline.at(-1) : onTimeline.find((each) => each.label === label);
+  const startSegment = catalog.backups.find((each) => each.label === backup?.label)?.startSegment;
+  if (backup === undefined || startSegment === undefined || coverage.lastSegment === undefined)
+    throw new KornakError(label === undefined ? BACKUP_ERRORS.noBackup() : BACKUP_ERRORS.unknownBackup({ label }));
+  const gaps = coverage.gaps.filter(({ last }) =>
+    last.endsWith('.history') ? backup.timeline < catalog.timeline : last.slice(8) >= startSegment.slice(8),
+  );
+  if (gaps.length > 0) throw new KornakError(BACKUP_ERRORS.walMissing({ detail: gaps.map(gapToText).join('; ') }));
+  return { label: backup.label, timeline: catalog.timeline, last_segment: coverage.lastSegment };
+}
+
+export function drill(operation: Operation, request: DrillRequest): Promise<DrillResult> {
+  const { setup, watcher, task } = operation;
+  return recorded(operation, 'drill', async (findings) => {
+    task.progress({ phase: 'checking the archive' });
+    await watcher.inspect();
+    await archiveCurrentWal(operation);
+    const plan = planDrill(await watcher.inspect(), request.label);
+    const others = (setup.state.unrestorable ?? []).filter(
+      (label) => label !== plan.label && watcher.inspection?.catalog.backups.some((each) => each.label === label),
+    );
+    findings.label = plan.label;
+    try {
+      const facts = await runSomewhere(operation, plan, request.member, findings);
+      findings.state = { unrestorable: others };
+      return [facts, `restore drill of backup ${plan.label} passed on ${findings.member}`];
+    } catch (error) {
+      const codes = [BACKUP_ERRORS.corrupt.code, BACKUP_ERRORS.recoveryFailed.code];
+      if (!codes.includes(problemOf('backup', error).code)) throw error;
+      // Throws if the repository has gone away, which says nothing about the backup.
+      await watcher.inspect();
+      findings.state = { unrestorable: [...others, plan.label] };
+      throw error;
+    }
+  });
+}
+
+/** Makes the drill cover everything that was committed before it started. */
+async function archiveCurrentWal({ watcher, deadline }: Operation): Promise<void> {
+  const position = watcher.facts?.position;
+  if (watcher.progress === undefined || position === undefined) return;
+  await watcher.switchWal();
+  const isArchived = async (): Promise<true | undefined> => {
+    await watcher.readServer();
+    return (watcher.progress?.archivedLsn ?? 0n) > position || undefined;
+  };
+  const isDone = await poll(isArchived, POLL_MS, atMost(deadline, ARCHIVE_MS));
+  if (isDone === undefined && watcher.archiveProblem !== undefined) throw new KornakError(watcher.archiveProblem);
+}
+
+async function runSomewhere(
+  operation: Operation,
+  plan: DrillPlan,
+  member: string | undefined,
+  findings: Findings,
+): Promise<DrillFacts> {
+  const replica = await chooseReplica(operation, member);
+  if (replica === undefined) return runDrill(operation, plan);
+  findings.member = replica.name;
+  try {
+    return await runOnReplica<DrillFacts>(operation, replica, '/replica/drill', plan);
+  } catch (error) {
+    if (member !== undefined || problemOf('backup', error).code !== BACKUP_ERRORS.replicaUnusable.code) throw error;
+    findings.member = operation.setup.context.name;
+    return runDrill(operation, plan);
+  }
+}

@@ -1,0 +1,64 @@
+// The feature's keys in etcd.
+import type { Problem } from '../../errors/problem.ts';
+import type { FeatureKeys } from '../feature.ts';
+import type { RunRecord } from './status.ts';
+
+interface Records {
+  /** What has happened to the repository. Only the primary writes it. */
+  readonly state: {
+    /** The repository and the stanza. The other fields do not apply to any other. */
+    readonly repository: string;
+    readonly has_backups?: boolean;
+    /** Backups and WAL segments that the last verification found damaged. */
+    readonly damaged?: readonly string[];
+    /** Backups that a drill could not restore. */
+    readonly unrestorable?: readonly string[];
+    readonly last_attempt?: RunRecord;
+    readonly last_verify?: RunRecord;
+    readonly last_drill?: RunRecord;
+    readonly last_successful_drill?: RunRecord;
+  };
+  /** What the primary knows about the archive. */
+  readonly archive: {
+    readonly timeline: number;
+    /** Members need not keep WAL before this position. */
+    readonly archived_lsn: string;
+    /** The backup from which a new replica can reach the primary. */
+    readonly clone_from: string | null;
+  };
+  /** The operation that the leader is running. Leadership is the lock, so the record counts only while `member` is the leader. */
+  readonly operation: { readonly kind: string; readonly member: string; readonly task: string };
+  /** Has a lease, so a member that runs no backup feature has none. */
+  readonly [member: `members/${string}`]: { readonly problem: Problem | null };
+}
+
+export type RepositoryState = Records['state'];
+
+export const RECORD_VERSION = 1;
+
+export function recordAt<Key extends keyof Records>(keys: FeatureKeys, key: Key): Records[Key] | undefined {
+  const value = keys.get(key)?.value;
+  return value?.['version'] === RECORD_VERSION ? (value as unknown as Records[Key]) : undefined;
+}
+
+/** Contacts etcd only if the value differs from the last known one. */
+export async function putRecord<Key extends keyof Records>(
+  keys: FeatureKeys,
+  key: Key,
+  record: Records[Key] | undefined,
+): Promise<void> {
+  const value = record && { version: RECORD_VERSION, ...record };
+  if (JSON.stringify(value) !== JSON.stringify(keys.get(key)?.value)) await keys.update(key, () => value);
+}
+
+export function stateOf(keys: FeatureKeys, repository: string): RepositoryState {
+  const state = recordAt(keys, 'state');
+  return state?.repository === repository ? state : { repository };
+}
+
+export function changeState(keys: FeatureKeys, repository: string, change: Partial<RepositoryState>): Promise<void> {
+  return keys.update('state', (stored) => ({
+    ...(stored?.['repository'] === repository ? stored : { version: RECORD_VERSION, repository }),
+    ...change,
+  }));
+}

@@ -1,0 +1,184 @@
+// The status and the metrics, from what the member has in memory.
+import { isNeverLeader } from '../../core/model/tags.ts';
+import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { isDefined } from '../../system/is-defined.ts';
+import type { FeatureMetric } from '../feature.ts';
+import { nextRun } from '../schedule.ts';
+import { gapToText } from './archive/coverage.ts';
+import type { BackupContext } from './member/setup.ts';
+import { SCHEDULES } from './operations/automatic.ts';
+import { recordAt } from './records.ts';
+import type { Service } from './service.ts';
+import type { BackupStatus, MemberReadiness } from './status.ts';
+
+export function emptyStatus(member: string): BackupStatus {
+  const runs = { last_attempt: null, last_verify: null, last_drill: null, last_successful_drill: null };
+  const rest = { listing: null, last_backup: null, archive: null, running: null, next_runs: {} };
+  return { configured: false, member, problems: [], members: [], ...runs, ...rest };
+}
+
+function readinessOf({ setup: { context }, watcher }: Service): readonly MemberReadiness[] {
+  return (context.cluster().view?.members ?? []).map(({ name }) => {
+    const record =
+      name === context.name ? { problem: watcher.problem ?? null } : recordAt(context.keys, `members/${name}`);
+    return {
+      name,
+      problem: record === undefined ? BACKUP_ERRORS.memberCannotArchive({ member: name }) : record.problem,
+    };
+  });
+}
+
+function nextRunsOf(context: BackupContext): BackupStatus['next_runs'] {
+  const { schedule } = context.settings();
+  const runs = SCHEDULES.flatMap((name) => {
+    const at = nextRun({ cron: schedule[name], timeZone: schedule.timeZone }, new Date());
+    return at === undefined ? [] : [[name, at.toISOString()] as const];
+  });
+  return Object.fromEntries(runs);
+}
+
+/** The problems of the other members that can become the leader. */
+function memberProblems(context: BackupContext, members: readonly MemberReadiness[]): readonly Problem[] {
+  const canLead = (member: string): boolean => {
+    const data = context.cluster().view?.members.find(({ name }) => name === member)?.data;
+    return data?.state === 'running' && !isNeverLeader(data.tags ?? {});
+  };
+  return members.flatMap(({ name, problem }) => {
+    if (problem === null || name === context.name || !canLead(name)) return [];
+    const isNamed = [BACKUP_ERRORS.memberCannotArchive, BACKUP_ERRORS.restartPending].some(
+      ({ code }) => code === problem.code,
+    );
+    return [isNamed ? problem : { ...problem, message: `on ${name}: ${problem.message}` }];
+  });
+}
+
+function problemsOf(service: Service, members: readonly MemberReadiness[]): readonly Problem[] {
+  const { setup, watcher } = service;
+  const { last_attempt: attempt, last_verify: verify, last_drill: drill } = setup.state;
+  const { backups = [], gaps = [] } = watcher.inspection?.coverage ?? {};
+  const uncovered = gaps.filter((gap) => !gap.is_covered).map(gapToText);
+  const isWithoutBackup = watcher.inspection !== undefined && !backups.some(({ state }) => state === 'ok');
+  const all = [
+    watcher.problem,
+    watcher.archiveProblem,
+    uncovered.length > 0 ? BACKUP_ERRORS.walMissing({ detail: uncovered.join('; ') }) : undefined,
+    isWithoutBackup ? BACKUP_ERRORS.noBackup() : undefined,
+    ...[attempt, verify, drill].map((run) => run?.problem),
+    ...memberProblems(setup.context, members),
+  ].filter(isDefined);
+  return all.filter((problem, index) => all.findIndex(({ message }) => message === problem.message) === index);
+}
+
+function runningOf(context: BackupContext): BackupStatus['running'] {
+  const record = recordAt(context.keys, 'operation');
+  if (record === undefined || record.member !== context.cluster().view?.leader?.name) return null;
+  const { kind, member, task } = record;
+  return member === context.name && context.tasks.get(task)?.state !== 'running' ? null : { kind, member, task };
+}
+
+export function statusOf(service: Service): BackupStatus {
+  const { setup, watcher } = service;
+  const { context, state } = setup;
+  if (!setup.isConfigured) return emptyStatus(context.name);
+  const members = readinessOf(service);
+  const listing = watcher.inspection?.listing ?? null;
+  const { last_attempt = null, last_verify = null, last_drill = null, last_successful_drill = null } = state;
+  return {
+    configured: true,
+    member: context.name,
+    problems: problemsOf(service, members),
+    members,
+    listing,
+    last_backup: listing?.backups.findLast((backup) => backup.state === 'ok') ?? null,
+    last_attempt,
+    last_verify,
+    last_drill,
+    last_successful_drill,
+    archive: watcher.progress?.status ?? null,
+    running: runningOf(context),
+    next_runs: nextRunsOf(context),
+  };
+}
+
+function gauge(name: string, help: string, value: number | boolean | undefined): readonly FeatureMetric[] {
+  return value === undefined
+    ? []
+    : [{ name: `kornak_${name}`, type: 'gauge', help, samples: [{ value: Number(value) }] }];
+}
+
+function seconds(time: string | undefined): number {
+  return time === undefined ? 0 : Date.parse(time) / 1000;
+}
+
+function repositoryMetrics({ listing, last_backup: last }: BackupStatus): readonly FeatureMetric[] {
+  if (listing === null) return [];
+  const { backups, gaps, restorable } = listing;
+  const range = restorable.at(-1);
+  return [
+    gauge(
+      'backup_last_success_timestamp_seconds',
+      'When the newest good backup finished; 0 if there is none.',
+      seconds(last?.finished_at),
+    ),
+    gauge(
+      'backup_last_duration_seconds',
+      'How long the newest good backup took.',
+      last ? seconds(last.finished_at) - seconds(last.started_at) : undefined,
+    ),
+    gauge(
+      'backup_repository_bytes',
+      'Size of all backups in the repository, without WAL.',
+      backups.reduce((sum, each) => sum + each.repository_bytes, 0),
+    ),
+    gauge(
+      'backup_unusable_backups',
+      'Backups that are damaged or lack WAL.',
+      backups.filter(({ state }) => state !== 'ok' && state !== 'other_timeline').length,
+    ),
+    gauge(
+      'backup_restorable_from_timestamp_seconds',
+      'Start of the newest range that can be restored.',
+      range && seconds(range.from),
+    ),
+    gauge('archive_gaps', 'Gaps in the WAL archive.', gaps.length),
+    gauge(
+      'archive_uncovered_gaps',
+      'Gaps in the WAL archive with no backup after them.',
+      gaps.filter((gap) => !gap.is_covered).length,
+    ),
+  ].flat();
+}
+
+/** Only the primary reports on the repository, so that each condition has one series. */
+export function metricsOf(service: Service): readonly FeatureMetric[] {
+  const { setup, watcher } = service;
+  if (!setup.isConfigured) return [];
+  const ready = gauge(
+    'backup_ready',
+    '1 if this member could archive and back up as the leader.',
+    watcher.problem === undefined,
+  );
+  if (!setup.isPrimary) return ready;
+  const status = statusOf(service);
+  const { archive, last_successful_drill: drill } = status;
+  return [
+    ready,
+    repositoryMetrics(status),
+    gauge('backup_last_attempt_failed', '1 if the last backup failed.', status.last_attempt?.ok === false),
+    gauge('backup_last_drill_failed', '1 if the last restore drill failed.', status.last_drill?.ok === false),
+    gauge(
+      'backup_last_drill_success_timestamp_seconds',
+      'When the last successful drill finished; 0 if none has.',
+      seconds(drill?.finished_at),
+    ),
+    gauge(
+      'backup_last_drill_duration_seconds',
+      'How long the last successful drill took.',
+      drill ? drill.duration_ms / 1000 : undefined,
+    ),
+    gauge('archive_failing', '1 if the last attempt to archive WAL failed.', archive?.failing),
+    gauge('archive_lag_bytes', 'Size of the complete WAL segments that wait to be archived.', archive?.lag_bytes),
+    gauge('archive_lag_seconds', 'How long the oldest of those segments has waited.', archive?.lag_seconds),
+  ].flat();
+}

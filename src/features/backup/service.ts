@@ -1,0 +1,48 @@
+// Starts the background work of the backup feature on a member.
+import { Watcher } from './archive/watcher.ts';
+import { keepUnarchivedWal } from './archive/keep-wal.ts';
+import { within } from '../../system/deadline.ts';
+import type { LocalMember } from '../feature.ts';
+import { type BackupContext, Setup } from './member/setup.ts';
+import { Automatic } from './operations/automatic.ts';
+import { Coordinator } from './operations/coordinator.ts';
+import { removeScratch } from './operations/run-drill.ts';
+
+export interface Service {
+  readonly setup: Setup;
+  readonly watcher: Watcher;
+  readonly coordinator: Coordinator;
+}
+
+const QUICK_MS = 500;
+const SERVER_MS = 2_000;
+
+export async function startService(context: BackupContext, member: LocalMember): Promise<Service> {
+  const setup = new Setup(context, member);
+  const watcher = new Watcher(setup);
+  const coordinator = new Coordinator(setup, watcher);
+  const automatic = new Automatic(setup, watcher, coordinator);
+  // Separate loops, so that a repository that hangs delays nothing else.
+  const repeat = (intervalMs: number, work: () => Promise<unknown>): void =>
+    context.repeat(intervalMs, async () => {
+      if (setup.isConfigured) await work();
+    });
+  // Left by a drill that was killed.
+  await within(
+    removeScratch(setup).catch(() => undefined),
+    setup.deadline(SERVER_MS),
+  );
+  repeat(QUICK_MS, async () => {
+    await setup.repository().catch(() => undefined);
+    await setup.writeCloneScript();
+  });
+  repeat(SERVER_MS, async () => {
+    await watcher.readServer();
+    await watcher.publish();
+  });
+  repeat(QUICK_MS, () => watcher.inspectIfDue());
+  repeat(QUICK_MS, () => keepUnarchivedWal(setup, () => watcher.keepsWal));
+  repeat(QUICK_MS, () => automatic.run());
+  context.repeat(QUICK_MS, () => coordinator.supervise());
+  return { setup, watcher, coordinator };
+}

@@ -1,0 +1,64 @@
+// Helpers for tests of physical backups on a real cluster.
+import { spawnSync } from 'node:child_process';
+import { readdir, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { TaskRecord } from '../../src/core/model/task.ts';
+import type { BackupResult } from '../../src/features/backup/operations/backup.ts';
+import type { DrillResult } from '../../src/features/backup/operations/drill.ts';
+import type { BackupListing, BackupStatus } from '../../src/features/backup/status.ts';
+import { repositoryOf } from '../../src/lab/backup/repository.ts';
+import { type TestCluster, type TestMember, until } from './kornak-cluster.ts';
+
+type CommandResult = Partial<
+  BackupResult & DrillResult & BackupListing & { readonly code: string; readonly task: TaskRecord }
+>;
+
+export const HAS_PGBACKREST = spawnSync('pgbackrest', ['version']).status === 0;
+
+export async function backupStatus(member: TestMember): Promise<BackupStatus> {
+  return (await member.api('/kornak/backup/status')).json as unknown as BackupStatus;
+}
+
+/** Waits until the primary has read the repository, and every member could take over. */
+export function backupsReady(primary: TestMember): Promise<BackupStatus> {
+  return until('backups are ready', async () => {
+    const status = await backupStatus(primary);
+    if (status.listing !== null && status.members.every(({ problem }) => problem === null)) return status;
+    throw new Error(JSON.stringify(status.members));
+  });
+}
+
+/** Runs `kornakctl backup … --json`, and returns what it printed. */
+export async function backupJson(member: TestMember, ...args: readonly string[]): Promise<CommandResult> {
+  const { stdout, stderr } = await member.ctl('backup', ...args, '--json');
+  if (!stdout.startsWith('{')) throw new Error(`kornakctl backup ${args.join(' ')}: ${stdout}${stderr}`);
+  return JSON.parse(stdout) as CommandResult;
+}
+
+/** Writes one row into each of `count` WAL segments, and returns their names. */
+export async function writeSegments(primary: TestMember, count: number): Promise<readonly string[]> {
+  const names: string[] = [];
+  await primary.sql('create table if not exists marks (id serial)');
+  while (names.length < count) {
+    await primary.sql('insert into marks default values');
+    names.push(String((await primary.sql('select pg_walfile_name(pg_switch_wal()) as name'))[0]?.['name']));
+  }
+  return names;
+}
+
+/** The paths of the files in the repository whose own path matches. */
+export async function repositoryFiles(cluster: TestCluster, pattern: RegExp): Promise<readonly string[]> {
+  const entries = await readdir(repositoryOf(cluster), { recursive: true, withFileTypes: true });
+  const paths = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
+  return paths.filter((path) => pattern.test(path)).toSorted();
+}
+
+/** Makes archive_command fail on one member. Its feature host is not affected. */
+export async function breakArchiving(member: TestMember): Promise<void> {
+  const spool = `${member.dataDir}.kornak/features/backup/spool`;
+  await until('the spool is replaced by a file', async () => {
+    await rm(spool, { recursive: true, force: true });
+    await writeFile(spool, '');
+    return true;
+  });
+}
