@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util';
 import { namespacesMissing } from '../src/lab/network/namespaces.ts';
 import { isSyncMode, type SyncMode } from '../src/lab/cluster/member-config.ts';
 import { type ProductName, PRODUCTS } from '../src/lab/cluster/product.ts';
+import { measureBackup } from './backup/measure.ts';
 import { measureFailover, START } from './failover/measure.ts';
 import { FAULTS } from './failover/faults.ts';
 import { Journal, JOURNAL } from './journal.ts';
@@ -28,6 +29,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- list     [--peer patroni] [--runs N]
        npm run bench -- clusters [--seconds S] [--sizes 1,10,50]
        npm run bench -- outage   [--runs N] [--seconds S]
+       npm run bench -- backup   [--runs N] [--sizes 200,2048 (MB)]
        npm run bench -- supervise [--runs N]
        npm run bench -- routing  [--runs N] [--fault ${ROUTING_PARTS.join('|')}]...
        npm run bench -- tables   [--runs N] [--sizes 20000]
@@ -137,6 +139,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   outage: async () => {
     for (const row of await outage(runs, seconds)) journal.add('outage', PRODUCTS.kornak, { ...row });
   },
+  backup: () => measureBackup({ sizes: sizes([200, 2048]), runs: count(values.runs ?? '3', '--runs'), journal, say }),
   supervise: () => measureSupervise({ runs, journal, say }),
   routing: () =>
     measureRouting({ runs: count(values.runs ?? '20', '--runs'), only: faults(ROUTING_PARTS), journal, say }),
