@@ -1,11 +1,11 @@
 // The status and the metrics, from what the member has in memory.
-import { isNeverLeader } from '../../core/model/tags.ts';
 import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { isDefined } from '../../system/is-defined.ts';
 import type { FeatureMetric } from '../feature.ts';
 import { nextRun } from '../schedule.ts';
 import { gapToText } from './archive/coverage.ts';
+import { possibleLeaders } from './member/announcer.ts';
 import type { BackupContext } from './member/setup.ts';
 import { SCHEDULES } from './operations/automatic.ts';
 import { recordAt } from './records.ts';
@@ -40,12 +40,9 @@ function nextRunsOf(context: BackupContext): BackupStatus['next_runs'] {
 
 /** The problems of the other members that can become the leader. */
 function memberProblems(context: BackupContext, members: readonly MemberReadiness[]): readonly Problem[] {
-  const canLead = (member: string): boolean => {
-    const data = context.cluster().view?.members.find(({ name }) => name === member)?.data;
-    return data?.state === 'running' && !isNeverLeader(data.tags ?? {});
-  };
+  const leaders = possibleLeaders(context);
   return members.flatMap(({ name, problem }) => {
-    if (problem === null || name === context.name || !canLead(name)) return [];
+    if (problem === null || name === context.name || !leaders.includes(name)) return [];
     const isNamed = [BACKUP_ERRORS.memberCannotArchive, BACKUP_ERRORS.restartPending].some(
       ({ code }) => code === problem.code,
     );
@@ -165,6 +162,11 @@ export function metricsOf(service: Service): readonly FeatureMetric[] {
   return [
     ready,
     repositoryMetrics(status),
+    gauge(
+      'backup_members_not_ready',
+      'Other members that could become the leader but could not archive.',
+      memberProblems(setup.context, status.members).length,
+    ),
     gauge('backup_last_attempt_failed', '1 if the last backup failed.', status.last_attempt?.ok === false),
     gauge('backup_last_drill_failed', '1 if the last restore drill failed.', status.last_drill?.ok === false),
     gauge(

@@ -3,6 +3,7 @@ import { Watcher } from './archive/watcher.ts';
 import { keepUnarchivedWal } from './archive/keep-wal.ts';
 import { within } from '../../system/deadline.ts';
 import type { LocalMember } from '../feature.ts';
+import { Announcer } from './member/announcer.ts';
 import { type BackupContext, Setup } from './member/setup.ts';
 import { Automatic } from './operations/automatic.ts';
 import { Coordinator } from './operations/coordinator.ts';
@@ -21,6 +22,7 @@ export async function startService(context: BackupContext, member: LocalMember):
   const setup = new Setup(context, member);
   const watcher = new Watcher(setup);
   const coordinator = new Coordinator(setup, watcher);
+  const announcer = new Announcer(setup, watcher);
   const automatic = new Automatic(setup, watcher, coordinator);
   // Separate loops, so that a repository that hangs delays nothing else.
   const repeat = (intervalMs: number, work: () => Promise<unknown>): void =>
@@ -38,7 +40,7 @@ export async function startService(context: BackupContext, member: LocalMember):
   });
   repeat(SERVER_MS, async () => {
     await watcher.readServer();
-    await watcher.publish();
+    await announcer.publish();
   });
   repeat(QUICK_MS, () => watcher.inspectIfDue());
   repeat(QUICK_MS, () => keepUnarchivedWal(setup, () => watcher.keepsWal));

@@ -1,28 +1,27 @@
-// Follows the local server and the repository, and publishes what the other members need to know.
-import { lsnToText } from '../../../core/model/lsn.ts';
+// Follows the local server and the repository.
+import { join } from 'node:path';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import type { HeldKey } from '../../feature.ts';
+import { atMost, type Deadline, poll } from '../../../system/deadline.ts';
 import { problemOf } from '../../host/problem-of.ts';
 import {
   type ArchiveProgress,
   archivingProblem,
-  hasOwnRestoreCommand,
   readArchiveProgress,
   readServerFacts,
   type ServerFacts,
 } from '../member/server-facts.ts';
 import type { Setup } from '../member/setup.ts';
-import { putRecord, RECORD_VERSION } from '../records.ts';
-import { gapToText } from './coverage.ts';
+import { locationOf, stanzaOf } from '../pgbackrest/config.ts';
+import { problemFromOutput } from '../pgbackrest/failure.ts';
 import { inspect, type Inspection } from './inspect.ts';
-import { currentBackup } from './listing.ts';
 
 const INSPECT_EVERY_MS = { primary: 60_000, replica: 300_000, failing: 5_000 };
 /** Listing a large archive may take no more than this share of the time. */
 const INSPECT_SHARE = 1 / 50;
-const MEMBER_TTL_MS = 30_000;
+const ARCHIVE_MS = 30_000;
+const POLL_MS = 100;
 const ARCHIVER_RETRY_MS = 5_000;
 const SQL_MS = 5_000;
 
@@ -41,9 +40,6 @@ export class Watcher {
   #repaired: string | undefined;
   #inspected: { readonly situation: string; readonly nextAtMs: number } | undefined;
   #inspecting: Promise<unknown> = Promise.resolve();
-  #announced: { readonly text: string; readonly key: HeldKey } | undefined;
-  /** The last event of each topic, which is not repeated. */
-  readonly #reported = new Map<string, string>();
 
   constructor(setup: Setup) {
     this.#setup = setup;
@@ -82,21 +78,23 @@ export class Watcher {
 
   async readServer(): Promise<void> {
     const { context, member } = this.#setup;
-    const facts =
-      member.status()?.state === 'running' ? await readServerFacts(member).catch(() => undefined) : undefined;
-    const isStandbyCluster = context.cluster().view?.config.value?.standbyCluster !== undefined;
-    if (facts !== undefined)
+    const isRunning = member.status()?.state === 'running';
+    const facts = isRunning ? await readServerFacts(member).catch(() => undefined) : undefined;
+    if (facts !== undefined) {
+      const isStandbyCluster = context.cluster().view?.config.value?.standbyCluster !== undefined;
       this.#serverProblem = isStandbyCluster ? BACKUP_ERRORS.standbyCluster() : archivingProblem(facts, context);
-    const timeline = this.#setup.isPrimary && this.#serverProblem === undefined ? facts?.timeline : undefined;
-    this.progress = facts && timeline !== undefined ? await readArchiveProgress(member.dataDir, facts) : undefined;
-    this.facts = facts;
-    this.#hasSeenServer ||= facts !== undefined;
-    this.#notePromotion(timeline);
+      this.#hasSeenServer = true;
+    }
+    [this.progress, this.facts] = [facts && (await this.#readProgress(facts)), facts];
   }
 
-  #notePromotion(timeline: number | undefined): void {
-    if (timeline !== undefined && timeline !== this.#promoted?.timeline)
-      this.#promoted = { timeline, atMs: this.#setup.context.clock.bootMs() };
+  async #readProgress(facts: ServerFacts): Promise<ArchiveProgress | undefined> {
+    const { context, member, isPrimary } = this.#setup;
+    const { timeline } = facts;
+    if (!isPrimary || timeline === undefined || this.#serverProblem !== undefined) return undefined;
+    if (timeline !== this.#promoted?.timeline) this.#promoted = { timeline, atMs: context.clock.bootMs() };
+    const spoolDir = join(context.dir, 'spool/archive', stanzaOf(context.settings(), context.scope), 'out');
+    return readArchiveProgress(member.dataDir, spoolDir, facts);
   }
 
   /** Reads the repository now, after any inspection that is running. Rejects with KornakError. */
@@ -155,76 +153,48 @@ export class Watcher {
   /** The archiver sleeps for a minute after it has failed, as it does until the stanza exists. */
   async #wakeArchiver(): Promise<void> {
     this.#wokenAtMs = this.#setup.context.clock.bootMs();
-    await this.switchWal().catch(() => undefined);
+    await this.#switchWal().catch(() => undefined);
   }
 
-  /** Ends the current segment. */
-  async switchWal(): Promise<void> {
+  async #switchWal(): Promise<void> {
     await this.#setup.member.sql({ timeoutMs: SQL_MS }, async (query) => {
+      // An empty segment is not switched.
       await query("SELECT pg_create_restore_point('kornak_backup')::text");
       await query('SELECT pg_switch_wal()::text');
     });
   }
 
-  async publish(): Promise<void> {
-    const { context } = this.#setup;
-    const { facts, progress, inspection } = this;
-    this.#publishEvents();
-    if (!context.cluster().isCurrent) return;
-    if (this.problem !== undefined || this.#inspected !== undefined) await this.#announce(this.problem ?? null);
-    // Until its own gaps are filled, the members must keep the WAL that the previous primary had not archived.
-    if (facts?.timeline === undefined || progress === undefined || !this.isRepaired) return;
-    const isHealthy = inspection !== undefined && this.problem === undefined && !progress.status.failing;
-    await putRecord(context.keys, 'archive', {
-      timeline: facts.timeline,
-      archived_lsn: lsnToText(progress.archivedLsn),
-      clone_from: (isHealthy ? currentBackup(inspection.coverage) : undefined) ?? null,
-    });
-  }
-
-  async #announce(problem: Problem | null): Promise<void> {
-    const { keys, name } = this.#setup.context;
-    // Details such as request IDs change with every attempt.
-    const text = problem?.code ?? '';
-    if (this.#announced?.text === text && !this.#announced.key.lost.aborted) return;
-    await this.#announced?.key.release();
-    await putRecord(keys, `members/${name}`, undefined);
-    const key = await keys.hold(`members/${name}`, { version: RECORD_VERSION, problem }, MEMBER_TTL_MS);
-    this.#announced = key && { text, key };
+  /** Waits a limited time until everything written so far is archived. Throws KornakError if archiving fails. */
+  async archiveCurrentWal(deadline: Deadline): Promise<void> {
+    const { facts, progress } = this;
+    if (progress === undefined || facts === undefined) return;
+    await this.#switchWal();
+    const hasEnded = async (): Promise<true | undefined> => {
+      await this.readServer();
+      const { archivedLsn = 0n, status } = this.progress ?? {};
+      // The archiver tries three times before it gives up.
+      const hasGivenUp = status?.failing === true && status.failed_count >= progress.status.failed_count + 3;
+      return archivedLsn > facts.position || hasGivenUp || undefined;
+    };
+    await poll(hasEnded, POLL_MS, atMost(deadline, ARCHIVE_MS));
+    const problem = this.#archiveFailure();
+    if (problem !== undefined) throw new KornakError(problem);
   }
 
   get archiveProblem(): Problem | undefined {
-    const { failing = false, lag_segments: segments, lag_seconds: seconds } = this.progress?.status ?? {};
-    const detail = `${segments} segments are waiting, the oldest for ${seconds} s`;
     const isRetrying = this.#setup.context.clock.bootMs() - this.#wokenAtMs < ARCHIVER_RETRY_MS;
-    return failing && !isRetrying
-      ? BACKUP_ERRORS.archivingFails({ member: this.#setup.context.name, detail })
-      : undefined;
+    return isRetrying ? undefined : this.#archiveFailure();
   }
 
-  #publishEvents(): void {
+  #archiveFailure(): Problem | undefined {
     const { context } = this.#setup;
-    const { facts, progress, inspection } = this;
-    // A replica that waits for the primary to create the stanza has nothing to report.
-    const isWaiting =
-      progress === undefined && this.problem?.code === BACKUP_ERRORS.noStanza.code && !this.#setup.state.has_backups;
-    this.#report('backup.unavailable', isWaiting ? undefined : this.problem, [
-      'backup.available',
-      'backups are available again',
-    ]);
-    if (facts !== undefined && this.isArchiving && hasOwnRestoreCommand(facts, context.dir))
-      this.#report('backup.own_restore_command', BACKUP_ERRORS.ownRestoreCommand({ member: context.name }));
-    if (progress === undefined || !this.isRepaired) return;
-    this.#report('archive.failing', this.archiveProblem, ['archive.recovered', 'WAL archiving works again']);
-    const gap = inspection?.coverage.gaps.findLast(({ is_covered: isCovered }) => !isCovered);
-    this.#report('archive.gap', gap && BACKUP_ERRORS.walMissing({ detail: gapToText(gap) }));
-  }
-
-  #report(kind: string, problem: Problem | undefined, ended?: readonly [kind: string, text: string]): void {
-    const { context } = this.#setup;
-    if ((this.#reported.get(kind) ?? '') === (problem?.code ?? '')) return;
-    this.#reported.set(kind, problem?.code ?? '');
-    if (problem !== undefined) context.publish({ kind, text: problem.message, problem });
-    else if (ended !== undefined) context.publish({ kind: ended[0], text: ended[1] });
+    const { status, output } = this.progress ?? {};
+    if (status?.failing !== true) return undefined;
+    const place = { location: locationOf(context.settings()), stanza: stanzaOf(context.settings(), context.scope) };
+    const cause = output === undefined ? undefined : problemFromOutput(place, 'archive-push', output);
+    if (cause?.code === BACKUP_ERRORS.repositoryFull.code) return cause;
+    const waiting = `segments waiting: ${status.lag_segments}, the oldest for ${status.lag_seconds} s`;
+    const detail = cause === undefined ? waiting : `${cause.message}; ${waiting}`;
+    return BACKUP_ERRORS.archivingFails({ member: context.name, detail });
   }
 }

@@ -1,5 +1,5 @@
 // Reads how the local server archives.
-import { readdir, stat } from 'node:fs/promises';
+import { constants, readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { archivingCommands } from '../../../config/features/backup-commands.ts';
 import { LSN_ZERO, type Lsn, lsnFromText } from '../../../core/model/lsn.ts';
@@ -26,6 +26,8 @@ export interface ArchiveProgress {
   readonly status: ArchiveStatus;
   /** No segment before this position waits to be archived. */
   readonly archivedLsn: Lsn;
+  /** What pgBackRest said about the last failure. */
+  readonly output: string | undefined;
 }
 
 const SQL_MS = 5_000;
@@ -92,7 +94,11 @@ export function hasOwnRestoreCommand({ settings }: ServerFacts, dir: string): bo
 }
 
 /** Call it after reading `facts`: PostgreSQL marks a segment as ready before its flush position passes the segment's end. */
-export async function readArchiveProgress(dataDir: string, facts: ServerFacts): Promise<ArchiveProgress> {
+export async function readArchiveProgress(
+  dataDir: string,
+  spoolDir: string,
+  facts: ServerFacts,
+): Promise<ArchiveProgress> {
   const dir = join(dataDir, 'pg_wal/archive_status');
   const path = new WalPath({ timeline: 1, history: [] }, facts.segmentBytes);
   const ready = (await readdir(dir)).filter((name) => /^[0-9A-F]{24}\.ready$/.test(name)).toSorted();
@@ -100,6 +106,7 @@ export async function readArchiveProgress(dataDir: string, facts: ServerFacts): 
   const oldest = ready[0] === undefined ? undefined : await stat(join(dir, ready[0])).catch(() => undefined);
   return {
     archivedLsn: path.startOf(first),
+    output: facts.archiver.failing ? await lastError(spoolDir, ready[0]?.slice(0, 24)) : undefined,
     status: {
       ...facts.archiver,
       failing: facts.archiver.failing && ready.length > 0,
@@ -108,4 +115,14 @@ export async function readArchiveProgress(dataDir: string, facts: ServerFacts): 
       lag_seconds: oldest === undefined ? 0 : Math.max(0, Math.round((Date.now() - oldest.mtimeMs) / 1000)),
     },
   };
+}
+
+/** The asynchronous process leaves an exit code and a message in the spool. */
+async function lastError(spoolDir: string, segment = 'global'): Promise<string | undefined> {
+  for (const name of [segment, 'global']) {
+    const flag = constants.O_RDONLY | constants.O_NOFOLLOW;
+    const text = await readFile(join(spoolDir, `${name}.error`), { encoding: 'utf8', flag }).catch(() => undefined);
+    if (text !== undefined) return text.replace(/^\d+\n/, '');
+  }
+  return undefined;
 }

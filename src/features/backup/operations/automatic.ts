@@ -1,5 +1,6 @@
 // The runs that nobody asks for: schedules, the first backup, and a backup after a gap.
 import { runIfDue } from '../../schedule.ts';
+import type { Coverage } from '../archive/coverage.ts';
 import type { Watcher } from '../archive/watcher.ts';
 import type { Setup } from '../member/setup.ts';
 import { takeBackup } from './backup.ts';
@@ -52,14 +53,19 @@ export class Automatic {
     return isPrimary && context.cluster().isCurrent && this.#watcher.isArchiving && this.#coordinator.isIdle;
   }
 
+  #reason(coverage: Coverage): ReturnType<typeof reasonForBackup> {
+    const reason = reasonForBackup(coverage);
+    const { full, diff, incr } = this.#setup.context.settings().schedule;
+    // With every schedule off, the operator decides when the first backup runs.
+    return reason === 'first' && (full ?? diff ?? incr) === undefined ? undefined : reason;
+  }
+
   async #backUpIfNeeded(): Promise<void> {
     const { clock } = this.#setup.context;
     const { inspection, isRepaired, problem, archiveProblem } = this.#watcher;
     if (inspection === undefined || !isRepaired || problem !== undefined || archiveProblem !== undefined) return;
-    const reason = reasonForBackup(inspection.coverage);
-    const { full, diff, incr } = this.#setup.context.settings().schedule;
-    // With every schedule off, the operator decides when the first backup runs.
-    if (reason === undefined || (reason === 'first' && (full ?? diff ?? incr) === undefined)) {
+    const reason = this.#reason(inspection.coverage);
+    if (reason === undefined) {
       this.#need = undefined;
       return;
     }

@@ -28,7 +28,7 @@ export async function selfSigned(
       notAfter: new Date(Date.now() + VALID_MS),
       extensions: [new x509.SubjectAlternativeNameExtension(names)],
     },
-    webcrypto as unknown as Parameters<typeof x509.cryptoProvider.set>[0],
+    webcrypto,
   );
   const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' });
   return { certificate: `${certificate.toString('pem')}\n`, key: String(key) };

@@ -1,7 +1,6 @@
 // A drill proves that the latest backup and the archive after it can be restored. The primary plans it, and a replica runs it.
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { atMost, poll } from '../../../system/deadline.ts';
 import { problemOf } from '../../host/problem-of.ts';
 import { gapToText } from '../archive/coverage.ts';
 import type { Inspection } from '../archive/inspect.ts';
@@ -18,9 +17,6 @@ export interface DrillRequest {
 }
 
 export type DrillResult = RunRecord & DrillFacts;
-
-const ARCHIVE_MS = 30_000;
-const POLL_MS = 100;
 
 /** The latest backup is chosen even if it is known to be bad, so that an older one cannot hide that. */
 export function planDrill(
@@ -44,7 +40,7 @@ export function drill(operation: Operation, request: DrillRequest): Promise<Dril
   return recorded(operation, 'drill', async (findings) => {
     task.progress({ phase: 'checking the archive' });
     await watcher.inspect();
-    await archiveCurrentWal(operation);
+    await watcher.archiveCurrentWal(operation.deadline);
     const plan = planDrill(await watcher.inspect(), request.label);
     const others = (setup.state.unrestorable ?? []).filter(
       (label) => label !== plan.label && watcher.inspection?.catalog.backups.some((each) => each.label === label),
@@ -63,19 +59,6 @@ export function drill(operation: Operation, request: DrillRequest): Promise<Dril
       throw error;
     }
   });
-}
-
-/** Makes the drill cover everything that was committed before it started. */
-async function archiveCurrentWal({ watcher, deadline }: Operation): Promise<void> {
-  const position = watcher.facts?.position;
-  if (watcher.progress === undefined || position === undefined) return;
-  await watcher.switchWal();
-  const isArchived = async (): Promise<true | undefined> => {
-    await watcher.readServer();
-    return (watcher.progress?.archivedLsn ?? 0n) > position || undefined;
-  };
-  const isDone = await poll(isArchived, POLL_MS, atMost(deadline, ARCHIVE_MS));
-  if (isDone === undefined && watcher.archiveProblem !== undefined) throw new KornakError(watcher.archiveProblem);
 }
 
 async function runSomewhere(
