@@ -19,6 +19,7 @@ import { REPORT_FOLDER, writeReport } from './report/write-report.ts';
 import { measureRouting, ROUTING_PARTS } from './routing/measure.ts';
 import { SETUPS } from './stability/disturbances.ts';
 import { measureStability } from './stability/measure.ts';
+import { measureTuning } from './tune.ts';
 
 const DISTURBANCE_IDS = SETUPS.flatMap(({ disturbances }) => disturbances.map(({ id }) => id));
 const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]...
@@ -33,6 +34,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- supervise [--runs N]
        npm run bench -- routing  [--runs N] [--fault ${ROUTING_PARTS.join('|')}]...
        npm run bench -- tables   [--runs N] [--sizes 20000]
+       npm run bench -- tune     [--runs N] [--seconds S]
        npm run bench -- report
 Starts clusters on this machine, measures them and removes them. Results are appended to --journal (build/bench/runs.jsonl).
 report turns the journal into build/bench/report.md. --json FILE also writes the results of this run to FILE.
@@ -144,6 +146,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   routing: () =>
     measureRouting({ runs: count(values.runs ?? '20', '--runs'), only: faults(ROUTING_PARTS), journal, say }),
   tables: () => measureTables({ sizes: sizes([20_000]), runs, journal, say }),
+  tune: () => measureTuning({ runs, seconds, journal, say }),
   report: () => writeReport(values.journal, REPORT_FOLDER),
 };
 

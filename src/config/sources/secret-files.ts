@@ -39,7 +39,9 @@ function isSet(value: unknown): boolean {
 
 async function secretAt(report: Report, path: Path): Promise<string | undefined> {
   const file = valueAt(report.document, path);
-  const fail = (reason: string): undefined => void refuse(report, 'unusablePath', { path, reason });
+  const fail = (reason: string): undefined => {
+    refuse(report, 'unusablePath', { path, reason });
+  };
   if (typeof file !== 'string' || !isAbsolute(file)) return fail('must be an absolute path');
   try {
     const found = await stat(file);

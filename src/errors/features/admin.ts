@@ -46,6 +46,36 @@ export const ADMIN_ERRORS = {
     message: 'the agents log in as "{name}", so this command cannot change it',
     hint: 'change its password with "kornakctl secrets rotate"',
   }),
+  planChanged: defineError({
+    code: 'KN0710',
+    message: 'the roles or databases changed after the plan was shown',
+    hint: 'nothing was changed; run the command again',
+  }),
+  sqlFailed: defineError({
+    code: 'KN0711',
+    message: 'PostgreSQL on {name} did not complete the request: {detail}',
+    hint: 'fix the cause and run the same command again; it continues with what is left',
+  }),
+  notPrimary: defineError({
+    code: 'KN0712',
+    message: '{name} is not a running primary',
+    hint: 'wait until "kornakctl list" shows a leader; a standby cluster gets its users from its source',
+  }),
+  noLeader: defineError({
+    code: 'KN0713',
+    message: 'cluster {cluster} has no leader',
+    hint: '"kornakctl explain" says why',
+  }),
+  stdinNeedsForce: defineError({
+    code: 'KN0714',
+    message: 'the plan cannot be confirmed, because standard input holds the password',
+    hint: 'add --force or --dry-run, or use --password-file',
+  }),
+  runOnLeader: defineError({
+    code: 'KN0715',
+    message: 'a password cannot be sent to {name}, because its REST API does not use both TLS and authentication',
+    hint: 'run the same command on {name}, as the user of its agent: {command}',
+  }),
   unusableAuthority: defineError({
     code: 'KN0720',
     message: 'the CA cannot issue certificates: {reason}',
@@ -56,6 +86,41 @@ export const ADMIN_ERRORS = {
     message: '{host} is not a host name or an IP address',
     hint: 'write it without a scheme or a port, such as db.example.com or 10.0.0.5',
   }),
+  noAuthority: defineError({
+    code: 'KN0722',
+    message: '{dir} has no ca.crt and ca.key',
+    hint: 'give the directory of the CA with --dir, create a CA with "kornakctl tls init", or install your own certificates with --from',
+  }),
+  otherAuthority: defineError({
+    code: 'KN0723',
+    message: '{dir} already has another CA',
+    hint: 'choose another directory with --dir',
+  }),
+  certificateRefused: defineError({
+    code: 'KN0724',
+    message: 'the {service} certificate of {name} cannot be installed: {reason}',
+    hint: 'give a valid certificate for this host with its key; first add a new CA to the CA files of all members and clients',
+  }),
+  installByHand: defineError({
+    code: 'KN0725',
+    message: 'certificates that were not installed: {count}',
+    hint: 'follow the steps above, and check the result with "kornakctl tls status"',
+  }),
+  cannotWrite: defineError({
+    code: 'KN0726',
+    message: 'cannot write {path}: {detail}',
+    hint: 'choose a directory that you may write to',
+  }),
+  noCertificates: defineError({
+    code: 'KN0727',
+    message: '{dir} has no certificate for any service of any member',
+    hint: 'name the files hosts/MEMBER/SERVICE.crt and .key; "kornakctl tls status" lists the members and services',
+  }),
+  unknownMember: defineError({
+    code: 'KN0728',
+    message: '{name} is not one of: {names}',
+    hint: 'check the spelling',
+  }),
   invalidNetwork: defineError({
     code: 'KN0740',
     message: '{text} is not an IP address or a network',
@@ -65,5 +130,105 @@ export const ADMIN_ERRORS = {
     code: 'KN0741',
     message: '{port} is not a port number',
     hint: 'use a whole number from 1 to 65535',
+  }),
+  unresolvedHost: defineError({
+    code: 'KN0742',
+    message: 'cannot find the IP address of {host}: {detail}',
+    hint: 'run the command on a machine that resolves the host names of the cluster',
+  }),
+  etcdMembersUnknown: defineError({
+    code: 'KN0743',
+    message: 'etcd did not list its members',
+    hint: 'try again when etcd is healthy; without the list, an etcd member could be left out',
+  }),
+  hardwareUnknown: defineError({
+    code: 'KN0744',
+    message: 'cannot measure the hardware of {names}',
+    hint: 'start these members and upgrade them to this version, or describe the smallest one with --memory and --cores',
+  }),
+  membersMissing: defineError({
+    code: 'KN0750',
+    message: 'members are down or unreachable: {names}',
+    hint: 'nothing was changed; start them and try again, or leave out a member that is gone for good with --skip',
+  }),
+  rotationIncomplete: defineError({
+    code: 'KN0751',
+    message: 'rotation {id} is not complete: {detail}',
+    hint: 'run "kornakctl secrets rotate --resume" when all members are up; if an agent cannot log in to its PostgreSQL, first run "kornakctl secrets activate" on that member',
+  }),
+  stageByHand: defineError({
+    code: 'KN0752',
+    message: 'passwords cannot be sent to {names}, because the REST API does not use both TLS and authentication',
+    hint: 'nothing was changed; follow the steps above',
+  }),
+  notStaged: defineError({
+    code: 'KN0753',
+    message: 'the passwords of rotation {id} are not stored on {names}',
+    hint: 'run "kornakctl secrets stage" there, or cancel the rotation with "kornakctl secrets rotate --abort"',
+  }),
+  otherRotation: defineError({
+    code: 'KN0754',
+    message: 'rotation {id} is in progress on {name}',
+    hint: 'finish it with "kornakctl secrets rotate --resume"',
+  }),
+  passwordNotStorable: defineError({
+    code: 'KN0755',
+    message: '{name} cannot store a new {role} password: {reason}',
+    hint: "give the role a password_file of its own that the agent's user owns, in a directory that it may write to, and reload the member",
+  }),
+  rolesDiffer: defineError({
+    code: 'KN0756',
+    message: 'the members disagree on the {role} role: {detail}',
+    hint: 'give it the same user name and a password on every member, or select other roles with --role',
+  }),
+  nothingToRotate: defineError({
+    code: 'KN0757',
+    message: 'no member has a password for {roles} in its configuration',
+    hint: 'set password or password_file below postgresql.authentication',
+  }),
+  invalidRotationFile: defineError({
+    code: 'KN0758',
+    message: '{file} is not a password rotation of this version of Kornak',
+    hint: 'use the file that "kornakctl secrets rotate" wrote, and the same version on all members',
+  }),
+  otherCluster: defineError({
+    code: 'KN0759',
+    message: '{name} belongs to cluster {scope}, but the passwords are for {wanted}',
+    hint: 'check the file given with -c',
+  }),
+  notOnMember: defineError({
+    code: 'KN0760',
+    message: 'this command must run on a member: {reason}',
+    hint: "run it as root or as the agent's user, with -c and the member's own configuration file",
+  }),
+  paused: defineError({
+    code: 'KN0761',
+    message: 'cluster {cluster} is in maintenance mode, in which the agents do not update PostgreSQL',
+    hint: 'run "kornakctl resume" first',
+  }),
+  secretRefused: defineError({
+    code: 'KN0770',
+    message: '{name} accepts secrets only in an authenticated request over TLS',
+    hint: 'set restapi.certfile and restapi.authentication, or run the command on that member',
+  }),
+  cannotReload: defineError({
+    code: 'KN0771',
+    message: '{name} cannot reload its configuration: {detail}',
+    hint: "check the member's log, fix the cause, and run the command again",
+  }),
+  busy: defineError({
+    code: 'KN0772',
+    message: '{name} is busy with another change of users, passwords or certificates',
+    hint: 'try again when that has finished',
+  }),
+  invalidRequest: defineError({
+    code: 'KN0773',
+    message: 'the request has a missing or invalid field "{field}"',
+    hint: 'use the same version of kornakctl as the member',
+  }),
+  noMember: defineError({
+    code: 'KN0774',
+    message: '{name} has no agent',
+    hint: 'set kornak.admin only in the file of a member',
   }),
 };

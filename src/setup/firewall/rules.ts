@@ -31,6 +31,8 @@ export interface FirewallInput {
   readonly admins?: readonly string[];
   /** Addresses or networks of load balancers that are not among `hosts`. */
   readonly proxies?: readonly string[];
+  /** Addresses of members that are not among `hosts`. */
+  readonly peers?: readonly string[];
 }
 
 export interface PortRule {
@@ -61,13 +63,14 @@ const ALLOWED: Readonly<Record<Service, readonly Group[]>> = {
 };
 
 /** Throws Refusal if an address or a port is invalid. A port that SSH uses gets no rule. */
-export function firewallRules({ hosts, clients, admins = [], proxies = [] }: FirewallInput): readonly HostRules[] {
+export function firewallRules(input: FirewallInput): readonly HostRules[] {
+  const { hosts, clients, admins = [], proxies = [], peers = [] } = input;
   const serving = (...services: readonly Service[]): readonly string[] =>
     hosts
       .filter(({ ports }) => ports.some(({ service }) => services.includes(service)))
       .flatMap((host) => host.addresses);
   const groups: Record<Group, readonly string[]> = {
-    members: serving('postgresql', 'restapi'),
+    members: [...serving('postgresql', 'restapi'), ...peers],
     etcd: serving('etcd-client', 'etcd-peer'),
     proxies: [...serving('proxy', 'pgbouncer', 'dashboard'), ...proxies],
     clients,

@@ -6,7 +6,7 @@ import { isIP } from 'node:net';
 import { domainToASCII } from 'node:url';
 import * as x509 from '@peculiar/x509';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
-import { checkAuthority, type KeyPair } from '../../features/admin/tls/certificates.ts';
+import { certificatesIn, checkAuthority, type KeyPair } from '../../features/admin/tls/certificates.ts';
 import { Refusal } from '../../system/refusal.ts';
 
 export const AUTHORITY_DAYS = 3650;
@@ -121,10 +121,21 @@ function nameOf(commonName: string | undefined): x509.Name {
   return new x509.Name([{ O: [{ utf8String: 'Kornak' }] }, ...common]);
 }
 
+/** Whether the authority signed the first certificate in the text. */
+export function isFrom(authority: KeyPair, certificate: string): boolean {
+  const [[issuer], [issued]] = [certificatesIn(authority.certificate), certificatesIn(certificate)];
+  return issuer !== undefined && issued?.verify(issuer.publicKey) === true;
+}
+
+/** The name as a certificate holds it. Undefined if the text is not a host name. */
+export function dnsName(host: string): string | undefined {
+  const name = /[\s/?#\\]/.test(host) ? '' : domainToASCII(host);
+  return /^(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*$/.test(name) && isIP(name) === 0 ? name : undefined;
+}
+
 function alternativeName(host: string): x509.JsonGeneralName {
   if (isIP(host) !== 0 && !host.includes('%')) return { type: 'ip', value: host };
-  const value = /[\s/?#\\]/.test(host) ? '' : domainToASCII(host);
-  if (!/^(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*$/.test(value) || isIP(value) !== 0)
-    throw new Refusal(ADMIN_ERRORS.invalidHost({ host: JSON.stringify(host) }));
+  const value = dnsName(host);
+  if (value === undefined) throw new Refusal(ADMIN_ERRORS.invalidHost({ host: JSON.stringify(host) }));
   return { type: 'dns', value };
 }

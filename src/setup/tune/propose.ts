@@ -40,7 +40,7 @@ export function smallestHardware(members: readonly Hardware[]): Hardware {
 }
 
 export function proposeTuning(input: TuningInput): readonly Proposal[] {
-  return [...memory(input), ...wal(input), ...storage(input), ...parallelism(input), ...autovacuum(input)];
+  return [...memory(input), ...wal(input), ...diskCosts(input), ...parallelism(input), ...autovacuum(input)];
 }
 
 /** Sizes of 1 GB and more are rounded down to 64 MB, so that small differences in the reported RAM change nothing. */
@@ -107,7 +107,7 @@ function wal({ hardware, workload }: TuningInput): readonly Proposal[] {
   ];
 }
 
-function storage({ hardware }: TuningInput): readonly Proposal[] {
+function diskCosts({ hardware }: TuningInput): readonly Proposal[] {
   if (hardware.storage === 'unknown') return [];
   const isSsd = hardware.storage === 'ssd';
   const reason = isSsd ? 'solid-state storage' : 'rotating disks';

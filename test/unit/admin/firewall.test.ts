@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { sshPortsIn } from '../../../src/features/admin/facts.ts';
 import { firewallText } from '../../../src/setup/firewall/formats.ts';
 import { type FirewallHost, firewallRules } from '../../../src/setup/firewall/rules.ts';
 
@@ -50,4 +51,15 @@ describe('firewall rules', () => {
       expect(() => firewallRules({ hosts, clients: [network] })).toThrow(/is not an IP address or a network/);
     },
   );
+});
+
+describe('SSH ports', () => {
+  it.each([
+    ['#Port 22\nPort 2222\n port=2200 # second\n', [2222, 2200]],
+    ['ListenAddress 10.0.0.1:2022\nListenAddress [fd00::1]:2023\nListenAddress fd00::2024\n', [2022, 2023]],
+    ['[Socket]\nListenStream=\nListenStream=2222\nListenStream=0.0.0.0:2223\n', [2222, 2223]],
+    ['GatewayPorts no\nListenAddress 10.0.0.1\n', []],
+  ])('are read from %j', (text, ports) => {
+    expect(sshPortsIn(text)).toEqual(ports);
+  });
 });

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { integerFromText } from '../../../src/core/settings/quantity.ts';
 import { cgroupLimits, type Hardware } from '../../../src/features/admin/hardware.ts';
+import type { TuningFacts } from '../../../src/features/admin/status.ts';
+import { compareTuning, shareOfMachine } from '../../../src/setup/tune/compare.ts';
 import { proposeTuning, smallestHardware, type TuningInput } from '../../../src/setup/tune/propose.ts';
 
 const GB = 1024 ** 3;
@@ -77,6 +79,30 @@ describe('the tuning proposal', () => {
   it('takes the least of each resource among the members', () => {
     const members = [machine(64, 2), machine(8, 16, { storage: 'hdd', walDiskBytes: undefined })];
     expect(smallestHardware(members)).toEqual(machine(8, 2, { storage: 'hdd' }));
+  });
+});
+
+describe('comparing with a cluster', () => {
+  const member = (value: string, id = 'one'): TuningFacts => ({
+    hardware: machine(8, 4),
+    machine: { id, memory_bytes: 8 * GB, cores: 4 },
+    settings: [{ name: 'shared_buffers', value, unit: '8kB', needs_restart: true, overridden_in: null }],
+  });
+  const proposal = [{ name: 'shared_buffers', value: '2GB', reason: '' }];
+
+  it.each([
+    [{}, ['128MB'], { current: '128MB', isToWrite: true, needsRestart: true }],
+    [{}, ['2GB'], { isToWrite: false, needsRestart: false }],
+    [{ Shared_Buffers: 262_144 }, ['2GB', '128MB'], { current: '2GB / 128MB', isToWrite: false, needsRestart: true }],
+    [{ Shared_Buffers: '1GB' }, ['2GB'], { key: 'Shared_Buffers', isToWrite: true }],
+  ])('whose configuration has %j and whose members run with %j', (parameters, values, expected) => {
+    const members = values.map((value) => member(value));
+    expect(compareTuning(proposal, parameters, members)).toMatchObject([expected]);
+  });
+
+  it('divides a machine among the members on it', () => {
+    const members = [member(''), member(''), member('', 'two')];
+    expect(members.map((each) => shareOfMachine(each, members))).toEqual([machine(4, 2), machine(4, 2), machine(8, 4)]);
   });
 });
 

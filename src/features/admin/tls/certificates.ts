@@ -1,6 +1,7 @@
 // Reads and checks certificates in PEM format.
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import { domainToASCII } from 'node:url';
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import { Refusal } from '../../../system/refusal.ts';
 
@@ -57,14 +58,21 @@ export function summaryOf(certificate: X509Certificate): CertificateSummary {
 export function certificateDefect(pair: KeyPair, expected: Expectation, passphrase?: string): string | undefined {
   const [leaf, ...intermediates] = certificatesIn(pair.certificate);
   if (leaf === undefined) return 'it is not a certificate in PEM format';
-  const missing = expected.hosts.filter((host) => !coversHost(leaf, host));
   return (
     keyDefect(leaf, pair.key, passphrase) ??
-    periodDefect('it', leaf, expected.now) ??
-    (missing.length > 0 ? `it is not valid for ${missing.join(', ')}` : undefined) ??
+    validityDefect(leaf, expected.hosts, expected.now) ??
     (expected.authorities === undefined
       ? undefined
       : chainDefect(leaf, [...certificatesIn(expected.authorities)], intermediates, expected.now))
+  );
+}
+
+/** The part of `certificateDefect` that needs only the certificate. */
+export function validityDefect(certificate: X509Certificate, hosts: readonly string[], now: Date): string | undefined {
+  const missing = hosts.filter((host) => !coversHost(certificate, host));
+  return (
+    periodDefect('it', certificate, now) ??
+    (missing.length > 0 ? `it is not valid for ${missing.join(', ')}` : undefined)
   );
 }
 
@@ -82,7 +90,9 @@ export function checkAuthority(authority: KeyPair, now: Date): readonly [X509Cer
 }
 
 function coversHost(certificate: X509Certificate, host: string): boolean {
-  return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined;
+  return (
+    (isIP(host) === 0 ? certificate.checkHost(domainToASCII(host) || host) : certificate.checkIP(host)) !== undefined
+  );
 }
 
 function keyDefect(certificate: X509Certificate, pem: string, passphrase = ''): string | undefined {

@@ -1,0 +1,44 @@
+// Fetches the certificate that a running server presents. Nothing is sent after the handshake.
+import type { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { connect as connectTls, type SecureContext } from 'node:tls';
+
+export interface TlsServer {
+  readonly host: string;
+  readonly port: number;
+  readonly isPostgres?: boolean;
+  /** For a server that requires a client certificate. */
+  readonly secureContext?: SecureContext | undefined;
+}
+
+const TIMEOUT_MS = 3_000;
+const SSL_REQUEST = Buffer.from('0000000804d2162f', 'hex');
+
+/** Undefined if the server does not answer with TLS. */
+export async function servedCertificate({
+  host,
+  port,
+  isPostgres,
+  secureContext,
+}: TlsServer): Promise<X509Certificate | undefined> {
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const socket = connect({ host, port }).on('error', () => undefined);
+  try {
+    await once(socket, 'connect', { signal });
+    if (isPostgres) {
+      socket.write(SSL_REQUEST);
+      if (String((await once(socket, 'data', { signal }))[0]) !== 'S') return undefined;
+    }
+    const secure = connectTls({ socket, secureContext, rejectUnauthorized: false }).on('error', () => undefined);
+    await once(secure, 'secureConnect', { signal });
+    const certificate = secure.getPeerX509Certificate();
+    // Without a clean end, the server would log an error.
+    await once(secure.end(), 'finish', { signal }).catch(() => undefined);
+    return certificate;
+  } catch {
+    return undefined;
+  } finally {
+    socket.destroy();
+  }
+}

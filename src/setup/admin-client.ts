@@ -1,0 +1,132 @@
+// What the administration commands share: calls to the members' admin feature, and the confirmation of a plan.
+import { randomBytes } from 'node:crypto';
+import { rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { httpUrlFrom } from '../api/client.ts';
+import { errorCode } from '../config/checks/observed.ts';
+import { slotNameOf } from '../core/layout/slot-name.ts';
+import type { ClusterView, Member } from '../core/model/cluster.ts';
+import type { JsonRecord } from '../core/model/json-record.ts';
+import { callFeature } from '../ctl/feature-client.ts';
+import type { Session } from '../ctl/session.ts';
+import { CTL_ERRORS } from '../errors/ctl.ts';
+import { ADMIN_ERRORS } from '../errors/features/admin.ts';
+import { readText } from '../features/admin/hardware.ts';
+import { inboxFile, MARKER_FILE } from '../features/admin/inbox.ts';
+import type { AdminStatus } from '../features/admin/status.ts';
+import { Refusal } from '../system/refusal.ts';
+import { writeFileIfChanged } from '../system/write-file.ts';
+import type { PlanFlags } from './plan-options.ts';
+
+export interface ReachedMember {
+  readonly member: Member;
+  readonly status: AdminStatus;
+}
+
+/** Sends a request that contains secrets. */
+export type SecretChannel = <Body>(path: string, body: JsonRecord) => Promise<Body>;
+
+/** Slightly longer than the agent waits for the feature. */
+const CHANGE_MS = 65_000;
+const READ_MS = 30_000;
+
+export function getAdmin<Body>(session: Session, member: Member, path: string): Promise<Body> {
+  return callFeature<Body>(session, member, { feature: 'admin', path, budgetMs: READ_MS });
+}
+
+export function postAdmin<Body>(session: Session, member: Member, path: string, body: JsonRecord = {}): Promise<Body> {
+  return callFeature<Body>(session, member, { feature: 'admin', method: 'POST', path, body, budgetMs: CHANGE_MS });
+}
+
+export async function reach(session: Session, member: Member): Promise<ReachedMember> {
+  return { member, status: await getAdmin<AdminStatus>(session, member, '/status') };
+}
+
+/** Asks all members at once. Returns the answers, and prints why the other members gave none. */
+export async function askMembers<Answer>(
+  members: readonly Member[],
+  ask: (member: Member) => Promise<Answer>,
+  { terminal }: Session,
+): Promise<{ readonly answers: readonly Answer[]; readonly silent: readonly string[] }> {
+  const results = await Promise.allSettled(members.map(ask));
+  const refusals = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []));
+  for (const error of refusals) {
+    if (!(error instanceof Refusal)) throw error;
+    terminal.talk(`Warning: ${error.message}`);
+  }
+  return {
+    answers: results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])),
+    silent: members.filter((_, index) => results[index]?.status === 'rejected').map(({ name }) => name),
+  };
+}
+
+/** Members whose key has expired, but which the leader still remembers. */
+export function absentMembers({ members, failsafe, sync, status }: ClusterView): readonly string[] {
+  const present = members.map(({ name }) => name);
+  const named = [...new Set([...present, ...Object.keys(failsafe.value ?? {}), ...sync.value.voters])];
+  const slots = named.map(slotNameOf);
+  return [...named.slice(present.length), ...status.retainSlots.filter((slot) => !slots.includes(slot))];
+}
+
+export function leaderOf(cluster: string, { members, leader }: ClusterView): Member {
+  const found = members.find(({ name }) => name === leader?.name);
+  if (found === undefined) throw new Refusal(ADMIN_ERRORS.noLeader({ cluster }));
+  return found;
+}
+
+/** Undefined unless the member's REST API uses both TLS and authentication. */
+export function remoteChannel(session: Session, { member, status }: ReachedMember): SecretChannel | undefined {
+  const isTls = httpUrlFrom(member.data.apiUrl ?? '')?.protocol === 'https:';
+  return isTls && status.accepts_secrets ? (path, body) => postAdmin(session, member, path, body) : undefined;
+}
+
+/** Undefined unless the member runs on this machine, and this user may enter its state directory. */
+export async function localChannel(
+  session: Session,
+  { member, status: { inbox } }: ReachedMember,
+): Promise<SecretChannel | undefined> {
+  if (!inbox.dir.endsWith('/features/admin') || (await readText(join(inbox.dir, MARKER_FILE))) !== inbox.marker)
+    return undefined;
+  const { uid, gid } = await stat(inbox.dir);
+  const owner = process.getuid?.() === 0 ? { uid, gid } : undefined;
+  return async (path, body) => {
+    const id = randomBytes(16).toString('hex');
+    const file = inboxFile(inbox.dir, id);
+    try {
+      await writing(file, () => writeFileIfChanged({ path: file, mode: 0o600, owner }, JSON.stringify(body)));
+      return await postAdmin(session, member, path, { inbox: id });
+    } finally {
+      await rm(file, { force: true });
+    }
+  };
+}
+
+/** Turns a failure of the file system into a Refusal. */
+export function writing<T>(path: string, write: () => Promise<T>): Promise<T> {
+  return write().catch((error: unknown) => {
+    throw new Refusal(ADMIN_ERRORS.cannotWrite({ path, detail: errorCode(error) }));
+  });
+}
+
+export function shellWord(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
+}
+
+/** kornakctl as it is called on that member. */
+export function ctlOn({ config_paths: [file] }: AdminStatus): string {
+  return file === undefined ? 'kornakctl' : `kornakctl -c ${shellWord(file)}`;
+}
+
+/** False for a dry run. Throws Refusal if the user declines. */
+export async function isConfirmed(
+  { force, dryRun }: PlanFlags,
+  action: string,
+  { terminal }: Pick<Session, 'terminal'>,
+): Promise<boolean> {
+  if (dryRun === true) {
+    terminal.out('Dry run: nothing was changed');
+    return false;
+  }
+  if (force === true || (await terminal.confirm('Apply this plan?'))) return true;
+  throw new Refusal(CTL_ERRORS.declined({ action }));
+}

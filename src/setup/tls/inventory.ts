@@ -1,0 +1,82 @@
+// Collects the certificates in use: those that the members report, and those that etcd presents.
+import type { ClusterView } from '../../core/model/cluster.ts';
+import type { Session } from '../../ctl/session.ts';
+import type { InstalledCertificate } from '../../features/admin/status.ts';
+import { certificatesIn, summaryOf, validityDefect } from '../../features/admin/tls/certificates.ts';
+import { servedCertificate } from '../../features/admin/tls/served.ts';
+import { readTls } from '../../store/tls-material.ts';
+import { absentMembers, askMembers, getAdmin, reach, type ReachedMember } from '../admin-client.ts';
+import { etcdHosts, hostsOfMember } from '../cluster-hosts.ts';
+
+export interface Entry extends InstalledCertificate {
+  readonly owner: string;
+  /** Undefined for an etcd server whose files no agent knows. */
+  readonly agent: ReachedMember | undefined;
+}
+
+export interface Inventory {
+  readonly entries: readonly Entry[];
+  readonly reached: readonly ReachedMember[];
+  /** The members that did not answer. */
+  readonly missing: readonly string[];
+}
+
+export async function readInventory(view: ClusterView, skip: readonly string[], session: Session): Promise<Inventory> {
+  const { answers, silent } = await askMembers(
+    view.members.filter(({ name }) => !skip.includes(name)),
+    async (member) => {
+      const agent = await reach(session, member);
+      const installed = await getAdmin<readonly InstalledCertificate[]>(session, member, '/certificates');
+      return { agent, entries: installed.map((each) => ({ ...each, owner: member.name, agent })) };
+    },
+    session,
+  );
+  const entries = answers.flatMap((answer) => answer.entries);
+  const fingerprint = ({ certificate }: Entry): string | undefined => certificatesIn(certificate)[0]?.fingerprint256;
+  const known = entries.map(fingerprint);
+  return {
+    entries: [...entries, ...(await etcdEntries(view, session)).filter((entry) => !known.includes(fingerprint(entry)))],
+    reached: answers.map(({ agent }) => agent),
+    missing: [...silent, ...absentMembers(view)].filter((name) => !skip.includes(name)),
+  };
+}
+
+export function daysLeft({ certificate }: Pick<Entry, 'certificate'>, now: Date): number | undefined {
+  const [summary] = certificatesIn(certificate).map(summaryOf);
+  return summary && Math.floor((Date.parse(summary.expiresAt) - now.getTime()) / 86_400_000);
+}
+
+async function etcdEntries({ members }: ClusterView, session: Session): Promise<readonly Entry[]> {
+  const material = readTls(session.etcd?.options.tls);
+  const secureContext = material.kind === 'ok' ? material.context : undefined;
+  const found = ((await etcdHosts(session)) ?? []).map(async ({ name, clients }) => {
+    const endpoint = clients.find(({ isTls }) => isTls);
+    if (endpoint === undefined) return [];
+    const served = await servedCertificate({ ...endpoint, secureContext });
+    if (served === undefined) session.terminal.talk(`Warning: cannot read the certificate of etcd member ${name}`);
+    const owner =
+      members.find((member) => member.name === name) ??
+      members.find((member) => hostsOfMember(member).includes(endpoint.host));
+    const hosts = [endpoint.host];
+    const entry = {
+      owner: owner?.name ?? name,
+      agent: undefined,
+      services: ['etcd-server'],
+      certfile: '',
+      keyfile: '',
+      hosts,
+    };
+    const blocker = 'no member names its files in kornak.admin.etcd';
+    return served
+      ? [
+          {
+            ...entry,
+            blocker,
+            certificate: served.toString(),
+            defect: validityDefect(served, hosts, session.terminal.now()),
+          },
+        ]
+      : [];
+  });
+  return (await Promise.all(found)).flat();
+}

@@ -1,0 +1,79 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Terminal } from '../../../src/ctl/terminal/terminal.ts';
+import { certificatesIn, type KeyPair, summaryOf } from '../../../src/features/admin/tls/certificates.ts';
+import { createAuthority, issueCertificate } from '../../../src/setup/tls/authority.ts';
+import { pairPath, writePair } from '../../../src/setup/tls/directory.ts';
+import type { Entry } from '../../../src/setup/tls/inventory.ts';
+import { givenReplacements, issuedReplacements, type SelectionFlags } from '../../../src/setup/tls/replacements.ts';
+
+const dir = mkdtempSync(join(tmpdir(), 'kornak-renewal-'));
+const day = (number: number): Date => new Date(Date.UTC(2030, 0, 1 + number));
+let authority: KeyPair;
+
+beforeAll(async () => {
+  authority = await createAuthority('shop', day(0));
+  await writePair(join(dir, 'ca'), authority);
+});
+afterAll(() => rmSync(dir, { recursive: true }));
+
+async function installed(owner: string, issuer = authority, at = day(0)): Promise<Entry> {
+  const { certificate } = await issueCertificate(
+    issuer,
+    { commonName: 'client-name', hosts: ['10.0.0.1', 'db.example.com'] },
+    at,
+  );
+  const files = { certfile: '/a.crt', keyfile: '/a.key', defect: undefined, blocker: undefined };
+  return { owner, agent: undefined, services: ['postgresql'], hosts: ['10.0.0.1'], certificate, ...files };
+}
+
+function renewed(entry: Entry, now: Date, flags: Partial<SelectionFlags> = {}) {
+  const terminal = { now: () => now, talk: () => undefined } as unknown as Terminal;
+  return issuedReplacements([entry], dir, { host: [], ...flags }, terminal);
+}
+
+describe('renewal', () => {
+  it('replaces a certificate in its last 90 days, and keeps its names', async () => {
+    const entry = await installed('a');
+    expect(await renewed(entry, day(700))).toEqual([]);
+    const [replacement] = await renewed(entry, day(800), { host: ['a=new.example.com'] });
+    expect(certificatesIn(replacement?.pair.certificate ?? '').map(summaryOf)).toMatchObject([
+      { commonName: 'client-name', hosts: ['10.0.0.1', 'db.example.com', 'new.example.com'] },
+    ]);
+  });
+
+  it('reuses a certificate that was issued but not installed', async () => {
+    const entry = await installed('b');
+    const [first] = await renewed(entry, day(800));
+    if (first !== undefined) await writePair(first.path, first.pair);
+    expect(await renewed(entry, day(801))).toMatchObject([{ pair: first?.pair }]);
+  });
+
+  it('replaces a certificate from another CA only on request', async () => {
+    const entry = await installed('c', await createAuthority('other', day(0)));
+    expect(await renewed(entry, day(1), { all: true })).toEqual([]);
+    expect(await renewed(entry, day(1), { changeCa: true })).toHaveLength(1);
+  });
+
+  it('does not repeat itself shortly before the CA expires, and refuses afterwards', async () => {
+    const entry = await installed('d', authority, day(3600));
+    expect(await renewed(entry, day(3601))).toEqual([]);
+    await expect(renewed(entry, day(3700))).rejects.toMatchObject({ problem: { code: 'KN0720' } });
+  });
+
+  it("refuses the user's certificate for another host", async () => {
+    await writePair(
+      pairPath(dir, 'e', 'postgresql'),
+      await issueCertificate(authority, { commonName: 'e', hosts: ['10.0.0.2'] }, day(0)),
+    );
+    await expect(givenReplacements([await installed('e')], dir, day(1))).rejects.toThrow(
+      'it is not valid for 10.0.0.1',
+    );
+  });
+
+  it("keeps a member's name inside the directory", () => {
+    expect(pairPath('/tls', '..', '../x')).toBe('/tls/hosts/%2e./%2e.%2fx');
+  });
+});
