@@ -14,6 +14,8 @@ const THREADS = '12';
 const START_AGAIN_MS = 1_000;
 /** A helper that sends no heartbeat for this long is killed and replaced. */
 const SILENT_MS = 3_000;
+/** The same before its first message. On a slow machine, a shorter limit would kill every helper while it starts. */
+const STARTUP_MS = 30_000;
 
 /**
  * The client of the helper process. A request cannot be cancelled: it ends when the disk responds or the helper exits.
@@ -25,6 +27,7 @@ export class DiskHelper {
   #child: Child | undefined;
   #startedMs = Number.NEGATIVE_INFINITY;
   #lastMessageMs = Number.NEGATIVE_INFINITY;
+  #hasAnswered = false;
   #lastId = 0;
   #rest = '';
   #isClosed = false;
@@ -56,8 +59,9 @@ export class DiskHelper {
   /** Starts a missing helper and kills an unresponsive one. Call this periodically. */
   check(): void {
     const nowMs = this.#clock.bootMs();
+    const dueMs = this.#hasAnswered ? this.#lastMessageMs + SILENT_MS : this.#startedMs + STARTUP_MS;
     if (this.#child === undefined) this.#start();
-    else if (nowMs - Math.max(this.#lastMessageMs, this.#startedMs) > SILENT_MS) this.#child.kill('SIGKILL');
+    else if (nowMs > dueMs) this.#child.kill('SIGKILL');
   }
 
   close(): void {
@@ -82,6 +86,7 @@ export class DiskHelper {
     const nowMs = this.#clock.bootMs();
     if (this.#isClosed || nowMs - this.#startedMs < START_AGAIN_MS) return;
     this.#startedMs = nowMs;
+    this.#hasAnswered = false;
     this.#rest = '';
     const env = { ...toolEnvironment(process.env, undefined), UV_THREADPOOL_SIZE: THREADS, NODE_OPTIONS: '' };
     const args = [...SMALL_NODE, this.#program];
@@ -98,6 +103,7 @@ export class DiskHelper {
   #receive(child: Child, chunk: string): void {
     if (this.#child !== child) return;
     this.#lastMessageMs = this.#clock.bootMs();
+    this.#hasAnswered = true;
     const lines = (this.#rest + chunk).split('\n');
     this.#rest = lines.pop() ?? '';
     if (this.#rest.length > LINE_CHARS_MAX) child.kill('SIGKILL');

@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 
-const PACKAGES = 'systemd,systemd-sysv,udev,dbus,kmod,linux-image-cloud-amd64,postgresql-15,etcd-server,curl,procps';
+const PACKAGES =
+  'systemd,systemd-sysv,udev,dbus,kmod,linux-image-cloud-amd64,postgresql-15,etcd-server,ca-certificates,curl,procps';
 /** Building it takes minutes, so it is kept between runs. */
 const BASE = join(tmpdir(), 'kornak-guest-v1');
 const UNIT = `[Unit]

@@ -24,7 +24,7 @@ await() {
 }
 
 systemctl stop postgresql
-dpkg -i /test/kornak_0.1.0_*.deb
+dpkg -i /test/kornak_0.1.0_*.deb || exit 1
 outcome host_has_node command -v node
 mkdir /etc/kornak
 cat >/etc/kornak/kornak.yml <<YAML
@@ -67,7 +67,7 @@ await is_new_agent "$agent"
 outcome same_postmaster_after_kill test "$(postmaster)" = "$first"
 
 agent=$(show MainPID)
-dpkg -i /test/kornak_0.1.1_*.deb
+dpkg -i /test/kornak_0.1.1_*.deb || exit 1
 await is_new_agent "$agent"
 outcome same_postmaster_after_upgrade test "$(postmaster)" = "$first"
 outcome agent_runs_deleted_files sh -c "readlink /proc/$(show MainPID)/exe | grep deleted"
