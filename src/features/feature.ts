@@ -1,5 +1,6 @@
 // The contract between the feature host and a feature. A feature is one folder that exports a `Feature`, listed in registry.ts.
 import type { CallApi } from '../api/client.ts';
+import type { FeatureSources } from '../config/features/feature-settings.ts';
 import type { FeatureName, FeatureSettings } from '../config/features/index.ts';
 import type { LocalConfig } from '../config/local-config.ts';
 import type { ClusterView } from '../core/model/cluster.ts';
@@ -56,6 +57,8 @@ export interface FeatureContext<Name extends FeatureName = FeatureName> {
   readonly name: string;
   /** The settings in effect: /config, overridden by the local file. While they are invalid, the last valid ones. */
   settings(): FeatureSettings[Name];
+  /** The documents that the settings come from. `featureSettingsOf` reads another feature's settings from them. */
+  sources(): FeatureSources;
   /** False if the feature runs only because a request arrived. */
   isConfigured(): boolean;
   cluster(): ClusterState;

@@ -21,11 +21,6 @@ const RECOVER = 'run "kornakctl recover --plan" to compare the members';
 
 /** Undefined if the cluster has a primary or a standby leader, or if etcd knows no such cluster. */
 export function whyNoPrimary(view: ClusterView): NoPrimary | undefined {
-  const restore = unfinishedRestore(view);
-  if (view.leader === undefined && restore !== undefined && restore.phase !== 'preparing') {
-    const { message, hint } = HA_ERRORS.stoppedForRestore({ member: restore.member });
-    return { reason: message, hint };
-  }
   if (view.leader !== undefined) return withLeader(view, view.leader.name);
   if (view.initialize.value === undefined && view.members.length === 0) return undefined;
   const { maximumLagOnFailoverBytes: maximumLagBytes, checkTimeline } =
@@ -34,7 +29,10 @@ export function whyNoPrimary(view: ClusterView): NoPrimary | undefined {
   const best = field.find(({ rank }) => rank === 1);
   const name = best?.name ?? mostAdvanced(view, field);
   return (
-    uninitialized(view, name) ?? suspended(view, name) ?? (best ? waiting(view, best) : noCandidate(view, field, name))
+    restoring(view) ??
+    uninitialized(view, name) ??
+    suspended(view, name) ??
+    (best ? waiting(view, best) : noCandidate(view, field, name))
   );
 }
 
@@ -51,6 +49,13 @@ function withLeader({ members }: ClusterView, leader: string): NoPrimary | undef
     reason: `${leader} holds the leader lock, but ${state}`,
     hint: `if this lasts, run "kornakctl events" and read the PostgreSQL log on ${leader}; stopping its agent releases the lock`,
   };
+}
+
+function restoring(view: ClusterView): NoPrimary | undefined {
+  const run = unfinishedRestore(view);
+  if (run === undefined || run.phase === 'preparing') return undefined;
+  const { message, hint } = HA_ERRORS.stoppedForRestore(run);
+  return { reason: message, hint };
 }
 
 function uninitialized(

@@ -16,6 +16,7 @@ export function encodeRestore({ run, restored }: RestoreRecord): string {
     version: 1,
     run,
     restored: restored && {
+      member: restored.member,
       system_id: restored.systemId,
       timeline: restored.timeline,
       replaced_system_id: restored.replacedSystemId,
@@ -34,5 +35,10 @@ function restoredFrom(value: unknown): Restored | undefined {
   if (!isRecord(value)) return undefined;
   const [systemId, timeline] = [textField(value, 'system_id'), timelineFrom(fieldOf(value, 'timeline'))];
   if (systemId === undefined || timeline === undefined) return undefined;
-  return { systemId, timeline, replacedSystemId: textField(value, 'replaced_system_id') };
+  return {
+    member: textField(value, 'member'),
+    systemId,
+    timeline,
+    replacedSystemId: textField(value, 'replaced_system_id'),
+  };
 }

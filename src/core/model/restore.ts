@@ -17,6 +17,8 @@ export interface RestoreRun {
 
 /** The outcome of the last restore that replaced the cluster's data. */
 export interface Restored {
+  /** The member that carried it out, and keeps the earlier data. */
+  readonly member?: string | undefined;
   readonly systemId: string;
   /** The first timeline of the restored data. Older ones may have WAL that the restore discarded. */
   readonly timeline: number;

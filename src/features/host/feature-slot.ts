@@ -17,6 +17,7 @@ export class FeatureSlot {
   /** The last valid settings. */
   #settings: FeatureSettings[FeatureName] | undefined;
   #invalid: KornakError | undefined;
+  #sources: FeatureSources = { local: {}, shared: {} };
   #isConfigured = false;
   #isRemoved = false;
   #running: RunningFeature | undefined;
@@ -37,9 +38,14 @@ export class FeatureSlot {
 
   configure(sources: FeatureSources): void {
     const [feature, wasConfigured] = [this.#name, this.#isConfigured];
+    this.#sources = sources;
     const decoded = featureSettingsOf(sources, feature);
-    const invalid = 'errors' in decoded ? new KornakError(HOST_ERRORS.invalidSettings({ feature, detail: decoded.errors.join('; ') })) : undefined;
-    if (invalid !== undefined && invalid.message !== this.#invalid?.message) logFailure(this.#shared.log, feature, invalid);
+    const invalid =
+      'errors' in decoded
+        ? new KornakError(HOST_ERRORS.invalidSettings({ feature, detail: decoded.errors.join('; ') }))
+        : undefined;
+    if (invalid !== undefined && invalid.message !== this.#invalid?.message)
+      logFailure(this.#shared.log, feature, invalid);
     this.#invalid = invalid;
     if (!('settings' in decoded)) return;
     this.#settings = decoded.settings;
@@ -72,12 +78,17 @@ export class FeatureSlot {
 
   async #start(): Promise<RunningFeature> {
     const first = this.#settings;
-    if (first === undefined) throw this.#invalid ?? new KornakError(HOST_ERRORS.unavailable({ detail: 'it is starting' }));
+    if (first === undefined)
+      throw this.#invalid ?? new KornakError(HOST_ERRORS.unavailable({ detail: 'it is starting' }));
     await this.#stopping;
     let feature: RunningFeature | undefined;
     try {
       feature = new RunningFeature(await this.#load(), this.#shared);
-      await feature.start({ settings: () => this.#settings ?? first, isConfigured: () => this.#isConfigured });
+      await feature.start({
+        settings: () => this.#settings ?? first,
+        sources: () => this.#sources,
+        isConfigured: () => this.#isConfigured,
+      });
     } catch (error) {
       this.#stopping = feature?.stop() ?? this.#stopping;
       this.#retryAtMs = this.#shared.clock.bootMs() + Math.min(RETRY_FIRST_MS * 2 ** this.#failures, RETRY_MAX_MS);

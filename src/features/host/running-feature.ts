@@ -40,6 +40,7 @@ export interface StoredFeatureEvent extends Omit<FeatureEvent, 'problem'> {
 
 export interface CurrentSettings {
   settings(): FeatureSettings[FeatureName];
+  sources: FeatureContext['sources'];
   isConfigured(): boolean;
 }
 
@@ -126,6 +127,7 @@ export class RunningFeature {
       store,
       clock,
       settings: () => current.settings(),
+      sources: current.sources,
       isConfigured: () => current.isConfigured(),
       callApiAs: (identity) => this.#shared.callApiAs(identity),
       cluster: () => feed.state(),

@@ -1,6 +1,6 @@
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { JobFailure } from '../job-failure.ts';
-import type { Login } from '../options.ts';
+import type { Login, PostgresOptions } from '../options.ts';
 import { lastLines, programFailure, runProgram } from '../../system/run-program.ts';
 import { literal } from '../sql/sql-connection.ts';
 import { type JobContext, tool } from '../jobs/job-context.ts';
@@ -43,7 +43,7 @@ export async function createRoles(context: JobContext, which: 'superuser' | 'all
     program: tool(context, 'postgres'),
     // With -j a statement ends with a semicolon and an empty line, so a password may contain line breaks.
     args: ['--single', '-j', '-D', options.dataDir, ...settings.flat(), 'postgres'],
-    input: roleStatements(context, which)
+    input: roleStatements(options, which)
       .map((statement) => `${statement};\n\n`)
       .join(''),
     runAs: options.runAs,
@@ -63,8 +63,10 @@ export async function createRoles(context: JobContext, which: 'superuser' | 'all
     );
 }
 
-function roleStatements(context: JobContext, which: 'superuser' | 'all'): readonly string[] {
-  const { superuser, replication, rewind } = context.options;
+export function roleStatements(
+  { superuser, replication, rewind }: Pick<PostgresOptions, 'superuser' | 'replication' | 'rewind'>,
+  which: 'superuser' | 'all',
+): readonly string[] {
   const statements = [...roleOf(superuser, 'SUPERUSER LOGIN')];
   if (which === 'superuser') return statements;
   if (replication.username !== superuser.username) statements.push(...roleOf(replication, 'REPLICATION LOGIN'));

@@ -1,6 +1,7 @@
 // Runs programs that fill the data directory. They may be users' scripts, may outlive the agent, and may not fsync.
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { Problem } from '../../errors/problem.ts';
+import type { Clock } from '../../ports/clock.ts';
 import { deadlineIn, poll } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import { type JobContext, tool } from '../jobs/job-context.ts';
@@ -14,12 +15,17 @@ const MARK = 'FILLS_FOR_KORNAK';
 const POLL_MS = 20;
 const END_MS = 10_000;
 
+/** The environment by which `killWritersOf` finds a program that fills this directory. */
+export function writerMark(dataDir: string): Readonly<Record<string, string>> {
+  return { [MARK]: dataDir };
+}
+
 /** Runs the program with a marker variable that identifies it and all of its descendants. */
 export function runDataWriter(
   { options, deadline }: JobContext,
   run: Omit<ProgramRun, 'runAs' | 'deadline' | 'inherits'>,
 ): Promise<ProgramResult> {
-  const env = { ...run.env, [MARK]: options.dataDir };
+  const env = { ...run.env, ...writerMark(options.dataDir) };
   return runProgram({ ...run, inherits: true, env, runAs: options.runAs, deadline });
 }
 
@@ -30,6 +36,12 @@ export function runDataWriter(
 export async function killDataWriters({ options, deadline }: JobContext): Promise<void> {
   if ((await unfinishedWork(options)) === undefined) return;
   const { dataDir } = options;
+  const pids = await killWritersOf(dataDir, deadline.clock);
+  if (pids !== '') options.note?.(`killed programs that were still writing to ${dataDir} (pid ${pids})`, 'WARNING');
+}
+
+/** Returns the pids that it killed, as a list for a message. */
+export async function killWritersOf(dataDir: string, clock: Clock): Promise<string> {
   const ended = new Set<number>();
   const isQuiet = (): true | undefined => {
     const found = allProcesses()
@@ -42,10 +54,10 @@ export async function killDataWriters({ options, deadline }: JobContext): Promis
     return found.length === 0 || undefined;
   };
   // Uses its own deadline, because cancelled or timed-out work must be cleaned up too.
-  const hasEnded = await poll(isQuiet, POLL_MS, deadlineIn(deadline.clock, END_MS));
+  const hasEnded = await poll(isQuiet, POLL_MS, deadlineIn(clock, END_MS));
   const pids = [...ended].join(', ');
   if (hasEnded === undefined) throw new JobFailure(POSTGRES_ERRORS.writersSurviveKill({ dataDir, pids }));
-  if (ended.size > 0) options.note?.(`killed programs that were still writing to ${dataDir} (pid ${pids})`, 'WARNING');
+  return pids;
 }
 
 /** Environment of pg_basebackup and pg_rewind: their output is parsed, and PGPASSWORD would override the password file. */

@@ -25,18 +25,23 @@ export async function saveOwnFiles(context: JobContext): Promise<void> {
   // Uses a temporary name until complete. Otherwise files truncated by a full disk would be restored over good ones.
   const partial = partialOf(context);
   await ensureDirectory(partial, runAs);
-  const paths = (await readdir(dataDir)).filter((name) => !NOT_OWN.test(name)).map((name) => join(dataDir, name));
-  const kept: string[] = [];
-  for (const path of paths) {
-    if ((await sizeUpTo([path], BYTES_MAX)) <= BYTES_MAX) kept.push(path);
-    else note?.(`${path} is too large to preserve; pg_rewind will replace or remove it`, 'WARNING');
-  }
+  const { paths, kept } = await ownFilesIn(dataDir);
+  for (const path of paths.filter((each) => !kept.includes(each)))
+    note?.(`${path} is too large to preserve; pg_rewind will replace or remove it`, 'WARNING');
   await copy(context, kept, partial);
   await rename(partial, placeOf(context));
   await syncDirectory(context.options.stateDir);
   // A file that belongs to root would make pg_rewind fail halfway.
   if (runAs !== undefined)
     await run(context, 'chown', ['--recursive', '--no-dereference', `${runAs.uid}:${runAs.gid}`], paths);
+}
+
+/** The operator's files in a data directory, and those of them that are small enough to preserve. */
+export async function ownFilesIn(dataDir: string): Promise<{ paths: readonly string[]; kept: readonly string[] }> {
+  const paths = (await readdir(dataDir)).filter((name) => !NOT_OWN.test(name)).map((name) => join(dataDir, name));
+  const kept: string[] = [];
+  for (const path of paths) if ((await sizeUpTo([path], BYTES_MAX)) <= BYTES_MAX) kept.push(path);
+  return { paths, kept };
 }
 
 /** Restores the saved files, if any. Additional files from the source stay. */

@@ -5,7 +5,7 @@ import { ensureDirectory, writeFileIfChanged } from '../../system/write-file.ts'
 
 /** Writes a password file with one login, for a tool or the WAL receiver. Does nothing if there is no password. */
 export async function writePgpass(
-  options: PostgresOptions,
+  options: Pick<PostgresOptions, 'runAs'>,
   path: string,
   place: Upstream,
   login: Login,

@@ -40,12 +40,18 @@ export async function readControlData(
   return controlDataFromText(result.stdout) ?? `could not parse the output of ${program} for ${dataDir}`;
 }
 
-export function controlDataFromText(text: string): ControlFile | undefined {
+/** The lines of pg_controldata's output, by label. */
+export function controlFields(text: string): ReadonlyMap<string, string> {
   const fields = new Map<string, string>();
   for (const line of text.split('\n')) {
     const colon = line.indexOf(':');
     if (colon > 0) fields.set(line.slice(0, colon).replace(/^Current /, ''), line.slice(colon + 1).trim());
   }
+  return fields;
+}
+
+export function controlDataFromText(text: string): ControlFile | undefined {
+  const fields = controlFields(text);
   const state = STATES.find((known) => known === fields.get('Database cluster state'));
   const systemId = fields.get('Database system identifier');
   const checkpointLsn = lsnFromText(fields.get('Latest checkpoint location') ?? '');

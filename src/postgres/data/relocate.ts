@@ -115,7 +115,7 @@ export async function sizeUpTo(paths: readonly string[], limit: number): Promise
   return bytes;
 }
 
-function isWritable(path: string): Promise<boolean> {
+export function isWritable(path: string): Promise<boolean> {
   return access(path, constants.W_OK).then(
     () => true,
     () => false,

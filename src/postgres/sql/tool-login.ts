@@ -4,7 +4,7 @@ import type { Upstream } from '../../core/model/local-postgres.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { loginConninfo } from './conninfo.ts';
 import { defaultPassword, withDefaultOptions } from './libpq-defaults.ts';
-import type { Login } from '../options.ts';
+import type { Login, PostgresOptions } from '../options.ts';
 import { writePgpass } from '../conf/pgpass.ts';
 import { writeFileIfChanged } from '../../system/write-file.ts';
 import type { JobContext } from '../jobs/job-context.ts';
@@ -22,9 +22,13 @@ interface Wanted {
   readonly pairs?: Readonly<Record<string, string | undefined>>;
 }
 
+interface Caller extends Pick<JobContext, 'binaries'> {
+  readonly options: Pick<PostgresOptions, 'database' | 'stateDir' | 'runAs' | 'krbsrvname'>;
+}
+
 /** Provides a login to a libpq program. Its secrets are in files that exist only while `work` runs. */
 export async function withToolLogin<T>(
-  { options, binaries }: JobContext,
+  { options, binaries }: Caller,
   wanted: Wanted,
   work: (given: ToolLogin) => Promise<T>,
 ): Promise<T> {

@@ -13,7 +13,11 @@ const NUMBERS_MAX = 10_000;
  * Makes the next promotion choose the timeline after `above`, by filling the numbers up to it with placeholders. Throws
  * if a higher timeline has already begun here, because PostgreSQL would then choose an unclaimed number.
  */
-export async function putPlaceholders(options: PostgresOptions, current: number, above: number): Promise<void> {
+export async function putPlaceholders(
+  options: Pick<PostgresOptions, 'dataDir' | 'runAs'>,
+  current: number,
+  above: number,
+): Promise<void> {
   if (above - current > NUMBERS_MAX) {
     throw new JobFailure(POSTGRES_ERRORS.timelineTooFar({ above, current, limit: NUMBERS_MAX }));
   }

@@ -1,5 +1,6 @@
 // The part of `kornakctl restore` that the HA loop carries out. The restore feature prepares the data and writes kornak/restore.
 import { HA_ERRORS } from '../../../errors/ha.ts';
+import type { ClusterView } from '../../model/cluster.ts';
 import { lastRestore, predatesRestore, type RestoreRun, unfinishedRestore } from '../../model/restore.ts';
 import { localSystemId } from '../bootstrap/rules-identity.ts';
 import { type Context, controlOf, type Rule, type Ruling, startJob } from '../context.ts';
@@ -54,6 +55,10 @@ function stayDown(ctx: Context): Ruling | undefined {
   return { why: problem.message, problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
+function isRestoredTimeline(view: ClusterView, timeline: number): boolean {
+  return timeline === lastRestore(view)?.timeline && timeline === view.term.value?.timeline;
+}
+
 /** Only this member has the restored data, so no election is needed. Rule D10 then starts it on its own timeline. */
 function takeKey(ctx: Context): Ruling | undefined {
   const { view, obs } = ctx;
@@ -61,7 +66,7 @@ function takeKey(ctx: Context): Ruling | undefined {
   if (view === undefined || unfinishedRestore(view)?.phase !== 'starting' || ctx.paused) return undefined;
   if (ctx.leader !== undefined || obs.lease.kind !== 'none' || control?.state !== 'shut down') return undefined;
   const timeline = control.checkpointTimeline;
-  if (timeline !== lastRestore(view)?.timeline || timeline !== view.term.value?.timeline) return undefined;
+  if (!isRestoredTimeline(view, timeline)) return undefined;
   const text = `${ctx.me} has the restored data and is acquiring the leader lock`;
   return {
     why: text,
