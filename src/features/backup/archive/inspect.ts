@@ -1,13 +1,14 @@
 // One look at the repository. On the primary, it also creates the stanza and fills gaps in the archive.
 import { callFeature } from '../../../ctl/feature-client.ts';
 import type { Lsn } from '../../../core/model/lsn.ts';
+import { lastRestore } from '../../../core/model/restore.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { historyFromText, readHistory } from '../../../postgres/wal/history-file.ts';
 import { pause } from '../../../system/deadline.ts';
 import type { ServerFacts } from '../member/server-facts.ts';
 import type { Setup } from '../member/setup.ts';
-import { IMPATIENT, readCatalog } from '../pgbackrest/catalog.ts';
+import { IMPATIENT, readCatalog, readInfo } from '../pgbackrest/catalog.ts';
 import { runPgBackRest } from '../pgbackrest/run.ts';
 import { changeState, recordAt } from '../records.ts';
 import type { BackupListing } from '../status.ts';
@@ -73,6 +74,7 @@ async function readAndRepair(
 ): Promise<Catalog> {
   const { context, state } = setup;
   let catalog = await read(setup, facts).catch(async (error: unknown) => {
+    if (await upgradeRestoredStanza(setup, error)) return read(setup, facts);
     const isAbsent = error instanceof KornakError && error.problem.code === BACKUP_ERRORS.noStanza.code;
     // A repository that has lost its backups is most likely not mounted.
     if (!isAbsent || (state.has_backups === true && !startsOver) || !context.cluster().isCurrent) throw error;
@@ -105,6 +107,19 @@ async function createStanza(setup: Setup): Promise<void> {
   });
   const text = `created pgBackRest stanza ${repository.stanza} in ${repository.location}`;
   setup.context.publish({ kind: 'backup.stanza_created', text });
+}
+
+/** The cluster's own stanza has its old system identifier after it was restored from another cluster's backup. */
+async function upgradeRestoredStanza(setup: Setup, error: unknown): Promise<boolean> {
+  const { view } = setup.context.cluster();
+  const replaced = view && lastRestore(view)?.replacedSystemId;
+  const isMismatch = error instanceof KornakError && error.problem.code === BACKUP_ERRORS.otherCluster.code;
+  if (!isMismatch || replaced === undefined) return false;
+  const [repository, deadline] = [await setup.repository(), setup.deadline(READ_MS)];
+  if ((await readInfo(repository, deadline)).systemId !== replaced) return false;
+  const env = await setup.loginEnvironment();
+  await runPgBackRest(repository, { command: 'stanza-upgrade', args: [IMPATIENT], env, deadline });
+  return true;
 }
 
 /** Tries this member first, and then each replica. */

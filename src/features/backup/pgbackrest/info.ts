@@ -24,6 +24,7 @@ export interface Backup {
   readonly hasPageErrors: boolean;
   /** Empty unless the information was requested for this backup alone. */
   readonly tablespaceOids: readonly number[];
+  readonly tablespacePaths?: readonly string[] | undefined;
 }
 
 /** The newest database in a stanza. Backups from before a `stanza-upgrade` are left out. */
@@ -52,7 +53,7 @@ interface BackupJson {
   readonly lsn?: Range<string>;
   readonly info: { readonly size: number; readonly repository: { readonly delta: number } };
   readonly error?: boolean;
-  readonly tablespace?: readonly { readonly oid: number }[] | null;
+  readonly tablespace?: readonly { readonly oid: number; readonly destination: string }[] | null;
 }
 
 interface StanzaJson {
@@ -102,6 +103,7 @@ function backupFromJson(json: BackupJson): readonly Backup[] {
       repositoryBytes: info.repository.delta,
       hasPageErrors: json.error === true,
       tablespaceOids: (json.tablespace ?? []).map(({ oid }) => oid),
+      tablespacePaths: json.tablespace?.map(({ destination }) => destination),
     },
   ];
 }

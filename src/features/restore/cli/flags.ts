@@ -1,0 +1,70 @@
+// Turns the flags of `kornakctl restore` into a request.
+import { resolve } from 'node:path';
+import { checkedRequest, type RestoreRequest, type Target, usageError } from '../request.ts';
+import { parseTypedTime } from './typed-time.ts';
+
+export interface RestoreFlags {
+  readonly toTime?: string;
+  readonly toLsn?: string;
+  readonly toName?: string;
+  readonly toXid?: string;
+  readonly latest?: boolean;
+  readonly exclusive?: boolean;
+  readonly timeline?: string;
+  readonly backup?: string;
+  readonly fromCluster?: string;
+  readonly fromBasebackup?: string;
+  readonly walArchive?: string;
+  readonly member?: string;
+  readonly inspect?: boolean;
+  readonly port?: string;
+  readonly endInspection?: boolean;
+  readonly resume?: boolean;
+  readonly undo?: boolean;
+  readonly dryRun?: boolean;
+  readonly force?: boolean;
+  readonly json?: boolean;
+}
+
+const ACTIONS = ['resume', 'undo', 'endInspection'] as const;
+export type Action = (typeof ACTIONS)[number];
+
+/** The action that was asked for instead of a new restore, if any. */
+export function actionOf(flags: RestoreFlags): Action | undefined {
+  const action = ACTIONS.find((name) => flags[name] === true);
+  if (action === undefined) return undefined;
+  const allowed = [action, 'member', 'force', 'json', ...(action === 'undo' ? ['dryRun'] : [])];
+  const other = Object.keys(flags).find((name) => !allowed.includes(name));
+  if (other !== undefined) throw usageError(`${optionName(action)} cannot be combined with ${optionName(other)}`);
+  return action;
+}
+
+function optionName(flag: string): string {
+  return `--${flag.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+}
+
+export function requestOf(flags: RestoreFlags, now: Date, localZone: string): RestoreRequest {
+  const { toTime, toLsn, toName, toXid, latest } = flags;
+  const given: readonly (readonly [Target['kind'], string | undefined])[] = [
+    ['time', toTime],
+    ['lsn', toLsn?.trim()],
+    ['name', toName],
+    ['xid', toXid?.trim()],
+    ['latest', latest === true ? '' : undefined],
+  ];
+  const [target, second] = given.filter(([, value]) => value !== undefined);
+  if (target === undefined || second !== undefined)
+    throw usageError('give exactly one of --to-time, --to-lsn, --to-name, --to-xid and --latest');
+  const [kind, value = ''] = target;
+  return checkedRequest({
+    target: { kind, value: kind === 'time' ? parseTypedTime(value, now, localZone) : value },
+    exclusive: flags.exclusive,
+    timeline: flags.timeline === undefined ? undefined : Number(flags.timeline),
+    backup: flags.backup,
+    from_cluster: flags.fromCluster,
+    from_basebackup: flags.fromBasebackup && resolve(flags.fromBasebackup),
+    wal_archive: flags.walArchive && resolve(flags.walArchive),
+    inspect: flags.inspect,
+    port: flags.port === undefined ? undefined : Number(flags.port),
+  });
+}

@@ -1,0 +1,119 @@
+// `kornakctl restore`. The work runs as a task on a member, so it continues if this command is interrupted.
+import type { Member } from '../../../core/model/cluster.ts';
+import type { TaskRecord } from '../../../core/model/task.ts';
+import { namedCluster } from '../../../ctl/cluster/named-cluster.ts';
+import { readExisting } from '../../../ctl/cluster/read-cluster.ts';
+import { callFeature, type FeatureCall, followTask } from '../../../ctl/feature-client.ts';
+import type { Session } from '../../../ctl/session.ts';
+import { HOST_ERRORS } from '../../../errors/features/host.ts';
+import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import type { RestoreRequest } from '../request.ts';
+import type { Inspection, RestoreOutcome, RestorePlan, RestoreStatus } from '../status.ts';
+import { memberToRestoreOn, memberWithRecord } from './choose-member.ts';
+import { actionOf, requestOf, type RestoreFlags } from './flags.ts';
+import { inspectionLines, outcomeLines, planLines, undoLines } from './texts.ts';
+
+/** Listing a large archive takes a while. */
+const CALL_MS = 65_000;
+const LOST = new Set<string>([HOST_ERRORS.taskInterrupted.code, HOST_ERRORS.taskLost.code]);
+
+interface Command {
+  readonly session: Session;
+  readonly cluster: string;
+  readonly member: Member;
+  readonly flags: RestoreFlags;
+}
+
+export async function restore(named: string | undefined, flags: RestoreFlags, session: Session): Promise<number> {
+  const action = actionOf(flags);
+  const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
+  const request = action === undefined ? requestOf(flags, session.terminal.now(), timeZone) : undefined;
+  const cluster = namedCluster(named, session);
+  const { view } = await readExisting(cluster, session);
+  const isLocal = request?.from_basebackup !== undefined || request?.inspect === true;
+  const member = memberToRestoreOn(view, {
+    cluster,
+    named: flags.member ?? (action === undefined ? undefined : memberWithRecord(view)),
+    localApiUrl: isLocal ? session.ownApiUrl : undefined,
+  });
+  const command = { session, cluster, member, flags };
+  if (request !== undefined) await start(command, request);
+  else if (action === 'resume') await finish(command, {}, await post(command, '/resume'));
+  else if (action === 'undo') await undo(command);
+  else await endInspections(command, flags.member === undefined ? view.members : [member]);
+  return 0;
+}
+
+function call<Body>({ session, member }: Command, what: Omit<FeatureCall, 'feature'>): Promise<Body> {
+  return callFeature<Body>(session, member, { feature: 'restore', budgetMs: CALL_MS, ...what });
+}
+
+function post<Body = TaskRecord>(command: Command, path: string, body: unknown = {}): Promise<Body> {
+  return call<Body>(command, { method: 'POST', path, body });
+}
+
+function print({ session, flags }: Command, lines: readonly string[], document: object): void {
+  for (const line of flags.json === true ? [JSON.stringify(document)] : lines) session.terminal.out(line);
+}
+
+/** Shows the plan. Returns false for a dry run, and throws if the operator declines. */
+async function confirm(command: Command, lines: readonly string[], plan: object, question?: string): Promise<boolean> {
+  const { session, flags } = command;
+  const isAsked = question !== undefined && flags.force !== true;
+  if (flags.dryRun === true || flags.json !== true) print(command, lines, { plan });
+  else if (isAsked) for (const line of lines) session.terminal.talk(line);
+  if (flags.dryRun === true) return false;
+  if (isAsked && !(await session.terminal.confirm(question))) throw new Refusal(RESTORE_ERRORS.notConfirmed());
+  return true;
+}
+
+async function start(command: Command, request: RestoreRequest): Promise<void> {
+  const { session, member, cluster } = command;
+  const plan = await post<RestorePlan>(command, '/plan', request);
+  const question = plan.mode === 'inspect' ? undefined : `Restore cluster ${cluster}?`;
+  if (!(await confirm(command, planLines(plan, request.exclusive === true), plan, question))) return;
+  const task = await post(command, '/start', request);
+  if (plan.mode !== 'inspect') return finish(command, { plan }, task);
+  const result = await followTask<Inspection>(session, member, 'restore', task);
+  print(command, inspectionLines(result), { plan, result });
+}
+
+async function undo(command: Command): Promise<void> {
+  const { member, cluster } = command;
+  const status = await call<RestoreStatus>(command, { path: '/status' });
+  if (status.undo === null) {
+    const reason = `no restore is unfinished, and ${member.name} does not keep the data from before the last one`;
+    throw new Refusal(RESTORE_ERRORS.nothingToContinue({ action: 'undo', reason }));
+  }
+  const question = status.undo === 'abort' ? undefined : `Return cluster ${cluster} to its earlier data?`;
+  if (await confirm(command, undoLines(status, member.name), status, question))
+    await finish(command, { plan: status }, await post(command, '/undo', { action: status.undo }));
+}
+
+async function finish(command: Command, document: object, task: TaskRecord): Promise<void> {
+  const { session, member, cluster } = command;
+  session.terminal.talk(
+    `This runs on ${member.name} even if you interrupt the command. "kornakctl restore --resume" waits again.`,
+  );
+  const result = await followTask<RestoreOutcome>(session, member, 'restore', task).catch((error: unknown) => {
+    if (!(error instanceof Refusal) || !LOST.has(error.problem.code)) throw error;
+    throw new Refusal(RESTORE_ERRORS.interrupted({ member: member.name, detail: error.message }));
+  });
+  print(command, outcomeLines(cluster, result), { ...document, result });
+}
+
+async function endInspections(command: Command, members: readonly Member[]): Promise<void> {
+  const answers = await Promise.allSettled(
+    members.map((member) =>
+      call<{ removed: boolean }>({ ...command, member }, { method: 'DELETE', path: '/inspection' }),
+    ),
+  );
+  const removed = members
+    .filter((_, index) => answers[index]?.status === 'fulfilled' && answers[index].value.removed)
+    .map(({ name }) => name);
+  const failure = answers.find((answer) => answer.status === 'rejected');
+  if (removed.length === 0 && failure !== undefined) throw failure.reason;
+  const line = removed.length === 0 ? 'No copy is open for inspection.' : `Removed the copy on ${removed.join(', ')}.`;
+  print(command, [line], { removed });
+}

@@ -1,0 +1,91 @@
+// What `kornakctl restore` prints.
+import { localSeconds } from '../../../ctl/output/local-time.ts';
+import { sizeToText } from '../../backup/sizes.ts';
+import { type Target, targetText, utcText } from '../request.ts';
+import type { Inspection, RestoreOutcome, RestorePlan, RestoreStatus } from '../status.ts';
+
+type Row = readonly [label: string, text: string | false];
+
+function rows(all: readonly Row[]): readonly string[] {
+  return all.flatMap(([label, text]) => (text === false ? [] : [`  ${`${label}:`.padEnd(11)}${text}`]));
+}
+
+function localText(iso: string): string {
+  const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
+  return `${localSeconds(new Date(iso))}${/\.\d*[1-9]\d*/.exec(iso)?.[0] ?? ''} local time (${timeZone})`;
+}
+
+function fullTarget(target: Target): string {
+  return target.kind === 'time' ? `${targetText(target)}, ${localText(target.value)}` : targetText(target);
+}
+
+const TITLES: Readonly<Record<RestorePlan['mode'], (plan: RestorePlan) => string>> = {
+  in_place: ({ cluster, member }) => `Restore cluster ${cluster} in place, on ${member}`,
+  new_cluster: ({ cluster, member }) => `Restore as the new cluster ${cluster}, on ${member}`,
+  inspect: ({ cluster, member }) => `Open a read-only copy on ${member}; cluster ${cluster} keeps running`,
+};
+
+export function planLines(plan: RestorePlan, isExclusive: boolean): readonly string[] {
+  const { target, timeline, backup, wal, replaces, notes } = plan;
+  const finished = Date.parse(backup.finished_at) > 0 ? `, finished ${utcText(backup.finished_at)}` : '';
+  const completeness = wal.gap === null ? 'complete' : `then a gap at ${wal.gap}`;
+  const others = replaces.filter((name) => name !== plan.member).join(', ');
+  return [
+    TITLES[plan.mode](plan),
+    ...rows([
+      ['Target', `${isExclusive ? 'just before ' : ''}${fullTarget(target)}, on timeline ${timeline}`],
+      ['Source', plan.source],
+      ['Backup', `${backup.label}, ${sizeToText(backup.bytes)}${finished}`],
+      ['WAL', `${wal.first} to ${wal.last}, ${completeness}`],
+      ['Discards', discardText(plan)],
+      ['Keeps', replaces.length > 0 && `the current data of ${plan.member}, in ${plan.data_dir}.before-restore-ID`],
+      ['Replicas', others !== '' && `${others} will be rewound or cloned`],
+      ['Downtime', replaces.length > 0 && 'starts only after the copy has reached the target'],
+      ...notes.map((note): Row => ['Note', note]),
+    ]),
+  ];
+}
+
+function discardText({ mode, target, replaces, cluster, discarded_wal_bytes: bytes }: RestorePlan): string {
+  if (replaces.length === 0) return 'nothing';
+  if (mode === 'new_cluster') return `all data that ${cluster} has now`;
+  if (target.kind === 'latest') return 'any commit whose WAL is neither archived nor on the restoring member';
+  const size = bytes === null ? '' : ` (up to ${sizeToText(bytes)} of WAL so far)`;
+  return `every commit after the target, in all databases${size}`;
+}
+
+export function undoLines({ undo, last, unfinished }: RestoreStatus, member: string): readonly string[] {
+  if (undo !== 'switch_back' || last === null)
+    return [`Abort restore ${unfinished?.id ?? `on ${member}`}; the cluster keeps its current data`];
+  return [
+    `Undo restore ${last.id}, on ${member}`,
+    ...rows([
+      ['Returns', `to the data in ${last.kept}`],
+      ['Discards', `every commit since ${utcText(last.at)}, ${localText(last.at)}`],
+      ['Keeps', `the current data of ${member} in a directory beside it`],
+    ]),
+  ];
+}
+
+export function outcomeLines(cluster: string, result: RestoreOutcome): readonly string[] {
+  const { outcome, member, timeline, stopped, kept } = result;
+  if (timeline === null) return [`The restore was undone. The data of ${cluster} was not changed.`];
+  const done = outcome === 'restored' ? `Restored ${cluster}; recovery stopped ${stopped}.` : 'The restore was undone.';
+  return [
+    done,
+    `${member} is the primary on timeline ${timeline}, and all running replicas follow it. Take a new backup now.`,
+    ...(kept === null
+      ? []
+      : [
+          `The replaced data is in ${kept} on ${member}. "kornakctl restore --undo" returns to it until you delete it.`,
+        ]),
+  ];
+}
+
+export function inspectionLines({ member, stopped, port, user }: Inspection): readonly string[] {
+  return [
+    `The copy is open read-only; recovery stopped ${stopped}.`,
+    `Connect on ${member} with: psql -h 127.0.0.1 -p ${port} -U ${user}`,
+    'Remove it with: kornakctl restore --end-inspection',
+  ];
+}

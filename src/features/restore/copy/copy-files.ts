@@ -1,0 +1,80 @@
+// Creates the files of a copy from a backup, and gives it the member's configuration.
+import { chmod, rm, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { isRecoveryParameter } from '../../../core/settings/recovery-parameters.ts';
+import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
+import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
+import { ownFilesIn } from '../../../postgres/conf/own-files.ts';
+import { withoutSettings } from '../../../postgres/conf/postgresql-conf.ts';
+import { directoryVersion } from '../../../postgres/data/data-directory.ts';
+import { confNamesOf } from '../../../postgres/options.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { programFailure, runProgram } from '../../../system/run-program.ts';
+import { ensureDirectory, exists, readIfPresent, syncAll, writeFileIfChanged } from '../../../system/write-file.ts';
+import { BULK_MS, type Host, hasSucceeded, within } from '../host.ts';
+import type { CatalogBackup, Tablespace } from '../plan/catalog.ts';
+import type { BackupSource } from '../source/source.ts';
+import { parked, parkedTablespace, walHomeOf } from './places.ts';
+
+const AUTO_CONF = 'postgresql.auto.conf';
+/** tablespace_map would point the copy's tablespaces at the live ones. */
+const NOT_WANTED = ['tablespace_map', 'standby.signal', 'recovery.signal', 'recovery.conf', 'backup_manifest'];
+/** Settings of the source server that must not apply to another cluster. */
+const SOURCE_ONLY = /^(archive_(command|library|cleanup_command)|restore_command|data_directory|external_pid_file)$/i;
+
+export interface Extraction {
+  readonly source: BackupSource;
+  readonly backup: CatalogBackup;
+  readonly tablespaces: readonly Tablespace[];
+  readonly label: string;
+  readonly onProgress: (fraction: number) => void;
+}
+
+export async function extractCopy(host: Host, extraction: Extraction): Promise<void> {
+  const { source, backup, label, onProgress } = extraction;
+  const dataDir = parked(host.dataDir, label);
+  const tablespaces = extraction.tablespaces.map(({ oid, path }) => ({ oid, path: parkedTablespace(path, label) }));
+  for (const { path } of [{ path: dataDir }, ...tablespaces]) await ensureDirectory(path, host.member.runAs);
+  await source.extract(backup, { dataDir, tablespaces }, onProgress);
+  const [theirs = 0, ours] = [await directoryVersion(dataDir), host.binaries.majorVersion];
+  if (theirs !== ours) throw new Refusal(RESTORE_ERRORS.wrongVersion({ theirs, ours, member: host.context.name }));
+  await chmod(dataDir, 0o700);
+  for (const name of NOT_WANTED) await rm(join(dataDir, name), { force: true });
+  await removeSettings(host, join(dataDir, AUTO_CONF), isRecoveryParameter);
+  const walHome = await walHomeOf(host.dataDir);
+  if (walHome === undefined) return;
+  const [walDir, separate] = [join(dataDir, 'pg_wal'), parked(walHome, label)];
+  await copy(host, [walDir, separate]);
+  await syncAll(separate);
+  await rm(walDir, { recursive: true });
+  await symlink(separate, walDir);
+}
+
+/**
+ * A restore does not roll back configuration or certificates: the member keeps its own. If it has none, the backup's files
+ * stay, but another cluster's lose the settings that would write to its archive.
+ */
+export async function adoptConfiguration(host: Host, dir: string, isForeign: boolean): Promise<void> {
+  const { conf, base } = confNamesOf(host.member.config().postgresql);
+  if (isForeign)
+    for (const name of new Set([AUTO_CONF, 'postgresql.conf', conf, base]))
+      await removeSettings(host, join(dir, name), (setting) => SOURCE_ONLY.test(setting));
+  if (!(await exists(join(host.dataDir, AUTO_CONF)))) return;
+  const paths = [...(await ownFilesIn(host.dataDir)).kept, join(host.dataDir, AUTO_CONF)];
+  await copy(host, [...paths, dir]);
+  for (const path of paths) await syncAll(dir + path.slice(host.dataDir.length));
+  await removeSettings(host, join(dir, AUTO_CONF), isRecoveryParameter);
+}
+
+async function removeSettings({ member }: Host, path: string, isUnwanted: (name: string) => boolean): Promise<void> {
+  const text = await readIfPresent(path);
+  if (text !== undefined)
+    await writeFileIfChanged({ path, mode: 0o600, owner: member.runAs }, withoutSettings(text, isUnwanted));
+}
+
+/** Preserves owners, modes and links. */
+async function copy(host: Host, paths: readonly string[]): Promise<void> {
+  const args = ['--archive', '--remove-destination', '--', ...paths];
+  const result = await runProgram({ program: 'cp', args, runAs: undefined, deadline: within(host, BULK_MS) });
+  if (!hasSucceeded(result)) throw new Refusal(POSTGRES_ERRORS.copyFailed({ detail: programFailure('cp', result) }));
+}

@@ -1,0 +1,155 @@
+// Replays WAL on a copy up to the target, and holds it there.
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { lsn, type Lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
+import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
+import { isReady } from '../../../postgres/control/server-phase.ts';
+import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { removeIdlePlaceholders } from '../../../postgres/wal/placeholders.ts';
+import { poll } from '../../../system/deadline.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
+import { BULK_MS, within } from '../host.ts';
+import { type Target, targetText } from '../request.ts';
+import type { CopyServer, Parameters } from './copy-server.ts';
+import { failureIn, isTargetMissed, stopPointIn } from './recovery-log.ts';
+
+export interface Recovery {
+  readonly target: Target;
+  readonly isExclusive: boolean;
+  readonly timeline: number | 'latest';
+  readonly restoreCommand: string;
+  /** For the target `latest`: known WAL continues after this position, so stopping at or before it is a failure. */
+  readonly mustPass: Lsn | undefined;
+  /** The start of a gap. WAL after it would come from an abandoned timeline. */
+  readonly mustNotPass: Lsn | undefined;
+  readonly onSegment: (name: string) => void;
+}
+
+/** An older backup may still reach the target. */
+export class TargetMissed extends Refusal {}
+
+const POLL_MS = 50;
+/** The longest time for one WAL segment. */
+const STALL_MS = 600_000;
+/** How long a missing segment is retried. */
+const RETRY_MS = 5_000;
+/** Each change of max_connections or a similar setting in the WAL takes a restart. */
+const STARTS_MAX = 50;
+const LOGIN_REFUSED = new Set(['28000', '3D000']);
+const STATE = `SELECT pg_is_in_recovery() AS recovering, pg_last_wal_replay_lsn()::text AS lsn,
+  CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END AS paused,
+  EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup'
+    AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')) AS idle`;
+
+/** Returns a description of where recovery stopped. The server keeps running, still in recovery. */
+export async function recover(server: CopyServer, recovery: Recovery): Promise<string> {
+  for (let starts = 1; ; starts += 1) {
+    await server.kill();
+    await prepareStart(server, recovery);
+    const { parameters } = await server.control();
+    await server.start(recoveryParameters(recovery));
+    const stopPoint = await awaitStop(server, recovery);
+    server.host.signal.throwIfAborted();
+    const isUnchanged = isDeepStrictEqual(parameters, (await server.control()).parameters);
+    if (isUnchanged && stopPoint !== undefined) return stopPoint;
+    if (isUnchanged || starts === STARTS_MAX) throw await failureOf(server, recovery);
+  }
+}
+
+/** With recovery.signal, PostgreSQL would promote at the end of the WAL, before the timeline number has been chosen. */
+async function prepareStart({ dir, host }: CopyServer, { target }: Recovery): Promise<void> {
+  const signal = target.kind === 'latest' ? 'standby.signal' : 'recovery.signal';
+  await writeFileIfChanged({ path: join(dir, signal), mode: 0o600, owner: host.member.runAs }, '');
+  for (const name of ['postmaster.pid', 'promote']) await removeFile(join(dir, name));
+  await removeIdlePlaceholders(dir);
+}
+
+function recoveryParameters({ target: { kind, value }, isExclusive, timeline, restoreCommand }: Recovery): Parameters {
+  return {
+    restore_command: restoreCommand,
+    recovery_target_timeline: String(timeline),
+    wal_retrieve_retry_interval: '1s',
+    ...(kind !== 'latest' && {
+      [`recovery_target_${kind}`]: kind === 'time' ? value.replace('T', ' ').replace('Z', '+00') : value,
+      recovery_target_inclusive: isExclusive ? 'off' : 'on',
+      recovery_target_action: 'pause',
+    }),
+  };
+}
+
+/** Undefined if the server has exited, or has paused for another reason than the target. */
+async function awaitStop(server: CopyServer, recovery: Recovery): Promise<string | undefined> {
+  const { clock } = server.host.context;
+  let [segment, sinceMs] = ['', clock.bootMs()];
+  const look = async (): Promise<{ stopPoint: string | undefined } | undefined> => {
+    if (!server.isRunning()) return { stopPoint: undefined };
+    const current = server.currentSegment() ?? '';
+    if (current.slice(8) > segment.slice(8)) {
+      [segment, sinceMs] = [current, clock.bootMs()];
+      recovery.onSegment(current);
+    }
+    const stillMs = clock.bootMs() - sinceMs;
+    const state = await stateOf(server);
+    const isEnd = state !== undefined && hasEnded(state, recovery, stillMs > RETRY_MS);
+    if (isEnd) return { stopPoint: await stopPointOf(server, state, recovery) };
+    if (stillMs > STALL_MS) throw notReached(recovery, `replay made no progress for ${STALL_MS / 60_000} minutes`);
+    return undefined;
+  };
+  return (await poll(look, POLL_MS, within(server.host, BULK_MS)))?.stopPoint;
+}
+
+interface State {
+  readonly isRecovering: boolean;
+  readonly isPaused: boolean;
+  /** It has replayed all WAL that it can get. */
+  readonly isIdle: boolean;
+  readonly replayed: Lsn;
+}
+
+/** Undefined while the server accepts no connections. */
+export async function stateOf(server: CopyServer): Promise<State | undefined> {
+  if (!isReady(await readIfPresent(join(server.dir, 'postmaster.pid')))) return undefined;
+  try {
+    const row = await server.sql(STATE);
+    return {
+      isRecovering: row['recovering'] === true,
+      isPaused: row['paused'] === true,
+      isIdle: row['idle'] === true,
+      replayed: lsnFromText(String(row['lsn'])) ?? lsn(0),
+    };
+  } catch (error) {
+    if (error instanceof SqlFailure && !LOGIN_REFUSED.has(error.code ?? '')) return undefined;
+    throw error instanceof SqlFailure
+      ? server.failure(`the configured superuser cannot log in: ${error.message}`)
+      : error;
+  }
+}
+
+function hasEnded(state: State, { target, mustPass }: Recovery, isRetryOver: boolean): boolean {
+  if (!state.isRecovering || state.isPaused) return true;
+  return target.kind === 'latest' && state.isIdle && (state.replayed > (mustPass ?? 0n) || isRetryOver);
+}
+
+async function stopPointOf(server: CopyServer, state: State, recovery: Recovery): Promise<string | undefined> {
+  const { target, mustPass, mustNotPass } = recovery;
+  const at = lsnToText(state.replayed);
+  if (!state.isRecovering) throw notReached(recovery, `PostgreSQL ended recovery by itself at ${at}`);
+  if (mustNotPass !== undefined && state.replayed > mustNotPass)
+    throw notReached(recovery, `WAL is missing at ${lsnToText(mustNotPass)}`);
+  if (state.isPaused) return stopPointIn(await server.log());
+  if (target.kind === 'latest' && state.replayed > (mustPass ?? 0n)) return 'at the end of the WAL';
+  throw notReached(recovery, `replay stopped at ${at}, but the archive continues; the WAL there may be damaged`);
+}
+
+async function failureOf(server: CopyServer, { target }: Recovery): Promise<Refusal> {
+  const log = await server.log();
+  const detail = failureIn(log);
+  return isTargetMissed(log)
+    ? new TargetMissed(RESTORE_ERRORS.targetNotReached({ target: targetText(target), detail }))
+    : server.failure(detail);
+}
+
+function notReached({ target }: Recovery, detail: string): Refusal {
+  return new Refusal(RESTORE_ERRORS.targetNotReached({ target: targetText(target), detail }));
+}

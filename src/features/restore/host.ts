@@ -1,0 +1,62 @@
+// The member on which a restore runs.
+import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
+import { writerMark } from '../../postgres/clone/copy-programs.ts';
+import { type Binaries, findBinaries } from '../../postgres/control/binaries.ts';
+import { realPath } from '../../postgres/control/find-postmaster.ts';
+import { programIn } from '../../postgres/options.ts';
+import { type Deadline, deadlineIn } from '../../system/deadline.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { type ProgramResult, type ProgramRun, runProgram } from '../../system/run-program.ts';
+import type { FeatureContext, LocalMember } from '../feature.ts';
+
+/** The limit for copying or replaying a database. */
+export const BULK_MS = 7 * 86_400_000;
+
+export interface Host {
+  readonly context: Pick<FeatureContext, Exclude<keyof FeatureContext, 'settings'>>;
+  readonly member: LocalMember;
+  /** Without symbolic links. */
+  readonly dataDir: string;
+  readonly binaries: Binaries;
+  /** Cancels the current request or task. */
+  readonly signal: AbortSignal;
+}
+
+export async function hostOf(context: Host['context'], signal: AbortSignal): Promise<Host> {
+  const { member, scope: cluster, name, clock } = context;
+  if (member === undefined)
+    throw new Refusal(RESTORE_ERRORS.noMember({ cluster, reason: `${name} has no PostgreSQL` }));
+  const { binNames } = member.config().postgresql;
+  const found = await findBinaries({ binDir: member.binDir, binNames }, deadlineIn(clock, 10_000));
+  if (found.kind === 'missing') throw new Refusal(found.problem);
+  return { context, member, dataDir: realPath(member.dataDir), binaries: found.binaries, signal };
+}
+
+export function within({ context, signal }: Host, budgetMs: number): Deadline {
+  return deadlineIn(context.clock, budgetMs, signal);
+}
+
+/** A PostgreSQL parameter from the member's file or /config. Empty if neither has it as text. */
+export function configuredParameter({ context, member }: Host, name: string): string {
+  const value = member.config().postgresql.parameters[name] ?? context.cluster().view?.config.value?.parameters[name];
+  return typeof value === 'string' ? value : '';
+}
+
+/** The path of one of PostgreSQL's programs. */
+export function postgresProgram({ binaries, member }: Host, name: string): string {
+  return programIn(binaries.dir, name, member.config().postgresql);
+}
+
+/** Runs a program as the PostgreSQL account. One that `fills` a directory is killed by the next attempt if the host dies. */
+export function runAsPostgres(
+  host: Host,
+  { fills, ...run }: Omit<ProgramRun, 'runAs' | 'deadline'> & { readonly fills?: string },
+  budgetMs = BULK_MS,
+): Promise<ProgramResult> {
+  const env = { ...run.env, ...(fills !== undefined && writerMark(fills)) };
+  return runProgram({ ...run, env, runAs: host.member.runAs, deadline: within(host, budgetMs) });
+}
+
+export function hasSucceeded({ kind, code }: ProgramResult): boolean {
+  return kind === 'exited' && code === 0;
+}

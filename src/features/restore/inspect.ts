@@ -1,0 +1,92 @@
+// Opens a restored copy read-only beside the live server.
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import type { TaskProgress } from '../../core/model/task.ts';
+import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
+import { postmasterAtWork } from '../../postgres/control/find-postmaster.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { writeFileIfChanged } from '../../system/write-file.ts';
+import type { CopyServer } from './copy/copy-server.ts';
+import { discardCopy, prepareCopy } from './copy/prepare.ts';
+import { awaitOpen, promote } from './copy/promote.ts';
+import { configuredParameter, type Host } from './host.ts';
+import { type CopyState, readRecord, writeRecord } from './records.ts';
+import { type RestoreRequest, targetText } from './request.ts';
+import type { Inspection } from './status.ts';
+
+const LOOPBACK = '127.0.0.1';
+
+export async function openInspection(host: Host): Promise<Inspection | undefined> {
+  const open = (await readRecord(host, 'inspection'))?.open;
+  return open !== undefined && postmasterAtWork(open.data_dir) !== undefined ? open : undefined;
+}
+
+/** Returns the port to use. */
+export async function assertCanInspect(host: Host, { port = 0 }: RestoreRequest): Promise<number> {
+  const member = host.context.name;
+  if ((await openInspection(host)) !== undefined) throw new Refusal(RESTORE_ERRORS.inspectionRunning({ member }));
+  const probe = createServer().listen(port, LOOPBACK);
+  await once(probe, 'listening').catch(() => {
+    throw new Refusal(RESTORE_ERRORS.portInUse({ port, member }));
+  });
+  const free = (probe.address() as AddressInfo).port;
+  await once(probe.close(), 'close');
+  return free;
+}
+
+export async function inspect(
+  host: Host,
+  request: RestoreRequest,
+  progress: (now: TaskProgress) => void,
+): Promise<Inspection> {
+  const { context, member } = host;
+  const port = await assertCanInspect(host, request);
+  await endInspection(host);
+  let state: CopyState = { label: 'inspect', request, tablespaces: [], missed: [] };
+  const update = (change: Partial<CopyState>): Promise<void> => {
+    state = { ...state, ...change };
+    return writeRecord(host, 'inspection', state);
+  };
+  try {
+    const { server, stopped } = await prepareCopy(host, { state: () => state, update, progress, port });
+    progress({ phase: 'opening the copy' });
+    await reopenReadOnly(server, state.extracted?.highestTimeline ?? 0);
+    const user = member.config().postgresql.superuser.username;
+    const open = { member: context.name, target: request.target, stopped, port, user, data_dir: server.dir };
+    await writeRecord(host, 'inspection', { ...state, open });
+    const text = `a copy of the cluster at ${targetText(request.target)} is open on port ${port} of ${context.name}`;
+    context.publish({ kind: 'restore.inspecting', text });
+    return open;
+  } catch (error) {
+    await endInspection(host);
+    throw error;
+  }
+}
+
+/**
+ * A server that is paused at the target holds the locks of unfinished transactions, such as the DROP TABLE that follows it. So the
+ * copy is promoted, which aborts them, and is then started as a standby without an upstream.
+ */
+async function reopenReadOnly(server: CopyServer, aboveTimeline: number): Promise<void> {
+  const { member } = server.host;
+  await promote(server, aboveTimeline);
+  await writeFileIfChanged({ path: join(server.dir, 'standby.signal'), mode: 0o600, owner: member.runAs }, '');
+  await server.start({
+    listen_addresses: LOOPBACK,
+    archive_mode: 'off',
+    recovery_target_timeline: 'current',
+    // Some extensions cannot read their tables without their library.
+    shared_preload_libraries: configuredParameter(server.host, 'shared_preload_libraries'),
+  });
+  await awaitOpen(server, true);
+}
+
+/** Returns false if there was no copy. */
+export async function endInspection(host: Host): Promise<boolean> {
+  const state = await readRecord(host, 'inspection');
+  if (state === undefined) return false;
+  await discardCopy(host, state);
+  await writeRecord(host, 'inspection', undefined);
+  return true;
+}

@@ -1,0 +1,42 @@
+// What a restore needs to know about a set of backups and their WAL, whichever tool wrote them.
+import type { HistoryEntry } from '../../../core/model/cluster.ts';
+import type { Lsn } from '../../../core/model/lsn.ts';
+
+export interface Tablespace {
+  readonly oid: string;
+  readonly path: string;
+}
+
+export interface CatalogBackup {
+  readonly label: string;
+  readonly timeline: number;
+  readonly startLsn: Lsn;
+  readonly stopLsn: Lsn;
+  readonly finishedMs: number;
+  /** The size of the restored files. */
+  readonly bytes: number;
+  /** A verification or a drill has found it damaged. It is used only if it is named. */
+  readonly isDamaged?: boolean;
+}
+
+export interface Catalog {
+  readonly systemId: string;
+  readonly segmentBytes: bigint;
+  /** Oldest first. */
+  readonly backups: readonly CatalogBackup[];
+  /** WAL segments by name, with the time at which each was stored. */
+  readonly segments: ReadonlyMap<string, number>;
+  /** The highest number that the archive has a file for. */
+  readonly highestTimeline: number;
+  /** The ancestors of timelines. It has at least those of the timeline that was asked for, if they are known. */
+  readonly histories: ReadonlyMap<number, readonly HistoryEntry[]>;
+}
+
+export function timelineOfSegment(name: string): number {
+  return Number.parseInt(name.slice(0, 8), 16);
+}
+
+/** The newest timeline that has WAL. */
+export function newestTimeline({ segments }: Catalog): number {
+  return Math.max(1, ...new Set([...segments.keys()].map(timelineOfSegment)));
+}

@@ -1,0 +1,128 @@
+// Chooses the backup for a target, and checks that the WAL from there to the target exists.
+import type { HistoryEntry } from '../../../core/model/cluster.ts';
+import { lsn, type Lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
+import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
+import { historyFileName } from '../../../postgres/wal/history-file.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { WalPath } from '../../backup/archive/coverage.ts';
+import { type Target, targetText, utcText } from '../request.ts';
+import { type Catalog, type CatalogBackup, timelineOfSegment } from './catalog.ts';
+
+export interface RouteWish {
+  readonly target: Target;
+  readonly timeline: number;
+  readonly backup: string | undefined;
+  /** Set if a primary is running on this timeline: the end of its current segment, which it will archive first. */
+  readonly liveLsn: bigint | undefined;
+  readonly nowMs: number;
+}
+
+/** A backup, and the unbroken WAL that follows it. */
+export interface Route {
+  readonly backup: CatalogBackup;
+  readonly firstSegment: string;
+  readonly lastSegment: string;
+  readonly lastStoredMs: number;
+  /** The end of `lastSegment`. */
+  readonly endLsn: Lsn;
+  /** The segment after `lastSegment`, if it is missing although later WAL exists. */
+  readonly gap: string | undefined;
+}
+
+/**
+ * The routes to try, in order. A name or a transaction ID may lie before the newest backup, which only recovery can tell, so
+ * older backups follow. Throws Refusal if the target is certainly out of reach.
+ */
+export function routesTo(catalog: Catalog, wish: RouteWish): readonly [Route, ...Route[]] {
+  const { target, timeline } = wish;
+  if (target.kind === 'time' && Date.parse(target.value) > wish.nowMs) throw tooLate(target, 'it is in the future');
+  const history = timeline === 1 ? [] : catalog.histories.get(timeline);
+  const usable = usableBackups(catalog, wish, history ?? []);
+  const before = usable.filter((backup) => isBefore(backup, target));
+  const [newest, ...older] = before.toReversed().map((backup) => routeFrom(backup, catalog, timeline, history ?? []));
+  if (newest === undefined) throw tooEarly(target, usable[0]);
+  if (newest.endLsn < newest.backup.stopLsn) throw missing(newest, target);
+  const isOpaque = target.kind === 'name' || target.kind === 'xid';
+  if (!isOpaque) assertReaches(newest, wish);
+  // The end of a backup is recorded in whole seconds.
+  const isClose = target.kind === 'time' && Date.parse(target.value) < newest.backup.finishedMs + 1000;
+  const complete = older.filter(({ backup, endLsn }) => endLsn >= backup.stopLsn);
+  return [newest, ...(isOpaque ? complete : complete.slice(0, isClose ? 1 : 0))];
+}
+
+function usableBackups(
+  { backups, histories }: Catalog,
+  { target, timeline, backup: label }: RouteWish,
+  history: readonly HistoryEntry[],
+): readonly [CatalogBackup, ...CatalogBackup[]] {
+  const named = backups.filter((backup) => (label === undefined ? backup.isDamaged !== true : backup.label === label));
+  if (named.length === 0)
+    throw noBackup(label === undefined ? 'the repository has none that is intact' : `none is named ${label}`);
+  const [first, ...rest] = named.filter(
+    (backup) =>
+      backup.timeline === timeline ||
+      history.some((end) => end.timeline === backup.timeline && backup.stopLsn <= end.lsn),
+  );
+  if (first !== undefined) return [first, ...rest];
+  if (timeline === 1 || histories.has(timeline)) throw noBackup(`none belongs to the history of timeline ${timeline}`);
+  const values = {
+    target: targetText(target),
+    file: historyFileName(timeline),
+    lsn: `timeline ${timeline} with --timeline`,
+  };
+  throw new Refusal(RESTORE_ERRORS.walMissing(values));
+}
+
+function isBefore({ finishedMs, stopLsn }: CatalogBackup, { kind, value }: Target): boolean {
+  if (kind === 'time') return finishedMs <= Date.parse(value);
+  return kind !== 'lsn' || stopLsn <= (lsnFromText(value) ?? 0n);
+}
+
+function routeFrom(backup: CatalogBackup, catalog: Catalog, timeline: number, history: readonly HistoryEntry[]): Route {
+  const { segments, segmentBytes } = catalog;
+  const path = new WalPath({ timeline, history }, segmentBytes);
+  const nameAt = (at: bigint): string => path.nameOf(path.numberAt(at));
+  const start = backup.startLsn - (backup.startLsn % segmentBytes);
+  let end = start;
+  while (segments.has(nameAt(end))) end += segmentBytes;
+  const next = nameAt(end);
+  const isLater = (name: string): boolean => timelineOfSegment(name) === timeline && name.slice(8) > next.slice(8);
+  const hasLater = timelineOfSegment(next) !== timeline || end < backup.stopLsn || [...segments.keys()].some(isLater);
+  const lastSegment = nameAt(end === start ? start : end - segmentBytes);
+  return {
+    backup,
+    firstSegment: nameAt(start),
+    lastSegment,
+    lastStoredMs: segments.get(lastSegment) ?? 0,
+    endLsn: lsn(end),
+    gap: hasLater ? next : undefined,
+  };
+}
+
+function assertReaches(route: Route, { target, liveLsn }: RouteWish): void {
+  const { kind, value } = target;
+  // A segment has no commit that is later than the time at which it was stored.
+  const isBeyond =
+    kind === 'time' ? Date.parse(value) > route.lastStoredMs : (lsnFromText(value) ?? 0n) >= route.endLsn;
+  if (route.gap !== undefined && (isBeyond || kind === 'latest')) throw missing(route, target);
+  if (!isBeyond || (liveLsn !== undefined && (kind === 'time' || (lsnFromText(value) ?? 0n) <= liveLsn))) return;
+  const stored = utcText(new Date(route.lastStoredMs).toISOString());
+  throw tooLate(target, `the WAL ends with ${route.lastSegment}, which was stored at ${stored}`);
+}
+
+function noBackup(reason: string): Refusal {
+  return new Refusal(RESTORE_ERRORS.noBackup({ reason }));
+}
+
+function tooEarly(target: Target, { label, finishedMs, stopLsn }: CatalogBackup): Refusal {
+  const earliest = target.kind === 'time' ? utcText(new Date(finishedMs).toISOString()) : lsnToText(stopLsn);
+  return new Refusal(RESTORE_ERRORS.targetTooEarly({ target: targetText(target), earliest, backup: label }));
+}
+
+function tooLate(target: Target, reason: string): Refusal {
+  return new Refusal(RESTORE_ERRORS.targetTooLate({ target: targetText(target), reason }));
+}
+
+function missing({ gap = '', endLsn }: Route, target: Target): Refusal {
+  return new Refusal(RESTORE_ERRORS.walMissing({ target: targetText(target), file: gap, lsn: lsnToText(endLsn) }));
+}

@@ -1,0 +1,110 @@
+// Reads the backups and the cluster, and works out how to reach a target. Changes nothing.
+import { dirname, join } from 'node:path';
+import { leaderMember } from '../../../core/layout/decode-cluster.ts';
+import type { ClusterView, Member } from '../../../core/model/cluster.ts';
+import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { assertRoomFor } from '../../backup/scratch/restore-files.ts';
+import { linksIn, whyNotRenamable } from '../copy/places.ts';
+import type { Host } from '../host.ts';
+import type { RestoreRequest } from '../request.ts';
+import { baseBackupSource } from '../source/base-backup.ts';
+import { repositorySource } from '../source/repository.ts';
+import type { BackupSource } from '../source/source.ts';
+import { segmentHeader, segmentNamesIn, withLocalWal } from '../source/wal-directory.ts';
+import { type Catalog, newestTimeline, type Tablespace } from './catalog.ts';
+import { type Route, routesTo } from './route.ts';
+
+export interface Survey {
+  /** This cluster. */
+  readonly view: ClusterView;
+  readonly source: BackupSource;
+  /** Includes the WAL in `localWalDir`. */
+  readonly catalog: Catalog;
+  readonly archived: Catalog['segments'];
+  /** This member's pg_wal, if it has WAL of the same cluster. */
+  readonly localWalDir: string | undefined;
+  readonly timeline: number;
+  /** The running primary that writes this timeline. */
+  readonly primary: Member | undefined;
+  readonly route: Route;
+  readonly hasFallback: boolean;
+  readonly tablespaces: readonly Tablespace[];
+}
+
+/** `missed` names the backups that were tried in vain. */
+export async function survey(host: Host, request: RestoreRequest, missed: readonly string[] = []): Promise<Survey> {
+  const { dcs, scope, clock } = host.context;
+  const cluster = request.from_cluster ?? scope;
+  const { view } = await dcs.read(scope);
+  const origin = cluster === scope ? view : (await dcs.read(cluster)).view;
+  const source = await openSource(host, request, origin);
+  const wal = await readWal(host, source, origin, request.timeline);
+  const { catalog, timeline, primary, localWalDir } = wal;
+  assertOwnBackup(catalog, view, request, scope);
+  const liveLsn = primary && (primary.data.xlogLocation ?? 0n) + catalog.segmentBytes;
+  const nowMs = Date.parse(clock.wallAt());
+  const all = routesTo(catalog, { target: request.target, timeline, backup: request.backup, liveLsn, nowMs });
+  const [route = all[0], ...others] = all.filter(({ backup }) => !missed.includes(backup.label));
+  const tablespaces = await source.tablespaces(route.backup);
+  await assertFits(host, route, tablespaces, localWalDir !== undefined);
+  return { ...wal, view, source, route, hasFallback: others.length > 0, tablespaces };
+}
+
+async function openSource(host: Host, request: RestoreRequest, origin: ClusterView): Promise<BackupSource> {
+  const { scope } = host.context;
+  const { from_cluster: cluster = scope, from_basebackup: dir, wal_archive: archive = '' } = request;
+  const source =
+    dir === undefined ? await repositorySource(host, cluster, origin.config.raw) : baseBackupSource(host, dir, archive);
+  if (cluster !== scope && request.inspect !== true && source.isOwnArchive)
+    throw new Refusal(RESTORE_ERRORS.sharedArchive({ cluster: scope, source: cluster }));
+  return source;
+}
+
+/** The default timeline is that of the running primary, or else the newest one that the archive or this member has. */
+async function readWal(host: Host, source: BackupSource, origin: ClusterView, wanted: number | undefined) {
+  const newest = await source.catalog();
+  const localWalDir = await walDirectoryOf(host, newest.systemId);
+  const withLocal = (stored: Catalog): Promise<Catalog> =>
+    localWalDir === undefined ? Promise.resolve(stored) : withLocalWal(stored, localWalDir);
+  const all = await withLocal(newest);
+  const leader = origin.initialize.value === newest.systemId ? runningPrimary(origin) : undefined;
+  const timeline = wanted ?? leader?.data.timeline ?? newestTimeline(all);
+  const catalog = timeline === 1 || all.histories.has(timeline) ? all : await withLocal(await source.catalog(timeline));
+  const primary = leader?.data.timeline === timeline ? leader : undefined;
+  return { catalog, archived: newest.segments, localWalDir, timeline, primary };
+}
+
+function runningPrimary(view: ClusterView): Member | undefined {
+  const leader = leaderMember(view);
+  return leader?.data.role === 'primary' && leader.data.state === 'running' ? leader : undefined;
+}
+
+function assertOwnBackup({ systemId }: Catalog, view: ClusterView, request: RestoreRequest, cluster: string): void {
+  const ours = view.initialize.value ?? '';
+  if (request.from_cluster === undefined && ours !== '' && ours !== systemId)
+    throw new Refusal(RESTORE_ERRORS.foreignBackup({ theirs: systemId, ours, cluster }));
+}
+
+async function walDirectoryOf({ dataDir }: Host, systemId: string): Promise<string | undefined> {
+  const walDir = join(dataDir, 'pg_wal');
+  const [oldest] = await segmentNamesIn(walDir).catch(() => []);
+  const header = oldest === undefined ? undefined : await segmentHeader(join(walDir, oldest));
+  return header?.systemId === systemId ? walDir : undefined;
+}
+
+async function assertFits(
+  { dataDir }: Host,
+  { backup }: Route,
+  tablespaces: readonly Tablespace[],
+  isSameCluster: boolean,
+): Promise<void> {
+  const reason = await whyNotRenamable(dataDir);
+  if (reason !== undefined) throw new Refusal(RESTORE_ERRORS.cannotRename({ dir: dataDir, reason }));
+  // The size of each tablespace is unknown. The disks are watched while the copy is made.
+  await assertRoomFor({ databaseBytes: tablespaces.length === 0 ? backup.bytes : 0 }, dirname(dataDir));
+  const known = new Set(['pg_wal', ...tablespaces.map(({ oid }) => `pg_tblspc/${oid}`)]);
+  const newer = isSameCluster ? (await linksIn(dataDir)).find(({ name }) => !known.has(name)) : undefined;
+  if (newer !== undefined)
+    throw new Refusal(RESTORE_ERRORS.newTablespace({ path: newer.target, backup: backup.label }));
+}

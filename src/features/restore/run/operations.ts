@@ -1,0 +1,116 @@
+// What an operator can ask for: start, resume and undo a restore of the cluster.
+import type { ClusterView } from '../../../core/model/cluster.ts';
+import { lastRestore, type RestoreRun, unfinishedRestore } from '../../../core/model/restore.ts';
+import type { TaskProgress } from '../../../core/model/task.ts';
+import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { exists } from '../../../system/write-file.ts';
+import { discardCopy } from '../copy/prepare.ts';
+import type { Host } from '../host.ts';
+import { type Journal, readRecord, writeRecord } from '../records.ts';
+import { type RestoreRequest, targetText } from '../request.ts';
+import type { LastSwitch, RestoreOutcome, RestoreStatus } from '../status.ts';
+import { claimCluster, isCommitted, releaseCluster } from './cluster-keys.ts';
+import { keptLabelOf, Run } from './run.ts';
+
+type Progress = (progress: TaskProgress) => void;
+
+function newId(): string {
+  return new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '');
+}
+
+export function startRestore(host: Host, request: RestoreRequest, progress: Progress): Promise<RestoreOutcome> {
+  const id = newId();
+  const journal = { id, label: `restore-${id}`, request, tablespaces: [], missed: [] };
+  return begin(host, journal, progress);
+}
+
+/** The claim comes first, so that it cannot overwrite the journal of a restore that is still unfinished. */
+async function begin(
+  host: Host,
+  fresh: Omit<Journal, 'hadPrimary'>,
+  progress: Progress,
+  undoes?: string,
+): Promise<RestoreOutcome> {
+  const journal = { ...fresh, hadPrimary: host.member.status()?.leader !== undefined };
+  const earlier = await readRecord(host, 'journal');
+  await claimCluster(host, journal.id, earlier?.id === undoes ? undefined : earlier?.id);
+  await discardAbandoned(host, earlier);
+  await writeRecord(host, 'journal', journal);
+  const { request } = journal;
+  const text =
+    request === undefined ? `undoing restore ${undoes}` : `restoring the cluster to ${targetText(request.target)}`;
+  host.context.publish({ kind: 'restore.started', text, evidence: { id: journal.id } });
+  return new Run(host, journal, progress).complete();
+}
+
+export async function resumeRestore(host: Host, progress: Progress): Promise<RestoreOutcome> {
+  const journal = await readRecord(host, 'journal');
+  if (journal === undefined) throw nothingTo('resume', `${host.context.name} has no record of an unfinished restore`);
+  return new Run(host, journal, progress).complete();
+}
+
+/** What `undoRestore` would do. */
+export async function undoKind(host: Host, view: ClusterView): Promise<RestoreStatus['undo']> {
+  const journal = await readRecord(host, 'journal');
+  if (journal !== undefined && !isCommitted(view, journal)) return 'abort';
+  const run = unfinishedRestore(view);
+  if (run !== undefined && run.id !== journal?.id) return 'abort';
+  return (await switchToUndo(host, view)) === undefined ? null : 'switch_back';
+}
+
+async function switchToUndo(host: Host, view: ClusterView): Promise<LastSwitch | undefined> {
+  const last = await readRecord(host, 'last');
+  const isCurrent = last !== undefined && last.timeline === lastRestore(view)?.timeline;
+  return isCurrent && last.kept !== null && (await exists(last.kept)) ? last : undefined;
+}
+
+/** `confirmed` is what the operator agreed to. Switching back discards commits, so it is never done instead of an abort. */
+export async function undoRestore(
+  host: Host,
+  confirmed: RestoreStatus['undo'],
+  progress: Progress,
+): Promise<RestoreOutcome> {
+  const { view } = await host.context.dcs.read(host.context.scope);
+  const [kind, last] = [await undoKind(host, view), await switchToUndo(host, view)];
+  if (kind === 'abort' && confirmed === 'abort') return abort(host, unfinishedRestore(view), progress);
+  if (last === undefined)
+    throw nothingTo('undo', `${host.context.name} does not keep the data from before the last restore`);
+  if (kind !== confirmed) throw nothingTo('undo', 'the restore has progressed since it was confirmed; ask again');
+  const journal = { id: newId(), label: keptLabelOf(last.id), tablespaces: [], missed: [] };
+  return begin(host, journal, progress, last.id);
+}
+
+async function abort(host: Host, run: RestoreRun | undefined, progress: Progress): Promise<RestoreOutcome> {
+  const journal = await readRecord(host, 'journal');
+  progress({ phase: 'rolling back' });
+  if (journal !== undefined && journal.id === run?.id) {
+    if (!(await new Run(host, journal, progress).rollBack()))
+      throw nothingTo('undo', 'the restore has just replaced the data; ask again');
+  } else {
+    if (run !== undefined) await releaseForOther(host, run);
+    await discardAbandoned(host, journal);
+    await writeRecord(host, 'journal', undefined);
+  }
+  return aborted(host, run?.id ?? journal?.id ?? '');
+}
+
+/** Once the exchange has begun, parts of the copy may be the member's data. */
+async function discardAbandoned(host: Host, journal: Journal | undefined): Promise<void> {
+  if (journal !== undefined && journal.exchange === undefined) await discardCopy(host, journal);
+}
+
+export function aborted({ context }: Host, id: string): RestoreOutcome {
+  context.publish({ kind: 'restore.undone', text: `restore ${id} was undone before it replaced any data` });
+  return { id, member: context.name, outcome: 'undone', timeline: null, stopped: null, kept: null };
+}
+
+function releaseForOther(host: Host, run: RestoreRun): Promise<void> {
+  return releaseCluster(host, run.id, (phase) => {
+    if (phase === 'switching' || phase === 'starting') throw new Refusal(RESTORE_ERRORS.memberNeeded(run));
+  });
+}
+
+function nothingTo(action: string, reason: string): Refusal {
+  return new Refusal(RESTORE_ERRORS.nothingToContinue({ action, reason }));
+}

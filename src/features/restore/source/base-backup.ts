@@ -1,0 +1,80 @@
+// A backup made with pg_basebackup, and an archive that `archive_command = 'cp …'` fills.
+import { rm, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
+import { segmentsOf } from '../../../postgres/wal/wal-segments.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { programFailure } from '../../../system/run-program.ts';
+import { exists } from '../../../system/write-file.ts';
+import { configuredParameter, hasSucceeded, type Host, postgresProgram, runAsPostgres } from '../host.ts';
+import { type Catalog, type CatalogBackup, timelineOfSegment } from '../plan/catalog.ts';
+import { baseBackupTablespaces, describeBaseBackup, tarArguments, tarFilesIn } from './base-backup-files.ts';
+import type { BackupSource, Destination } from './source.ts';
+import { copyCommand, readWalDirectory, segmentHeader, segmentNamesIn } from './wal-directory.ts';
+
+export function baseBackupSource(host: Host, dir: string, archive: string): BackupSource {
+  const member = host.context.name;
+  return {
+    description: `pg_basebackup in ${dir}, WAL archive ${archive}`,
+    isOwnArchive: configuredParameter(host, 'archive_command').includes(`${archive}/`),
+    async catalog() {
+      const backup = await describeBaseBackup(host, dir).catch((error: unknown) => {
+        throw new Refusal(RESTORE_ERRORS.notBaseBackup({ dir, member, reason: reasonOf(error) }));
+      });
+      return catalogOf(host, backup, archive).catch((error: unknown) => {
+        throw new Refusal(RESTORE_ERRORS.archiveUnreadable({ dir: archive, member, reason: reasonOf(error) }));
+      });
+    },
+    extract: (_, to) => extract(host, dir, to),
+    tablespaces: () => baseBackupTablespaces(host, dir),
+    restoreCommand: () => copyCommand(archive),
+  };
+}
+
+async function catalogOf(host: Host, backup: CatalogBackup, archive: string): Promise<Catalog> {
+  const newest = (await segmentNamesIn(archive)).at(-1);
+  if (newest === undefined) throw new Error('it has no uncompressed WAL segments');
+  const path = join(archive, newest);
+  const header = await segmentHeader(path);
+  const isReadable = hasSucceeded(await runAsPostgres(host, { program: 'test', args: ['-r', path] }, 10_000));
+  if (header === undefined || !isReadable) throw new Error(`${newest} cannot be read as a WAL segment`);
+  const { systemId, segmentBytes } = header;
+  const { segments, histories } = await readWalDirectory(archive, segmentBytes);
+  // By default the backup includes the WAL that was written while it ran.
+  const hasOwnWal = (await tarFilesIn(backup.label)).has('pg_wal') || (await exists(join(backup.label, 'pg_wal')));
+  const range = { timeline: backup.timeline, begin: backup.startLsn, end: backup.stopLsn };
+  const own = hasOwnWal ? segmentsOf(range, segmentBytes).map((name) => [name, backup.finishedMs] as const) : [];
+  const highestTimeline = Math.max(timelineOfSegment(newest), ...histories.keys());
+  return {
+    systemId,
+    segmentBytes,
+    highestTimeline,
+    backups: [backup],
+    segments: new Map([...own, ...segments]),
+    histories,
+  };
+}
+
+async function extract(host: Host, dir: string, { dataDir, tablespaces }: Destination): Promise<void> {
+  const run = async (program: string, args: readonly string[]): Promise<void> => {
+    const result = await runAsPostgres(host, { program, args, fills: dataDir });
+    if (!hasSucceeded(result))
+      throw new Refusal(RESTORE_ERRORS.backupDamaged({ backup: dir, detail: programFailure(program, result) }));
+  };
+  const tarFiles = await tarFilesIn(dir);
+  const places = [{ oid: 'base', path: dataDir }, { oid: 'pg_wal', path: join(dataDir, 'pg_wal') }, ...tablespaces];
+  if (!tarFiles.has('base')) await run('cp', ['--recursive', '--', `${dir}/.`, dataDir]);
+  for (const { oid, path } of places) {
+    const file = tarFiles.get(oid);
+    if (file !== undefined) await run('tar', [...tarArguments(file), `--directory=${path}`]);
+  }
+  for (const { oid, path } of tablespaces) {
+    await rm(join(dataDir, 'pg_tblspc', oid), { force: true });
+    await symlink(path, join(dataDir, 'pg_tblspc', oid));
+  }
+  const [manifest, verify] = [join(dir, 'backup_manifest'), postgresProgram(host, 'pg_verifybackup')];
+  if ((await exists(manifest)) && (await exists(verify)))
+    await run(verify, ['--no-parse-wal', '--exit-on-error', `--manifest-path=${manifest}`, dataDir]);
+  await run(postgresProgram(host, 'initdb'), ['--sync-only', `--pgdata=${dataDir}`]);
+}

@@ -1,0 +1,21 @@
+import type { Catalog, CatalogBackup, Tablespace } from '../plan/catalog.ts';
+
+/** Where the files of a backup go. The directories exist and are empty. */
+export interface Destination {
+  readonly dataDir: string;
+  readonly tablespaces: readonly Tablespace[];
+}
+
+/** Backups with their WAL archive. A source is only read. */
+export interface BackupSource {
+  /** For the plan, such as `pgBackRest repository /backup`. */
+  readonly description: string;
+  /** This cluster is configured to archive its own WAL here. */
+  readonly isOwnArchive: boolean;
+  /** `timeline` defaults to the newest one. */
+  catalog(timeline?: number): Promise<Catalog>;
+  tablespaces(backup: CatalogBackup): Promise<readonly Tablespace[]>;
+  extract(backup: CatalogBackup, to: Destination, onProgress: (fraction: number) => void): Promise<void>;
+  /** A value for `restore_command`. It contains no secrets. */
+  restoreCommand(dataDir: string): string;
+}

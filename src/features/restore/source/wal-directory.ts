@@ -1,0 +1,71 @@
+// Reads a directory of plain WAL files: an archive that `cp` fills, or a member's pg_wal.
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { HistoryEntry } from '../../../core/model/cluster.ts';
+import { historyFromText } from '../../../postgres/wal/history-file.ts';
+import { segmentName } from '../../../postgres/wal/wal-segments.ts';
+import { readStart } from '../../../system/read-start.ts';
+import { commandQuote } from '../../../system/shell-quote.ts';
+import { type Catalog, timelineOfSegment } from '../plan/catalog.ts';
+
+const SEGMENT = /^[0-9A-F]{24}$/;
+const HISTORY = /^[0-9A-F]{8}\.history$/;
+const LONG_HEADER_BYTES = 40;
+
+export interface SegmentHeader {
+  readonly systemId: string;
+  readonly segmentBytes: bigint;
+  readonly address: bigint;
+}
+
+/** XLogLongPageHeaderData, as on little-endian machines. Undefined if the file cannot be read or was never written. */
+export async function segmentHeader(path: string): Promise<SegmentHeader | undefined> {
+  const buffer = await readStart(path, LONG_HEADER_BYTES).catch(() => undefined);
+  if (buffer?.length !== LONG_HEADER_BYTES) return undefined;
+  const segmentBytes = BigInt(buffer.readUInt32LE(32));
+  if (segmentBytes === 0n || 0x1_0000_0000n % segmentBytes !== 0n) return undefined;
+  return { address: buffer.readBigUInt64LE(8), systemId: String(buffer.readBigUInt64LE(24)), segmentBytes };
+}
+
+/** Leaves out truncated files, which an interrupted `cp` leaves behind. */
+export async function readWalDirectory(
+  dir: string,
+  segmentBytes: bigint,
+): Promise<Pick<Catalog, 'segments' | 'histories'>> {
+  const segments = new Map<string, number>();
+  const histories = new Map<number, readonly HistoryEntry[]>();
+  for (const name of await readdir(dir)) {
+    const found = SEGMENT.test(name) ? await stat(join(dir, name)).catch(() => undefined) : undefined;
+    if (found?.size === Number(segmentBytes)) segments.set(name, found.mtimeMs);
+    const history = HISTORY.test(name) ? historyFromText(await readFile(join(dir, name), 'utf8')) : [];
+    if (history.length > 0) histories.set(timelineOfSegment(name), history);
+  }
+  return { segments, histories };
+}
+
+export async function segmentNamesIn(dir: string): Promise<readonly string[]> {
+  return (await readdir(dir)).filter((name) => SEGMENT.test(name)).toSorted();
+}
+
+export function copyCommand(dir: string): string {
+  return `cp ${commandQuote(dir)}/%f %p 2>/dev/null`;
+}
+
+/** Takes a file from a member's pg_wal if the archive does not have it. */
+export function withLocalFallback(restoreCommand: string, walDir: string): string {
+  return `(${restoreCommand}); s=$?; [ $s = 1 ] || exit $s; ${copyCommand(walDir)}`;
+}
+
+/** Adds the WAL that a member has and the archive lacks. Recycled segments and other clusters' WAL do not count. */
+export async function withLocalWal(catalog: Catalog, walDir: string): Promise<Catalog> {
+  const local = await readWalDirectory(walDir, catalog.segmentBytes).catch(() => undefined);
+  if (local === undefined) return catalog;
+  const segments = new Map(catalog.segments);
+  for (const [name, storedMs] of local.segments) {
+    const header = segments.has(name) ? undefined : await segmentHeader(join(walDir, name));
+    if (header?.systemId !== catalog.systemId) continue;
+    if (segmentName(timelineOfSegment(name), header.address, catalog.segmentBytes) === name)
+      segments.set(name, storedMs);
+  }
+  return { ...catalog, segments, histories: new Map([...local.histories, ...catalog.histories]) };
+}
