@@ -1,1 +1,74 @@
-export const DUMP_ERRORS = {};
+import { defineError } from '../problem.ts';
+
+export const DUMP_ERRORS = {
+  notConfigured: defineError({
+    code: 'KN0301',
+    message: 'no directory for dumps is configured',
+    hint: 'run "kornakctl edit-config --set kornak.dump.path=DIR"',
+  }),
+  usage: defineError({
+    code: 'KN0302',
+    message: 'invalid dump request: {reason}',
+    hint: 'see "kornakctl dump restore --help" or "kornakctl dump create --help"',
+  }),
+  noPrimary: defineError({
+    code: 'KN0303',
+    message: 'cluster {cluster} has no running primary',
+    hint: 'run "kornakctl explain" to see why',
+  }),
+  busy: defineError({
+    code: 'KN0304',
+    message: 'another dump {activity} is running',
+    hint: 'wait until it has ended; after a crash, its lock expires within a minute',
+  }),
+  directoryUnusable: defineError({
+    code: 'KN0305',
+    message: 'cannot use {dir} for dumps on {member}: {detail}',
+    hint: 'check that the directory is mounted, has free space, and is writable by the PostgreSQL account',
+  }),
+  noDatabase: defineError({
+    code: 'KN0306',
+    message: 'database "{database}" does not exist',
+    hint: 'check the name; a table is restored into the database that --database names',
+  }),
+  dumpFailed: defineError({
+    code: 'KN0307',
+    message: 'could not dump {what}: {detail}',
+    hint: 'fix the cause and run "kornakctl dump create"; the earlier dumps are unchanged',
+  }),
+  noDump: defineError({
+    code: 'KN0310',
+    message: 'no running member has {what}',
+    hint: 'run "kornakctl dump list" to see the dumps',
+  }),
+  databaseNeeded: defineError({
+    code: 'KN0311',
+    message: 'the dumps have several databases: {databases}',
+    hint: 'choose one with --database',
+  }),
+  nameTaken: defineError({
+    code: 'KN0312',
+    message: '{kind} "{name}" already exists',
+    hint: 'choose another name with --as, or rename the existing one; a restore never overwrites',
+  }),
+  fileUnusable: defineError({
+    code: 'KN0313',
+    message: 'cannot restore {file} on {member}: {reason}',
+    hint: 'name a complete dump of one database that the PostgreSQL account can read; choose its host with --member',
+  }),
+  noTable: defineError({
+    code: 'KN0314',
+    message: 'the dump has no table {table}',
+    hint: 'write it as SCHEMA.TABLE, or choose an older dump with --dump',
+  }),
+  restoreFailed: defineError({
+    code: 'KN0315',
+    message: 'could not restore the dump: {detail}',
+    hint: 'no database or table was changed; if the dump is damaged, choose another one with --dump',
+  }),
+  roleMissing: defineError({
+    code: 'KN0316',
+    message: 'the dump refers to role {role}, which does not exist',
+    hint: 'create the role, or add --roles to create the missing roles from a dump that Kornak took',
+  }),
+};

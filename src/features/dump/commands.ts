@@ -1,3 +1,47 @@
-import type { CommandDefinition } from '../../ctl/command-definition.ts';
+import { type CommandDefinition, withSession } from '../../ctl/command-definition.ts';
+import { collect } from '../../ctl/shared-options.ts';
+import type { CreateFlags, ListFlags, RestoreFlags } from './cli.ts';
 
-export const DUMP_COMMANDS: readonly CommandDefinition[] = [];
+const JSON_HELP = 'print a JSON object';
+
+const dumpCommand: CommandDefinition = (program, parts) => {
+  const group = program.command('dump').description('Take and restore logical backups with pg_dump');
+  group
+    .command('create [cluster]')
+    .description('Dump each database and the roles')
+    .option('--database <name>', 'dump only this database; may be repeated', collect, [])
+    .option('--no-wait', 'return once the dump has started')
+    .option('--json', JSON_HELP)
+    .action(
+      withSession(program, parts, async (session, cluster: string | undefined, flags: CreateFlags) =>
+        (await import('./cli.ts')).create(cluster, flags, session),
+      ),
+    );
+  group
+    .command('list [cluster]')
+    .description('List the dumps')
+    .option('--json', JSON_HELP)
+    .action(
+      withSession(program, parts, async (session, cluster: string | undefined, flags: ListFlags) =>
+        (await import('./cli.ts')).list(cluster, flags, session),
+      ),
+    );
+  group
+    .command('restore [cluster]')
+    .description('Restore one database or one table, by default under a new name')
+    .option('--database <name>', 'database to restore, or the one that has the table')
+    .option('--table <name>', 'restore only this table, such as public.orders')
+    .option('--as <name>', 'name of the restored database or table; the default is NAME_restored_TIME')
+    .option('--dump <id>', 'dump to restore from; the default is the newest one with that database')
+    .option('--file <path>', "restore from a plain SQL file, gzipped or not, or from a file in pg_dump's custom format")
+    .option('--roles', "first create those of the dump's roles that do not exist")
+    .option('--member <name>', 'member that can read the dump or the file')
+    .option('--json', JSON_HELP)
+    .action(
+      withSession(program, parts, async (session, cluster: string | undefined, flags: RestoreFlags) =>
+        (await import('./cli.ts')).restore(cluster, flags, session),
+      ),
+    );
+};
+
+export const DUMP_COMMANDS: readonly CommandDefinition[] = [dumpCommand];

@@ -1,3 +1,141 @@
-import type { Feature } from '../feature.ts';
+import type { TaskRecord } from '../../core/model/task.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { DUMP_ERRORS } from '../../errors/features/dump.ts';
+import { reasonOf } from '../../postgres/job-failure.ts';
+import { deadlineIn, poll } from '../../system/deadline.ts';
+import type { Feature, FeatureMetric, RunningTask } from '../feature.ts';
+import { accepted, ok } from '../reply.ts';
+import { nextRun, runIfDue } from '../schedule.ts';
+import { createDump } from './create.ts';
+import { directoryOf, listDumps } from './directory.ts';
+import { checkedDatabases, checkedRestore } from './request.ts';
+import { restoreDump } from './restore.ts';
+import type { Dump, DumpStatus } from './status.ts';
+import type { Context } from './tools.ts';
 
-export const dumpFeature: Feature<'dump', undefined> = { name: 'dump', routes: [], start: () => undefined };
+const CHECK_MS = 1_000;
+/** The outcome of the last dump, in etcd. */
+const LAST = 'last';
+
+export const dumpFeature: Feature<'dump', Context> = {
+  name: 'dump',
+  routes: [
+    {
+      method: 'GET',
+      path: '/status',
+      doc: 'The outcome of the last dump, and the time of the next one.',
+      handle: (_, context) => ok(statusOf(context)),
+    },
+    {
+      method: 'GET',
+      path: '/dumps',
+      doc: 'The dumps that this member can read.',
+      handle: async (_, context) => ok(await listDumps(context)),
+    },
+    {
+      method: 'POST',
+      path: '/dumps',
+      doc: 'Dump the primary, or only the `databases` in the body. Returns a task.',
+      handle: async ({ body }, context) => accepted(await startDump(context, checkedDatabases(body))),
+    },
+    {
+      method: 'POST',
+      path: '/restore',
+      doc: 'Restore `database` or `table` from `dump` or `file`, under the name `as`. Returns a task.',
+      async handle({ body }, context) {
+        const request = checkedRestore(body);
+        const task = await context.tasks.start('dump restore', async (running) => {
+          const restored = await restoreDump(context, request, running);
+          const what = restored.table === null ? '' : `table ${restored.table} in `;
+          context.publish({
+            kind: 'dump.restored',
+            text: `restored ${restored.source} as ${what}database ${restored.database}`,
+          });
+          return restored;
+        });
+        return accepted(task);
+      },
+    },
+  ],
+  metrics: metricsOf,
+  start(context) {
+    context.repeat(CHECK_MS, () => {
+      const { path, cron, timeZone } = context.settings();
+      return runIfDue(context, 'dump', { cron: path === undefined ? undefined : cron, timeZone }, () =>
+        dumpAndWait(context),
+      );
+    });
+    return context;
+  },
+};
+
+function startDump(context: Context, databases: readonly string[]): Promise<TaskRecord> {
+  directoryOf(context);
+  return context.tasks.start('dump', (task) => dumpAndReport(context, databases, task));
+}
+
+async function dumpAndWait(context: Context): Promise<boolean> {
+  const { id } = await startDump(context, []);
+  const outcome = (): boolean | undefined => {
+    const state = context.tasks.get(id)?.state;
+    return state === 'running' ? undefined : state === 'succeeded';
+  };
+  return (
+    (await poll(outcome, CHECK_MS, deadlineIn(context.clock, context.settings().timeoutMs, context.signal))) === true
+  );
+}
+
+/** A dump of chosen databases does not count as the cluster's last dump. */
+async function dumpAndReport(context: Context, databases: readonly string[], task: RunningTask): Promise<Dump> {
+  const record = async (change: Partial<DumpStatus>): Promise<void> => {
+    if (databases.length === 0)
+      await context.keys.update(LAST, (last) => ({ ...last, ...change, version: 1 })).catch(() => undefined);
+  };
+  try {
+    const dump = await createDump(context, databases, task);
+    await record({ last_success_at: dump.finished_at, problem: null });
+    const names = dump.databases.map(({ name }) => name).join(', ');
+    context.publish({ kind: 'dump.finished', text: `dump ${dump.id} of ${names} is complete` });
+    return dump;
+  } catch (error) {
+    const problem =
+      error instanceof KornakError
+        ? error.problem
+        : DUMP_ERRORS.dumpFailed({ what: 'the cluster', detail: reasonOf(error) });
+    if (problem.code !== DUMP_ERRORS.busy.code) await record({ problem });
+    context.publish({ kind: 'dump.failed', text: problem.message, problem });
+    throw new KornakError(problem);
+  }
+}
+
+function statusOf(context: Context): DumpStatus {
+  const settings = context.settings();
+  const last = (context.keys.get(LAST)?.value ?? {}) as { last_success_at?: string; problem?: Problem | null };
+  const configured = settings.path !== undefined;
+  return {
+    configured,
+    last_success_at: last.last_success_at ?? null,
+    problem: last.problem ?? null,
+    next_run: (configured ? nextRun(settings, new Date())?.toISOString() : undefined) ?? null,
+  };
+}
+
+function metricsOf(context: Context): readonly FeatureMetric[] {
+  const { configured, last_success_at: at, problem } = statusOf(context);
+  if (!configured) return [];
+  return [
+    {
+      name: 'kornak_dump_last_success_timestamp_seconds',
+      type: 'gauge',
+      help: 'When the last complete dump finished.',
+      samples: at === null ? [] : [{ value: Date.parse(at) / 1000 }],
+    },
+    {
+      name: 'kornak_dump_failing',
+      type: 'gauge',
+      help: '1 if the last dump failed.',
+      samples: [{ value: Number(problem !== null) }],
+    },
+  ];
+}

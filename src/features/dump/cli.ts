@@ -1,0 +1,153 @@
+// `kornakctl dump`.
+import { resolve } from 'node:path';
+import { leaderMember } from '../../core/layout/decode-cluster.ts';
+import type { ClusterView, Member } from '../../core/model/cluster.ts';
+import type { TaskRecord } from '../../core/model/task.ts';
+import { namedCluster } from '../../ctl/cluster/named-cluster.ts';
+import { readExisting } from '../../ctl/cluster/read-cluster.ts';
+import { callFeature, followTask } from '../../ctl/feature-client.ts';
+import { localSeconds } from '../../ctl/output/local-time.ts';
+import { prettyTable } from '../../ctl/output/pretty-table.ts';
+import type { Session } from '../../ctl/session.ts';
+import { DUMP_ERRORS } from '../../errors/features/dump.ts';
+import { reasonOf } from '../../postgres/job-failure.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { sizeToText } from '../backup/sizes.ts';
+import { checkedRestore, type DumpRestoreRequest, usageError } from './request.ts';
+import type { Dump, DumpListing, DumpRestored } from './status.ts';
+
+export interface ListFlags {
+  readonly json?: boolean;
+}
+
+export interface CreateFlags extends ListFlags {
+  readonly database: readonly string[];
+  readonly wait: boolean;
+}
+
+export interface RestoreFlags extends ListFlags, DumpRestoreRequest {
+  readonly member?: string;
+}
+
+/** A dump, and the members that can read it. */
+interface Found extends Dump {
+  readonly members: readonly string[];
+}
+
+async function viewOf(named: string | undefined, session: Session): Promise<ClusterView> {
+  return (await readExisting(namedCluster(named, session), session)).view;
+}
+
+function leaderOf(view: ClusterView, named: string | undefined, session: Session): Member {
+  const leader = leaderMember(view);
+  if (leader === undefined) throw new Refusal(DUMP_ERRORS.noPrimary({ cluster: namedCluster(named, session) }));
+  return leader;
+}
+
+function print({ terminal }: Session, { json }: ListFlags, document: object, text: string): number {
+  terminal.out(json === true ? JSON.stringify(document) : text);
+  return 0;
+}
+
+function sizeOf({ databases }: Dump): string {
+  return sizeToText(databases.reduce((sum, { bytes }) => sum + bytes, 0));
+}
+
+function namesOf({ databases }: Dump): readonly string[] {
+  return databases.map(({ name }) => name);
+}
+
+export async function create(named: string | undefined, flags: CreateFlags, session: Session): Promise<number> {
+  const leader = leaderOf(await viewOf(named, session), named, session);
+  const body = { databases: flags.database };
+  const task = await callFeature<TaskRecord>(session, leader, {
+    feature: 'dump',
+    method: 'POST',
+    path: '/dumps',
+    body,
+  });
+  if (!flags.wait) return print(session, flags, task, `Started task ${task.id} on ${leader.name}.`);
+  const dump = await followTask<Dump>(session, leader, 'dump', task);
+  return print(session, flags, dump, `Dump ${dump.id} is complete: ${namesOf(dump).join(', ')} (${sizeOf(dump)}).`);
+}
+
+/** Asks every member, because the directory may not be shared. Oldest first. */
+async function findDumps(members: readonly Member[], session: Session): Promise<readonly Found[]> {
+  const answers = await Promise.allSettled(
+    members.map((member) => callFeature<DumpListing>(session, member, { feature: 'dump', path: '/dumps' })),
+  );
+  const [first] = answers;
+  if (first?.status === 'rejected' && answers.every(({ status }) => status === 'rejected')) throw first.reason;
+  const found = new Map<string, Found>();
+  for (const [index, answer] of answers.entries()) {
+    const name = members[index]?.name ?? '';
+    if (answer.status === 'rejected')
+      session.terminal.talk(`Warning: no dumps from ${name}: ${reasonOf(answer.reason)}`);
+    for (const dump of answer.status === 'fulfilled' ? answer.value.dumps : [])
+      found.set(dump.id, { ...dump, members: [...(found.get(dump.id)?.members ?? []), name] });
+  }
+  return [...found.values()].toSorted((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+export async function list(named: string | undefined, flags: ListFlags, session: Session): Promise<number> {
+  const dumps = await findDumps((await viewOf(named, session)).members, session);
+  const columns = ['Dump', 'Started', 'Size', 'Databases', 'Readable on'].map((title) => ({
+    title,
+    isRight: title === 'Size',
+  }));
+  const rows = dumps.map((dump) => [
+    dump.id,
+    localSeconds(new Date(dump.started_at)),
+    sizeOf(dump),
+    namesOf(dump).join(', '),
+    dump.members.join(', '),
+  ]);
+  return print(
+    session,
+    flags,
+    { dumps },
+    dumps.length === 0 ? 'No running member has a dump.' : prettyTable(columns, rows),
+  );
+}
+
+export async function restore(named: string | undefined, flags: RestoreFlags, session: Session): Promise<number> {
+  const { member: wanted, json: _, ...request } = flags;
+  const view = await viewOf(named, session);
+  const leader = leaderOf(view, named, session);
+  const members = view.members.filter(({ name }) => wanted === undefined || name === wanted);
+  if (members.length === 0) throw usageError(`etcd does not list member ${wanted}`);
+  const { body, holders } =
+    request.file === undefined
+      ? chooseDump(await findDumps(members, session), request)
+      : {
+          body: { ...request, file: resolve(request.file) },
+          holders: members
+            .filter(({ data }) => wanted !== undefined || data.apiUrl === session.ownApiUrl)
+            .map(({ name }) => name),
+        };
+  const member = holders.includes(leader.name) ? leader : (members.find(({ name }) => name === holders[0]) ?? leader);
+  const task = await callFeature<TaskRecord>(session, member, {
+    feature: 'dump',
+    method: 'POST',
+    path: '/restore',
+    body: checkedRestore(body),
+  });
+  const result = await followTask<DumpRestored>(session, member, 'dump', task);
+  const what = result.table === null ? '' : `table ${result.table} in `;
+  const roles = result.created_roles.length === 0 ? '' : ` Created roles: ${result.created_roles.join(', ')}.`;
+  return print(session, flags, result, `Restored ${result.source} as ${what}database ${result.database}.${roles}`);
+}
+
+/** The database need not be named if there is only one besides `postgres`. */
+function chooseDump(all: readonly Found[], request: DumpRestoreRequest) {
+  const dumps = all.filter(({ id }) => id === (request.dump ?? id));
+  const names = [...new Set(dumps.flatMap(namesOf))];
+  const candidates = names.length === 1 ? names : names.filter((name) => name !== 'postgres');
+  if (request.database === undefined && candidates.length > 1)
+    throw new Refusal(DUMP_ERRORS.databaseNeeded({ databases: names.join(', ') }));
+  const database = request.database ?? candidates[0];
+  const dump = dumps.findLast((each) => namesOf(each).includes(database ?? ''));
+  const what = `${request.dump === undefined ? 'a dump' : `dump ${request.dump}`}${database === undefined ? '' : ` of database "${database}"`}`;
+  if (dump === undefined) throw new Refusal(DUMP_ERRORS.noDump({ what }));
+  return { body: { ...request, dump: dump.id, database }, holders: dump.members };
+}

@@ -1,0 +1,121 @@
+// Takes a dump. It gets its final name only when every file is complete, and only then do older dumps expire.
+import { readdir, rename, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { DUMP_ERRORS } from '../../errors/features/dump.ts';
+import { reasonOf } from '../../postgres/job-failure.ts';
+import { deadlineIn, pause } from '../../system/deadline.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { runProgram } from '../../system/run-program.ts';
+import { exists, syncDirectory, writeFileIfChanged } from '../../system/write-file.ts';
+import type { RunningTask } from '../feature.ts';
+import { directoryOf, listDumps, MANIFEST, PARTIAL, ROLES, unusable } from './directory.ts';
+import { compactTime, dumpFileName } from './names.ts';
+import { expiredDumps } from './retention.ts';
+import type { Dump, DumpedDatabase } from './status.ts';
+import { type Context, type Tools, withTools } from './tools.ts';
+
+type Database = Omit<DumpedDatabase, 'file' | 'bytes'>;
+
+const REMOVE_MS = 60_000;
+/** A restore that is in progress, and a database whose DROP was interrupted, are left out. */
+const DATABASES = `SELECT datname AS name, pg_get_userbyid(datdba) AS owner, datistemplate AS template,
+    jsonb_strip_nulls(jsonb_build_object(
+      'ENCODING', pg_encoding_to_char(encoding), 'LC_COLLATE', datcollate, 'LC_CTYPE', datctype,
+      'LOCALE_PROVIDER', CASE provider WHEN 'i' THEN 'icu' WHEN 'b' THEN 'builtin' WHEN 'c' THEN 'libc' END,
+      CASE provider WHEN 'b' THEN 'BUILTIN_LOCALE' ELSE 'ICU_LOCALE' END, coalesce(j->>'datlocale', j->>'daticulocale'),
+      'ICU_RULES', j->>'daticurules')) AS options
+  FROM pg_database d, to_jsonb(d) j, jsonb_extract_path_text(j, 'datlocprovider') provider
+  WHERE datallowconn AND datconnlimit <> -2 AND datname NOT LIKE 'kornak\\_dump\\_restore\\_%' ORDER BY 1`;
+
+export function createDump(context: Context, named: readonly string[], task: RunningTask): Promise<Dump> {
+  const directory = directoryOf(context);
+  return withTools(context, { activity: 'creation', signal: task.signal }, async (tools) => {
+    const { databases: configured = [], retention } = context.settings();
+    const all = (await tools.sql(undefined, (query) => query(DATABASES))) as unknown as readonly (Database & {
+      template: boolean;
+    })[];
+    const usual = configured.length > 0 ? configured : all.filter(({ template }) => !template).map(({ name }) => name);
+    const chosen = [...new Set(named.length > 0 ? named : usual)].map((database) => {
+      const { name, owner, options } = all.find((each) => each.name === database) ?? {};
+      if (name === undefined || owner === undefined || options === undefined)
+        throw new Refusal(DUMP_ERRORS.noDatabase({ database }));
+      return { name, owner, options };
+    });
+    await removeAll(
+      context,
+      (await readdir(directory).catch(() => [])).filter((name) => PARTIAL.test(name)),
+    );
+    const dump = await writeDump(context, tools, chosen, task);
+    const expired = expiredDumps((await listDumps(context)).dumps, retention, usual);
+    await removeAll(
+      context,
+      expired.map(({ id }) => id).filter((id) => id !== dump.id),
+    );
+    return dump;
+  });
+}
+
+async function writeDump(
+  context: Context,
+  tools: Tools,
+  chosen: readonly Database[],
+  task: RunningTask,
+): Promise<Dump> {
+  const directory = directoryOf(context);
+  // Ids have whole seconds.
+  if (await exists(join(directory, compactTime(new Date())))) await pause(1000, tools.deadline);
+  const startedAt = new Date();
+  const id = compactTime(startedAt);
+  const dir = join(directory, `${id}.partial`);
+  const failure = await tools.run(['mkdir', '--parents', '--mode=0700', dir]);
+  if (failure !== undefined) throw unusable(context, failure);
+  try {
+    const databases = await dumpFiles(tools, dir, chosen, task);
+    const times = { started_at: startedAt.toISOString(), finished_at: new Date().toISOString() };
+    const dump = { id, member: context.name, ...times, databases };
+    const manifest = { path: join(dir, MANIFEST), mode: 0o600, owner: context.member?.runAs };
+    await writeFileIfChanged(manifest, `${JSON.stringify({ version: 1, ...dump }, null, 2)}\n`);
+    await rename(dir, join(directory, id));
+    await syncDirectory(directory);
+    return dump;
+  } catch (error) {
+    await removeAll(context, [`${id}.partial`]);
+    throw error instanceof Refusal ? error : unusable(context, reasonOf(error));
+  }
+}
+
+async function dumpFiles(
+  tools: Tools,
+  dir: string,
+  chosen: readonly Database[],
+  task: RunningTask,
+): Promise<readonly DumpedDatabase[]> {
+  const run = async (what: string, command: readonly string[]): Promise<void> => {
+    const detail = await tools.run(command);
+    if (detail !== undefined) throw new Refusal(DUMP_ERRORS.dumpFailed({ what, detail }));
+  };
+  await run('the roles', tools.command('pg_dumpall', undefined, '--roles-only', `--file=${join(dir, ROLES)}`));
+  const dumped: DumpedDatabase[] = [];
+  for (const [index, database] of chosen.entries()) {
+    const file = dumpFileName(database.name, index);
+    task.progress({ phase: `dumping ${database.name}`, fraction: index / chosen.length });
+    await run(
+      `database "${database.name}"`,
+      tools.command('pg_dump', database.name, '--format=custom', `--file=${join(dir, file)}`),
+    );
+    dumped.push({ ...database, file, bytes: (await stat(join(dir, file))).size });
+  }
+  return dumped;
+}
+
+/** As the PostgreSQL account, because /config names the directory. What cannot be removed now is removed by a later dump. */
+async function removeAll(context: Context, names: readonly string[]): Promise<void> {
+  if (names.length === 0) return;
+  const args = ['--recursive', '--force', ...names.map((name) => join(directoryOf(context), name))];
+  await runProgram({
+    program: 'rm',
+    args,
+    runAs: context.member?.runAs,
+    deadline: deadlineIn(context.clock, REMOVE_MS),
+  });
+}

@@ -1,0 +1,37 @@
+// Recognizes a dump file, and checks a plain one before any of it runs.
+import { createReadStream } from 'node:fs';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip } from 'node:zlib';
+import { readStart } from '../../system/read-start.ts';
+
+export type DumpFormat = 'custom' | 'plain' | 'gzip';
+
+const OVERLAP_CHARS = 64;
+
+/** Throws an Error that says why the file cannot be restored. */
+export async function checkedFormat(path: string, signal: AbortSignal): Promise<DumpFormat> {
+  const buffer = await readStart(path, 5);
+  if (buffer.length < 5) throw new Error('it is empty');
+  if (buffer.toString('latin1') === 'PGDMP') return 'custom';
+  const isCompressed = buffer.readUInt16BE(0) === 0x1f8b;
+  const text = createReadStream(path);
+  await (isCompressed
+    ? pipeline(text, createGunzip(), checkScript, { signal })
+    : pipeline(text, checkScript, { signal }));
+  return isCompressed ? 'gzip' : 'plain';
+}
+
+/** psql would accept a truncated script, and would follow \connect into a live database. COPY data has no such line. */
+async function checkScript(chunks: AsyncIterable<Buffer>): Promise<void> {
+  let [tail, isDump, isComplete] = ['\n', false, false];
+  for await (const chunk of chunks) {
+    const text = tail + chunk.toString('latin1');
+    if (/\n\\c(onnect)?[ \t]/.test(text))
+      throw new Error('it connects to other databases, as scripts from pg_dumpall and pg_dump --create do');
+    if (text.includes('\0')) throw new Error('it is neither SQL nor in the custom format');
+    isDump ||= /\n-- PostgreSQL database dump\r?\n/.test(text);
+    isComplete ||= /\n-- PostgreSQL database dump complete\r?\n/.test(text);
+    tail = text.slice(-OVERLAP_CHARS);
+  }
+  if (isDump && !isComplete) throw new Error('it is truncated');
+}

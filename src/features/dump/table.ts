@@ -1,0 +1,79 @@
+// Prepares one table in a scratch database, so that its definition can be copied beside the live table.
+import { identifier } from '../../postgres/bootstrap/create-roles.ts';
+import type { Query } from '../feature.ts';
+import { withSuffix } from './names.ts';
+
+export interface Relation {
+  readonly oid: number;
+  readonly schema: string;
+  readonly name: string;
+  /** pg_class.relkind */
+  readonly kind: string;
+}
+
+/** The table, then its partitions, and their indexes and sequences. The name is read as in SQL, or else literally. */
+const PARTS = `WITH root AS (
+    SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace, (SELECT lower($1) AS folded) f
+    WHERE relkind IN ('r', 'p') AND nspname NOT IN ('pg_catalog', 'information_schema')
+      AND ARRAY[$1, folded] && ARRAY[nspname || '.' || relname, format('%I.%I', nspname, relname), format('"%s"."%s"', nspname, relname)]
+      OR relkind IN ('r', 'p') AND nspname = 'public' AND ARRAY[$1, folded] && ARRAY[relname::text, format('"%s"', relname)]
+    ORDER BY strpos($1, relname) = 0 LIMIT 1
+  ), tables AS (
+    SELECT oid FROM root UNION SELECT relid::oid FROM root, pg_partition_tree(root.oid)
+  ), parts AS (
+    SELECT oid FROM tables
+    UNION SELECT indexrelid FROM pg_index WHERE indrelid IN (TABLE tables)
+    UNION SELECT objid FROM pg_depend JOIN pg_sequence ON seqrelid = objid
+      WHERE classid = 'pg_class'::regclass AND refclassid = classid AND refobjid IN (TABLE tables)
+  )
+  SELECT oid, (SELECT nspname FROM pg_namespace n WHERE n.oid = relnamespace) AS schema, relname AS name, relkind AS kind
+  FROM pg_class JOIN parts USING (oid) ORDER BY oid NOT IN (TABLE root), oid`;
+
+/** What would tie a copy to live tables, or clash with the original by name. */
+const TIES = `SELECT format('ALTER TABLE %s DROP CONSTRAINT IF EXISTS %I', conrelid::regclass, conname) AS statement
+    FROM pg_constraint WHERE contype = 'f' AND conparentid = 0 AND conrelid = ANY ($1)
+  UNION ALL SELECT format('DROP TRIGGER IF EXISTS %I ON %s', tgname, tgrelid::regclass) FROM pg_trigger t
+    WHERE NOT tgisinternal AND tgrelid = ANY ($1)
+      AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = t.tableoid AND objid = t.oid AND deptype = 'P')
+  UNION ALL SELECT format('DROP RULE %I ON %s', rulename, ev_class::regclass) FROM pg_rewrite WHERE ev_class = ANY ($1)
+  UNION ALL SELECT format('DROP STATISTICS %s.%I', stxnamespace::regnamespace, stxname)
+    FROM pg_statistic_ext WHERE stxrelid = ANY ($1)`;
+const PARENTS = `SELECT CASE WHEN relispartition THEN format('ALTER TABLE %s DETACH PARTITION %s', inhparent::regclass, inhrelid::regclass)
+    ELSE format('ALTER TABLE %s NO INHERIT %s', inhrelid::regclass, inhparent::regclass) END AS statement
+  FROM pg_inherits JOIN pg_class ON oid = inhrelid WHERE inhrelid = $1`;
+
+/** Empty if there is no such table. */
+export async function partsOf(query: Query, table: string): Promise<readonly Relation[]> {
+  return (await query(PARTS, [table])) as unknown as readonly Relation[];
+}
+
+export function qualified({ schema, name }: Pick<Relation, 'schema' | 'name'>): string {
+  return `${identifier(schema)}.${identifier(name)}`;
+}
+
+export function isIndex({ kind }: Relation): boolean {
+  return kind.toLowerCase() === 'i';
+}
+
+/** Gives the table a new name and makes it stand alone. Returns the parts with their new names. */
+export async function renameTable(
+  query: Query,
+  parts: readonly Relation[],
+  newName: string,
+): Promise<readonly Relation[]> {
+  const oids = parts.map(({ oid }) => oid);
+  const runAll = async (text: string, value: unknown): Promise<void> => {
+    for (const { statement } of await query(text, [value])) await query(String(statement));
+  };
+  // Event triggers of the dumped database must not fire.
+  await query('SET session_replication_role = replica');
+  await runAll(PARENTS, oids[0]);
+  await runAll(TIES, oids);
+  const renamed = parts.map((part, index) => ({
+    ...part,
+    name: index === 0 ? newName : withSuffix(newName, `_${part.kind.toLowerCase()}${index}`),
+  }));
+  for (const [index, part] of parts.entries())
+    await query(`ALTER TABLE ${qualified(part)} RENAME TO ${identifier(renamed[index]?.name ?? '')}`);
+  return renamed;
+}

@@ -1,0 +1,103 @@
+// Connects SQL and PostgreSQL's client programs to the primary, wherever it runs.
+import { basename, join } from 'node:path';
+import { leaderMember } from '../../core/layout/decode-cluster.ts';
+import type { Upstream } from '../../core/model/local-postgres.ts';
+import { DUMP_ERRORS } from '../../errors/features/dump.ts';
+import { copyToolEnvironment } from '../../postgres/clone/copy-programs.ts';
+import { findBinaries } from '../../postgres/control/binaries.ts';
+import { programIn } from '../../postgres/options.ts';
+import { conninfo } from '../../postgres/sql/conninfo.ts';
+import { withConnection } from '../../postgres/sql/sql-connection.ts';
+import { withToolLogin } from '../../postgres/sql/tool-login.ts';
+import { type Deadline, deadlineIn } from '../../system/deadline.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { programFailure } from '../../system/run-program.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
+import { ensureDirectory } from '../../system/write-file.ts';
+import { runAttached } from '../backup/pgbackrest/run.ts';
+import type { FeatureContext, LocalMember, Query } from '../feature.ts';
+
+export type Context = FeatureContext<'dump'>;
+
+export interface Tools {
+  readonly deadline: Deadline;
+  /** `database` defaults to the agent's own. */
+  sql<T>(database: string | undefined, work: (query: Query) => Promise<T>): Promise<T>;
+  /** The command line of a client program that connects to this database. It has no secrets. */
+  command(program: string, database: string | undefined, ...args: readonly string[]): readonly string[];
+  /** Runs a program as the PostgreSQL account. Returns why it failed, if it did. */
+  run(command: readonly string[], name?: string): Promise<string | undefined>;
+}
+
+export function commandText(command: readonly string[]): string {
+  return command.map(shellQuote).join(' ');
+}
+
+/** Runs `work` under a lock of the whole cluster. */
+export async function withTools<T>(
+  context: Context,
+  { activity, signal }: { readonly activity: 'creation' | 'restore'; readonly signal: AbortSignal },
+  work: (tools: Tools) => Promise<T>,
+): Promise<T> {
+  const { member, upstream } = primaryOf(context);
+  const lock = await context.keys.hold(`lock/${activity}`, { version: 1, member: context.name });
+  if (lock === undefined) throw new Refusal(DUMP_ERRORS.busy({ activity }));
+  try {
+    const deadline = deadlineIn(context.clock, context.settings().timeoutMs, AbortSignal.any([signal, lock.lost]));
+    const { postgresql } = member.config();
+    const found = await findBinaries({ ...postgresql, binDir: member.binDir }, deadline);
+    if (found.kind === 'missing') throw new Refusal(found.problem);
+    const { binaries } = found;
+    const { superuser: login, database: ownDatabase } = postgresql;
+    const stateDir = join(context.dir, activity);
+    await ensureDirectory(stateDir, member.runAs);
+    const caller = { options: { ...postgresql, stateDir, runAs: member.runAs }, binaries };
+    return await withToolLogin(caller, { login, upstream, pairs: { dbname: ownDatabase } }, ({ dsn, env }) =>
+      work({
+        deadline,
+        sql: (database = ownDatabase, use) =>
+          withConnection({ ...upstream, database, login }, 'dump', deadline, async (connection) => {
+            await connection.query('SET statement_timeout = 0', deadline);
+            return use((text, values = []) =>
+              connection.query(values.length === 0 ? text : { text, values: [...values] }, deadline),
+            );
+          }),
+        command: (program, database = ownDatabase, ...args) => [
+          programIn(binaries.dir, program, postgresql),
+          // The last of two values applies.
+          `--dbname=${dsn} ${conninfo({ dbname: database })}`,
+          '--no-password',
+          ...args,
+        ],
+        async run([program = '', ...args], name = basename(program)) {
+          const result = await runAttached({
+            program,
+            args,
+            runAs: member.runAs,
+            deadline,
+            env: copyToolEnvironment(env),
+          });
+          return result.kind === 'exited' && result.code === 0 ? undefined : programFailure(name, result);
+        },
+      }),
+    );
+  } finally {
+    await lock.release();
+  }
+}
+
+function primaryOf(context: Context): { member: LocalMember; upstream: Upstream } {
+  const { member } = context;
+  const upstream = member?.status()?.isPrimary === true ? member.server() : publishedPrimary(context);
+  if (member === undefined || upstream === undefined)
+    throw new Refusal(DUMP_ERRORS.noPrimary({ cluster: context.scope }));
+  return { member, upstream };
+}
+
+function publishedPrimary(context: Context): Upstream | undefined {
+  const { view } = context.cluster();
+  const { role, connUrl = '' } = (view && leaderMember(view)?.data) ?? {};
+  if (role !== 'primary' || !URL.canParse(connUrl)) return undefined;
+  const { hostname, port } = new URL(connUrl);
+  return { host: hostname.replaceAll(/^\[|\]$/g, ''), port: Number(port || 5432) };
+}

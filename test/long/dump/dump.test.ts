@@ -1,0 +1,134 @@
+import { readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
+import { expect, test } from 'vitest';
+import type { Dump, DumpRestored } from '../../../src/features/dump/status.ts';
+import { DEBIAN_BIN_DIR } from '../../../src/lab/cluster/product.ts';
+import { runChecked } from '../../../src/lab/process/run.ts';
+import { newClient } from '../../../src/lab/writer/session.ts';
+import { LONG_LEASE, ownCluster, startMembers } from '../../support/cluster-fixtures.ts';
+import { PASSWORDS, type TestMember, until } from '../../support/kornak-cluster.ts';
+import { ctl, scratchDirectory } from '../../support/restores.ts';
+
+const SHOP = "my shop's=db";
+const SCHEMA = `create table customers (id serial primary key, name text unique);
+  create table "Orders" (id int generated always as identity primary key, customer int references customers);
+  create schema logs;
+  create table logs.events (at int, note text) partition by range (at);
+  create table logs.old partition of logs.events for values from (0) to (10);
+  create index on logs.events (at);
+  insert into customers (name) values ('ann'), ('bob');
+  insert into "Orders" (customer) values (1), (2), (2);
+  insert into logs.events values (1, 'x');
+  alter table customers owner to clerk`;
+
+async function sqlIn({ target }: TestMember, database: string, statement: string): Promise<unknown> {
+  const client = newClient(target, { database });
+  await client.connect();
+  try {
+    return (await client.query<Record<string, unknown>>(statement)).rows?.[0]?.['value'];
+  } finally {
+    await client.end();
+  }
+}
+
+async function withShop(dump: object, members = ['a']) {
+  const dir = scratchDirectory();
+  const cluster = await ownCluster({ members, dcs: { ...LONG_LEASE, kornak: { dump: { path: dir, ...dump } } } });
+  const [leader] = await startMembers(cluster);
+  await leader.sql('create role clerk');
+  await leader.sql(`create database "${SHOP}" template template0 encoding 'LATIN1' locale 'C'`);
+  await sqlIn(leader, SHOP, SCHEMA);
+  const restore = async (...args: readonly string[]) =>
+    JSON.parse(await ctl(leader, 'dump', 'restore', '--json', ...args)) as DumpRestored;
+  const refusal = async (...args: readonly string[]) => /KN\d{4}/.exec((await leader.ctl('dump', ...args)).stderr)?.[0];
+  const count = (database: string, table: string | null) =>
+    sqlIn(leader, database, `select count(*)::int as value from ${table}`);
+  return { cluster, leader, dir, restore, refusal, count };
+}
+
+test('restores a database or a table beside the original, or in place of a dropped one', async () => {
+  const { cluster, leader, restore, refusal, count } = await withShop({}, ['a', 'b']);
+  await ctl(leader, 'dump', 'create');
+  await sqlIn(leader, SHOP, 'delete from "Orders" where id > 1');
+
+  const { database } = await restore();
+  expect(await count(database, '"Orders"')).toBe(3);
+  expect(await sqlIn(leader, database, "select current_setting('server_encoding') as value")).toBe('LATIN1');
+
+  const { table } = await restore('--table', 'Orders', '--member', cluster.others(leader)[0]?.name ?? '');
+  expect([await count(SHOP, table), await count(SHOP, '"Orders"')]).toEqual([3, 1]);
+  expect(await count(SHOP, (await restore('--table', 'logs.events')).table)).toBe(1);
+  expect(await count(SHOP, (await restore('--table', 'logs.old')).table)).toBe(1);
+  expect(await count(SHOP, 'logs.events')).toBe(1);
+  expect(await refusal('restore', '--table', 'customers', '--as', 'customers')).toBe('KN0312');
+
+  await sqlIn(leader, SHOP, 'drop table "Orders"');
+  await restore('--table', 'public."Orders"', '--as', 'Orders');
+  expect(await sqlIn(leader, SHOP, 'insert into "Orders" (customer) values (1) returning id as value')).toBe(4);
+  await expect(sqlIn(leader, SHOP, 'insert into "Orders" (customer) values (9)')).rejects.toThrow(/foreign key/);
+});
+
+test('restores plain SQL dumps, and refuses damaged ones without leaving anything behind', async () => {
+  const { leader, dir, restore, refusal, count } = await withShop({});
+  const pgDump = (...args: readonly string[]) =>
+    runChecked([`${DEBIAN_BIN_DIR}/pg_dump`, '-h', '127.0.0.1', '-p', String(leader.port), '-U', 'postgres', ...args], {
+      env: { PGPASSWORD: PASSWORDS.superuser, PGDATABASE: SHOP },
+    });
+  const script = await pgDump();
+  const file = (name: string, content: string | Buffer): string => {
+    writeFileSync(`${dir}/${name}`, content, { mode: 0o644 });
+    return `${dir}/${name}`;
+  };
+
+  await restore('--file', file('backup_20240116.sql', script), '--as', 'plain');
+  expect(await count('plain', '"Orders"')).toBe(3);
+  const { table } = await restore(
+    '--file',
+    file('a.sql.gz', gzipSync(script)),
+    '--database',
+    SHOP,
+    '--table',
+    'customers',
+  );
+  expect(await count(SHOP, table)).toBe(2);
+
+  expect(await refusal('restore', '--file', file('cut.sql', script.slice(0, script.length >> 1)))).toBe('KN0313');
+  expect(await refusal('restore', '--file', file('create.sql', await pgDump('--create', '--clean')))).toBe('KN0313');
+  expect(await refusal('restore', '--file', file('wrong.sql', 'create table t (); oops;'))).toBe('KN0315');
+  expect(await refusal('restore', '--file', `${dir}/a.sql.gz`, '--as', SHOP)).toBe('KN0312');
+  expect(await refusal('restore')).toBe('KN0310');
+  expect(await refusal('create', '--database', 'nowhere')).toBe('KN0306');
+
+  const dump = JSON.parse(await ctl(leader, 'dump', 'create', '--json', '--database', SHOP)) as Dump;
+  expect(await refusal('restore', '--table', 'nothing')).toBe('KN0314');
+  await leader.sql('drop database plain');
+  await sqlIn(leader, SHOP, 'drop owned by clerk cascade; drop role clerk');
+  expect(await refusal('restore')).toBe('KN0316');
+  expect((await restore('--roles', '--as', 'complete')).created_roles).toEqual(['clerk']);
+
+  const path = `${dir}/demo/${dump.id}/${dump.databases[0]?.file}`;
+  truncateSync(path, readFileSync(path).length - 1);
+  expect(await refusal('restore')).toBe('KN0313');
+  const databases = await leader.sql('select datname from pg_database where not datistemplate order by 1');
+  expect(databases.map(({ datname }) => datname)).toEqual(['complete', SHOP, 'postgres']);
+});
+
+test('the schedule follows the leader, and retention keeps the newest dumps', async () => {
+  const { cluster, leader, dir } = await withShop({ schedule: '*/2 * * * * *', retention: 2 }, ['a', 'b']);
+  const [replica = leader] = cluster.others(leader);
+  const dumps = async () => (JSON.parse(await ctl(leader, 'dump', 'list', '--json')) as { dumps: Dump[] }).dumps;
+  await until('the leader has taken a dump', async () => (await dumps()).length > 0);
+  await until('no dump is running', async () =>
+    (await cluster.storeValue('kornak/features/dump/schedules/dump'))?.includes('"attempts":0'),
+  );
+
+  await ctl(leader, 'switchover', '--candidate', replica.name, '--force');
+
+  const takers = async () => (await dumps()).map(({ member }) => member).join();
+  await until(
+    'only two dumps of the new leader are left',
+    async () => (await takers()) === `${replica.name},${replica.name}`,
+    120_000,
+  );
+  expect(readdirSync(`${dir}/demo`).length).toBeLessThanOrEqual(3);
+});

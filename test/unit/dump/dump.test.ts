@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import { dumpFileName, restoredName } from '../../../src/features/dump/names.ts';
+import { expiredDumps } from '../../../src/features/dump/retention.ts';
+import { missingRoles } from '../../../src/features/dump/roles.ts';
+import type { Dump } from '../../../src/features/dump/status.ts';
+
+/** Each letter is a database. */
+function dumpOf(letters: string, index: number): Dump {
+  const databases = Array.from(letters, (name) => ({ name, file: name, bytes: 1, owner: 'postgres', options: {} }));
+  return { id: String(index), member: 'a', started_at: '', finished_at: '', databases };
+}
+
+test.each([
+  ['the oldest beyond the count', ['ab', 'ab', 'ab', 'ab'], ['0', '1']],
+  ['nothing for dumps of another database', ['ab', 'a', 'a', 'a'], ['1']],
+  ['a dropped database with the last complete dump that has it', ['abc', 'ab', 'ab'], ['0']],
+  ['nothing below the count', ['ab', 'ab'], []],
+])('retention expires %s', (_, dumps, expected) => {
+  expect(expiredDumps(dumps.map(dumpOf), 2, ['a', 'b']).map(({ id }) => id)).toEqual(expected);
+});
+
+test('only missing roles are created, and existing ones keep their passwords', () => {
+  const clerk = [
+    'CREATE ROLE "a ""b"";";',
+    `ALTER ROLE "a ""b"";" WITH LOGIN PASSWORD 'x';`,
+    `COMMENT ON ROLE "a ""b"";" IS 'one;\nALTER ROLE postgres';`,
+    'GRANT staff TO "a ""b"";" GRANTED BY postgres;',
+  ];
+  const others = [
+    'CREATE ROLE postgres;',
+    "ALTER ROLE postgres WITH SUPERUSER PASSWORD 'old';",
+    'GRANT staff TO postgres;',
+  ];
+  const script = ["-- Roles, it's a comment", 'SET client_encoding = 1;', ...others, ...clerk].join('\n');
+  expect(missingRoles(script, new Set(['postgres', 'staff']))).toEqual({ names: ['a "b";'], statements: clerk });
+});
+
+test('a default name fits in 63 bytes and keeps its suffix', () => {
+  const name = restoredName('ж'.repeat(31), new Date('2024-01-16T12:00:00Z'));
+  expect(name).toBe(`${'ж'.repeat(19)}_restored_20240116_120000`);
+});
+
+test('a database name cannot choose the path of its file', () => {
+  expect(dumpFileName('../x y', 0)).toBe('1-___x_y.dump');
+});
