@@ -1,5 +1,7 @@
 // Performs the action for a script statement or a key press.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { deadlineIn, within } from '../system/deadline.ts';
+import { PROCESS_CLOCK } from '../system/process-clock.ts';
 import type { DemoCluster } from './demo-cluster.ts';
 import type { DemoMember } from './member.ts';
 import { requestSwitchover } from './member-report.ts';
@@ -14,6 +16,7 @@ export interface ActionContext {
 }
 
 const LEADER_WITHIN_MS = 30_000;
+const COMMANDS_WITHIN_MS = 600_000;
 const POLL_MS = 100;
 
 export async function perform(action: Action, context: ActionContext): Promise<void> {
@@ -24,6 +27,10 @@ export async function perform(action: Action, context: ActionContext): Promise<v
       return restore(context);
     case 'switchover':
       return switchOver(context);
+    case 'back-up':
+      return onLeader(action.kind, context, (leader) => context.cluster.backups.backUp(leader, context.signal));
+    case 'drop-table':
+      return onLeader(action.kind, context, (leader) => context.cluster.backups.dropTable(leader));
     case 'quit':
       return;
     case 'kill-leader':
@@ -59,13 +66,25 @@ async function switchOver(context: ActionContext): Promise<void> {
   context.report(leader.name, answer);
 }
 
-async function restore({ cluster, report }: ActionContext): Promise<void> {
+async function restore(context: ActionContext): Promise<void> {
+  const { cluster, report } = context;
   const down = cluster.members.filter(({ harm }) => harm !== 'none');
-  report(
-    'you',
-    down.length === 0 ? 'restore: nothing was taken down' : `restore: ${down.map(({ name }) => name).join(', ')}`,
-  );
+  if (down.length > 0) report('you', `restore: ${down.map(({ name }) => name).join(', ')}`);
   await Promise.all(down.map((member) => member.restore()));
+  if (cluster.backups.isTableDropped)
+    await onLeader('restore', context, (leader) => cluster.backups.restoreTable(leader));
+  else if (down.length === 0) report('you', 'restore: nothing was taken down');
+}
+
+/** Stops waiting for the work when the demo is interrupted. */
+async function onLeader(
+  word: string,
+  context: ActionContext,
+  work: (leader: DemoMember['node']) => Promise<void>,
+): Promise<void> {
+  const leader = await findLeader(context);
+  if (leader === undefined) return context.report('demo', `${word}: no leader was found`);
+  await within(work(leader.node), deadlineIn(PROCESS_CLOCK, COMMANDS_WITHIN_MS, context.signal));
 }
 
 /** Waits for a single primary that has no injected fault. undefined on timeout. */

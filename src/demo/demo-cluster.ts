@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EtcdCluster } from '../lab/etcd/etcd-cluster.ts';
 import type { Program } from '../lab/process/launch.ts';
+import { DemoBackups } from './backups.ts';
 import { ClusterWatch } from './cluster-watch.ts';
 import { configFileOf, type DemoHome, logFileOf } from './demo-home.ts';
 import { DemoProxies } from './demo-proxies.ts';
@@ -24,6 +25,7 @@ export interface DemoClusterOptions {
   readonly onActivity: (text: string) => void;
 }
 
+const TABLE = 'kornak_demo';
 const READY_WITHIN_MS = 120_000;
 const POLL_MS = 200;
 const LOG_LINES = 12;
@@ -32,6 +34,7 @@ export class DemoCluster {
   readonly members: readonly DemoMember[];
   readonly writer: DemoWriter;
   readonly watch: ClusterWatch;
+  readonly backups: DemoBackups;
   /** Undefined until the cluster is ready. */
   proxies: DemoProxies | undefined;
   readonly #options: DemoClusterOptions;
@@ -58,7 +61,8 @@ export class DemoCluster {
         }),
     );
     const targets = this.members.map(({ node }) => node.target);
-    this.writer = new DemoWriter(targets, { table: 'kornak_demo', timeoutMs: 1_000 });
+    this.writer = new DemoWriter(targets, { table: TABLE, timeoutMs: 1_000 });
+    this.backups = new DemoBackups({ home: path, table: TABLE, report: options.onEvent });
     this.#topologyWatch = new TopologyWatch(targets);
     this.watch = new ClusterWatch(this.members, ({ member, text, rule, wallAt }) =>
       options.onEvent(member, rule === '' ? text : `${text} [${rule}]`, wallAt),

@@ -31,6 +31,8 @@ const KEYS: Readonly<Record<string, Action>> = {
   a: { kind: 'kill-agent' },
   f: { kind: 'freeze-leader' },
   s: { kind: 'switchover' },
+  b: { kind: 'back-up' },
+  d: { kind: 'drop-table' },
   r: { kind: 'restore' },
   q: { kind: 'quit' },
 };
