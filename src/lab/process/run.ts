@@ -12,13 +12,15 @@ export interface RunResult {
 export interface RunOptions {
   readonly input?: string;
   readonly env?: NodeJS.ProcessEnv;
+  readonly timeoutMs?: number;
 }
 
 /** Runs a program to completion, with Kornak's commands on its PATH. A failure is reported in `code`. */
 export function run([program = '', ...args]: readonly string[], options: RunOptions = {}): Promise<RunResult> {
   const env = labEnvironment({ PATH: `${join(PACKAGE_ROOT, 'bin')}:${process.env['PATH']}`, ...options.env });
+  const timeout = options.timeoutMs ?? 120_000;
   return new Promise((resolve) => {
-    const { stdin } = execFile(program, args, { timeout: 120_000, maxBuffer: 1e8, env }, (error, stdout, stderr) => {
+    const { stdin } = execFile(program, args, { timeout, maxBuffer: 1e8, env }, (error, stdout, stderr) => {
       resolve({ code: typeof error?.code === 'number' ? error.code : error === null ? 0 : 1, stdout, stderr });
     });
     stdin?.on('error', () => undefined).end(options.input ?? '');
