@@ -9,6 +9,7 @@ import {
   WAL_KEEP_SEGMENTS,
   WAL_KEEP_SIZE,
 } from '../src/core/settings/controlled-parameters.ts';
+import { clusterJsonSchema } from '../src/setup/cluster-file/json-schema.ts';
 import { at, table, writeOrCheck } from './generated.mjs';
 
 const versions = Object.entries(JSON.parse(readFileSync(at('scripts/patroni-versions.json'), 'utf8')));
@@ -102,5 +103,6 @@ ${table(['variable', 'key', 'read as'], variables)}
 
 writeOrCheck('docs:config', {
   'config.schema.json': `${JSON.stringify(configJsonSchema(), null, 2)}\n`,
+  'cluster.schema.json': `${JSON.stringify(clusterJsonSchema(), null, 2)}\n`,
   'docs/reference/config.md': page(),
 });

@@ -29,7 +29,7 @@ export function configJsonSchema(): JsonSchema {
 }
 
 /** Nothing is required, because another file or the environment may supply it. A key without a value counts as unset. */
-function schemaOf(info: LocalInfo): JsonSchema {
+export function schemaOf(info: LocalInfo): JsonSchema {
   const { description, types, choices, min, max, settings } = info;
   const accepted =
     choices === undefined

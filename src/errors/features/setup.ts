@@ -1,1 +1,219 @@
-export const SETUP_ERRORS = {};
+// KN08xx: kornakctl setup.
+import { defineError } from '../problem.ts';
+
+export const SETUP_ERRORS = {
+  // The cluster file and the secrets directory.
+  invalidClusterFile: defineError({
+    code: 'KN0801',
+    message: 'the cluster file {path} is invalid:{detail}',
+    hint: 'correct these lines; "kornakctl setup init" writes a file that shows every section',
+  }),
+  cannotAccess: defineError({
+    code: 'KN0802',
+    message: 'cannot use {path}: {detail}',
+    hint: 'check the path and its permissions',
+  }),
+  outputExists: defineError({
+    code: 'KN0803',
+    message: '{path} already exists',
+    hint: 'choose another path, or remove it first',
+  }),
+  secretMissing: defineError({
+    code: 'KN0804',
+    message: 'the cluster file names the secret {name}, but {dir} has no such file, or it is empty',
+    hint: 'create the directory with mode 0700, and write the value into {dir}/{name}',
+  }),
+  otherAuthority: defineError({
+    code: 'KN0805',
+    message: '{host} trusts another certificate authority than ca.crt in {dir}',
+    hint: 'copy the secrets directory from where the cluster was set up; if you replaced the CA, put its ca.crt and ca.key there',
+  }),
+  passwordsDiffer: defineError({
+    code: 'KN0806',
+    message: '{path} differs between the nodes',
+    hint: 'finish the password rotation that is in progress, or copy the correct file to every node',
+  }),
+  unknownHost: defineError({
+    code: 'KN0807',
+    message: 'the cluster file has no host named {name}',
+    hint: 'give --local one of {names}',
+  }),
+  secretsNotShared: defineError({
+    code: 'KN0808',
+    message: '{dir} has no certificate authority, and all hosts must use the same one',
+    hint: 'apply the file on {first} first, and copy that directory from there',
+  }),
+
+  // Checks of the hosts.
+  checksFailed: defineError({
+    code: 'KN0810',
+    message: '{count} checks failed ({codes}); nothing was changed',
+    hint: 'fix the problems above, and run the command again',
+  }),
+  unreachable: defineError({
+    code: 'KN0811',
+    message: 'cannot log in to {host}: {detail}',
+    hint: 'make "ssh {destination}" work without a prompt (key, host key, and the ssh section of the cluster file), or take a lost node out of the file',
+  }),
+  noSudo: defineError({
+    code: 'KN0812',
+    message: 'cannot become root on {host}: {detail}',
+    hint: 'install sudo and add "USER ALL=(ALL) NOPASSWD: ALL" to a file in /etc/sudoers.d there, or set ssh.user to root',
+  }),
+  unsupportedSystem: defineError({
+    code: 'KN0813',
+    message: '{host} runs {system}; setup supports Debian and Ubuntu with systemd and iproute2',
+    hint: 'run "kornakctl setup render FILE --out DIR", and install the files with your own tools',
+  }),
+  wrongAddress: defineError({
+    code: 'KN0814',
+    message: '{host} has no interface with that address; it has {addresses}',
+    hint: 'write the address of its network interface in the cluster file, and the address for SSH as ssh_host',
+  }),
+  sameMachine: defineError({
+    code: 'KN0815',
+    message: '{host} and {other} are the same machine',
+    hint: 'list each machine once',
+  }),
+  portInUse: defineError({
+    code: 'KN0816',
+    message: 'port {port} on {host} is in use by {program}',
+    hint: 'stop that program; the ports of PostgreSQL and the proxies can also be changed in the cluster file',
+  }),
+  stockInUse: defineError({
+    code: 'KN0817',
+    message: '{unit} on {host} uses port {port}, and is not turned off because {use}',
+    hint: 'if you no longer need it, run "{command}" there; its data stays',
+  }),
+  diskFull: defineError({
+    code: 'KN0818',
+    message: '{host} has {free} free for {path}, and needs {needed}',
+    hint: 'free some space, or mount a larger disk there',
+  }),
+  clockSkew: defineError({
+    code: 'KN0819',
+    message: 'the clock of {host} is at least {seconds} s ahead of that of {other}',
+    hint: 'synchronize the clocks, for example with "timedatectl set-ntp true"',
+  }),
+  blocked: defineError({
+    code: 'KN0820',
+    message: '{host} cannot reach {other} on port {ports}',
+    hint: 'allow these TCP ports between the hosts in every firewall and security group',
+  }),
+  foreignData: defineError({
+    code: 'KN0821',
+    message: '{path} on {host} holds {contents}',
+    hint: 'move that directory away, or choose another postgresql.data_dir; setup never deletes data',
+  }),
+  otherIdentity: defineError({
+    code: 'KN0822',
+    message: '{host} is already set up as {name} of cluster {cluster}',
+    hint: 'use those names, or first remove the machine from that cluster by taking it out of its file',
+  }),
+  foreignFile: defineError({
+    code: 'KN0823',
+    message: '{path} on {host} exists, and was not written by this version of setup',
+    hint: 'move it away if it is no longer needed; setup does not take over clusters that were configured by hand',
+  }),
+  fixedSetting: defineError({
+    code: 'KN0824',
+    message: '{key} is {current} on {host}, and setup cannot change it to {wanted}',
+    hint: 'restore the old value; to get the new one, create another cluster and move the data',
+  }),
+  packageUnavailable: defineError({
+    code: 'KN0825',
+    message: '{host} needs the package {name}, but {detail}',
+    hint: 'add an apt repository that has it (apt.postgresql.org has every PostgreSQL version), or use etcd.existing or another postgresql.version',
+  }),
+  noPackageFile: defineError({
+    code: 'KN0826',
+    message: 'Kornak is not installed on {host}, and {name} was not found',
+    hint: 'put that file beside the cluster file, or name it with --package; "npm run package" builds it',
+  }),
+  versionUnknown: defineError({
+    code: 'KN0827',
+    message: 'cannot choose a PostgreSQL version, because the nodes run {systems}',
+    hint: 'set postgresql.version in the cluster file',
+  }),
+  unknownParameter: defineError({
+    code: 'KN0828',
+    message: 'PostgreSQL on {host} has no parameter {name}',
+    hint: 'did you mean {near}?',
+  }),
+
+  etcdUnreachable: defineError({
+    code: 'KN0829',
+    message: '{host} cannot connect to any member of the existing etcd: {endpoints}',
+    hint: 'check etcd.existing.hosts, that etcd is running, and the firewalls between them',
+  }),
+
+  // Changes that are refused.
+  quorumAtRisk: defineError({
+    code: 'KN0830',
+    message: 'cannot {change} the etcd member on {host}: {reason}',
+    hint: 'repair the members that are down, or take those out of the cluster file first',
+  }),
+  etcdWithoutQuorum: defineError({
+    code: 'KN0831',
+    message: 'etcd has no quorum, so its members cannot be changed',
+    hint: 'start kornak-etcd.service on a majority of the current members; if their data is lost, restore etcd from a snapshot',
+  }),
+  unknownEtcdMember: defineError({
+    code: 'KN0832',
+    message: 'etcd has a member {name} ({address}) that setup did not add',
+    hint: 'add it to etcd.hosts, or remove it with "etcdctl member remove"',
+  }),
+  dataAtRisk: defineError({
+    code: 'KN0833',
+    message: 'cannot remove {host}, which may hold the only current copy of the data: {reason}',
+    hint: 'keep it in the file until another node is the primary or a streaming replica; to start a new, empty cluster instead, delete hosts.json in the secrets directory',
+  }),
+  stillRunning: defineError({
+    code: 'KN0834',
+    message: 'cannot remove {host}: setup cannot log in to it, but it is still a member of the cluster',
+    hint: 'restore SSH access, or switch the machine off and wait until "kornakctl list" no longer shows it',
+  }),
+  paused: defineError({
+    code: 'KN0835',
+    message: 'cannot remove a node while the cluster is in maintenance mode',
+    hint: 'run "kornakctl resume" first',
+  }),
+  localRemoval: defineError({
+    code: 'KN0836',
+    message: 'removing a host or one of its services needs access to the other hosts',
+    hint: 'run the command without --local',
+  }),
+
+  clusterSilent: defineError({
+    code: 'KN0837',
+    message: 'the services are running, but no node can read the state of the cluster from etcd',
+    hint: 'run "kornakctl doctor" on a node, and repair etcd first',
+  }),
+
+  // Applying a plan.
+  planChanged: defineError({
+    code: 'KN0840',
+    message: 'the plan is now {current}, not {expected}; nothing was changed',
+    hint: 'the cluster file or a host has changed; review the new plan with "kornakctl setup plan"',
+  }),
+  connectionLost: defineError({
+    code: 'KN0841',
+    message: 'lost the connection to {host} in the step "{step}", which may or may not have finished: {detail}',
+    hint: 'restore the connection, and run the same command again; it continues where it stopped',
+  }),
+  stepFailed: defineError({
+    code: 'KN0842',
+    message: 'the step "{step}" failed on {host}: {detail}',
+    hint: 'fix the cause, and run the same command again; it continues where it stopped',
+  }),
+  declined: defineError({
+    code: 'KN0844',
+    message: 'the plan was not applied',
+    hint: 'answer y, or pass --force or --plan ID to skip the prompt',
+  }),
+  unhealthy: defineError({
+    code: 'KN0843',
+    message: 'the plan was applied, but "kornakctl doctor" on {host} reports a critical problem or could not run',
+    hint: 'follow the advice above',
+  }),
+};

@@ -1,0 +1,54 @@
+// Databases and users, planned as by `kornakctl database create` and `kornakctl user create`, and run with psql on a node.
+import { readCatalog, type RunSql } from '../../features/admin/roles/catalog.ts';
+import { planChange } from '../../features/admin/roles/change.ts';
+import { planUser } from '../../features/admin/roles/plan-user.ts';
+import { scramVerifier } from '../../features/admin/roles/scram.ts';
+import type { SqlStep } from '../../features/admin/roles/steps.ts';
+import { AUTH_FUNCTION_SQL, authRoleSql, DATABASES_SQL } from '../../features/routing/pgbouncer/auth-sql.ts';
+import type { UserSpec } from '../cluster-file/cluster-spec.ts';
+import { secretLine, userPasswordName } from '../credentials/complete-secrets.ts';
+import { psqlOnPrimary } from '../observe/live-cluster.ts';
+import { printText } from '../remote/quote.ts';
+import type { StepRunner } from './step-runner.ts';
+
+type Rows = readonly Record<string, unknown>[];
+
+export async function createDatabase(runner: StepRunner, name: string): Promise<void> {
+  await runSteps(runner, await planChange(reader(runner), { kind: 'create-database', name }, []));
+}
+
+export async function createUser(runner: StepRunner, { name, database, access }: UserSpec): Promise<void> {
+  const catalog = await readCatalog(reader(runner));
+  const exists = catalog.roles.some((role) => role.name === name);
+  const verifier = exists ? undefined : scramVerifier(secretLine(runner.context.secrets, userPasswordName(name)));
+  await runSteps(runner, planUser({ name, verifier, grant: { database, access } }, catalog));
+}
+
+/** The next plan looks for the function in the database postgres, so that one gets it last. */
+export async function grantPoolerAccess(runner: StepRunner): Promise<void> {
+  const names = (await select(runner, DATABASES_SQL)).map(({ datname }) => String(datname));
+  const databases = [...names.filter((name) => name !== 'postgres'), 'postgres'];
+  await runSteps(runner, [
+    { statements: [authRoleSql(secretLine(runner.context.secrets, 'pgbouncer.password'))] },
+    ...databases.map((database) => ({ database, statements: [AUTH_FUNCTION_SQL] })),
+  ]);
+}
+
+/** For queries only: each one gets its own connection. */
+function reader(runner: StepRunner): RunSql {
+  return ({ database }, work) => work((query) => select(runner, query, database));
+}
+
+async function select(runner: StepRunner, query: string, database?: string): Promise<Rows> {
+  const statements = [`SELECT coalesce(json_agg(result), '[]') FROM (${query}) result`];
+  return JSON.parse(await runSteps(runner, [{ statements, ...(database !== undefined && { database }) }])) as Rows;
+}
+
+function runSteps(runner: StepRunner, steps: readonly SqlStep[]): Promise<string> {
+  const { nodes, fixed } = runner.context;
+  const commands = steps.map(({ database, statements, isAlone }) => {
+    const psql = `${psqlOnPrimary(nodes, fixed, database)} ${isAlone ? '' : '--single-transaction '}--file=-`;
+    return `${printText(statements.map((text) => `${text};\n`).join(''))} | ${psql}`;
+  });
+  return runner.change([':', ...commands].join('\n'));
+}

@@ -1,0 +1,99 @@
+// Changes of the running cluster, made with kornakctl on one of its nodes.
+import { yamlBlock } from '../../config/yaml/yaml-text.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import { isServing, leaderOf, type MemberState } from '../observe/facts.ts';
+import { parseSections, sectionsScript } from '../observe/host-facts.ts';
+import { kornakctl, LIST_MEMBERS, parseMemberStates } from '../observe/live-cluster.ts';
+import { printText, quote } from '../remote/quote.ts';
+import { SERVICES } from '../remote/services.ts';
+import { binDir, UNITS } from '../render/layout.ts';
+import { stopScript } from './host-actions.ts';
+import type { StepRunner } from './step-runner.ts';
+
+const STALLED_MS = 300_000;
+const HANDOVER_MS = 120_000;
+const NOTICED_MS = 20_000;
+/** A shutdown checkpoint can take an hour. */
+const STOP_MS = 3_800_000;
+
+async function readMembers(runner: StepRunner): Promise<readonly MemberState[]> {
+  return parseMemberStates((await runner.try(LIST_MEMBERS)).stdout) ?? [];
+}
+
+/** A clone or a recovery may take hours, so the time limit counts from the last change in the data directory. */
+export function waitMember(runner: StepRunner): Promise<void> {
+  const { fixed } = runner.context;
+  const dir = quote(fixed['postgresql.data_dir']);
+  const isReady = `${binDir(fixed['postgresql.version'])}/pg_isready -q -h /var/run/postgresql -p ${fixed['postgresql.port']} -U postgres`;
+  const script = sectionsScript({
+    members: `${isReady} && ${LIST_MEMBERS}`,
+    unit: SERVICES.activeState(UNITS.agent),
+    progress: `${isReady} || { du -sk ${dir}; stat -c %Y ${dir}/global/pg_control; }`,
+  });
+  const check = async () => {
+    const section = parseSections((await runner.try(script)).stdout);
+    const member = parseMemberStates(section('members'))?.find(({ name }) => name === runner.host.name);
+    if (section('unit') === 'failed') await runner.fail('the agent has exited', UNITS.agent);
+    if (member !== undefined && isServing(member) && section('unit') === 'active') return undefined;
+    return {
+      why: member === undefined ? 'it is not a running member' : `its state is "${member.state}"`,
+      progress: section('progress'),
+    };
+  };
+  return runner.until(STALLED_MS, check, UNITS.agent);
+}
+
+export function switchover(runner: StepRunner, candidates: readonly string[]): Promise<void> {
+  const { name } = runner.host;
+  let attempts = 0;
+  return runner.until(HANDOVER_MS, async () => {
+    const members = await readMembers(runner);
+    const leader = leaderOf(members);
+    if (leader?.name !== name) return leader === undefined ? 'the cluster has no primary' : undefined;
+    const streaming = members.filter((member) => candidates.includes(member.name) && isServing(member));
+    const synchronous = streaming.filter(({ role }) => role.endsWith(' Standby'));
+    const choices = synchronous.length > 0 ? synchronous : streaming;
+    // The cluster refuses a candidate that is not safe to promote, so take turns.
+    const candidate = choices[attempts++ % choices.length];
+    if (candidate === undefined) return `none of ${candidates.join(', ')} is streaming`;
+    return (await runner.try(kornakctl('switchover', '--leader', name, '--candidate', candidate.name, '--force'))).why;
+  });
+}
+
+export async function leaveCluster(runner: StepRunner): Promise<void> {
+  const { fixed } = runner.context;
+  await runner.until(HANDOVER_MS, async () => {
+    const leader = leaderOf(await readMembers(runner));
+    if (leader?.name === runner.host.name) await runner.fail('it has become the primary since the plan was made');
+    return leader === undefined ? 'no other node is the primary' : undefined;
+  });
+  // PostgreSQL outlives an agent that has crashed.
+  const control = `runuser -u postgres -- ${binDir(fixed['postgresql.version'])}/pg_ctl -D ${quote(fixed['postgresql.data_dir'])}`;
+  await runner.change(
+    `${stopScript(UNITS.agent)}\nif ${control} status; then ${control} stop -m fast -t 3600; fi`,
+    STOP_MS,
+    UNITS.agent,
+  );
+}
+
+export async function editConfig(runner: StepRunner, patch: JsonRecord): Promise<void> {
+  await runner.change(
+    `${printText(yamlBlock(patch))} | ${kornakctl('edit-config', '--apply', '-', '--force', '--quiet')}`,
+  );
+}
+
+export async function rollingRestart(runner: StepRunner, parameters: readonly string[]): Promise<void> {
+  // A parameter may turn out to need no restart, so the wait for the members to notice it ends without an error.
+  const endMs = performance.now() + (parameters.length === 0 ? 0 : NOTICED_MS);
+  let members: readonly MemberState[] = [];
+  await runner.until(HANDOVER_MS, async () => {
+    members = await readMembers(runner);
+    const isNoticed = members.every(({ hasPendingRestart }) => hasPendingRestart) || performance.now() > endMs;
+    return members.length > 0 && isNoticed ? undefined : 'etcd does not answer';
+  });
+  if (!members.some(({ hasPendingRestart }) => hasPendingRestart)) return;
+  await runner.change(
+    kornakctl('restart', runner.context.spec.name, '--rolling', '--pending', '--force'),
+    STOP_MS * members.length,
+  );
+}

@@ -1,0 +1,82 @@
+import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { disableStockScript } from '../observe/stock-services.ts';
+import { stepTitle } from '../plan/plan-text.ts';
+import type { Action, Plan, Stage, Step } from '../plan/step.ts';
+import { UNITS } from '../render/layout.ts';
+import { createDatabase, createUser, grantPoolerAccess } from './access-actions.ts';
+import * as cluster from './cluster-actions.ts';
+import { joinEtcd, leaveEtcd, restartEtcd, waitEtcd } from './etcd-actions.ts';
+import {
+  filesScript,
+  install,
+  reloadScript,
+  replaceAgent,
+  restartScript,
+  startScript,
+  stopScript,
+} from './host-actions.ts';
+import { type ApplyContext, StepRunner } from './step-runner.ts';
+
+type Executors = {
+  readonly [Kind in Action['kind']]: (runner: StepRunner, step: Step & { readonly kind: Kind }) => Promise<unknown>;
+};
+
+const EXECUTORS: Executors = {
+  install: (runner, { packages, packageFile }) => install(runner, packages, packageFile),
+  disableStock: (runner, { unit }) => runner.change(disableStockScript(unit)),
+  files: (runner, { changes, pending }) => runner.change(filesScript(changes, pending)),
+  start: (runner, { unit }) => runner.change(startScript(unit), undefined, unit),
+  reload: (runner, { unit }) => runner.change(reloadScript(unit), undefined, unit),
+  restart(runner, { unit }) {
+    if (unit === UNITS.agent) return replaceAgent(runner);
+    return unit === UNITS.etcd ? restartEtcd(runner) : runner.change(restartScript(unit), undefined, unit);
+  },
+  stop: (runner, { unit }) => runner.change(stopScript(unit), undefined, unit),
+  waitEtcd,
+  waitMember: cluster.waitMember,
+  joinEtcd: (runner, { peers, orCreate }) => joinEtcd(runner, peers, orCreate),
+  leaveEtcd: (runner, { member }) => leaveEtcd(runner, member),
+  switchover: (runner, { candidates }) => cluster.switchover(runner, candidates),
+  leaveCluster: cluster.leaveCluster,
+  editConfig: (runner, { patch }) => cluster.editConfig(runner, patch),
+  rollingRestart: (runner, { parameters }) => cluster.rollingRestart(runner, parameters),
+  createDatabase: (runner, { database }) => createDatabase(runner, database),
+  createUser: (runner, { user }) => createUser(runner, user),
+  poolerAccess: grantPoolerAccess,
+};
+
+/** Stops at the first failure. Steps that are running on other hosts finish first, unless they only wait. */
+export async function executePlan({ stages }: Plan, context: ApplyContext, terminal: Terminal): Promise<void> {
+  const total = stages.flatMap(({ steps }) => steps).length;
+  const running = new Set<Step>();
+  const failure = new AbortController();
+  let finished = 0;
+  const showProgress = (): void =>
+    terminal.progress([...running].map((step) => `${step.host.name}: ${stepTitle(step)}`).join('; '), finished / total);
+  const runLane = async (steps: readonly Step[]): Promise<void> => {
+    for (const step of steps) {
+      if (failure.signal.aborted) return;
+      const startMs = performance.now();
+      running.add(step);
+      showProgress();
+      const execute = EXECUTORS[step.kind] as (runner: StepRunner, step: Step) => Promise<unknown>;
+      await execute(new StepRunner(step, context, failure.signal), step);
+      running.delete(step);
+      finished += 1;
+      terminal.talk(
+        `[${finished}/${total}] ${step.host.name}: ${stepTitle(step)} (${((performance.now() - startMs) / 1000).toFixed(1)} s)`,
+      );
+    }
+  };
+  for (const stage of stages) {
+    await Promise.all(lanesOf(stage).map((lane) => runLane(lane).catch((error: unknown) => failure.abort(error))));
+    failure.signal.throwIfAborted();
+  }
+}
+
+function lanesOf({ isParallel, steps }: Stage): readonly (readonly Step[])[] {
+  if (!isParallel) return [steps];
+  return [...new Set(steps.map(({ host }) => host.address))].map((address) =>
+    steps.filter(({ host }) => host.address === address),
+  );
+}

@@ -1,0 +1,126 @@
+// Packages, files and services.
+import { readFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { sha256 } from '../observe/host-facts.ts';
+import type { FileChange } from '../plan/step.ts';
+import { commandLine, printText, quote } from '../remote/quote.ts';
+import { SERVICES } from '../remote/services.ts';
+import { PATHS, SECRETS_DIR, TLS_DIR, type Unit, UNIT_DIR, UNITS } from '../render/layout.ts';
+import type { ManagedFile } from '../render/managed-file.ts';
+import type { StepRunner } from './step-runner.ts';
+
+const INSTALL_MS = 1_800_000;
+const UPLOADED = '/var/cache/kornak-setup.deb';
+const APT_LOG = '/var/log/kornak-setup-apt.log';
+const AGENT_REPLACED_S = 30;
+
+/** The agent writes into these when it renews certificates and rotates passwords. */
+const DIRECTORY_OPTIONS: Readonly<Record<string, string>> = {
+  [TLS_DIR]: '-o postgres -g postgres -m 755',
+  [SECRETS_DIR]: '-o postgres -g postgres -m 700',
+};
+
+/** apt writes to a file, so that it finishes even if the connection is lost. */
+export async function install(
+  runner: StepRunner,
+  packages: readonly string[],
+  packageFile: string | undefined,
+): Promise<void> {
+  const script = [];
+  if (packageFile !== undefined) {
+    const { isOk, why } = runner.outcomeOf(await runner.context.shellFor(runner.host).upload(packageFile, UPLOADED));
+    if (!isOk) await runner.fail(why);
+    script.push(`echo '${sha256(await readFile(packageFile))}  ${UPLOADED}' | sha256sum --check --quiet`);
+  }
+  const apt = 'DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get -q -y -o DPkg::Lock::Timeout=300';
+  const names = commandLine([...packages, ...(packageFile === undefined ? [] : [UPLOADED])]);
+  script.push(
+    `${apt} update >${APT_LOG} 2>&1 || :`,
+    `${apt} install --no-install-recommends --no-remove ${names} >>${APT_LOG} 2>&1 || { tail -n 8 ${APT_LOG} >&2; exit 1; }`,
+    `rm -f ${UPLOADED}`,
+  );
+  await runner.change(script.join('\n'), INSTALL_MS);
+}
+
+/** Changes nothing unless every file is still as it was when the plan was made. */
+export function filesScript(changes: readonly FileChange[], pending: readonly string[]): string {
+  const checks = changes.map(({ path, before }) => {
+    const test =
+      before === undefined ? `[ ! -e ${quote(path)} ]` : `[ "$(sha256sum < ${quote(path)})" = '${before.sha256}  -' ]`;
+    return `${test} || { echo ${quote(`${path} has changed since the plan was made`)} >&2; exit 1; }`;
+  });
+  const dirs = [...new Set(changes.flatMap(({ path, after }) => (after === undefined ? [] : [dirname(path)])))];
+  return [
+    ...checks,
+    ...(pending.length === 0
+      ? []
+      : [`mkdir -p ${PATHS.pending}`, commandLine(['touch', ...pending.map((name) => `${PATHS.pending}/${name}`)])]),
+    ...dirs.map((dir) => `[ -d ${dir} ] || install -d ${DIRECTORY_OPTIONS[dir] ?? '-m 755'} ${dir}`),
+    ...changes.map(({ path, after }) => (after === undefined ? `rm -f ${quote(path)}` : writeScript(after))),
+    ...(changes.some(({ path }) => path.startsWith(UNIT_DIR)) ? [SERVICES.rereadUnits] : []),
+  ].join('\n');
+}
+
+export function writeScript({ path, content, owner, mode }: ManagedFile): string {
+  return [
+    `new=$(mktemp ${dirname(path)}/.setup.XXXXXX)`,
+    `${printText(content)} > "$new"`,
+    `chmod ${mode.toString(8)} "$new"; chown -h ${owner}: "$new"; sync "$new"; mv -fT "$new" ${quote(path)}`,
+  ].join('\n');
+}
+
+export function startScript(unit: Unit): string {
+  const start = unit === UNITS.etcd || unit === UNITS.agent ? SERVICES.startWithoutWaiting : SERVICES.start;
+  const hasMarkers = `compgen -G '${PATHS.pending}/${unit}.*' >/dev/null`;
+  return [
+    `if ${hasMarkers} && [ "$(${SERVICES.activeState(unit)})" != active ]; then ${clearPending(unit)}; fi`,
+    SERVICES.enable(unit),
+    start(unit),
+  ].join('\n');
+}
+
+export function reloadScript(unit: Unit): string {
+  return `${SERVICES.reload(unit)}\n${clearPending(unit, 'reload')}`;
+}
+
+export function restartScript(unit: Unit): string {
+  return [SERVICES.rereadUnits, SERVICES.restart(unit), clearPending(unit)].join('\n');
+}
+
+export function stopScript(unit: Unit): string {
+  return [SERVICES.stop(unit), SERVICES.disable(unit), clearPending(unit)].join('\n');
+}
+
+/**
+ * SIGUSR2 replaces the agent and leaves PostgreSQL running. An agent refuses it during an operation or with an armed watchdog. That
+ * is no error, because agents also discover new etcd members by themselves.
+ */
+export async function replaceAgent(runner: StepRunner): Promise<void> {
+  const unit = UNITS.agent;
+  const output = await runner.change(
+    `old=$(${SERVICES.mainPid(unit)}); [ "$old" -gt 0 ]
+    for attempt in $(seq 0 ${AGENT_REPLACED_S * 4}); do
+      [ -d "/proc/$old" ] || break
+      [ $((attempt % 40)) != 0 ] || kill -USR2 "$old"
+      sleep 0.25
+    done
+    if [ -d "/proc/$old" ]; then echo refused; fi
+    ${clearPending(unit, 'restart')}`,
+    undefined,
+    unit,
+  );
+  if (output.includes('refused'))
+    runner.context.warn(
+      `the agent on ${runner.host.name} refused to restart, and keeps its old etcd settings; its log says why`,
+    );
+  const isActive = `[ "$(${SERVICES.activeState(unit)})" = active ] && ${reloadScript(unit).replace('\n', ' && ')}`;
+  await runner.until(
+    60_000,
+    async () => ((await runner.try(isActive)).isOk ? undefined : 'the new agent is not ready'),
+    unit,
+  );
+}
+
+function clearPending(unit: Unit, action = '*'): string {
+  return `rm -f ${PATHS.pending}/${unit}.${action}`;
+}

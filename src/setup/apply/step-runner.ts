@@ -1,0 +1,97 @@
+// What every step can do: run a script on its host, and wait for a state.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
+import { lastLines } from '../../system/run-program.ts';
+import { type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
+import { stepTitle } from '../plan/plan-text.ts';
+import type { Step } from '../plan/step.ts';
+import type { ShellFor } from '../remote/connections.ts';
+import { SERVICES } from '../remote/services.ts';
+import type { ShellResult } from '../remote/shell.ts';
+import type { Blueprint } from '../render/blueprint.ts';
+
+export interface ApplyContext extends Pick<Blueprint, 'spec' | 'fixed' | 'secrets'> {
+  readonly shellFor: ShellFor;
+  /** Every database node that may be the primary. */
+  readonly nodes: readonly Host[];
+  readonly warn: (text: string) => void;
+}
+
+export interface Outcome {
+  readonly isOk: boolean;
+  readonly stdout: string;
+  /** The last lines of the error output. */
+  readonly why: string;
+}
+
+/** Why a wait is not over. A new `progress` value restarts the time limit. */
+export type NotYet = string | { readonly why: string; readonly progress: string };
+
+const SCRIPT_MS = 120_000;
+const POLL_MS = { first: 400, last: 5_000 };
+const WAIT_MAX_MS = 48 * 3_600_000;
+
+export class StepRunner {
+  readonly context: ApplyContext;
+  readonly host: Host;
+  readonly #step: Step;
+  readonly #signal: AbortSignal;
+
+  /** `signal` ends a wait because a step on another host has failed. */
+  constructor(step: Step, context: ApplyContext, signal: AbortSignal) {
+    this.context = context;
+    this.host = step.host;
+    this.#step = step;
+    this.#signal = signal;
+  }
+
+  /** Throws only if the connection is lost. */
+  async try(script: string, timeoutMs = SCRIPT_MS): Promise<Outcome> {
+    return this.outcomeOf(await this.context.shellFor(this.host).run(script, timeoutMs));
+  }
+
+  /**
+   * Throws if the script fails. It first waits for a change that a lost connection left running. The lock is closed for the script
+   * itself, so that no service inherits it.
+   */
+  async change(script: string, timeoutMs = SCRIPT_MS, unit?: string): Promise<string> {
+    const lock = `exec 9>/run/kornak-setup.lock\nflock -w 60 9 || { echo 'another setup is changing this host' >&2; exit 1; }`;
+    const { isOk, stdout, why } = await this.try(`${lock}\n{\n${script}\n} 9>&-`, timeoutMs + 60_000);
+    return isOk ? stdout : this.fail(why, unit);
+  }
+
+  /** Polls until `check` returns undefined. */
+  async until(limitMs: number, check: () => Promise<NotYet | undefined>, unit?: string): Promise<void> {
+    const startMs = performance.now();
+    let last = { progress: '', atMs: startMs };
+    for (;;) {
+      const answer = await check();
+      if (answer === undefined) return;
+      const { why, progress } = typeof answer === 'string' ? { why: answer, progress: '' } : answer;
+      const nowMs = performance.now();
+      if (progress !== last.progress) last = { progress, atMs: nowMs };
+      if (nowMs - last.atMs > limitMs || nowMs - startMs > WAIT_MAX_MS)
+        await this.fail(`after ${limitMs / 1000} s, ${why}`, unit);
+      await sleep(Math.min(POLL_MS.first + (nowMs - startMs) / 20, POLL_MS.last), undefined, { signal: this.#signal });
+    }
+  }
+
+  /** Adds the last log lines of `unit` to the error. */
+  async fail(why: string, unit?: string): Promise<never> {
+    const log = unit === undefined ? '' : (await this.try(SERVICES.lastLog(unit))).stdout.trim();
+    const detail = log === '' ? why : `${why}\nThe log of ${unit} ends with:\n${log}`;
+    throw new KornakError(SETUP_ERRORS.stepFailed({ ...this.#names(), detail: detail.replaceAll('\n', '\n    ') }));
+  }
+
+  outcomeOf(result: ShellResult): Outcome {
+    if (result.kind !== 'exited')
+      throw new KornakError(SETUP_ERRORS.connectionLost({ ...this.#names(), detail: lastLines(result.why, 1) }));
+    const why = lastLines(result.stderr, 8) || lastLines(result.stdout, 8) || `exit code ${result.code}`;
+    return { isOk: result.code === 0, stdout: result.stdout, why };
+  }
+
+  #names(): { readonly host: string; readonly step: string } {
+    return { host: hostLabel(this.host), step: stepTitle(this.#step) };
+  }
+}

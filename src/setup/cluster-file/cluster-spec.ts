@@ -1,0 +1,96 @@
+// The cluster that a cluster file describes, with defaults applied.
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { GroupAccess } from '../../features/admin/roles/plan-database.ts';
+import type { Workload } from '../tune/propose.ts';
+
+export const ROLES = ['database', 'etcd', 'proxy'] as const;
+export type Role = (typeof ROLES)[number];
+
+export interface Host {
+  readonly name: string;
+  /** The IP address at which the other hosts reach it. */
+  readonly address: string;
+  readonly roles: readonly Role[];
+  /** The destination for ssh, if it is not the address. */
+  readonly sshHost?: string | undefined;
+  readonly tags?: JsonRecord | undefined;
+}
+
+export interface SshSettings {
+  readonly user: string | undefined;
+  readonly port: number | undefined;
+  readonly identityFile: string | undefined;
+  readonly configFile: string | undefined;
+}
+
+export interface ExistingEtcd {
+  readonly hosts: readonly string[];
+  readonly protocol: 'http' | 'https';
+  readonly username: string | undefined;
+  /** These four name files in the secrets directory. */
+  readonly password: string | undefined;
+  readonly cacert: string | undefined;
+  readonly cert: string | undefined;
+  readonly key: string | undefined;
+}
+
+export interface PostgresSpec {
+  /** If undefined, the version comes from the hosts. */
+  readonly version: number | undefined;
+  readonly port: number;
+  readonly dataDir: string | undefined;
+  readonly workload: Workload;
+  readonly synchronousMode: 'on' | 'quorum' | 'off' | undefined;
+  readonly parameters: JsonRecord;
+  readonly pgHba: readonly string[];
+}
+
+export interface ProxySpec {
+  readonly writePort: number;
+  readonly readPort: number;
+  readonly poolPort: number;
+  readonly statsPort: number;
+  /** Further names or addresses under which clients reach the proxies. */
+  readonly names: readonly string[];
+}
+
+export interface UserSpec {
+  readonly name: string;
+  readonly database: string;
+  readonly access: GroupAccess;
+}
+
+export interface ClusterSpec {
+  readonly name: string;
+  readonly hosts: readonly Host[];
+  readonly postgres: PostgresSpec;
+  readonly proxy: ProxySpec;
+  readonly databases: readonly string[];
+  /** The owners of the databases come first. An owner of several has an entry for each. */
+  readonly users: readonly UserSpec[];
+  /** Networks in CIDR notation. */
+  readonly clients: readonly string[];
+  readonly existingEtcd: ExistingEtcd | undefined;
+  /** As in a member's file, with `{secret: NAME}` in place of each secret. */
+  readonly backup: JsonRecord | undefined;
+  readonly alerts: JsonRecord | undefined;
+  readonly firewall: { readonly admins: readonly string[] } | undefined;
+  readonly ssh: SshSettings;
+}
+
+export const PORTS = { api: 8008, etcdClient: 2379, etcdPeer: 2380 } as const;
+
+/** The roles that the agent uses. */
+export const SYSTEM_ROLES = { superuser: 'postgres', replication: 'replicator', rewind: 'rewinder' } as const;
+
+export function hostsWith(role: Role, hosts: readonly Host[]): readonly Host[] {
+  return hosts.filter(({ roles }) => roles.includes(role));
+}
+
+export function isSameHost(a: Host, b: Host): boolean {
+  return a.name === b.name && a.address === b.address;
+}
+
+export function hostLabel({ name, address }: Host): string {
+  return `${name} (${address})`;
+}

@@ -1,0 +1,221 @@
+// Every key of the cluster file. The reader and the JSON Schema derive from this.
+import { ALERTS_SETTINGS } from '../../config/features/alerts.ts';
+import { BACKUP_SETTINGS } from '../../config/features/backup.ts';
+import {
+  type Declared,
+  InvalidValue,
+  kind,
+  type LocalSetting,
+  type Place,
+  plainSection,
+} from '../../config/settings/declaration.ts';
+import { flag, freeMap, integer, lines, oneOf, parseMap, parseText, text } from '../../config/settings/kinds.ts';
+import { hostPortText, splitHostPort } from '../../config/values/address.ts';
+import { HAPROXY_DEFAULTS } from '../../features/routing/haproxy/config.ts';
+import { isHost } from '../../features/routing/members.ts';
+import { PGBOUNCER_DEFAULTS } from '../../features/routing/pgbouncer/config.ts';
+import {
+  type Collection,
+  decodeNamed,
+  ipAddress,
+  keepingEmpty,
+  listOf,
+  type Named,
+  nameKind,
+  parseName,
+  parseNetwork,
+  parseSqlName,
+  plainPath,
+  secretReference,
+  sqlName,
+} from './value-kinds.ts';
+
+const port = (key: string, fallback: number, description: string): LocalSetting<number> =>
+  integer({ key, default: fallback, min: 1024, max: 65_535, description });
+
+const hostName = (value: unknown): string => {
+  const name = parseText(value);
+  if (!isHost(name)) throw new InvalidValue('must be a host name or an IP address');
+  return name;
+};
+
+const HOST = plainSection({
+  address: ipAddress({ key: 'address', isRequired: true, example: '10.20.0.10', description: 'Its IP address.' }),
+  sshHost: kind(
+    { types: ['text'] },
+    hostName,
+  )({
+    key: 'ssh_host',
+    description: 'The name or address for SSH, if it differs.',
+  }),
+  tags: freeMap({ key: 'tags', description: "Tags of a database node, as in a member's file." }),
+})({ key: 'host', isRequired: true, description: 'An IP address, or a map.' });
+
+export type HostEntry = Named<ReturnType<typeof HOST.decode>>[number];
+
+function decodeHosts(value: unknown, place: Place): readonly HostEntry[] {
+  return decodeNamed(value, place, { parseKey: parseName, item: HOST, expand: (address) => ({ address }) });
+}
+
+/** Names from `nodes`, or a map of hosts. */
+function serviceHosts(description: string): Collection<readonly (string | HostEntry)[] | undefined> {
+  const declare = kind({ types: ['list', 'map'] }, (value, place): readonly (string | HostEntry)[] =>
+    Array.isArray(value) ? value.map(parseName) : decodeHosts(value, place),
+  );
+  return { ...keepingEmpty(declare({ key: 'hosts', example: '[node-1, node-2, node-3]', description })), item: HOST };
+}
+
+function sqlObjects<Item>(item: LocalSetting<Item>, info: Declared & { default: unknown }): Collection<Named<Item>> {
+  const expand = (entry: unknown) => parseMap(entry ?? {});
+  const declare = kind({ types: ['map'] }, (value, place) =>
+    decodeNamed(value, place, { parseKey: parseSqlName, item, expand }),
+  );
+  return { ...declare(info), item };
+}
+
+/** A feature's section. It is kept as written, and checked after its secrets are filled in. */
+function featureSection(feature: LocalSetting<unknown>, description: string) {
+  return { ...freeMap({ key: feature.key, description }), settings: feature.settings ?? {} };
+}
+
+const synchronousMode = kind({ types: ['text', 'boolean'] }, (value) => {
+  const word = typeof value === 'boolean' ? (value ? 'on' : 'off') : value;
+  if (word !== 'on' && word !== 'off' && word !== 'quorum') throw new InvalidValue('must be on, quorum or off');
+  return word;
+});
+
+const POSTGRESQL = plainSection({
+  version: integer({
+    key: 'version',
+    min: 13,
+    max: 18,
+    description: "The major version. The default is the distribution's.",
+  }),
+  port: port('port', 5432, 'The port of PostgreSQL.'),
+  dataDir: plainPath({ key: 'data_dir', description: 'The default is /var/lib/postgresql/VERSION/CLUSTER.' }),
+  workload: oneOf(
+    'oltp',
+    'mixed',
+    'analytics',
+  )({ key: 'workload', default: 'oltp', description: 'What a new cluster is tuned for.' }),
+  synchronousMode: synchronousMode({
+    key: 'synchronous_mode',
+    description: 'on, quorum or off. A new cluster starts with on.',
+  }),
+  parameters: freeMap({
+    key: 'parameters',
+    default: {},
+    description: 'PostgreSQL parameters. They override the tuned values.',
+  }),
+  pgHba: lines({ key: 'pg_hba', description: 'Lines of pg_hba.conf that go before those for allowed_clients.' }),
+});
+
+const endpoint = (value: unknown): string => {
+  const address = splitHostPort(parseText(value), 2379);
+  if (address === undefined || !isHost(address.host)) throw new InvalidValue('must be host:port, without a scheme');
+  return hostPortText(address);
+};
+
+const EXISTING_ETCD = plainSection({
+  hosts: listOf(endpoint)({ key: 'hosts', isRequired: true, description: 'Its members, as host:port.' }),
+  protocol: oneOf('https', 'http')({ key: 'protocol', default: 'https', description: 'Its protocol.' }),
+  username: text({ key: 'username', description: 'The etcd user.' }),
+  password: secretReference({ key: 'password', description: 'The password, as {secret: NAME}.' }),
+  cacert: secretReference({ key: 'cacert', description: 'The CA certificate, as {secret: NAME}.' }),
+  cert: secretReference({ key: 'cert', description: 'The client certificate, as {secret: NAME}.' }),
+  key: secretReference({ key: 'key', description: "The client certificate's key, as {secret: NAME}." }),
+});
+
+const ETCD = plainSection({
+  hosts: serviceHosts(
+    'Where etcd runs: names from nodes, or a map of hosts. The default is the first 1, 3 or 5 nodes.',
+  ),
+  existing: EXISTING_ETCD({ key: 'existing', description: 'An etcd that you manage yourself.' }),
+});
+
+const PROXY = plainSection({
+  hosts: serviceHosts(
+    'Where HAProxy and PgBouncer run: names from nodes, or a map of hosts. The default is every node.',
+  ),
+  writePort: port('write_port', HAPROXY_DEFAULTS.writePort, "HAProxy's port for the primary."),
+  readPort: port('read_port', HAPROXY_DEFAULTS.readPort, "HAProxy's port for the replicas."),
+  poolPort: port('pool_port', PGBOUNCER_DEFAULTS.port, 'The port of PgBouncer.'),
+  statsPort: port('stats_port', HAPROXY_DEFAULTS.statsPort, "HAProxy's statistics page, on the loopback address."),
+  names: listOf(hostName)({
+    key: 'names',
+    default: [],
+    description: 'DNS names and virtual addresses to add to the certificates.',
+  }),
+});
+
+const DATABASE = plainSection({
+  owner: sqlName({ key: 'owner', description: "The user with an owner's rights. The default is the database's name." }),
+})({ key: 'database', default: {}, description: 'A database.' });
+
+const USER = plainSection({
+  database: sqlName({ key: 'database', isRequired: true, example: 'app', description: 'One of databases.' }),
+  access: oneOf(
+    'read-write',
+    'read-only',
+  )({ key: 'access', default: 'read-write', description: 'What the user may do.' }),
+})({ key: 'user', isRequired: true, description: 'A user.' });
+
+const FIREWALL = plainSection({
+  isEnabled: flag({ key: 'enabled', default: true, description: "Restrict the cluster's ports with nftables." }),
+  admins: listOf(parseNetwork)({
+    key: 'admins',
+    default: [],
+    description: 'Networks that may also reach the REST API and etcd.',
+  }),
+});
+
+const SSH = plainSection({
+  user: text({ key: 'user', description: 'root, or an account that may use sudo without a password.' }),
+  port: integer({ key: 'port', min: 1, max: 65_535, description: 'The port of sshd.' }),
+  identityFile: text({ key: 'identity_file', description: 'A private key, relative to the cluster file.' }),
+  configFile: text({ key: 'config_file', description: 'Replaces ~/.ssh/config. Relative to the cluster file.' }),
+});
+
+const NODES: Collection<readonly HostEntry[]> = {
+  ...kind(
+    { types: ['map'] },
+    decodeHosts,
+  )({
+    key: 'nodes',
+    isRequired: true,
+    example: 'nodes: {node-1: 10.20.0.10, node-2: 10.20.0.11, node-3: 10.20.0.12}',
+    description: 'The database hosts, by name.',
+  }),
+  item: HOST,
+};
+
+export const CLUSTER_FILE = plainSection({
+  name: nameKind({
+    key: 'cluster',
+    isRequired: true,
+    example: 'cluster: shop',
+    description: 'The name of the cluster.',
+  }),
+  nodes: NODES,
+  postgres: POSTGRESQL({ key: 'postgresql', default: {}, description: 'PostgreSQL.' }),
+  databases: sqlObjects(DATABASE, {
+    key: 'databases',
+    default: { app: {} },
+    description: 'Databases to create, by name.',
+  }),
+  users: sqlObjects(USER, { key: 'users', default: {}, description: 'Further users to create, by name.' }),
+  clients: keepingEmpty(
+    listOf(parseNetwork)({
+      key: 'allowed_clients',
+      description: 'Networks that may connect. The default is the /24 of each node that has a private IPv4 address.',
+    }),
+  ),
+  etcd: ETCD({ key: 'etcd', default: {}, description: 'etcd.' }),
+  proxy: PROXY({ key: 'proxy', default: {}, description: 'HAProxy and PgBouncer.' }),
+  backup: featureSection(BACKUP_SETTINGS, "As kornak.backup in a member's file. Write each secret as {secret: NAME}."),
+  alerts: featureSection(ALERTS_SETTINGS, "As kornak.alerts in a member's file. Write each secret as {secret: NAME}."),
+  firewall: FIREWALL({ key: 'firewall', description: 'The firewall. It is off without this section.' }),
+  ssh: SSH({ key: 'ssh', default: {}, description: 'How to reach the hosts. The defaults come from ~/.ssh/config.' }),
+})({ key: '', isRequired: true, description: 'A Kornak cluster, for kornakctl setup.' });
+
+export type ClusterFile = ReturnType<typeof CLUSTER_FILE.decode>;

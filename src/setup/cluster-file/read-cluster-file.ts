@@ -1,0 +1,179 @@
+import { stat } from 'node:fs/promises';
+import { BlockList, isIPv4 } from 'node:net';
+import { dirname, resolve } from 'node:path';
+import { ALERTS_SETTINGS } from '../../config/features/alerts.ts';
+import { BACKUP_SETTINGS, hasRepository } from '../../config/features/backup.ts';
+import { finding, formatFinding, type Path } from '../../config/finding.ts';
+import { refuse, type Report } from '../../config/report.ts';
+import type { LocalInfo } from '../../config/settings/declaration.ts';
+import { locate } from '../../config/sources/config-document.ts';
+import { readConfigPath } from '../../config/sources/read-config-path.ts';
+import type { YamlFile } from '../../config/yaml/yaml-file.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+import { nearestName } from '../../core/settings/nearest-name.ts';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { groupName } from '../../features/admin/roles/plan-database.ts';
+import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { type ClusterSpec, type Host, PORTS, SYSTEM_ROLES } from './cluster-spec.ts';
+import { CLUSTER_FILE, type ClusterFile } from './declarations.ts';
+import { checkFeatureSection } from './feature-sections.ts';
+import { assignRoles } from './host-roles.ts';
+import { secretNameIn } from './value-kinds.ts';
+
+const RESERVED_ROLES = new Set([...Object.values(SYSTEM_ROLES), AUTH_USER, 'pgbouncer', 'public', 'none']);
+const RESERVED_DATABASES = new Set(['postgres', 'template0', 'template1', 'pgbouncer']);
+/** Setup or the agent sets these on each node. */
+const OWN_PARAMETERS =
+  /^(listen_addresses|port|cluster_name|data_directory|unix_socket_directories|ssl|ssl_(cert|key|ca)_file)$/;
+const GROUP_ACCESS = ['owner', 'read-write', 'read-only'] as const;
+const FINDINGS_SHOWN = 20;
+
+export async function readClusterFile(path: string): Promise<ClusterSpec> {
+  const isDirectory = (await stat(path).catch(() => undefined))?.isDirectory() === true;
+  const [file] = isDirectory ? [] : await readConfigPath(path);
+  if (file === undefined) throw new Refusal(SETUP_ERRORS.cannotAccess({ path, detail: 'it is a directory' }));
+  return decodeClusterFile(file, path);
+}
+
+/** Throws Refusal with every mistake in the file. Warnings count as mistakes, because they mean that a value is ignored or misread. */
+export function decodeClusterFile({ map, places, findings }: YamlFile, path: string): ClusterSpec {
+  // An empty file is reported by its missing keys.
+  const report: Report = {
+    document: { map: map ?? {}, places },
+    findings: findings.filter(({ kind }) => kind !== 'noConfiguration'),
+  };
+  const check = (): void => {
+    if (report.findings.length === 0) return;
+    const detail = report.findings.slice(0, FINDINGS_SHOWN).map((each) => `\n  ${formatFinding(each)}`);
+    throw new Refusal(SETUP_ERRORS.invalidClusterFile({ path, detail: detail.join('') }));
+  };
+  reportUnknownKeys(map, CLUSTER_FILE, [], report);
+  check();
+  const { firewall } = report.document.map;
+  if (firewall === null)
+    refuse(report, 'invalidValue', { path: ['firewall'], reason: 'has no value', remedy: 'write true or false' });
+  const written = { ...map, ...(typeof firewall === 'boolean' && { firewall: { enabled: firewall } }) };
+  const file = CLUSTER_FILE.decode(written, { path: [], report });
+  check();
+  const spec = specOf(file, assignRoles(file, report), dirname(path));
+  const backup = checkFeatureSection(BACKUP_SETTINGS, spec.backup, report);
+  if (backup !== undefined && !hasRepository(backup))
+    refuse(report, 'missingKey', {
+      path: ['backup'],
+      reason: 'has no repository',
+      remedy: 'add repository.path or repository.s3',
+    });
+  checkFeatureSection(ALERTS_SETTINGS, spec.alerts, report);
+  for (const [where, reason, remedy] of [...databaseMistakes(spec), ...userMistakes(spec), ...postgresMistakes(spec)])
+    refuse(report, 'invalidValue', { path: where, reason, remedy });
+  check();
+  return spec;
+}
+
+function reportUnknownKeys(value: unknown, info: LocalInfo & { item?: LocalInfo }, path: Path, report: Report): void {
+  if (!isRecord(value) || secretNameIn(value) !== undefined) return;
+  if (info.item === undefined && info.settings === undefined) return;
+  const settings = Object.values(info.settings ?? {});
+  const names = settings.map(({ key }) => key);
+  for (const [key, inner] of Object.entries(value)) {
+    const here = [...path, key];
+    const known = info.item ?? settings.find((each) => each.key === key || each.aliases?.includes(key));
+    if (known !== undefined) {
+      reportUnknownKeys(inner, known, here, report);
+      continue;
+    }
+    const near = nearestName(key, names);
+    const remedy = near === undefined ? `the keys here are ${names.join(', ')}` : `did you mean ${near}?`;
+    const location = locate(report.document, here);
+    report.findings.push(
+      finding({ kind: 'unknownKey', path: here, reason: 'is an unknown key', remedy, location, severity: 'error' }),
+    );
+  }
+}
+
+function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): ClusterSpec {
+  const { name, postgres, proxy, users, backup, alerts, firewall, ssh } = file;
+  const local = (path: string | undefined) => (path === undefined || path.startsWith('~') ? path : resolve(dir, path));
+  return {
+    name,
+    hosts,
+    proxy,
+    backup,
+    alerts,
+    postgres: { ...postgres, pgHba: postgres.pgHba ?? [] },
+    databases: file.databases.map((database) => database.name),
+    users: [
+      ...file.databases.map(
+        (each) => ({ name: each.owner ?? each.name, database: each.name, access: 'owner' }) as const,
+      ),
+      ...users,
+    ],
+    clients: file.clients ?? defaultClients(file.nodes.map(({ address }) => address)),
+    existingEtcd: file.etcd.existing,
+    firewall: firewall?.isEnabled === true ? firewall : undefined,
+    ssh: { ...ssh, identityFile: local(ssh.identityFile), configFile: local(ssh.configFile) },
+  };
+}
+
+/** The neighbors of a public address are strangers. */
+function defaultClients(addresses: readonly string[]): readonly string[] {
+  const privateRanges = new BlockList();
+  privateRanges.addSubnet('10.0.0.0', 8);
+  privateRanges.addSubnet('172.16.0.0', 12);
+  privateRanges.addSubnet('192.168.0.0', 16);
+  const inside = addresses.filter((address) => isIPv4(address) && privateRanges.check(address));
+  return [...new Set(inside.map((address) => address.replace(/\d+$/, '0/24')))];
+}
+
+type Mistake = readonly [path: Path, reason: string, remedy: string];
+
+function* databaseMistakes({ databases }: ClusterSpec): Generator<Mistake> {
+  for (const name of databases) {
+    if (RESERVED_DATABASES.has(name) || name.startsWith('pg_'))
+      yield [['databases', name], 'is a reserved name', 'choose another name'];
+    if (Buffer.byteLength(groupName(name, 'owner')) > 63)
+      yield [['databases', name], 'leaves no room for the names of its roles', 'use at most 57 bytes'];
+  }
+}
+
+function* userMistakes({ databases, users }: ClusterSpec): Generator<Mistake> {
+  const groups = databases.flatMap((name) => GROUP_ACCESS.map((access) => groupName(name, access)));
+  for (const { name, database, access } of users) {
+    const path = access === 'owner' ? ['databases', database] : ['users', name];
+    if (RESERVED_ROLES.has(name) || name.startsWith('pg_') || groups.includes(name))
+      yield [path, `the user name ${name} is reserved`, 'choose another name'];
+    if (!databases.includes(database))
+      yield [[...path, 'database'], 'is not one of the databases', 'add it to databases'];
+    if (
+      access !== 'owner' &&
+      users.some((each) => each.name === name && each.database === database && each.access === 'owner')
+    )
+      yield [path, `already owns ${database}`, 'remove it from users'];
+  }
+}
+
+function* postgresMistakes({ name, postgres, proxy }: ClusterSpec): Generator<Mistake> {
+  if (name === 'main' && postgres.dataDir === undefined)
+    yield [
+      ['cluster'],
+      "would share its data directory with Debian's own cluster",
+      'choose another name, or set postgresql.data_dir',
+    ];
+  for (const [key, value] of Object.entries(postgres.parameters)) {
+    const path = ['postgresql', 'parameters', key];
+    if (OWN_PARAMETERS.test(key)) yield [path, 'is set by Kornak on each node', 'remove it'];
+    if (typeof value === 'object')
+      yield [path, 'must be text, a number or a boolean', 'write a list as one text with commas'];
+  }
+  const ports = [
+    ...Object.values(PORTS),
+    postgres.port,
+    proxy.writePort,
+    proxy.readPort,
+    proxy.poolPort,
+    proxy.statsPort,
+  ];
+  const repeated = ports.find((port, index) => ports.indexOf(port) !== index);
+  if (repeated !== undefined) yield [['proxy'], `port ${repeated} is used twice`, 'give each service its own port'];
+}

@@ -1,0 +1,82 @@
+// `kornakctl setup init`.
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { accessing } from '../credentials/directory.ts';
+import { quote } from '../remote/quote.ts';
+
+/** Lines that start with `#` and no space are settings that can be uncommented. */
+export const SAMPLE_FILE = `# yaml-language-server: $schema=/usr/lib/kornak/cluster.schema.json
+# A Kornak cluster. Only "cluster" and "nodes" are required.
+# Review the changes with "kornakctl setup plan FILE", and make them with "kornakctl setup apply FILE".
+cluster: my-cluster
+
+# The database hosts, and the IP addresses at which they reach each other.
+# The long form is {address: 10.20.0.10, ssh_host: db1.example.com, tags: {nofailover: true}}.
+nodes:
+  node-1: 10.20.0.10
+  node-2: 10.20.0.11
+  node-3: 10.20.0.12
+
+# The account needs a key, and sudo without a password. The defaults come from ~/.ssh/config.
+#ssh:
+#  user: admin
+#  port: 22
+#  identity_file: ~/.ssh/id_ed25519
+
+# A new cluster is tuned for its smallest node. The default version is that of the distribution.
+#postgresql:
+#  version: 15
+#  data_dir: /var/lib/postgresql/15/my-cluster
+#  workload: oltp # or mixed, analytics
+#  synchronous_mode: on # or quorum, off
+#  parameters:
+#    max_connections: 200
+
+# The default is one database, app, with the user app. Passwords are generated into my-cluster.secrets/users.
+#databases:
+#  shop: { owner: shop }
+#users:
+#  reports: { database: shop, access: read-only }
+
+# The default is the /24 of each node that has a private address.
+#allowed_clients: [10.20.0.0/24]
+
+# etcd runs on the first 1, 3 or 5 nodes. To use your own, replace "hosts" with
+# existing: {hosts: [etcd.example.com:2379], cacert: {secret: etcd-ca.crt}}.
+#etcd:
+#  hosts: { etcd-1: 10.20.0.20, etcd-2: 10.20.0.21, etcd-3: 10.20.0.22 }
+
+# HAProxy and PgBouncer run on every node. "hosts: []" turns them off.
+#proxy:
+#  hosts: { proxy-1: 10.20.0.30, proxy-2: 10.20.0.31 }
+#  names: [db.example.com]
+#  write_port: 5000
+#  read_port: 5001
+#  pool_port: 6432
+
+# {secret: NAME} stands for the contents of the file my-cluster.secrets/NAME beside this file.
+#backup:
+#  repository:
+#    s3:
+#      endpoint: s3.eu-central-1.amazonaws.com
+#      region: eu-central-1
+#      bucket: my-backups
+#      key: { secret: s3-key }
+#      key_secret: { secret: s3-key-secret }
+#alerts:
+#  channels:
+#    - slack: { url: { secret: slack-url } }
+
+# Opens the cluster's ports only to its own hosts, allowed_clients and admins. SSH and other ports are left alone.
+#firewall:
+#  admins: [10.20.0.5]
+`;
+
+/** Returns what to tell the user. Never overwrites a file. */
+export async function writeSampleFile(path: string): Promise<string> {
+  if (existsSync(path)) throw new Refusal(SETUP_ERRORS.outputExists({ path }));
+  await accessing(path, () => writeFile(path, SAMPLE_FILE, { flag: 'wx' }));
+  return `Wrote ${path}. Enter the names and addresses of your hosts, then run "kornakctl setup plan ${quote(path)}".`;
+}

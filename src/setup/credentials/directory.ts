@@ -1,0 +1,67 @@
+// The private directory beside the cluster file. It holds the CA, the certificates, the passwords and the list of hosts.
+import { existsSync } from 'node:fs';
+import { chmod, readdir, readFile, stat } from 'node:fs/promises';
+import { dirname, join, relative, resolve } from 'node:path';
+import { z } from 'zod';
+import { recordFromJson } from '../../core/layout/fields.ts';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { ensureDirectory, writeFileIfChanged } from '../../system/write-file.ts';
+import type { Host } from '../cluster-file/cluster-spec.ts';
+import { RECORDED_HOSTS, recordedHosts } from '../render/manifest.ts';
+
+/** File contents by their path in the directory. */
+export type Secrets = ReadonlyMap<string, string>;
+
+const HOSTS_FILE = 'hosts.json';
+const HOSTS = z.object({ version: z.literal(1), hosts: RECORDED_HOSTS });
+
+export function secretsDirOf(clusterFile: string, cluster: string): string {
+  return resolve(dirname(clusterFile), `${cluster}.secrets`);
+}
+
+export async function readSecrets(dir: string): Promise<Secrets> {
+  if (!existsSync(dir)) return new Map();
+  return accessing(dir, async () => {
+    const secrets = new Map<string, string>();
+    for (const name of await readdir(dir, { recursive: true })) {
+      const path = join(dir, name);
+      if ((await stat(path)).isFile()) secrets.set(relative(dir, path), await readFile(path, 'utf8'));
+    }
+    return secrets;
+  });
+}
+
+/** Writes what has changed, and deletes nothing. */
+export function saveSecrets(dir: string, secrets: Secrets): Promise<void> {
+  return accessing(dir, async () => {
+    await ensureDirectory(dir, undefined);
+    await chmod(dir, 0o700);
+    const before = await readSecrets(dir);
+    for (const [name, content] of new Map([['.gitignore', '*\n'], ...secrets])) {
+      if (before.get(name) === content) continue;
+      await ensureDirectory(dirname(join(dir, name)), undefined);
+      await writeFileIfChanged({ path: join(dir, name), mode: 0o600, owner: undefined }, content);
+    }
+  });
+}
+
+/** The hosts record each other too. This list matters when none of them is in the cluster file any more. */
+export function knownHosts(secrets: Secrets): readonly Host[] {
+  return HOSTS.safeParse(recordFromJson(secrets.get(HOSTS_FILE) ?? '')).data?.hosts ?? [];
+}
+
+export function saveKnownHosts(dir: string, hosts: readonly Host[]): Promise<void> {
+  const text = JSON.stringify({ version: 1, hosts: recordedHosts(hosts) }, null, 2);
+  return saveSecrets(dir, new Map([[HOSTS_FILE, `${text}\n`]]));
+}
+
+/** Turns an error of the file system into a Refusal. */
+export async function accessing<Result>(dir: string, work: () => Promise<Result>): Promise<Result> {
+  try {
+    return await work();
+  } catch (error) {
+    if (error instanceof Refusal || !(error instanceof Error)) throw error;
+    throw new Refusal(SETUP_ERRORS.cannotAccess({ path: dir, detail: error.message }));
+  }
+}

@@ -1,0 +1,42 @@
+// etcd's membership, read and changed with etcdctl on one of its hosts.
+import { hostPortText } from '../../config/values/address.ts';
+import { PORTS } from '../cluster-file/cluster-spec.ts';
+import { commandLine } from '../remote/quote.ts';
+import { ETCD_DIR } from '../render/layout.ts';
+import type { EtcdMember } from './facts.ts';
+import { linesOf, parseSections, sectionsScript } from './host-facts.ts';
+
+export function clientUrl(address: string): string {
+  return `https://${hostPortText({ host: address, port: PORTS.etcdClient })}`;
+}
+
+export function peerUrl(address: string): string {
+  return `https://${hostPortText({ host: address, port: PORTS.etcdPeer })}`;
+}
+
+export function etcdctl(addresses: readonly string[], ...args: readonly string[]): string {
+  const tls = [`--cacert=${ETCD_DIR}/ca.crt`, `--cert=${ETCD_DIR}/server.crt`, `--key=${ETCD_DIR}/server.key`];
+  const endpoints = `--endpoints=${addresses.map(clientUrl).join(',')}`;
+  return `ETCDCTL_API=3 ${commandLine(['etcdctl', endpoints, ...tls, '--command-timeout=3s', ...args])}`;
+}
+
+/** The JSON output has 64-bit ids, which JavaScript would round, so this reads the plain one. */
+export function membersScript(addresses: readonly string[]): string {
+  return sectionsScript({
+    members: etcdctl(addresses, 'member', 'list'),
+    health: `${etcdctl(addresses, 'endpoint', 'health', '--cluster')} 2>&1`,
+  });
+}
+
+/** Undefined without a quorum. A member is healthy only if it can commit a proposal. */
+export function parseMembers(output: string): readonly EtcdMember[] | undefined {
+  const section = parseSections(output);
+  const members = linesOf(section('members')).flatMap((line) => {
+    const [id = '', , name = '', peer = '', client = '', learner] = line.split(', ');
+    if (!URL.canParse(peer)) return [];
+    const address = new URL(peer).hostname.replace(/^\[(.*)\]$/, '$1');
+    const isHealthy = section('health').includes(`${clientUrl(address)} is healthy`);
+    return [{ id, name, address, isLearner: learner === 'true', hasStarted: client !== '', isHealthy }];
+  });
+  return members.some(({ isHealthy }) => isHealthy) ? members : undefined;
+}

@@ -1,0 +1,136 @@
+// What setup knows about the hosts and the cluster before it plans.
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { Hardware } from '../../features/admin/hardware.ts';
+import type { Host } from '../cluster-file/cluster-spec.ts';
+import type { ServiceState } from '../remote/services.ts';
+import type { Manifest } from '../render/manifest.ts';
+
+export interface ExistingFile {
+  readonly content: string;
+  readonly sha256: string;
+  readonly owner: string;
+  readonly mode: number;
+}
+
+export interface DataDirectory {
+  readonly path: string;
+  /** Undefined if the directory has files, but no control file. */
+  readonly systemId: string | undefined;
+  readonly isRunning: boolean;
+}
+
+/** A service that Debian's packages set up by themselves. */
+export interface StockService {
+  readonly unit: string;
+  readonly ports: readonly number[];
+  readonly isRunning: boolean;
+  /** It is running, or starts at boot. */
+  readonly isOn: boolean;
+  /** Why it must be left alone. Undefined if it is unused. */
+  readonly use: string | undefined;
+}
+
+export interface HostFacts {
+  readonly os: { readonly id: string; readonly version: string; readonly name: string };
+  readonly hasSystemd: boolean;
+  readonly architecture: string;
+  readonly addresses: readonly string[];
+  readonly hardware: Hardware;
+  readonly freeBytes: number;
+  /** The versions of the installed packages. */
+  readonly packages: ReadonlyMap<string, string>;
+  readonly listeners: readonly { readonly port: number; readonly program: string }[];
+  readonly services: ReadonlyMap<string, ServiceState>;
+  readonly stock: readonly StockService[];
+  /** The files in the places where setup writes. */
+  readonly files: ReadonlyMap<string, ExistingFile>;
+  readonly manifest: Manifest | undefined;
+  readonly pending: readonly string[];
+  /** Only those that are not empty. */
+  readonly dataDirs: readonly DataDirectory[];
+  readonly hasEtcdData: boolean;
+  /** The context of each parameter, such as `postmaster`. Empty until PostgreSQL is installed. */
+  readonly parameters: ReadonlyMap<string, string>;
+}
+
+/** The results of the checks that depend on the facts of all hosts. */
+export interface HostProbe {
+  /** Bounds of the host's clock minus ours. */
+  readonly clockOffsetMs: readonly [low: number, high: number];
+  /** Without `mustListen`, a refused connection counts as success. */
+  readonly blocked: readonly { readonly address: string; readonly port: number; readonly mustListen: boolean }[];
+  /** The version that apt would install, for each missing package. Undefined if apt has no package lists yet. */
+  readonly candidates: ReadonlyMap<string, string> | undefined;
+}
+
+export interface ObservedHost extends Host {
+  readonly facts: HostFacts;
+}
+
+/** A host that was in the cluster, and is not in the file. */
+export interface LeavingHost extends Host {
+  /** Undefined if it cannot be reached, or is no longer set up as this host. */
+  readonly facts: HostFacts | undefined;
+}
+
+export interface EtcdMember {
+  readonly id: string;
+  readonly name: string;
+  readonly address: string;
+  readonly isLearner: boolean;
+  readonly hasStarted: boolean;
+  readonly isHealthy: boolean;
+}
+
+/** A row of `kornakctl list`. */
+export interface MemberState {
+  readonly name: string;
+  readonly role: string;
+  readonly state: string;
+  readonly hasPendingRestart: boolean;
+}
+
+export interface Catalog {
+  /** Each role with the roles that it is a member of. */
+  readonly roles: Readonly<Record<string, readonly string[]>>;
+  readonly databases: readonly string[];
+  readonly hasPoolerAccess: boolean;
+}
+
+export interface LiveCluster {
+  readonly members: readonly MemberState[];
+  /** Undefined before the bootstrap. */
+  readonly config: JsonRecord | undefined;
+  /** Undefined without a primary. */
+  readonly catalog: Catalog | undefined;
+  readonly dataBytes: number;
+}
+
+export interface Observation {
+  /** The hosts of the file. With `--local`, only this one. */
+  readonly hosts: readonly ObservedHost[];
+  readonly leaving: readonly LeavingHost[];
+  /** An earlier `apply` has completed, so the cluster has data even if no host that answers holds it. */
+  readonly wasCreated: boolean;
+  /** Undefined unless setup's own etcd has a quorum. */
+  readonly etcd: readonly EtcdMember[] | undefined;
+  /** Undefined unless kornakctl on some node can read etcd. */
+  readonly cluster: LiveCluster | undefined;
+}
+
+export function leaderOf(members: readonly MemberState[]): MemberState | undefined {
+  return members.find(({ role, state }) => role === 'Leader' && state === 'running');
+}
+
+export function isServing({ role, state }: MemberState): boolean {
+  return state === (role === 'Leader' ? 'running' : 'streaming');
+}
+
+export function isRunning(facts: HostFacts | undefined, unit: string): boolean {
+  return facts?.services.get(unit)?.isRunning === true;
+}
+
+/** The system identifier of the data directory, if setup has configured this host and it holds a database. */
+export function ownSystemId(facts: HostFacts | undefined): string | undefined {
+  return facts?.dataDirs.find(({ path }) => path === facts.manifest?.fixed['postgresql.data_dir'])?.systemId;
+}

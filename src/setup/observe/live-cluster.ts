@@ -1,0 +1,90 @@
+// Asks a running cluster about itself, with kornakctl and psql on one of its nodes.
+import { z } from 'zod';
+import { readYaml } from '../../config/yaml/yaml-file.ts';
+import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
+import { type Host, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
+import { commandLine, quote } from '../remote/quote.ts';
+import { binDir, passwordPath, PATHS } from '../render/layout.ts';
+import type { FixedSettings } from '../render/manifest.ts';
+import type { LiveCluster, MemberState } from './facts.ts';
+import { parseSections, sectionsScript } from './host-facts.ts';
+
+const MEMBERS = z.array(
+  z.object({ Member: z.string(), Role: z.string(), State: z.string(), 'Pending restart': z.string().optional() }),
+);
+
+const CATALOG = z.object({
+  roles: z.record(z.string(), z.array(z.string())),
+  databases: z.array(z.string()),
+  hasPoolerAccess: z.boolean(),
+  dataBytes: z.number(),
+});
+
+const CATALOG_SQL = `SELECT json_build_object(
+  'roles', (SELECT json_object_agg(rolname, ARRAY(SELECT pg_get_userbyid(roleid) FROM pg_auth_members WHERE member = r.oid)) FROM pg_roles r),
+  'databases', (SELECT json_agg(datname) FROM pg_database),
+  'hasPoolerAccess', CASE WHEN to_regproc('${AUTH_USER}.lookup') IS NULL THEN false ELSE
+    (SELECT bool_and(has_database_privilege('${AUTH_USER}', oid, 'CONNECT')) FROM pg_database WHERE datallowconn) END,
+  'dataBytes', (SELECT sum(pg_database_size(oid)) FROM pg_database))`;
+
+/** Statements may contain password verifiers. */
+const NO_STATEMENT_LOG = '-c log_statement=none -c log_min_error_statement=panic -c log_min_duration_statement=-1';
+
+export function kornakctl(...args: readonly string[]): string {
+  return commandLine(['kornakctl', '-c', PATHS.member, '--strict-exit', ...args]);
+}
+
+export const LIST_MEMBERS = kornakctl('list', '--format', 'json');
+
+/** psql as the superuser, on whichever of `nodes` is the primary. */
+export function psqlOnPrimary(nodes: readonly Host[], fixed: FixedSettings, database = 'postgres'): string {
+  const settings = {
+    PGHOST: nodes.map(({ address }) => address).join(','),
+    PGPORT: String(fixed['postgresql.port']),
+    PGUSER: SYSTEM_ROLES.superuser,
+    PGDATABASE: database,
+    PGTARGETSESSIONATTRS: 'read-write',
+    PGCONNECT_TIMEOUT: '3',
+    PGSSLMODE: 'verify-ca',
+    PGSSLROOTCERT: PATHS.authority,
+    PGOPTIONS: '-c statement_timeout=30s -c client_min_messages=warning -c search_path=pg_catalog ' + NO_STATEMENT_LOG,
+  };
+  const variables = Object.entries(settings).map(([name, value]) => `${name}=${quote(value)}`);
+  const password = `PGPASSWORD="$(cat ${passwordPath('superuser')})"`;
+  return `${password} ${variables.join(' ')} ${binDir(fixed['postgresql.version'])}/psql -XAtqw -v ON_ERROR_STOP=1`;
+}
+
+export function clusterScript(nodes: readonly Host[], fixed: FixedSettings): string {
+  return sectionsScript({
+    members: LIST_MEMBERS,
+    config: kornakctl('show-config'),
+    catalog: `${psqlOnPrimary(nodes, fixed)} -c ${quote(CATALOG_SQL)}`,
+  });
+}
+
+/** Undefined if kornakctl could not read etcd. */
+export function parseCluster(output: string): LiveCluster | undefined {
+  const section = parseSections(output);
+  const members = parseMemberStates(section('members'));
+  const catalog = CATALOG.safeParse(jsonOf(section('catalog'))).data;
+  const { map } = readYaml(section('config'), 'show-config');
+  const config = map === undefined || Object.keys(map).length === 0 ? undefined : map;
+  return members && { members, config, catalog, dataBytes: catalog?.dataBytes ?? 0 };
+}
+
+export function parseMemberStates(output: string): readonly MemberState[] | undefined {
+  return MEMBERS.safeParse(jsonOf(output)).data?.map((row) => ({
+    name: row.Member,
+    role: row.Role,
+    state: row.State,
+    hasPendingRestart: row['Pending restart'] === '*',
+  }));
+}
+
+function jsonOf(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

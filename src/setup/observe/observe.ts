@@ -1,0 +1,86 @@
+// Reads the state of the hosts and of the cluster. Nothing here changes a host.
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { type ClusterSpec, type Host, hostLabel, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';
+import type { ShellFor } from '../remote/connections.ts';
+import type { ShellResult } from '../remote/shell.ts';
+import { PATHS, UNITS } from '../render/layout.ts';
+import { mergeHosts } from '../render/manifest.ts';
+import { membersScript, parseMembers } from './etcd-members.ts';
+import { type HostFacts, isRunning, type LeavingHost, type Observation, type ObservedHost } from './facts.ts';
+import { factsScript, parseFacts } from './host-facts.ts';
+import { clusterScript, parseCluster } from './live-cluster.ts';
+
+const READ_MS = 90_000;
+
+export interface Observer {
+  readonly spec: ClusterSpec;
+  readonly shellFor: ShellFor;
+}
+
+export function accessProblem(host: Host, result: Exclude<ShellResult, { readonly kind: 'exited' }>): Problem {
+  const values = { host: hostLabel(host), detail: result.why.split(/\r?\n/).at(-1) ?? '' };
+  if (result.kind === 'noSudo') return SETUP_ERRORS.noSudo(values);
+  return SETUP_ERRORS.unreachable({ ...values, destination: host.sshHost ?? host.address });
+}
+
+export async function readFacts(host: Host, { spec, shellFor }: Observer): Promise<ObservedHost | Problem> {
+  const result = await shellFor(host).run(factsScript(spec), READ_MS);
+  return result.kind === 'exited' ? { ...host, facts: parseFacts(result.stdout) } : accessProblem(host, result);
+}
+
+/** The hosts that the cluster had according to its other hosts or to `known`, and that the file no longer lists. */
+export function formerHosts(
+  hosts: readonly ObservedHost[],
+  known: readonly Host[],
+  spec: ClusterSpec,
+): readonly Host[] {
+  const recorded = mergeHosts([...hosts.flatMap(({ facts }) => facts.manifest?.hosts ?? []), ...known]);
+  return recorded.filter((host) => !spec.hosts.some((each) => isSameHost(each, host)));
+}
+
+export async function readLeaving(host: Host, observer: Observer): Promise<LeavingHost | Problem> {
+  const { spec } = observer;
+  const seen = spec.hosts.some(({ address }) => address === host.address) ? undefined : await readFacts(host, observer);
+  if (seen !== undefined && 'code' in seen && seen.code === SETUP_ERRORS.noSudo.code) return seen;
+  const facts = seen !== undefined && 'facts' in seen ? seen.facts : undefined;
+  // Another machine may have got its address.
+  const isOurs = facts?.manifest?.cluster === spec.name && facts.manifest.host === host.name;
+  return { ...host, facts: isOurs ? facts : undefined };
+}
+
+/** Asks one host after another, until one has an answer. */
+export async function readCluster(
+  seen: readonly (Host & { readonly facts: HostFacts | undefined })[],
+  { spec, shellFor }: Observer,
+): Promise<Pick<Observation, 'etcd' | 'cluster'>> {
+  const firstAnswer = async <Answer>(
+    hosts: typeof seen,
+    script: (host: (typeof seen)[number]) => string,
+    parse: (output: string) => Answer | undefined,
+  ): Promise<Answer | undefined> => {
+    for (const host of hosts) {
+      const result = await shellFor(host).run(script(host), READ_MS);
+      const answer = result.kind === 'exited' ? parse(result.stdout) : undefined;
+      if (answer !== undefined) return answer;
+    }
+    return undefined;
+  };
+  const configured = seen.filter(
+    ({ facts }) => facts?.files.has(PATHS.member) === true && facts.manifest !== undefined,
+  );
+  const members = hostsWith('database', mergeHosts([...configured, ...spec.hosts]));
+  const [etcd, cluster] = await Promise.all([
+    firstAnswer(
+      seen.filter(({ facts }) => isRunning(facts, UNITS.etcd)),
+      ({ address }) => membersScript([address]),
+      parseMembers,
+    ),
+    firstAnswer(
+      configured,
+      ({ facts }) => (facts?.manifest === undefined ? ':' : clusterScript(members, facts.manifest.fixed)),
+      parseCluster,
+    ),
+  ]);
+  return { etcd, cluster };
+}

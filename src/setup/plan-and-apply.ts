@@ -1,0 +1,126 @@
+// `kornakctl setup plan` and `kornakctl setup apply`.
+import { join } from 'node:path';
+import { hostPortText } from '../config/values/address.ts';
+import type { Terminal } from '../ctl/terminal/terminal.ts';
+import { SETUP_ERRORS } from '../errors/features/setup.ts';
+import { KornakError } from '../errors/kornak-error.ts';
+import { Refusal } from '../system/refusal.ts';
+import { executePlan } from './apply/execute-plan.ts';
+import { type Host, hostLabel, hostsWith } from './cluster-file/cluster-spec.ts';
+import { readClusterFile } from './cluster-file/read-cluster-file.ts';
+import { userPasswordName } from './credentials/complete-secrets.ts';
+import { saveKnownHosts, saveSecrets } from './credentials/directory.ts';
+import { kornakctl } from './observe/live-cluster.ts';
+import { accessProblem } from './observe/observe.ts';
+import { planId, planLines } from './plan/plan-text.ts';
+import { type PlanOptions, type Prepared, preparePlan } from './prepare-plan.ts';
+import { type ShellFor, withConnections } from './remote/connections.ts';
+import { quote } from './remote/quote.ts';
+
+export interface ShowOptions extends PlanOptions {
+  readonly verbose?: boolean;
+}
+
+export interface ApplyOptions extends ShowOptions {
+  readonly force?: boolean;
+  /** The id of a plan that was reviewed. */
+  readonly plan?: string;
+}
+
+const DOCTOR = { timeoutMs: 60_000, attempts: 4, pauseMs: 2_000, warningExitCode: 1 };
+
+export function showPlan(options: ShowOptions, terminal: Terminal): Promise<number> {
+  return withPlan(options, terminal, (prepared) => {
+    print(prepared, options, terminal);
+    return Promise.resolve(0);
+  });
+}
+
+export function apply(options: ApplyOptions, terminal: Terminal): Promise<number> {
+  return withPlan(options, terminal, async (prepared, shellFor) => {
+    const { plan, base, observation, secretsDir } = prepared;
+    const hasSteps = plan.stages.length > 0;
+    await approve(prepared, options, terminal);
+    await saveSecrets(secretsDir, base.secrets);
+    const nodes = hostsWith('database', [
+      ...base.spec.hosts,
+      ...observation.leaving.filter(({ facts }) => facts !== undefined),
+    ]);
+    await executePlan(plan, { ...base, shellFor, nodes, warn: (text) => terminal.talk(`Warning: ${text}`) }, terminal);
+    for (const note of hasSteps ? plan.notes : []) terminal.talk(`Note: ${note}`);
+    const [node] = hostsWith('database', observation.hosts);
+    if (!plan.isComplete || node === undefined) return 0;
+    await saveKnownHosts(secretsDir, base.spec.hosts);
+    const isHealthy = await runDoctor(node, hasSteps ? DOCTOR.attempts : 1, shellFor, terminal);
+    for (const line of connectionLines(prepared)) terminal.out(line);
+    if (!isHealthy) throw new KornakError(SETUP_ERRORS.unhealthy({ host: hostLabel(node) }));
+    return 0;
+  });
+}
+
+async function approve(prepared: Prepared, options: ApplyOptions, terminal: Terminal): Promise<void> {
+  const { plan } = prepared;
+  if (options.plan !== undefined && options.plan !== planId(plan))
+    throw new Refusal(SETUP_ERRORS.planChanged({ current: planId(plan), expected: options.plan }));
+  print(prepared, options, terminal);
+  const needsAnswer = plan.stages.length > 0 && options.force !== true && options.plan === undefined;
+  if (needsAnswer && !(await terminal.confirm('Apply this plan?'))) throw new Refusal(SETUP_ERRORS.declined());
+}
+
+async function withPlan(
+  options: PlanOptions,
+  terminal: Terminal,
+  use: (prepared: Prepared, shellFor: ShellFor) => Promise<number>,
+): Promise<number> {
+  const spec = await readClusterFile(options.file);
+  return withConnections(spec.ssh, options.local !== undefined, async (shellFor) =>
+    use(await preparePlan(options, { spec, shellFor }, terminal), shellFor),
+  );
+}
+
+function print({ plan, base }: Prepared, { verbose }: ShowOptions, terminal: Terminal): void {
+  const count = plan.stages.flatMap(({ steps }) => steps).length;
+  for (const line of planLines(plan, verbose === true)) terminal.out(line);
+  terminal.out(
+    count === 0
+      ? 'Nothing to change.'
+      : `Plan ${planId(plan)} for ${base.spec.name}: ${count} ${count === 1 ? 'step' : 'steps'}.`,
+  );
+}
+
+/** A cluster that has just changed may need a moment, for example to choose its synchronous standby. Warnings count as healthy. */
+async function runDoctor(node: Host, attempts: number, shellFor: ShellFor, terminal: Terminal): Promise<boolean> {
+  terminal.progress('running kornakctl doctor');
+  for (let attempt = 1; ; attempt += 1) {
+    const result = await shellFor(node).run(`${kornakctl('doctor')} 2>&1`, DOCTOR.timeoutMs);
+    if (result.kind !== 'exited') throw new KornakError(accessProblem(node, result));
+    if (result.code === 0 || attempt === attempts) {
+      terminal.out(`\n${result.stdout.trimEnd()}`);
+      return result.code <= DOCTOR.warningExitCode;
+    }
+    await terminal.sleep(DOCTOR.pauseMs);
+  }
+}
+
+function connectionLines({ base: { spec }, secretsDir }: Prepared): readonly string[] {
+  const { name = 'postgres', database = 'postgres' } = spec.users[0] ?? {};
+  const proxies = hostsWith('proxy', spec.hosts);
+  const hosts = proxies.length > 0 ? proxies : hostsWith('database', spec.hosts);
+  const port = proxies.length > 0 ? spec.proxy.poolPort : spec.postgres.port;
+  const addresses = hosts.map(({ address }) => hostPortText({ host: address, port })).join(',');
+  const rootCertificate = encodeURIComponent(join(secretsDir, 'ca.crt')).replaceAll('%2F', '/');
+  const query = `sslmode=verify-full&sslrootcert=${rootCertificate}&connect_timeout=3${proxies.length > 0 ? '' : '&target_session_attrs=read-write'}`;
+  const passwordFile = join(secretsDir, spec.users.length > 0 ? userPasswordName(name) : 'superuser.password');
+  const { writePort, readPort } = spec.proxy;
+  return [
+    '',
+    `Connect to ${spec.name} with:`,
+    `  postgresql://${encodeURIComponent(name)}@${addresses}/${encodeURIComponent(database)}?${query}`,
+    `The password is in ${quote(passwordFile)}.`,
+    ...(proxies.length > 0
+      ? [
+          `Port ${port} pools transactions. Use ${writePort} for sessions on the primary, and ${readPort} for the replicas.`,
+        ]
+      : []),
+  ];
+}

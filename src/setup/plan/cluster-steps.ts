@@ -1,0 +1,49 @@
+// The steps that change the cluster as a whole: its settings, databases and users.
+import { groupName } from '../../features/admin/roles/plan-database.ts';
+import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
+import type { Catalog, LiveCluster } from '../observe/facts.ts';
+import type { Blueprint } from '../render/blueprint.ts';
+import { configPatch, parametersIn } from '../render/dynamic-config.ts';
+import type { Action } from './step.ts';
+
+/** `contexts` says which parameters need a restart. */
+export function settingsActions(
+  cluster: LiveCluster,
+  blueprint: Blueprint,
+  contexts: ReadonlyMap<string, string>,
+): readonly Action[] {
+  const { config, members } = cluster;
+  if (config === undefined) return [];
+  const patch = configPatch(config, blueprint);
+  const parameters = Object.keys(parametersIn(patch)).filter((name) => needsRestart(name.toLowerCase(), contexts));
+  const isRestartDue = parameters.length > 0 || members.some(({ hasPendingRestart }) => hasPendingRestart);
+  return [
+    ...(Object.keys(patch).length === 0 ? [] : [{ kind: 'editConfig', before: config, patch } as const]),
+    ...(isRestartDue ? [{ kind: 'rollingRestart', parameters } as const] : []),
+  ];
+}
+
+/** `postgres --describe-config` omits the parameters of extensions. Those may need a restart. */
+function needsRestart(name: string, contexts: ReadonlyMap<string, string>): boolean {
+  return (contexts.get(name) ?? 'postmaster') === 'postmaster';
+}
+
+/** Setup creates, and never drops. Each action can be repeated, so without a catalog all of them are planned. */
+export function accessActions(spec: ClusterSpec, catalog: Catalog | undefined): readonly Action[] {
+  const roles = new Map(Object.entries(catalog?.roles ?? {}));
+  const users = spec.users.filter(
+    ({ name, database, access }) => roles.get(name)?.includes(groupName(database, access)) !== true,
+  );
+  const databases = spec.databases.filter(
+    (name) =>
+      catalog?.databases.includes(name) !== true ||
+      users.some(({ database, access }) => database === name && access === 'owner'),
+  );
+  const needsPooler =
+    hostsWith('proxy', spec.hosts).length > 0 && (databases.length > 0 || catalog?.hasPoolerAccess !== true);
+  return [
+    ...databases.map((database) => ({ kind: 'createDatabase', database }) as const),
+    ...users.map((user) => ({ kind: 'createUser', user, isNew: !roles.has(user.name) }) as const),
+    ...(needsPooler ? [{ kind: 'poolerAccess' } as const] : []),
+  ];
+}

@@ -1,0 +1,98 @@
+// Shows a plan. No secret appears in it.
+import { basename } from 'node:path';
+import { readYaml } from '../../config/yaml/yaml-file.ts';
+import { yamlLines } from '../../config/yaml/yaml-text.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+import { isSecretPath } from '../../core/settings/mask.ts';
+import { mergePatch } from '../../core/settings/merge-patch.ts';
+import { unifiedDiff } from '../../ctl/output/unified-diff.ts';
+import { hostLabel } from '../cluster-file/cluster-spec.ts';
+import { sha256 } from '../observe/host-facts.ts';
+import { UNITS } from '../render/layout.ts';
+import type { Action, FileChange, Plan, Step } from './step.ts';
+
+type Titles = { readonly [Kind in Action['kind']]: (step: Step & { readonly kind: Kind }) => string };
+
+const TITLES: Titles = {
+  install: ({ packages, packageFile }) =>
+    `install ${[...packages, ...(packageFile === undefined ? [] : [basename(packageFile)])].join(', ')}`,
+  disableStock: ({ unit }) => `stop and disable the unused ${unit}`,
+  files: ({ changes }) =>
+    `${changes.every(({ after }) => after === undefined) ? 'delete' : 'write'} ${changes.length} ${changes.length === 1 ? 'file' : 'files'}`,
+  start: ({ unit }) => `enable and start ${unit}`,
+  reload: ({ unit }) => `reload ${unit}`,
+  restart: ({ unit }) => `restart ${unit}${unit === UNITS.agent ? ' (PostgreSQL keeps running)' : ''}`,
+  stop: ({ unit }) => `stop and disable ${unit}`,
+  waitEtcd: () => 'wait until its etcd member is healthy',
+  waitMember: () => 'wait until it is the primary or a streaming replica',
+  joinEtcd: ({ orCreate }) => `${orCreate ? 'join or create' : 'join'} etcd, and start ${UNITS.etcd}`,
+  leaveEtcd: ({ member }) => `remove ${hostLabel(member)} from etcd`,
+  switchover: ({ candidates }) => `if it is the primary, switch over to ${candidates.join(' or ')}`,
+  leaveCluster: () => `stop and disable ${UNITS.agent}, which stops PostgreSQL`,
+  editConfig: () => 'change the dynamic configuration',
+  rollingRestart: ({ parameters }) =>
+    `restart PostgreSQL on one node at a time, with a switchover, for ${parameters.join(', ') || 'the pending changes'}`,
+  createDatabase: ({ database }) => `create database ${database} and its roles`,
+  createUser: ({ user, isNew }) =>
+    `${isNew ? 'create' : 'update'} user ${user.name}, with ${user.access} access to ${user.database}`,
+  poolerAccess: () => 'let PgBouncer look up passwords in every database',
+};
+
+export function stepTitle(step: Step): string {
+  return (TITLES[step.kind] as (step: Step) => string)(step);
+}
+
+/** With `withNewFiles`, also shows the contents of the files that are created. */
+export function planLines({ stages, notes }: Plan, withNewFiles: boolean): readonly string[] {
+  const lines = stages.flatMap(({ title, isParallel, steps }, index) => [
+    `${index + 1}. ${title}${isParallel ? ' (hosts in parallel)' : ''}`,
+    ...steps.flatMap((step) => [
+      `   ${step.host.name}: ${stepTitle(step)}`,
+      ...detailsOf(step, withNewFiles).map((line) => `       ${line}`.trimEnd()),
+    ]),
+  ]);
+  return [...lines, ...notes.map((note) => `Note: ${note}`)];
+}
+
+/** The same for two plans that make the same changes. Generated secrets do not count, since `plan` does not store them. */
+export function planId(plan: Plan): string {
+  const addresses = plan.stages.flatMap(({ steps }) => steps.map(({ host }) => host.address));
+  return sha256([...planLines(plan, true), ...addresses].join('\n')).slice(0, 10);
+}
+
+function detailsOf(step: Step, withNewFiles: boolean): readonly string[] {
+  if (step.kind === 'files') return step.changes.flatMap((change) => fileLines(change, withNewFiles));
+  if (step.kind !== 'editConfig') return [];
+  return unifiedDiff(yamlLines(masked(step.before)), yamlLines(masked(mergePatch(step.before, step.patch).value)));
+}
+
+function fileLines({ path, before, after }: FileChange, withNewFiles: boolean): readonly string[] {
+  if (after === undefined) return [`delete ${path}`];
+  const shown = (content: string): string =>
+    after.shown === 'masked' ? yamlLines(masked(readYaml(content, path).map ?? {})) : content.trimEnd();
+  const isShown = after.shown !== 'path';
+  if (before === undefined)
+    return [
+      `create ${path}`,
+      ...(isShown && withNewFiles
+        ? shown(after.content)
+            .split('\n')
+            .map((line) => `  +${line}`)
+        : []),
+    ];
+  if (before.content === after.content)
+    return [`change ${path} to owner ${after.owner} and mode ${after.mode.toString(8)}`];
+  const diff = isShown ? unifiedDiff(shown(before.content), shown(after.content)) : [];
+  const remark = after.shown === 'masked' && diff.length === 0 ? ' (a secret or a comment)' : '';
+  return [`change ${path}${remark}`, ...diff.map((line) => `  ${line}`)];
+}
+
+/** In the features' sections any text may be a secret, such as the URL of a webhook or an argument of a command. */
+function masked(value: unknown, path: readonly string[] = []): unknown {
+  if (Array.isArray(value)) return value.map((item) => masked(item, path));
+  if (isRecord(value))
+    return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, masked(item, [...path, key])]));
+  const key = path.at(-1) ?? '';
+  const isFeatureSecret = path[0] === 'kornak' && (path.includes('channels') || /^(key|heartbeat_url)$/.test(key));
+  return isFeatureSecret || (isSecretPath([key]) && !key.endsWith('_file')) ? '***' : value;
+}

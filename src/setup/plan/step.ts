@@ -1,0 +1,53 @@
+// A plan is data. `plan` prints it, and `apply` prints and executes it.
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { Host, UserSpec } from '../cluster-file/cluster-spec.ts';
+import type { ExistingFile } from '../observe/facts.ts';
+import type { Unit } from '../render/layout.ts';
+import type { ManagedFile } from '../render/managed-file.ts';
+
+export interface FileChange {
+  readonly path: string;
+  readonly before: ExistingFile | undefined;
+  /** Undefined deletes the file. */
+  readonly after: ManagedFile | undefined;
+}
+
+export type Action =
+  | { readonly kind: 'install'; readonly packages: readonly string[]; readonly packageFile: string | undefined }
+  | { readonly kind: 'disableStock'; readonly unit: string }
+  /** `pending` lists the markers of the reloads and restarts that the changes need. */
+  | { readonly kind: 'files'; readonly changes: readonly FileChange[]; readonly pending: readonly string[] }
+  | { readonly kind: 'start' | 'reload' | 'restart' | 'stop'; readonly unit: Unit }
+  | { readonly kind: 'waitEtcd' }
+  /** Waits until the node is the leader or a streaming replica. */
+  | { readonly kind: 'waitMember' }
+  /** With `orCreate`, starts as a member of a new etcd cluster if none answers. */
+  | { readonly kind: 'joinEtcd'; readonly peers: readonly Host[]; readonly orCreate: boolean }
+  /** Runs on a member that stays. */
+  | { readonly kind: 'leaveEtcd'; readonly member: Host }
+  | { readonly kind: 'switchover'; readonly candidates: readonly string[] }
+  /** Stops the agent and PostgreSQL, provided that another node is the primary. */
+  | { readonly kind: 'leaveCluster' }
+  | { readonly kind: 'editConfig'; readonly before: JsonRecord; readonly patch: JsonRecord }
+  | { readonly kind: 'rollingRestart'; readonly parameters: readonly string[] }
+  | { readonly kind: 'createDatabase'; readonly database: string }
+  /** A user that is not new keeps its password. */
+  | { readonly kind: 'createUser'; readonly user: UserSpec; readonly isNew: boolean }
+  | { readonly kind: 'poolerAccess' };
+
+export type Step = Action & { readonly host: Host };
+
+export interface Stage {
+  readonly title: string;
+  /** Whether the hosts work at the same time. The steps of one host always run in order. */
+  readonly isParallel: boolean;
+  readonly steps: readonly Step[];
+}
+
+export interface Plan {
+  readonly stages: readonly Stage[];
+  /** False if the cluster will not be ready after this plan. A note says why. */
+  readonly isComplete: boolean;
+  /** What the user should know, or has to do. */
+  readonly notes: readonly string[];
+}

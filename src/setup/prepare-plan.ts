@@ -1,0 +1,133 @@
+// The part that `plan` and `apply` share: observe, check and plan.
+import { existsSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { ownVersion } from '../ctl/own-version.ts';
+import type { Terminal } from '../ctl/terminal/terminal.ts';
+import { SETUP_ERRORS } from '../errors/features/setup.ts';
+import { formatProblem, type Problem } from '../errors/problem.ts';
+import { Refusal } from '../system/refusal.ts';
+import { type ClusterSpec, type Host, hostLabel, isSameHost } from './cluster-file/cluster-spec.ts';
+import { completeSecrets } from './credentials/complete-secrets.ts';
+import { knownHosts, readSecrets, type Secrets, secretsDirOf } from './credentials/directory.ts';
+import type { HostProbe, Observation, ObservedHost } from './observe/facts.ts';
+import { accessProblem, formerHosts, type Observer, readCluster, readFacts, readLeaving } from './observe/observe.ts';
+import { neededPorts, probeHost } from './observe/probe.ts';
+import { missingPackages } from './plan/install-steps.ts';
+import { makePlan, type PlanInput } from './plan/make-plan.ts';
+import { identityProblems, postgresVersion, preflightProblems } from './plan/preflight.ts';
+import type { Plan } from './plan/step.ts';
+import { transitionOf } from './plan/transition.ts';
+import { fixedSettings } from './render/blueprint.ts';
+import { KORNAK_PACKAGE } from './render/host-setup.ts';
+import { smallestHardware } from './tune/propose.ts';
+
+export interface PlanOptions {
+  readonly file: string;
+  /** The name of this machine in the file. */
+  readonly local?: string | undefined;
+  readonly package?: string | undefined;
+}
+
+export interface Prepared extends Pick<PlanInput, 'observation' | 'base'> {
+  readonly plan: Plan;
+  readonly secretsDir: string;
+}
+
+/** Changes nothing, here or on a host. Throws Refusal if a check fails. */
+export async function preparePlan(options: PlanOptions, observer: Observer, terminal: Terminal): Promise<Prepared> {
+  const { spec } = observer;
+  const secretsDir = secretsDirOf(options.file, spec.name);
+  const stored = await readSecrets(secretsDir);
+  const valuesOf = <Value>(results: readonly (Value | Problem)[]): readonly Value[] => {
+    refuse(results.filter(isProblem), terminal);
+    return results as readonly Value[];
+  };
+  terminal.progress('checking the hosts');
+  const targets = targetsOf(options, spec, stored, secretsDir);
+  const hosts = valuesOf<ObservedHost>(await Promise.all(targets.map((host) => readFacts(host, observer))));
+  refuse(
+    hosts.flatMap((host) => [...identityProblems(host, hosts, spec)]),
+    terminal,
+  );
+  const known = knownHosts(stored);
+  const former = formerHosts(hosts, known, spec);
+  if (options.local !== undefined && former.length > 0) throw new Refusal(SETUP_ERRORS.localRemoval());
+  const leaving = valuesOf<Observation['leaving'][number]>(
+    await Promise.all(former.map((host) => readLeaving(host, observer))),
+  );
+  const [version = 0] = valuesOf<number>([postgresVersion(spec, { hosts, leaving })]);
+  const fixed = fixedSettings(spec, version);
+  const probe = async (host: ObservedHost): Promise<readonly [string, HostProbe] | Problem> => {
+    const result = await probeHost(
+      observer.shellFor(host),
+      neededPorts(host, hosts, spec),
+      missingPackages(host, spec, version),
+    );
+    return 'kind' in result ? accessProblem(host, result) : [host.address, result];
+  };
+  const [live, ...probed] = await Promise.all([readCluster([...hosts, ...leaving], observer), ...hosts.map(probe)]);
+  const observation = {
+    hosts,
+    leaving,
+    ...live,
+    wasCreated: leaving.some((host) => known.some((each) => isSameHost(each, host))),
+  };
+  const probes = new Map(valuesOf<readonly [string, HostProbe]>(probed));
+  const lacking = hosts.find((host) => missingPackages(host, spec, version).includes(KORNAK_PACKAGE));
+  const found = lacking && findPackageFile(options, lacking);
+  refuse([...preflightProblems({ spec, fixed, observation, probes }), ...(isProblem(found) ? [found] : [])], terminal);
+  const withFacts = transitionOf(spec, observation).hosts.map((host) => ({
+    ...host,
+    facts: [...hosts, ...leaving].find((each) => isSameHost(each, host))?.facts,
+  }));
+  const secrets = await completeSecrets({ spec, dir: secretsDir, stored, hosts: withFacts, now: new Date() });
+  const nodes = hosts.filter(({ roles }) => roles.includes('database')).map(({ facts }) => facts.hardware);
+  const base = { spec, fixed, secrets, hardware: nodes.length === 0 ? undefined : smallestHardware(nodes) };
+  return {
+    observation,
+    base,
+    secretsDir,
+    plan: makePlan({ observation, base, packageFile: isProblem(found) ? undefined : found }),
+  };
+}
+
+function targetsOf({ local }: PlanOptions, { hosts }: ClusterSpec, stored: Secrets, dir: string): readonly Host[] {
+  if (local === undefined) return hosts;
+  const index = hosts.findIndex(({ name }) => name === local);
+  const names = hosts.map(({ name }) => name);
+  if (index < 0) throw new Refusal(SETUP_ERRORS.unknownHost({ name: local, names: names.join(', ') }));
+  if (index > 0 && !stored.has('ca.crt'))
+    throw new Refusal(SETUP_ERRORS.secretsNotShared({ dir, first: names[0] ?? '' }));
+  return hosts.slice(index, index + 1);
+}
+
+/** Looks beside the cluster file, in the current directory, and where `npm run package` puts it. */
+function findPackageFile(options: PlanOptions, host: ObservedHost): string | Problem {
+  const name = `kornak_${ownVersion()}_${host.facts.architecture}.deb`;
+  const dirs = [dirname(options.file), '.', fileURLToPath(new URL('../../build', import.meta.url))];
+  const path = (options.package === undefined ? dirs.map((dir) => join(dir, name)) : [options.package]).find(
+    existsSync,
+  );
+  return path === undefined
+    ? SETUP_ERRORS.noPackageFile({ host: hostLabel(host), name: options.package ?? name })
+    : resolve(path);
+}
+
+function isProblem(value: unknown): value is Problem {
+  return typeof value === 'object' && value !== null && 'hint' in value;
+}
+
+/** Shows all problems at once, so that the user can fix them in one go. */
+function refuse(problems: readonly Problem[], terminal: Terminal): void {
+  const [first, second] = problems;
+  if (first === undefined) return;
+  if (second === undefined) throw new Refusal(first);
+  for (const problem of problems) terminal.talk(formatProblem(problem));
+  throw new Refusal(
+    SETUP_ERRORS.checksFailed({
+      count: problems.length,
+      codes: [...new Set(problems.map(({ code }) => code))].join(', '),
+    }),
+  );
+}

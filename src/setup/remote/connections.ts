@@ -1,0 +1,30 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Host, SshSettings } from '../cluster-file/cluster-spec.ts';
+import { localShell, type Shell, sshShell } from './shell.ts';
+
+export type ShellFor = (host: Host) => Shell;
+
+/** A socket's path has at most 107 bytes, and ssh adds 58 to the directory. */
+const CONTROL_PARENT = tmpdir().length <= 30 ? tmpdir() : '/tmp';
+
+/** Gives `work` one shared connection to each host, and closes them afterwards. With `isLocal`, every host is this machine. */
+export async function withConnections<Result>(
+  ssh: SshSettings,
+  isLocal: boolean,
+  work: (shellFor: ShellFor) => Promise<Result>,
+): Promise<Result> {
+  const controlDir = await mkdtemp(join(CONTROL_PARENT, 'kornak-'));
+  const shells = new Map<string, Shell>();
+  try {
+    return await work((host) => {
+      const shell = shells.get(host.address) ?? (isLocal ? localShell() : sshShell(host, ssh, controlDir));
+      shells.set(host.address, shell);
+      return shell;
+    });
+  } finally {
+    await Promise.all([...shells.values()].map((shell) => shell.close()));
+    await rm(controlDir, { recursive: true, force: true });
+  }
+}

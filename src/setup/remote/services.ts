@@ -1,0 +1,40 @@
+// All that setup asks of the service manager, as shell commands for systemd.
+import { quote } from './quote.ts';
+
+export interface ServiceState {
+  /** Also while it is starting. */
+  readonly isRunning: boolean;
+  readonly isEnabled: boolean;
+}
+
+export const SERVICES = {
+  isPresent: 'test -d /run/systemd/system',
+  rereadUnits: 'systemctl daemon-reload',
+  enable: (unit: string) => `systemctl enable --quiet ${quote(unit)}`,
+  start: (unit: string) => `systemctl start ${quote(unit)}`,
+  /** For etcd and the agent, which become ready only together with other hosts. */
+  startWithoutWaiting: (unit: string) => `systemctl start --no-block ${quote(unit)}`,
+  restart: (unit: string) => `systemctl restart ${quote(unit)}`,
+  reload: (unit: string) => `systemctl reload ${quote(unit)}`,
+  stop: (unit: string) => `systemctl stop ${quote(unit)}`,
+  disable: (unit: string) => `systemctl disable --quiet ${quote(unit)}`,
+  /** Prints `active`, `activating`, `failed` or another state. */
+  activeState: (unit: string) => `systemctl show --property=ActiveState --value ${quote(unit)}`,
+  mainPid: (unit: string) => `systemctl show --property=MainPID --value ${quote(unit)}`,
+  lastLog: (unit: string) => `journalctl --no-pager --output=cat --lines=10 --unit=${quote(unit)}`,
+  /** `parseServiceStates` reads its output. */
+  states: (units: readonly string[]) =>
+    `systemctl show --property=Id,ActiveState,UnitFileState ${units.map(quote).join(' ')}`,
+} as const;
+
+export function parseServiceStates(output: string): ReadonlyMap<string, ServiceState> {
+  return new Map(
+    output.split('\n\n').map((block) => [
+      /^Id=(.*)$/m.exec(block)?.[1] ?? '',
+      {
+        isRunning: /^ActiveState=(active|activating|reloading)$/m.test(block),
+        isEnabled: /^UnitFileState=enabled$/m.test(block),
+      },
+    ]),
+  );
+}

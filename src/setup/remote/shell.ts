@@ -1,0 +1,110 @@
+// Runs scripts as root on a host, through the system's ssh and sudo. A script travels on standard input, so the secrets in it
+// never appear in a process list.
+import { spawn } from 'node:child_process';
+import { createReadStream } from 'node:fs';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import type { Host, SshSettings } from '../cluster-file/cluster-spec.ts';
+import { quote } from './quote.ts';
+
+export type ShellResult =
+  | { readonly kind: 'exited'; readonly code: number; readonly stdout: string; readonly stderr: string }
+  /** ssh failed or timed out. The script may have run, entirely or in part. */
+  | { readonly kind: 'disconnected'; readonly why: string }
+  | { readonly kind: 'noSudo'; readonly why: string };
+
+export interface Shell {
+  /** Runs a bash script with `set -eu`. Never rejects. */
+  run(script: string, timeoutMs: number): Promise<ShellResult>;
+  /** Copies a local file. Never rejects. */
+  upload(localPath: string, remotePath: string): Promise<ShellResult>;
+  close(): Promise<void>;
+}
+
+const SSH_FAILED = 255;
+const UPLOAD_MS = 1_800_000;
+const OUTPUT_CHARS_MAX = 16 * 2 ** 20;
+/** The first line of output, once we are root. What comes before it is the login shell's. */
+const STARTED = 'kornak-setup-started';
+
+/** `controlDir` is a private directory for the socket of the shared connection. */
+export function sshShell(host: Host, ssh: SshSettings, controlDir: string): Shell {
+  const args = [
+    ...(ssh.configFile === undefined ? [] : ['-F', ssh.configFile]),
+    ...(ssh.user === undefined ? [] : ['-l', ssh.user]),
+    ...(ssh.port === undefined ? [] : ['-p', String(ssh.port)]),
+    ...(ssh.identityFile === undefined ? [] : ['-i', ssh.identityFile]),
+    ...[
+      'BatchMode=yes',
+      'ConnectTimeout=10',
+      'ServerAliveInterval=5',
+      'ServerAliveCountMax=4',
+      'ControlMaster=auto',
+      'ControlPersist=60',
+      `ControlPath=${join(controlDir, '%C')}`,
+    ].flatMap((option) => ['-o', option]),
+    '-T',
+  ];
+  const destination = ['--', host.sshHost ?? host.address];
+  return {
+    ...rootShell((command) => ['ssh', ...args, ...destination, `sh -c ${quote(command)}`]),
+    async close() {
+      await exchange(['ssh', ...args, '-O', 'exit', ...destination], Readable.from([]), 5_000);
+    },
+  };
+}
+
+export function localShell(): Shell {
+  return { ...rootShell((command) => ['sh', '-c', command]), close: () => Promise.resolve() };
+}
+
+function rootShell(commandLine: (command: string) => readonly string[]): Omit<Shell, 'close'> {
+  const asRoot = async (command: string, input: Readable, timeoutMs: number): Promise<ShellResult> => {
+    const inner = `sh -c ${quote(`echo ${STARTED}; ${command}`)}`;
+    const line = commandLine(`if [ "$(id -u)" = 0 ]; then exec ${inner}; else exec sudo -n ${inner}; fi`);
+    const result = await exchange(line, input, timeoutMs);
+    if (result.kind !== 'exited') return result;
+    if (result.code === SSH_FAILED) return { kind: 'disconnected', why: result.stderr.trim() || 'connection closed' };
+    const start = result.stdout.indexOf(`${STARTED}\n`);
+    if (start < 0) return { kind: 'noSudo', why: result.stderr.trim() };
+    return { ...result, stdout: result.stdout.slice(start + STARTED.length + 1) };
+  };
+  return {
+    run: (script, timeoutMs) => asRoot('exec bash -s', Readable.from([complete(script)]), timeoutMs),
+    upload: (localPath, remotePath) => asRoot(`cat > ${quote(remotePath)}`, createReadStream(localPath), UPLOAD_MS),
+  };
+}
+
+/** bash reads a function to its end before it runs it, so a script that is cut short does nothing. */
+function complete(script: string): string {
+  const path = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+  return `set -eu -o pipefail; export LC_ALL=C.UTF-8 PATH=${path}; cd /; umask 022\nmain() {\n${script}\n}\nmain </dev/null\n`;
+}
+
+function exchange(
+  [program = '', ...args]: readonly string[],
+  input: Readable,
+  timeoutMs: number,
+): Promise<ShellResult> {
+  return new Promise((resolve) => {
+    const child = spawn(program, args, { stdio: 'pipe' });
+    const output = { stdout: '', stderr: '' };
+    const giveUp = (why: string): void => {
+      clearTimeout(timer);
+      child.kill('SIGKILL');
+      resolve({ kind: 'disconnected', why });
+    };
+    const timer = setTimeout(() => giveUp(`no answer within ${timeoutMs / 1000} s`), timeoutMs);
+    for (const name of ['stdout', 'stderr'] as const)
+      child[name].setEncoding('utf8').on('data', (chunk: string) => {
+        output[name] += chunk;
+        if (output[name].length > OUTPUT_CHARS_MAX) giveUp('too much output');
+      });
+    child.on('error', (error) => giveUp(`could not run ${program}: ${error.message}`));
+    child.on('close', (code) => {
+      clearTimeout(timer);
+      resolve({ kind: 'exited', code: code ?? SSH_FAILED, ...output });
+    });
+    input.on('error', (error) => giveUp(error.message)).pipe(child.stdin.on('error', () => undefined));
+  });
+}

@@ -1,0 +1,39 @@
+import { isIPv6 } from 'node:net';
+import type { Hardware } from '../../features/admin/hardware.ts';
+import type { ClusterSpec, Host } from '../cluster-file/cluster-spec.ts';
+import type { Secrets } from '../credentials/directory.ts';
+import { defaultDataDir } from './layout.ts';
+import type { FixedSettings } from './manifest.ts';
+
+/** Everything that the hosts' files are made from. */
+export interface Blueprint {
+  readonly spec: ClusterSpec;
+  readonly fixed: FixedSettings;
+  readonly secrets: Secrets;
+  /** Those of the spec, and during a change also those that have not left yet. */
+  readonly hosts: readonly Host[];
+  /** The hosts of setup's own etcd that agents and routers connect to. */
+  readonly etcdHosts: readonly Host[];
+  /** The smallest node's. Undefined leaves PostgreSQL untuned. */
+  readonly hardware: Hardware | undefined;
+  readonly dynamicKeys: readonly (readonly string[])[];
+}
+
+export function fixedSettings({ name, postgres, existingEtcd }: ClusterSpec, version: number): FixedSettings {
+  return {
+    'postgresql.version': version,
+    'postgresql.port': postgres.port,
+    'postgresql.data_dir': postgres.dataDir ?? defaultDataDir(version, name),
+    'etcd.existing': existingEtcd !== undefined,
+  };
+}
+
+export function networkOf({ address }: Host): string {
+  return `${address}/${isIPv6(address) ? 128 : 32}`;
+}
+
+/** The networks that may connect to PostgreSQL and the proxies. */
+export function clientNetworks({ spec, hosts }: Blueprint): readonly string[] {
+  const own = hosts.filter(({ roles }) => roles.includes('database') || roles.includes('proxy'));
+  return [...new Set(['127.0.0.1/32', ...own.map(networkOf), ...spec.clients])];
+}

@@ -1,0 +1,65 @@
+import type { Host } from '../cluster-file/cluster-spec.ts';
+import { clientUrl, peerUrl } from '../observe/etcd-members.ts';
+import type { Blueprint } from './blueprint.ts';
+import { ETCD_DIR, PATHS, UNITS } from './layout.ts';
+import { GENERATED, type ManagedFile, publicFile } from './managed-file.ts';
+import { AFTER_NETWORK, KEEP_RUNNING, unitFile } from './unit-file.ts';
+
+export function etcdFiles({ name, address }: Host, { spec, secrets, etcdHosts }: Blueprint): readonly ManagedFile[] {
+  const tls = (prefix: string) => ({
+    [`${prefix}CERT_FILE`]: `${ETCD_DIR}/server.crt`,
+    [`${prefix}KEY_FILE`]: `${ETCD_DIR}/server.key`,
+    [`${prefix}TRUSTED_CA_FILE`]: `${ETCD_DIR}/ca.crt`,
+    [`${prefix}CLIENT_CERT_AUTH`]: 'true',
+  });
+  const settings = environmentFile({
+    NAME: name,
+    DATA_DIR: PATHS.etcdData,
+    LISTEN_CLIENT_URLS: clientUrl(address),
+    ADVERTISE_CLIENT_URLS: clientUrl(address),
+    LISTEN_PEER_URLS: peerUrl(address),
+    INITIAL_ADVERTISE_PEER_URLS: peerUrl(address),
+    INITIAL_CLUSTER_TOKEN: spec.name,
+    ...tls(''),
+    ...tls('PEER_'),
+    AUTO_COMPACTION_RETENTION: '1h',
+    PRE_VOTE: 'true',
+  });
+  const restarts = { units: [UNITS.etcd] };
+  return [
+    { ...publicFile(`${ETCD_DIR}/ca.crt`, secrets.get('ca.crt') ?? ''), shown: 'path', restarts },
+    { ...publicFile(PATHS.etcd, settings), restarts },
+    { ...publicFile(PATHS.etcdInitial, initialCluster(etcdHosts, 'new')), isInitial: true },
+    unitFile(
+      UNITS.etcd,
+      'etcd for Kornak',
+      [
+        'Type=notify',
+        'User=etcd',
+        `EnvironmentFile=${PATHS.etcd}`,
+        `EnvironmentFile=${PATHS.etcdInitial}`,
+        'StateDirectory=kornak-etcd',
+        'StateDirectoryMode=0700',
+        'ExecStart=/usr/bin/etcd',
+        '# A member is ready only when a quorum of the members runs.',
+        'TimeoutStartSec=infinity',
+        ...KEEP_RUNNING,
+        'OOMScoreAdjust=-900',
+      ],
+      [
+        ...AFTER_NETWORK,
+        '# At shutdown, the agent releases the leader lock while etcd still runs.',
+        `Before=${UNITS.agent}`,
+      ],
+    ),
+  ];
+}
+
+export function initialCluster(members: readonly Pick<Host, 'name' | 'address'>[], state: 'new' | 'existing'): string {
+  const list = members.map(({ name, address }) => `${name}=${peerUrl(address)}`).join(',');
+  return environmentFile({ INITIAL_CLUSTER: list, INITIAL_CLUSTER_STATE: state });
+}
+
+function environmentFile(settings: Readonly<Record<string, string>>): string {
+  return [`# ${GENERATED}`, ...Object.entries(settings).map(([key, value]) => `ETCD_${key}=${value}`), ''].join('\n');
+}

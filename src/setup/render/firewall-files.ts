@@ -1,0 +1,68 @@
+import { BACKUP_SETTINGS } from '../../config/features/backup.ts';
+import { type ClusterSpec, type Host, PORTS, type Role } from '../cluster-file/cluster-spec.ts';
+import { firewallText } from '../firewall/formats.ts';
+import { firewallRules, type Service } from '../firewall/rules.ts';
+import type { Blueprint } from './blueprint.ts';
+import { PATHS, UNITS } from './layout.ts';
+import { GENERATED, type ManagedFile, publicFile } from './managed-file.ts';
+import { unitFile } from './unit-file.ts';
+
+export interface ServicePort {
+  readonly service: Service;
+  readonly port: number;
+}
+
+/** The ports that the host listens on. pgBackRest does so only during a backup. */
+export function portsOf({ roles }: Host, { postgres, proxy, backup }: ClusterSpec): readonly ServicePort[] {
+  const backupPort = Number(backup?.['port'] ?? BACKUP_SETTINGS.settings?.['port']?.default);
+  const byRole: Readonly<Record<Role, readonly ServicePort[]>> = {
+    database: [
+      { service: 'postgresql', port: postgres.port },
+      { service: 'restapi', port: PORTS.api },
+      ...(backup === undefined ? [] : [{ service: 'pgbackrest', port: backupPort } as const]),
+    ],
+    etcd: [
+      { service: 'etcd-client', port: PORTS.etcdClient },
+      { service: 'etcd-peer', port: PORTS.etcdPeer },
+    ],
+    proxy: [
+      { service: 'proxy', port: proxy.writePort },
+      { service: 'proxy', port: proxy.readPort },
+      { service: 'proxy-stats', port: proxy.statsPort },
+      { service: 'pgbouncer', port: proxy.poolPort },
+    ],
+  };
+  return roles.flatMap((role) => byRole[role]);
+}
+
+export function firewallFiles(host: Host, { spec, hosts }: Blueprint): readonly ManagedFile[] {
+  const rules = firewallRules({
+    hosts: hosts.map((each) => ({
+      name: each.name,
+      addresses: [each.address],
+      ports: portsOf(each, spec),
+      sshPorts: [spec.ssh.port ?? 22],
+    })),
+    clients: spec.clients,
+    admins: spec.firewall?.admins ?? [],
+  });
+  const text = rules.filter(({ name }) => name === host.name).map((own) => firewallText(own, 'nftables'));
+  const load = `/usr/sbin/nft -f ${PATHS.firewall}`;
+  const service = [
+    'Type=oneshot',
+    'RemainAfterExit=yes',
+    `ExecStart=${load}`,
+    `ExecReload=${load}`,
+    'ExecStop=-/usr/sbin/nft delete table inet kornak',
+  ];
+  // nftables.service flushes all tables when it starts or reloads.
+  const order = [
+    'After=nftables.service',
+    'ReloadPropagatedFrom=nftables.service',
+    `Before=${UNITS.etcd} ${UNITS.agent} ${UNITS.haproxy} ${UNITS.pgbouncer}`,
+  ];
+  return [
+    { ...publicFile(PATHS.firewall, `# ${GENERATED}\n${text.join('')}`), reloads: [UNITS.firewall] },
+    unitFile(UNITS.firewall, 'Firewall rules for Kornak', service, order),
+  ];
+}

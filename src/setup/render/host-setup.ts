@@ -1,0 +1,73 @@
+// Turns a blueprint into one host's packages, files and services.
+import type { ClusterSpec, Host } from '../cluster-file/cluster-spec.ts';
+import { certificatesOf } from '../credentials/complete-secrets.ts';
+import { agentFiles, etcdAccessFiles, routerFile } from './agent-files.ts';
+import type { Blueprint } from './blueprint.ts';
+import { etcdFiles } from './etcd-files.ts';
+import { firewallFiles } from './firewall-files.ts';
+import { PATHS, type Unit, UNITS } from './layout.ts';
+import { type HostSetup, type ManagedFile, privateFile, publicFile } from './managed-file.ts';
+import { type Manifest, recordedHosts } from './manifest.ts';
+import { haproxyFiles, pgbouncerFiles } from './proxy-files.ts';
+
+export const KORNAK_PACKAGE = 'kornak';
+
+export function packagesOf({ roles }: Host, spec: ClusterSpec, version: number): readonly string[] {
+  const byRole = {
+    database: [KORNAK_PACKAGE, `postgresql-${version}`, 'pgbackrest'],
+    etcd: ['etcd-server', 'etcd-client'],
+    proxy: [KORNAK_PACKAGE, 'haproxy', 'pgbouncer'],
+  };
+  return [...new Set(roles.flatMap((role) => byRole[role])), ...(spec.firewall === undefined ? [] : ['nftables'])];
+}
+
+export function unitsOf({ roles }: Host, spec: ClusterSpec): readonly Unit[] {
+  return [
+    ...(spec.firewall === undefined ? [] : [UNITS.firewall]),
+    ...(roles.includes('etcd') ? [UNITS.etcd] : []),
+    ...(roles.includes('database') ? [UNITS.agent] : []),
+    ...(roles.includes('proxy') ? [UNITS.haproxy, UNITS.pgbouncer, UNITS.router] : []),
+  ];
+}
+
+/** The manifest is the first file. Writing it first records the others as ours, even if setup is interrupted. */
+export function hostSetup(host: Host, blueprint: Blueprint): HostSetup {
+  const { spec, fixed, secrets } = blueprint;
+  const [isNode, isProxy] = [host.roles.includes('database'), host.roles.includes('proxy')];
+  const authority: ManagedFile = { ...publicFile(PATHS.authority, secrets.get('ca.crt') ?? ''), shown: 'path' };
+  const files = [
+    ...certificateFiles(host, blueprint),
+    ...(isNode || isProxy ? [authority, ...etcdAccessFiles(blueprint)] : []),
+    ...(host.roles.includes('etcd') ? etcdFiles(host, blueprint) : []),
+    ...(isNode ? agentFiles(host, blueprint) : []),
+    ...(isProxy ? [...haproxyFiles(host, blueprint), ...pgbouncerFiles(blueprint), routerFile(host, blueprint)] : []),
+    ...(spec.firewall === undefined ? [] : firewallFiles(host, blueprint)),
+  ];
+  const manifest: Manifest = {
+    version: 1,
+    cluster: spec.name,
+    host: host.name,
+    fixed,
+    hosts: recordedHosts(blueprint.hosts),
+    dynamicKeys: blueprint.dynamicKeys.map((path) => [...path]),
+    files: files.map(({ path }) => path),
+  };
+  return {
+    packages: packagesOf(host, spec, fixed['postgresql.version']),
+    files: [{ ...publicFile(PATHS.manifest, `${JSON.stringify(manifest, null, 2)}\n`), shown: 'path' }, ...files],
+    units: unitsOf(host, spec),
+  };
+}
+
+/** etcd reads its certificate for each connection, so it needs no reload. */
+function certificateFiles(host: Host, { spec, secrets }: Blueprint): readonly ManagedFile[] {
+  return certificatesOf(host, spec).flatMap(({ name, path, owner, service }) => {
+    const reloads = service === 'postgresql' ? [UNITS.agent, UNITS.pgbouncer] : [UNITS.agent];
+    const effect =
+      owner === 'etcd' ? {} : service === 'etcd' ? { restarts: { units: [UNITS.agent, UNITS.router] } } : { reloads };
+    return [
+      { ...privateFile(`${path}.key`, secrets.get(`${name}.key`) ?? '', owner), ...effect },
+      { ...privateFile(`${path}.crt`, secrets.get(`${name}.crt`) ?? '', owner), mode: 0o644, ...effect },
+    ];
+  });
+}

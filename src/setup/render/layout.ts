@@ -1,0 +1,52 @@
+// Where setup puts things on a host.
+
+export const CONFIG_DIR = '/etc/kornak';
+export const UNIT_DIR = '/etc/systemd/system';
+export const TLS_DIR = `${CONFIG_DIR}/tls`;
+export const SECRETS_DIR = `${CONFIG_DIR}/secrets`;
+export const ETCD_DIR = `${CONFIG_DIR}/etcd`;
+
+export const PATHS = {
+  manifest: `${CONFIG_DIR}/setup.json`,
+  member: `${CONFIG_DIR}/kornak.yml`,
+  router: `${CONFIG_DIR}/router.yml`,
+  haproxy: `${CONFIG_DIR}/haproxy.cfg`,
+  pgbouncer: `${CONFIG_DIR}/pgbouncer.ini`,
+  pgbouncerHba: `${CONFIG_DIR}/pgbouncer-hba.conf`,
+  pgbouncerUsers: `${SECRETS_DIR}/pgbouncer-users.txt`,
+  firewall: `${CONFIG_DIR}/firewall.nft`,
+  authority: `${TLS_DIR}/ca.crt`,
+  etcd: `${ETCD_DIR}/etcd.env`,
+  /** etcd reads the initial cluster only at its first start, so a later change of members restarts nothing. */
+  etcdInitial: `${ETCD_DIR}/initial-cluster.env`,
+  etcdData: '/var/lib/kornak-etcd/data',
+  /** Has an empty file UNIT.ACTION from before a file changes until the service has been reloaded or restarted. */
+  pending: '/var/lib/kornak-setup/pending',
+} as const;
+
+/** In the order in which they start. The package has the units of the agent and the router. */
+export const UNITS = {
+  firewall: 'kornak-firewall.service',
+  etcd: 'kornak-etcd.service',
+  agent: 'kornak.service',
+  haproxy: 'kornak-haproxy.service',
+  pgbouncer: 'kornak-pgbouncer.service',
+  router: 'kornak-router.service',
+} as const;
+
+export type Unit = (typeof UNITS)[keyof typeof UNITS];
+
+export function binDir(version: number): string {
+  return `/usr/lib/postgresql/${version}/bin`;
+}
+
+export function defaultDataDir(version: number | '*', cluster: string): string {
+  return `/var/lib/postgresql/${version}/${cluster}`;
+}
+
+/** The agent's passwords. They have the same file names in the secrets directory beside the cluster file. */
+export const SYSTEM_PASSWORDS = ['superuser', 'replication', 'rewind', 'restapi'] as const;
+
+export function passwordPath(name: (typeof SYSTEM_PASSWORDS)[number]): string {
+  return `${SECRETS_DIR}/${name}.password`;
+}

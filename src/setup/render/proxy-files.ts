@@ -1,0 +1,88 @@
+import { isIPv6 } from 'node:net';
+import { haproxyConfig } from '../../features/routing/haproxy/config.ts';
+import { authFileLine, pgbouncerConfig } from '../../features/routing/pgbouncer/config.ts';
+import { type Host, hostsWith, PORTS } from '../cluster-file/cluster-spec.ts';
+import { secretLine } from '../credentials/complete-secrets.ts';
+import { type Blueprint, clientNetworks } from './blueprint.ts';
+import { PATHS, TLS_DIR, UNITS } from './layout.ts';
+import { GENERATED, type ManagedFile, privateFile, publicFile } from './managed-file.ts';
+import { KEEP_RUNNING, unitFile } from './unit-file.ts';
+
+export const HAPROXY_SOCKET = '/run/kornak-haproxy/admin.sock';
+export const PGBOUNCER_SOCKET_DIR = '/var/run/postgresql';
+
+export function haproxyFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
+  const { spec, hosts } = blueprint;
+  const config = haproxyConfig({
+    ...spec.proxy,
+    scope: spec.name,
+    members: hostsWith('database', hosts).map(({ name, address }) => ({
+      name,
+      postgres: { host: address, port: spec.postgres.port },
+      api: { host: address, port: PORTS.api, isTls: true },
+    })),
+    bind: isIPv6(host.address) ? '::' : '*',
+    socket: HAPROXY_SOCKET,
+    socketGroup: 'postgres',
+    caFile: PATHS.authority,
+  });
+  // pg_hba.conf sees only the proxy's address, so the proxy has to check the client's.
+  const rules = [
+    ...clientNetworks(blueprint).map((network) => `acl allowed_client src ${network}`),
+    'tcp-request connection reject unless allowed_client',
+  ];
+  const restricted = config.replaceAll(/^frontend (?:write|read)$/gm, (title) => [title, ...rules].join('\n    '));
+  const command = `/usr/sbin/haproxy -Ws -f ${PATHS.haproxy}`;
+  return [
+    { ...publicFile(PATHS.haproxy, `# ${GENERATED}\n${restricted}`), reloads: [UNITS.haproxy] },
+    unitFile(UNITS.haproxy, 'HAProxy for Kornak', [
+      'Type=notify',
+      'RuntimeDirectory=kornak-haproxy',
+      `ExecStart=${command}`,
+      `ExecReload=${command} -c -q`,
+      'ExecReload=/bin/kill -USR2 $MAINPID',
+      'KillMode=mixed',
+      'SuccessExitStatus=143',
+      ...KEEP_RUNNING.filter((line) => !line.startsWith('Limit')),
+    ]),
+  ];
+}
+
+export function pgbouncerFiles(blueprint: Blueprint): readonly ManagedFile[] {
+  const { spec, secrets } = blueprint;
+  const config = pgbouncerConfig({
+    scope: spec.name,
+    upstream: { host: '127.0.0.1', port: spec.proxy.writePort },
+    port: spec.proxy.poolPort,
+    socketDir: PGBOUNCER_SOCKET_DIR,
+    authFile: PATHS.pgbouncerUsers,
+    clientTls: { certFile: `${TLS_DIR}/postgresql.crt`, keyFile: `${TLS_DIR}/postgresql.key` },
+    serverCaFile: PATHS.authority,
+    settings: { auth_type: 'hba', auth_hba_file: PATHS.pgbouncerHba },
+  });
+  const access = [
+    `# ${GENERATED}`,
+    'local all all scram-sha-256',
+    ...clientNetworks(blueprint).map((network) => `hostssl all all ${network} scram-sha-256`),
+  ];
+  const reloads = [UNITS.pgbouncer];
+  return [
+    { ...privateFile(PATHS.pgbouncerUsers, authFileLine(secretLine(secrets, 'pgbouncer.password'))), reloads },
+    { ...publicFile(PATHS.pgbouncerHba, `${access.join('\n')}\n`), reloads },
+    {
+      ...publicFile(PATHS.pgbouncer, `; ${GENERATED}\n${config}`),
+      reloads,
+      restarts: { units: reloads, part: /^listen_port.*/m },
+    },
+    unitFile(UNITS.pgbouncer, 'PgBouncer for Kornak', [
+      'Type=notify',
+      'User=postgres',
+      `ExecStart=/usr/sbin/pgbouncer ${PATHS.pgbouncer}`,
+      'ExecReload=/bin/kill -HUP $MAINPID',
+      '# SIGINT lets open transactions finish.',
+      'KillSignal=SIGINT',
+      'TimeoutStopSec=30s',
+      ...KEEP_RUNNING,
+    ]),
+  ];
+}

@@ -1,0 +1,72 @@
+// The optional sections, an interrupted apply and changes of a running cluster. The tests build on each other.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { machinesMissing } from '../../../src/lab/machines/machines.ts';
+import { until } from '../../../src/lab/wait.ts';
+import { type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
+
+const HOSTS = `
+etcd: {hosts: {patroni-1: 10.20.0.10, patroni-2: 10.20.0.11, witness: 10.20.0.12}}
+proxy: {hosts: {witness: 10.20.0.12}}
+databases: {"магазин's": {owner: shop}}
+users: {reports: {database: "магазин's", access: read-only}}
+`;
+const FEATURES = `
+backup: {repository: {path: /run/lab/shared/backups}, passphrase: {secret: passphrase}}
+alerts: {channels: [{webhook: {url: {secret: hook}}}]}
+postgresql: {parameters: {max_connections: 210, work_mem: 5MB}}
+`;
+
+describe.skipIf(machinesMissing())(
+  'two nodes, and a host for etcd and the proxies',
+  { retry: 0, timeout: 600_000 },
+  () => {
+    let lab: SetupLab;
+    let client: Client;
+
+    beforeAll(async () => {
+      lab = await SetupLab.create(3, [1, 2, 3]);
+    });
+    afterAll(() => lab.room.remove());
+
+    it('names the node whose SSH connection drops, and continues on the next run', async () => {
+      const interrupted = lab.tryApply(clusterFile([1, 2], HOSTS));
+      await until('the agent starts', () => lab.node(2).run('ls /var/log/kornak.service.log'), 120_000);
+      // The machine has its own process table, so these are only its listener and its sessions.
+      await lab.node(2).run('kill $(ps -C sshd -o pid=)');
+      const { code, stderr } = await interrupted;
+      expect(code).toBe(1);
+      expect(stderr).toMatch(/KN0841: .*patroni-2/);
+
+      await lab.node(2).run('/usr/sbin/sshd');
+      client = lab.client(await lab.apply(clusterFile([1, 2], HOSTS)));
+
+      expect(await client.sql('SELECT session_user, current_database()')).toBe("shop|магазин's");
+      await client.startWriting();
+    });
+
+    it('adds backups and alerts, and restarts one node at a time for a parameter', async () => {
+      await lab.operator.run(`install -d -o postgres /run/lab/shared/backups; cd saleor-cluster.secrets
+      echo 'not in the plan' > passphrase; echo http://10.20.0.5:9/not-in-the-plan > hook`);
+
+      const output = await lab.apply(clusterFile([1, 2], HOSTS + FEATURES));
+
+      expect(output).toMatch(/restart PostgreSQL .* for archive_mode, max_connections$/m);
+      expect(output).not.toMatch(/not.in.the.plan/);
+      await client.acknowledges();
+      expect(await client.sql('SHOW max_connections; SHOW work_mem')).toBe('210\n5MB');
+      expect(await client.lost()).toEqual([]);
+      expect(await lab.node(1).try('kornakctl backup create')).toMatchObject({ code: 0 });
+    });
+
+    it('closes both proxies to a client outside allowed_clients, with --local', async () => {
+      const file = clusterFile([1, 2], `${HOSTS + FEATURES}allowed_clients: [10.20.0.128/25]`);
+      await lab.operator.run('rm writing; cp -a saleor-cluster.secrets /run/lab/shared');
+      await lab
+        .node(3)
+        .run('cd /run/lab/shared; cat > cluster.yml; kornakctl setup apply cluster.yml --local witness --force', file);
+
+      await expect(client.sql('SELECT 1')).rejects.toThrow(/login rejected|no authentication method/);
+      await expect(client.onPort(5000).sql('SELECT 1')).rejects.toThrow(/closed the connection|reset by peer/);
+    });
+  },
+);

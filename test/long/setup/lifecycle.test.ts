@@ -1,0 +1,100 @@
+// One cluster from bare machines to the replacement of its nodes. The tests build on each other.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { machinesMissing } from '../../../src/lab/machines/machines.ts';
+import { until } from '../../../src/lab/wait.ts';
+import { addressOf, type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
+
+const namesOf = (nodes: readonly number[]): readonly string[] => nodes.map((node) => `patroni-${node}`);
+
+describe.skipIf(machinesMissing())('a cluster from a two-line file', { retry: 0, timeout: 600_000 }, () => {
+  let lab: SetupLab;
+  let client: Client;
+
+  beforeAll(async () => {
+    lab = await SetupLab.create(4, [1, 2, 3]);
+  });
+  afterAll(() => lab.room.remove());
+
+  async function expectCluster(nodes: readonly number[], etcd: readonly number[]): Promise<void> {
+    const [node = 0] = nodes;
+    await client.acknowledges();
+    expect(await client.lost()).toEqual([]);
+    expect((await lab.members(node)).map(({ Member }) => Member)).toEqual(namesOf(nodes));
+    expect(await lab.etcdMembers(node)).toEqual(namesOf(etcd));
+  }
+
+  it('applies the plan that was shown, passes doctor and takes writes through both proxies over TLS', async () => {
+    const file = clusterFile([1, 2, 3]);
+    // Installing the packages starts these.
+    await lab.node(1).run('systemctl start etcd pgbouncer; pg_ctlcluster --skip-systemctl-redirect 15 main start');
+    const { stdout: plan } = await lab.plan(file);
+    const startMs = performance.now();
+    const output = await lab.apply(file, `--plan ${/^Plan (\w+)/m.exec(plan)?.[1]}`);
+    console.log(`apply took ${Math.round((performance.now() - startMs) / 1000)} s`);
+    client = lab.client(output);
+
+    expect(output).toContain(plan);
+    expect(await lab.node(2).try('kornakctl doctor')).toMatchObject({ code: 0 });
+    const settings = `SELECT ssl, current_setting('data_checksums'), current_setting('synchronous_standby_names') <> '', pg_is_in_recovery()
+      FROM pg_stat_ssl WHERE pid = pg_backend_pid()`;
+    expect(await client.onPort(5000).sql(settings)).toBe('t|on|t|f');
+    expect(await client.onPort(5001).sql('SELECT pg_is_in_recovery()')).toBe('t');
+    expect(await lab.node(1).run('pg_lsclusters -h; ls /var/lib/postgresql/15/main')).toMatch(
+      /main +5432 +down[^]*PG_VERSION/,
+    );
+    for (const password of (await lab.operator.run('cat *.secrets/*.password *.secrets/users/*')).split('\n'))
+      expect(output).not.toContain(password);
+    await client.startWriting();
+  });
+
+  it('changes nothing the second time', async () => {
+    const snapshot = () =>
+      lab.node(1).run(`find /etc/kornak /run/systemd/system/*.json -type f -printf '%p %i %T@\\n'`);
+    const before = await snapshot();
+    expect(await lab.apply(clusterFile([1, 2, 3]))).toMatch(/^Nothing to change/);
+    expect(await snapshot()).toBe(before);
+  });
+
+  it('adds a fourth node, which lacks the package, under load', async () => {
+    await lab.apply(clusterFile([1, 2, 3, 4], 'firewall: true'));
+    await expectCluster([1, 2, 3, 4], [1, 2, 3]);
+    expect(await lab.operator.try(`timeout 2 bash -c ': </dev/tcp/${addressOf(2)}/2379'`)).toMatchObject({ code: 124 });
+  });
+
+  it('removes the first node while it is the primary, and keeps its data', async () => {
+    const file = clusterFile([2, 3, 4], 'firewall: true');
+    await until(
+      'patroni-1 is the primary',
+      async () => {
+        const rows = await lab.members(1);
+        const synchronous = rows.filter(({ Role }) => Role === 'Sync Standby').map(({ Member }) => Member);
+        if ((await lab.leader(1)) === 1) return true;
+        const candidate = synchronous.includes('patroni-1') ? 'patroni-1' : synchronous[0];
+        return void (await lab.node(1).try(`kornakctl switchover --force --candidate ${candidate}`));
+      },
+      120_000,
+    );
+
+    client = lab.client(await lab.apply(file));
+
+    await expectCluster([2, 3, 4], [2, 3, 4]);
+    expect(await lab.node(1).run('ls /var/lib/postgresql/15/saleor-cluster')).toContain('PG_VERSION');
+    expect(await lab.node(1).run('find /etc/kornak -type f; ss -Hltn "sport != :22"')).toBe('');
+    expect(
+      await lab.node(2).run('cat /etc/kornak/{kornak.yml,router.yml,haproxy.cfg}; nft list ruleset'),
+    ).not.toContain(addressOf(1));
+    expect((await lab.plan(file)).stdout).toBe('Nothing to change.\n');
+  });
+
+  it('fails over when the primary loses power, and replaces that machine under its old name', async () => {
+    const lost = await lab.leader(2);
+    await lab.node(lost).powerOff();
+    await client.acknowledges();
+    expect(await client.lost()).toEqual([]);
+
+    await lab.room.reinstall(addressOf(lost));
+    await lab.apply(clusterFile([2, 3, 4], 'firewall: true'));
+
+    await expectCluster([2, 3, 4], [2, 3, 4]);
+  });
+});

@@ -1,0 +1,147 @@
+// An operator's machine beside bare hosts, for tests of `kornakctl setup`.
+import { type Machine, MachineRoom } from '../../src/lab/machines/machines.ts';
+import type { RunResult } from '../../src/lab/process/run.ts';
+import { until } from '../../src/lab/wait.ts';
+
+export const LAB_PACKAGE = '/run/lab/shared/kornak.deb';
+const OPERATOR = '10.20.0.5';
+
+export interface MemberRow {
+  readonly Member: string;
+  readonly Role: string;
+  readonly State: string;
+}
+
+/** patroni-1 has the address 10.20.0.10. */
+export function addressOf(node: number): string {
+  return `10.20.0.${9 + node}`;
+}
+
+export function clusterFile(nodes: readonly number[], more = ''): string {
+  return `cluster: saleor-cluster\nnodes: {${nodes.map((node) => `patroni-${node}: ${addressOf(node)}`).join(', ')}}\n${more}`;
+}
+
+export class SetupLab {
+  readonly room: MachineRoom;
+  readonly operator: Machine;
+
+  /** Only the operator's machine and those in `withKornak` have the package. */
+  static async create(count: number, withKornak: readonly number[]): Promise<SetupLab> {
+    const room = await MachineRoom.create([
+      OPERATOR,
+      ...Array.from({ length: count }, (_, index) => addressOf(index + 1)),
+    ]);
+    await Promise.all(
+      [OPERATOR, ...withKornak.map(addressOf)].map((address) => room.at(address).run(`dpkg -i ${LAB_PACKAGE}`)),
+    );
+    return new SetupLab(room);
+  }
+
+  private constructor(room: MachineRoom) {
+    this.room = room;
+    this.operator = room.at(OPERATOR);
+  }
+
+  node(node: number): Machine {
+    return this.room.at(addressOf(node));
+  }
+
+  plan(file: string): Promise<RunResult> {
+    return this.operator.try(`cat > cluster.yml; kornakctl setup plan cluster.yml --package ${LAB_PACKAGE}`, file);
+  }
+
+  tryApply(file: string, flags = '--force'): Promise<RunResult> {
+    return this.operator.try(
+      `cat > cluster.yml; kornakctl setup apply cluster.yml --package ${LAB_PACKAGE} ${flags}`,
+      file,
+    );
+  }
+
+  /** Rejects unless it succeeds. Returns the standard output. */
+  async apply(file: string, flags?: string): Promise<string> {
+    const { code, stdout, stderr } = await this.tryApply(file, flags);
+    if (process.env['KORNAK_TEST_VERBOSE'] !== undefined) console.log(stdout, stderr);
+    if (code !== 0) throw new Error(`apply exited with code ${code}:\n${stderr}\n${await this.room.logs()}`);
+    return stdout;
+  }
+
+  async members(node: number): Promise<readonly MemberRow[]> {
+    return JSON.parse(await this.node(node).run('kornakctl list --format json')) as readonly MemberRow[];
+  }
+
+  /** The number of the primary, as `node` sees it. */
+  async leader(node: number): Promise<number> {
+    const find = async () =>
+      (await this.members(node)).find(({ Role, State }) => Role === 'Leader' && State === 'running');
+    return Number((await until('there is a primary', find, 90_000)).Member.slice(-1));
+  }
+
+  async etcdMembers(node: number): Promise<readonly string[]> {
+    const tls = '--cacert=ca.crt --cert=server.crt --key=server.key';
+    const list = await this.node(node).run(
+      `cd /etc/kornak/etcd; etcdctl ${tls} --endpoints=https://${addressOf(node)}:2379 member list`,
+    );
+    return list
+      .split('\n')
+      .map((line) => line.split(', ')[2] ?? '')
+      .toSorted();
+  }
+
+  /** A client on the operator's machine, with the connection string and the password file that `apply` printed. */
+  client(output: string): Client {
+    const [, url = '', passwordFile = ''] = /(postgresql:\/\/\S+)\nThe password is in (\S+)\.$/m.exec(output) ?? [];
+    return new Client(this.operator, url, passwordFile);
+  }
+}
+
+export class Client {
+  readonly url: string;
+  readonly #machine: Machine;
+  readonly #passwordFile: string;
+
+  constructor(machine: Machine, url: string, passwordFile: string) {
+    this.#machine = machine;
+    this.url = url;
+    this.#passwordFile = passwordFile;
+  }
+
+  /** The same client for another port of the same hosts. */
+  onPort(port: number): Client {
+    return new Client(this.#machine, this.url.replaceAll(':6432', `:${port}`), this.#passwordFile);
+  }
+
+  sql(text: string): Promise<string> {
+    return this.#machine.run(this.#psql(), text);
+  }
+
+  /** Inserts 1, 2, 3 … in the background, and records each number whose commit was acknowledged. */
+  async startWriting(): Promise<void> {
+    await this.sql('CREATE TABLE counted (n int PRIMARY KEY)');
+    const insert = `${this.#psql('timeout 10')} -c "INSERT INTO counted VALUES ($((++n)))" && echo $n >> acknowledged`;
+    await this.#machine.run(
+      `: > acknowledged; touch writing; while [ -e writing ]; do ${insert} || :; sleep 0.1; done </dev/null >writer.log 2>&1 &`,
+    );
+    await this.acknowledges();
+  }
+
+  /** Waits for a commit that starts after this call. */
+  async acknowledges(): Promise<void> {
+    const before = (await this.#acknowledged()).length;
+    await until('a write is acknowledged', async () => (await this.#acknowledged()).length > before + 1, 90_000);
+  }
+
+  /** The acknowledged numbers that the primary does not have. */
+  async lost(): Promise<readonly string[]> {
+    const acknowledged = await this.#acknowledged();
+    const present = new Set((await this.sql('SELECT n FROM counted')).split('\n'));
+    return acknowledged.filter((n) => !present.has(n));
+  }
+
+  async #acknowledged(): Promise<readonly string[]> {
+    return (await this.#machine.run('cat acknowledged')).split('\n').filter(Boolean);
+  }
+
+  #psql(prefix = ''): string {
+    return `PGPASSWORD=$(cat ${this.#passwordFile}) ${prefix} /usr/lib/postgresql/15/bin/psql -XAtqw -v ON_ERROR_STOP=1 "${this.url}"`;
+  }
+}

@@ -1,0 +1,98 @@
+import { describe, expect, it } from 'vitest';
+import { hostsWith } from '../../../src/setup/cluster-file/cluster-spec.ts';
+import { clusterJsonSchema } from '../../../src/setup/cluster-file/json-schema.ts';
+import { SAMPLE_FILE } from '../../../src/setup/cluster-file/sample-file.ts';
+import { decode, refusalOf, specOf } from './fixtures.ts';
+
+describe('the cluster file', () => {
+  it('needs only a name and nodes', () => {
+    const spec = specOf([1, 2, 3]);
+    expect(spec.hosts.map(({ roles }) => roles.join())).toEqual(Array(3).fill('database,etcd,proxy'));
+    expect(spec).toMatchObject({
+      clients: ['10.0.0.0/24'],
+      users: [{ name: 'app', database: 'app', access: 'owner' }],
+    });
+  });
+
+  it.each([
+    [[1], 1],
+    [[1, 2, 3, 4], 3],
+    [[1, 2, 3, 4, 5, 6], 5],
+  ])('gives the nodes %j an etcd of %i', (nodes, size) => {
+    expect(hostsWith('etcd', specOf(nodes).hosts)).toHaveLength(size);
+  });
+
+  it('opens no network by default for public addresses, or with an empty list', () => {
+    expect(decode('cluster: a\nnodes: {b: 203.0.113.7}').clients).toEqual([]);
+    expect(specOf([1], 'allowed_clients: []').clients).toEqual([]);
+  });
+
+  it('takes an empty list of proxies as none', () => {
+    expect(hostsWith('proxy', specOf([1], 'proxy: {hosts: []}').hosts)).toEqual([]);
+  });
+
+  it('accepts the sample, also with every section uncommented', () => {
+    expect(decode(SAMPLE_FILE).hosts).toHaveLength(3);
+    const full = decode(SAMPLE_FILE.replaceAll(/^#(?=\w| {2})/gm, ''));
+    expect(full.hosts).toHaveLength(8);
+    expect(full).toMatchObject({ firewall: { admins: ['10.20.0.5/32'] }, databases: ['shop'], ssh: { user: 'admin' } });
+  });
+
+  it.each([
+    ['nodes: {a: 10.0.0.1, b: 10.0.0.2}', /even number of members \(a, b\)/],
+    ['nodes: {a: 10.0.0.1, b: 10.0.0.2, c: 10.0.0.1}', /nodes\.c: .*same address as a.*line 2/],
+    ['nodes: {a: "fd00::1", b: "FD00:0::1", c: 10.0.0.1}', /same address as a/],
+    ['nodes: {a: db.example.com}', /nodes\.a\.address: .*must be an IP address/],
+    ['nodes: {a: 127.0.0.1}', /other hosts can reach/],
+    ['nodes: {"a b": 10.0.0.1}', /the name must start with a letter/],
+    ['nodes: {}', /at least one node/],
+    ['node: {a: 10.0.0.1}', /node: is an unknown key; did you mean nodes\?/],
+    ['nodes: {a: {adress: 10.0.0.1}}', /nodes\.a\.adress: .*did you mean address\?/],
+  ])('refuses %s', (text, message) => {
+    const problem = refusalOf(() => decode(`cluster: shop\n${text}`));
+    expect(problem?.code).toBe('KN0801');
+    expect(problem?.message).toMatch(message);
+  });
+
+  it.each([
+    ['etcd: {hosts: [n1, n2]}', /etcd\.hosts: .*even number/],
+    ['etcd: {hosts: [n1, n2, n4]}', /n4: is not one of the nodes/],
+    ['etcd: {hosts: []}', /etcd\.hosts: .*no members/],
+    ['etcd: {hosts: [n1], existing: {hosts: [e:2379]}}', /both hosts and existing/],
+    ['proxy: {hosts: {n1: 10.0.0.9}}', /n1 already has the address 10.0.0.1/],
+    ['firewall:', /write true or false/],
+    ['proxy: {write_port: 5432}', /port 5432 is used twice/],
+    ['allowed_clients: [10.0.0.0/33]', /must be an IP address or a network/],
+    ['allowed_clients: [10.0.0.5/24]', /first address of the network/],
+    ['postgresql: {parameters: {port: 5433}}', /is set by Kornak/],
+    ['postgresql: {data_dir: /var}', /absolute path below/],
+    ['postgresql: {ssh: {port: 22}}', /the keys here are version, port/],
+    ['users: {postgres: {database: app}}', /reserved/],
+    ['users: {bob: {database: other}}', /not one of the databases/],
+    ['backup: {repository: {pth: /b}}', /did you mean path\?/],
+    ['backup: {retention: {full: 3}}', /backup: .*has no repository/],
+    ['backup: {repository: {path: /b}, schedule: {full: often}}', /backup\.schedule\.full/],
+    ['alerts: {channels: [{pager: {}}]}', /exactly one of the keys/],
+  ])('refuses %s', (section, message) => {
+    expect(refusalOf(() => specOf([1, 2, 3], section))?.message).toMatch(message);
+  });
+
+  it.each([
+    'backup: {repository: {path: /b}, passphrase: hunter2}',
+    'backup: {repository: {s3: {bucket: b, key: hunter2}}}',
+    'alerts: {channels: [{slack: {url: "https://example.com/hunter2"}}]}',
+    'etcd: {existing: {hosts: [e], password: hunter2}}',
+  ])('refuses the secret in %s without repeating it', (section) => {
+    const { message } = refusalOf(() => specOf([1], section)) ?? {};
+    expect(message).toContain('{secret: NAME}');
+    expect(message).not.toContain('hunter2');
+  });
+
+  it('has a JSON Schema that requires the two keys and allows no unknown ones', () => {
+    expect(clusterJsonSchema()).toMatchObject({
+      required: ['cluster', 'nodes'],
+      additionalProperties: false,
+      properties: { postgresql: { additionalProperties: false, properties: { version: { minimum: 13 } } } },
+    });
+  });
+});
