@@ -28,11 +28,9 @@ export async function startS3(dir: string): Promise<S3Server> {
   await writeFile(caFile, certificate);
   await writeFile(keyFile, key);
   const args = ['serve', 's3', join(dir, 's3'), `--addr=127.0.0.1:${port}`, `--cert=${caFile}`, `--key=${keyFile}`];
-  const env = { HOME: dir, RCLONE_AUTH_KEY: `"${S3_KEYS.key},${S3_KEYS.key_secret}"` };
-  const child = spawn(RCLONE ?? 'rclone', args, {
-    env: { ...env, PATH: process.env['PATH'] },
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
+  const auth = `--auth-key=${S3_KEYS.key},${S3_KEYS.key_secret}`;
+  const env = { HOME: dir, PATH: process.env['PATH'] };
+  const child = spawn(RCLONE ?? 'rclone', [...args, auth], { env, stdio: ['ignore', 'ignore', 'pipe'] });
   const exited = once(child, 'exit');
   let log = '';
   child.stderr.on('data', (chunk) => (log = `${log}${String(chunk)}`.slice(0, 10_000)));

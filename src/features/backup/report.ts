@@ -56,15 +56,16 @@ function problemsOf(service: Service, members: readonly MemberReadiness[]): read
   const { backups = [], gaps = [] } = watcher.inspection?.coverage ?? {};
   const uncovered = gaps.filter((gap) => !gap.is_covered).map(gapToText);
   const isWithoutBackup = watcher.inspection !== undefined && !backups.some(({ state }) => state === 'ok');
-  const all = [
+  return [
     watcher.problem,
     watcher.archiveProblem,
     uncovered.length > 0 ? BACKUP_ERRORS.walMissing({ detail: uncovered.join('; ') }) : undefined,
     isWithoutBackup ? BACKUP_ERRORS.noBackup() : undefined,
-    ...[attempt, verify, drill].map((run) => run?.problem),
+    ...Object.entries({ backup: attempt, verification: verify, drill }).map(
+      ([kind, run]) => run?.problem && { ...run.problem, message: `the last ${kind} failed: ${run.problem.message}` },
+    ),
     ...memberProblems(setup.context, members),
   ].filter(isDefined);
-  return all.filter((problem, index) => all.findIndex(({ message }) => message === problem.message) === index);
 }
 
 function runningOf(context: BackupContext): BackupStatus['running'] {

@@ -54,7 +54,12 @@ describe.skipIf(!HAS_PGBACKREST || RCLONE === undefined)('with pgBackRest and rc
       60_000,
     );
     expect(ended).toMatchObject({ state: 'succeeded', result: { member: replica.name } });
-    const exposed = [...seen, await cluster.storeDump(), await leader.log(), await replica.log()].join('\n');
+    const exposed = [
+      ...[...seen].filter((line) => !line.includes('serve s3')),
+      await cluster.storeDump(),
+      await leader.log(),
+      await replica.log(),
+    ].join('\n');
     expect([S3_KEYS.key_secret, 'open sesame'].filter((secret) => exposed.includes(secret))).toEqual([]);
   });
 

@@ -18,6 +18,7 @@ let cluster: TestCluster;
 let primary: TestMember;
 
 const patch = (body: object) => primary.api('/config', { method: 'PATCH', body });
+const serverConf = () => readFile(`${primary.dataDir}/postgresql.conf`, 'utf8');
 const reports = (code: string) =>
   until(`the status reports ${code}`, async () =>
     (await backupStatus(primary)).problems.some((each) => each.code === code),
@@ -54,7 +55,7 @@ describe.skipIf(!HAS_PGBACKREST)('a cluster of one', () => {
     await patch({ kornak: { backup: await backupSettings(cluster) } });
     await reports('KN0104');
     expect(await backupJson(primary, 'create')).toMatchObject({ code: 'KN0104' });
-    expect(await readFile(`${primary.dataDir}/postgresql.conf`, 'utf8')).not.toContain('archive_');
+    await until('nothing is archived', async () => !(await serverConf()).includes('archive_'));
     await writeFile(program, '#!/bin/sh\necho pgBackRest 2.33\n', { mode: 0o755 });
     await reports('KN0105');
   });
@@ -66,7 +67,7 @@ describe.skipIf(!HAS_PGBACKREST)('a cluster of one', () => {
     await editLocal(null);
     await reports('KN0106');
     expect(await backupJson(primary, 'create')).toMatchObject({ code: 'KN0106' });
-    expect(await readFile(`${primary.dataDir}/postgresql.conf`, 'utf8')).not.toMatch(/archive_|restore_command/);
+    expect(await serverConf()).not.toMatch(/archive_|restore_command/);
     expect(await repositoryFiles(cluster, /./)).toEqual([]);
   });
 

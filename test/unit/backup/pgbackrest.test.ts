@@ -89,12 +89,20 @@ test('unfinished, partial and empty files do not count as archived', () => {
 });
 
 test('the bytes that a wrong passphrase produces are not shown', () => {
+  const message =
+    "[FormatError] unable to load info file '/b/backup.info':\\nFormatError: key/value found outside of section: \u0001xyz";
+  const text = `[{"db":[],"backup":[],"repo":[{"status":{"code":99,"message":"${message}"}}]}]`;
+  expect(() => infoFromJson(text, PLACE)).toThrow(/the passphrase does not match, or its info files are damaged$/);
+});
+
+test("an error from S3 shows the service's reason instead of the headers", () => {
   const output =
-    "[FormatError] unable to load info file '/b/backup.info':\nFormatError: key/value found outside of section at line 1: \u0001xyz";
-  expect(problemFromOutput(PLACE, 'info', output)).toMatchObject({
-    code: 'KN0122',
-    message: expect.not.stringContaining('xyz') as string,
-  });
+    'ERROR: [039]: HTTP request failed with 403 (Forbidden):\nhost: x\n<Error><Code>InvalidAccessKeyId</Code></Error>';
+  const { code, message } = problemFromOutput(PLACE, 'backup', output);
+  expect([code, message.split('request: ')[1]]).toEqual([
+    'KN0125',
+    'HTTP request failed with 403 (Forbidden): InvalidAccessKeyId',
+  ]);
 });
 
 test('progress comes from the line of each copied file', () => {

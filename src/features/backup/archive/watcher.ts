@@ -118,7 +118,7 @@ export class Watcher {
   #situation(): string {
     const { keys } = this.#setup.context;
     const shared = this.progress === undefined ? keys.get('state')?.revision : this.progress.status.failing;
-    return `${this.#target()} ${shared} ${this.#setup.problem?.code}`;
+    return `${this.#target()} ${shared} ${this.#setup.revision} ${this.#setup.problem?.code}`;
   }
 
   async #inspect(startsOver: boolean): Promise<Inspection> {

@@ -33,6 +33,8 @@ export class Setup {
   #last: { readonly settings: BackupSettings; readonly server: string; readonly atMs: number } | undefined;
   /** Why the files could not be written. Earlier files stay, so archiving continues with them. */
   problem: Problem | undefined;
+  /** Increases when the settings have changed. */
+  revision = 0;
 
   constructor(context: BackupContext, member: LocalMember) {
     this.context = context;
@@ -80,6 +82,7 @@ export class Setup {
       this.#last.server === now.server &&
       now.atMs - this.#last.atMs < REFRESH_MS[this.problem === undefined ? 'working' : 'failing'];
     if (this.#outcome !== undefined && isFresh) return this.#outcome;
+    if (this.#last?.settings !== now.settings) this.revision += 1;
     this.#last = now;
     const earlier = this.#outcome?.catch(() => undefined) ?? Promise.resolve();
     this.#outcome = earlier.then(() => this.#write(now.settings, server));

@@ -35,8 +35,8 @@ export function takeBackup(operation: Operation, request: BackupRequest): Promis
     await watcher.readServer();
     watcher.assertReady();
     const before = await watcher.inspect(request.isManual);
-    // pgBackRest would find out only after a minute.
-    if (watcher.progress?.status.failing === true) await watcher.archiveCurrentWal(operation.deadline);
+    // If archiving fails, pgBackRest gives up only after a minute, and without the cause.
+    await watcher.archiveCurrentWal(operation.deadline);
     const type = effectiveType(request.type, before.coverage.backups);
     const notes =
       type === request.type

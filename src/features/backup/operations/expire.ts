@@ -33,7 +33,7 @@ export async function expire(
   { label, isDryRun = false }: ExpireRequest,
 ): Promise<readonly string[]> {
   const { setup, watcher, task, deadline } = operation;
-  const labels = new Set<string>();
+  const labels = new Set(label === undefined ? [] : [label]);
   const { days, full } = setup.context.settings().retention;
   const remaining = watcher.inspection?.coverage.backups.filter((backup) => backup.label !== label) ?? [];
   const retention = days === undefined ? [`--repo1-retention-full=${fullBackupsToKeep(remaining, full)}`] : [];

@@ -9,12 +9,13 @@ import { archivedFromJson, type Backup, infoFromJson, type StanzaInfo } from './
 import type { Repository } from './repository.ts';
 import { runPgBackRest } from './run.ts';
 
-/** pgBackRest would retry an unreachable service for twice its default of 60 s. */
+/** pgBackRest would retry an unreachable service for minutes. */
 export const IMPATIENT = '--io-timeout=5';
 
 /** Throws KornakError if the stanza is missing or unreadable. */
 export async function readInfo(repository: Repository, deadline: Deadline): Promise<StanzaInfo> {
-  const args = ['--output=json', IMPATIENT];
+  // It reads two small files, and repeats each attempt several times.
+  const args = ['--output=json', '--io-timeout=3'];
   return infoFromJson(await runPgBackRest(repository, { command: 'info', args, deadline }), repository);
 }
 
@@ -22,9 +23,11 @@ export async function readInfo(repository: Repository, deadline: Deadline): Prom
 export async function readBackup(repository: Repository, label: string, deadline: Deadline): Promise<Backup> {
   const args = ['--output=json', IMPATIENT, `--set=${label}`];
   const text = await runPgBackRest(repository, { command: 'info', args, deadline });
-  // The stanza itself has been read before, so it is the manifest of this backup that is lost.
-  if (/"code":99,"message":"\[\w+\] unable to (load backup manifest|open missing file)/.test(text))
+  // pgBackRest reports a lost manifest like a missing stanza, so the stanza is read again to tell them apart.
+  if (text.includes('"db":[]')) {
+    await readInfo(repository, deadline);
     throw new KornakError(BACKUP_ERRORS.corrupt({ detail: `the manifest of backup ${label} cannot be read` }));
+  }
   const [backup] = infoFromJson(text, repository).backups;
   if (backup === undefined) throw new KornakError(BACKUP_ERRORS.unknownBackup({ label }));
   return backup;

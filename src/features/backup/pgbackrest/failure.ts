@@ -13,6 +13,11 @@ const DAMAGED =
 
 /** The errors and warnings in pgBackRest's output as one line, without hints, retries and undecrypted bytes. */
 function detailOf(output: string): string {
+  // The rest is a dump of the HTTP headers.
+  const http = [/HTTP request failed with \d+ \([^)]*\)/, /(?<=<Code>)[^<]+/, /(?<=<Message>)[^<]+/].map(
+    (part) => part.exec(output)?.[0],
+  );
+  if (http[0] !== undefined) return http.filter(Boolean).join(': ').slice(0, DETAIL_CHARS_MAX);
   const lines = output.split('\n').map((line) => line.replace(/^(P\d+ +)?((ERROR|WARN): )?(\[\d+\]: )?/, '').trim());
   const useful = lines.filter((line) => line !== '' && !/^HINT:|on (\d+ )?retr(y|ies)|^\*\*\*/.test(line));
   const detail = [...new Set(useful)].join(' ').replaceAll(/[\p{C}\uFFFD]/gu, '');

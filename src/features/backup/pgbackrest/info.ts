@@ -67,8 +67,9 @@ const OTHER_ERROR = 99;
 
 /** Throws KornakError if the stanza is missing or unreadable, which `info` reports with exit code 0. */
 export function infoFromJson(text: string, repository: Pick<Repository, 'location' | 'stanza'>): StanzaInfo {
-  // A system identifier has more digits than a number can hold.
-  const [stanza] = JSON.parse(text.replaceAll(/("system-id":)(\d+)/g, '$1"$2"')) as readonly StanzaJson[];
+  // A system identifier has more digits than a number can hold. After a wrong passphrase, the message has unescaped random bytes.
+  const valid = text.replaceAll(/("system-id":)(\d+)/g, '$1"$2"').replaceAll(/\p{Cc}/gu, ' ');
+  const [stanza] = JSON.parse(valid) as readonly StanzaJson[];
   const failure = stanza?.repo?.find(({ status }) => status.code === OTHER_ERROR)?.status.message;
   if (failure !== undefined) throw new KornakError(problemFromOutput(repository, 'info', failure));
   const database = stanza?.db.toSorted((a, b) => a.id - b.id).at(-1);
