@@ -86,6 +86,8 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
       await backupsReady(await cluster.healthy());
       const { backup } = await backupJson(primary, 'create');
       expect(await backupJson(primary, 'drill')).toMatchObject({ code: 'KN0160' });
+      // More than the few MB that stay free.
+      await primary.sql('create table filler as select md5(n::text) from generate_series(1, 400000) as n');
       await disk.fill();
       expect(await backupJson(primary, 'create')).toMatchObject({ code: 'KN0121' });
       expect(await backupJson(primary, 'list')).toMatchObject({ backups: [{ label: backup?.label, state: 'ok' }] });
