@@ -92,8 +92,11 @@ test('bad input is refused, and leaves the cluster running on its data', async (
   expect((await leader.ctl('restore', '--latest', ...source)).code).not.toBe(0);
   expect(await ctl(leader, 'restore', '--latest', '--dry-run', ...source)).toContain('complete');
 
-  const segments = readdirSync(`${dir}/archive`).filter((name) => name.length === 24);
-  const [middle = '', newest = ''] = [segments.at(-3), segments.at(-1)];
+  const segmentAt = (index: number): string =>
+    readdirSync(`${dir}/archive`)
+      .filter((name) => name.length === 24)
+      .at(index) ?? '';
+  const middle = segmentAt(-3);
   for (const place of [`${dir}/archive`, `${leader.dataDir}/pg_wal`])
     renameSync(`${place}/${middle}`, `${place}/hidden`);
   expect(await refusal(leader, '--latest', ...source)).toBe('KN0213');
@@ -107,7 +110,7 @@ test('bad input is refused, and leaves the cluster running on its data', async (
     return refusal(leader, '--latest', ...source).finally(() => writeFileSync(path, intact));
   };
   expect(await withDamage(middle, 48)).toBe('KN0231');
-  expect(await withDamage(newest, 24)).toBe('KN0214');
+  expect(await withDamage(segmentAt(-1), 24)).toBe('KN0214');
 
   truncateSync(`${dir}/base/base.tar.gz`, statSync(`${dir}/base/base.tar.gz`).size >> 1);
   expect(await refusal(leader, '--latest', ...source)).toBe('KN0230');

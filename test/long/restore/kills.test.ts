@@ -5,7 +5,7 @@ import { KORNAK } from '../../../src/lab/cluster/product.ts';
 import { findProgram, launch, type Program } from '../../../src/lab/process/launch.ts';
 import { argumentsOf, liveProcesses, signalAll, workingDirectory } from '../../../src/lab/process/processes.ts';
 import { type TestMember, until } from '../../support/kornak-cluster.ts';
-import { type BackedUp, now, orderCount, scratchDirectory, withBaseBackup } from '../../support/restores.ts';
+import { type BackedUp, ctl, now, orderCount, scratchDirectory, withBaseBackup } from '../../support/restores.ts';
 
 /** A shell pattern for the command that runs in each phase. `timeline` is the cluster's. */
 const PHASES: Readonly<Record<string, (timeline: number) => string | undefined>> = {
@@ -81,20 +81,17 @@ describe.each(Object.keys(PHASES))('a restore that is killed in phase %s', (phas
     const gates = writeGates();
     const command =
       () =>
-      (...args: readonly string[]) => [
-        'env',
-        `PATH=${gates}:${process.env['PATH']}`,
-        `KORNAK_POSTGRESQL_BEFORE_STOP=${gates}/before_stop`,
-        ...KORNAK.agent(...args),
-      ];
+      (...args: readonly string[]) => ['env', `PATH=${gates}:${process.env['PATH']}`, ...KORNAK.agent(...args)];
     const backedUp = await withBaseBackup({ command });
     const { cluster } = backedUp;
+    for (const member of cluster.members) await member.edit({ postgresql: { before_stop: `${gates}/before_stop` } });
+    await ctl(backedUp.leader, 'reload', cluster.scope, '--force');
 
     for (const [victim, kill] of Object.entries(VICTIMS)) {
       const leader = await cluster.healthy();
       const tool = await restoreUntil(phase, backedUp, gates, leader);
       await kill(leader, tool);
-      const isStillRunning = victim === 'kornakctl' || victim === 'PostgreSQL';
+      const isStillRunning = ['kornakctl', 'PostgreSQL'].includes(victim);
       // An operator's next command reaches a restore that is still running before it can finish.
       const ending = until(
         'the member answers',
