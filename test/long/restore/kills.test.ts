@@ -116,7 +116,7 @@ describe.each(Object.keys(PHASES))('a restore that is killed in phase %s', (phas
       const hasRolledBack = victim === 'PostgreSQL' && counts[0] === 10 && /KN023[26]/.test(stderr);
       expect(isOver || hasRolledBack || code === 0, `${victim}: ${stdout}${stderr}`).toBe(true);
       expect(counts, victim).toEqual(hasRolledBack ? [10, 10] : [expected, expected]);
-      expect((await cluster.storeValue('kornak/restore')) ?? '', victim).not.toContain('"phase"');
+      expect(String(await cluster.storeValue('kornak/restore')), victim).not.toContain('"phase"');
       expect(
         readdirSync(leader.dir).filter((name) => name.startsWith('data.restore-')),
         victim,
