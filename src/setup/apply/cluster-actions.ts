@@ -1,9 +1,12 @@
 // Changes of the running cluster, made with kornakctl on one of its nodes.
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
+import { slotNameOf } from '../../core/layout/slot-name.ts';
+import { literal } from '../../postgres/sql/sql-connection.ts';
+import { hostsWith } from '../cluster-file/cluster-spec.ts';
 import { isServing, leaderOf, type MemberState } from '../observe/facts.ts';
 import { parseSections, sectionsScript } from '../observe/host-facts.ts';
-import { kornakctl, LIST_MEMBERS, parseMemberStates } from '../observe/live-cluster.ts';
+import { kornakctl, LIST_MEMBERS, parseMemberStates, psqlOnPrimary } from '../observe/live-cluster.ts';
 import { printText, quote } from '../remote/quote.ts';
 import { SERVICES } from '../remote/services.ts';
 import { binDir, UNITS } from '../render/layout.ts';
@@ -76,10 +79,40 @@ export async function leaveCluster(runner: StepRunner): Promise<void> {
   );
 }
 
+function patchScript(patch: JsonRecord): string {
+  return `${printText(yamlBlock(patch))} | ${kornakctl('edit-config', '--apply', '-', '--force', '--quiet')}`;
+}
+
 export async function editConfig(runner: StepRunner, patch: JsonRecord): Promise<void> {
-  await runner.change(
-    `${printText(yamlBlock(patch))} | ${kornakctl('edit-config', '--apply', '-', '--force', '--quiet')}`,
-  );
+  await runner.change(patchScript(patch));
+}
+
+/**
+ * The slot of a removed node would retain WAL until member_slots_ttl has passed. One script lowers and restores that setting, and
+ * writes to a file, so that it finishes even if the connection is lost.
+ */
+export async function dropSlots(runner: StepRunner, names: readonly string[], slotsTtl: unknown): Promise<void> {
+  const { nodes, fixed, spec } = runner.context;
+  const expected = hostsWith('database', spec.hosts).map(({ name }) => name);
+  await runner.until(HANDOVER_MS, async () => {
+    const serving = (await readMembers(runner)).filter(isServing).map(({ name }) => name);
+    const absent = expected.filter((name) => !serving.includes(name));
+    return absent.length === 0 ? undefined : `${absent.join(', ')} would lose a slot too, and is not streaming`;
+  });
+  const slots = names.map((name) => literal(slotNameOf(name))).join(', ');
+  const count = `${psqlOnPrimary(nodes, fixed)} -c ${quote(`SELECT count(*) FROM pg_replication_slots WHERE slot_name IN (${slots})`)}`;
+  await runner.change(`log=$(mktemp)
+  (
+    trap ${quote(`${patchScript({ member_slots_ttl: slotsTtl ?? null })} || exit 1`)} EXIT
+    ${patchScript({ member_slots_ttl: 0 })} || exit
+    for _ in $(seq 30); do [ "$(${count})" != 0 ] || break; sleep 1; done
+  ) >"$log" 2>&1 || { cat "$log" >&2; exit 1; }
+  rm "$log"`);
+}
+
+/** A router that was stopped has unregistered itself, and then this fails harmlessly. */
+export async function forgetProxy(runner: StepRunner, name: string): Promise<void> {
+  await runner.try(kornakctl('routing', 'forget', name));
 }
 
 export async function rollingRestart(runner: StepRunner, parameters: readonly string[]): Promise<void> {

@@ -38,6 +38,8 @@ const EXECUTORS: Executors = {
   leaveEtcd: (runner, { member }) => leaveEtcd(runner, member),
   switchover: (runner, { candidates }) => cluster.switchover(runner, candidates),
   leaveCluster: cluster.leaveCluster,
+  dropSlots: (runner, { names, slotsTtl }) => cluster.dropSlots(runner, names, slotsTtl),
+  forgetProxy: (runner, { name }) => cluster.forgetProxy(runner, name),
   editConfig: (runner, { patch }) => cluster.editConfig(runner, patch),
   rollingRestart: (runner, { parameters }) => cluster.rollingRestart(runner, parameters),
   createDatabase: (runner, { database }) => createDatabase(runner, database),

@@ -1,7 +1,7 @@
 // The steps that change the cluster as a whole: its settings, databases and users.
 import { groupName } from '../../features/admin/roles/plan-database.ts';
-import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
-import type { Catalog, LiveCluster } from '../observe/facts.ts';
+import { type ClusterSpec, type Host, hostsWith, type Role } from '../cluster-file/cluster-spec.ts';
+import type { Catalog, LiveCluster, Observation } from '../observe/facts.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { configPatch, parametersIn } from '../render/dynamic-config.ts';
 import type { Action } from './step.ts';
@@ -45,5 +45,29 @@ export function accessActions(spec: ClusterSpec, catalog: Catalog | undefined): 
     ...databases.map((database) => ({ kind: 'createDatabase', database }) as const),
     ...users.map((user) => ({ kind: 'createUser', user, isNew: !roles.has(user.name) }) as const),
     ...(needsPooler ? [{ kind: 'poolerAccess' } as const] : []),
+  ];
+}
+
+/** Clears what removed hosts leave in the cluster. A name that a new host has taken stays in use. */
+export function cleanupActions(
+  spec: ClusterSpec,
+  before: readonly Host[],
+  { leaving, cluster }: Observation,
+): readonly Action[] {
+  const dropped = (role: Role, hosts: readonly Host[]): readonly string[] =>
+    hostsWith(role, hosts)
+      .map(({ name }) => name)
+      .filter((name) => !hostsWith(role, spec.hosts).some((host) => host.name === name));
+  const names = [...new Set(dropped('database', [...before, ...leaving]))];
+  const lost = dropped(
+    'proxy',
+    leaving.filter(({ facts }) => facts === undefined),
+  );
+  if (cluster?.config === undefined) return [];
+  return [
+    ...(names.length === 0
+      ? []
+      : [{ kind: 'dropSlots', names, slotsTtl: cluster.config['member_slots_ttl'] } as const]),
+    ...lost.map((name) => ({ kind: 'forgetProxy', name }) as const),
   ];
 }

@@ -7,7 +7,7 @@ import type { Blueprint } from '../render/blueprint.ts';
 import { statedKeys } from '../render/dynamic-config.ts';
 import { hostSetup, unitsOf } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
-import { accessActions, settingsActions } from './cluster-steps.ts';
+import { accessActions, cleanupActions, settingsActions } from './cluster-steps.ts';
 import { EtcdModel } from './etcd-model.ts';
 import { HostModel } from './host-model.ts';
 import { installActions } from './install-steps.ts';
@@ -85,6 +85,11 @@ class Planner {
     this.#changeCluster();
     this.#retire();
     for (const host of leaveLast) this.#noteKeptData(host);
+    const cleanup = cleanupActions(this.#final.spec, this.#transition.hosts, this.#input.observation);
+    this.#serial(
+      'Clean up',
+      cleanup.flatMap((action) => this.#staying('database')[0]?.step(action) ?? []),
+    );
     const staying = this.#models.filter(({ host }) => this.#finalHost(host) !== undefined);
     this.#serial(
       'Update the remaining hosts',

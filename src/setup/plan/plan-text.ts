@@ -29,6 +29,9 @@ const TITLES: Titles = {
   leaveEtcd: ({ member }) => `remove ${hostLabel(member)} from etcd`,
   switchover: ({ candidates }) => `if it is the primary, switch over to ${candidates.join(' or ')}`,
   leaveCluster: () => `stop and disable ${UNITS.agent}, which stops PostgreSQL`,
+  dropSlots: ({ names }) =>
+    `drop the replication slots of ${names.join(', ')}, by setting member_slots_ttl to 0 for a moment`,
+  forgetProxy: ({ name }) => `take the proxies of ${name} out of the routing status`,
   editConfig: () => 'change the dynamic configuration',
   rollingRestart: ({ parameters }) =>
     `restart PostgreSQL on one node at a time, with a switchover, for ${parameters.join(', ') || 'the pending changes'}`,

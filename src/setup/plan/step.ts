@@ -28,6 +28,9 @@ export type Action =
   | { readonly kind: 'switchover'; readonly candidates: readonly string[] }
   /** Stops the agent and PostgreSQL, provided that another node is the primary. */
   | { readonly kind: 'leaveCluster' }
+  /** Runs on a node that stays. `slotsTtl` is the current member_slots_ttl. */
+  | { readonly kind: 'dropSlots'; readonly names: readonly string[]; readonly slotsTtl: unknown }
+  | { readonly kind: 'forgetProxy'; readonly name: string }
   | { readonly kind: 'editConfig'; readonly before: JsonRecord; readonly patch: JsonRecord }
   | { readonly kind: 'rollingRestart'; readonly parameters: readonly string[] }
   | { readonly kind: 'createDatabase'; readonly database: string }

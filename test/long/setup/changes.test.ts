@@ -58,6 +58,20 @@ describe.skipIf(machinesMissing())(
       expect(await lab.node(1).try('kornakctl backup create')).toMatchObject({ code: 0 });
     });
 
+    it('issues certificates for a new name, and has the servers load them', async () => {
+      const output = await lab.apply(
+        clusterFile([1, 2], (HOSTS + FEATURES).replace('proxy: {', 'proxy: {names: [db.example.com], ')),
+      );
+
+      expect(output).not.toContain('restart');
+      for (const port of [5000, 6432]) {
+        const verify = `-CAfile saleor-cluster.secrets/ca.crt -verify_hostname db.example.com -verify_return_error`;
+        await until(`port ${port} has the new name`, () =>
+          lab.operator.run(`openssl s_client -starttls postgres -connect 10.20.0.12:${port} ${verify}`),
+        );
+      }
+    });
+
     it('closes both proxies to a client outside allowed_clients, with --local', async () => {
       const file = clusterFile([1, 2], `${HOSTS + FEATURES}allowed_clients: [10.20.0.128/25]`);
       await lab.operator.run('rm writing; cp -a saleor-cluster.secrets /run/lab/shared');

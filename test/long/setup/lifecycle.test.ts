@@ -35,9 +35,9 @@ describe.skipIf(machinesMissing())('a cluster from a two-line file', { retry: 0,
 
     expect(output).toContain(plan);
     expect(await lab.node(2).try('kornakctl doctor')).toMatchObject({ code: 0 });
-    const settings = `SELECT ssl, current_setting('data_checksums'), current_setting('synchronous_standby_names') <> '', pg_is_in_recovery()
-      FROM pg_stat_ssl WHERE pid = pg_backend_pid()`;
-    expect(await client.onPort(5000).sql(settings)).toBe('t|on|t|f');
+    const settings = `SELECT current_setting('data_checksums'), current_setting('synchronous_standby_names') <> '', pg_is_in_recovery()`;
+    expect(client.url).toContain('sslmode=verify-full');
+    expect(await client.onPort(5000).sql(settings)).toBe('on|t|f');
     expect(await client.onPort(5001).sql('SELECT pg_is_in_recovery()')).toBe('t');
     expect(await lab.node(1).run('pg_lsclusters -h; ls /var/lib/postgresql/15/main')).toMatch(
       /main +5432 +down[^]*PG_VERSION/,
@@ -84,6 +84,8 @@ describe.skipIf(machinesMissing())('a cluster from a two-line file', { retry: 0,
       await lab.node(2).run('cat /etc/kornak/{kornak.yml,router.yml,haproxy.cfg}; nft list ruleset'),
     ).not.toContain(addressOf(1));
     expect((await lab.plan(file)).stdout).toBe('Nothing to change.\n');
+    expect(await client.sql('SELECT slot_name FROM pg_replication_slots')).not.toContain('patroni_1');
+    expect(await lab.node(2).run('kornakctl show-config; kornakctl doctor')).not.toContain('member_slots_ttl');
   });
 
   it('fails over when the primary loses power, and replaces that machine under its old name', async () => {
