@@ -9,6 +9,7 @@ import { FAULTS } from './failover/faults.ts';
 import { Journal, JOURNAL } from './journal.ts';
 import { measureApi } from './cost/api.ts';
 import { measureClusters } from './cost/clusters.ts';
+import { measureDashboard } from './cost/dashboard.ts';
 import { measureIdle } from './cost/idle.ts';
 import { measureList } from './cost/list.ts';
 import { measureRest } from './cost/rest.ts';
@@ -29,6 +30,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- rest     [--peer patroni] [--seconds S]
        npm run bench -- list     [--peer patroni] [--runs N]
        npm run bench -- clusters [--seconds S] [--sizes 1,10,50]
+       npm run bench -- dashboard [--seconds S]
        npm run bench -- outage   [--runs N] [--seconds S]
        npm run bench -- backup   [--runs N] [--sizes 200,2048 (MB)]
        npm run bench -- supervise [--runs N]
@@ -138,6 +140,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   rest: () => measureRest({ products: products(), seconds, journal, say }),
   list: () => measureList({ products: products(), runs, journal, say }),
   clusters: () => measureClusters({ seconds, sizes: sizes([1, 10, 50]), journal, say }),
+  dashboard: () => measureDashboard({ seconds, journal, say }),
   outage: async () => {
     for (const row of await outage(runs, seconds)) journal.add('outage', PRODUCTS.kornak, { ...row });
   },

@@ -9,12 +9,12 @@ export interface Memory {
 
 const ticksPerSecond = Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'utf8' }));
 
-/** Processor time so far; 0 for a process that is gone. */
-export async function cpuMs(pid: number | undefined): Promise<number> {
+/** Processor time so far; 0 for a process that is gone. `withChildren` adds the children that have exited. */
+export async function cpuMs(pid: number | undefined, withChildren = false): Promise<number> {
   if (pid === undefined) return 0;
   const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  const ticks = Number(fields[11] ?? 0) + Number(fields[12] ?? 0);
+  const ticks = fields.slice(11, withChildren ? 15 : 13).reduce((sum, field) => sum + Number(field), 0);
   return (ticks * 1_000) / ticksPerSecond;
 }
 

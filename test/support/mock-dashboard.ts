@@ -187,7 +187,11 @@ export function withFeatures(cluster: MockCluster): MockCluster {
     }),
     'GET /kornak/config': () => [
       { key: 'loop_wait', value: 10, source: '/config' },
-      { key: 'postgresql.data_dir', value: '/var/lib/postgresql/17/shop', source: '/etc/kornak/kornak.yml:14:3' },
+      {
+        key: 'postgresql.data_dir',
+        value: '/var/lib/postgresql/17/shop',
+        source: '/etc/kornak/kornak.yml line 14 column 3',
+      },
       { key: 'postgresql.parameters.max_connections', value: '100', source: 'default' },
     ],
   });

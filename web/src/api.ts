@@ -1,5 +1,5 @@
 // Calls to the dashboard's server.
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Failure } from './protocol.ts';
 
 /** Status 0 means that the server did not answer. */
@@ -40,19 +40,15 @@ export interface Fetched<Value> {
 /** Fetches `path`, and again whenever `version` changes. */
 export function useFetched<Value>(path: string, version: unknown): Fetched<Value> {
   const [state, setState] = useState<Fetched<Value> & { readonly path: string }>({ path });
+  const wanted = useRef(path);
+  wanted.current = path;
   useEffect(() => {
-    let isCurrent = true;
-    void get<Value>(path).then(({ value, failure }) => {
-      if (!isCurrent) return undefined;
-      return setState((before) => ({
-        path,
-        failure,
-        value: value ?? (before.path === path ? before.value : undefined),
-      }));
-    });
-    return () => {
-      isCurrent = false;
-    };
+    void get<Value>(path).then(({ value, failure }) =>
+      setState((before) => {
+        if (wanted.current !== path) return before;
+        return { path, failure, value: value ?? (before.path === path ? before.value : undefined) };
+      }),
+    );
   }, [path, version]);
   return state.path === path ? state : {};
 }

@@ -62,8 +62,11 @@ export function capitalized(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-/** Makes a sentence of a log-style message. A first word that may be a name or a command keeps its case. */
+/** Capitalizes a log-style message. A first word that looks like a name or a command keeps its case. */
+export function heading(text: string): string {
+  return /^(?!etcd|kornak)[a-z]{2,}[ ,]/.test(text) ? capitalized(text) : text;
+}
+
 export function sentence(text: string): string {
-  const isOrdinary = /^(?!etcd|kornak)[a-z]{2,}[ ,]/.test(text);
-  return `${isOrdinary ? capitalized(text) : text}${/[.!?]$/.test(text) ? '' : '.'}`;
+  return `${heading(text)}${/[.!?]$/.test(text) ? '' : '.'}`;
 }

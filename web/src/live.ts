@@ -7,6 +7,8 @@ export interface Live extends Update {
   readonly now: number;
   /** The stream is silent, so everything shown may be out of date. */
   readonly isStale: boolean;
+  /** The tab has just become visible, and the stream is still being opened. */
+  readonly isResuming: boolean;
 }
 
 /** What every page receives. */
@@ -16,12 +18,15 @@ export interface PageProps {
   readonly session: SessionInfo;
 }
 
+const RESUME_MS = 1_500;
+
 /** The latest value of each topic, while the tab is visible. */
 export function useLive(): Live {
   const [state, setState] = useState<{ readonly topics: Update; readonly heardAt: number }>({
     topics: {},
     heardAt: Date.now(),
   });
+  const [shownAt, setShownAt] = useState(0);
   const [, setTick] = useState(0);
   useEffect(() => {
     let following = new AbortController();
@@ -34,7 +39,7 @@ export function useLive(): Live {
       following.abort();
       following = new AbortController();
       if (!document.hidden) follow(onUpdate, following.signal);
-      setTick(Date.now());
+      setShownAt(Date.now());
     };
     onVisibility();
     document.addEventListener('visibilitychange', onVisibility);
@@ -47,5 +52,10 @@ export function useLive(): Live {
   }, []);
   const { topics, heardAt } = state;
   const silentMs = Date.now() - heardAt;
-  return { ...topics, now: (topics.heartbeat?.now ?? heardAt) + silentMs, isStale: silentMs > SILENCE_MS };
+  return {
+    ...topics,
+    now: (topics.heartbeat?.now ?? heardAt) + silentMs,
+    isStale: silentMs > SILENCE_MS,
+    isResuming: Date.now() - shownAt < RESUME_MS,
+  };
 }

@@ -49,7 +49,8 @@ export function Shell({ session, onDoubt, onLogOut }: ShellProps) {
   const page = usePage();
   const main = useRef<HTMLElement>(null);
   const { overview, isStale } = live;
-  const health = isStale ? 'No connection' : overview && HEALTH[overview.verdict.level];
+  // A hidden tab receives nothing, so its title makes no claim.
+  const health = isStale ? undefined : overview && HEALTH[overview.verdict.level];
   useEffect(() => {
     document.title = [health === HEALTH.ok ? undefined : health, page.title, session.cluster, 'Kornak']
       .filter(Boolean)
@@ -59,9 +60,9 @@ export function Shell({ session, onDoubt, onLogOut }: ShellProps) {
   // A restarted server has new sessions and CSRF tokens, so the session is checked during and after every interruption.
   useEffect(() => {
     void onDoubt();
-    const timer = isStale ? setInterval(() => void onDoubt(), RECHECK_MS) : undefined;
+    const timer = isStale && !document.hidden ? setInterval(() => void onDoubt(), RECHECK_MS) : undefined;
     return () => clearInterval(timer);
-  }, [isStale, onDoubt]);
+  }, [isStale, document.hidden, onDoubt]);
 
   return (
     <ActionDialogProvider live={live} session={session}>
@@ -137,7 +138,7 @@ function Account({ live, session, onLogOut }: { readonly live: Live } & Omit<She
 
 function Banners({ live, isOverview }: { readonly live: Live; readonly isOverview: boolean }) {
   const { overview, operations = [] } = live;
-  if (live.isStale) return <StaleBanner live={live} />;
+  if (live.isStale) return live.isResuming ? null : <StaleBanner live={live} />;
   if (overview === undefined) return null;
   const { verdict, etcd } = overview;
   return (

@@ -7,7 +7,9 @@ import { listedAnswer } from '../../ctl/cluster/listed-answer.ts';
 import { callFeature } from '../../ctl/feature-client.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
+import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { withoutSecretValues } from '../monitor/secrets.ts';
 import type { StatsData } from '../monitor/stats/stats.ts';
 import { Operations } from './actions/operations.ts';
 import { Hub } from './hub.ts';
@@ -21,6 +23,8 @@ import { collectCounters, earlierSamples } from './state/sampler.ts';
 import { statsTable } from './state/stats-tables.ts';
 
 const HEARTBEAT_MS = 2_000;
+/** A rate over a shorter time would be imprecise. */
+const SAMPLE_GAP_MS = 3_000;
 const ASK_MS = 10_000;
 /** Pages share one answer for this long, so that more pages do not mean more queries. */
 const CACHE_MS = { settings: 1_000, locks: 5_000, queries: 15_000, tables: 60_000 } as const;
@@ -94,7 +98,7 @@ export class Dashboard {
           : failedRequest(name, reply);
       return values.map(({ key, value, source }) => ({
         key: String(key),
-        value: valueText(value ?? null),
+        value: settingText(withoutSecretValues(value ?? null, String(key))),
         source: String(source),
       }));
     });
@@ -102,9 +106,17 @@ export class Dashboard {
 
   stats(topic: StatsTopic, name: string): Promise<StatsTable> {
     const path = `/stats/${topic}${topic === 'tables' ? '?sort=size' : ''}`;
-    return this.#shared(topic, name, async (member) =>
-      statsTable(topic, await callFeature<StatsData[StatsTopic]>(this.source, member, { feature: 'monitor', path })),
-    );
+    return this.#shared(topic, name, async (member) => {
+      try {
+        return statsTable(
+          topic,
+          await callFeature<StatsData[StatsTopic]>(this.source, member, { feature: 'monitor', path }),
+        );
+      } catch (error) {
+        if (!(error instanceof Refusal) || error.problem.code !== MONITOR_ERRORS.statementsOff.code) throw error;
+        return { columns: [], rows: [], note: `${error.problem.message}; ${error.problem.hint}.` };
+      }
+    });
   }
 
   #shared<T>(topic: keyof typeof CACHE_MS, name: string, ask: (member: Member) => Promise<T>): Promise<T> {
@@ -125,9 +137,9 @@ export class Dashboard {
   }
 
   async #sampleRepeatedly(): Promise<void> {
-    const startMs = performance.now();
     await this.#sample().catch((error: unknown) => this.source.logError(error));
-    const delayMs = Math.max(TICK_MS, SAMPLE_MS - (performance.now() - startMs));
+    // All dashboards sample at the same moments, so that each member answers them with one query.
+    const delayMs = SAMPLE_GAP_MS + SAMPLE_MS - ((Date.now() + SAMPLE_GAP_MS) % SAMPLE_MS);
     if (!this.#stopping.signal.aborted) this.#sampleTimer = setTimeout(() => void this.#sampleRepeatedly(), delayMs);
   }
 
@@ -145,4 +157,9 @@ export class Dashboard {
     this.#hub.publish('sampled', at);
     if (this.#hub.hasListeners) await monitor.readUnstoredEvents();
   }
+}
+
+/** A list gets one line for each item. */
+function settingText(value: unknown): string {
+  return Array.isArray(value) && value.length > 0 ? value.map(valueText).join('\n') : valueText(value);
 }

@@ -1,3 +1,4 @@
+import type { FeatureReply } from '../../core/model/feature-messages.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
@@ -8,9 +9,12 @@ interface State {
   readonly context: FeatureContext<'dashboard'>;
   /** Undefined until `listen` is set. The server's code is loaded only then. */
   dashboard?: MemberDashboard;
+  counters?: { readonly atMs: number; readonly reply: Promise<FeatureReply> };
 }
 
 const RECONCILE_MS = 2_000;
+/** The dashboards of all members ask within this time, and share one query. */
+const SHARED_MS = 1_000;
 const SQL_MS = 3_000;
 const OFF: DashboardStatus = { url: null, login_required: false, problem: null };
 
@@ -32,14 +36,10 @@ export const dashboardFeature: Feature<'dashboard', State> = {
       method: 'GET',
       path: '/counters',
       doc: "This member's transaction and connection counts, for the dashboard's charts.",
-      async handle(_, { context: { member, name } }) {
-        const rows = await member?.sql({ timeoutMs: SQL_MS }, (query) => query(COUNTERS)).catch(() => undefined);
-        const [row] = rows ?? [];
-        if (row === undefined) return refused(503, DASHBOARD_ERRORS.noMemberAnswers({ name: `PostgreSQL on ${name}` }));
-        return ok({
-          transactions: Number(row.transactions),
-          connections: Number(row.connections),
-        } satisfies ActivityCounters);
+      handle(_, state) {
+        if (state.counters === undefined || performance.now() - state.counters.atMs > SHARED_MS)
+          state.counters = { atMs: performance.now(), reply: readCounters(state.context) };
+        return state.counters.reply;
       },
     },
     {
@@ -60,3 +60,12 @@ export const dashboardFeature: Feature<'dashboard', State> = {
     return state;
   },
 };
+
+async function readCounters({ member, name }: State['context']): Promise<FeatureReply> {
+  const [row] = (await member?.sql({ timeoutMs: SQL_MS }, (query) => query(COUNTERS)).catch(() => undefined)) ?? [];
+  if (row === undefined) return refused(503, DASHBOARD_ERRORS.noMemberAnswers({ name: `PostgreSQL on ${name}` }));
+  return ok({
+    transactions: Number(row.transactions),
+    connections: Number(row.connections),
+  } satisfies ActivityCounters);
+}

@@ -157,7 +157,7 @@ export interface Backups {
   readonly drills: readonly {
     readonly at: number;
     readonly isPassed: boolean;
-    readonly durationMs: number;
+    readonly durationMs?: number;
     readonly text: string;
   }[];
   readonly problems: readonly Failure[];

@@ -22,7 +22,7 @@ async function operationsOn(cluster: MockCluster) {
   return {
     plan: (action: Action) => operations.plan(action, 'alice'),
     start: (action: Action) => operations.start(action, 'alice'),
-    run(action: Action): Promise<Operation> {
+    run: (action: Action): Promise<Operation> => {
       const { id } = operations.start(action, 'alice');
       return vi.waitUntil(() => hub.latest('operations')?.find((it) => it.id === id && it.state !== 'running'), {
         interval: 5,

@@ -103,7 +103,9 @@ describe('the sentence about health and data loss', () => {
       const alert = { level: 'warning', title: 'Disk filling', evidence: [], commands: [], isSilenced } as const;
       hub.publish('reports', { alerts: { state: 'ok', value: [alert] }, findings: off, proxies: off, backups: off });
     };
-    expect((await overviewAfter(withAlert(false))).verdict.sentence).toMatch(/^1 problem needs attention/);
+    expect((await overviewAfter(withAlert(false))).verdict.sentence).toMatch(
+      /^The cluster is running with 1 open problem,/,
+    );
     expect((await overviewAfter(withAlert(true))).verdict.level).toBe('ok');
   });
 

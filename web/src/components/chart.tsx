@@ -24,6 +24,7 @@ const HEIGHT = 170;
 const GAP_MS = 35_000;
 const DASHES = [[], [6, 3], [2, 2], [9, 3, 2, 3]];
 const COLORS = 5;
+const TIME_STEPS = [1, 2, 5, 10, 15, 30].map((minutes) => minutes * MINUTE_MS);
 const BYTE_STEPS = Array.from({ length: 50 }, (_, power) => 2 ** power);
 
 export function Chart({ metric, samples, members }: ChartProps) {
@@ -117,6 +118,7 @@ function optionsOf(
         ...axis,
         size: 26,
         space: 64,
+        incrs: TIME_STEPS,
         grid: { show: false },
         values: (_, ticks) => ticks.map((at) => clock(at).slice(0, 5)),
       },
@@ -138,5 +140,5 @@ function optionsOf(
 
 /** The last hour, or less while the history is still short. */
 function timeRange(first: number | undefined, last = Date.now()): [number, number] {
-  return [last - Math.min(HOUR_MS, Math.max(15 * MINUTE_MS, last - (first ?? last))), last];
+  return [last - Math.min(HOUR_MS, Math.max(5 * MINUTE_MS, last - (first ?? last))), last];
 }

@@ -5,15 +5,14 @@ import { Icon } from './icon.tsx';
 
 const TICKS = [0, 0.25, 0.5, 0.75];
 
-/** The tables below it hold the same facts as text. */
-export function RestoreTimeline({
-  backups: { ranges, gaps, backups, drills },
-  now,
-}: {
+interface Props {
   readonly backups: Backups;
   readonly now: number;
-}) {
-  const earliest = Math.min(now - 10 * MINUTE_MS, ...[...ranges, ...backups].map(({ from }) => from));
+}
+
+/** The tables below it hold the same facts as text. */
+export function RestoreTimeline({ backups: { ranges, gaps, backups, drills }, now }: Props) {
+  const earliest = Math.min(now - 4 * MINUTE_MS, ...[...ranges, ...backups].map(({ from }) => from));
   const spanMs = (now - earliest) * 1.02;
   const start = now - spanMs;
   const percent = (ms: number): string => `${Math.min(100, (100 * ms) / spanMs)}%`;

@@ -118,7 +118,12 @@ function Drills({ drills }: Pick<Backups, 'drills'>) {
           columns={DRILL_COLUMNS}
           rows={drills
             .toReversed()
-            .map((it) => [dateTime(it.at), <DrillResult isPassed={it.isPassed} />, it.text, duration(it.durationMs)])}
+            .map((it) => [
+              dateTime(it.at),
+              <DrillResult isPassed={it.isPassed} />,
+              sentence(it.text),
+              it.durationMs === undefined ? null : duration(it.durationMs),
+            ])}
         />
       )}
     </Card>

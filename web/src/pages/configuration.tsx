@@ -15,9 +15,9 @@ const PENDING_COLUMNS = [
   { title: 'After the restart' },
 ];
 const SETTING_COLUMNS = [
-  { title: 'Setting', class: 'mono' },
+  { title: 'Setting', class: 'mono setting' },
   { title: 'Value', class: 'mono' },
-  { title: 'Source', class: 'wrap' },
+  { title: 'Source' },
 ];
 const SCOPES = [
   ['set', 'Changed'],
@@ -63,7 +63,7 @@ function PendingRestarts({ members }: { readonly members: readonly MemberRow[] }
 }
 
 function Editor(props: PageProps) {
-  const stored = useFetched<ConfigDocument>('config', props.overview.configRevision);
+  const stored = useFetched<ConfigDocument>('config', `${props.overview.configRevision} ${props.live.sampled}`);
   const [draft, setDraft] = useState(keptDraft);
   const edit = (next: ConfigDocument | undefined): void => setDraft((keptDraft = next));
   const obstacle = obstacleOf(props);
@@ -121,11 +121,6 @@ function Effective({ overview, live }: PageProps) {
   const settings = useFetched<readonly EffectiveSetting[]>(`settings?member=${encodeURIComponent(member)}`, version);
   const isShown = ({ key, source }: EffectiveSetting): boolean =>
     search === '' ? scope === 'all' || source !== 'default' : key.toLowerCase().includes(search.toLowerCase());
-  const row = ({ key, value, source }: EffectiveSetting) => [
-    key,
-    value,
-    <span class="muted">{source.replace(/^\/config/, 'etcd')}</span>,
-  ];
   return (
     <Card title="Effective values" aside={memberSelect}>
       <div class="buttons toolbar">
@@ -135,7 +130,7 @@ function Effective({ overview, live }: PageProps) {
       <WhenLoaded data={settings}>
         {(all) =>
           all.some(isShown) ? (
-            <Table label="Effective values" columns={SETTING_COLUMNS} rows={all.filter(isShown).map(row)} />
+            <Table label="Effective values" columns={SETTING_COLUMNS} rows={all.filter(isShown).map(settingCells)} />
           ) : (
             <Empty title="No matching settings" />
           )
@@ -143,4 +138,16 @@ function Effective({ overview, live }: PageProps) {
       </WhenLoaded>
     </Card>
   );
+}
+
+/** A name may wrap after a dot. A file is shown without its directory, which is in the tooltip. */
+function settingCells({ key, value, source }: EffectiveSetting) {
+  const place = source.replace(/^\/config(?=,|$)/, 'etcd').replace(/^.*\/(.+) line (\d+) column \d+$/, '$1:$2');
+  return [
+    key.split(/(?<=\.)/).flatMap((part) => [part, <wbr />]),
+    value,
+    <span class="muted" title={source}>
+      {place}
+    </span>,
+  ];
 }

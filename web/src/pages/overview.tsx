@@ -3,7 +3,7 @@ import { Card, Table, WhenLoaded } from '../components/layout.tsx';
 import { Status } from '../components/status.tsx';
 import { Topology } from '../components/topology.tsx';
 import { changeTitle } from '../components/waterfall.tsx';
-import { ago, bytes, capitalized, duration, sentence } from '../format.ts';
+import { ago, bytes, capitalized, duration, heading, sentence } from '../format.ts';
 import type { Live, PageProps } from '../live.ts';
 import type { Issue, MemberRow, Report, Verdict } from '../protocol.ts';
 
@@ -146,11 +146,11 @@ function IssueItem({ issue, now }: { readonly issue: Issue; readonly now: number
       <Icon name={level} label={level} />
       <div>
         <p>
-          <b>{title}</b> {isSilenced === true && <span class="tag">silenced</span>}{' '}
+          <b>{heading(title)}</b> {isSilenced === true && <span class="tag">silenced</span>}{' '}
           {since !== undefined && <span class="muted">{ago(since, now)}</span>}
         </p>
         {evidence.map((line) => (
-          <p class="muted">{line}</p>
+          <p class="muted note">{heading(line)}</p>
         ))}
         {fix !== undefined && (
           <p>

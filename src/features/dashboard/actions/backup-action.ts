@@ -1,10 +1,8 @@
-import type { Member } from '../../../core/model/cluster.ts';
-import type { TaskRecord } from '../../../core/model/task.ts';
-import { callFeature, followTask } from '../../../ctl/feature-client.ts';
-import { CTL_ERRORS } from '../../../errors/ctl.ts';
-import { Refusal } from '../../../system/refusal.ts';
+import { callFeature } from '../../../ctl/feature-client.ts';
+import { runOperation } from '../../backup/cli/operations.ts';
+import { leaderOf } from '../../backup/cli/shared.ts';
 import type { BackupStatus, BackupType } from '../../backup/status.ts';
-import { type ActionDefinition, type ActionSession, memberNamed, shellWord } from './definition.ts';
+import { type ActionDefinition, shellWord, succeed } from './definition.ts';
 
 const TYPES = {
   full: { name: 'Full backup', content: 'the whole database' },
@@ -12,20 +10,13 @@ const TYPES = {
   incr: { name: 'Incremental backup', content: 'the files that changed since the last backup' },
 } as const;
 
-async function leaderOf({ dcs, scope }: ActionSession): Promise<Member> {
-  const { view } = await dcs.read(scope);
-  const leader = memberNamed(view, view.leader?.name);
-  if (leader === undefined) throw new Refusal(CTL_ERRORS.noLeader());
-  return leader;
-}
-
 export function backupAction(cluster: string, type: BackupType): ActionDefinition {
   return {
     title: TYPES[type].name,
     command: `kornakctl backup create ${shellWord(cluster)} --type ${type}`,
     resource: 'backup',
     async plan(_, session) {
-      const status = await callFeature<BackupStatus>(session, await leaderOf(session), {
+      const status = await callFeature<BackupStatus>(session, await leaderOf(cluster, session), {
         feature: 'backup',
         path: '/status',
       });
@@ -42,15 +33,6 @@ export function backupAction(cluster: string, type: BackupType): ActionDefinitio
         ],
       };
     },
-    async run(session) {
-      const leader = await leaderOf(session);
-      const task = await callFeature<TaskRecord>(session, leader, {
-        feature: 'backup',
-        method: 'POST',
-        path: '/backups',
-        body: { type },
-      });
-      await followTask(session, leader, 'backup', task);
-    },
+    run: (session) => succeed(runOperation('create', { cluster, type, wait: true }, session), session),
   };
 }

@@ -52,7 +52,7 @@ export function dashboardApp(parts: AppParts): Hono<Env> {
   });
   app.get('/api/stream', (context) => {
     const token = tokenOf(context);
-    return openStream(context, () => sessions.visitor(token)?.role === context.var.visitor.role);
+    return openStream(context, () => sessions.visitor(token) !== undefined);
   });
   app.get('/api/history', (context) => context.json(dashboard.history.samples));
   app.get('/api/config', (context) => context.json(dashboard.configDocument()));
@@ -75,9 +75,10 @@ export function dashboardApp(parts: AppParts): Hono<Env> {
 
   app.get('*', (context) => assetResponse(context, assets) ?? context.notFound());
   app.onError((error, context) => {
-    if (!(error instanceof KornakError)) dashboard.source.logError(error);
-    if (!(error instanceof KornakError)) return context.json(failureOf(error), 500);
-    return context.json(failureOf(error), error.problem.code === DASHBOARD_ERRORS.invalidRequest.code ? 400 : 409);
+    if (error instanceof KornakError)
+      return context.json(failureOf(error), error.problem.code === DASHBOARD_ERRORS.invalidRequest.code ? 400 : 409);
+    dashboard.source.logError(error);
+    return context.json(failureOf(error), 500);
   });
   return app;
 }

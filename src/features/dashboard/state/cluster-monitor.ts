@@ -67,7 +67,8 @@ export class ClusterMonitor {
 
   overview(): Overview {
     const { alerts, findings } = this.#hub.latest('reports') ?? {};
-    const firing = alerts?.state === 'ok' ? alerts.value?.filter((it) => it.isSilenced !== true) : undefined;
+    const firing =
+      alerts?.state === 'ok' ? alerts.value?.filter((it) => it.level !== 'info' && it.isSilenced !== true) : undefined;
     const critical = findings?.state === 'ok' ? findings.value?.filter((it) => it.level === 'critical') : undefined;
     const issueCount = (firing?.length ?? 0) + (critical?.length ?? 0);
     return overviewOf({ ...this.facts(), now: Date.now(), etcdSeenAt: this.#etcdSeenAt, issueCount });
@@ -151,7 +152,7 @@ export class ClusterMonitor {
     this.#round += 1;
     for (const [name, { apiUrl }] of this.#known) {
       if (apiUrl === undefined || this.#probing.has(name)) continue;
-      const done = probe(this.#source.callApi, apiUrl, this.#round).then((result) => {
+      const done = probe(this.#source.callApi, { name, apiUrl }, this.#round).then((result) => {
         this.#probing.delete(name);
         this.#probes.set(name, result);
         return this.#publishSoon();

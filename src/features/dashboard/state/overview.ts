@@ -116,6 +116,11 @@ function noService(situation: Situation): Verdict | undefined {
       sentence: 'etcd has no data for this cluster.',
       hint: 'start its members, or check the cluster name and the namespace',
     };
+  return noPrimary(view, situation);
+}
+
+function noPrimary(view: ClusterView, situation: Situation): Verdict {
+  const { leader } = situation;
   const { reason, hint } = whyNoPrimary(view) ?? {};
   const subject = leader === undefined ? 'The cluster has no primary' : `The leader ${leader.name} is ${leader.state}`;
   const outlook = outlookOf(situation);
@@ -133,7 +138,7 @@ function troubleOf({ isEtcdReachable, members, issueCount }: Situation): string 
   if (first === undefined)
     return issueCount === 0
       ? undefined
-      : `${issueCount} ${issueCount === 1 ? 'problem needs' : 'problems need'} attention`;
+      : `The cluster is running with ${issueCount} open ${issueCount === 1 ? 'problem' : 'problems'}`;
   if (others.length > 0) return `${NAMES.format([first, ...others].map(({ name }) => name))} are not replicating`;
   return /failed$|^crashed$/.test(first.state) ? `${first.name} has failed` : `${first.name} is ${first.state}`;
 }

@@ -31,11 +31,16 @@ export type Probe = { readonly round: number } & (
 
 const BUDGET_MS = 2_000;
 
-export async function probe(callApi: CallApi, url: string, round: number): Promise<Probe> {
+export async function probe(
+  callApi: CallApi,
+  { name, apiUrl: url }: { readonly name: string; readonly apiUrl: string },
+  round: number,
+): Promise<Probe> {
   const reply = await callApi({ method: 'GET', url, budgetMs: BUDGET_MS });
   if (reply.kind !== 'answered') return { round, why: reply.why };
   const answer = answerFrom(reply.body);
-  return answer === undefined ? { round, why: `unexpected response with status ${reply.status}` } : { round, answer };
+  if (answer === undefined) return { round, why: `unexpected response with status ${reply.status}` };
+  return (answer.name ?? name) === name ? { round, answer } : { round, why: `${answer.name} answers at its address` };
 }
 
 /** The events in a member's memory: its own, and the last ones that it read from etcd. */
@@ -45,7 +50,7 @@ export async function eventsOf(member: Member, client: { readonly callApi: CallA
   return [events, stored].filter(isList).flat();
 }
 
-export function answerFrom(body: string): MemberAnswer | undefined {
+function answerFrom(body: string): MemberAnswer | undefined {
   const document = recordFromJson(body) ?? {};
   const state = textField(document, 'state');
   if (state === undefined) return undefined;

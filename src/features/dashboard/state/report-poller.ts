@@ -14,8 +14,8 @@ import { REPORT_READERS } from './report-readers.ts';
 type Name = keyof Reports | 'peers';
 
 const INTERVAL_MS: Readonly<Record<Name, number>> = {
-  alerts: 5_000,
-  proxies: 5_000,
+  alerts: 15_000,
+  proxies: 10_000,
   backups: 30_000,
   findings: 60_000,
   peers: 60_000,
@@ -71,7 +71,11 @@ export class ReportPoller {
   async #refresh(name: keyof Reports): Promise<void> {
     let report: Report<unknown>;
     try {
-      const value = await REPORT_READERS[name](this.#source, this.#memberToAsk());
+      const value = await REPORT_READERS[name](
+        this.#source,
+        this.#memberToAsk(),
+        this.#hub.latest('timeline')?.entries ?? [],
+      );
       report = { state: value === undefined ? 'off' : 'ok', value, at: Date.now() };
     } catch (error) {
       if (!(error instanceof KornakError)) this.#source.logError(error);

@@ -7,13 +7,19 @@ import { gapToText } from '../../backup/archive/coverage.ts';
 import type { BackupListing, BackupStatus, RunRecord } from '../../backup/status.ts';
 import type { DoctorReport } from '../../monitor/doctor/report.ts';
 import type { ProxyStatus, RoutingStatus } from '../../routing/status.ts';
-import type { Backups, Issue, Proxy, Reports } from '../protocol.ts';
+import type { Backups, Issue, Proxy, Reports, TimelineEntry } from '../protocol.ts';
 import type { DashboardSource } from '../source.ts';
 
 /** Resolves to undefined if the feature is not configured. */
-type Reader<Name extends keyof Reports> = (source: DashboardSource, member: Member) => Promise<Reports[Name]['value']>;
+type Reader<Name extends keyof Reports> = (
+  source: DashboardSource,
+  member: Member,
+  events: readonly TimelineEntry[],
+) => Promise<Reports[Name]['value']>;
 
 const DOCTOR_MS = 25_000;
+/** A drill's event is published after its record has been stored. */
+const SAME_DRILL_MS = 60_000;
 const PROXY_NAMES = { haproxy: 'HAProxy', pgbouncer: 'PgBouncer' } as const;
 
 export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } = {
@@ -40,9 +46,9 @@ export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } 
     const onHost = (host: string) => ({ host, proxies: proxies.filter(({ router }) => router === host).map(proxyOf) });
     return hosts.length === 0 ? undefined : hosts.map(onHost);
   },
-  async backups(source, member) {
+  async backups(source, member, events) {
     const status = await callFeature<BackupStatus>(source, member, { feature: 'backup', path: '/status' });
-    return status.configured ? backupsOf(status, Date.now()) : undefined;
+    return status.configured ? backupsOf(status, events, Date.now()) : undefined;
   },
 };
 
@@ -70,7 +76,7 @@ function proxyOf({ kind, state, writesTo, upstream }: ProxyStatus): Proxy {
     : { level: 'ok', text: `${name} through HAProxy` };
 }
 
-export function backupsOf(status: BackupStatus, now: number): Backups {
+export function backupsOf(status: BackupStatus, events: readonly TimelineEntry[], now: number): Backups {
   const { listing, problems, last_drill: last, last_successful_drill: passed } = status;
   const drills = [passed?.finished_at === last?.finished_at ? null : passed, last].filter((drill) => drill !== null);
   return {
@@ -86,7 +92,7 @@ export function backupsOf(status: BackupStatus, now: number): Backups {
       databaseBytes: backup.database_bytes,
       storedBytes: backup.repository_bytes,
     })),
-    drills: drills.map(drillOf),
+    drills: withEarlierDrills(drills.map(drillOf), events),
     problems: problems.map(({ code, message, hint }) => ({ code, message: masked(message), hint })),
   };
 }
@@ -105,6 +111,17 @@ function gapsOf({ restorable, gaps }: BackupListing, now: number): Backups['gaps
       return { ...span, text: `The archive lacks ${gap === undefined ? 'WAL from this time' : gapToText(gap)}` };
     })
     .filter(({ from, to }) => from < to);
+}
+
+/** The status has only the last drill and the last one that passed. The others are known from their events. */
+function withEarlierDrills(drills: Backups['drills'], events: readonly TimelineEntry[]): Backups['drills'] {
+  const earlier = events
+    .filter(({ kind }) => kind === 'backup.drill_passed' || kind === 'backup.drill_failed')
+    .map(({ at, kind, text }) => ({ at, isPassed: kind === 'backup.drill_passed', text }))
+    .filter(
+      ({ at, isPassed }) => !drills.some((it) => it.isPassed === isPassed && Math.abs(it.at - at) < SAME_DRILL_MS),
+    );
+  return [...earlier, ...drills].toSorted((a, b) => a.at - b.at);
 }
 
 function drillOf({
