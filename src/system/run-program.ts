@@ -18,6 +18,8 @@ export interface ProgramRun {
   /** Added to the environment; undefined removes a variable. */
   readonly env?: Readonly<NodeJS.ProcessEnv>;
   readonly input?: string;
+  /** Kills the program's remaining children when it exits. */
+  readonly endsChildren?: true;
   readonly onStdout?: (chunk: string) => void;
   readonly onStderr?: (chunk: string) => void;
 }
@@ -92,6 +94,7 @@ export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
     });
     child.on('exit', (code) => {
       if (end !== 'exited') return; // Its children are still being killed.
+      if (run.endsChildren === true) signalGroup(child, 'SIGKILL');
       stop();
       drainOutput(code, chunks, 0);
     });

@@ -30,7 +30,7 @@ async function editLocal(backup: object | null): Promise<void> {
 }
 
 async function damage(path: string): Promise<void> {
-  await writeFile(path, (await readFile(path)).fill(0xaa, 100, 200));
+  await writeFile(path, (await readFile(path)).fill(0xaa, 20, 60));
 }
 
 describe.skipIf(!HAS_PGBACKREST)('a cluster of one', () => {
@@ -51,11 +51,12 @@ describe.skipIf(!HAS_PGBACKREST)('a cluster of one', () => {
 
   test('a missing or old pgBackRest is reported, and PostgreSQL is left as it was', async () => {
     const program = join(cluster.dir, 'old-pgbackrest');
-    await editLocal({ program });
-    await patch({ kornak: { backup: await backupSettings(cluster) } });
+    const backup = await backupSettings(cluster);
+    await editLocal({ ...backup, program });
     await reports('KN0104');
+    await patch({ kornak: { backup } });
     expect(await backupJson(primary, 'create')).toMatchObject({ code: 'KN0104' });
-    await until('nothing is archived', async () => !(await serverConf()).includes('archive_'));
+    expect(await serverConf()).not.toContain('archive_');
     await writeFile(program, '#!/bin/sh\necho pgBackRest 2.33\n', { mode: 0o755 });
     await reports('KN0105');
   });

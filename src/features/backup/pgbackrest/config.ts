@@ -88,6 +88,8 @@ export function configText({ settings, stanza, dir, server }: ConfigInput): stri
     'compress-type': settings.compression,
     'process-max': settings.processes,
     'start-fast': 'y',
+    // The workers of a killed backup can outlive it, and would overwrite the files of a backup that resumes it.
+    resume: 'n',
     'archive-async': 'y',
     'archive-get-queue-max': '256MiB',
     'archive-push-queue-max': queueMaxBytes === 0 ? undefined : queueMaxBytes,

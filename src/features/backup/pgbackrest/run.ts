@@ -44,6 +44,8 @@ export async function runPgBackRest(repository: Repository, run: PgBackRestRun):
     runAs,
     deadline,
     env: withoutOverrides(run.env),
+    // If it is killed, its workers would keep its lock and go on writing.
+    endsChildren: true,
     onStdout: (chunk) => {
       output += chunk;
       if (onLine === undefined) return;
