@@ -28,9 +28,9 @@ export async function withSecretFiles(report: Report, isWanted = (_name: string)
   return document;
 }
 
-/** The text of a file that holds one secret, without the line break at its end. */
+/** The text of a file that holds one secret, without the line break and any blank lines after it. */
 export function secretFromText(text: string): string {
-  return text.replace(/^\ufeff/, '').replace(/\r?\n$/, '');
+  return text.replace(/^\ufeff/, '').replace(/[\r\n]\s*$/, '');
 }
 
 function isSet(value: unknown): boolean {
@@ -50,6 +50,11 @@ async function secretAt(report: Report, path: Path): Promise<string | undefined>
     const secret = secretFromText(await readFile(file, 'utf8'));
     if (secret === '') return fail(`${file} is empty`);
     if (/[\r\n\0]/.test(secret)) return fail(`${file} must contain a single line of text`);
+    if (secret !== secret.trim())
+      warn(report, 'ambiguousValue', {
+        path,
+        reason: `${file} starts or ends with a space, which is part of the secret`,
+      });
     if ((found.mode & 0o004) !== 0)
       warn(report, 'ineffectiveSecurity', {
         path,

@@ -64,10 +64,25 @@ export async function rotate(named: string | undefined, flags: RotateFlags, sess
   );
   const missing = [...new Set([...silent, ...unreached])].filter((name) => !flags.skip.includes(name));
   const run = { cluster, view, reached, missing, flags, session };
-  if (pending !== undefined) await proceed(pending, run);
+  if (pending !== undefined && isRestartable(run)) await restart(pending.id, run);
+  else if (pending !== undefined) await proceed(pending, run);
   else if (flags.resume || flags.abort) session.terminal.out('Not changed: no rotation is in progress');
   else await begin(run);
   return 0;
+}
+
+/** An earlier run ended before every member had the passwords, so nobody uses them, and this run can send new ones. */
+function isRestartable({ reached, missing, flags, session }: Run): boolean {
+  const phases = reached.map(({ status }) => status.rotation?.phase);
+  const isUnused = phases.includes(undefined) && phases.every((phase) => phase === undefined || phase === 'staged');
+  const canSend = missing.length === 0 && reached.every((each) => remoteChannel(session, each) !== undefined);
+  return isUnused && canSend && !flags.resume && !flags.abort;
+}
+
+async function restart(id: string, run: Run): Promise<void> {
+  const holders = run.reached.filter(({ status }) => status.rotation?.id === id);
+  await abort(id, holders, run);
+  await begin(run);
 }
 
 async function begin(run: Run): Promise<void> {
@@ -78,6 +93,8 @@ async function begin(run: Run): Promise<void> {
     ...reached.filter(({ member }) => member.data.state !== 'running').map(({ member }) => member.name),
   ];
   if (down.length > 0) throw new Refusal(ADMIN_ERRORS.membersMissing({ names: down.join(', ') }));
+  const standbyLeader = reached.find(({ member }) => member.data.role === 'standby_leader')?.member.name;
+  if (standbyLeader !== undefined) throw new Refusal(ADMIN_ERRORS.notPrimary({ name: standbyLeader }));
   const usernames = rolesToRotate(
     flags.role ?? AGENT_ROLES,
     new Map(reached.map(({ member, status }) => [member.name, status.usernames])),

@@ -30,7 +30,7 @@ const superuser = (role: SettingMap): string => memberFile({ postgresql: { authe
 
 describe('passwords from files', () => {
   it('are read for every section, without the final line break', async () => {
-    const password_file = file('secret', ` па'ро"ль: 0123 \r\n`);
+    const password_file = file('secret', ` па'ро"ль: 0123 \r\n \r\n`);
     const { config } = await load(
       [
         memberFile({
