@@ -1,0 +1,76 @@
+import { readFile } from 'node:fs/promises';
+import { afterAll, expect, test } from 'vitest';
+import type { EtcdCluster } from '../../../src/lab/etcd/etcd-cluster.ts';
+import { newClient } from '../../../src/lab/writer/session.ts';
+import { LONG_LEASE, shareCluster } from '../../support/cluster-fixtures.ts';
+import { type TestCluster, until } from '../../support/kornak-cluster.ts';
+import {
+  APPLICATION,
+  authorityDir,
+  certificatesInUse,
+  ctlWithInput,
+  passwordsOf,
+  reconnectReplicas,
+  startSecure,
+  underLoad,
+  useCurrentPassword,
+} from '../../support/secure-cluster.ts';
+
+let cluster: TestCluster;
+let etcd: EtcdCluster | undefined;
+
+shareCluster({ members: ['a', 'b'], dcs: { synchronous_mode: true, kornak: LONG_LEASE } }, async (started) => {
+  await etcd?.stop();
+  cluster = started;
+  etcd = await startSecure(cluster);
+});
+afterAll(() => etcd?.stop());
+
+test('rotating every password and certificate under load fails no transaction and causes no failover', async () => {
+  const [leader, a] = [await cluster.primary(), cluster.member('a')];
+  const { user, password } = APPLICATION;
+  expect(await cluster.ctl('database', 'create', user, '--force')).toMatchObject({ code: 0 });
+  const create = ['user', 'create', user, `--database=${user}`, '--access=owner', '--password-stdin', '--force'];
+  expect(await ctlWithInput(a, `${password}\n`, ...create)).toMatchObject({ code: 0 });
+  const client = newClient({ ...leader.target, user, password }, { database: user, connectionTimeoutMillis: 10_000 });
+  await client.connect();
+  await client.query('create table orders (id serial)');
+  await client.end();
+
+  const starts = () =>
+    Promise.all(cluster.members.map((member) => member.sql('select pg_postmaster_start_time(), pg_is_in_recovery()')));
+  const certificates = () => certificatesInUse(cluster, etcd ?? cluster.etcd);
+  const before = { starts: await starts(), passwords: await passwordsOf(a), certificates: await certificates() };
+  await underLoad(leader, async () => {
+    expect(await cluster.ctl('secrets', 'rotate', '--force')).toMatchObject({ code: 0 });
+    expect(await cluster.ctl('tls', 'renew', '--all', '--dir', authorityDir(cluster), '--force')).toMatchObject({
+      code: 0,
+    });
+  });
+
+  await expect(leader.sql('select 1')).rejects.toMatchObject({ code: '28P01' });
+  await useCurrentPassword(cluster);
+  const passwords = await passwordsOf(a);
+  expect(await passwordsOf(cluster.member('b'))).toEqual(passwords);
+  expect(new Set([...passwords, ...before.passwords]).size).toBe(6);
+  expect((await certificates()).filter((each) => each === undefined || before.certificates.includes(each))).toEqual([]);
+  expect(await starts()).toEqual(before.starts);
+  await reconnectReplicas(cluster, leader);
+  expect(await cluster.ctl('tls', 'status')).toMatchObject({ code: 0 });
+  expect((await cluster.ctl('tls', 'renew', '--dir', authorityDir(cluster))).stdout).toContain('Not changed');
+  for (const member of cluster.members) {
+    const logs = (await member.log()) + (await readFile(`${member.dataDir}.kornak/postgres.log`, 'utf8'));
+    for (const secret of [...passwords, password, 'SCRAM-SHA-256$', 'PRIVATE KEY']) expect(logs).not.toContain(secret);
+  }
+});
+
+test('tune applies its proposal once, and names the file that overrides a value', async () => {
+  const args = ['tune', '--memory=1GB', '--cores=2', '--storage=ssd', '--apply', '--force'];
+  const first = await cluster.ctl(...args);
+  expect(first).toMatchObject({ code: 0 });
+  expect(first.stdout).toMatch(/effective_cache_size +\| 4GB +\| 768MB +\| reload +\| 75% of RAM/);
+  expect(first.stderr).toMatch(new RegExp(`shared_buffers.*${cluster.member('b').file}`));
+  for (const member of cluster.members)
+    await until('the setting is in effect', async () => (await member.show('effective_cache_size')) === '768MB');
+  expect((await cluster.ctl(...args)).stderr).toContain('Not changed');
+});
