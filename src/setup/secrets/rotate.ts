@@ -64,8 +64,7 @@ export async function rotate(named: string | undefined, flags: RotateFlags, sess
   );
   const missing = [...new Set([...silent, ...unreached])].filter((name) => !flags.skip.includes(name));
   const run = { cluster, view, reached, missing, flags, session };
-  if (pending !== undefined && isRestartable(run)) await restart(pending.id, run);
-  else if (pending !== undefined) await proceed(pending, run);
+  if (pending !== undefined) await (isRestartable(run) ? restart(pending.id, run) : proceed(pending, run));
   else if (flags.resume || flags.abort) session.terminal.out('Not changed: no rotation is in progress');
   else await begin(run);
   return 0;
@@ -85,16 +84,20 @@ async function restart(id: string, run: Run): Promise<void> {
   await begin(run);
 }
 
-async function begin(run: Run): Promise<void> {
-  const { cluster, reached, flags, session } = run;
-  const { terminal } = session;
+function checkReady({ reached, missing }: Run): void {
   const down = [
-    ...run.missing,
+    ...missing,
     ...reached.filter(({ member }) => member.data.state !== 'running').map(({ member }) => member.name),
   ];
   if (down.length > 0) throw new Refusal(ADMIN_ERRORS.membersMissing({ names: down.join(', ') }));
   const standbyLeader = reached.find(({ member }) => member.data.role === 'standby_leader')?.member.name;
   if (standbyLeader !== undefined) throw new Refusal(ADMIN_ERRORS.notPrimary({ name: standbyLeader }));
+}
+
+async function begin(run: Run): Promise<void> {
+  const { cluster, reached, flags, session } = run;
+  const { terminal } = session;
+  checkReady(run);
   const usernames = rolesToRotate(
     flags.role ?? AGENT_ROLES,
     new Map(reached.map(({ member, status }) => [member.name, status.usernames])),

@@ -75,11 +75,15 @@ export async function init(named: string | undefined, flags: InitFlags, session:
   }
   if (pairs.size === 0) terminal.out(`Not changed: ${dir} has all certificates`);
   if (pairs.size === 0 || !(await isConfirmed(flags, 'tls init', session))) return 0;
-  for (const [path, pair] of pairs) await writePair(path, pair);
+  await writePairs(pairs);
   const trusted = checkAuthority(authority, now).join('');
   for (const { name } of hosts) await writeInDirectory(pairPath(dir, name, 'ca.crt'), trusted, 0o644);
   terminal.out(`Success: the files are in ${dir}\n${NEXT_STEPS}`);
   return 0;
+}
+
+async function writePairs(pairs: ReadonlyMap<string, KeyPair>): Promise<void> {
+  for (const [path, pair] of pairs) await writePair(path, pair);
 }
 
 /** Throws Refusal instead of replacing a CA that the directory has. */
