@@ -1,11 +1,10 @@
 // An HTTP server and an SMTP server on the loopback address that record the notifications they get.
 import { once } from 'node:events';
-import { createServer, type IncomingHttpHeaders, type ServerResponse } from 'node:http';
+import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { createRequire } from 'node:module';
 import type { AddressInfo, Server } from 'node:net';
 import type { Readable } from 'node:stream';
-import { text } from 'node:stream/consumers';
 import type { Notification } from '../../src/features/alerts/channels/notification.ts';
 
 export interface KeyPair {
@@ -35,6 +34,11 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
+function whenRead(stream: Readable, use: (content: string) => void): void {
+  const chunks: Buffer[] = [];
+  stream.on('data', (chunk: Buffer) => chunks.push(chunk)).on('end', () => use(Buffer.concat(chunks).toString()));
+}
+
 export async function startHttpReceiver(tls?: KeyPair): Promise<HttpReceiver> {
   const server = tls === undefined ? createServer() : createTlsServer(tls);
   const requests: Received[] = [];
@@ -49,20 +53,14 @@ export async function startHttpReceiver(tls?: KeyPair): Promise<HttpReceiver> {
       server.closeAllConnections();
     },
   };
-  server.on(
-    'request',
-    (request: Readable & { method: string; url: string; headers: IncomingHttpHeaders }, response: ServerResponse) => {
-      const { method, url: path, headers } = request;
-      text(request).then(
-        (content) => {
-          const received = { method, path, headers, body: JSON.parse(content || '{}') as Received['body'] };
-          requests.push(received);
-          receiver.respond(response, received);
-        },
-        () => response.destroy(),
-      );
-    },
-  );
+  server.on('request', (request: IncomingMessage, response: ServerResponse) => {
+    const { method = '', url: path = '', headers } = request;
+    whenRead(request, (content) => {
+      const received = { method, path, headers, body: JSON.parse(content || '{}') as Received['body'] };
+      requests.push(received);
+      receiver.respond(response, received);
+    });
+  });
   return receiver;
 }
 
@@ -111,13 +109,10 @@ export async function startSmtpReceiver(options: object = {}): Promise<SmtpRecei
       done(address.startsWith('nobody@') ? new Error('No such user') : null);
     },
     onData(stream: Readable, { secure, envelope }: SmtpSession, done: Done) {
-      void text(stream).then((message) => {
-        mails.push({
-          recipients: envelope.rcptTo.map(({ address }) => address),
-          isEncrypted: secure,
-          ...parseMail(message),
-        });
-        return done();
+      whenRead(stream, (message) => {
+        const recipients = envelope.rcptTo.map(({ address }) => address);
+        mails.push({ recipients, isEncrypted: secure, ...parseMail(message) });
+        done();
       });
     },
     ...options,

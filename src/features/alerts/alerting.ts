@@ -68,6 +68,12 @@ export class Alerting {
     return [...this.#observation.verdict.findings, ...this.collector.verdict.findings];
   }
 
+  /** Nothing is about to fire, to resolve or to be sent. */
+  get isCalm(): boolean {
+    const isIdle = this.outboxes.every((outbox) => outbox.status().queued === 0);
+    return this.#observer.hasPrimary && this.#pending.length === 0 && isIdle;
+  }
+
   /** A channel keeps its outbox while its destination stays the same. */
   get outboxes(): readonly Outbox[] {
     const settings = this.context.settings();

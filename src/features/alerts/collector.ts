@@ -2,7 +2,7 @@
 import { callFeature } from '../../ctl/feature-client.ts';
 import type { BackupStatus } from '../backup/status.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
-import { memberEtcdProbe } from '../monitor/etcd/etcd-probe.ts';
+import { type EtcdProbe, memberEtcdProbe } from '../monitor/etcd/etcd-probe.ts';
 import { collectMemberFacts } from '../monitor/facts/collect.ts';
 import { backupsVerdict, NO_BACKUP_ALERTS } from './conditions/backups.ts';
 import { combined, UNKNOWN, type Verdict } from './conditions/finding.ts';
@@ -16,9 +16,12 @@ export class Collector {
   #lastMs = -Infinity;
   #settings: unknown;
   #running: Promise<void> | undefined;
+  /** Kept for its connections, until the member's configuration changes. */
+  #etcd: { readonly config: unknown; readonly probe: EtcdProbe } | undefined;
 
   constructor(context: FeatureContext<'alerts'>) {
     this.#context = context;
+    context.onStop(() => this.#etcd?.probe.close());
   }
 
   get verdict(): Verdict {
@@ -51,12 +54,13 @@ export class Collector {
   }
 
   async #quota(member: LocalMember): Promise<Verdict> {
-    const probe = await memberEtcdProbe(member.config(), this.#context.clock);
-    try {
-      return quotaVerdict(await probe.health(REQUEST_MS), this.#context.settings().etcdQuotaPercent);
-    } finally {
-      probe.close();
+    const config = member.config();
+    if (this.#etcd?.config !== config) {
+      this.#etcd?.probe.close();
+      this.#etcd = undefined;
+      this.#etcd = { config, probe: await memberEtcdProbe(config, this.#context.clock) };
     }
+    return quotaVerdict(await this.#etcd.probe.health(REQUEST_MS), this.#context.settings().etcdQuotaPercent);
   }
 
   async #backups(): Promise<Verdict> {

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { textField } from '../../core/layout/fields.ts';
 import type { FeatureReply } from '../../core/model/feature-messages.ts';
 import { ALERTS_ERRORS } from '../../errors/features/alerts.ts';
+import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { Feature, RouteRequest } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
 import { Alerting } from './alerting.ts';
@@ -14,7 +15,8 @@ import { requestedSilence, withSilenceEnded } from './ledger/silences.ts';
 import { currentView } from './observer.ts';
 import type { TestResponse } from './status.ts';
 
-const ROUND_INTERVAL_MS = 1_000;
+const CALM_INTERVAL_MS = 2_000;
+const BUSY_INTERVAL_MS = 750;
 /** Requests reuse readings of this age, so that frequent polling costs little. */
 const FRESH_MS = 2_000;
 
@@ -25,9 +27,13 @@ export const alertsFeature: Feature<'alerts', Alerting> = {
     const file = new LedgerFile(context.dir, context.log);
     await file.load();
     const alerting = new Alerting(context, file);
-    context.repeat(ROUND_INTERVAL_MS, () => {
-      void alerting.collector.refresh(context.settings().collectIntervalMs);
-      return alerting.evaluate();
+    context.repeat(CALM_INTERVAL_MS, async () => {
+      do {
+        void alerting.collector.refresh(context.settings().collectIntervalMs);
+        await alerting.evaluate();
+        if (alerting.isCalm) return;
+        await pause(BUSY_INTERVAL_MS, deadlineIn(context.clock, BUSY_INTERVAL_MS, context.signal));
+      } while (!context.signal.aborted);
     });
     context.onStop(() => file.save());
     return alerting;
@@ -92,7 +98,8 @@ async function forget({ body }: RouteRequest, alerting: Alerting): Promise<Featu
   const view = currentView(alerting.context);
   const refusal = (detail: string): FeatureReply => refused(409, ALERTS_ERRORS.cannotForget({ name, detail }));
   if (view === undefined) return refusal('etcd is unreachable');
-  if (view.members.some((member) => member.name === name)) return refusal('it is still registered in etcd');
+  if (view.members.some((member) => member.name === name && member.data.state === 'running'))
+    return refusal('etcd still lists it as running');
   const isKnown = alerting.ledger.roster.some((member) => member.name === name);
   if (!isKnown && !missingMembers(view, alerting.ledger.roster).includes(name))
     return refusal('no member has that name');

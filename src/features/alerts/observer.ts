@@ -15,8 +15,8 @@ export interface Observation {
   readonly unreachable: readonly string[];
 }
 
-/** The time between two requests to a healthy primary. */
-const PROBE_INTERVAL_MS = 2_500;
+/** A healthy primary is not asked again within this time, which means in every other round. */
+const PROBE_INTERVAL_MS = 3_000;
 const PROBE_MS = 2_000;
 
 export class Observer {

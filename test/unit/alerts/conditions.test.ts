@@ -62,6 +62,12 @@ describe('members', () => {
     expect(forgotten.covers({ alert: 'disk_filling', member: 'pg-4' })).toBe(true);
   });
 
+  test('a stopped member can be forgotten before its key expires', () => {
+    const forgotten = verdict(withB({ state: 'stopped' }), [known('b', true)]);
+    expect(keysOf(forgotten)).toEqual([]);
+    expect(forgotten.covers({ alert: 'member_down', member: 'b' })).toBe(true);
+  });
+
   test('the other alerts of a member are not resolved because it went down', () => {
     expect(verdict({}, [known('d')]).covers({ alert: 'disk_filling', member: 'd' })).toBe(false);
     expect(verdict(withB({ state: 'stopped' })).covers({ alert: 'replica_lagging', member: 'b' })).toBe(false);

@@ -22,7 +22,10 @@ export function isInitialized({ initialize }: ClusterView): boolean {
 export function membersVerdict(view: ClusterView, roster: readonly KnownMember[], lagBytesMax: number): Verdict {
   if (!isInitialized(view)) return UNKNOWN;
   const missing = missingMembers(view, roster);
-  const present = view.members.map(({ name }) => name);
+  const isForgotten = ({ name, data }: Member): boolean =>
+    data.state !== 'running' && roster.some((known) => known.name === name && known.isForgotten);
+  const members = view.members.filter((member) => !isForgotten(member));
+  const present = members.map(({ name }) => name);
   const removed: Verdict = {
     findings: [],
     covers: ({ member }) => member !== '' && !present.includes(member) && !missing.includes(member),
@@ -32,7 +35,7 @@ export function membersVerdict(view: ClusterView, roster: readonly KnownMember[]
     ...missing.map((member) =>
       verdictOn({ alert: 'member_down', member }, `${member} is no longer registered in etcd`),
     ),
-    ...view.members.flatMap((member) => [stateVerdict(member), lagVerdict(member, view, BigInt(lagBytesMax))]),
+    ...members.flatMap((member) => [stateVerdict(member), lagVerdict(member, view, BigInt(lagBytesMax))]),
     syncVerdict(view),
   ]);
 }
@@ -56,17 +59,19 @@ function lagVerdict({ name, data }: Member, { leader, status }: ClusterView, byt
   const subject = { alert: 'replica_lagging', member: name } as const;
   if (leader?.name === name) return verdictOn(subject, undefined);
   if (leader === undefined || data.state !== 'running') return UNKNOWN;
-  // Older Patroni versions do not publish a replication state.
-  if (data.replicationState !== 'streaming' && (data.kornak ?? data.replicationState) !== undefined)
-    return verdictOn(
-      subject,
-      `${name} is not streaming WAL${data.kornak?.healing ? `: ${data.kornak.healing.why}` : ''}`,
-    );
+  const stalled = notStreaming(data);
+  if (stalled !== undefined) return verdictOn(subject, `${name} ${stalled}`);
   const position = relevantPosition(data);
   if (position === undefined || status.optime === undefined) return UNKNOWN;
   const lag = status.optime - position;
   const summary = `${name} is ${sizeText(lag)} behind ${leader.name} (threshold ${sizeText(bytesMax)})`;
   return verdictOn(subject, lag > bytesMax ? summary : undefined);
+}
+
+/** Older Patroni versions do not publish a replication state. */
+function notStreaming({ replicationState, kornak }: Member['data']): string | undefined {
+  if (replicationState === 'streaming' || (kornak ?? replicationState) === undefined) return undefined;
+  return `is not streaming WAL${kornak?.healing === undefined ? '' : `: ${kornak.healing.why}`}`;
 }
 
 /** A replica that serves no reads and is never promoted may delay replay on purpose. */

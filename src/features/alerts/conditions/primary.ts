@@ -58,13 +58,16 @@ export function noPrimarySummary({ probes, view, leaderSilentMs }: PrimarySigns)
   const seen = `no member accepts writes (${listText(members) ?? 'no member is known'})`;
   if (view === undefined) return `${seen}, and etcd is unreachable`;
   const reason = whyNoPrimary(view)?.reason;
-  const { ttlMs = Infinity, paused = false } = view.config.value ?? {};
   // The leader still renews its lock, so only its REST API is out of reach.
-  if (reason === undefined && leaderSilentMs > ttlMs + EXPIRY_MARGIN_MS) return undefined;
-  // In maintenance mode, PostgreSQL keeps running without its agent.
-  const isAgentMissing = probes.some(({ isReachable }) => !isReachable) || view.unguarded.length > 0;
-  const replicas = probes.filter(({ isReachable }) => isReachable);
-  if (paused && isAgentMissing && replicas.length > 0 && replicas.every(({ isStreaming }) => isStreaming))
-    return undefined;
+  const isRenewing = reason === undefined && leaderSilentMs > (view.config.value?.ttlMs ?? Infinity) + EXPIRY_MARGIN_MS;
+  if (isRenewing || runsWithoutAgent(probes, view)) return undefined;
   return reason === undefined ? seen : `${seen}: ${reason}`;
+}
+
+/** In maintenance mode, PostgreSQL keeps running after its agent has stopped. Its replicas then still stream. */
+function runsWithoutAgent(probes: readonly Probe[], { config, unguarded }: ClusterView): boolean {
+  const replicas = probes.filter(({ isReachable }) => isReachable);
+  const isAgentMissing = replicas.length < probes.length || unguarded.length > 0;
+  const areStreaming = replicas.length > 0 && replicas.every(({ isStreaming }) => isStreaming);
+  return config.value?.paused === true && isAgentMissing && areStreaming;
 }

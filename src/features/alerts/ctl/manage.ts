@@ -36,7 +36,8 @@ export async function test({ cluster, channel, member, json }: TestOptions, sess
   session.terminal.progress('sending test notifications');
   const answers = await Promise.all(members.map((each) => ask<TestResponse>(each, call, session)));
   session.terminal.progress(undefined);
-  if (answers.every((answer) => 'problem' in answer)) throw noAnswer(answers);
+  if (answers.every((answer) => 'problem' in answer))
+    throw noAnswer(answers.some(lacksChannel) ? answers.filter(lacksChannel) : answers);
   const results = answers.flatMap(resultsOf);
   if (results.length === 0) throw new Refusal(ALERTS_ERRORS.noChannels());
   if (json === true) session.terminal.out(JSON.stringify(results));
@@ -47,9 +48,14 @@ export async function test({ cluster, channel, member, json }: TestOptions, sess
 type MemberResult = Partial<TestResult> & { readonly member: string };
 
 /** Not every member needs to have every channel. */
-function resultsOf({ member, ...answer }: Answer<TestResponse>): readonly MemberResult[] {
+function lacksChannel(answer: Answer<TestResponse>): boolean {
+  return 'problem' in answer && answer.problem.code === ALERTS_ERRORS.noSuchChannel.code;
+}
+
+function resultsOf(answer: Answer<TestResponse>): readonly MemberResult[] {
+  const { member } = answer;
   if ('body' in answer) return answer.body.results.map((result) => ({ member, ...result }));
-  return answer.problem.code === ALERTS_ERRORS.noSuchChannel.code ? [] : [{ member, error: answer.problem.message }];
+  return lacksChannel(answer) ? [] : [{ member, error: answer.problem.message }];
 }
 
 function resultLine({ member, channel, target, duration_ms: ms, error }: MemberResult): string {

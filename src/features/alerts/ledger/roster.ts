@@ -10,8 +10,9 @@ export function withView(ledger: Ledger, view: ClusterView): Ledger {
   for (const { name, data } of view.members) {
     const { apiUrl = '' } = data;
     const known = ledger.roster.find((member) => member.name === name);
-    if (known?.apiUrl !== apiUrl || known.isForgotten)
-      result = withMember(result, { name, apiUrl, isForgotten: false });
+    // The key of a stopped member stays until its lease ends.
+    const isNew = known?.isForgotten === true ? data.state === 'running' : known?.apiUrl !== apiUrl;
+    if (isNew) result = withMember(result, { name, apiUrl, isForgotten: false });
   }
   return result;
 }

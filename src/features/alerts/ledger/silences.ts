@@ -1,25 +1,34 @@
+import { z } from 'zod';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { oneLine } from '../../../core/layout/one-line.ts';
 import { ALERT_NAMES, ALERTS, isAlertName } from '../catalog.ts';
+import type { SilenceRequest } from '../status.ts';
 import { type Ledger, type Silence, SILENCES_MAX } from './ledger.ts';
 
 const DAYS_MAX = 90;
 const REASON_LENGTH_MAX = 200;
 
-/** The silence that a `SilenceRequest` asks for, or what is wrong with the request. */
+const REQUEST = z.object({
+  alert: z.enum(['all', ...ALERT_NAMES], `the alert must be all or one of ${ALERT_NAMES.join(', ')}`),
+  seconds: z
+    .number(`the duration must be between 1 second and ${DAYS_MAX} days`)
+    .min(1)
+    .max(DAYS_MAX * 86_400),
+  member: z.string('the member must be a name').default(''),
+  reason: z
+    .string(`the reason must be text of at most ${REASON_LENGTH_MAX} characters`)
+    .max(REASON_LENGTH_MAX)
+    .default(''),
+}) satisfies z.ZodType<SilenceRequest>;
+
+/** The silence that the request asks for, or what is wrong with the request. */
 export function requestedSilence(body: JsonRecord, ledger: Ledger, id: string, nowMs: number): Silence | string {
-  const { alert, seconds, member = '', reason = '' } = body;
-  if (typeof alert !== 'string' || (alert !== 'all' && !isAlertName(alert)))
-    return `the alert must be all or one of ${ALERT_NAMES.join(', ')}`;
-  if (typeof seconds !== 'number' || seconds < 1 || seconds > DAYS_MAX * 86_400)
-    return `the duration must be between 1 second and ${DAYS_MAX} days`;
-  if (typeof reason !== 'string' || reason.length > REASON_LENGTH_MAX)
-    return `the reason must be text of at most ${REASON_LENGTH_MAX} characters`;
-  if (typeof member !== 'string') return 'the member must be a name';
+  const { data, error } = REQUEST.safeParse(body);
+  if (data === undefined) return error.issues.map(({ message }) => message).join('; ');
+  const { alert, seconds, member, reason } = data;
   const endsMs = Math.round(nowMs + seconds * 1000);
-  return (
-    objection(alert, member, ledger, nowMs) ?? { id, alert, member, reason: oneLine(reason), endsMs, keepMs: endsMs }
-  );
+  const silence = { id, alert, member, reason: oneLine(reason), endsMs, keepMs: endsMs };
+  return objection(alert, member, ledger, nowMs) ?? silence;
 }
 
 function objection(alert: string, member: string, ledger: Ledger, nowMs: number): string | undefined {
