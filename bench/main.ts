@@ -12,6 +12,7 @@ import { measureClusters } from './cost/clusters.ts';
 import { measureDashboard } from './cost/dashboard.ts';
 import { measureIdle } from './cost/idle.ts';
 import { measureList } from './cost/list.ts';
+import { measureMonitoring } from './cost/monitoring.ts';
 import { measureRest } from './cost/rest.ts';
 import { measureSupervise } from './cost/supervise.ts';
 import { measureTables } from './cost/tables.ts';
@@ -29,6 +30,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- api      [--peer patroni] [--seconds S]
        npm run bench -- rest     [--peer patroni] [--seconds S]
        npm run bench -- list     [--peer patroni] [--runs N]
+       npm run bench -- monitoring [--seconds S]
        npm run bench -- clusters [--seconds S] [--sizes 1,10,50]
        npm run bench -- dashboard [--seconds S]
        npm run bench -- outage   [--runs N] [--seconds S]
@@ -139,6 +141,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   api: () => measureApi({ products: products(), seconds, journal, say }),
   rest: () => measureRest({ products: products(), seconds, journal, say }),
   list: () => measureList({ products: products(), runs, journal, say }),
+  monitoring: () => measureMonitoring({ seconds, journal, say }),
   clusters: () => measureClusters({ seconds, sizes: sizes([1, 10, 50]), journal, say }),
   dashboard: () => measureDashboard({ seconds, journal, say }),
   outage: async () => {

@@ -7,7 +7,7 @@ export interface Memory {
   readonly pssMiB: number;
 }
 
-const ticksPerSecond = Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'utf8' }));
+export const ticksPerSecond = Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'utf8' }));
 
 /** Processor time so far; 0 for a process that is gone. `withChildren` adds the children that have exited. */
 export async function cpuMs(pid: number | undefined, withChildren = false): Promise<number> {
