@@ -74,8 +74,6 @@ export interface FeatureContext<Name extends FeatureName = FeatureName> {
   onStop(cleanUp: () => void | Promise<void>): void;
   /** Calls any member's REST API with this machine's credentials. See `callMember` and `callFeature` in src/ctl. */
   readonly callApi: CallApi;
-  /** Like `callApi`, but the audit names `identity` as the caller. */
-  callApiAs(identity: string): CallApi;
   /** The same access to the cluster's keys that kornakctl has. */
   readonly dcs: Dcs;
   readonly store: EtcdStore;

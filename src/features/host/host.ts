@@ -63,7 +63,6 @@ export class Host {
       events: new AuditTrail(store, clusterKeys.featureEvents),
       dcs: etcdDcs(store, namespace),
       callApi: (call) => apiClient(access())(call),
-      callApiAs: (userAgent) => (call) => apiClient({ ...access(), userAgent })(call),
     };
     for (const name of FEATURE_NAMES) {
       const load = registry[name];
@@ -105,7 +104,10 @@ export class Host {
   metrics(): string {
     const { scope, name } = this.#options;
     const all = [...this.#slots.values()].flatMap(({ running }) => running?.metrics() ?? []);
-    const declared = all.map((metric) => ({ ...metric, read: () => (metric.samples.length > 0 ? metric.samples : undefined) }));
+    const declared = all.map((metric) => ({
+      ...metric,
+      read: () => (metric.samples.length > 0 ? metric.samples : undefined),
+    }));
     return exposition(declared, undefined, { scope, name });
   }
 

@@ -23,7 +23,7 @@ const EVENT_TEXT_MAX = 500;
 /** What all features of a host share. */
 export interface Shared extends Pick<
   FeatureContext,
-  'scope' | 'name' | 'member' | 'callApi' | 'callApiAs' | 'dcs' | 'store' | 'clock' | 'log'
+  'scope' | 'name' | 'member' | 'callApi' | 'dcs' | 'store' | 'clock' | 'log'
 > {
   readonly stateDir: string;
   readonly clusterKeys: Keys;
@@ -129,7 +129,6 @@ export class RunningFeature {
       settings: () => current.settings(),
       sources: current.sources,
       isConfigured: () => current.isConfigured(),
-      callApiAs: (identity) => this.#shared.callApiAs(identity),
       cluster: () => feed.state(),
       onChange: (listener) => void this.#listeners.push(listener),
       onStop: (cleanUp) => void this.#cleanUps.push(cleanUp),

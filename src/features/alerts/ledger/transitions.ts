@@ -5,7 +5,7 @@ import { type Finding, keyOf, type Subject, type Verdict } from '../conditions/f
 import { closeSuperseded, type Incident, latestIncidents, type Ledger } from './ledger.ts';
 
 const SUMMARY_LENGTH_MAX = 1_000;
-/** Both the history and the events must have arrived before a promotion can be told from a switchover. */
+/** Both the history and the events must have arrived before a promotion can be distinguished from a switchover. */
 const FAILOVER_DELAY_MS = 3_000;
 
 /** A difference between the verdict and the ledger. `sinceMs` is on the boot clock. */

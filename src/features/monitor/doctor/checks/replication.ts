@@ -16,7 +16,7 @@ function standbys({ members }: Evidence): readonly Standby[] {
   );
 }
 
-/** Undefined if it cannot be told. Patroni before 3.0.4 does not report it, so its upstream's senders decide. */
+/** Undefined if it is unknown. Patroni before 3.0.4 does not report it, so its upstream's senders decide. */
 function isStreaming({ name, status, inspection, explanation }: Standby, { members }: Evidence): boolean | undefined {
   const postgres = inspection?.facts.postgres;
   if (postgres) return postgres.receiver?.status === 'streaming';
