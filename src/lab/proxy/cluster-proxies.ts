@@ -1,11 +1,12 @@
 // Proxies for a lab cluster, and clients that write through them.
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster } from '../cluster/cluster.ts';
 import { freePorts } from '../network/ports.ts';
 import { holdsWithin } from '../wait.ts';
 import { Ledger } from '../writer/ledger.ts';
-import { RowWriter } from '../writer/row-writer.ts';
-import type { SqlTarget } from '../writer/session.ts';
+import { RowWriter, type RowWriterOptions } from '../writer/row-writer.ts';
+import { openSession, type Session, type SqlTarget } from '../writer/session.ts';
 import { Proxies, type ProxiesOptions } from './proxies.ts';
 
 /** Nothing is started yet. */
@@ -20,6 +21,22 @@ export async function proxiesFor(
 }
 
 const SERVED_WITHIN_MS = 60_000;
+const RECONNECT_MAX_MS = 400;
+
+/** Like an ordinary application, it trusts the proxy to lead to the primary, and waits a random time before it connects. */
+class ProxyWriter extends RowWriter {
+  readonly #target: SqlTarget;
+
+  constructor(target: SqlTarget, options: Omit<RowWriterOptions, 'targets'>) {
+    super({ ...options, targets: [target] });
+    this.#target = target;
+  }
+
+  protected override async connect(): Promise<Session | undefined> {
+    await sleep(Math.random() * RECONNECT_MAX_MS);
+    return openSession(this.#target);
+  }
+}
 
 /** Writers that share a table and a ledger. They have no timeout, so a client that is held sees no error. */
 export class ProxyClients {
@@ -27,8 +44,11 @@ export class ProxyClients {
   readonly #writers: readonly RowWriter[];
 
   private constructor(target: SqlTarget, table: string, count: number, intervalMs: number) {
-    const shared = { targets: [target], table: { name: table, column: 'n' }, ledger: this.ledger, intervalMs };
-    this.#writers = Array.from({ length: count }, (_, index) => new RowWriter({ ...shared, label: String(index) }));
+    const shared = { table: { name: table, column: 'n' }, ledger: this.ledger, intervalMs };
+    this.#writers = Array.from(
+      { length: count },
+      (_, index) => new ProxyWriter(target, { ...shared, label: String(index) }),
+    );
   }
 
   /** Re-creates their table, and resolves when each has written to it. */
