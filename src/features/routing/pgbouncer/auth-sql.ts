@@ -1,5 +1,5 @@
 // The role and function with which PgBouncer looks up passwords.
-import { createHash, createHmac, pbkdf2Sync, randomBytes } from 'node:crypto';
+import { scramVerifier } from '../../admin/roles/scram.ts';
 
 /** The name of both the role and its schema. */
 export const AUTH_USER = 'kornak_pgbouncer';
@@ -17,10 +17,11 @@ ALTER ROLE ${AUTH_USER} LOGIN PASSWORD '${scramVerifier(password)}';`;
 }
 
 /**
- * Run it in every database, as a superuser. It can be repeated. The owners are set explicitly, because the owner of a
- * database could have created objects with these names.
+ * Run it in every database, as a superuser. It can be repeated. The owners and the search path are set explicitly, because
+ * the owner of a database could have created objects with these names, or a type that hides `text`.
  */
-export const AUTH_FUNCTION_SQL = `CREATE SCHEMA IF NOT EXISTS ${AUTH_USER};
+export const AUTH_FUNCTION_SQL = `SET search_path = pg_catalog, pg_temp;
+CREATE SCHEMA IF NOT EXISTS ${AUTH_USER};
 ALTER SCHEMA ${AUTH_USER} OWNER TO CURRENT_USER;
 CREATE OR REPLACE FUNCTION ${AUTH_USER}.lookup(wanted text) RETURNS TABLE (username text, password text)
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
@@ -34,14 +35,3 @@ GRANT EXECUTE ON FUNCTION ${AUTH_USER}.lookup(text) TO ${AUTH_USER};
 DO $$ BEGIN
   EXECUTE pg_catalog.format('GRANT CONNECT ON DATABASE %I TO ${AUTH_USER}', pg_catalog.current_database());
 END $$;`;
-
-const ITERATIONS = 4096;
-
-/** PostgreSQL's stored form of a SCRAM-SHA-256 password (RFC 5803). */
-function scramVerifier(password: string): string {
-  const salt = randomBytes(16);
-  const salted = pbkdf2Sync(password.normalize('NFKC'), salt, ITERATIONS, 32, 'sha256');
-  const key = (name: string): Buffer => createHmac('sha256', salted).update(name).digest();
-  const storedKey = createHash('sha256').update(key('Client Key')).digest('base64');
-  return `SCRAM-SHA-256$${ITERATIONS}:${salt.toString('base64')}$${storedKey}:${key('Server Key').toString('base64')}`;
-}
