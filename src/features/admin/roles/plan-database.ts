@@ -3,6 +3,7 @@ import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
 import type { Catalog, DatabaseContents, Role } from './catalog.ts';
 import { checkName, type SqlStep } from './steps.ts';
 
@@ -61,7 +62,8 @@ export function planDatabase(
   const grants = (['read-write', 'read-only'] as const)
     .filter((access) => !defaultGrantees.includes(groupName(name, access)))
     .flatMap((access) => grantsTo(access, { name, owner, schemas }));
-  const inside = grants.length > 0 && isOwn ? [...closeToPublic(name, owner, schemas), ...grants] : grants;
+  const revokes = grants.length > 0 && isOwn ? closeToPublic(name, owner, schemas) : [];
+  const inside = [...revokes, ...grants, ...(isOwn ? openToPgbouncer(name, catalog) : [])];
   if (existing !== undefined)
     return inside.length === 0 ? [] : [{ database: name, statements: [...createGroups, ...inside] }];
   return [
@@ -92,6 +94,12 @@ function closeToPublic(name: string, owner: string, schemas: readonly string[]):
     `GRANT USAGE, CREATE ON SCHEMA public TO ${identifier(owner)}`,
   ];
   return [`REVOKE ALL ON DATABASE ${identifier(name)} FROM PUBLIC`, ...(schemas.includes('public') ? ofSchema : [])];
+}
+
+/** PgBouncer looks up passwords in the client's database. A new database gets the lookup function from template1, but not this right. */
+function openToPgbouncer(name: string, { roles }: Catalog): readonly string[] {
+  const isNeeded = roles.some((role) => role.name === AUTH_USER && !role.grantedOn.includes(name));
+  return isNeeded ? [`GRANT CONNECT ON DATABASE ${identifier(name)} TO ${identifier(AUTH_USER)}`] : [];
 }
 
 function grantsTo(
