@@ -32,7 +32,10 @@ export async function tuningFacts(member: LocalMember, names: readonly string[])
 export async function portFacts(context: AdminContext): Promise<PortFacts> {
   const { postgresql, restapi, kornak } = context.member.config();
   const { document } = await load(context.member.configPaths, process.env);
-  const backup = featureSettingsOf({ local: document.map, shared: context.cluster().view?.config.raw ?? {} }, 'backup');
+  const sources = { local: document.map, shared: context.cluster().view?.config.raw ?? {} };
+  const backup = featureSettingsOf(sources, 'backup');
+  const routing = featureSettingsOf(sources, 'routing');
+  const proxies = 'settings' in routing ? routing.settings : undefined;
   const dashboard = kornak.dashboard.listen;
   const listed = SSH_DIRECTORIES.map(async (dir) =>
     (await readdir(dir).catch(() => [])).map((name) => `${dir}/${name}`),
@@ -43,6 +46,8 @@ export async function portFacts(context: AdminContext): Promise<PortFacts> {
     restapi: restapi.listen.port,
     dashboard: dashboard === undefined || isLoopback(dashboard.host) ? undefined : dashboard.port,
     pgbackrest: 'settings' in backup && hasRepository(backup.settings) ? backup.settings.port : undefined,
+    pgbouncer: proxies?.pgbouncer?.port,
+    has_haproxy: proxies?.haproxy !== undefined,
     ssh: sshPortsIn(texts.join('\n')),
   };
 }

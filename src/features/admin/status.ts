@@ -47,6 +47,9 @@ export interface PortFacts {
   readonly restapi: number;
   readonly dashboard: number | undefined;
   readonly pgbackrest: number | undefined;
+  readonly pgbouncer: number | undefined;
+  /** Its ports are only in its own configuration. */
+  readonly has_haproxy: boolean;
   readonly ssh: readonly number[];
 }
 

@@ -33,6 +33,11 @@ export const firewallCommand: CommandDefinition = (program, parts) => {
       collect,
       [],
     )
+    .option(
+      '--proxy-port <port>',
+      'a port of HAProxy or PgBouncer on the members, instead of 5000 and 5001; may be repeated',
+      (text, earlier: readonly number[] | undefined) => [...(earlier ?? []), parsePort(text)],
+    )
     .option('--ssh-port <port>', 'the SSH port, besides any that members report; the default is 22', parsePort)
     .action(
       withSession(program, parts, async (session, cluster: string | undefined, flags: FirewallFlags) =>

@@ -3,12 +3,13 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { errorCode } from '../../config/checks/observed.ts';
 import { isWildcard } from '../../config/values/address.ts';
-import type { ClusterView } from '../../core/model/cluster.ts';
+import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { namedCluster } from '../../ctl/cluster/named-cluster.ts';
 import { readExisting } from '../../ctl/cluster/read-cluster.ts';
 import type { Session } from '../../ctl/session.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import type { PortFacts } from '../../features/admin/status.ts';
+import { HAPROXY_DEFAULTS } from '../../features/routing/haproxy/config.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { absentMembers, askMembers, getAdmin } from '../admin-client.ts';
 import { type Endpoint, endpointsOf, etcdHosts, hostsOfMember } from '../cluster-hosts.ts';
@@ -22,6 +23,7 @@ export interface FirewallFlags {
   readonly proxy: readonly string[];
   readonly admin: readonly string[];
   readonly peer: readonly string[];
+  readonly proxyPort?: readonly number[];
   readonly sshPort?: number;
 }
 
@@ -31,7 +33,7 @@ type Machine = Required<Omit<FirewallHost, 'name'>> & { readonly names: readonly
 export async function firewall(named: string | undefined, flags: FirewallFlags, session: Session): Promise<number> {
   const { terminal } = session;
   const { view } = await readExisting(namedCluster(named, session), session);
-  const machines = merged([...(await memberMachines(view, session)), ...(await etcdMachines(session))]);
+  const machines = merged([...(await memberMachines(view, flags, session)), ...(await etcdMachines(session))]);
   const sshPortsOf = ({ sshPorts }: Machine): readonly number[] => [...new Set([flags.sshPort ?? 22, ...sshPorts])];
   const hosts = machines.map((machine) => ({
     ...machine,
@@ -56,6 +58,8 @@ export async function firewall(named: string | undefined, flags: FirewallFlags, 
     terminal.talk(
       'Warning: these rules block applications and load balancers on other hosts; allow them with --client and --proxy',
     );
+  if (flags.admin.length === 0)
+    terminal.talk('Warning: these rules block kornakctl and monitoring on other hosts; allow them with --admin');
   return 0;
 }
 
@@ -63,7 +67,24 @@ function portsOf(service: Service, ...ports: readonly (number | undefined)[]): F
   return ports.flatMap((port) => (port === undefined ? [] : [{ service, port }]));
 }
 
-async function memberMachines(view: ClusterView, session: Session): Promise<readonly Machine[]> {
+/** `facts` is undefined for a member that did not answer. */
+export function memberPorts(
+  { connUrl, apiUrl }: Pick<Member['data'], 'connUrl' | 'apiUrl'>,
+  facts: PortFacts | undefined,
+  proxyPorts: readonly number[] | undefined,
+): FirewallHost['ports'] {
+  const usual = facts?.has_haproxy === true ? [HAPROXY_DEFAULTS.writePort, HAPROXY_DEFAULTS.readPort] : [];
+  return [
+    ...portsOf('postgresql', facts?.postgresql ?? endpointsOf(connUrl)[0]?.port),
+    ...portsOf('restapi', facts?.restapi ?? endpointsOf(apiUrl)[0]?.port),
+    ...portsOf('dashboard', facts?.dashboard),
+    ...portsOf('pgbackrest', facts?.pgbackrest),
+    ...portsOf('pgbouncer', facts?.pgbouncer),
+    ...portsOf('proxy', ...(proxyPorts ?? usual)),
+  ];
+}
+
+async function memberMachines(view: ClusterView, flags: FirewallFlags, session: Session): Promise<readonly Machine[]> {
   const { answers, silent } = await askMembers(
     view.members,
     async (member) => [member, await getAdmin<PortFacts>(session, member, '/ports')] as const,
@@ -76,20 +97,8 @@ async function memberMachines(view: ClusterView, session: Session): Promise<read
   const facts = new Map(answers);
   return Promise.all(
     view.members.map(async (member) => {
-      const published = [member.data.connUrl, member.data.apiUrl].map((url) => endpointsOf(url)[0]?.port);
-      const {
-        postgresql = published[0],
-        restapi = published[1],
-        dashboard,
-        pgbackrest,
-        ssh = [],
-      } = facts.get(member) ?? {};
-      const ports = [
-        ...portsOf('postgresql', postgresql),
-        ...portsOf('restapi', restapi),
-        ...portsOf('dashboard', dashboard),
-        ...portsOf('pgbackrest', pgbackrest),
-      ];
+      const ports = memberPorts(member.data, facts.get(member), flags.proxyPort);
+      const ssh = facts.get(member)?.ssh ?? [];
       return { names: [member.name], addresses: await addressesOf(hostsOfMember(member)), ports, sshPorts: ssh };
     }),
   );

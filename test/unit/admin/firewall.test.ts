@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { sshPortsIn } from '../../../src/features/admin/facts.ts';
+import { memberPorts } from '../../../src/setup/firewall/firewall.ts';
 import { firewallText } from '../../../src/setup/firewall/formats.ts';
 import { type FirewallHost, firewallRules } from '../../../src/setup/firewall/rules.ts';
 
@@ -51,6 +52,28 @@ describe('firewall rules', () => {
       expect(() => firewallRules({ hosts, clients: [network] })).toThrow(/is not an IP address or a network/);
     },
   );
+});
+
+describe("a member's ports", () => {
+  const urls = { connUrl: 'postgres://10.0.0.1:5433/postgres', apiUrl: 'http://10.0.0.1:8018/patroni' };
+  const facts = {
+    postgresql: 5432,
+    restapi: 8008,
+    dashboard: undefined,
+    pgbackrest: 8432,
+    pgbouncer: 6432,
+    has_haproxy: true,
+    ssh: [],
+  };
+
+  it.each([
+    ['include those of backups and proxies', facts, undefined, [5432, 8008, 8432, 6432, 5000, 5001]],
+    ["include HAProxy's as the operator names them", facts, [15_000], [5432, 8008, 8432, 6432, 15_000]],
+    ['omit unused proxies', { ...facts, pgbouncer: undefined, has_haproxy: false }, undefined, [5432, 8008, 8432]],
+    ['are the published ones if it does not answer', undefined, undefined, [5433, 8018]],
+  ])('%s', (_, reported, proxyPorts, expected) => {
+    expect(memberPorts(urls, reported, proxyPorts).map(({ port }) => port)).toEqual(expected);
+  });
 });
 
 describe('SSH ports', () => {
