@@ -28,6 +28,9 @@ async function checkScript(chunks: AsyncIterable<Buffer>): Promise<void> {
     const text = tail + chunk.toString('latin1');
     if (/\n\\c(onnect)?[ \t]/.test(text))
       throw new Error('it connects to other databases, as scripts from pg_dumpall and pg_dump --create do');
+    // With --globals-only it has no \connect, but would change or drop the live roles.
+    if (/\n-- PostgreSQL database cluster dump\r?\n/.test(text))
+      throw new Error('it is from pg_dumpall, and would change the roles of the whole cluster');
     if (text.includes('\0')) throw new Error('it is neither SQL nor in the custom format');
     isDump ||= /\n-- PostgreSQL database dump\r?\n/.test(text);
     isComplete ||= /\n-- PostgreSQL database dump complete\r?\n/.test(text);

@@ -1,4 +1,7 @@
-import { expect, test } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { expect, onTestFinished, test } from 'vitest';
+import { checkedFormat } from '../../../src/features/dump/dump-file.ts';
 import { dumpFileName, restoredName } from '../../../src/features/dump/names.ts';
 import { expiredDumps } from '../../../src/features/dump/retention.ts';
 import { missingRoles } from '../../../src/features/dump/roles.ts';
@@ -42,4 +45,11 @@ test('a default name fits in 63 bytes and keeps its suffix', () => {
 
 test('a database name cannot choose the path of its file', () => {
   expect(dumpFileName('../x y', 0)).toBe('1-___x_y.dump');
+});
+
+test('a script from pg_dumpall is refused even if it connects to no database', async () => {
+  const dir = mkdtempSync(`${tmpdir()}/dump-file-`);
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  writeFileSync(`${dir}/globals.sql`, '--\n-- PostgreSQL database cluster dump\n--\n\nDROP ROLE replicator;\n');
+  await expect(checkedFormat(`${dir}/globals.sql`, new AbortController().signal)).rejects.toThrow('pg_dumpall');
 });
