@@ -13,7 +13,7 @@ import { withLocalFallback } from '../source/wal-directory.ts';
 import { extractCopy } from './copy-files.ts';
 import { CopyServer } from './copy-server.ts';
 import { withDiskWatch } from './disk-watch.ts';
-import { parked, removeParked } from './places.ts';
+import { parked, removeParked, walHomeOf } from './places.ts';
 import { recover, type Recovery, TargetMissed } from './recover.ts';
 
 export interface Preparation {
@@ -42,10 +42,12 @@ const KEPT_DATA: Omit<Recovery, 'onSegment'> = {
   mustNotPass: undefined,
 };
 
-export function prepareCopy(host: Host, preparation: Preparation): Promise<Prepared> {
+export async function prepareCopy(host: Host, preparation: Preparation): Promise<Prepared> {
   const { state, update, port } = preparation;
+  // The copy's WAL is beside the live server's, which may be on a disk of its own.
+  const homes = [host.dataDir, (await walHomeOf(host.dataDir)) ?? host.dataDir].map((home) => dirname(home));
   const dirs = (): readonly string[] =>
-    state().request === undefined ? [] : [dirname(host.dataDir), ...state().tablespaces];
+    state().request === undefined ? [] : [...new Set(homes), ...state().tablespaces];
   return withDiskWatch(host, dirs, async (watched) => {
     const server = new CopyServer(watched, parked(host.dataDir, state().label), port);
     for (;;) {
