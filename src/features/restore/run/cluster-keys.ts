@@ -69,10 +69,15 @@ export function claimCluster(host: Host, id: string, resumable: string | undefin
   });
 }
 
+/** Preparing may take hours, so the cluster is checked again. One that was paused meanwhile would stop and not start. */
 export function requestStop(host: Host, id: string): Promise<void> {
   return transact(host, (view) => {
     assertOwnRun(view, id);
-    return view.restore?.value?.run?.phase === 'preparing' ? inPhase(host, view, id, 'stopping') : undefined;
+    if (view.restore?.value?.run?.phase !== 'preparing') return undefined;
+    // The stop itself waits for an unguarded primary.
+    const problem = whyNotRestorable({ ...view, unguarded: [] }, host.context.name, undefined);
+    if (problem !== undefined) throw new Refusal(problem);
+    return inPhase(host, view, id, 'stopping');
   });
 }
 
