@@ -4,7 +4,9 @@ import { HIDDEN, isSecretPath, masked } from '../../core/settings/mask.ts';
 
 /** `PASSWORD 'x'` in SQL, in any kind of quotes. The closing quote is missing if PostgreSQL has truncated the statement. */
 const SQL_PASSWORD =
-  /(\bpassword\s{0,64})(?:E'(?:[^'\\]|\\.|'')*'?|(?:U&)?'(?:[^']|'')*'?|\$(\w{0,63})\$[^]*?(?:\$\2\$|$))/gi;
+  /(\bpassword\s{0,64}(?:=\s{0,64})?)(?:E'(?:[^'\\]|\\.|'')*'?|(?:U&)?'(?:[^']|'')*'?|\$(\w{0,63})\$[^]*?(?:\$\2\$|$))/gi;
+/** A connection string inside an SQL literal has doubled quotes: `'host=h password=''x'''`. */
+const NESTED_PASSWORD = /(\bpassword\s{0,64}=\s{0,64})''(?![\s'),;]|$)[^]*?(?:(?<!\\)''|$)/gi;
 const PASSWORD_HASH = /SCRAM-SHA-256\$\d+:[\w+/=$:]+|\bmd5[0-9a-f]{32}\b/g;
 /** Replacing a shorter text everywhere would make a log unreadable. */
 const KNOWN_LENGTH_MIN = 4;
@@ -13,7 +15,8 @@ const DEPTH_MAX = 16;
 /** Masks the `known` secrets, and whatever has the form of one. */
 export function withoutSecretText(text: string, known: readonly string[] = []): string {
   const rest = known.reduce((result, secret) => result.replaceAll(secret, HIDDEN), text);
-  return masked(rest.replaceAll(SQL_PASSWORD, `$1'${HIDDEN}'`).replaceAll(PASSWORD_HASH, HIDDEN));
+  const sql = rest.replaceAll(NESTED_PASSWORD, `$1${HIDDEN}`).replaceAll(SQL_PASSWORD, `$1'${HIDDEN}'`);
+  return masked(sql.replaceAll(PASSWORD_HASH, HIDDEN));
 }
 
 /** The text of every secret in a decoded configuration, longest first. */

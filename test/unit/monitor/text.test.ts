@@ -23,9 +23,20 @@ describe('secrets', () => {
     "alter role a password 'x''hunter2",
     'alter role a password $p$hunter2$p$',
     "create subscription s connection 'host=h password=hunter2'",
+    "create subscription s connection 'host=h password=''hunter2'' dbname=d' publication p",
+    "select dblink_connect('password = ''my hunter2",
+    "update accounts set password = 'x''hunter2'",
+    "update accounts set password='hunter2",
     'postgres://u:hunter2@host/db',
   ])('masks %s', (text) => {
     expect(withoutSecretText(text)).not.toContain('hunter2');
+  });
+
+  it('keeps the rest of a statement', () => {
+    expect(withoutSecretText("connection 'password=''x y'' dbname=d' publication p")).toBe(
+      "connection 'password=*** dbname=d' publication p",
+    );
+    expect(withoutSecretText("where password = '' or password = $1 order by $2")).toContain('order by $2');
   });
 
   it('masks a configured secret wherever it appears', () => {
