@@ -42,5 +42,13 @@ export function healthyView(more: Partial<ClusterView> = {}): ClusterView {
 
 /** A streaming replica by default. */
 export function probe(name: string, more: Partial<Probe> = {}): Probe {
-  return { name, isPrimary: false, isReachable: true, isStreaming: true, detail: 'replica running', ...more };
+  return {
+    name,
+    isPrimary: false,
+    isWritable: false,
+    isReachable: true,
+    isStreaming: true,
+    detail: 'replica running',
+    ...more,
+  };
 }

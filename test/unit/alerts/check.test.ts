@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Finding } from '../../../src/features/alerts/conditions/finding.ts';
-import type { Probe } from '../../../src/features/alerts/conditions/primary.ts';
+import { type Probe, probeMember } from '../../../src/features/alerts/conditions/primary.ts';
 import { checkLine, checkResult, type MemberAnswer } from '../../../src/features/alerts/ctl/check-result.ts';
 import type { Located } from '../../../src/features/alerts/ctl/find-members.ts';
 import { healthyView, ledger, probe } from '../../support/alert-builders.ts';
@@ -73,4 +73,15 @@ test.each<[string, Located, MemberAnswer[], string]>([
   ],
 ])('%s', (_, located, answers, start) => {
   expect(checkLine(checkResult('main', located, answers)).slice(0, start.length)).toBe(start);
+});
+
+test.each([
+  ['primary', 'running', 'CRITICAL'],
+  ['master', 'running', 'CRITICAL'],
+  ['primary', 'stopped', 'OK'],
+  ['replica', 'running', 'OK'],
+])('a second member without the leader lock that is a %s and %s gives %s', async (role, state, expected) => {
+  const reply = { kind: 'answered', status: 503, body: JSON.stringify({ role, state }) } as const;
+  const second = await probeMember({ name: 'b', apiUrl: 'http://b:8008/patroni' }, () => Promise.resolve(reply), 1);
+  expect(checkResult('main', WITH_ETCD, [primary(), { ...answer('b'), probe: second }]).state).toBe(expected);
 });

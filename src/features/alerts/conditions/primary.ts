@@ -14,6 +14,8 @@ export interface Probe {
   readonly name: string;
   /** The leader of a standby cluster counts as its primary. */
   readonly isPrimary: boolean;
+  /** Its PostgreSQL accepts writes, with or without the leader lock. */
+  readonly isWritable: boolean;
   readonly isReachable: boolean;
   /** It receives WAL from another server. */
   readonly isStreaming: boolean;
@@ -27,13 +29,14 @@ const PRIMARY_ROLES: ReadonlySet<string> = new Set(['primary', 'master', 'standb
 export async function probeMember({ name, apiUrl }: Address, callApi: CallApi, budgetMs: number): Promise<Probe> {
   const reply = await callApi({ method: 'GET', url: withPath(apiUrl, '/leader') ?? apiUrl, budgetMs });
   if (reply.kind !== 'answered')
-    return { name, isPrimary: false, isReachable: false, isStreaming: false, detail: reply.why };
+    return { name, isPrimary: false, isWritable: false, isReachable: false, isStreaming: false, detail: reply.why };
   const status = recordFromJson(reply.body) ?? {};
   const [role = '', state = `HTTP ${reply.status}`] = [textField(status, 'role'), textField(status, 'state')];
   return {
     name,
     // A primary that is too busy to answer its agent has the state "unknown".
     isPrimary: reply.status === 200 && PRIMARY_ROLES.has(role) && (state === 'running' || state === 'unknown'),
+    isWritable: (role === 'primary' || role === 'master') && state === 'running',
     isReachable: true,
     isStreaming: textField(status, 'replication_state') === 'streaming',
     detail: `${role} ${state}`.trim(),

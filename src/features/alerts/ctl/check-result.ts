@@ -43,7 +43,7 @@ export function checkResult(cluster: string, located: Located, answers: readonly
   const probes = answers.map(({ probe }) => probe);
   const reports = answers.flatMap(({ report }) => ('why' in report ? [] : [report]));
   const problems = problemsOf(view, probes, reports);
-  const primaries = probes.filter(({ isPrimary }) => isPrimary).map(({ name }) => name);
+  const primaries = primariesOf(probes);
   const gaps = [
     ...(view === undefined ? [located.etcdError] : []),
     ...answers.flatMap(({ probe, report }) =>
@@ -65,6 +65,11 @@ export function checkResult(cluster: string, located: Located, answers: readonly
   if (problems.some(({ alert }) => ALERTS[alert].severity === 'critical')) return result('CRITICAL', texts);
   if (problems.length > 0) return result('WARNING', texts);
   return gaps.length > 0 ? result('UNKNOWN', gaps) : result('OK', [healthyText(view, probes)]);
+}
+
+/** Only one member holds the leader lock, so a second primary is one without it. */
+function primariesOf(probes: readonly Probe[]): readonly string[] {
+  return probes.filter(({ isPrimary, isWritable }) => isPrimary || isWritable).map(({ name }) => name);
 }
 
 function healthyText(view: ClusterView | undefined, probes: readonly Probe[]): string {
@@ -104,7 +109,7 @@ function performanceOf(view: ClusterView | undefined, probes: readonly Probe[]):
     shown === undefined || shown.replay === 'unknown' ? [] : [Number(shown.replay.lag)],
   );
   return {
-    primaries: probes.filter(({ isPrimary }) => isPrimary).length,
+    primaries: primariesOf(probes).length,
     members: probes.filter(({ isReachable }) => isReachable).length,
     streaming: probes.filter(({ isStreaming }) => isStreaming).length,
     ...(lags.length > 0 && { lag_bytes: Math.max(...lags) }),
