@@ -95,12 +95,14 @@ const { SMTPServer } = createRequire(import.meta.url)('smtp-server') as {
   };
 };
 
-/** Requires `SMTP_LOGIN`, and refuses recipients named nobody. `options` go to smtp-server. */
+/** Requires `SMTP_LOGIN`, and refuses recipients named nobody. It offers TLS only if `options` has a key. */
 export async function startSmtpReceiver(options: object = {}): Promise<SmtpReceiver> {
   const mails: Mail[] = [];
   const smtp = new SMTPServer({
     allowInsecureAuth: true,
     disableReverseLookup: true,
+    closeTimeout: 1,
+    disabledCommands: 'key' in options ? [] : ['STARTTLS'],
     onAuth({ username, password }: { username: string; password: string }, _: SmtpSession, done: Done) {
       const isValid = username === SMTP_LOGIN.username && password === SMTP_LOGIN.password;
       done(isValid ? null : new Error('Invalid username or password'), { user: username });

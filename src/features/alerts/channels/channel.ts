@@ -41,18 +41,10 @@ export function channelOf(settings: ChannelSettings, clock: Clock): Channel {
 }
 
 function transportOf({ type, target, timeoutMs }: ChannelSettings, clock: Clock): Transport {
-  switch (type) {
-    case 'webhook':
-      return webhook(target);
-    case 'slack':
-      return slack(target);
-    case 'telegram':
-      return telegram(target);
-    case 'smtp':
-      return smtp(target);
-    case 'command':
-      return command(target, timeoutMs, clock);
-  }
+  if (type === 'webhook') return webhook(target);
+  if (type === 'slack') return slack(target);
+  if (type === 'telegram') return telegram(target);
+  return type === 'smtp' ? smtp(target) : command(target, timeoutMs, clock);
 }
 
 function http(url: string, requestOf: (notification: Notification) => Omit<HttpRequest, 'url'>): Transport {

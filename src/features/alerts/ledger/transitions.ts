@@ -87,7 +87,7 @@ export function withChange(ledger: Ledger, change: Change, scope: string, wallMs
 
 export function plainSummary(text: string): string {
   const line = oneLine(text);
-  return line.length > SUMMARY_LENGTH_MAX ? `${[...line].slice(0, SUMMARY_LENGTH_MAX).join('')}…` : line;
+  return line.length > SUMMARY_LENGTH_MAX ? `${Array.from(line).slice(0, SUMMARY_LENGTH_MAX).join('')}…` : line;
 }
 
 export function shortHash(parts: readonly unknown[]): string {
