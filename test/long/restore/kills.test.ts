@@ -3,7 +3,8 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { KORNAK } from '../../../src/lab/cluster/product.ts';
 import { findProgram, launch, type Program } from '../../../src/lab/process/launch.ts';
-import { argumentsOf, liveProcesses, signalAll, workingDirectory } from '../../../src/lab/process/processes.ts';
+import { argumentsOf, liveProcesses, signalAll } from '../../../src/lab/process/processes.ts';
+import { workingDirectory } from '../../../src/system/process-table.ts';
 import { type TestMember, until } from '../../support/kornak-cluster.ts';
 import { type BackedUp, ctl, now, orderCount, scratchDirectory, withBaseBackup } from '../../support/restores.ts';
 
