@@ -211,4 +211,9 @@ export const BACKUP_ERRORS = {
     message: 'cannot use {dir} for the restored copy: {detail}',
     hint: 'choose a directory in which the account that runs PostgreSQL may write',
   }),
+  scratchKilled: defineError({
+    code: 'KN0166',
+    message: 'PostgreSQL was stopped by a signal while it recovered the restored copy',
+    hint: 'check the kernel log for an out-of-memory kill, then try again; the backup is not marked as damaged',
+  }),
 };

@@ -9,6 +9,7 @@ import {
   expiryRefusal,
   fullBackupsToKeep,
   reasonForBackup,
+  retentionArguments,
 } from '../../../src/features/backup/operations/choices.ts';
 import { planDrill } from '../../../src/features/backup/operations/drill.ts';
 import { aBackup, aCatalog, at, segment, SEGMENT_BYTES, segments } from './a-catalog.ts';
@@ -119,6 +120,16 @@ test('a damaged full backup does not count for the retention', () => {
   );
   const kept = (...damaged: string[]): number => fullBackupsToKeep(coverageOf(catalog, { damaged }).backups, 2);
   expect([kept(), kept('F2'), kept('F4'), kept('F3', 'F4')]).toEqual([2, 2, 3, 4]);
+});
+
+test('expiring one backup does not apply a retention by time', () => {
+  const { backups } = coverageOf(aCatalog([OLD, NEW], WITH_HOLE, [7]), { damaged: [NEW.label] });
+  expect(retentionArguments(backups, NEW.label, { days: 7, full: 2 })).toEqual([
+    '--repo1-retention-full-type=count',
+    '--repo1-retention-full=9999999',
+  ]);
+  expect(retentionArguments(backups, undefined, { days: 7, full: 2 })).toEqual([]);
+  expect(retentionArguments(backups, NEW.label, { full: 2 })).toEqual(['--repo1-retention-full=2']);
 });
 
 test('a backup prefers an asynchronous replica that does not lag', () => {

@@ -43,6 +43,18 @@ export function fullBackupsToKeep(backups: readonly BackupEntry[], wanted: numbe
   return Math.max(wanted, fulls.length - (oldestKept === undefined ? 0 : fulls.indexOf(oldestKept)));
 }
 
+/** Overrides the configured retention, so that pgBackRest does not delete good backups in favor of damaged ones. */
+export function retentionArguments(
+  backups: readonly BackupEntry[],
+  label: string | undefined,
+  { days, full }: { readonly days?: number | undefined; readonly full: number },
+): readonly string[] {
+  const remaining = backups.filter((backup) => backup.label !== label);
+  if (days === undefined) return [`--repo1-retention-full=${fullBackupsToKeep(remaining, full)}`];
+  // A retention by time cannot skip damaged backups. pgBackRest's maximum count turns it off.
+  return label === undefined ? [] : ['--repo1-retention-full-type=count', '--repo1-retention-full=9999999'];
+}
+
 /** Why pgBackRest must not expire `label`, or apply the retention if it is undefined. */
 export function expiryRefusal(backups: readonly BackupEntry[], label: string | undefined): Problem | undefined {
   const isGood = ({ state }: BackupEntry): boolean => state === 'ok';

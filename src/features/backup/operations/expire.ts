@@ -1,7 +1,7 @@
 // Deletes backups and their WAL. pgBackRest decides which ones the retention allows.
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { runPgBackRest } from '../pgbackrest/run.ts';
-import { expiryRefusal, fullBackupsToKeep } from './choices.ts';
+import { expiryRefusal, retentionArguments } from './choices.ts';
 import type { Operation } from './coordinator.ts';
 
 export interface ExpireRequest {
@@ -34,9 +34,8 @@ export async function expire(
 ): Promise<readonly string[]> {
   const { setup, watcher, task, deadline } = operation;
   const labels = new Set(label === undefined ? [] : [label]);
-  const { days, full } = setup.context.settings().retention;
-  const remaining = watcher.inspection?.coverage.backups.filter((backup) => backup.label !== label) ?? [];
-  const retention = days === undefined ? [`--repo1-retention-full=${fullBackupsToKeep(remaining, full)}`] : [];
+  const backups = watcher.inspection?.coverage.backups ?? [];
+  const retention = retentionArguments(backups, label, setup.context.settings().retention);
   task.progress({ phase: 'expiring old backups' });
   await runPgBackRest(await setup.repository(), {
     command: 'expire',

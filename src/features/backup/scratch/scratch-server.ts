@@ -4,13 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import type { Problem } from '../../../errors/problem.ts';
 import { confLine } from '../../../postgres/conf/postgresql-conf.ts';
 import { readControlData } from '../../../postgres/data/control-data.ts';
 import { directoryVersion } from '../../../postgres/data/data-directory.ts';
 import type { SqlPlace } from '../../../postgres/sql/sql-connection.ts';
 import type { SystemAccount } from '../../../system/as-account.ts';
 import { type Deadline, poll } from '../../../system/deadline.ts';
-import { lastLines } from '../../../system/run-program.ts';
+import { lastLines, type ProgramResult } from '../../../system/run-program.ts';
 import { readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
 import { runAttached } from '../pgbackrest/run.ts';
 
@@ -80,7 +81,7 @@ export async function startScratch(options: ScratchOptions): Promise<ScratchServ
   const runDir = await prepareFiles(options);
   const settings: Settings = { ...isolation, ...minimums, ...filesIn(runDir), ...options.settings };
   const stopper = new AbortController();
-  let failure: string | undefined;
+  let failure: Problem | undefined;
   const exited = runAttached(
     {
       program: programPath('postgres'),
@@ -94,7 +95,7 @@ export async function startScratch(options: ScratchOptions): Promise<ScratchServ
       onStderr: (chunk) => options.onLog?.(chunk),
     },
     'QUIT',
-  ).then(({ stderr }) => (failure = causeIn(stderr)));
+  ).then((result) => (failure = exitProblem(result)));
   const pidFile = async (): Promise<readonly string[]> =>
     ((await readIfPresent(join(dataDir, 'postmaster.pid'))) ?? '').split('\n');
   return {
@@ -146,7 +147,7 @@ async function prepareFiles({ dataDir, runAs: owner }: ScratchOptions): Promise<
 
 async function waitFor<T>(
   check: () => Promise<T | undefined>,
-  failure: () => string | undefined,
+  failure: () => Problem | undefined,
   deadline: Deadline,
 ): Promise<T> {
   const found = await poll(async () => (failure() === undefined ? check() : null), POLL_MS, deadline);
@@ -154,7 +155,15 @@ async function waitFor<T>(
   const operation = 'the recovery of the restored copy';
   if (deadline.signal.aborted) throw new KornakError(BACKUP_ERRORS.cancelled({ operation }));
   if (found === undefined) throw new KornakError(BACKUP_ERRORS.timedOut({ operation }));
-  throw new KornakError(BACKUP_ERRORS.recoveryFailed({ detail: failure() ?? '' }));
+  throw new KornakError(failure() ?? BACKUP_ERRORS.recoveryFailed({ detail: 'it exited' }));
+}
+
+/** A signal from outside says nothing about the backup. A PANIC or a crash, which end in other signals, may. */
+export function exitProblem({ kind, code, stderr }: ProgramResult): Problem {
+  const signalled = /terminated by signal (?:9|15)\b|received \w+ shutdown request/.test(stderr);
+  return signalled || (kind === 'exited' && code === null)
+    ? BACKUP_ERRORS.scratchKilled()
+    : BACKUP_ERRORS.recoveryFailed({ detail: causeIn(stderr) });
 }
 
 function causeIn(log: string): string {
