@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { diagnose } from '../../../src/features/monitor/doctor/diagnose.ts';
 import { statusFrom } from '../../../src/features/monitor/doctor/documents.ts';
 import type { Evidence, MemberEvidence } from '../../../src/features/monitor/doctor/evidence.ts';
+import { OLDER } from '../../../src/features/monitor/doctor/report.ts';
 import { reportLines } from '../../../src/features/monitor/doctor/print-report.ts';
 import { memberAt } from '../../../src/features/monitor/find-members.ts';
 
@@ -62,6 +63,13 @@ it('does not claim an outage when only the agent of the leader is silent', () =>
 it('does not claim an outage when members may be unknown', () => {
   const report = diagnose(evidence([member('b', REPLICA)], { hasAllMembers: false, leader: undefined }));
   expect([report.findings, report.skipped.map(({ subject }) => subject)]).toEqual([[], ['further members']]);
+});
+
+it('warns if checks failed to run, but not if an older member does not offer them', () => {
+  const statusWith = (reason: string): string =>
+    diagnose(evidence([member('a', PRIMARY), member('b', REPLICA)], { skipped: [{ subject: 'disks of b', reason }] }))
+      .status;
+  expect([statusWith('HTTP 401'), statusWith(OLDER)]).toEqual(['warning', 'ok']);
 });
 
 it('accepts a standby cluster', () => {

@@ -6,7 +6,7 @@ import { SECURITY_CHECKS } from './checks/security.ts';
 import { SERVICE_CHECKS } from './checks/services.ts';
 import { STORAGE_CHECKS } from './checks/storage.ts';
 import type { Evidence } from './evidence.ts';
-import { type DoctorReport, SEVERITIES } from './report.ts';
+import { type DoctorReport, type Finding, OLDER, SEVERITIES } from './report.ts';
 
 /** Findings of equal severity keep this order, which puts causes before their effects. */
 const CHECKS = [
@@ -20,9 +20,10 @@ const CHECKS = [
 ].flat();
 
 export function diagnose(evidence: Evidence): DoctorReport {
-  const findings = CHECKS.flatMap((check) => check(evidence)).toSorted(
+  const found = CHECKS.flatMap((check) => check(evidence)).toSorted(
     (a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity),
   );
+  const findings = found.every(({ severity }) => severity === 'notice') ? [...failedChecks(evidence), ...found] : found;
   const worst = findings[0]?.severity ?? 'notice';
   const unknown = {
     subject: evidence.members.length === 0 ? 'the members' : 'further members',
@@ -36,4 +37,21 @@ export function diagnose(evidence: Evidence): DoctorReport {
     findings,
     skipped: [...(evidence.hasAllMembers ? [] : [unknown]), ...evidence.skipped],
   };
+}
+
+/** Keeps an incomplete run from being reported as a healthy cluster. */
+function failedChecks({ skipped }: Evidence): readonly Finding[] {
+  const reasons = [...new Set(skipped.map(({ reason }) => reason))].filter((reason) => reason !== OLDER);
+  if (reasons.length === 0) return [];
+  return [
+    {
+      id: 'checks-incomplete',
+      severity: 'warning',
+      member: null,
+      summary: 'some checks could not run, so problems may have been missed',
+      evidence: reasons,
+      fix: 'Correct the cause, such as wrong REST API credentials, and run doctor again.',
+      commands: [],
+    },
+  ];
 }

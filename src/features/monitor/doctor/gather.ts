@@ -15,7 +15,7 @@ import { errorText } from '../query.ts';
 import { explanationFrom, statusFrom } from './documents.ts';
 import type { Evidence, MemberEvidence, ServedCertificate } from './evidence.ts';
 import type { Inspection } from './inspection.ts';
-import type { Skipped } from './report.ts';
+import { OLDER, type Skipped } from './report.ts';
 import { servedCertificate } from './served-certificate.ts';
 
 export interface DoctorAccess extends Access {
@@ -28,7 +28,6 @@ const TOTAL_MS = 7_500;
 const ETCD_MS = 5_000;
 const DOCUMENT_MS = 4_000;
 const CLOCK_MS = 1_000;
-const OLDER = 'it runs Patroni or an older version of Kornak';
 
 interface Run {
   readonly access: DoctorAccess;

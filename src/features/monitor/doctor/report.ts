@@ -17,6 +17,9 @@ export interface Finding {
   readonly commands: readonly string[];
 }
 
+/** The reason for skipping checks that a member does not offer. */
+export const OLDER = 'it runs Patroni or an older version of Kornak';
+
 /** Checks that could not run. */
 export interface Skipped {
   readonly subject: string;
