@@ -163,6 +163,19 @@ describe('resources', () => {
     expect(keysOf(resourcesVerdict(facts(151, '2030-01-24T00:00:00Z'), alertSettings()))).toEqual([]);
   });
 
+  test.each([
+    ['disk_filling', 'disks'],
+    ['certificate_expiring', 'certificates'],
+  ] as const)('%s is not resolved while one of the %s is unreadable', (alert, kind) => {
+    const postgres = { slots: [], archiver: {} } as unknown as MemberFacts['postgres'];
+    const isResolved = (paths: string[]): boolean => {
+      const unreadable = { disks: [], certificates: [], [kind]: paths };
+      const given = { ...facts(900, '2031-01-01T00:00:00Z'), postgres, unreadable };
+      return resourcesVerdict(given, alertSettings()).covers({ alert, member: 'a' });
+    };
+    expect([isResolved([]), isResolved(['/other'])]).toEqual([true, false]);
+  });
+
   test("etcd's NOSPACE alarm fires whatever its size, and an unknown size resolves nothing", () => {
     const health = { has_quorum: true, endpoints: [], member_count: 1, alarms: [] };
     expect(keysOf(quotaVerdict({ ...health, alarms: ['NOSPACE'] }, 80))).toEqual(['etcd_quota/']);

@@ -22,14 +22,15 @@ export function resourcesVerdict(facts: MemberFacts, settings: Settings): Verdic
   const { member, disks, certificates, postgres, clock_ms: nowMs } = facts;
   const on = (alert: AlertName, problems: readonly string[], isComplete: boolean): Verdict =>
     isComplete || problems.length > 0 ? verdictOn({ alert, member }, listText(problems)) : UNKNOWN;
+  const isRead = (kind: 'disks' | 'certificates'): boolean => (facts.unreadable?.[kind] ?? []).length === 0;
   const isUp = postgres !== null;
   const full = disks.flatMap((disk) => diskProblem(disk, settings.diskUsedPercent));
   const expiring = certificates.flatMap((each) => certificateProblem(each, nowMs, settings.certificateExpiryMs));
   const retaining = (postgres?.slots ?? []).flatMap((slot) => slotProblem(slot, settings.slotRetentionBytes));
   return combined([
-    on('disk_filling', full, disks.length > 0),
+    on('disk_filling', full, disks.length > 0 && isRead('disks')),
     // Only a running server names its own certificate.
-    on('certificate_expiring', expiring, isUp),
+    on('certificate_expiring', expiring, isUp && isRead('certificates')),
     on('slot_retention', retaining, isUp),
     on('archiving_failing', isUp ? archiverProblem(postgres.archiver) : [], isUp),
   ]);

@@ -38,8 +38,9 @@ export async function test({ cluster, channel, member, json }: TestOptions, sess
   session.terminal.progress(undefined);
   if (answers.every((answer) => 'problem' in answer))
     throw noAnswer(answers.some(lacksChannel) ? answers.filter(lacksChannel) : answers);
+  if (answers.every((answer) => hasNoChannels(answer) || lacksChannel(answer)))
+    throw new Refusal(ALERTS_ERRORS.noChannels());
   const results = answers.flatMap(resultsOf);
-  if (results.length === 0) throw new Refusal(ALERTS_ERRORS.noChannels());
   if (json === true) session.terminal.out(JSON.stringify(results));
   else for (const result of results) session.terminal.out(oneLine(resultLine(result)));
   return results.some(({ error }) => error !== undefined) ? 1 : 0;
@@ -52,8 +53,13 @@ function lacksChannel(answer: Answer<TestResponse>): boolean {
   return 'problem' in answer && answer.problem.code === ALERTS_ERRORS.noSuchChannel.code;
 }
 
+function hasNoChannels(answer: Answer<TestResponse>): boolean {
+  return 'body' in answer && answer.body.results.length === 0;
+}
+
 function resultsOf(answer: Answer<TestResponse>): readonly MemberResult[] {
   const { member } = answer;
+  if (hasNoChannels(answer)) return [{ member, error: ALERTS_ERRORS.noChannels().message }];
   if ('body' in answer) return answer.body.results.map((result) => ({ member, ...result }));
   return lacksChannel(answer) ? [] : [{ member, error: answer.problem.message }];
 }

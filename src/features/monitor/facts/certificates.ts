@@ -16,6 +16,7 @@ const parsed = new Map<string, { readonly stamp: string; readonly expiries: read
 export async function certificateFacts(
   { restapi, ctl, etcd, postgresql }: LocalConfig,
   tlsFiles: Readonly<Record<string, string>>,
+  onUnreadable?: (path: string) => void,
 ): Promise<readonly CertificateFacts[]> {
   const files = Object.entries({
     'restapi.certfile': restapi.tls?.certFile,
@@ -32,7 +33,8 @@ export async function certificateFacts(
     const expiries = (await fromDisk(path, () => expiriesIn(path))) ?? [];
     // A chain fails with its first expiry. A list of authorities may keep an old one beside its replacement.
     const expiry = expiries.at(AUTHORITY_SETTING.test(setting) ? -1 : 0);
-    if (expiry !== undefined) found.push({ setting, path, ...expiry });
+    if (expiry === undefined) onUnreadable?.(path);
+    else found.push({ setting, path, ...expiry });
   }
   return found;
 }

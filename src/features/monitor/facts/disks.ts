@@ -7,7 +7,10 @@ import type { DiskFacts, DiskUse } from './member-facts.ts';
 type Directory = readonly [DiskUse, string];
 
 /** The file systems that the member writes to. One that does not answer is left out; the agent reports it as stalled. */
-export async function diskFacts({ postgresql: { dataDir }, kornak, log }: LocalConfig): Promise<readonly DiskFacts[]> {
+export async function diskFacts(
+  { postgresql: { dataDir }, kornak, log }: LocalConfig,
+  onUnreadable?: (path: string) => void,
+): Promise<readonly DiskFacts[]> {
   const links = join(dataDir, 'pg_tblspc');
   const tablespaces = (await fromDisk(links, () => readdir(links))) ?? [];
   const directories: readonly Directory[] = [
@@ -20,7 +23,10 @@ export async function diskFacts({ postgresql: { dataDir }, kornak, log }: LocalC
   const byDevice = new Map<number, DiskFacts>();
   for (const [use, path] of directories) {
     const found = await fromDisk(`space of ${path}`, () => spaceOf(path));
-    if (found === undefined) continue;
+    if (found === undefined) {
+      onUnreadable?.(path);
+      continue;
+    }
     const known = byDevice.get(found.device) ?? { ...found.space, uses: [] };
     byDevice.set(found.device, { ...known, uses: [...new Set([...known.uses, use])] });
   }

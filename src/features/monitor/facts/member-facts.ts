@@ -6,6 +6,8 @@ export interface MemberFacts {
   readonly clock_ms: number;
   readonly disks: readonly DiskFacts[];
   readonly certificates: readonly CertificateFacts[];
+  /** The paths that are missing from `disks` and `certificates` because they could not be read. */
+  readonly unreadable?: { readonly disks: readonly string[]; readonly certificates: readonly string[] };
   /** Null if PostgreSQL did not answer. `postgres_error` then has the reason. */
   readonly postgres: PostgresFacts | null;
   readonly postgres_error: string | null;
