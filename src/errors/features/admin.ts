@@ -46,6 +46,11 @@ export const ADMIN_ERRORS = {
     message: 'the agents log in as "{name}", so this command cannot change it',
     hint: 'change its password with "kornakctl secrets rotate"',
   }),
+  poolerRole: defineError({
+    code: 'KN0716',
+    message: 'PgBouncer logs in as "{name}" to look up passwords, so this command cannot change it',
+    hint: 'change the role with SQL, and update the auth_file of every PgBouncer to match',
+  }),
   planChanged: defineError({
     code: 'KN0710',
     message: 'the roles or databases changed after the plan was shown',

@@ -2,6 +2,7 @@
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
 import { readCatalog, readContents, type RunSql, SQL_TIMEOUT_MS } from './catalog.ts';
 import { groupOf, planDatabase } from './plan-database.ts';
 import {
@@ -74,6 +75,7 @@ export async function planChange(
     return planDatabase(name, catalog, exists ? await readContents(sql, name) : undefined);
   }
   if (agentRoles.includes(name)) throw new Refusal(ADMIN_ERRORS.agentRole({ name }));
+  if (name === AUTH_USER) throw new Refusal(ADMIN_ERRORS.poolerRole({ name }));
   return change.kind === 'drop-user' ? planDrop(name, catalog) : planPassword(name, change.verifier, catalog);
 }
 
