@@ -29,6 +29,7 @@ import { followMembers } from './etcd-members.ts';
 import { watchEtcdSpace } from './etcd-space.ts';
 import { ClientHold } from './features/client-hold.ts';
 import { composeFeatures } from './features/compose-features.ts';
+import type { FeatureHost } from './features/feature-host.ts';
 import { GuardClient } from './guard/guard-client.ts';
 import { HttpPeers } from './http-peers.ts';
 import type { AgentLog } from './log/agent-log.ts';
@@ -124,9 +125,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   const { runtimeApi } = runtime;
   runtimeApi.onSnapshot((snapshot) => gate.look(snapshot));
   runtimeApi.onSnapshot(settingsKeeper(live, tried, place, log.of('config')));
-  runtimeApi.onSnapshot(() => features.wake());
-  runtimeApi.onSnapshot((snapshot) => hold.look(snapshot));
-  runtimeApi.onSnapshot(serviceStatusReporter(live.now.scope));
+  informOthers(runtimeApi, features, hold, live.now.scope);
   const api = apiOf(initial, runtimeApi, configApiOf(live, tried, runtimeApi), features);
   return {
     runtime,
@@ -152,6 +151,12 @@ export function compose(initial: InitialState, owner: Owner): Agent {
       for (const part of [ports.postgres, ports.guard, store]) part.close();
     },
   };
+}
+
+function informOthers(runtimeApi: RuntimeApi, features: FeatureHost, hold: ClientHold, scope: string): void {
+  runtimeApi.onSnapshot(() => features.wake());
+  runtimeApi.onSnapshot((snapshot) => hold.look(snapshot));
+  runtimeApi.onSnapshot(serviceStatusReporter(scope));
 }
 
 function apiOf(

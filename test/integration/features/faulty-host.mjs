@@ -10,7 +10,7 @@ const routes = [
   route('/pid', () => ok(process.pid)),
   route('/child', () => ok(spawn('sleep', ['300']).pid)),
   route('/throw', () => Promise.reject(new Error('broken route'))),
-  route('/throw-later', () => ok(void setImmediate(() => Promise.reject(new Error('broken timer'))))),
+  route('/throw-later', () => ok(void setImmediate(() => void Promise.reject(new Error('broken timer'))))),
   route('/spin', () => {
     for (;;);
   }),
