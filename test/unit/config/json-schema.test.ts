@@ -5,6 +5,7 @@ import { configJsonSchema, type JsonSchema } from '../../../src/config/settings/
 import { type KeyTree, KNOWN_KEYS } from '../../../src/config/settings/known-keys.ts';
 import { decodeDynamicConfig } from '../../../src/core/settings/dynamic-config.ts';
 import { REAL_WORLD } from '../../support/real-world.ts';
+import { mergePatch } from '../../../src/core/settings/merge-patch.ts';
 import { decodeOver, decodeText } from './written-config.ts';
 
 const OTHER_STORES = ['etcd', 'consul', 'zookeeper', 'exhibitor', 'kubernetes', 'raft', 'citus'];
@@ -20,7 +21,7 @@ function described({ properties = {} }: JsonSchema, above = ''): readonly string
 }
 
 function known(tree: KeyTree, above = ''): readonly string[] {
-  const own = Object.entries(tree).filter(([key, { use }]) => use !== 'shared' && !OTHER_STORES.includes(key));
+  const own = Object.entries(tree).filter(([key, { use }]) => use !== 'shared' && !OTHER_STORES.includes(above + key));
   return own.flatMap(([key, { inner = {} }]) => [above + key, ...known(inner, `${above}${key}.`)]);
 }
 
@@ -28,8 +29,14 @@ test('the schema describes every key that is known, and no other', () => {
   expect(described(configJsonSchema()).toSorted()).toEqual(known(KNOWN_KEYS).toSorted());
 });
 
+/** The keys that an optional section needs before any of its defaults can be written. */
+const REQUIRED = { kornak: { routing: { haproxy: { socket: '/run/h.sock' }, pgbouncer: { host: '/run' } } } };
+
 test.each(Object.entries(LOCAL_DEFAULTS))('writing out the default of %s changes nothing', (key, value) => {
-  expect(decodeOver(JSON.stringify(nested(key, value))).config).toEqual(decodeOver('tags: {}').config);
+  const written = mergePatch(REQUIRED, nested(key, value)).value;
+  const expected = decodeOver(JSON.stringify(REQUIRED)).config;
+  expect(expected).toBeDefined();
+  expect(decodeOver(JSON.stringify(written)).config).toEqual(expected);
 });
 
 test.each(Object.entries(SHARED_DEFAULTS))('writing out the shared default of %s changes nothing', (key, value) => {
