@@ -48,7 +48,7 @@ describe.each(['kornak', 'kornakctl'])('%s', (name) => {
     scratch.write('dist/.built', '', builtAt);
     const { status, stderr } = scratch.run(launcher(), []);
     expect(status).toBe(1);
-    expect(stderr).toMatch(/^dist\/(agent|ctl)\/main\.js is missing\. Run this first: /);
+    expect(stderr).toMatch(/^dist\/(agent|cli)\/main\.js is missing\. Run this first: /);
   });
 
   test('runs in an installed package, which has no sources', () => {

@@ -2,7 +2,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { getPriority, setPriority } from 'node:os';
-import type { AgentMessage, FeatureRequest, HostMessage, SerializedReply, StateMessage } from '../../core/model/feature-messages.ts';
+import type {
+  AgentMessage,
+  FeatureRequest,
+  HostMessage,
+  SerializedReply,
+  StateMessage,
+} from '../../core/model/feature-messages.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
@@ -97,7 +103,8 @@ export class HostProcess {
 
   /** Does not wait. The host stops its features and exits when its channel closes. */
   stop(): void {
-    const isHung = this.#unacknowledged !== undefined && performance.now() - this.#unacknowledged.sinceMs > RESPONSIVE_MS;
+    const isHung =
+      this.#unacknowledged !== undefined && performance.now() - this.#unacknowledged.sinceMs > RESPONSIVE_MS;
     if (isHung) this.#kill('it was stopped');
     else if (this.#child.connected) this.#child.disconnect();
   }

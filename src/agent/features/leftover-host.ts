@@ -19,7 +19,10 @@ export async function recordHost(stateDir: string, pid: number | undefined): Pro
   const found = pid === undefined ? undefined : readProcess(pid);
   if (found === undefined) return;
   await removeFile(recordPath(stateDir));
-  await writeFile(recordPath(stateDir), JSON.stringify({ version: 1, pid, start_ticks: found.startTicks }), { flag: 'wx', mode: 0o600 });
+  await writeFile(recordPath(stateDir), JSON.stringify({ version: 1, pid, start_ticks: found.startTicks }), {
+    flag: 'wx',
+    mode: 0o600,
+  });
 }
 
 /** Waits for the recorded host to exit, and kills it if it does not. */

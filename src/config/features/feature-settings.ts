@@ -14,8 +14,7 @@ export interface FeatureSources {
 }
 
 export type Decoded<Name extends FeatureName> =
-  | { readonly settings: FeatureSettings[Name] }
-  | { readonly errors: readonly string[] };
+  { readonly settings: FeatureSettings[Name] } | { readonly errors: readonly string[] };
 
 function sectionOf(document: unknown, name: FeatureName): unknown {
   const kornak = isRecord(document) ? document['kornak'] : undefined;
@@ -30,7 +29,10 @@ export function isFeatureConfigured({ local, shared }: FeatureSources, name: Fea
 }
 
 /** The local file overrides /config key by key. Keys that only the local file may set are ignored in /config. */
-export function featureSettingsOf<Name extends FeatureName>({ local, shared }: FeatureSources, name: Name): Decoded<Name> {
+export function featureSettingsOf<Name extends FeatureName>(
+  { local, shared }: FeatureSources,
+  name: Name,
+): Decoded<Name> {
   const common = withoutLocalOnly(sectionOf(shared, name), FEATURE_SETTINGS[name]);
   const own = sectionOf(local, name);
   return decode(isRecord(common) && isRecord(own) ? mergePatch(common, own).value : (own ?? common), name);
@@ -39,7 +41,9 @@ export function featureSettingsOf<Name extends FeatureName>({ local, shared }: F
 /** Why a dynamic configuration must not be written: invalid feature settings, and secrets. One line each, without values. */
 export function featureRefusals(shared: unknown): readonly string[] {
   const misplaced = localOnlyPaths(shared).map((path) => HOST_ERRORS.localOnly({ path: path.join('.') }));
-  const invalid = FEATURE_NAMES.map((name) => decode(withoutLocalOnly(sectionOf(shared, name), FEATURE_SETTINGS[name]), name));
+  const invalid = FEATURE_NAMES.map((name) =>
+    decode(withoutLocalOnly(sectionOf(shared, name), FEATURE_SETTINGS[name]), name),
+  );
   return [
     ...misplaced.map(({ message, hint }) => `${message}; ${hint}`),
     ...invalid.flatMap((decoded) => ('errors' in decoded ? decoded.errors : [])),
@@ -48,7 +52,9 @@ export function featureRefusals(shared: unknown): readonly string[] {
 
 /** The keys of a dynamic configuration that only a member's file may set. */
 export function localOnlyPaths(shared: unknown): readonly Path[] {
-  return FEATURE_NAMES.flatMap((name) => localOnlyBelow(sectionOf(shared, name), FEATURE_SETTINGS[name], ['kornak', name]));
+  return FEATURE_NAMES.flatMap((name) =>
+    localOnlyBelow(sectionOf(shared, name), FEATURE_SETTINGS[name], ['kornak', name]),
+  );
 }
 
 function decode<Name extends FeatureName>(section: unknown, name: Name): Decoded<Name> {
@@ -66,12 +72,16 @@ function localOnlyBelow(value: unknown, info: LocalInfo | undefined, path: Path)
   if (info === undefined || value === undefined || value === null) return [];
   if (info.fromEtcd === 'never') return [path];
   if (!isRecord(value)) return [];
-  return Object.entries(value).flatMap(([key, inner]) => localOnlyBelow(inner, declarationOf(info, key), [...path, key]));
+  return Object.entries(value).flatMap(([key, inner]) =>
+    localOnlyBelow(inner, declarationOf(info, key), [...path, key]),
+  );
 }
 
 function withoutLocalOnly(value: unknown, info: LocalInfo | undefined): unknown {
   if (info?.fromEtcd === 'never') return undefined;
   if (info?.settings === undefined || !isRecord(value)) return value;
-  const entries = Object.entries(value).map(([key, inner]) => [key, withoutLocalOnly(inner, declarationOf(info, key))] as const);
+  const entries = Object.entries(value).map(
+    ([key, inner]) => [key, withoutLocalOnly(inner, declarationOf(info, key))] as const,
+  );
   return Object.fromEntries(entries.filter(([, inner]) => inner !== undefined));
 }

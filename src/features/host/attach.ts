@@ -1,6 +1,14 @@
 // Runs the host as a child of the agent, and speaks the protocol in core/model/feature-messages.ts.
 import { isDeepStrictEqual } from 'node:util';
-import type { AgentMessage, FeatureReply, FeatureRequest, HostMessage, MemberSetup, SerializedReply, StateMessage } from '../../core/model/feature-messages.ts';
+import type {
+  AgentMessage,
+  FeatureReply,
+  FeatureRequest,
+  HostMessage,
+  MemberSetup,
+  SerializedReply,
+  StateMessage,
+} from '../../core/model/feature-messages.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import type { Log } from '../../ports/log.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
@@ -40,7 +48,9 @@ export function attach(registry: Registry): void {
   process.on('uncaughtException', crash);
   process.on('message', (message: AgentMessage) => {
     if (message.kind === 'state' && message.setup !== undefined) attached ??= open(registry, message.setup, message);
-    void attached?.then((parts) => (message.kind === 'state' ? update(parts, message) : answer(parts, message.id, message.request)));
+    void attached?.then((parts) =>
+      message.kind === 'state' ? update(parts, message) : answer(parts, message.id, message.request),
+    );
   });
   const stop = (): void => {
     setTimeout(endGroup, EXIT_MS);
@@ -98,7 +108,9 @@ function send(message: HostMessage, onSent: () => void = () => undefined): void 
 /** The state of the features is unknown after an uncaught error, so the agent starts a new host. */
 function crash(error: Error): void {
   const text = `uncaught error in the feature host: ${reasonOf(error)}`;
-  send({ kind: 'log', level: 'ERROR', text, fields: { error } }, () => (process.connected ? process.exit(EXIT_BROKEN) : endGroup()));
+  send({ kind: 'log', level: 'ERROR', text, fields: { error } }, () =>
+    process.connected ? process.exit(EXIT_BROKEN) : endGroup(),
+  );
 }
 
 /** Ends the host together with the programs that its features have started. */

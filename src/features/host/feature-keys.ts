@@ -40,7 +40,8 @@ export function featureKeys({ store, feed, clock, root, held }: KeyParts): Featu
     async read(name) {
       const key = root + name;
       const outcome = await store.txn({ compares: [], success: [{ kind: 'read', key }] }, BUDGET);
-      if ('why' in outcome) throw new KornakError(HOST_ERRORS.etcdUnreachable({ action: 'read', key, detail: outcome.why }));
+      if ('why' in outcome)
+        throw new KornakError(HOST_ERRORS.etcdUnreachable({ action: 'read', key, detail: outcome.why }));
       return outcome.reads[0] && decoded(outcome.reads[0]);
     },
     async write(name, record, revision) {

@@ -21,8 +21,13 @@ export interface WantedKey {
 }
 
 /** Undefined if the key exists. */
-export async function holdKey(store: Store, clock: Clock, { key, value, ttlMs }: WantedKey): Promise<HeldKey | undefined> {
-  const unreachable = (detail: string): KornakError => new KornakError(HOST_ERRORS.etcdUnreachable({ action: 'create', key, detail }));
+export async function holdKey(
+  store: Store,
+  clock: Clock,
+  { key, value, ttlMs }: WantedKey,
+): Promise<HeldKey | undefined> {
+  const unreachable = (detail: string): KornakError =>
+    new KornakError(HOST_ERRORS.etcdUnreachable({ action: 'create', key, detail }));
   const lease = await store.grantLease(ttlMs, BUDGET);
   if (lease.kind !== 'alive') throw unreachable(lease.kind === 'gone' ? 'the lease expired' : lease.why);
   const { leaseId } = lease;
@@ -47,7 +52,12 @@ export async function holdKey(store: Store, clock: Clock, { key, value, ttlMs }:
   };
 }
 
-async function renew(store: Store, clock: Clock, { leaseId, ttlMs, sentAtMs }: Lease, lost: AbortController): Promise<void> {
+async function renew(
+  store: Store,
+  clock: Clock,
+  { leaseId, ttlMs, sentAtMs }: Lease,
+  lost: AbortController,
+): Promise<void> {
   let cancelExpiry = clock.after(sentAtMs + ttlMs - clock.bootMs(), () => lost.abort());
   while (!lost.signal.aborted) {
     await pause(ttlMs / 4, deadlineIn(clock, ttlMs, lost.signal));

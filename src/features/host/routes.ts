@@ -11,7 +11,12 @@ const getTask: FeatureRoute<TaskRunner>['handle'] = ({ params: { id = '' } }, ta
 };
 
 export const TASK_ROUTES: readonly FeatureRoute<TaskRunner>[] = [
-  { method: 'GET', path: '/tasks', doc: 'The recent tasks of this member, newest first.', handle: (_, tasks) => ok(tasks.list()) },
+  {
+    method: 'GET',
+    path: '/tasks',
+    doc: 'The recent tasks of this member, newest first.',
+    handle: (_, tasks) => ok(tasks.list()),
+  },
   { method: 'GET', path: '/tasks/:id', doc: 'One task, with its progress or its result.', handle: getTask },
   {
     method: 'DELETE',
@@ -33,7 +38,9 @@ export function matchRoute<State>(
     const wanted = segmentsOf(route.path);
     if (route.method !== request.method || wanted.length !== given.length) continue;
     if (!wanted.every((part, index) => part.startsWith(':') || part === given[index])) continue;
-    const params = wanted.flatMap((part, index) => (part.startsWith(':') ? [[part.slice(1), given[index] ?? ''] as const] : []));
+    const params = wanted.flatMap((part, index) =>
+      part.startsWith(':') ? [[part.slice(1), given[index] ?? ''] as const] : [],
+    );
     return { route, request: { ...request, params: Object.fromEntries(params) } };
   }
   return undefined;

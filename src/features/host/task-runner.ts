@@ -51,7 +51,8 @@ export class TaskRunner implements Tasks {
 
   async start(kind: string, run: (task: RunningTask) => Promise<unknown>): Promise<TaskRecord> {
     const { feature, member } = this.#place;
-    if (this.#running.size >= RUNNING_MAX) throw new KornakError(HOST_ERRORS.tooManyTasks({ feature, count: RUNNING_MAX }));
+    if (this.#running.size >= RUNNING_MAX)
+      throw new KornakError(HOST_ERRORS.tooManyTasks({ feature, count: RUNNING_MAX }));
     const startedAt = new Date().toISOString();
     const id = `${startedAt.replaceAll(/[-:.]/g, '')}-${randomBytes(3).toString('hex')}`;
     const record: TaskRecord = { version: 1, id, kind, member, state: 'running', started_at: startedAt };

@@ -67,20 +67,23 @@ function portsOf(service: Service, ...ports: readonly (number | undefined)[]): F
   return ports.flatMap((port) => (port === undefined ? [] : [{ service, port }]));
 }
 
+function usualProxyPorts(facts: PortFacts | undefined): readonly number[] {
+  return facts?.has_haproxy === true ? [HAPROXY_DEFAULTS.writePort, HAPROXY_DEFAULTS.readPort] : [];
+}
+
 /** `facts` is undefined for a member that did not answer. */
 export function memberPorts(
   { connUrl, apiUrl }: Pick<Member['data'], 'connUrl' | 'apiUrl'>,
   facts: PortFacts | undefined,
   proxyPorts: readonly number[] | undefined,
 ): FirewallHost['ports'] {
-  const usual = facts?.has_haproxy === true ? [HAPROXY_DEFAULTS.writePort, HAPROXY_DEFAULTS.readPort] : [];
   return [
     ...portsOf('postgresql', facts?.postgresql ?? endpointsOf(connUrl)[0]?.port),
     ...portsOf('restapi', facts?.restapi ?? endpointsOf(apiUrl)[0]?.port),
     ...portsOf('dashboard', facts?.dashboard),
     ...portsOf('pgbackrest', facts?.pgbackrest),
     ...portsOf('pgbouncer', facts?.pgbouncer),
-    ...portsOf('proxy', ...(proxyPorts ?? usual)),
+    ...portsOf('proxy', ...(proxyPorts ?? usualProxyPorts(facts))),
   ];
 }
 
