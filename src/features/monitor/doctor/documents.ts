@@ -1,4 +1,5 @@
 // Decodes the responses of members. They come from different programs and versions, so any field may be missing.
+import { storedEventsOf } from '../../../api/status/stored-event.ts';
 import { isList, textField } from '../../../core/layout/fields.ts';
 import { isRecord, type JsonRecord } from '../../../core/model/json-record.ts';
 import { recordIn } from '../find-members.ts';
@@ -45,13 +46,25 @@ export function explanationFrom(document: JsonRecord): Explanation | undefined {
   if (why === undefined || textField(document, 'rule') === undefined) return undefined;
   const healing = recordIn(document, 'healing');
   const method = textField(healing, 'rung');
+  const cause = textField(healing, 'why') ?? why;
+  // Only the cycle that finds a replication problem has its code and hint. After that they are in the event.
+  const events = storedEventsOf([isList(document['events']) ? document['events'] : []]);
+  const event = events.findLast(({ kind }) => kind === 'member.healing');
+  const isCurrent = method !== undefined && event?.hint !== undefined && cause.endsWith(event.hint);
+  const { code, hint } = isCurrent ? event : { code: textField(document, 'code'), hint: textField(document, 'hint') };
   return {
     why,
-    code: textField(document, 'code'),
-    hint: textField(document, 'hint'),
-    repair: method === undefined ? undefined : { method, why: textField(healing, 'why') ?? why },
+    code,
+    hint,
+    repair: method === undefined ? undefined : { method, why: withoutHint(cause, hint) },
     etcdError: textField(document, 'store'),
   };
+}
+
+function withoutHint(text: string, hint: string | undefined): string {
+  return hint !== undefined && text.endsWith(hint)
+    ? text.slice(0, -hint.length).replace(/[;.,]? (?:hint: )?$/i, '')
+    : text;
 }
 
 function numberOf(value: unknown): number | undefined {
