@@ -62,9 +62,8 @@ export function explanationFrom(document: JsonRecord): Explanation | undefined {
 }
 
 function withoutHint(text: string, hint: string | undefined): string {
-  return hint !== undefined && text.endsWith(hint)
-    ? text.slice(0, -hint.length).replace(/[;.,]? (?:hint: )?$/i, '')
-    : text;
+  const suffix = `; ${hint}`;
+  return text.endsWith(suffix) ? text.slice(0, -suffix.length) : text;
 }
 
 function numberOf(value: unknown): number | undefined {
