@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../../src/lab/cluster/member.ts';
 import { allOf } from '../../src/lab/cluster/member-processes.ts';
 import { PRODUCTS } from '../../src/lab/cluster/product.ts';
+import { argumentsOf, type ProcessId } from '../../src/lab/process/processes.ts';
 import { until } from '../../src/lab/wait.ts';
 import { BenchCluster } from '../cluster.ts';
 import type { Journal } from '../journal.ts';
@@ -21,7 +22,7 @@ export interface MonitoringOrder {
 
 const TABLES = 2_000;
 const TABLES_PER_TRANSACTION = 250;
-const SETTLE_MS = 20_000;
+const SETTLE_MS = 60_000;
 const SCRAPE_MS = 5_000;
 
 export async function measureMonitoring({ seconds, journal, say }: MonitoringOrder): Promise<void> {
@@ -35,22 +36,28 @@ export async function measureMonitoring({ seconds, journal, say }: MonitoringOrd
   }).listen(0, '127.0.0.1');
   await once(receiver, 'listening');
   const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
-  const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'on', etcdMembers: 1 });
+  // An agent gets cheaper as it warms up, so the cluster without monitoring runs at the same time.
+  const order = { product: 'kornak', mode: 'on', etcdMembers: 1 } as const;
+  const [cluster, control] = await Promise.all([BenchCluster.prepare(order), BenchCluster.prepare(order)]);
   try {
-    cluster.startAll();
-    const primary = await cluster.ready();
-    await createTables(primary);
-    await sleep(SETTLE_MS);
-    const without = await cpuPercents(cluster.members, seconds, false);
-    await enableAlerts(cluster.members, url);
-    await sleep(SETTLE_MS);
-    const withMonitoring = await cpuPercents(cluster.members, seconds, true);
-    for (const [index, member] of cluster.members.entries()) {
-      const [offPercent = 0, onPercent = 0] = [without[index], withMonitoring[index]];
-      const role = member === primary ? 'primary' : 'replica';
-      journal.add('monitoring', PRODUCTS.kornak, { role, tables: TABLES, seconds, offPercent, onPercent });
+    for (const member of cluster.members)
+      await member.edit({ kornak: { alerts: { channels: [{ webhook: { url } }], heartbeat_url: url } } });
+    const [primary, controlPrimary] = await Promise.all([startWithTables(cluster), startWithTables(control)]);
+    const monitored = [primary, ...cluster.others(primary)];
+    const plain = [controlPrimary, ...control.others(controlPrimary)];
+    await scrape(monitored, SETTLE_MS);
+    const [on, off] = await Promise.all([
+      cpuOf(monitored, seconds),
+      cpuOf(plain, seconds),
+      scrape(monitored, seconds * 1000),
+    ]);
+    for (const [index, { percent: onPercent, hostPercent }] of on.entries()) {
+      const offPercent = off[index]?.percent ?? 0;
+      const role = index === 0 ? 'primary' : 'replica';
+      journal.add('monitoring', PRODUCTS.kornak, { role, tables: TABLES, seconds, offPercent, onPercent, hostPercent });
       say(
-        `${role}: ${offPercent.toFixed(2)} % of a core without monitoring, ${onPercent.toFixed(2)} % with it: ${(onPercent - offPercent).toFixed(2)} % more`,
+        `${role}: ${offPercent.toFixed(2)} % of a core without monitoring, ${onPercent.toFixed(2)} % with it, ` +
+          `of which ${hostPercent.toFixed(2)} % in the feature host`,
       );
     }
     // A host that hangs is the slowest case, because every request to it runs into its timeout.
@@ -62,46 +69,40 @@ export async function measureMonitoring({ seconds, journal, say }: MonitoringOrd
     say(`"no primary" arrived ${(noPrimaryMs / 1000).toFixed(1)} s after the primary and etcd froze`);
   } finally {
     receiver.close();
-    await cluster.stop();
+    await Promise.all([cluster.stop(), control.stop()]);
   }
 }
 
-async function createTables(primary: Member): Promise<void> {
+async function startWithTables(cluster: BenchCluster): Promise<Member> {
+  cluster.startAll();
+  const primary = await cluster.ready();
   for (let first = 1; first <= TABLES; first += TABLES_PER_TRANSACTION)
     await primary.sql(`do $$ begin for n in ${first}..${first + TABLES_PER_TRANSACTION - 1} loop
       execute format('create table t%s as select 1 as id', n); end loop; end $$`);
+  return primary;
 }
 
-async function enableAlerts(members: readonly Member[], url: string): Promise<void> {
-  for (const member of members) {
-    await member.edit({ kornak: { alerts: { channels: [{ webhook: { url } }], heartbeat_url: url } } });
-    member.signal('SIGHUP');
-  }
-  for (const member of members)
-    await until('alerts are evaluated', async () =>
-      (await member.api('/metrics')).text.includes('kornak_alert_queue_length'),
-    );
+async function scrape(members: readonly Member[], forMs: number): Promise<void> {
+  for (const endMs = performance.now() + forMs; performance.now() < endMs;)
+    await Promise.all([sleep(SCRAPE_MS), ...members.map((member) => member.api('/metrics'))]);
 }
 
-async function cpuPercents(
-  members: readonly Member[],
-  seconds: number,
-  isScraped: boolean,
-): Promise<readonly number[]> {
-  const before = await Promise.all(members.map(cpuSeconds));
-  const startMs = performance.now();
-  while (performance.now() - startMs < seconds * 1000)
-    await Promise.all([sleep(SCRAPE_MS), ...(isScraped ? members.map((member) => member.api('/metrics')) : [])]);
-  const after = await Promise.all(members.map(cpuSeconds));
-  const elapsedSeconds = (performance.now() - startMs) / 1000;
-  return after.map((used, index) => (100 * (used - (before[index] ?? 0))) / elapsedSeconds);
+/** `percent` covers the agent, the feature host, the guard and PostgreSQL. */
+function cpuOf(members: readonly Member[], seconds: number): Promise<{ percent: number; hostPercent: number }[]> {
+  const measure = async (member: Member) => {
+    const all = (): readonly ProcessId[] => allOf(member.processes());
+    const host = all().filter(({ pid }) => argumentsOf(pid).some((word) => word.endsWith('bundle/features.js')));
+    const [before, hostBefore] = await Promise.all([cpuSeconds(all()), cpuSeconds(host)]);
+    await sleep(seconds * 1000);
+    const [after, hostAfter] = await Promise.all([cpuSeconds(all()), cpuSeconds(host)]);
+    return { percent: (100 * (after - before)) / seconds, hostPercent: (100 * (hostAfter - hostBefore)) / seconds };
+  };
+  return Promise.all(members.map(measure));
 }
 
-/** The agent, the feature host, the guard and PostgreSQL, including their children that have exited, such as backends. */
-async function cpuSeconds(member: Member): Promise<number> {
-  const stats = await Promise.all(
-    allOf(member.processes()).map(({ pid }) => readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '')),
-  );
+/** Includes children that have exited, such as PostgreSQL's backends. */
+async function cpuSeconds(processes: readonly ProcessId[]): Promise<number> {
+  const stats = await Promise.all(processes.map(({ pid }) => readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '')));
   const ticks = stats.flatMap((stat) =>
     stat
       .slice(stat.lastIndexOf(')') + 2)
