@@ -38,9 +38,10 @@ export class Restorer {
   async status(): Promise<RestoreStatus> {
     const host = await this.host();
     const { view } = await this.#context.dcs.read(this.#context.scope);
+    const started = await this.#running?.task;
     return {
       unfinished: unfinishedRestore(view) ?? null,
-      task: (await this.#running?.task) ?? null,
+      task: (started && this.#context.tasks.get(started.id)) ?? null,
       undo: await undoKind(host, view),
       last: (await readRecord(host, 'last')) ?? null,
       inspection: (await openInspection(host)) ?? null,
