@@ -97,7 +97,13 @@ describe.each(Object.keys(PHASES))('a restore that is killed in phase %s', (phas
       const ending = until(
         'the member answers',
         async () => (await leader.api('/kornak/restore/status')).status === 200,
-      ).then(() => leader.ctl('restore', action, '--force'));
+      ).then(async () => {
+        if (phase === 'extract' && action === '--resume' && !isStillRunning) {
+          const unconfirmed = await leader.ctl('restore', action);
+          expect([unconfirmed.code, unconfirmed.stdout]).toEqual([1, expect.stringContaining('Resume the restore')]);
+        }
+        return leader.ctl('restore', action, '--force');
+      });
       if (isStillRunning && action === '--undo')
         await Promise.race([
           ending,

@@ -39,7 +39,7 @@ export async function restore(named: string | undefined, flags: RestoreFlags, se
   });
   const command = { session, cluster, member, flags };
   if (request !== undefined) await start(command, request);
-  else if (action === 'resume') await finish(command, {}, await post(command, '/resume'));
+  else if (action === 'resume') await resume(command);
   else if (action === 'undo') await undo(command);
   else await endInspections(command, flags.member === undefined ? view.members : [member]);
   return 0;
@@ -77,6 +77,18 @@ async function start(command: Command, request: RestoreRequest): Promise<void> {
   if (plan.mode !== 'inspect') return finish(command, { plan }, task);
   const result = await followTask<Inspection>(session, member, 'restore', task);
   print(command, inspectionLines(result), { plan, result });
+}
+
+/** The cluster may have accepted commits since the operator confirmed the restore, so an interrupted one is confirmed again. */
+async function resume(command: Command): Promise<void> {
+  const { session, cluster, flags } = command;
+  const status = flags.force === true ? undefined : await call<RestoreStatus>(command, { path: '/status' });
+  if (status?.task === null && status.undo === 'abort') {
+    session.terminal.talk('Resuming discards every commit after the target, including those since the interruption.');
+    if (!(await session.terminal.confirm(`Resume the restore of cluster ${cluster}?`)))
+      throw new Refusal(RESTORE_ERRORS.notConfirmed());
+  }
+  await finish(command, {}, await post(command, '/resume'));
 }
 
 async function undo(command: Command): Promise<void> {
