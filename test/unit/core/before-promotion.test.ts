@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
 import type { StandbyStatus } from '../../../src/core/model/local-postgres.ts';
+import { seen } from '../../../src/core/model/seen.ts';
 import {
   at,
   configKey,
@@ -10,6 +11,7 @@ import {
   leaderKey,
   member,
   memory,
+  NOW_MS,
   observation,
   standby,
   syncOf,
@@ -84,5 +86,28 @@ describe('after the leader reports a crash', () => {
     },
   ])('a standby keeps its upstream if it $name', ({ more, status }) => {
     expect(decided({ ...crashed, ...more }, status).rule).not.toBe('R22');
+  });
+
+  const { self } = observation();
+  const server = standby({ upstream });
+  const full = {
+    use: 'wal',
+    path: '/wal',
+    state: 'full',
+    sinceMs: NOW_MS - 60_000,
+    freeBytes: 0,
+    why: undefined,
+  } as const;
+  test.each([
+    { name: 'is tagged nofailover', more: { self: { ...self, tags: { nofailover: true } } } },
+    { name: 'does not use pg_rewind', more: { self: { ...self, overrides: { usePgRewind: false } } } },
+    {
+      name: 'has a full disk',
+      more: { postgres: { ...server, health: { ...server.health, storage: seen([full], NOW_MS) } } },
+    },
+  ])('a member keeps its upstream if it $name', ({ more }) => {
+    const cluster = view({ config: configKey(SETTINGS), sync: sync('b', ['a']), ...crashed });
+    const obs = observation({ postgres: server, cluster, ...more });
+    expect(decide(obs, memory({ role: 'replica', isCutOff: false })).rule).not.toBe('R22');
   });
 });
