@@ -8,16 +8,17 @@ import { type Answer, errorText, json, page } from '../http/answer.ts';
 import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import type { JsonObject } from '../http/request-body.ts';
 import { warningHeader } from '../http/warning-header.ts';
+import { awaitConfig } from './await-config.ts';
 
 export async function patchConfig({ body }: ApiRequest, { runtimeApi }: HandlerContext): Promise<Answer> {
   const outcome = await runtimeApi.changeConfig({ kind: 'patch', value: body });
   if (outcome.kind === 'absent') return page(503, API_ERRORS.noConfig());
-  return changed(outcome, runtimeApi) ?? errorText(503, notDone(outcome));
+  return (await changed(outcome, runtimeApi)) ?? errorText(503, notDone(outcome));
 }
 
 export async function putConfig({ body }: ApiRequest, { runtimeApi }: HandlerContext): Promise<Answer> {
   const outcome = await runtimeApi.changeConfig({ kind: 'replace', value: body });
-  return changed(outcome, runtimeApi) ?? page(502, notDone(outcome));
+  return (await changed(outcome, runtimeApi)) ?? page(502, notDone(outcome));
 }
 
 export function getEffectiveConfig(_: ApiRequest, { configApi }: HandlerContext): Answer {
@@ -29,10 +30,12 @@ export async function postTrial({ body }: ApiRequest, { configApi }: HandlerCont
   return lines === undefined ? errorText(409, API_ERRORS.trialRunning()) : json(200, lines);
 }
 
-function changed(outcome: RequestOutcome<JsonObject>, runtimeApi: RuntimeApi): Answer | undefined {
+async function changed(outcome: RequestOutcome<JsonObject>, runtimeApi: RuntimeApi): Promise<Answer | undefined> {
   if (outcome.kind === 'refused') return errorText(400, API_ERRORS.configInvalid({ reason: outcome.why }));
-  if (outcome.kind === 'done')
+  if (outcome.kind === 'done') {
+    await awaitConfig(runtimeApi, outcome.value);
     return { ...json(200, withoutSecrets(outcome.value)), ...warning(outcome.value, runtimeApi) };
+  }
   if (outcome.kind === 'conflict') return page(409, API_ERRORS.configConflict());
   return undefined;
 }

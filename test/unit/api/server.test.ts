@@ -6,7 +6,7 @@ import { type ApiServer, createApiServer } from '../../../src/api/server.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { API_ERRORS } from '../../../src/errors/api.ts';
 import { configApi, FakeDesk } from './fake-runtime.ts';
-import { aPrimary, aSnapshot, aStandby, aView, HELD, TWO } from './snapshots.ts';
+import { aPrimary, aSnapshot, aStandby, aView, HELD, NOW_MS, TWO } from './snapshots.ts';
 
 const LEADER = aSnapshot({
   view: aView({
@@ -487,3 +487,15 @@ test.each([
     expect((await ask(port, path)).body).toContain(shown);
   },
 );
+
+test('GET /config shows a change as soon as PATCH has returned, even if the HA loop was busy', async () => {
+  const { runtimeApi, port } = await started();
+  const listeners = runtimeApi.listenerCount;
+  runtimeApi.nowMs = () => NOW_MS + 1;
+  runtimeApi.config = { kind: 'done', value: { ttl: 45 } };
+  const read = ask(port, '/config', { method: 'PATCH', body: '{"ttl":45}' }).then(() => ask(port, '/config'));
+  await expect.poll(() => runtimeApi.listenerCount, { timeout: 10_000 }).toBe(listeners + 1);
+  runtimeApi.show(aSnapshot({ view: aView({ ...TWO, config: '{"ttl":45}' }), sql: aPrimary(), lease: HELD }));
+  expect((await read).body).toBe('{"ttl": 45}');
+  expect(runtimeApi.listenerCount).toBe(listeners);
+});
