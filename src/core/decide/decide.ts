@@ -7,6 +7,7 @@ import { callbacksDue } from './callbacks.ts';
 import { type Context, makeContext, type Rule, type Ruling, toEvent } from './context.ts';
 import { LIMITS } from './limits.ts';
 import { boundByStartMs, grantVerdict } from './failsafe/failsafe.ts';
+import { failsafeEvents } from './failsafe/failsafe-events.ts';
 import { publication } from './member-data.ts';
 import { note } from './memory/note.ts';
 import { peersToAsk } from './failover/peers-to-ask.ts';
@@ -82,7 +83,7 @@ export function decide(obs: Observation, before: Memory): Decision {
   const reported = releaseReportedOnce(ctx.mem, ruling);
   const events: ClusterEvent[] = [
     ...noted.events.map((draft) => toEvent(ctx, before.jobRule ?? rule.id, draft)),
-    ...reported.events.map((draft) => toEvent(ctx, rule.id, draft)),
+    ...[...failsafeEvents(ctx), ...reported.events].map((draft) => toEvent(ctx, rule.id, draft)),
   ];
   return {
     plan: planOf(ctx, after, ruling, { published, probe, calls: callbacks.calls }),
@@ -91,6 +92,7 @@ export function decide(obs: Observation, before: Memory): Decision {
       callbacks: callbacks.reported,
       gaveSettings: ruling.memory?.appliedConfig !== undefined,
       releaseReported: reported.releaseReported,
+      failsafeReportedMs: ctx.held?.failsafeSinceMs,
       slots: withReadiness(after),
       jobRule: startsJob ? rule.id : mem.jobRule,
       probedMs: probe.length > 0 ? ctx.nowMs : mem.probedMs,

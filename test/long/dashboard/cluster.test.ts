@@ -163,7 +163,11 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard of a real cluster'
     await screenshot(page, 'real-no-etcd');
     await openPage(page, 'Events');
     await cluster.others(leader)[0]?.killPostgres();
-    await page.getByText('postgres.crashed').first().waitFor();
+    // Neither the leader nor the replica can store its event.
+    await page.getByText('failsafe.began').waitFor();
+    const entries = page.locator('.entry').filter({ hasText: /postgres\.started|failsafe\.began/ });
+    await entries.first().getByText('postgres.started').waitFor();
+    await screenshot(page, 'real-no-etcd-events');
     await openPage(page, 'Configuration');
     await page.getByText('postgresql.data_dir').waitFor();
     await openPage(page, 'Actions');
@@ -172,6 +176,9 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard of a real cluster'
 
     await cluster.etcd.heal();
     await page.getByText('etcd is unreachable.').waitFor({ state: 'detached' });
+    await until('the end of failsafe mode is stored', async () =>
+      (await cluster.ctl('events')).stdout.includes('left failsafe mode and is still the leader'),
+    );
   });
 
   test('stays on loopback when a reload asks for all addresses without TLS', async () => {

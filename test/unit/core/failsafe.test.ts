@@ -53,6 +53,28 @@ function leads(more: Partial<ClusterView> = {}): ClusterView {
   });
 }
 
+describe('failsafe mode is reported', () => {
+  const isolated = { lease: carried(), postgres: primary(), cluster: unknown('etcd is down') };
+  const began = decided(isolated, SERVING);
+
+  test('once when it begins', () => {
+    expect(began.events.map(({ kind }) => kind)).toEqual(['failsafe.began']);
+    expect(decided(isolated, began.memory).events).toEqual([]);
+  });
+
+  test('once when etcd renews the lease again, with its duration', () => {
+    const serving = { lease: held(), postgres: primary(), cluster: leads() };
+    const ended = decided(serving, began.memory);
+    expect(ended.events).toMatchObject([{ kind: 'failsafe.ended', evidence: { tookMs: 4_000 } }]);
+    expect(decided(serving, ended.memory).events).toEqual([]);
+  });
+
+  test('when the lease runs out', () => {
+    const { events } = decided({ ...isolated, lease: carried({ deadlineMs: NOW_MS - 1 }) }, began.memory);
+    expect(events[0]).toMatchObject({ kind: 'failsafe.ended', text: expect.stringContaining('no longer') as string });
+  });
+});
+
 describe('failsafe grants are requested', () => {
   const serving = { lease: held(), postgres: primary(), cluster: leads() };
 

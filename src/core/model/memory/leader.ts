@@ -42,6 +42,8 @@ export interface LeaderMemory {
   readonly resignedTerm: number | undefined;
   /** The term whose release has been reported. */
   readonly releaseReported: number | undefined;
+  /** The start of the period in failsafe mode that has been reported. */
+  readonly failsafeReportedMs: number | undefined;
   /** The term whose loss has been reported. */
   readonly lossReported: number | undefined;
 }
@@ -61,5 +63,6 @@ export const INITIAL_LEADER_MEMORY: LeaderMemory = {
   handOverAgainMs: 0,
   resignedTerm: undefined,
   releaseReported: undefined,
+  failsafeReportedMs: undefined,
   lossReported: undefined,
 };
