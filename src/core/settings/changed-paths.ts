@@ -1,4 +1,4 @@
-import { compactJson } from '../layout/compact-json.ts';
+import { compactJson, contentEquals } from '../layout/compact-json.ts';
 import { isRecord } from '../model/json-record.ts';
 import type { SettingMap } from './read-settings.ts';
 
@@ -8,6 +8,6 @@ export function changedPaths(before: SettingMap, after: SettingMap, depth = 3): 
     const [was = {}, is = {}] = [before[key], after[key]];
     if (depth > 1 && isRecord(was) && isRecord(is))
       return changedPaths(was, is, depth - 1).map((path) => `${key}.${path}`);
-    return compactJson(was) === compactJson(is) ? [] : [key];
+    return contentEquals(compactJson(was), compactJson(is)) ? [] : [key];
   });
 }
