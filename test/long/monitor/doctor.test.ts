@@ -304,7 +304,10 @@ describe.skipIf(findProgram('etcdctl') === undefined)('etcd', () => {
 
   it('names a member that is down, and then the loss of the quorum', async () => {
     await cluster.etcd.members[1]?.kill();
-    await doctor.finds('etcd-member-down', /one more failure/);
+    expect((await doctor.finds('etcd-member-down', /one more failure/)).commands).toContain('systemctl restart etcd');
+    await mkdir(join(leader.dir, 'units'), { recursive: true });
+    await writeFile(join(leader.dir, 'units/kornak-etcd.service'), '');
+    expect((await doctor.finds('etcd-member-down')).commands).toContain('systemctl restart kornak-etcd');
     await cluster.etcd.members[2]?.kill();
     const finding = await doctor.finds('etcd-unavailable', /lost its quorum/);
     await cluster.etcd.heal();
@@ -333,6 +336,19 @@ describe.skipIf(findProgram('etcdctl') === undefined)('etcd', () => {
     expect(await new Doctor(leader.file).finds('member-without-etcd')).toMatchObject({ member: replica.name });
     await writeFile(replica.file, before);
     await restartReplica([]);
+    await doctor.findsNothing();
+  });
+
+  it('names a corrupt etcd', async () => {
+    const [member] = cluster.etcd.members;
+    if (member === undefined) throw new Error('etcd has no member');
+    const { header } = (await member.request('maintenance/status', {})) as { header: { member_id: string } };
+    const alarm = { memberID: header.member_id, alarm: 'CORRUPT' };
+    await member.request('maintenance/alarm', { ...alarm, action: 'ACTIVATE' });
+    expect(await put('x')).toBeUndefined();
+    await doctor.follow(await doctor.finds('etcd-corrupt'));
+    await member.request('maintenance/alarm', { ...alarm, action: 'DEACTIVATE' });
+    await noteRoles();
     await doctor.findsNothing();
   });
 

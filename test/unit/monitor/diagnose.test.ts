@@ -37,6 +37,7 @@ function evidence(members: readonly MemberEvidence[], more: Partial<Evidence> = 
     cluster: 'c',
     nowMs: 0,
     etcd,
+    etcdUnit: 'etcd',
     leader: 'a',
     hasAllMembers: true,
     members,
@@ -137,6 +138,19 @@ it.each<[string, readonly (readonly [number, number])[], readonly string[]]>([
     }),
   );
   expect(found(evidence(members))).toEqual(names.map((name) => `clock-skew ${name}`));
+});
+
+it('restarts etcd in the unit that runs it', () => {
+  const { findings } = diagnose(evidence([member('a', PRIMARY)], { etcd: undefined, etcdUnit: 'kornak-etcd' }));
+  expect(findings[0]?.commands).toContain('systemctl restart kornak-etcd');
+});
+
+it.each([
+  [64 * 2 ** 20, []],
+  [64 * 2 ** 20 + 1, ['replica-lagging b']],
+])('reports a lag of %i bytes as the alert does by default', (lag, expected) => {
+  const primary = member('a', { ...PRIMARY, xlog: { location: 100 + lag } });
+  expect(found(evidence([primary, member('b', REPLICA)]))).toEqual(expected);
 });
 
 it('names a corrupt etcd', () => {

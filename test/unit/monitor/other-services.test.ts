@@ -2,7 +2,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { otherServices } from '../../../src/features/monitor/doctor/other-services.ts';
+import { hasSetupEtcd, otherServices } from '../../../src/features/monitor/doctor/other-services.ts';
+import { UNITS } from '../../../src/setup/render/layout.ts';
 
 const CLUSTER = { 'pg/15/main/postgresql.conf': "data_directory = '/srv/data'" };
 const enabled = (name: string) => ({ [`etc/multi-user.target.wants/${name}.service`]: '' });
@@ -58,4 +59,14 @@ it.each<[string, Record<string, string>, readonly string[]]>([
     ownUnit: 'own.service',
   };
   expect((await otherServices('/srv/data', places)).map(({ name }) => name)).toEqual(names);
+});
+
+it("tells the etcd unit that setup installs from the distribution's", async () => {
+  const dir = await mkdtemp(join(tmpdir(), 'kornak-services-'));
+  onTestFinished(() => rm(dir, { recursive: true }));
+  const places = { unitDirs: [join(dir, 'missing'), dir] };
+  await writeFile(join(dir, 'etcd.service'), '');
+  expect(await hasSetupEtcd(places)).toBe(false);
+  await writeFile(join(dir, UNITS.etcd), '');
+  expect(await hasSetupEtcd(places)).toBe(true);
 });

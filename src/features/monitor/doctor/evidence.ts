@@ -17,6 +17,8 @@ export interface Evidence {
   readonly view: ClusterView | undefined;
   readonly etcdError: string | undefined;
   readonly etcd: EtcdHealth | undefined;
+  /** The systemd unit that runs etcd. */
+  readonly etcdUnit: string;
   /** Without etcd, the last leader that a member saw. */
   readonly leader: string | undefined;
   /** False if the cluster may have more members. */

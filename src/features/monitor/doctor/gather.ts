@@ -15,6 +15,7 @@ import { errorText } from '../query.ts';
 import { explanationFrom, statusFrom } from './documents.ts';
 import type { Evidence, MemberEvidence, ServedCertificate } from './evidence.ts';
 import type { Inspection } from './inspection.ts';
+import { hasSetupEtcd, servicePlaces, SETUP_ETCD_UNIT } from './other-services.ts';
 import { OLDER, type Skipped } from './report.ts';
 import { servedCertificate } from './served-certificate.ts';
 
@@ -45,12 +46,13 @@ export async function gatherEvidence(
   const run: Run = { access, leftMs: () => Math.max(1, Math.round(endMs - performance.now())), skipped: [] };
   const fromEtcd = examineEtcd(cluster, access);
   const found = await findMembers(cluster, access, apiUrls);
-  const [{ etcd, served }, members, routing, backup, certificates] = await Promise.all([
+  const [{ etcd, served }, members, routing, backup, certificates, hasEtcd] = await Promise.all([
     fromEtcd,
     Promise.all(found.members.map((member) => examineMember(member, run))),
     featureStatus<RoutingStatus>('routing', found, run),
     featureStatus<BackupStatus>('backup', found, run),
     certificatesOf(found.members.map(({ name, data }) => [name, data.apiUrl ?? ''])),
+    hasSetupEtcd(servicePlaces(process.env, undefined)),
   ]);
   const evidence = {
     cluster,
@@ -58,6 +60,7 @@ export async function gatherEvidence(
     view: found.reading?.view,
     etcdError: found.etcdError,
     etcd,
+    etcdUnit: hasEtcd || members.some(({ inspection }) => inspection?.has_setup_etcd) ? SETUP_ETCD_UNIT : 'etcd',
     leader: found.leader,
     hasAllMembers: found.isComplete,
     members,

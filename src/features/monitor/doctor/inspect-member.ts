@@ -15,7 +15,7 @@ import { jsonRows, selectRow } from '../query.ts';
 import { thresholdsIn } from '../thresholds.ts';
 import { fromDisk } from '../time-limits.ts';
 import type { ApiProtection, HbaFacts, Inspection } from './inspection.ts';
-import { otherServices, servicePlaces } from './other-services.ts';
+import { hasSetupEtcd, otherServices, servicePlaces } from './other-services.ts';
 
 type Context = FeatureContext<'monitor'>;
 
@@ -28,12 +28,14 @@ const HBA = `select current_setting('hba_file') as file, ${jsonRows(`
 
 export async function inspectMember(context: Context, member: LocalMember): Promise<Inspection> {
   const config = member.config();
-  const [facts, hba, services, primaries] = await Promise.all([
+  const places = servicePlaces(process.env, ownUnit());
+  const [facts, hba, services, hasEtcd, primaries] = await Promise.all([
     collectMemberFacts(member),
     member
       .sql({ timeoutMs: SQL_MS }, (query) => selectRow<Omit<HbaFacts, 'source'>>(query, HBA))
       .catch(() => undefined),
-    fromDisk('other services', () => otherServices(member.dataDir, servicePlaces(process.env, ownUnit()))),
+    fromDisk('other services', () => otherServices(member.dataDir, places)),
+    hasSetupEtcd(places),
     unmanagedPrimaries(context, member),
   ]);
   const alerts = featureSettingsOf(context.sources(), 'alerts');
@@ -48,6 +50,7 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
         ? null
         : { ...hba, source: hbaSource(context, config, facts.postgres?.is_in_recovery === true) },
     other_services: services ?? [],
+    has_setup_etcd: hasEtcd,
     unmanaged_primaries: primaries,
   };
 }

@@ -13,6 +13,8 @@ export interface Inspection {
   /** Null if PostgreSQL did not answer. */
   readonly hba: HbaFacts | null;
   readonly other_services: readonly OtherService[];
+  /** This host runs etcd as `kornakctl setup` installs it. */
+  readonly has_setup_etcd: boolean;
   /** The members whose agent does not answer, but whose PostgreSQL is running as a primary. */
   readonly unmanaged_primaries: readonly { readonly member: string; readonly address: string }[];
 }

@@ -1,6 +1,7 @@
 // Finds services that would start the member's data directory behind the agent's back, typically at the next boot.
 import { readdir, readFile, realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { fromDisk } from '../time-limits.ts';
 import type { OtherService } from './inspection.ts';
 
 export interface ServicePlaces {
@@ -26,6 +27,19 @@ export function servicePlaces(env: NodeJS.ProcessEnv, ownUnit: string | undefine
     ...(given === '' || given.endsWith(':') ? UNIT_DIRS : []),
   ];
   return { clusterRoot: env['PG_CLUSTER_CONF_ROOT'] ?? '/etc/postgresql', unitDirs, ownUnit };
+}
+
+/** `kornakctl setup` runs etcd in its own unit. Restarting the distribution's unit there would start a second, empty etcd. */
+export const SETUP_ETCD_UNIT = 'kornak-etcd';
+
+/** False if the disk does not answer. */
+export async function hasSetupEtcd({ unitDirs }: Pick<ServicePlaces, 'unitDirs'>): Promise<boolean> {
+  const isInstalled = async (): Promise<boolean> => {
+    // One at a time, so that a hung disk occupies only one file thread.
+    for (const dir of unitDirs) if ((await namesIn(dir)).includes(`${SETUP_ETCD_UNIT}.service`)) return true;
+    return false;
+  };
+  return (await fromDisk('unit of etcd', isInstalled)) === true;
 }
 
 export async function otherServices(dataDir: string, places: ServicePlaces): Promise<readonly OtherService[]> {

@@ -8,6 +8,10 @@ export function ctl(...words: readonly string[]): string {
   return shellCommand('kornakctl', ...words);
 }
 
+export function restartEtcd({ etcdUnit }: Pick<Evidence, 'etcdUnit'>): string {
+  return shellCommand('systemctl', 'restart', etcdUnit);
+}
+
 /** Shows the recent log of one member. */
 export function logsCommand(cluster: string, member: string): string {
   return ctl('logs', cluster, '--member', member, '--since', '10m');

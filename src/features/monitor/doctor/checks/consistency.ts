@@ -3,7 +3,7 @@ import { serverVersion } from '../../../../ctl/commands/version/version.ts';
 import { duration, shellCommand } from '../../text.ts';
 import type { MemberEvidence } from '../evidence.ts';
 import type { Finding } from '../report.ts';
-import { type Check, ctl } from './check.ts';
+import { type Check, ctl, restartEtcd } from './check.ts';
 
 const SKEW_MS_MAX = 1_000;
 
@@ -96,7 +96,7 @@ function mismatch(
   ];
 }
 
-const versions: Check = ({ cluster, members, etcd }) => [
+const versions: Check = ({ cluster, members, etcd, etcdUnit }) => [
   ...mismatch(
     members.map(({ name, status }) => [
       name,
@@ -124,7 +124,7 @@ const versions: Check = ({ cluster, members, etcd }) => [
       what: 'etcd',
       severity: 'notice',
       fix: 'Finish the upgrade of etcd, one member at a time.',
-      commands: [shellCommand('systemctl', 'restart', 'etcd')],
+      commands: [restartEtcd({ etcdUnit })],
     },
   ),
 ];

@@ -3,14 +3,13 @@ import { type EndpointHealth, type EtcdHealth, quotaUsed } from '../../etcd/etcd
 import { shellCommand, size } from '../../text.ts';
 import { type Evidence, thresholdsOf } from '../evidence.ts';
 import type { Finding } from '../report.ts';
-import { type Check, logsCommand } from './check.ts';
+import { type Check, logsCommand, restartEtcd } from './check.ts';
 
 const SLOW_MS = 200;
 const QUOTA_CRITICAL_PERCENT = 95;
 /** A cluster under load adds about 2,000 revisions an hour. */
 const NEVER_COMPACTED_REVISIONS = 10_000;
 const HISTORY_REVISIONS_MAX = 1_000_000;
-const RESTART_ETCD = shellCommand('systemctl', 'restart', 'etcd');
 
 function etcdctl(endpoints: readonly EndpointHealth[], ...words: readonly string[]): string {
   return shellCommand('etcdctl', `--endpoints=${endpoints.map(({ url }) => url).join(',')}`, ...words);
@@ -24,7 +23,7 @@ function stateLine({ url, state, error }: EndpointHealth): string {
   return `${url}: ${state === 'no-quorum' ? 'running without a quorum' : state}${error === null ? '' : ` (${error})`}`;
 }
 
-function outage({ etcd, etcdError, view, members }: Evidence): Finding | undefined {
+function outage({ etcd, etcdError, view, members, etcdUnit }: Evidence): Finding | undefined {
   if (view !== undefined || etcd?.has_quorum === true) return undefined;
   const endpoints = etcd?.endpoints ?? [];
   const evidence = endpoints.length === 0 ? [etcdError ?? 'no answer'] : endpoints.map(stateLine);
@@ -46,11 +45,11 @@ function outage({ etcd, etcdError, view, members }: Evidence): Finding | undefin
     summary: `etcd ${isRunning ? 'has lost its quorum' : 'is unreachable'}, so no failover is possible`,
     evidence: [...evidence, ...connected.map(({ name }) => `${name} has not reported a problem with etcd`)],
     fix: 'Start the etcd members that are down, or repair the network to them. Do not restart the primary or its agent meanwhile.',
-    commands: [RESTART_ETCD, etcdctl(endpoints, 'endpoint', 'health')],
+    commands: [restartEtcd({ etcdUnit }), etcdctl(endpoints, 'endpoint', 'health')],
   };
 }
 
-function membersDown(etcd: EtcdHealth): Finding | undefined {
+function membersDown(etcd: EtcdHealth, evidence: Evidence): Finding | undefined {
   const down = etcd.endpoints.filter(({ state }) => state !== 'healthy');
   if (down.length === 0) return undefined;
   const up = new Set(healthy(etcd).map(({ member_id: id, url }) => id ?? url)).size;
@@ -62,7 +61,7 @@ function membersDown(etcd: EtcdHealth): Finding | undefined {
     summary: `${down.length} of ${etcd.endpoints.length} etcd endpoints cannot be used${isLast ? '; one more failure loses the quorum' : ''}`,
     evidence: down.map(stateLine),
     fix: 'Start etcd on that host, or repair the network to it. If the member was replaced, remove it from etcd and from etcd3.hosts.',
-    commands: [RESTART_ETCD, etcdctl(down, 'endpoint', 'health')],
+    commands: [restartEtcd(evidence), etcdctl(down, 'endpoint', 'health')],
   };
 }
 
@@ -151,7 +150,12 @@ const etcdItself: Check = (evidence) => {
   const { etcd } = evidence;
   const findings =
     etcd?.has_quorum === true
-      ? [quota(etcd, thresholdsOf(evidence).etcdQuotaPercent), membersDown(etcd), latency(etcd), compaction(etcd)]
+      ? [
+          quota(etcd, thresholdsOf(evidence).etcdQuotaPercent),
+          membersDown(etcd, evidence),
+          latency(etcd),
+          compaction(etcd),
+        ]
       : [];
   return [etcd && corruption(etcd), outage(evidence), ...findings].filter((finding) => finding !== undefined);
 };

@@ -1,9 +1,9 @@
 // Certificates, the REST API and pg_hba.conf.
-import { duration, shellCommand } from '../../text.ts';
+import { duration } from '../../text.ts';
 import { type Evidence, thresholdsOf } from '../evidence.ts';
 import type { HbaRule, Inspection } from '../inspection.ts';
 import type { Finding } from '../report.ts';
-import { type Check, ctl } from './check.ts';
+import { type Check, ctl, restartEtcd } from './check.ts';
 
 const EXPIRY_CRITICAL_MS = 7 * 86_400_000;
 
@@ -37,9 +37,7 @@ const certificates: Check = (evidence) => {
         member === null
           ? "Replace the certificate on etcd's host, and restart etcd there."
           : `Replace the certificate on ${member}, and reload the member.`,
-      commands: [
-        member === null ? shellCommand('systemctl', 'restart', 'etcd') : ctl('reload', evidence.cluster, member),
-      ],
+      commands: [member === null ? restartEtcd(evidence) : ctl('reload', evidence.cluster, member)],
     };
   });
 };
