@@ -11,6 +11,7 @@ const TOPICS: readonly (keyof Topics)[] = [
   'operations',
   'peers',
   'sampled',
+  'recentSamples',
   'heartbeat',
 ];
 const NAME = `kornak ${location.pathname}`;

@@ -1,6 +1,7 @@
 // Everything that the pages show, and when it is refreshed. With no page open, only the charts are sampled.
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 import type { Member } from '../../core/model/cluster.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import { callMember, failedRequest } from '../../ctl/cluster/call-member.ts';
 import { listedAnswer } from '../../ctl/cluster/listed-answer.ts';
@@ -25,6 +26,8 @@ import { statsTable } from './state/stats-tables.ts';
 const HEARTBEAT_MS = 2_000;
 /** A rate over a shorter time would be imprecise. */
 const SAMPLE_GAP_MS = 3_000;
+/** A page fetches the whole history once a minute, and these cover the time in between. */
+const RECENT_SAMPLES = 8;
 const ASK_MS = 10_000;
 /** Pages share one answer for this long, so that more pages do not mean more queries. */
 const CACHE_MS = { settings: 1_000, locks: 5_000, queries: 15_000, tables: 60_000 } as const;
@@ -154,6 +157,7 @@ export class Dashboard {
       this.#isSeeded = true;
       history.prepend(await earlierSamples(source, others));
     }
+    this.#hub.publish('recentSamples', history.samples.slice(-RECENT_SAMPLES));
     this.#hub.publish('sampled', at);
     if (this.#hub.hasListeners) await monitor.readUnstoredEvents();
   }
@@ -161,5 +165,12 @@ export class Dashboard {
 
 /** A list gets one line for each item. */
 function settingText(value: unknown): string {
-  return Array.isArray(value) && value.length > 0 ? value.map(valueText).join('\n') : valueText(value);
+  return Array.isArray(value) && value.length > 0 ? value.map(itemText).join('\n') : valueText(value);
+}
+
+function itemText(item: unknown): string {
+  if (!isRecord(item)) return valueText(item);
+  return Object.entries(item)
+    .map(([key, value]) => `${key}: ${valueText(value)}`)
+    .join(', ');
 }

@@ -67,6 +67,8 @@ export interface Overview {
 }
 
 export interface TimelineEntry {
+  /** A request whose response has an entry of its own. */
+  readonly isAnswered?: boolean | undefined;
   readonly at: number;
   readonly kind: string;
   readonly level: Level;
@@ -121,6 +123,8 @@ export interface Issue {
   readonly fix?: string | undefined;
   /** Shell commands that carry out the fix. */
   readonly commands: readonly string[];
+  /** A URL, or the command that prints the entry. */
+  readonly runbook?: string | undefined;
   readonly since?: number | undefined;
   readonly isSilenced?: boolean | undefined;
 }
@@ -246,6 +250,8 @@ export interface Topics {
   readonly peers: readonly { readonly name: string; readonly url: string }[];
   /** The time of the newest chart sample. */
   readonly sampled: number;
+  /** The end of the history, oldest first. */
+  readonly recentSamples: readonly Sample[];
   /** Sent every two seconds, so that a page notices a silent connection. */
   readonly heartbeat: { readonly now: number; readonly servedBy: string };
 }

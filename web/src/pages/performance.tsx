@@ -1,10 +1,11 @@
-import { useState } from 'preact/hooks';
-import { useFetched } from '../api.ts';
+import { useMemo, useState } from 'preact/hooks';
+import { type Fetched, useFetched } from '../api.ts';
 import { Chart, type Metric } from '../components/chart.tsx';
 import { Card, Empty, Segments, Table, WhenLoaded } from '../components/layout.tsx';
 import { useMemberChoice } from '../components/member-choice.tsx';
-import { bytes, count, duration } from '../format.ts';
-import type { PageProps } from '../live.ts';
+import { Prose } from '../components/prose.tsx';
+import { bytes, count, duration, MINUTE_MS } from '../format.ts';
+import type { Live, PageProps } from '../live.ts';
 import type { Sample, StatsTable, StatsTopic } from '../protocol.ts';
 
 const METRICS: readonly Metric[] = [
@@ -26,8 +27,17 @@ const NONE = {
 };
 const NUMBERS = { count, bytes, ms: duration, percent: (value: number) => `${count(value)}%` };
 
+/** The server sends new samples by itself, so the whole hour is fetched only once a minute. */
+function useHistory({ sampled = 0, recentSamples: recent }: Live): Fetched<readonly Sample[]> {
+  const fetched = useFetched<readonly Sample[]>('history', Math.floor(sampled / MINUTE_MS));
+  return useMemo(() => {
+    const lastAt = fetched.value?.at(-1)?.at ?? 0;
+    return { ...fetched, value: fetched.value?.concat(recent?.filter(({ at }) => at > lastAt) ?? []) };
+  }, [fetched, recent]);
+}
+
 export function PerformancePage({ live, overview }: PageProps) {
-  const history = useFetched<readonly Sample[]>('history', live.sampled);
+  const history = useHistory(live);
   const [topic, setTopic] = useState<StatsTopic>('queries');
   const [member, memberSelect] = useMemberChoice(overview);
   const stats = useFetched<StatsTable>(`stats/${topic}?member=${encodeURIComponent(member)}`, live.sampled);
@@ -59,7 +69,16 @@ export function PerformancePage({ live, overview }: PageProps) {
 }
 
 function Stats({ topic, table: { columns, rows, note } }: { readonly topic: StatsTopic; readonly table: StatsTable }) {
-  if (rows.length === 0) return <Empty title={NONE[topic]}>{note}</Empty>;
+  if (rows.length === 0)
+    return (
+      <Empty title={NONE[topic]}>
+        {note && (
+          <p>
+            <Prose text={note} />
+          </p>
+        )}
+      </Empty>
+    );
   const cell = (value: string | number | null, at: number) => {
     const format = columns[at]?.format ?? 'text';
     if (format === 'sql') return value === null ? null : <div class="query">{value}</div>;

@@ -11,6 +11,7 @@ import type { Dashboard } from '../dashboard.ts';
 import { failureOf } from '../failure.ts';
 import type { SessionInfo, StatsTopic } from '../protocol.ts';
 import { type Assets, assetResponse } from './assets.ts';
+import { directJson, directResponses } from './direct-response.ts';
 import { eventStreams } from './event-stream.ts';
 import { type Env, hostCheck, originCheck, refuse, securityHeaders } from './guards.ts';
 import { LoginLimit } from './login-limit.ts';
@@ -32,7 +33,7 @@ export function dashboardApp(parts: AppParts): Hono<Env> {
   const { dashboard, assets, sessions } = parts;
   const app = new Hono<Env>();
   const openStream = eventStreams(dashboard);
-  app.use(securityHeaders, hostCheck(parts.isKnownName), originCheck);
+  app.use(directResponses, securityHeaders, hostCheck(parts.isKnownName), originCheck);
   app.use('/api/*', (context, next) => {
     context.header('Cache-Control', 'no-store');
     return next();
@@ -54,13 +55,16 @@ export function dashboardApp(parts: AppParts): Hono<Env> {
     const token = tokenOf(context);
     return openStream(context, () => sessions.visitor(token) !== undefined);
   });
-  app.get('/api/history', (context) => context.json(dashboard.history.samples));
-  app.get('/api/config', (context) => context.json(dashboard.configDocument()));
+  app.get('/api/history', (context) => directJson(context, dashboard.history.samples));
+  app.get('/api/config', (context) => directJson(context, dashboard.configDocument()));
   app.get('/api/settings', async (context) =>
-    context.json(await dashboard.settings(context.req.query('member') ?? '')),
+    directJson(context, await dashboard.settings(context.req.query('member') ?? '')),
   );
   app.get('/api/stats/:topic{queries|tables|locks}', async (context) =>
-    context.json(await dashboard.stats(context.req.param('topic') as StatsTopic, context.req.query('member') ?? '')),
+    directJson(
+      context,
+      await dashboard.stats(context.req.param('topic') as StatsTopic, context.req.query('member') ?? ''),
+    ),
   );
 
   app.post('/api/*', requireOperator);

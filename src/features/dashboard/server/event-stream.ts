@@ -2,6 +2,7 @@
 import type { Context } from 'hono';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import type { Dashboard } from '../dashboard.ts';
+import { respondDirectly } from './direct-response.ts';
 import { type Env, refuse } from './guards.ts';
 
 const STREAMS_MAX = 200;
@@ -16,20 +17,18 @@ export function eventStreams(dashboard: Dashboard): (context: Context<Env>, isAl
     const { incoming, outgoing } = context.env;
     if (incoming.method === 'HEAD') return context.body(null);
     if (open >= STREAMS_MAX) return refuse(context, 503, DASHBOARD_ERRORS.tooManyStreams({ count: STREAMS_MAX }));
-    const start = (controller: ReadableStreamDefaultController<Uint8Array>): void => {
-      if (outgoing.closed) return controller.close();
-      controller.enqueue(RECONNECT);
+    return respondDirectly(context, { 'Content-Type': 'text/event-stream', 'X-Accel-Buffering': 'no' }, () => {
+      if (outgoing.closed) return;
+      outgoing.write(RECONNECT);
       const leave = dashboard.watch((frame) => {
-        if (!isAllowed() || (controller.desiredSize ?? 0) <= 0) outgoing.destroy();
-        else if (!outgoing.destroyed) controller.enqueue(frame);
+        if (!isAllowed() || outgoing.writableLength >= BACKLOG_BYTES_MAX) outgoing.destroy();
+        else if (!outgoing.destroyed) outgoing.write(frame);
       });
       open += 1;
       outgoing.once('close', () => {
         open -= 1;
         leave();
       });
-    };
-    const body = new ReadableStream({ start }, new ByteLengthQueuingStrategy({ highWaterMark: BACKLOG_BYTES_MAX }));
-    return context.body(body, 200, { 'Content-Type': 'text/event-stream', 'X-Accel-Buffering': 'no' });
+    });
   };
 }

@@ -10,7 +10,7 @@ import type { Visitor } from './sessions.ts';
 
 export interface Env {
   readonly Bindings: HttpBindings;
-  readonly Variables: { readonly visitor: Visitor };
+  readonly Variables: { readonly visitor: Visitor; readonly writeBody?: () => void };
 }
 
 export function refuse(context: Context, status: ContentfulStatusCode, { code, message, hint }: Problem): Response {
