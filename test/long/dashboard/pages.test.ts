@@ -68,6 +68,7 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
       title: 'No primary',
       summary: 'No member accepts writes.',
       hint: 'run "kornakctl explain"',
+      runbook: 'kornakctl alerts runbook no_primary',
       started_at: startedAt,
     };
     const finding = {
@@ -90,9 +91,12 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     Object.assign(cluster.members.pg3, { upstream: undefined, data: pending });
 
     await page.getByText('The cluster has no primary, and no replica can take over.').waitFor();
-    await page.getByText('Run "kornakctl explain".').waitFor();
+    await page.getByText('Run kornakctl explain.').waitFor();
     await page.getByText('pg_drop_replication_slot').waitFor();
+    await page.getByText('kornakctl alerts runbook no_primary').waitFor();
     await inspectAll(page, 'outage');
+    for (const name of ['Switch over…', 'Restart…', 'Reinitialize…'])
+      expect(await page.getByRole('button', { name }).isDisabled()).toBe(true);
   });
 
   test('explain what is missing when nothing else is configured', async () => {

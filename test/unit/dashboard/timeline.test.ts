@@ -34,6 +34,17 @@ test('every recorded leader change is listed once, newest first', () => {
   expect(timelineOf(events).changes.map(({ at }) => at)).toEqual([END + 3_600_000, END]);
 });
 
+test('a request is marked as answered only by its own response', () => {
+  const requests = [
+    request('request.asked', END, 'POST /restart {}'),
+    request('request.asked', END + 1, 'POST /restart {}'),
+    request('request.answered', END + 2, 'POST /restart {}: 200'),
+    request('request.asked', END + 3),
+  ];
+  const { entries } = timelineOf(storedEventsOf([requests]));
+  expect(entries.filter(({ isAnswered }) => isAnswered).map(({ at }) => at)).toEqual([END + 1]);
+});
+
 test('a leader change is attributed to a request only while that is unanswered', () => {
   const actorWith = (requests: object[]) =>
     timelineOf(storedEventsOf([failoverEvents(END), requests])).changes[0]?.actor;

@@ -1,9 +1,32 @@
 import type { ComponentChildren } from 'preact';
-import { clock, dateTime, day, DAY_MS, MINUTE_MS } from '../format.ts';
+import { clock, dateTime, day, DAY_MS, HOUR_MS, MINUTE_MS } from '../format.ts';
 import type { Backups } from '../protocol.ts';
 import { Icon } from './icon.tsx';
 
-const TICKS = [0, 0.25, 0.5, 0.75];
+const TICKS_MAX = 6;
+const STEPS_MS = [
+  ...[1, 2, 5, 15, 30].map((minutes) => minutes * MINUTE_MS),
+  ...[1, 3, 6, 12].map((hours) => hours * HOUR_MS),
+];
+
+interface Tick {
+  readonly time: number;
+  readonly text: string;
+}
+
+/** Round local times, such as full hours or midnights. None is close to the end, where the axis says "Now". */
+function ticksBetween(start: number, end: number): readonly Tick[] {
+  const leastMs = (end - start) / TICKS_MAX;
+  const stepMs = STEPS_MS.find((ms) => ms >= leastMs) ?? Math.ceil(leastMs / DAY_MS) * DAY_MS;
+  const ticks = [];
+  for (let step = 0; ; step += 1) {
+    // Counting on the local clock keeps the ticks round after a change to or from summer time.
+    const time = new Date(start).setHours(0, 0, 0, step * stepMs);
+    if (time > end - 0.15 * (end - start)) return ticks;
+    const hour = clock(time).slice(0, 5);
+    if (time >= start) ticks.push({ time, text: hour === '00:00' ? day(time) : hour });
+  }
+}
 
 interface Props {
   readonly backups: Backups;
@@ -18,8 +41,8 @@ export function RestoreTimeline({ backups: { ranges, gaps, backups, drills }, no
   const percent = (ms: number): string => `${Math.min(100, (100 * ms) / spanMs)}%`;
   const at = (time: number) => ({ left: percent(time - start) });
   const between = (from: number, to: number) => ({ ...at(from), width: percent(to - from) });
-  const tickText = (time: number): string =>
-    spanMs > 30 * DAY_MS ? day(time) : `${day(time)} ${clock(time).slice(0, 5)}`;
+  const ticks = ticksBetween(start, now);
+  const grid = ticks.map(({ time }) => <i style={at(time)} />);
   return (
     <>
       <div
@@ -28,6 +51,7 @@ export function RestoreTimeline({ backups: { ranges, gaps, backups, drills }, no
         aria-label={`Timeline of ${backups.length} backups, ${gaps.length} gaps and ${drills.length} drills`}
       >
         <Lane title="Restorable">
+          {grid}
           {ranges.map(({ from, to }) => (
             <span class="range" style={between(from, to)} title={`${dateTime(from)} to ${dateTime(to)}`} />
           ))}
@@ -36,6 +60,7 @@ export function RestoreTimeline({ backups: { ranges, gaps, backups, drills }, no
           ))}
         </Lane>
         <Lane title="Backups">
+          {grid}
           {backups.map(({ to, type, label }) => (
             <span
               class={`mark ${type === 'full' ? 'full' : 'partial'}`}
@@ -45,6 +70,7 @@ export function RestoreTimeline({ backups: { ranges, gaps, backups, drills }, no
           ))}
         </Lane>
         <Lane title="Drills">
+          {grid}
           {drills
             .filter((drill) => drill.at >= start)
             .map((drill) => (
@@ -58,12 +84,7 @@ export function RestoreTimeline({ backups: { ranges, gaps, backups, drills }, no
             ))}
         </Lane>
         <span />
-        <div class="axis">
-          {TICKS.map((part) => (
-            <span key={part}>{tickText(start + part * spanMs)}</span>
-          ))}
-          <span>Now</span>
-        </div>
+        <Axis ticks={ticks} at={at} />
       </div>
       <Legend />
     </>
@@ -95,5 +116,18 @@ function Legend() {
         <span class="key mark partial" /> Differential or incremental
       </li>
     </ul>
+  );
+}
+
+function Axis({ ticks, at }: { readonly ticks: readonly Tick[]; readonly at: (time: number) => { left: string } }) {
+  return (
+    <div class="axis">
+      {ticks.map(({ time, text }) => (
+        <span key={time} style={at(time)}>
+          {text}
+        </span>
+      ))}
+      <span>Now</span>
+    </div>
   );
 }

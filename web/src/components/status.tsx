@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { sentence } from '../format.ts';
 import type { Failure, Level } from '../protocol.ts';
 import { Icon } from './icon.tsx';
+import { Prose } from './prose.tsx';
 
 interface Props {
   readonly level: Level | 'info';
@@ -35,7 +36,7 @@ export function FailureNotice({
 }: Partial<Props> & { readonly failure: Failure }) {
   return (
     <Notice level={level} title={sentence(failure.message)}>
-      {failure.hint !== undefined && sentence(failure.hint)} {children}{' '}
+      {failure.hint !== undefined && <Prose text={failure.hint} />} {children}{' '}
       {failure.code !== undefined && <span class="code">{failure.code}</span>}
     </Notice>
   );

@@ -18,6 +18,7 @@ const RESTART_SCOPES = [
   ['all', 'All'],
   ['pending', 'Pending only'],
 ] as const;
+const NO_LEADER = ' The cluster has no leader now.';
 
 export function ActionsPage(props: PageProps) {
   const { live, overview, session } = props;
@@ -36,7 +37,7 @@ export function ActionsPage(props: PageProps) {
       <Card title="Actions" aside="Each action shows its plan before it changes anything.">
         <ul class="actions">
           <Switchover overview={overview} />
-          <Restart />
+          <Restart overview={overview} />
           <Maintenance overview={overview} />
           <Backup isConfigured={live.reports?.backups.state !== 'off'} />
           <Reinitialize overview={overview} />
@@ -79,8 +80,7 @@ function useName(label: string, names: readonly string[]) {
 
 function Switchover({ overview: { leader, candidates } }: { readonly overview: Overview }) {
   const [candidate, select] = useName('New primary', leader === undefined ? [] : candidates);
-  const obstacle =
-    leader === undefined ? ' The cluster has no leader now.' : candidate === '' ? ' No replica can take over now.' : '';
+  const obstacle = leader === undefined ? NO_LEADER : candidate === '' ? ' No replica can take over now.' : '';
   return (
     <Row title="Switchover" text={`Make a replica the primary. No commit is lost.${obstacle}`}>
       {select}
@@ -96,15 +96,19 @@ function Switchover({ overview: { leader, candidates } }: { readonly overview: O
   );
 }
 
-function Restart() {
+function Restart({ overview: { leader } }: { readonly overview: Overview }) {
   const [scope, setScope] = useState<'all' | 'pending'>('all');
   return (
-    <Row title="Rolling restart" text="Restart PostgreSQL on one member at a time, with a switchover for the primary.">
+    <Row
+      title="Rolling restart"
+      text={`Restart PostgreSQL on one member at a time, with a switchover for the primary.${leader === undefined ? NO_LEADER : ''}`}
+    >
       <Select label="Members" value={scope} options={RESTART_SCOPES} onChange={setScope} />
       <ActionButton
         action={{ kind: 'restart', isPendingOnly: scope === 'pending' }}
         title="Rolling restart"
         verb="Restart"
+        isDisabled={leader === undefined}
       >
         Restart…
       </ActionButton>
@@ -153,13 +157,16 @@ function Reinitialize({ overview: { members, leader } }: { readonly overview: Ov
     replicas.map(({ name }) => name),
   );
   return (
-    <Row title="Reinitialize" text="Replace a replica's data with a new copy of the database.">
+    <Row
+      title="Reinitialize"
+      text={`Replace a replica's data with a new copy of the database.${leader === undefined ? NO_LEADER : ''}`}
+    >
       {select}
       <ActionButton
         action={{ kind: 'reinitialize', member }}
         title={`Reinitialize ${member}`}
         verb={`Reinitialize ${member}`}
-        isDisabled={member === ''}
+        isDisabled={member === '' || leader === undefined}
       >
         Reinitialize…
       </ActionButton>

@@ -1,14 +1,19 @@
 import { useMemo, useState } from 'preact/hooks';
 import { Icon } from '../components/icon.tsx';
 import { Card, Empty, Search, Segments } from '../components/layout.tsx';
+import { Prose } from '../components/prose.tsx';
 import { Loading } from '../components/status.tsx';
 import { changeTitle, Waterfall } from '../components/waterfall.tsx';
-import { ago, clock, dateTime, duration, longDay, sentence, TIME_ZONE } from '../format.ts';
+import { ago, clock, dateTime, duration, longDay, TIME_ZONE } from '../format.ts';
 import type { PageProps } from '../live.ts';
 import type { LeaderChange, TimelineEntry } from '../protocol.ts';
 
 const isRequest = ({ kind }: TimelineEntry): boolean => kind.startsWith('request.');
-const FILTERS = { all: () => true, problems: ({ level }: TimelineEntry) => level !== 'ok', requests: isRequest };
+const FILTERS = {
+  all: ({ isAnswered }: TimelineEntry) => isAnswered !== true,
+  problems: ({ level }: TimelineEntry) => level !== 'ok',
+  requests: isRequest,
+};
 const FILTER_NAMES = [
   ['all', 'All'],
   ['problems', 'Problems'],
@@ -132,7 +137,7 @@ function Entry({ entry }: { readonly entry: TimelineEntry }) {
           <>
             <dt>Hint</dt>
             <dd>
-              {sentence(hint)} <span class="code">{code}</span>
+              <Prose text={hint} /> <span class="code">{code}</span>
             </dd>
           </>
         )}

@@ -1,5 +1,6 @@
 import { Icon } from '../components/icon.tsx';
 import { Card, Table, WhenLoaded } from '../components/layout.tsx';
+import { Prose } from '../components/prose.tsx';
 import { Status } from '../components/status.tsx';
 import { Topology } from '../components/topology.tsx';
 import { changeTitle } from '../components/waterfall.tsx';
@@ -57,7 +58,11 @@ function Headline({
       <div class="verdict-text">
         <h2 aria-live="polite">{live.isStale ? `Last known state: ${text}` : text}</h2>
         {detail !== undefined && <p>{sentence(detail)}</p>}
-        {hint !== undefined && <p>{sentence(hint)}</p>}
+        {hint !== undefined && (
+          <p>
+            <Prose text={hint} />
+          </p>
+        )}
       </div>
       {change && (
         <a class="last-change" href="#/events">
@@ -140,7 +145,7 @@ function Issues({
 }
 
 function IssueItem({ issue, now }: { readonly issue: Issue; readonly now: number }) {
-  const { level, title, evidence, fix, commands, since, isSilenced } = issue;
+  const { level, title, evidence, fix, commands, runbook, since, isSilenced } = issue;
   return (
     <li class={level}>
       <Icon name={level} label={level} />
@@ -154,11 +159,28 @@ function IssueItem({ issue, now }: { readonly issue: Issue; readonly now: number
         ))}
         {fix !== undefined && (
           <p>
-            <span class="fix">Fix</span> {sentence(fix)}
+            <span class="fix">Fix</span> <Prose text={fix} />
           </p>
         )}
         {commands.length > 0 && <pre>{commands.join('\n')}</pre>}
+        {runbook !== undefined && <Runbook reference={runbook} />}
       </div>
     </li>
+  );
+}
+
+function Runbook({ reference }: { readonly reference: string }) {
+  return (
+    <p class="muted note">
+      {/^https?:\/\//.test(reference) ? (
+        <a href={reference} target="_blank" rel="noreferrer">
+          Runbook
+        </a>
+      ) : (
+        <>
+          Runbook: <code>{reference}</code>
+        </>
+      )}
+    </p>
   );
 }

@@ -25,15 +25,18 @@ const PROXY_NAMES = { haproxy: 'HAProxy', pgbouncer: 'PgBouncer' } as const;
 export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } = {
   async alerts(source, member) {
     const { alerts } = await callFeature<AlertsStatus>(source, member, { feature: 'alerts', path: '/status' });
-    return alerts.map(({ severity, title, summary, hint, started_at: startedAt, is_silenced: isSilenced }) => ({
-      level: severity,
-      title,
-      evidence: [masked(summary)],
-      fix: hint,
-      commands: [],
-      since: Date.parse(startedAt),
-      isSilenced,
-    }));
+    return alerts.map(
+      ({ severity, title, member: about, summary, hint, runbook, started_at: startedAt, is_silenced: isSilenced }) => ({
+        level: severity,
+        title: about ? `${title} (${about})` : title,
+        evidence: [masked(summary)],
+        fix: hint,
+        commands: [],
+        runbook,
+        since: Date.parse(startedAt),
+        isSilenced,
+      }),
+    );
   },
   async findings(source, member) {
     return findingsOf(

@@ -32,7 +32,19 @@ const STEP_NAMES: Readonly<Record<LinkName, string>> = {
 
 /** `events` are sorted by time. */
 export function timelineOf(events: readonly StoredEvent[]): Timeline {
-  return { entries: events.slice(-ENTRIES_MAX).map(entryOf).toReversed(), changes: leaderChanges(events) };
+  const shown = events.slice(-ENTRIES_MAX);
+  const entries = shown.map((event, at) => ({
+    ...entryOf(event),
+    ...(isAnswered(event, shown.slice(at + 1)) && { isAnswered: true }),
+  }));
+  return { entries: entries.toReversed(), changes: leaderChanges(events) };
+}
+
+/** The text of a response starts with that of its request. */
+function isAnswered({ kind, member, text }: StoredEvent, later: readonly StoredEvent[]): boolean {
+  if (kind !== 'request.asked') return false;
+  const next = later.find((event) => isRequest(event) && event.member === member && event.text.startsWith(text));
+  return next?.kind === 'request.answered';
 }
 
 function isRequest({ kind }: StoredEvent): boolean {
@@ -55,9 +67,10 @@ function entryOf(event: StoredEvent): TimelineEntry {
   };
 }
 
-function levelOf({ kind, code }: StoredEvent): Level {
+function levelOf({ kind, code, evidence }: StoredEvent): Level {
   if (CRITICAL.test(kind)) return 'critical';
-  return WARNING.test(kind) || code !== undefined ? 'warning' : 'ok';
+  const hasBecomeUnhealthy = kind === 'health.changed' && evidence['before'] === '';
+  return WARNING.test(kind) || hasBecomeUnhealthy || code !== undefined ? 'warning' : 'ok';
 }
 
 /** The client's own claim comes first, because all clients share one REST API user. */
