@@ -1,7 +1,8 @@
 // Measures what twenty open dashboard tabs add to an idle cluster. Each tab acts like a separate browser on the Performance page,
-// which is the most expensive one: it has its own event stream, and fetches the charts and a table after every sample.
-import { once } from 'node:events';
+// which is the most expensive one: it has its own event stream, and fetches the locks after every sample and the charts once a minute.
+import { once, setMaxListeners } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
+import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../../src/lab/cluster/member.ts';
 import { PRODUCTS } from '../../src/lab/cluster/product.ts';
@@ -18,11 +19,14 @@ interface DashboardOrder {
 }
 
 const TABS = 20;
+const SAMPLES_PER_MINUTE = 6;
 const SETTLE_MS = 15_000;
 
 export async function measureDashboard({ seconds, journal, say }: DashboardOrder): Promise<void> {
   const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'on', etcdMembers: 1 });
   const closing = new AbortController();
+  // Every open request of every tab listens to this signal.
+  setMaxListeners(0, closing.signal);
   try {
     const ports = await freePorts(cluster.members.length);
     for (const [index, member] of cluster.members.entries())
@@ -31,11 +35,13 @@ export async function measureDashboard({ seconds, journal, say }: DashboardOrder
     const primary = await cluster.ready();
     const url = `http://127.0.0.1:${ports[cluster.members.indexOf(primary)]}/api/`;
     await until('the dashboard answers', async () => (await fetch(`${url}session`)).ok);
+    const firstLoadKiB = (await firstLoadBytes(new URL('/', url).href)) / 1024;
+    say(`first load: ${firstLoadKiB.toFixed(1)} KiB gzipped`);
     for (const tabs of [0, TABS]) {
       await Promise.all(Array.from({ length: tabs }, () => openTab(url, primary.name, closing.signal)));
       await sleep(SETTLE_MS);
       const cost = await costOver(seconds, primary, cluster.others(primary));
-      journal.add('dashboard', PRODUCTS.kornak, { tabs, seconds, ...cost });
+      journal.add('dashboard', PRODUCTS.kornak, { tabs, seconds, firstLoadKiB, ...cost });
       say(
         `${tabs} tabs: ${Object.entries(cost)
           .map(([name, value]) => `${name} ${value.toFixed(2)}`)
@@ -48,13 +54,28 @@ export async function measureDashboard({ seconds, journal, say }: DashboardOrder
   }
 }
 
+/** The page and the files that it names, as they are sent. */
+async function firstLoadBytes(page: string): Promise<number> {
+  const names = [...(await (await fetch(page)).text()).matchAll(/(?:src|href)="([^"]+)"/g)].map(
+    ([, name = '']) => name,
+  );
+  const sizes = ['', ...names].map(async (name) => {
+    const request = get(new URL(name, page), { headers: { 'accept-encoding': 'gzip' } });
+    const [response] = (await once(request, 'response')) as [IncomingMessage];
+    return (await buffer(response)).length;
+  });
+  return (await Promise.all(sizes)).reduce((a, b) => a + b, 0);
+}
+
 async function openTab(url: string, member: string, signal: AbortSignal): Promise<void> {
   const [stream] = (await once(get(`${url}stream`, { signal }), 'response')) as [IncomingMessage];
   if (stream.statusCode !== 200) throw new Error(`the event stream has status ${stream.statusCode}`);
   stream.on('error', () => undefined);
+  let samples = 0;
   stream.on('data', (chunk: Buffer) => {
     if (!chunk.includes('event: sampled')) return;
-    for (const path of ['history', `stats/tables?member=${member}`])
+    samples += 1;
+    for (const path of [`stats/locks?member=${member}`, ...(samples % SAMPLES_PER_MINUTE === 0 ? ['history'] : [])])
       fetch(url + path, { signal })
         .then((response) => response.arrayBuffer())
         .catch(() => undefined);
