@@ -5,6 +5,7 @@ import { EtcdCluster } from '../lab/etcd/etcd-cluster.ts';
 import type { Program } from '../lab/process/launch.ts';
 import { DemoBackups } from './backups.ts';
 import { ClusterWatch } from './cluster-watch.ts';
+import { DemoDashboard } from './demo-dashboard.ts';
 import { configFileOf, type DemoHome, logFileOf } from './demo-home.ts';
 import { DemoProxies } from './demo-proxies.ts';
 import { lastLinesOf } from './file-tail.ts';
@@ -35,6 +36,7 @@ export class DemoCluster {
   readonly writer: DemoWriter;
   readonly watch: ClusterWatch;
   readonly backups: DemoBackups;
+  readonly dashboard: DemoDashboard;
   /** Undefined until the cluster is ready. */
   proxies: DemoProxies | undefined;
   readonly #options: DemoClusterOptions;
@@ -63,6 +65,12 @@ export class DemoCluster {
     const targets = this.members.map(({ node }) => node.target);
     this.writer = new DemoWriter(targets, { table: TABLE, timeoutMs: 1_000 });
     this.backups = new DemoBackups({ home: path, table: TABLE, report: options.onEvent });
+    this.dashboard = new DemoDashboard({
+      configFile: configFileOf(path, members[0]?.name ?? ''),
+      logFile: logFileOf(path, 'dashboard'),
+      onStart,
+      report: (text) => options.onEvent('demo', text),
+    });
     this.#topologyWatch = new TopologyWatch(targets);
     this.watch = new ClusterWatch(this.members, ({ member, text, rule, wallAt }) =>
       options.onEvent(member, rule === '' ? text : `${text} [${rule}]`, wallAt),
@@ -84,7 +92,7 @@ export class DemoCluster {
         throw this.#notStarted(DEMO_ERRORS.clusterNotReady({ seconds: READY_WITHIN_MS / 1_000 }));
       await sleep(POLL_MS);
     }
-    if (!signal.aborted) await this.#startProxies(signal);
+    if (!signal.aborted) await Promise.all([this.#startProxies(signal), this.dashboard.start(signal)]);
   }
 
   async #startProxies(signal: AbortSignal): Promise<void> {
@@ -124,7 +132,7 @@ export class DemoCluster {
 
   /** Stops everything that was started, even after a partial start. */
   async stop(): Promise<void> {
-    await Promise.all([this.writer.stop(), this.watch.stop(), this.proxies?.stop()]);
+    await Promise.all([this.writer.stop(), this.watch.stop(), this.proxies?.stop(), this.dashboard.stop()]);
     this.#topologyWatch.close();
     await Promise.all(this.members.map((member) => member.stop()));
     await this.#etcd.stop();

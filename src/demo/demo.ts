@@ -185,6 +185,7 @@ class Demo {
       members: watch.picture(),
       events: this.#events,
       connection: this.#connection,
+      dashboard: this.#cluster.dashboard.login,
       writer: {
         writesTo: writer.writesTo,
         acknowledged: writer.ledger.count,

@@ -20,6 +20,7 @@ export type ReadOptions =
 export const USAGE = `usage: kornak demo [--script "WORDS"] [--dir DIR] [--keep] [--members N]
 
 Starts three etcd members and three agents, each with its own PostgreSQL, and shows how they fail over.
+It prints the address of the web dashboard, with a login that is valid for this run.
 If HAProxy and PgBouncer are installed, they run in front of the cluster. In the last line, errors=N counts the
 statements that failed for a client of the printed connection string.
 

@@ -20,6 +20,12 @@ export interface WriterPicture {
   readonly proxyErrors?: number | undefined;
 }
 
+export interface DashboardLogin {
+  readonly url: string;
+  readonly user: string;
+  readonly password: string;
+}
+
 export interface Picture {
   readonly sinceStartMs: number;
   /** The current phase, such as `starting etcd`. */
@@ -29,5 +35,7 @@ export interface Picture {
   readonly events: readonly ShownEvent[];
   /** Undefined until the cluster is ready. */
   readonly connection: string | undefined;
+  /** Undefined unless the dashboard is running. */
+  readonly dashboard: DashboardLogin | undefined;
   readonly writer: WriterPicture;
 }

@@ -1,7 +1,7 @@
 // Output without a terminal: one line for each event, and one for each change in the topology or the writer.
 import type { MemberPicture } from './cluster-watch.ts';
 import type { Picture, ShownEvent } from './picture.ts';
-import { seconds, writerText } from './screen.ts';
+import { dashboardText, seconds, writerText } from './screen.ts';
 import type { View } from './view.ts';
 
 const POLL_MS = 250;
@@ -51,10 +51,11 @@ export class PlainView implements View {
     this.#line(sinceStartMs, `writer: ${writerText(writer)}`);
   }
 
-  #reportConnection({ sinceStartMs, connection }: Picture): void {
+  #reportConnection({ sinceStartMs, connection, dashboard }: Picture): void {
     if (this.#connectionReported || connection === undefined) return;
     this.#connectionReported = true;
     this.#line(sinceStartMs, `connect with: psql '${connection}'`);
+    if (dashboard !== undefined) this.#line(sinceStartMs, `dashboard: ${dashboardText(dashboard)}`);
   }
 
   #line(atMs: number, text: string): void {

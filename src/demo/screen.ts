@@ -1,6 +1,6 @@
 // Renders the live view as lines of text that fit the terminal's width. Pure.
 import type { MemberPicture } from './cluster-watch.ts';
-import type { Picture, ShownEvent, WriterPicture } from './picture.ts';
+import type { DashboardLogin, Picture, ShownEvent, WriterPicture } from './picture.ts';
 
 export interface Palette {
   bold(text: string): string;
@@ -26,7 +26,8 @@ export function renderScreen(picture: Picture, options: ScreenOptions): readonly
   const head = `Kornak demo ${seconds(picture.sinceStartMs, 0)}`;
   const title = `${palette.bold(head)}  ${palette.dim(clip(picture.activity, columns - head.length - 2))}`;
   const above = [title, '', ...memberTable(picture.members, options), ''];
-  const below = ['', ...writerLines(picture.writer, options), '', ...connectionLines(picture.connection, options)];
+  const access = [...dashboardLines(picture.dashboard, options), ...connectionLines(picture.connection, options)];
+  const below = ['', ...writerLines(picture.writer, options), '', ...access];
   const keys = options.keys.length === 0 ? [] : ['', ...keyLines(options)];
   const room = Math.max(EVENTS_MIN, options.rows - above.length - below.length - keys.length - 2);
   const events = picture.events.slice(-room).map((event) => eventLine(event, options));
@@ -97,14 +98,24 @@ function writerLines(writer: WriterPicture, { columns, palette }: ScreenOptions)
   ];
 }
 
-/** Wrapped instead of clipped, so that it can be copied. */
+/** Shared by both views. */
+export function dashboardText({ url, user, password }: DashboardLogin): string {
+  return `${url} (user ${user}, password ${password})`;
+}
+
+function dashboardLines(login: DashboardLogin | undefined, { columns, palette }: ScreenOptions): readonly string[] {
+  return login === undefined ? [] : [palette.bold('Dashboard'), ...wrap(dashboardText(login), columns)];
+}
+
 function connectionLines(connection: string | undefined, { columns, palette }: ScreenOptions): readonly string[] {
-  if (connection === undefined) return [];
-  const command = `psql '${connection}'`;
-  const chunks = Array.from({ length: Math.ceil(command.length / columns) }, (_, index) =>
-    command.slice(index * columns, (index + 1) * columns),
+  return connection === undefined ? [] : [palette.bold('Connect'), ...wrap(`psql '${connection}'`, columns)];
+}
+
+/** For text that must not be clipped, because it is to be copied. */
+function wrap(text: string, width: number): readonly string[] {
+  return Array.from({ length: Math.ceil(text.length / width) }, (_, index) =>
+    text.slice(index * width, (index + 1) * width),
   );
-  return [palette.bold('Connect'), ...chunks];
 }
 
 function keyLines({ keys, columns, palette }: ScreenOptions): readonly string[] {

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
+import { until } from '../../../src/lab/wait.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 import { DemoRig, lastLine } from './demo-rig.ts';
 
@@ -9,9 +10,36 @@ const NODE_24_BIN = '/opt/kornak-test/node-24/bin';
 const RECOVERED = /^demo: recovered=yes outage=\d+\.\d\ds acknowledged=\d+ lost=0 streaming=2\/2 errors=\d+$/;
 const FAILOVER = 'wait 1; kill-leader; wait 10; restore; wait 1; quit';
 
-test('the leader dies, the cluster recovers, and the old leader comes back as a replica', async () => {
+/** Logs in as the demo says, and returns the leaders that the dashboard names until the demo ends. */
+async function leadersInDashboard(output: () => string): Promise<ReadonlySet<string>> {
+  const [, url, user, password] = await until(
+    'the demo prints the login',
+    () => /dashboard: (\S+) \(user (\S+), password (\w+)\)/.exec(output()) ?? undefined,
+    150_000,
+  );
+  const body = JSON.stringify({ user, password });
+  const login = await fetch(`${url}api/login`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body,
+  });
+  expect(await login.json()).toMatchObject({ role: 'operator' });
+  const stream = await fetch(`${url}api/stream`, { headers: { cookie: login.headers.get('set-cookie') ?? '' } });
+  let events = '';
+  const collector = new WritableStream<Uint8Array>({
+    write: (chunk) => void (events += Buffer.from(chunk).toString()),
+  });
+  // The connection breaks when the demo ends.
+  await stream.body?.pipeTo(collector).catch(() => undefined);
+  return new Set(events.match(/(?<="leader":")node-\d/g));
+}
+
+test('the leader dies, the cluster recovers, the dashboard shows it, and the old leader comes back as a replica', async () => {
   const demo = new DemoRig();
-  const { code, text } = await demo.run('--script', FAILOVER);
+  const running = demo.start('--script', FAILOVER.replace('wait 1;', 'wait 3;'));
+  const leaders = await leadersInDashboard(() => running.text());
+  const [code, text] = [await running.ended, running.text()];
+  expect(leaders.size, text).toBe(2);
   expect(lastLine(text), text).toMatch(RECOVERED);
   expect(code).toBe(0);
   expect(demo.leftProcesses()).toEqual([]);

@@ -32,6 +32,7 @@ const picture: Picture = {
   ],
   events: Array.from({ length: 30 }, (_, index) => ({ atMs: index * 100, source: 'node-1', text: `event ${index}` })),
   connection: 'postgresql://postgres@127.0.0.1:1,127.0.0.1:2/postgres?target_session_attrs=read-write',
+  dashboard: { url: 'http://127.0.0.1:3/', user: 'alice', password: 'secret' },
   writer: {
     writesTo: 'node-1',
     acknowledged: 1_834,
@@ -55,8 +56,6 @@ node-2  25432  -        -          -   -      killed by you
 node-3  25432  replica  streaming  2   20 kB  clone: 41 %
 
 Events
-   2.30 s  node-1  event 23
-   2.40 s  node-1  event 24
    2.50 s  node-1  event 25
    2.60 s  node-1  event 26
    2.70 s  node-1  event 27
@@ -65,6 +64,8 @@ Events
 
 Writer  98 rows/s to node-1, acknowledged 1834, last outage 3.21 s, lost 0
 
+Dashboard
+http://127.0.0.1:3/ (user alice, password secret)
 Connect
 psql 'postgresql://postgres@127.0.0.1:1,127.0.0.1:2/postgres?target_session_attr
 s=read-write'
