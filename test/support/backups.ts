@@ -2,11 +2,13 @@
 import { spawnSync } from 'node:child_process';
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { expect } from 'vitest';
 import type { TaskRecord } from '../../src/core/model/task.ts';
 import type { BackupResult } from '../../src/features/backup/operations/backup.ts';
 import type { DrillResult } from '../../src/features/backup/operations/drill.ts';
 import type { BackupListing, BackupStatus } from '../../src/features/backup/status.ts';
 import { repositoryOf } from '../../src/lab/backup/repository.ts';
+import { argumentsOf, signalAll } from '../../src/lab/process/processes.ts';
 import { type TestCluster, type TestMember, until } from './kornak-cluster.ts';
 
 type CommandResult = Partial<
@@ -61,4 +63,18 @@ export async function breakArchiving(member: TestMember): Promise<void> {
     await writeFile(spool, '');
     return true;
   });
+}
+
+/** Call it before the members start. Backups and restores switch WAL segments often, and small ones are much quicker to archive. */
+export async function useSmallSegments(cluster: TestCluster): Promise<void> {
+  const initdb = [{ encoding: 'UTF8' }, 'data-checksums', { 'wal-segsize': 1 }];
+  for (const member of cluster.members) await member.edit({ bootstrap: { initdb } });
+}
+
+export function killFeatureHost(member: TestMember): void {
+  const hosts = member
+    .processes()
+    .jobs.filter(({ pid }) => argumentsOf(pid).some((each) => each.endsWith('features.js')));
+  expect(hosts).not.toEqual([]);
+  signalAll(hosts, 'SIGKILL');
 }

@@ -1,12 +1,12 @@
 // The accident that the restore tests recover from, and the clusters on which it happens.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import type { Inspection, RestoreOutcome, RestorePlan } from '../../src/features/restore/status.ts';
 import { bootstrapWithBackups } from '../../src/lab/backup/repository.ts';
 import type { Settings } from '../../src/lab/cluster/member-config.ts';
 import { DEBIAN_BIN_DIR } from '../../src/lab/cluster/product.ts';
+import { fastTemporaryDirectory } from '../../src/lab/cluster/workspace.ts';
 import { AS_POSTGRES, findServerOwner, giveTo } from '../../src/lab/process/postgres-account.ts';
 import { runChecked } from '../../src/lab/process/run.ts';
 import { backupsReady } from './backups.ts';
@@ -15,8 +15,13 @@ import { type ClusterOptions, PASSWORDS, type TestCluster, type TestMember } fro
 
 /** A directory that PostgreSQL can write to, until the current test ends. */
 export function scratchDirectory(...subdirectories: readonly string[]): string {
-  const dir = mkdtempSync(join(tmpdir(), 'kornak-restore-test-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true, maxRetries: 3 }));
+  return directoryUntil(onTestFinished, subdirectories);
+}
+
+/** `onEnd` registers its removal. */
+export function directoryUntil(onEnd: (remove: () => void) => void, subdirectories: readonly string[]): string {
+  const dir = mkdtempSync(join(fastTemporaryDirectory(), 'kornak-restore-test-'));
+  onEnd(() => rmSync(dir, { recursive: true, force: true, maxRetries: 3 }));
   for (const name of subdirectories) mkdirSync(join(dir, name));
   for (const name of ['', ...subdirectories]) giveTo(findServerOwner(), join(dir, name));
   return dir;
@@ -63,19 +68,15 @@ export async function withBaseBackup(options: ClusterOptions = {}, ...setUp: rea
   });
   const [leader] = await startMembers(cluster);
   for (const statement of [ORDERS, ...setUp]) await leader.sql(statement.replaceAll('DIR', dir));
+  return { cluster, leader, dir, source: await takeBaseBackup(leader, dir, '-z', '-P') };
+}
+
+/** Writes a backup in the tar format to DIR/base, and returns the flags that name it and DIR/archive. */
+export async function takeBaseBackup(leader: TestMember, dir: string, ...flags: readonly string[]) {
   const login = ['-h', '127.0.0.1', '-p', String(leader.port), '-U', 'replicator'];
-  const command = [
-    `${DEBIAN_BIN_DIR}/pg_basebackup`,
-    ...login,
-    '-D',
-    `${dir}/base`,
-    '-Ft',
-    '-z',
-    '-P',
-    '--checkpoint=fast',
-  ];
-  await runChecked([...AS_POSTGRES, ...command], { env: { PGPASSWORD: PASSWORDS.replication } });
-  return { cluster, leader, dir, source: ['--from-basebackup', `${dir}/base`, '--wal-archive', `${dir}/archive`] };
+  const command = [`${DEBIAN_BIN_DIR}/pg_basebackup`, ...login, '-D', `${dir}/base`, '-Ft', '--checkpoint=fast'];
+  await runChecked([...AS_POSTGRES, ...command, ...flags], { env: { PGPASSWORD: PASSWORDS.replication } });
+  return ['--from-basebackup', `${dir}/base`, '--wal-archive', `${dir}/archive`];
 }
 
 /** A cluster with one backup in a pgBackRest repository. */

@@ -23,8 +23,7 @@ export class Workspace {
 
   /** With `inMemory`, uses tmpfs if it has room. That makes fsync and the final removal almost free. */
   static async create(inMemory: boolean): Promise<Workspace> {
-    const parent = inMemory && hasRoomInMemory() ? SHARED_MEMORY : tmpdir();
-    const dir = await realpath(await mkdtemp(join(parent, PREFIX)));
+    const dir = await realpath(await mkdtemp(join(inMemory ? fastTemporaryDirectory() : tmpdir(), PREFIX)));
     await chmod(dir, 0o755);
     return new Workspace(dir);
   }
@@ -82,6 +81,11 @@ async function removeSharedMemory(dir: string): Promise<void> {
 function isUnattached(segment: string): boolean {
   const rows = readFileSync('/proc/sysvipc/shm', 'utf8').split('\n');
   return rows.map((row) => row.trim().split(/\s+/)).some((fields) => fields[1] === segment && fields[6] === '0');
+}
+
+/** tmpfs if it has room, or else the usual temporary directory. */
+export function fastTemporaryDirectory(): string {
+  return hasRoomInMemory() ? SHARED_MEMORY : tmpdir();
 }
 
 function hasRoomInMemory(): boolean {
