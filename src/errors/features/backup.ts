@@ -121,6 +121,11 @@ export const BACKUP_ERRORS = {
     message: 'WAL archiving is failing on {member}: {detail}',
     hint: "look for the cause in PostgreSQL's log; WAL accumulates on the primary until it is fixed",
   }),
+  labelTooEarly: defineError({
+    code: 'KN0131',
+    message: "the new backup's label would precede one in the repository's history: {detail}",
+    hint: 'check that the clocks of all members agree, and run "kornakctl backup create --type full"',
+  }),
 
   // Operations.
   busy: defineError({

@@ -105,6 +105,17 @@ test("an error from S3 shows the service's reason instead of the headers", () =>
   ]);
 });
 
+test.each([
+  ['verify', 'ERROR: [029]: zst error: [-10] Unknown frame descriptor', 'KN0128'],
+  [
+    'backup',
+    "ERROR: [106]: new backup label '20240116-010000F_20240116-030000D' is not later than latest backup label '20240116-020000F'",
+    'KN0131',
+  ],
+])('%s that ends with "%s" is reported as %s', (command, output, code) => {
+  expect(problemFromOutput(PLACE, command, output).code).toBe(code);
+});
+
 test('progress comes from the line of each copied file', () => {
   expect(fractionFromLine('P01 DETAIL: backup file /d/pg_xact/0000 (bundle 2/182128, 8KB, 50.00%) checksum 85')).toBe(
     0.5,

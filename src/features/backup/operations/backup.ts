@@ -27,6 +27,9 @@ export interface BackupResult extends RunRecord {
   readonly notes: readonly string[];
 }
 
+/** Failures that are not the replica's. */
+const SAME_ON_PRIMARY = new Set<string>([BACKUP_ERRORS.repositoryFull.code, BACKUP_ERRORS.labelTooEarly.code]);
+
 export function takeBackup(operation: Operation, request: BackupRequest): Promise<BackupResult> {
   const { setup, watcher, task } = operation;
   return recorded(operation, 'backup', async (findings) => {
@@ -42,7 +45,7 @@ export function takeBackup(operation: Operation, request: BackupRequest): Promis
       type === request.type
         ? []
         : [`took a ${type} backup, because there is no sound backup to base a ${request.type} backup on`];
-    const label = await copy(operation, { ...request, type }, findings, notes);
+    const label = await copyOrStartOver(operation, { ...request, type }, findings, notes);
     findings.label = label;
     task.progress({ phase: 'checking the backup' });
     const { backups } = (await watcher.inspect()).coverage;
@@ -66,6 +69,22 @@ async function expireAfterBackup(operation: Operation, notes: string[]): Promise
   }
 }
 
+/** Once the newest full backup has been expired, pgBackRest 2.45 refuses to add to an older one. */
+async function copyOrStartOver(
+  operation: Operation,
+  request: BackupRequest,
+  findings: Findings,
+  notes: string[],
+): Promise<string> {
+  try {
+    return await copy(operation, request, findings, notes);
+  } catch (error) {
+    if (request.type === 'full' || problemOf('backup', error).code !== BACKUP_ERRORS.labelTooEarly.code) throw error;
+    notes.push('took a full backup, because the newest full backup was expired');
+    return copy(operation, { ...request, type: 'full' }, findings, notes);
+  }
+}
+
 async function copy(
   operation: Operation,
   { type, member }: BackupRequest,
@@ -82,8 +101,7 @@ async function copy(
     );
   } catch (error) {
     const problem = problemOf('backup', error);
-    if (member !== undefined || isOver(operation.deadline) || problem.code === BACKUP_ERRORS.repositoryFull.code)
-      throw error;
+    if (member !== undefined || isOver(operation.deadline) || SAME_ON_PRIMARY.has(problem.code)) throw error;
     const text = `used the primary, because the backup on ${replica.name} failed: ${problem.message}`;
     context.publish({ kind: 'backup.replica_failed', text, problem });
     notes.push(text);

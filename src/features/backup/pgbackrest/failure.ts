@@ -36,8 +36,9 @@ export function problemFromOutput(
   if (/do(es)? not match (the database|stanza)|is this the correct stanza/.test(output))
     return BACKUP_ERRORS.otherCluster({ repository, stanza, detail });
   if (/unable to acquire lock/.test(output)) return BACKUP_ERRORS.busy({ detail });
+  if (/is not later than latest backup label/.test(output)) return BACKUP_ERRORS.labelTooEarly({ detail });
   if (/HTTP request failed with 40[0134]/.test(output)) return BACKUP_ERRORS.accessDenied({ repository, detail });
   if (NO_ACCESS.test(output) || command === 'info') return BACKUP_ERRORS.repositoryUnreachable({ repository, detail });
-  if (command === 'restore' && DAMAGED.test(output)) return BACKUP_ERRORS.corrupt({ detail });
+  if (['restore', 'verify'].includes(command) && DAMAGED.test(output)) return BACKUP_ERRORS.corrupt({ detail });
   return BACKUP_ERRORS.failed({ command, detail });
 }
