@@ -47,9 +47,27 @@ test('a database name cannot choose the path of its file', () => {
   expect(dumpFileName('../x y', 0)).toBe('1-___x_y.dump');
 });
 
-test('a script from pg_dumpall is refused even if it connects to no database', async () => {
+function formatOf(content: string | Buffer): Promise<string> {
   const dir = mkdtempSync(`${tmpdir()}/dump-file-`);
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  writeFileSync(`${dir}/globals.sql`, '--\n-- PostgreSQL database cluster dump\n--\n\nDROP ROLE replicator;\n');
-  await expect(checkedFormat(`${dir}/globals.sql`, new AbortController().signal)).rejects.toThrow('pg_dumpall');
+  writeFileSync(`${dir}/script.sql`, content);
+  return checkedFormat(`${dir}/script.sql`, new AbortController().signal);
+}
+
+test('a script from pg_dumpall is refused even if it connects to no database', async () => {
+  const script = '--\n-- PostgreSQL database cluster dump\n--\n\nDROP ROLE replicator;\n';
+  await expect(formatOf(script)).rejects.toThrow('pg_dumpall');
+});
+
+test.each([
+  ['old Mac line ends', '--\r-- PostgreSQL database dump\r--\rCREATE TABLE t ();\r', 'carriage return'],
+  ['UTF-16', Buffer.from('\uFEFFCREATE TABLE t ();', 'utf16le'), 'UTF-16'],
+  ['\\connect after a byte order mark', '\uFEFF\\connect shop\nDROP TABLE t;', 'other databases'],
+  ['an indented \\c', 'SELECT 1;\n  \\c shop\nDROP TABLE t;', 'other databases'],
+])('a script with %s is refused', async (_, content, reason) => {
+  await expect(formatOf(content)).rejects.toThrow(reason);
+});
+
+test('a script may have Windows line ends, and data that looks like a command', async () => {
+  expect(await formatOf('--\r\nCOPY t FROM stdin;\r\n \\\\c shop\r\n\\.\r\n')).toBe('plain');
 });
