@@ -36,6 +36,16 @@ export const DUMP_ERRORS = {
     message: 'could not dump {what}: {detail}',
     hint: 'fix the cause and run "kornakctl dump create"; the earlier dumps are unchanged',
   }),
+  noSpace: defineError({
+    code: 'KN0308',
+    message: 'a dump needs about {needed} in {dir}, but only {free} is free',
+    hint: 'free some space, or delete an old dump and lower kornak.dump.retention; the earlier dumps are unchanged',
+  }),
+  diskFilling: defineError({
+    code: 'KN0309',
+    message: 'stopped {program} before it filled the disk: only {free} is free in {dir}',
+    hint: 'free some space and try again; no database and no earlier dump was changed',
+  }),
   noDump: defineError({
     code: 'KN0310',
     message: 'no running member has {what}',

@@ -7,6 +7,8 @@ import { deadlineIn, pause } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { runProgram } from '../../system/run-program.ts';
 import { exists, syncDirectory, writeFileIfChanged } from '../../system/write-file.ts';
+import { freeBytes, RESERVE_BYTES } from '../backup/disk-watch.ts';
+import { sizeToText } from '../backup/sizes.ts';
 import type { RunningTask } from '../feature.ts';
 import { directoryOf, listDumps, MANIFEST, PARTIAL, ROLES, unusable } from './directory.ts';
 import { compactTime, dumpFileName } from './names.ts';
@@ -29,7 +31,7 @@ const DATABASES = `SELECT datname AS name, pg_get_userbyid(datdba) AS owner, dat
 
 export function createDump(context: Context, named: readonly string[], task: RunningTask): Promise<Dump> {
   const directory = directoryOf(context);
-  return withTools(context, { activity: 'creation', signal: task.signal }, async (tools) => {
+  return withTools(context, { activity: 'creation', signal: task.signal, fills: [directory] }, async (tools) => {
     const { databases: configured = [], retention } = context.settings();
     const all = (await tools.sql(undefined, (query) => query(DATABASES))) as unknown as readonly (Database & {
       template: boolean;
@@ -70,6 +72,7 @@ async function writeDump(
   const failure = await tools.run(['mkdir', '--parents', '--mode=0700', dir]);
   if (failure !== undefined) throw unusable(context, failure);
   try {
+    await assertRoom(context, chosen);
     const databases = await dumpFiles(tools, dir, chosen, task);
     const times = { started_at: startedAt.toISOString(), finished_at: new Date().toISOString() };
     const dump = { id, member: context.name, ...times, databases };
@@ -82,6 +85,18 @@ async function writeDump(
     await removeAll(context, [`${id}.partial`]);
     throw error instanceof Refusal ? error : unusable(context, reasonOf(error));
   }
+}
+
+/** Only an earlier dump shows how well a database compresses. The disk is also watched while pg_dump runs. */
+async function assertRoom(context: Context, chosen: readonly Database[]): Promise<void> {
+  const { directory: dir, dumps } = await listDumps(context);
+  const lastBytes = new Map(
+    dumps.flatMap(({ databases }) => databases.map(({ name, bytes }) => [name, bytes] as const)),
+  );
+  const needed = chosen.reduce((sum, { name }) => sum + (lastBytes.get(name) ?? 0), RESERVE_BYTES);
+  const free = await freeBytes(dir);
+  if (free < needed)
+    throw new Refusal(DUMP_ERRORS.noSpace({ dir, needed: sizeToText(needed), free: sizeToText(free) }));
 }
 
 async function dumpFiles(

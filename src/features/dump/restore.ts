@@ -1,12 +1,9 @@
 // Restores one database or one table. Everything is loaded into a scratch database first, so a failure changes nothing.
-import { randomBytes } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { identifier } from '../../postgres/bootstrap/create-roles.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
-import { literal } from '../../postgres/sql/sql-connection.ts';
-import { isOver } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Query, RunningTask } from '../feature.ts';
 import { listDumps, ROLES } from './directory.ts';
@@ -15,8 +12,9 @@ import { type Input, loadAll, loadTable } from './load.ts';
 import { restoredName } from './names.ts';
 import type { DumpRestoreRequest } from './request.ts';
 import { missingRoles } from './roles.ts';
+import { createScratch, dropScratches, dropSubscriptions, newScratchName } from './scratch.ts';
 import type { DumpedDatabase, DumpRestored } from './status.ts';
-import { type Context, type Tools, withTools } from './tools.ts';
+import { type Context, withTools } from './tools.ts';
 
 interface Source extends Input {
   readonly database: string;
@@ -25,21 +23,20 @@ interface Source extends Input {
   readonly rolesFile?: string;
 }
 
-const SCRATCH = 'kornak_dump_restore_';
-const CLEAN_UP_MS = 60_000;
-
 export async function restoreDump(
   context: Context,
   request: DumpRestoreRequest,
   task: RunningTask,
 ): Promise<DumpRestored> {
-  const { signal } = task;
+  const [{ signal }, { member }] = [task, context];
   task.progress({ phase: 'checking the dump' });
   const source = await sourceOf(context, request, signal);
   const { table, roles } = request;
   const database = table === undefined ? (request.as ?? restoredName(source.database, new Date())) : source.database;
-  const scratch = SCRATCH + randomBytes(4).toString('hex');
-  return withTools(context, { activity: 'restore', signal }, async (tools) => {
+  const scratch = newScratchName();
+  // On a replica, the loaded data arrives through replication.
+  const fills = member === undefined ? [] : [member.dataDir, join(member.dataDir, 'pg_wal')];
+  return withTools(context, { activity: 'restore', signal, fills }, async (tools) => {
     try {
       const created = await tools.sql(undefined, async (query) => {
         await assertDestination(query, database, table === undefined);
@@ -52,6 +49,7 @@ export async function restoreDump(
       if (table !== undefined)
         return { ...result, table: await loadTable(tools, source, { scratch, database, table, as: request.as }) };
       await loadAll(tools, source, scratch);
+      await tools.sql(scratch, dropSubscriptions);
       await tools.sql(undefined, (query) => query(`ALTER DATABASE ${scratch} RENAME TO ${identifier(database)}`));
       return { ...result, table: null };
     } catch (error) {
@@ -59,7 +57,7 @@ export async function restoreDump(
         ? withRoleHint(error)
         : withRoleHint(new Refusal(DUMP_ERRORS.restoreFailed({ detail: reasonOf(error) })));
     } finally {
-      await cleanUp(context, tools);
+      await dropScratches(context, tools);
     }
   });
 }
@@ -101,34 +99,6 @@ async function createRoles(query: Query, file: string): Promise<readonly string[
   await query("SET log_statement = none; SET log_min_duration_statement = -1; SET log_min_error_statement = 'panic'");
   if (names.length > 0) await query(statements.join('\n'));
   return names;
-}
-
-async function createScratch(query: Query, scratch: string, dumped: DumpedDatabase | undefined): Promise<void> {
-  const options = Object.entries(dumped?.options ?? {}).map(
-    ([name, text]) => `${identifier(name.toLowerCase())} ${literal(text)}`,
-  );
-  const owner = dumped === undefined ? [] : [`OWNER ${identifier(dumped.owner)}`];
-  await query(`CREATE DATABASE ${scratch} ${['TEMPLATE template0', ...owner, ...options].join(' ')}`);
-}
-
-/** Includes what an interrupted restore left. The lock guarantees that none of them is in use by another restore. */
-async function dropScratches(query: Query): Promise<void> {
-  for (const { datname } of await query('SELECT datname FROM pg_database WHERE datname ~ $1', [
-    `^${SCRATCH}[0-9a-f]{8}$`,
-  ])) {
-    await query('SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = $1', [datname]);
-    await query(`DROP DATABASE ${String(datname)}`);
-  }
-}
-
-/** After a cancellation only the local server can still be reached. Otherwise the next restore cleans up. */
-async function cleanUp({ member, log }: Context, tools: Tools): Promise<void> {
-  const dropping = isOver(tools.deadline)
-    ? member?.sql({ timeoutMs: CLEAN_UP_MS }, dropScratches)
-    : tools.sql(undefined, dropScratches);
-  await dropping?.catch((error: unknown) =>
-    log.log('WARNING', `could not drop the scratch database: ${reasonOf(error)}`),
-  );
 }
 
 function withRoleHint(error: Refusal): Refusal {

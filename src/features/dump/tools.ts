@@ -11,9 +11,10 @@ import { withConnection } from '../../postgres/sql/sql-connection.ts';
 import { withToolLogin } from '../../postgres/sql/tool-login.ts';
 import { type Deadline, deadlineIn } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { programFailure } from '../../system/run-program.ts';
+import { programFailure, type ProgramResult, type ProgramRun } from '../../system/run-program.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
 import { ensureDirectory } from '../../system/write-file.ts';
+import { type DiskWatch, withDiskWatch } from '../backup/disk-watch.ts';
 import { runAttached } from '../backup/pgbackrest/run.ts';
 import type { FeatureContext, LocalMember, Query } from '../feature.ts';
 
@@ -25,8 +26,15 @@ export interface Tools {
   sql<T>(database: string | undefined, work: (query: Query) => Promise<T>): Promise<T>;
   /** The command line of a client program that connects to this database. It has no secrets. */
   command(program: string, database: string | undefined, ...args: readonly string[]): readonly string[];
-  /** Runs a program as the PostgreSQL account. Returns why it failed, if it did. */
+  /** Runs a program as the PostgreSQL account. Returns why it failed, if it did. Throws Refusal if it was about to fill a disk. */
   run(command: readonly string[], name?: string): Promise<string | undefined>;
+}
+
+interface Job {
+  readonly activity: 'creation' | 'restore';
+  readonly signal: AbortSignal;
+  /** The directories whose disks the programs fill. */
+  readonly fills: readonly string[];
 }
 
 export function commandText(command: readonly string[]): string {
@@ -36,7 +44,7 @@ export function commandText(command: readonly string[]): string {
 /** Runs `work` under a lock of the whole cluster. */
 export async function withTools<T>(
   context: Context,
-  { activity, signal }: { readonly activity: 'creation' | 'restore'; readonly signal: AbortSignal },
+  { activity, signal, fills }: Job,
   work: (tools: Tools) => Promise<T>,
 ): Promise<T> {
   const { member, upstream } = primaryOf(context);
@@ -70,13 +78,8 @@ export async function withTools<T>(
           ...args,
         ],
         async run([program = '', ...args], name = basename(program)) {
-          const result = await runAttached({
-            program,
-            args,
-            runAs: member.runAs,
-            deadline,
-            env: copyToolEnvironment(env),
-          });
+          const run = { program, args, runAs: member.runAs, deadline, env: copyToolEnvironment(env) };
+          const result = await runWatched(run, name, fills);
           return result.kind === 'exited' && result.code === 0 ? undefined : programFailure(name, result);
         },
       }),
@@ -84,6 +87,17 @@ export async function withTools<T>(
   } finally {
     await lock.release();
   }
+}
+
+/** Only the program is stopped, so that the caller can still clean up. */
+function runWatched({ deadline, ...run }: ProgramRun, name: string, dirs: readonly string[]): Promise<ProgramResult> {
+  const watch: DiskWatch = { dirs: () => dirs, problem: (disk) => DUMP_ERRORS.diskFilling({ program: name, ...disk }) };
+  return withDiskWatch(watch, async (filling) => {
+    const signal = AbortSignal.any([deadline.signal, filling]);
+    const result = await runAttached({ ...run, deadline: { ...deadline, signal } });
+    if (result.kind === 'cancelled') filling.throwIfAborted();
+    return result;
+  });
 }
 
 function primaryOf(context: Context): { member: LocalMember; upstream: Upstream } {

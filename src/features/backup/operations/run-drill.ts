@@ -1,5 +1,5 @@
 // Restores a backup to a scratch directory on this member, replays the archive, and checks the result.
-import { rm, statfs } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { DrillCheck } from '../../../config/features/backup.ts';
 import { lsnFromText } from '../../../core/model/lsn.ts';
@@ -13,6 +13,7 @@ import type { Deadline } from '../../../system/deadline.ts';
 import { lastLines } from '../../../system/run-program.ts';
 import { ensureDirectory } from '../../../system/write-file.ts';
 import { WalPath } from '../archive/coverage.ts';
+import { freeBytes, RESERVE_BYTES } from '../disk-watch.ts';
 import type { Setup } from '../member/setup.ts';
 import { readBackup } from '../pgbackrest/catalog.ts';
 import type { Backup } from '../pgbackrest/info.ts';
@@ -41,8 +42,6 @@ export interface DrillFacts {
 
 const AMCHECK_SINCE = 14;
 const SQL_MS = 5_000;
-/** The live server may share the disk. */
-const FREE_BYTES_MIN = 256 * 2 ** 20;
 const REPLAYED = `SELECT pg_last_wal_replay_lsn()::text AS lsn, pg_last_xact_replay_timestamp() AS at,
   (SELECT setting FROM pg_settings WHERE name = 'wal_segment_size') AS segment_bytes`;
 
@@ -126,10 +125,10 @@ async function recoverAndCheck(
 }
 
 async function isRecovered(server: ScratchServer, dir: string): Promise<true | undefined> {
-  const { bavail, bsize } = await statfs(dir);
-  if (bavail * bsize >= FREE_BYTES_MIN) return server.isPromoted();
+  const free = await freeBytes(dir);
+  if (free >= RESERVE_BYTES) return server.isPromoted();
   throw new KornakError(
-    BACKUP_ERRORS.noSpace({ dir, needed: `more than ${sizeToText(FREE_BYTES_MIN)}`, free: sizeToText(bavail * bsize) }),
+    BACKUP_ERRORS.noSpace({ dir, needed: `more than ${sizeToText(RESERVE_BYTES)}`, free: sizeToText(free) }),
   );
 }
 

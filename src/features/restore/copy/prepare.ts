@@ -3,8 +3,10 @@ import { dirname } from 'node:path';
 import { lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
 import { callFeature } from '../../../ctl/feature-client.ts';
+import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { WalPath } from '../../backup/archive/coverage.ts';
+import { withDiskWatch } from '../../backup/disk-watch.ts';
 import type { Host } from '../host.ts';
 import { type Survey, survey } from '../plan/survey.ts';
 import type { CopyState, Extracted } from '../records.ts';
@@ -12,7 +14,6 @@ import type { RestoreRequest } from '../request.ts';
 import { withLocalFallback } from '../source/wal-directory.ts';
 import { extractCopy } from './copy-files.ts';
 import { CopyServer } from './copy-server.ts';
-import { withDiskWatch } from './disk-watch.ts';
 import { parked, removeParked, walHomeOf } from './places.ts';
 import { recover, type Recovery, TargetMissed } from './recover.ts';
 
@@ -48,7 +49,8 @@ export async function prepareCopy(host: Host, preparation: Preparation): Promise
   const homes = [host.dataDir, (await walHomeOf(host.dataDir)) ?? host.dataDir].map((home) => dirname(home));
   const dirs = (): readonly string[] =>
     state().request === undefined ? [] : [...new Set(homes), ...state().tablespaces];
-  return withDiskWatch(host, dirs, async (watched) => {
+  return withDiskWatch({ dirs, problem: RESTORE_ERRORS.diskFilling }, async (filling) => {
+    const watched = { ...host, signal: AbortSignal.any([host.signal, filling]) };
     const server = new CopyServer(watched, parked(host.dataDir, state().label), port);
     for (;;) {
       const { request, extracted } = state();

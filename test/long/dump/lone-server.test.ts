@@ -1,0 +1,78 @@
+// Dumps and restores that need no cluster: full disks, and SQL files as users have them.
+import { execFileSync } from 'node:child_process';
+import { readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import { RESERVE_BYTES } from '../../../src/features/backup/disk-watch.ts';
+import { createDump } from '../../../src/features/dump/create.ts';
+import type { DumpRestoreRequest } from '../../../src/features/dump/request.ts';
+import { restoreDump } from '../../../src/features/dump/restore.ts';
+import type { RunningTask } from '../../../src/features/feature.ts';
+import { loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
+import { LoneServer, smallDisk } from '../../support/lone-server.ts';
+
+const TASK = { id: '1', signal: new AbortController().signal, progress: () => undefined } as RunningTask;
+const DATABASES =
+  'select string_agg(datname, $$,$$ order by datname) as value from pg_database where not datistemplate';
+const SUBSCRIPTION = "CREATE SUBSCRIPTION feed CONNECTION 'host=/nonexistent' PUBLICATION p WITH (connect = false)";
+
+function restoreScript(server: LoneServer, script: string | Buffer, request: DumpRestoreRequest) {
+  const file = `${server.dir}/script.sql`;
+  writeFileSync(file, script, { mode: 0o644 });
+  return restoreDump(server.dumpContext(server.dir), { file, ...request }, TASK);
+}
+
+test('the subscriptions of an SQL file are not restored, and leave no scratch database behind', async () => {
+  const server = await LoneServer.start();
+  await server.sql('create table orders as select 1 as value');
+  await server.sql(SUBSCRIPTION);
+  const script = await server.run('pg_dump');
+
+  await restoreScript(server, script, { database: 'postgres', table: 'orders', as: 'copy' });
+  await restoreScript(server, script, { as: 'everything' });
+  await expect(restoreScript(server, `${script}oops;`, { as: 'failed' })).rejects.toThrow(/oops/);
+
+  expect(await server.sql('table copy')).toBe('1');
+  expect(await server.sql(DATABASES)).toBe('everything,postgres');
+  expect(await server.sql('select string_agg(subslotname, $$,$$) as value from pg_subscription')).toBe('feed');
+  expect(await server.sql('select count(*) as value from pg_subscription')).toBe('1');
+});
+
+describe.skipIf(loopDisksRefused() !== undefined)('on a disk with little more than the reserve', () => {
+  const noSpace = (code: string) => ({ problem: { code } });
+  /** About 17 bytes a row after compression. */
+  const fill = (rows: number): string =>
+    `create table t${rows} as select md5(n::text) from generate_series(1, ${rows}) n`;
+
+  test('a dump stops before it fills the disk, and does not start if the last one would not fit again', async () => {
+    const [server, path] = [await LoneServer.start(), smallDisk(320)];
+    const context = server.dumpContext(path);
+    await server.sql(fill(100_000));
+    const { id, databases } = await createDump(context, [], TASK);
+
+    fillUpTo(path, (databases[0]?.bytes ?? 0) / 2);
+    await expect(createDump(context, [], TASK)).rejects.toMatchObject(noSpace('KN0308'));
+
+    fillUpTo(path, (databases[0]?.bytes ?? 0) * 1.5);
+    await server.sql(fill(1_000_000));
+    await expect(createDump(context, [], TASK)).rejects.toMatchObject(noSpace('KN0309'));
+    expect(readdirSync(`${path}/demo`)).toEqual([id]);
+  });
+
+  test("a restore stops before it fills the server's disk, and drops what it has loaded", async () => {
+    const path = smallDisk(400);
+    const server = await LoneServer.start(15, `${path}/data`);
+    fillUpTo(path, 20 * 2 ** 20);
+
+    const script = 'create table big as select md5(n::text) from (select generate_series(1, 1e9) as n) numbers;';
+    await expect(restoreScript(server, script, { as: 'big' })).rejects.toMatchObject(noSpace('KN0309'));
+
+    expect(await server.sql(DATABASES)).toBe('postgres');
+  });
+});
+
+/** Leaves `bytes` free above the reserve. */
+function fillUpTo(dir: string, bytes: number): void {
+  rmSync(`${dir}/filler`, { force: true });
+  const { bavail, bsize } = statfsSync(dir);
+  execFileSync('fallocate', ['--length', String(Math.round(bavail * bsize - RESERVE_BYTES - bytes)), `${dir}/filler`]);
+}
