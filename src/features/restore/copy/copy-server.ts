@@ -184,6 +184,8 @@ export class CopyServer {
       await poll(() => (isAlive(postmaster) ? undefined : true), POLL_MS, deadlineIn(clock, QUICK_STOP_MS));
     if (!(await killServer(this.dir, postmaster, deadlineIn(clock, QUICK_STOP_MS))))
       throw this.failure('its processes survived SIGKILL');
+    // Until it died, the server could start another prefetch, which would re-create the directory of a deleted copy.
+    await killWritersOf(this.dir, clock);
   }
 
   failure(detail: string): Refusal {

@@ -21,6 +21,11 @@ export function parkedTablespace(home: string, label: string): string {
   return join(home, `kornak.${label}`);
 }
 
+/** Prefetched WAL is inside the copy, so that it is on a watched disk and is deleted with the copy. */
+export function spoolIn(copyDir: string): string {
+  return join(copyDir, 'kornak.spool');
+}
+
 /** The usual place of a directory that is parked under this label. Undefined if it is not. */
 export function homeOf({ name, target }: Link, label: string): string | undefined {
   if (name !== 'pg_wal') return basename(target) === `kornak.${label}` ? dirname(target) : undefined;

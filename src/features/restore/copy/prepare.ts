@@ -101,7 +101,7 @@ async function extract({ host }: CopyServer, request: RestoreRequest, preparatio
 
 function extractedFrom(found: Survey, dir: string): Extracted {
   const { source, catalog, archived, localWalDir, timeline, route, hasFallback } = found;
-  const command = source.restoreCommand(dir);
+  const command = source.restoreCommand(dir, route.lastSegment);
   // A segment that is not archived yet may hold no complete record.
   const unsure = catalog.segmentBytes * (archived.has(route.lastSegment) ? 1n : 2n);
   return {

@@ -1,12 +1,15 @@
 // Ends the recovery of a copy on a new timeline, and leaves it cleanly shut down.
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { roleStatements } from '../../../postgres/bootstrap/create-roles.ts';
+import { killWritersOf } from '../../../postgres/clone/copy-programs.ts';
 import { historyTimelines } from '../../../postgres/wal/history-file.ts';
 import { putPlaceholders } from '../../../postgres/wal/placeholders.ts';
 import { poll } from '../../../system/deadline.ts';
 import { removeFile } from '../../../system/write-file.ts';
 import { within } from '../host.ts';
 import type { CopyServer } from './copy-server.ts';
+import { spoolIn } from './places.ts';
 import { stateOf } from './recover.ts';
 import { failureIn } from './recovery-log.ts';
 
@@ -42,6 +45,9 @@ async function finish(server: CopyServer): Promise<void> {
   await awaitOpen(server, false);
   await server.sql(...roleStatements(server.host.member.config().postgresql, 'all'));
   await server.stop();
+  // WAL after the target may still be arriving.
+  await killWritersOf(server.dir, server.host.context.clock);
+  await rm(spoolIn(server.dir), { recursive: true, force: true });
 }
 
 export async function awaitOpen(server: CopyServer, asStandby: boolean): Promise<void> {

@@ -14,6 +14,7 @@ import { writeRepository } from '../../backup/pgbackrest/repository.ts';
 import { checkProgram } from '../../backup/pgbackrest/run.ts';
 import { restoreCommandFor, restoreFiles } from '../../backup/scratch/restore-files.ts';
 import type { BackupStatus } from '../../backup/status.ts';
+import { spoolIn } from '../copy/places.ts';
 import { BULK_MS, type Host, within } from '../host.ts';
 import { type Catalog, timelineOfSegment } from '../plan/catalog.ts';
 import type { BackupSource } from './source.ts';
@@ -52,7 +53,7 @@ export async function repositorySource(host: Host, cluster: string, config: Json
         deadline: within(host, BULK_MS),
         onProgress,
       }),
-    restoreCommand: (dataDir) => restoreCommandFor(repository, dataDir),
+    restoreCommand: (dataDir, until) => restoreCommandFor(repository, dataDir, { until, spoolDir: spoolIn(dataDir) }),
   };
 }
 

@@ -16,6 +16,6 @@ export interface BackupSource {
   catalog(timeline?: number): Promise<Catalog>;
   tablespaces(backup: CatalogBackup): Promise<readonly Tablespace[]>;
   extract(backup: CatalogBackup, to: Destination, onProgress: (fraction: number) => void): Promise<void>;
-  /** A value for `restore_command`. It contains no secrets. */
-  restoreCommand(dataDir: string): string;
+  /** A value for `restore_command`. It contains no secrets. The WAL before `lastSegment` is known to exist. */
+  restoreCommand(dataDir: string, lastSegment: string): string;
 }
