@@ -10,13 +10,15 @@ function rows(all: readonly Row[]): readonly string[] {
   return all.flatMap(([label, text]) => (text === false ? [] : [`  ${`${label}:`.padEnd(11)}${text}`]));
 }
 
+/** Follows a time in UTC. Empty if the local time is the same. */
 function localText(iso: string): string {
+  if (new Date(iso).getTimezoneOffset() === 0) return '';
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
-  return `${localSeconds(new Date(iso))}${/\.\d*[1-9]\d*/.exec(iso)?.[0] ?? ''} local time (${timeZone})`;
+  return `, ${localSeconds(new Date(iso))}${/\.\d*[1-9]\d*/.exec(iso)?.[0] ?? ''} local time (${timeZone})`;
 }
 
 function fullTarget(target: Target): string {
-  return target.kind === 'time' ? `${targetText(target)}, ${localText(target.value)}` : targetText(target);
+  return target.kind === 'time' ? `${targetText(target)}${localText(target.value)}` : targetText(target);
 }
 
 const TITLES: Readonly<Record<RestorePlan['mode'], (plan: RestorePlan) => string>> = {
@@ -61,7 +63,7 @@ export function undoLines({ undo, last, unfinished }: RestoreStatus, member: str
     `Undo restore ${last.id}, on ${member}`,
     ...rows([
       ['Returns', `to the data in ${last.kept}`],
-      ['Discards', `every commit since ${utcText(last.at)}, ${localText(last.at)}`],
+      ['Discards', `every commit since ${utcText(last.at)}${localText(last.at)}`],
       ['Keeps', `the current data of ${member} in a directory beside it`],
     ]),
   ];
