@@ -7,6 +7,7 @@ import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { postmasterAtWork } from '../../postgres/control/find-postmaster.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { writeFileIfChanged } from '../../system/write-file.ts';
+import { memberAccessRules } from './copy/access-rules.ts';
 import type { CopyServer } from './copy/copy-server.ts';
 import { discardCopy, prepareCopy } from './copy/prepare.ts';
 import { awaitOpen, promote } from './copy/promote.ts';
@@ -53,7 +54,8 @@ export async function inspect(
     progress({ phase: 'opening the copy' });
     await reopenReadOnly(server, state.extracted?.highestTimeline ?? 0);
     const user = member.config().postgresql.superuser.username;
-    const open = { member: context.name, target: request.target, stopped, port, user, data_dir: server.dir };
+    const places = { port, socket_dir: context.dir, data_dir: server.dir };
+    const open = { member: context.name, target: request.target, stopped, user, ...places };
     await writeRecord(host, 'inspection', { ...state, open });
     const text = `a copy of the cluster at ${targetText(request.target)} is open on port ${port} of ${context.name}`;
     context.publish({ kind: 'restore.inspecting', text });
@@ -74,6 +76,7 @@ async function reopenReadOnly(server: CopyServer, aboveTimeline: number): Promis
   await writeFileIfChanged({ path: join(server.dir, 'standby.signal'), mode: 0o600, owner: member.runAs }, '');
   await server.start({
     listen_addresses: LOOPBACK,
+    ...(await memberAccessRules(server.host)),
     archive_mode: 'off',
     recovery_target_timeline: 'current',
     // Some extensions cannot read their tables without their library.

@@ -45,6 +45,8 @@ export interface Inspection {
   readonly stopped: string;
   readonly port: number;
   readonly user: string;
+  /** Only the PostgreSQL account can connect here. It needs no password. */
+  readonly socket_dir: string;
   readonly data_dir: string;
 }
 

@@ -1,115 +1,66 @@
 // Recovers and promotes a copy on each PostgreSQL version. A lone server is enough for that, without an agent or etcd.
-import { appendFileSync } from 'node:fs';
-import { Client } from 'pg';
+import { writeFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { Host } from '../../../src/features/restore/host.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import type { Target } from '../../../src/features/restore/request.ts';
-import { AS_POSTGRES, findServerOwner } from '../../../src/lab/process/postgres-account.ts';
-import { run, runChecked } from '../../../src/lab/process/run.ts';
-import { view } from '../../support/core-builders.ts';
+import { LoneServer, valueAt } from '../../support/lone-server.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
-import { realClock } from '../../support/real-clock.ts';
-import { scratchDirectory } from '../../support/restores.ts';
 
-const PORT = 5432;
+const LATEST: Target = { kind: 'latest', value: '' };
+const COUNT = 'select count(*) as value from orders';
 
-async function valueOf(host: string, port: number, statement: string): Promise<string> {
-  const client = new Client({ host, port, user: 'postgres', database: 'postgres' });
-  await client.connect();
-  try {
-    return String((await client.query<{ value: unknown }>(statement)).rows[0]?.value);
-  } finally {
-    await client.end();
-  }
-}
-
-function hostAt(dir: string, binDir: string, majorVersion: number): Host {
-  const owner = findServerOwner();
-  const postgresql = {
-    database: 'postgres',
-    parameters: {},
-    superuser: { username: 'postgres' },
-    replication: { username: 'replicator' },
-  };
-  const cluster = { view: view({ initialize: { value: undefined, revision: 0 } }) };
-  const context = {
-    scope: 'demo',
-    name: 'a',
-    dir: `${dir}/state`,
-    clock: realClock,
-    publish: () => undefined,
-    cluster: () => cluster,
-    dcs: { read: () => Promise.resolve(cluster) },
-  };
-  const member = { runAs: owner && { ...owner, user: 'postgres' }, config: () => ({ postgresql }) };
-  return {
-    context,
-    member,
-    dataDir: `${dir}/data`,
-    binaries: { dir: binDir, majorVersion },
-    signal: new AbortController().signal,
-  } as unknown as Host;
+function open(server: LoneServer, target: Target) {
+  const host = server.restoreHost();
+  onTestFinished(async () => void (await endInspection(host)));
+  return inspect(host, { target, inspect: true, ...server.source }, () => undefined);
 }
 
 describe.each([13, 14, 15, 16, 17, 18])('PostgreSQL %i', (version) => {
-  const binDir = binDirOf(version) ?? '';
+  const isMissing = binDirOf(version) === undefined;
 
-  test.skipIf(binDir === '')('a copy reaches its target, also after max_connections was raised', async () => {
-    const dir = scratchDirectory('archive', 'state');
-    const command = (name: string, ...args: readonly string[]) => [...AS_POSTGRES, `${binDir}/${name}`, ...args];
-    const pgCtl = (action: string) => command('pg_ctl', action, '-w', '-D', `${dir}/data`, '-l', `${dir}/log`);
-    const sql = (statement: string): Promise<string> => valueOf(dir, PORT, statement);
-    await runChecked(command('initdb', '-N', '-U', 'postgres', '--wal-segsize=1', '-D', `${dir}/data`));
-    const settings = {
-      listen_addresses: '',
-      unix_socket_directories: dir,
-      archive_mode: 'on',
-      archive_command: `cp %p ${dir}/archive/%f`,
-      fsync: 'off',
-    };
-    appendFileSync(
-      `${dir}/data/postgresql.conf`,
-      Object.entries(settings)
-        .map(([name, text]) => `${name} = '${text}'\n`)
-        .join(''),
-    );
-    onTestFinished(async () => void (await run(pgCtl('stop'))));
-    await runChecked(pgCtl('start'));
-    await sql('create table orders as select generate_series(1, 100) as id');
-    await runChecked(
-      command(
-        'pg_basebackup',
-        '-h',
-        dir,
-        '-U',
-        'postgres',
-        '-D',
-        `${dir}/base`,
-        '-Ft',
-        '-z',
-        '-N',
-        '--checkpoint=fast',
-      ),
-    );
-    await sql('alter system set max_connections = 150');
-    await runChecked(pgCtl('restart'));
-    await sql('delete from orders where id > 50');
-    const time = await sql(
+  test.skipIf(isMissing)('a copy reaches its target, also after max_connections was raised', async () => {
+    const server = await LoneServer.start(version);
+    await server.sql('create table orders as select generate_series(1, 100) as id');
+    await server.takeBaseBackup();
+    await server.sql('alter system set max_connections = 150');
+    await server.pgCtl('restart');
+    await server.sql('delete from orders where id > 50');
+    const time = await server.sql(
       `select to_char(clock_timestamp() at time zone 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"') as value`,
     );
-    await sql('truncate orders');
-    const host = hostAt(dir, binDir, version);
+    await server.sql('truncate orders');
     const countAt = async (target: Target): Promise<string> => {
-      const request = { target, inspect: true, from_basebackup: `${dir}/base`, wal_archive: `${dir}/archive` };
-      const { port } = await inspect(host, request, () => undefined);
-      const count = await valueOf(`${dir}/state`, port, 'select count(*) as value from orders').catch(String);
-      await endInspection(host);
+      const { port, socket_dir: host } = await open(server, target);
+      const count = await valueAt({ host, port }, COUNT);
+      await endInspection(server.restoreHost());
       return count;
     };
 
     expect(await countAt({ kind: 'time', value: time })).toBe('50');
-    expect(await countAt({ kind: 'latest', value: '' })).toBe('0');
+    expect(await countAt(LATEST)).toBe('0');
     await expect(countAt({ kind: 'xid', value: '999999' })).rejects.toMatchObject({ problem: { code: 'KN0231' } });
+  });
+
+  test.skipIf(isMissing)("an inspected copy admits only those whom the member's pg_hba.conf admits", async () => {
+    const server = await LoneServer.start(version);
+    await server.sql("create role clerk login password 'known'; create role former login password 'known'");
+    await server.takeBaseBackup();
+    const rules = [
+      'local all all reject',
+      'hostssl all all 127.0.0.1/32 trust',
+      'host all @banned 127.0.0.1/32 reject',
+      'host all all 127.0.0.1/32 md5',
+    ];
+    writeFileSync(`${server.dataDir}/banned`, 'former\n', { mode: 0o644 });
+    writeFileSync(`${server.dataDir}/pg_hba.conf`, rules.join('\n'));
+
+    const { port, socket_dir: socketDir } = await open(server, LATEST);
+
+    const logIn = (host: string, user: string, password = 'known'): Promise<string> =>
+      valueAt({ host, port, user, password }, 'select current_user as value');
+    expect(await logIn('127.0.0.1', 'clerk')).toBe('clerk');
+    await expect(logIn('127.0.0.1', 'clerk', 'wrong')).rejects.toMatchObject({ code: '28P01' });
+    await expect(logIn('127.0.0.1', 'former')).rejects.toMatchObject({ code: '28000' });
+    expect(await logIn(socketDir, 'postgres')).toBe('postgres');
   });
 });

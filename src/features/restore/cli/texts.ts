@@ -84,10 +84,11 @@ export function outcomeLines(cluster: string, result: RestoreOutcome): readonly 
   ];
 }
 
-export function inspectionLines({ member, stopped, port, user }: Inspection): readonly string[] {
+export function inspectionLines({ member, stopped, port, user, socket_dir: socketDir }: Inspection): readonly string[] {
   return [
     `The copy is open read-only; recovery stopped ${stopped}.`,
     `Connect on ${member} with: psql -h 127.0.0.1 -p ${port} -U ${user}`,
+    `If pg_hba.conf does not allow that, run as the PostgreSQL account: psql -h ${socketDir} -p ${port} -U ${user}`,
     'Remove it with: kornakctl restore --end-inspection',
   ];
 }

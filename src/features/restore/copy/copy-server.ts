@@ -19,6 +19,7 @@ import { programFailure } from '../../../system/run-program.ts';
 import { writeFileIfChanged } from '../../../system/write-file.ts';
 import { isolationSettings } from '../../backup/scratch/scratch-server.ts';
 import { type Host, postgresProgram, runAsPostgres, within } from '../host.ts';
+import { OWN_SOCKET_RULE } from './access-rules.ts';
 
 export type Parameters = Readonly<Record<string, string>>;
 
@@ -124,7 +125,7 @@ export class CopyServer {
     return {
       config_file: empty,
       ident_file: empty,
-      hba_file: await write('hba.conf', 'local all all trust\nhost all all 127.0.0.1/32 md5\n'),
+      hba_file: await write('hba.conf', OWN_SOCKET_RULE),
       unix_socket_directories: context.dir,
       port: String(this.#port),
       // Rewound replicas need the WAL from the last checkpoint before the target.

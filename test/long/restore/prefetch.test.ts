@@ -1,0 +1,71 @@
+// Replaying many segments from a pgBackRest repository. A lone server is enough for that.
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { spoolIn } from '../../../src/features/restore/copy/places.ts';
+import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
+import type { Target } from '../../../src/features/restore/request.ts';
+import { AS_POSTGRES } from '../../../src/lab/process/postgres-account.ts';
+import { argumentsOf, liveProcesses } from '../../../src/lab/process/processes.ts';
+import { runChecked } from '../../../src/lab/process/run.ts';
+import { HAS_PGBACKREST } from '../../support/backups.ts';
+import { LoneServer, valueAt } from '../../support/lone-server.ts';
+
+const ROWS = 12;
+
+/** Takes a backup, and then archives one row and one restore point in each segment. */
+async function archiveRows(server: LoneServer): Promise<readonly string[]> {
+  const { dir, dataDir } = server;
+  const options = `repo1-path=${dir}/repository\nlock-path=${dir}\nlog-level-file=off\nstart-fast=y\nrepo1-bundle=y\ncompress-type=zst`;
+  writeFileSync(
+    `${dir}/pgbackrest.conf`,
+    `[global]\n${options}\n[demo]\npg1-path=${dataDir}\npg1-socket-path=${dir}\n`,
+  );
+  const pgbackrest = ['pgbackrest', `--config=${dir}/pgbackrest.conf`, '--stanza=demo'];
+  const run = (command: string) => runChecked([...AS_POSTGRES, ...pgbackrest, command]);
+  await run('stanza-create');
+  await server.sql(`alter system set archive_command = '${pgbackrest.join(' ')} archive-push %p'`);
+  await server.pgCtl('restart');
+  await server.sql('create table marks (id int)');
+  await run('backup');
+  const segments: string[] = [];
+  for (let row = 1; row <= ROWS; row += 1) {
+    await server.sql(`insert into marks values (${row})`);
+    await server.sql(`select pg_create_restore_point('row ${row}')`);
+    segments.push(await server.sql('select pg_walfile_name(pg_switch_wal()) as value'));
+  }
+  await run('check');
+  return segments;
+}
+
+test.skipIf(!HAS_PGBACKREST)(
+  'WAL is prefetched, nothing of that stays, and damage still stops the restore',
+  async () => {
+    const server = await LoneServer.start();
+    const segments = await archiveRows(server);
+    const host = server.restoreHost();
+    onTestFinished(async () => void (await endInspection(host)));
+    let hasPrefetched = false;
+    const watch = (): void => {
+      hasPrefetched ||= existsSync(`${spoolIn(`${server.dataDir}.inspect`)}/archive/demo/in`);
+    };
+    const countAt = async (target: Target): Promise<number> => {
+      const { port, socket_dir: socketDir, data_dir: dir } = await inspect(host, { target, inspect: true }, watch);
+      expect(existsSync(spoolIn(dir))).toBe(false);
+      const isFetching = (args: readonly string[]) => args.includes(`--spool-path=${spoolIn(dir)}`);
+      expect(liveProcesses().filter(({ pid }) => isFetching(argumentsOf(pid)))).toEqual([]);
+      const count = await valueAt({ host: socketDir, port }, 'select count(*) as value from marks');
+      await endInspection(host);
+      return Number(count);
+    };
+
+    expect(await countAt({ kind: 'latest', value: '' })).toBe(ROWS);
+    expect(hasPrefetched).toBe(true);
+
+    const stored = readdirSync(`${server.dir}/repository`, { recursive: true, encoding: 'utf8' });
+    const path = `${server.dir}/repository/${stored.find((name) => name.includes(`/${segments[8]}-`))}`;
+    writeFileSync(path, readFileSync(path).fill(7, 0, 8));
+    expect(await countAt({ kind: 'name', value: 'row 3' })).toBe(3);
+    await expect(countAt({ kind: 'latest', value: '' })).rejects.toMatchObject({ problem: { code: 'KN0232' } });
+    expect(readdirSync(server.dir).filter((name) => name.includes('inspect'))).toEqual([]);
+  },
+);
