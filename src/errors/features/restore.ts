@@ -65,7 +65,7 @@ export const RESTORE_ERRORS = {
   cannotRename: defineError({
     code: 'KN0218',
     message: 'cannot restore beside {dir}: {reason}',
-    hint: 'set postgresql.data_dir to a subdirectory of the volume, in a directory that the agent can write to',
+    hint: 'on one member, stop the agent, move the data into a subdirectory of its volume, set postgresql.data_dir to that, and restore there with --member',
   }),
   newTablespace: defineError({
     code: 'KN0219',
@@ -83,6 +83,11 @@ export const RESTORE_ERRORS = {
     code: 'KN0222',
     message: 'cluster {cluster} would archive its WAL into the archive of {source}',
     hint: 'give {cluster} its own kornak.backup.stanza, or its own directory in archive_command',
+  }),
+  archiveInUse: defineError({
+    code: 'KN0223',
+    message: 'cluster {cluster} would archive its WAL into {source}, which the original cluster may still be using',
+    hint: 'to rehearse, give this cluster another scope and add --from-cluster; only if the original is lost for good, add --take-over-archive',
   }),
 
   backupDamaged: defineError({

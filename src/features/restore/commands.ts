@@ -14,6 +14,7 @@ const restoreCommand: CommandDefinition = (program, parts) => {
     .option('--timeline <number>', 'timeline to follow; the default is the current one')
     .option('--backup <label>', 'backup to start from; the default is the newest one before the target')
     .option('--from-cluster <name>', "restore another cluster's backup into this cluster")
+    .option('--take-over-archive', 'confirm that the original cluster is lost, and continue its archive')
     .option('--from-basebackup <dir>', 'restore a backup made with pg_basebackup')
     .option('--wal-archive <dir>', 'directory with the WAL for --from-basebackup')
     .option('--member <name>', 'member that restores the data and becomes the leader')

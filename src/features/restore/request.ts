@@ -20,6 +20,8 @@ export interface RestoreRequest {
   readonly backup?: string | undefined;
   /** The cluster whose backup it is, if that is not this one. */
   readonly from_cluster?: string | undefined;
+  /** The cluster that wrote the archive is gone for good, so this one may archive there. */
+  readonly take_over_archive?: boolean | undefined;
   readonly from_basebackup?: string | undefined;
   readonly wal_archive?: string | undefined;
   readonly inspect?: boolean | undefined;
@@ -48,6 +50,7 @@ const FIELD_CHECKS = new Map<string, readonly [isValid: (value: unknown) => bool
   ['timeline', [isUpTo(0x3fff_ffff), 'a positive number']],
   ['backup', [isText, 'a backup label']],
   ['from_cluster', [isText, 'a cluster name']],
+  ['take_over_archive', [isFlag, 'true or false']],
   ['from_basebackup', [isPath, 'an absolute path']],
   ['wal_archive', [isPath, 'an absolute path']],
   ['inspect', [isFlag, 'true or false']],

@@ -78,7 +78,8 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
       async () => (await cluster.storeDump()).match(/\/members\/[xy] \{"/g)?.length === 2,
     );
 
-    await restore(cluster.member('x'), '--latest');
+    expect(await refusal(cluster.member('x'), '--latest')).toBe('KN0223');
+    await restore(cluster.member('x'), '--latest', '--take-over-archive');
 
     await cluster.healthy();
     for (const member of cluster.members) expect(await orderCount(member)).toBe(500);

@@ -13,6 +13,7 @@ export interface RestoreFlags {
   readonly timeline?: string;
   readonly backup?: string;
   readonly fromCluster?: string;
+  readonly takeOverArchive?: boolean;
   readonly fromBasebackup?: string;
   readonly walArchive?: string;
   readonly member?: string;
@@ -62,6 +63,7 @@ export function requestOf(flags: RestoreFlags, now: Date, localZone: string): Re
     timeline: flags.timeline === undefined ? undefined : Number(flags.timeline),
     backup: flags.backup,
     from_cluster: flags.fromCluster,
+    take_over_archive: flags.takeOverArchive,
     from_basebackup: flags.fromBasebackup && resolve(flags.fromBasebackup),
     wal_archive: flags.walArchive && resolve(flags.walArchive),
     inspect: flags.inspect,

@@ -50,12 +50,14 @@ function discardedBytes({ catalog, timeline, route, view }: Survey, { kind, valu
 }
 
 async function notesOf(host: Host, found: Survey, request: RestoreRequest): Promise<readonly string[]> {
-  const { view, hasFallback } = found;
+  const { view, hasFallback, takesOverArchive } = found;
   const last = await readRecord(host, 'last');
   const isLastRelevant = request.timeline === undefined && last?.timeline === lastRestore(view)?.timeline;
   const hasWalLink = (await linksIn(host.dataDir)).some(({ name }) => name === 'pg_wal');
   const losesWalLink = request.inspect !== true && hasWalLink && (await walHomeOf(host.dataDir)) === undefined;
   return [
+    takesOverArchive &&
+      'This cluster will archive into the source, and expire its backups. The original must never run again.',
     hasFallback && 'If the target precedes this backup, older backups are tried.',
     isLastRelevant && last !== undefined && abandonedNote(last, request.target),
     losesWalLink && 'The separate WAL directory cannot be renamed, so the restored data will have pg_wal inside it.',

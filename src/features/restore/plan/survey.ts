@@ -5,7 +5,7 @@ import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { assertRoomFor } from '../../backup/scratch/restore-files.ts';
-import { linksIn, whyNotRenamable } from '../copy/places.ts';
+import { linksIn, parked, whyNotRenamable } from '../copy/places.ts';
 import type { Host } from '../host.ts';
 import type { RestoreRequest } from '../request.ts';
 import { baseBackupSource } from '../source/base-backup.ts';
@@ -30,6 +30,8 @@ export interface Survey {
   readonly route: Route;
   readonly hasFallback: boolean;
   readonly tablespaces: readonly Tablespace[];
+  /** The restored cluster will write into an archive that another cluster wrote until now. */
+  readonly takesOverArchive: boolean;
 }
 
 /** `missed` names the backups that were tried in vain. */
@@ -42,13 +44,19 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   const wal = await readWal(host, source, origin, request.timeline);
   const { catalog, timeline, primary, localWalDir } = wal;
   assertOwnBackup(catalog, view, request, scope);
+  // A copy keeps the system identifier, so neither pgBackRest nor Kornak can tell a rehearsal from the loss of the original.
+  const takesOverArchive =
+    request.inspect !== true && source.isOwnArchive && view.initialize.value !== catalog.systemId;
+  if (takesOverArchive && request.take_over_archive !== true)
+    throw new Refusal(RESTORE_ERRORS.archiveInUse({ cluster: scope, source: source.description }));
   const liveLsn = primary && (primary.data.xlogLocation ?? 0n) + catalog.segmentBytes;
   const nowMs = Date.parse(clock.wallAt());
   const all = routesTo(catalog, { target: request.target, timeline, backup: request.backup, liveLsn, nowMs });
   const [route = all[0], ...others] = all.filter(({ backup }) => !missed.includes(backup.label));
   const tablespaces = await source.tablespaces(route.backup);
+  await assertPlaceFor(host.dataDir, request);
   await assertFits(host, route, tablespaces, localWalDir !== undefined);
-  return { ...wal, view, source, route, hasFallback: others.length > 0, tablespaces };
+  return { ...wal, view, source, route, hasFallback: others.length > 0, tablespaces, takesOverArchive };
 }
 
 async function openSource(host: Host, request: RestoreRequest, origin: ClusterView): Promise<BackupSource> {
@@ -93,14 +101,18 @@ async function walDirectoryOf({ dataDir }: Host, systemId: string): Promise<stri
   return header?.systemId === systemId ? walDir : undefined;
 }
 
+/** A copy for inspection never takes the place of the data directory, so that may be a mount point. */
+async function assertPlaceFor(dataDir: string, { inspect }: RestoreRequest): Promise<void> {
+  const reason = await whyNotRenamable(inspect === true ? parked(dataDir, 'inspect') : dataDir);
+  if (reason !== undefined) throw new Refusal(RESTORE_ERRORS.cannotRename({ dir: dataDir, reason }));
+}
+
 async function assertFits(
   { dataDir }: Host,
   { backup }: Route,
   tablespaces: readonly Tablespace[],
   isSameCluster: boolean,
 ): Promise<void> {
-  const reason = await whyNotRenamable(dataDir);
-  if (reason !== undefined) throw new Refusal(RESTORE_ERRORS.cannotRename({ dir: dataDir, reason }));
   // The size of each tablespace is unknown. The disks are watched while the copy is made.
   await assertRoomFor({ databaseBytes: tablespaces.length === 0 ? backup.bytes : 0 }, dirname(dataDir));
   const known = new Set(['pg_wal', ...tablespaces.map(({ oid }) => `pg_tblspc/${oid}`)]);

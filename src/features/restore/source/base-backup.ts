@@ -17,7 +17,7 @@ export function baseBackupSource(host: Host, dir: string, archive: string): Back
   const member = host.context.name;
   return {
     description: `pg_basebackup in ${dir}, WAL archive ${archive}`,
-    isOwnArchive: configuredParameter(host, 'archive_command').includes(`${archive}/`),
+    isOwnArchive: namesDirectory(configuredParameter(host, 'archive_command'), archive),
     async catalog() {
       const backup = await describeBaseBackup(host, dir).catch((error: unknown) => {
         throw new Refusal(RESTORE_ERRORS.notBaseBackup({ dir, member, reason: reasonOf(error) }));
@@ -77,4 +77,10 @@ async function extract(host: Host, dir: string, { dataDir, tablespaces }: Destin
   if ((await exists(manifest)) && (await exists(verify)))
     await run(verify, ['--no-parse-wal', '--exit-on-error', `--manifest-path=${manifest}`, dataDir]);
   await run(postgresProgram(host, 'initdb'), ['--sync-only', `--pgdata=${dataDir}`]);
+}
+
+/** Whether a shell command has this directory, or a path in it, as an argument. */
+export function namesDirectory(command: string, dir: string): boolean {
+  const [, ...endings] = command.split(dir.replace(/(?<=.)\/+$/, ''));
+  return endings.some((ending) => /^($|[/\s"';&|)])/.test(ending));
 }

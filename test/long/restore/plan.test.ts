@@ -1,0 +1,56 @@
+// Restores that the plan refuses because of where they would write. A lone server is enough for that.
+import { execFileSync } from 'node:child_process';
+import { expect, onTestFinished, test } from 'vitest';
+import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
+import { survey } from '../../../src/features/restore/plan/survey.ts';
+import { loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
+import { LoneServer, valueAt } from '../../support/lone-server.ts';
+import { scratchDirectory } from '../../support/restores.ts';
+
+const target = { kind: 'latest', value: '' } as const;
+
+function refusedWith(code: string) {
+  return { problem: { code } };
+}
+
+test('a new cluster may archive into the archive that it is restored from only if it is told to take it over', async () => {
+  const server = await LoneServer.start();
+  await server.takeBaseBackup();
+  const original = await server.sql('select system_identifier as value from pg_control_system()');
+  const request = { target, ...server.source };
+  const archiving = { archive_command: server.archiveCommand };
+  const [empty, initialized] = [server.restoreHost(archiving), server.restoreHost(archiving, '7')];
+
+  await expect(survey(empty, request)).rejects.toMatchObject(refusedWith('KN0223'));
+  await expect(survey(initialized, { ...request, from_cluster: 'demo' })).rejects.toMatchObject(refusedWith('KN0223'));
+  await expect(survey(empty, { ...request, from_cluster: 'other', take_over_archive: true })).rejects.toMatchObject(
+    refusedWith('KN0222'),
+  );
+
+  expect(await survey(empty, { ...request, take_over_archive: true })).toMatchObject({ takesOverArchive: true });
+  for (const [host, inspects] of [
+    [empty, true],
+    [server.restoreHost(archiving, original), false],
+    [server.restoreHost(), false],
+  ] as const)
+    expect(await survey(host, { ...request, inspect: inspects })).toMatchObject({ takesOverArchive: false });
+});
+
+test.skipIf(loopDisksRefused() !== undefined)(
+  'a data directory that is a mount point can be inspected, but is not replaced',
+  async () => {
+    const dataDir = `${scratchDirectory('data')}/data`;
+    execFileSync('mount', ['--bind', dataDir, dataDir]);
+    onTestFinished(() => void execFileSync('umount', ['--lazy', dataDir]));
+    const server = await LoneServer.start(15, dataDir);
+    await server.sql('create table orders as select 1 as value');
+    await server.takeBaseBackup();
+    const [host, request] = [server.restoreHost(), { target, ...server.source }];
+    onTestFinished(async () => void (await endInspection(host)));
+
+    await expect(survey(host, request)).rejects.toMatchObject(refusedWith('KN0218'));
+
+    const { port, socket_dir: socketDir } = await inspect(host, { ...request, inspect: true }, () => undefined);
+    expect(await valueAt({ host: socketDir, port }, 'table orders')).toBe('1');
+  },
+);
