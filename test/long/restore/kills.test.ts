@@ -1,12 +1,17 @@
 // Kills each process in each phase of a restore. Wrappers of tar and cp, and the before_stop hook, hold the restore in that phase.
-import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { describe, expect, test } from 'vitest';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import type { TaskRecord } from '../../../src/core/model/task.ts';
 import { KORNAK } from '../../../src/lab/cluster/product.ts';
 import { findProgram, launch, type Program } from '../../../src/lab/process/launch.ts';
-import { argumentsOf, liveProcesses, signalAll } from '../../../src/lab/process/processes.ts';
+import { liveProcesses, signalAll } from '../../../src/lab/process/processes.ts';
 import { workingDirectory } from '../../../src/system/process-table.ts';
-import { type TestMember, until } from '../../support/kornak-cluster.ts';
-import { type BackedUp, ctl, now, orderCount, scratchDirectory, withBaseBackup } from '../../support/restores.ts';
+import { killFeatureHost, useSmallSegments } from '../../support/backups.ts';
+import { LONG_LEASE, shareCluster, startMembers } from '../../support/cluster-fixtures.ts';
+import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
+import { directoryUntil, now, orderCount, takeBaseBackup } from '../../support/restores.ts';
+
+type Action = '--resume' | '--undo';
 
 /** A shell pattern for the command that runs in each phase. `timeline` is the cluster's. */
 const PHASES: Readonly<Record<string, (timeline: number) => string | undefined>> = {
@@ -21,113 +26,134 @@ const PHASES: Readonly<Record<string, (timeline: number) => string | undefined>>
 
 const VICTIMS: Readonly<Record<string, (member: TestMember, tool: Program) => Promise<void> | void>> = {
   kornakctl: (_, tool) => tool.signal('SIGKILL'),
-  'feature host': (member) => {
-    const hosts = member
-      .processes()
-      .jobs.filter(
-        ({ pid }) =>
-          argumentsOf(pid).some((word) => word.includes('features')) && argumentsOf(pid)[0]?.endsWith('node'),
-      );
-    expect(hosts).toHaveLength(1);
-    signalAll(hosts, 'SIGKILL');
-  },
-  agent: async (member) => {
-    await member.killAgent();
-    member.start();
-  },
   PostgreSQL: (member) => {
     const servers = liveProcesses().filter(({ pid }) => workingDirectory(pid)?.startsWith(member.dataDir) === true);
     signalAll(servers, 'SIGKILL');
   },
+  'the feature host': killFeatureHost,
+  'the agent': async (member) => {
+    await member.killAgent();
+    member.start();
+  },
 };
 
-function writeGates(): string {
-  const dir = scratchDirectory();
-  const hold = `while [ -e ${dir}/pattern ]; do case "\${0##*/} $*" in $(/bin/cat ${dir}/pattern)) : > ${dir}/reached; sleep 0.1;; *) break;; esac; done`;
+/** The restore survives these. The other two interrupt it. */
+const BYSTANDERS = new Set(['kornakctl', 'PostgreSQL']);
+const ROWS = { '--resume': 1000, '--undo': 10 };
+
+const dir = directoryUntil(afterAll, ['archive', 'gates']);
+const gates = `${dir}/gates`;
+let cluster: TestCluster;
+
+function writeGates(): void {
+  const hold = `while [ -e ${gates}/pattern ]; do case "\${0##*/} $*" in $(/bin/cat ${gates}/pattern)) : > ${gates}/reached; sleep 0.1;; *) break;; esac; done`;
   for (const name of ['tar', 'cp', 'before_stop'])
-    writeFileSync(`${dir}/${name}`, `#!/bin/sh\n${hold}\nexec ${findProgram(name) ?? 'true'} "$@"\n`, { mode: 0o755 });
-  return dir;
+    writeFileSync(`${gates}/${name}`, `#!/bin/sh\n${hold}\nexec ${findProgram(name) ?? 'true'} "$@"\n`, {
+      mode: 0o755,
+    });
 }
 
+function release(): void {
+  rmSync(`${gates}/pattern`, { force: true });
+  for (const member of cluster.members) member.signal('SIGCONT');
+}
+
+function removeFrom(parent: string, prefix: string): void {
+  for (const name of readdirSync(parent).filter((each) => each.startsWith(prefix)))
+    rmSync(`${parent}/${name}`, { recursive: true });
+}
+
+shareCluster(
+  {
+    members: ['a', 'b'],
+    dcs: { kornak: LONG_LEASE },
+    parameters: { archive_mode: 'on', archive_command: `cp %p ${dir}/archive/%f` },
+    command:
+      () =>
+      (...args) => ['env', `PATH=${gates}:${process.env['PATH']}`, ...KORNAK.agent(...args)],
+  },
+  async (fresh) => {
+    cluster = fresh;
+    removeFrom(`${dir}/archive`, '');
+    writeGates();
+    await useSmallSegments(cluster);
+    for (const member of cluster.members) await member.edit({ postgresql: { before_stop: `${gates}/before_stop` } });
+    const [leader] = await startMembers(cluster);
+    await leader.sql('create table orders (id int)');
+  },
+);
+
 /** Starts a restore that brings back deleted rows, and returns once it is held in the phase. */
-async function restoreUntil(
-  phase: string,
-  { cluster, source }: BackedUp,
-  gates: string,
-  leader: TestMember,
-): Promise<Program> {
+async function restoreUntil(phase: string, leader: TestMember): Promise<Program> {
+  removeFrom(dir, 'base');
+  removeFrom(leader.dir, 'data.before-restore-');
+  const source = await takeBaseBackup(leader, dir, '--no-manifest');
   await leader.sql('truncate orders; insert into orders select generate_series(1, 1000)');
   const target = await now(leader);
   await leader.sql('delete from orders where id > 10');
   const timeline = Number((await leader.api('/patroni')).json['timeline']);
   const pattern = PHASES[phase]?.(timeline);
-  rmSync(`${gates}/reached`, { force: true });
+  for (const name of ['reached', 'kornakctl.log']) rmSync(`${gates}/${name}`, { force: true });
   if (pattern === undefined) for (const replica of cluster.others(leader)) replica.signal('SIGSTOP');
   else writeFileSync(`${gates}/pattern`, pattern, { mode: 0o644 });
   const command = KORNAK.ctl(leader.file, 'restore', '--force', '--to-time', target, ...source);
   const tool = launch({ command, logFile: `${gates}/kornakctl.log`, orphanSignal: 'KILL' });
+  onTestFinished(() => {
+    tool.signal('SIGKILL');
+    release();
+  });
   const isReached = async (): Promise<boolean> =>
     pattern === undefined
       ? (await leader.api('/kornak/restore/status')).text.includes('rebuilding')
       : existsSync(`${gates}/reached`);
-  await until(`the restore is in phase ${phase}`, isReached, 60_000);
+  await until(`the restore is in phase ${phase}`, async () => tool.exitCode !== undefined || isReached());
+  expect(tool.exitCode, readFileSync(`${gates}/kornakctl.log`, 'utf8')).toBeUndefined();
   return tool;
 }
 
-describe.each(Object.keys(PHASES))('a restore that is killed in phase %s', (phase) => {
-  test.each([
-    ['--resume', 1000],
-    ['--undo', 10],
-  ] as const)('ends cleanly with %s', async (action, expected) => {
-    const gates = writeGates();
-    const command =
-      () =>
-      (...args: readonly string[]) => ['env', `PATH=${gates}:${process.env['PATH']}`, ...KORNAK.agent(...args)];
-    const backedUp = await withBaseBackup({ command });
-    const { cluster } = backedUp;
-    for (const member of cluster.members) await member.edit({ postgresql: { before_stop: `${gates}/before_stop` } });
-    await ctl(backedUp.leader, 'reload', cluster.scope, '--force');
+async function endWith(action: Action, leader: TestMember, mustAsk: boolean) {
+  await until('the member answers', async () => (await leader.api('/kornak/restore/status')).status === 200);
+  if (mustAsk) {
+    const unconfirmed = await leader.ctl('restore', action);
+    expect([unconfirmed.code, unconfirmed.stdout]).toEqual([1, expect.stringContaining('Resume the restore')]);
+  }
+  return leader.ctl('restore', action, '--force');
+}
 
-    for (const [victim, kill] of Object.entries(VICTIMS)) {
-      const leader = await cluster.healthy();
-      const tool = await restoreUntil(phase, backedUp, gates, leader);
-      await kill(leader, tool);
-      const isStillRunning = ['kornakctl', 'PostgreSQL'].includes(victim);
-      // An operator's next command reaches a restore that is still running before it can finish.
-      const ending = until(
-        'the member answers',
-        async () => (await leader.api('/kornak/restore/status')).status === 200,
-      ).then(async () => {
-        if (phase === 'extract' && action === '--resume' && !isStillRunning) {
-          const unconfirmed = await leader.ctl('restore', action);
-          expect([unconfirmed.code, unconfirmed.stdout]).toEqual([1, expect.stringContaining('Resume the restore')]);
-        }
-        return leader.ctl('restore', action, '--force');
-      });
-      if (isStillRunning && action === '--undo')
-        await Promise.race([
-          ending,
-          until('undo has begun', async () =>
-            (await leader.api('/kornak/restore/tasks')).text.split('"running"')[0]?.includes('"undo"'),
-          ),
-        ]);
-      rmSync(`${gates}/pattern`, { force: true });
-      for (const replica of cluster.others(leader)) replica.signal('SIGCONT');
-      const { code, stdout, stderr } = await ending;
-      tool.signal('SIGKILL');
+async function undoHasBegun(leader: TestMember): Promise<boolean> {
+  const [newest] = JSON.parse((await leader.api('/kornak/restore/tasks')).text) as readonly TaskRecord[];
+  return newest?.kind === 'undo';
+}
 
-      await cluster.healthy();
-      const counts = await Promise.all(cluster.members.map((member) => orderCount(member)));
-      // A restore that is still running may finish before --resume, or roll itself back when its PostgreSQL dies.
-      const isOver = isStillRunning && stderr.includes('KN0236');
-      const hasRolledBack = victim === 'PostgreSQL' && counts[0] === 10 && /KN023[26]/.test(stderr);
-      expect(isOver || hasRolledBack || code === 0, `${victim}: ${stdout}${stderr}`).toBe(true);
-      expect(counts, victim).toEqual(hasRolledBack ? [10, 10] : [expected, expected]);
-      expect(String(await cluster.storeValue('kornak/restore')), victim).not.toContain('"phase"');
-      expect(
-        readdirSync(leader.dir).filter((name) => name.startsWith('data.restore-')),
-        victim,
-      ).toEqual([]);
-    }
+describe.each(Object.keys(PHASES).map((phase, index) => [phase, index] as const))('in phase %s', (phase, index) => {
+  // Each phase sees both actions on a running and on an interrupted restore, and each victim is followed by both.
+  const cases = Object.keys(VICTIMS).map((victim, turn): [string, Action] => [
+    victim,
+    (index + turn) % 2 === 0 ? '--resume' : '--undo',
+  ]);
+
+  test.each(cases)('a restore ends cleanly after killing %s, with %s', async (victim, action) => {
+    const leader = await cluster.healthy();
+    const tool = await restoreUntil(phase, leader);
+
+    await VICTIMS[victim]?.(leader, tool);
+
+    const isStillRunning = BYSTANDERS.has(victim);
+    const ending = endWith(action, leader, phase === 'extract' && action === '--resume' && !isStillRunning);
+    // An operator's next command reaches a restore that is still running before it can finish.
+    if (isStillRunning && action === '--undo')
+      await Promise.race([ending, until('undo has begun', () => undoHasBegun(leader))]);
+    release();
+    const { code, stdout, stderr } = await ending;
+
+    await cluster.healthy();
+    const counts = await Promise.all(cluster.members.map((member) => orderCount(member)));
+    // A restore that is still running may finish before --resume, or roll itself back when its PostgreSQL dies.
+    const isOver = isStillRunning && stderr.includes('KN0236');
+    const hasRolledBack = victim === 'PostgreSQL' && counts[0] === 10 && /KN023[26]/.test(stderr);
+    expect(isOver || hasRolledBack || code === 0, stdout + stderr).toBe(true);
+    expect(counts).toEqual(hasRolledBack ? [10, 10] : [ROWS[action], ROWS[action]]);
+    expect(String(await cluster.storeValue('kornak/restore'))).not.toContain('"phase"');
+    expect(readdirSync(leader.dir).filter((name) => name.startsWith('data.restore-'))).toEqual([]);
   });
 });
