@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import { namespacesMissing } from '../src/lab/network/namespaces.ts';
 import { isSyncMode, type SyncMode } from '../src/lab/cluster/member-config.ts';
 import { type ProductName, PRODUCTS } from '../src/lab/cluster/product.ts';
-import { measureBackup } from './backup/measure.ts';
+import { BACKUP_PARTS, measureBackup } from './backup/measure.ts';
 import { measureFailover, START } from './failover/measure.ts';
 import { FAULTS } from './failover/faults.ts';
 import { GROWTH_PARTS, measureGrowth } from './growth/measure.ts';
@@ -36,7 +36,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- clusters [--seconds S] [--sizes 1,10,50]
        npm run bench -- dashboard [--seconds S]
        npm run bench -- outage   [--runs N] [--seconds S]
-       npm run bench -- backup   [--runs N] [--sizes 200,2048 (MB)]
+       npm run bench -- backup   [--runs N] [--sizes 200,2048 (MB)] [--fault ${BACKUP_PARTS.join('|')}]...
        npm run bench -- supervise [--runs N]
        npm run bench -- routing  [--runs N] [--fault ${ROUTING_PARTS.join('|')}]...
        npm run bench -- tables   [--runs N] [--sizes 20000]
@@ -153,7 +153,11 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   outage: async () => {
     for (const row of await outage(runs, seconds)) journal.add('outage', PRODUCTS.kornak, { ...row });
   },
-  backup: () => measureBackup({ sizes: sizes([200, 2048]), runs: count(values.runs ?? '3', '--runs'), journal, say }),
+  backup: () =>
+    measureBackup(
+      { sizes: sizes([200, 2048]), runs: count(values.runs ?? '3', '--runs'), journal, say },
+      faults(BACKUP_PARTS),
+    ),
   supervise: () => measureSupervise({ runs, journal, say }),
   routing: () =>
     measureRouting({ runs: count(values.runs ?? '20', '--runs'), only: faults(ROUTING_PARTS), journal, say }),

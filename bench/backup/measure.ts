@@ -12,16 +12,9 @@ import { runChecked } from '../../src/lab/process/run.ts';
 import { until } from '../../src/lab/wait.ts';
 import { BenchCluster } from '../cluster.ts';
 import { memoryOf } from '../cost/process-cost.ts';
-import type { Journal } from '../journal.ts';
 import { secondsText, summarise, summaryToText } from '../summary.ts';
-
-export interface BackupOrder {
-  /** Database sizes in MB, ascending. */
-  readonly sizes: readonly number[];
-  readonly runs: number;
-  readonly journal: Journal;
-  readonly say: (line: string) => void;
-}
+import { measureFailoverDelay } from './failover.ts';
+import type { BackupOrder } from './order.ts';
 
 const ALLOWED = { share: 1.1, extraMs: 3_000 };
 const PATIENCE_MS = 600_000;
@@ -65,10 +58,12 @@ async function settle(member: Member): Promise<void> {
 async function growTo(member: Member, sizeMb: number): Promise<void> {
   const sizeOf = async (): Promise<number> =>
     Number((await member.sql("select pg_database_size('postgres') / 2 ^ 20 as mb"))[0]?.['mb']);
-  for (let size = await sizeOf(); size < sizeMb; size = await sizeOf())
-    await runChecked([`${DEBIAN_BIN_DIR}/psql`, '-Xc', `create table t${Math.round(size)} ${FILL}`], {
-      env: login(member),
-    });
+  for (let size = await sizeOf(); size < sizeMb; size = await sizeOf()) {
+    const table = `t${Math.round(size)}`;
+    // Otherwise autovacuum would write as much WAL again, during whichever run it happens to hit.
+    const statements = ['-c', `create table ${table} ${FILL}`, '-c', `vacuum (freeze, analyze) ${table}`];
+    await runChecked([`${DEBIAN_BIN_DIR}/psql`, '-X', '-v', 'ON_ERROR_STOP=1', ...statements], { env: login(member) });
+  }
 }
 
 /** Until the restored server accepts writes. */
@@ -126,6 +121,7 @@ async function compare(
     const byHandMs = await STEPS[step].byHand(member);
     await settle(member);
     const { ms: kornakMs, peakMiB } = await withMemory(member, () => kornakctl(member, ...STEPS[step].command));
+    await runChecked(['sh', '-c', 'rm -rf "$0".before-restore-*', member.dataDir]);
     rows.push({ byHandMs, kornakMs, peakMiB });
     journal.add('backup', PRODUCTS.kornak, { step, sizeMb, byHandMs, kornakMs, peakMiB });
   }
@@ -138,7 +134,8 @@ async function compare(
   return kornak.median <= allowedMs;
 }
 
-export async function measureBackup(order: BackupOrder): Promise<void> {
+/** Returns whether Kornak stayed within the allowance. */
+async function measureTimes(order: BackupOrder): Promise<boolean> {
   const cluster = await BenchCluster.prepare({
     product: 'kornak',
     mode: 'off',
@@ -158,5 +155,19 @@ export async function measureBackup(order: BackupOrder): Promise<void> {
   } finally {
     await cluster.stop();
   }
-  if (verdicts.includes(false)) throw new Error('Kornak took more than 10% plus 3 s longer than pgBackRest by hand');
+  return !verdicts.includes(false);
+}
+
+const PARTS = {
+  times: { measure: measureTimes, failure: 'Kornak took more than 10% plus 3 s longer than pgBackRest by hand' },
+  failover: { measure: measureFailoverDelay, failure: 'a hanging repository delayed the failover by more than 1 s' },
+};
+export const BACKUP_PARTS = Object.keys(PARTS);
+
+/** `only` names parts; empty: all. */
+export async function measureBackup(order: BackupOrder, only: readonly string[]): Promise<void> {
+  const failures: string[] = [];
+  for (const [name, { measure, failure }] of Object.entries(PARTS))
+    if ((only.length === 0 || only.includes(name)) && !(await measure(order))) failures.push(failure);
+  if (failures.length > 0) throw new Error(failures.join('; '));
 }
