@@ -7,8 +7,18 @@ export interface Deadline {
   readonly signal: AbortSignal;
 }
 
-export function deadlineIn(clock: Clock, budgetMs: number, signal?: AbortSignal): Deadline {
-  return { clock, atMs: clock.bootMs() + budgetMs, signal: signal ?? new AbortController().signal };
+/** Most deadlines cannot be cancelled. They share this signal, because creating one and listening to it are slow. */
+const NEVER_CANCELLED = new AbortController().signal;
+
+export function deadlineIn(clock: Clock, budgetMs: number, signal: AbortSignal = NEVER_CANCELLED): Deadline {
+  return { clock, atMs: clock.bootMs() + budgetMs, signal };
+}
+
+/** Calls `listener` if the deadline is cancelled from now on. Returns a function that stops listening. */
+export function onCancel({ signal }: Deadline, listener: () => void): () => void {
+  if (signal === NEVER_CANCELLED) return () => undefined;
+  signal.addEventListener('abort', listener);
+  return () => signal.removeEventListener('abort', listener);
 }
 
 /** The same deadline, or an earlier one. */
@@ -42,14 +52,14 @@ export async function pause(delayMs: number, deadline: Deadline): Promise<void> 
 function afterOrAtEnd(delayMs: number, deadline: Deadline, fire: () => void): () => void {
   const cancel = (): void => {
     cancelTimer();
-    deadline.signal.removeEventListener('abort', done);
+    stopListening();
   };
   const done = (): void => {
     cancel();
     fire();
   };
   const cancelTimer = deadline.clock.after(Math.min(delayMs, remainingMs(deadline)), done);
-  deadline.signal.addEventListener('abort', done);
+  const stopListening = onCancel(deadline, done);
   return cancel;
 }
 

@@ -1,4 +1,4 @@
-import { type Deadline, isOver, remainingMs } from './deadline.ts';
+import { type Deadline, isOver, onCancel, remainingMs } from './deadline.ts';
 
 /** Extra time after the deadline, so that work with the same deadline can report its own error. */
 const SLACK_MS = 50;
@@ -36,12 +36,12 @@ export class OneAtATime {
     return new Promise((resolve) => {
       const done = (): void => {
         cancel();
-        deadline.signal.removeEventListener('abort', done);
+        stopListening();
         this.#waiting.delete(done);
         resolve();
       };
       const cancel = deadline.clock.after(remainingMs(deadline), done);
-      deadline.signal.addEventListener('abort', done);
+      const stopListening = onCancel(deadline, done);
       this.#waiting.add(done);
     });
   }

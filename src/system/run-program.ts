@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
 import { toolEnvironment, userEnvironment } from './child-environment.ts';
 import { asAccount, modeAllows } from './as-account.ts';
-import { atMost, type Deadline, remainingMs } from './deadline.ts';
+import { atMost, type Deadline, onCancel, remainingMs } from './deadline.ts';
 import type { SystemAccount } from './as-account.ts';
 import { spawned } from './spawned.ts';
 
@@ -125,10 +125,10 @@ function watchEnd(child: Child, deadline: Deadline, onEnd: (why: 'timedOut' | 'c
   const onAbort = (): void => end('cancelled');
   const cancelTimer = deadline.clock.after(remainingMs(deadline), () => end('timedOut'));
   if (deadline.signal.aborted) onAbort();
-  else deadline.signal.addEventListener('abort', onAbort, { once: true });
+  const stopListening = onCancel(deadline, onAbort);
   return () => {
     cancelTimer();
-    deadline.signal.removeEventListener('abort', onAbort);
+    stopListening();
   };
 }
 
