@@ -49,6 +49,7 @@ export class ServerProbe {
   #flushed: string | undefined;
   #stuckBackend: PostmasterId | undefined;
   #logDirectory: string | undefined;
+  #majorVersion: number | undefined;
 
   constructor(clock: Clock, place: SqlPlace, postmaster: () => PostmasterId | undefined) {
     this.#clock = clock;
@@ -90,6 +91,7 @@ export class ServerProbe {
       this.#server = server;
       this.#health = NO_SERVER_HEALTH;
       this.#flushed = undefined;
+      this.#majorVersion = undefined;
       this.#saturatedSinceMs = undefined;
     }
     if (postmaster !== undefined) await this.#ask(postmaster);
@@ -101,8 +103,10 @@ export class ServerProbe {
     const deadline = deadlineIn(this.#clock, PATIENCE_MS);
     this.#sentMs = sentMs;
     try {
-      const row = await withConnection(this.#place, 'probe', deadline, async (connection) => {
+      const place = { ...this.#place, majorVersion: this.#majorVersion };
+      const row = await withConnection(place, 'probe', deadline, async (connection) => {
         assertServedBy(connection, postmaster);
+        this.#majorVersion = connection.majorVersion;
         return (await connection.query(PROBE_QUERY, deadline))[0] ?? {};
       });
       this.#health = { ...NO_SERVER_HEALTH, stuckSinceMs: this.#health.stuckSinceMs, answeredMs: this.#clock.bootMs() };

@@ -1,11 +1,12 @@
 import { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { Client, type ClientConfig } from 'pg';
-import { type Deadline, remainingMs } from '../../system/deadline.ts';
+import { type Deadline, onCancel, remainingMs } from '../../system/deadline.ts';
 import { reasonOf } from '../job-failure.ts';
 import { OneAtATime } from '../../system/one-at-a-time.ts';
 import type { Login } from '../options.ts';
 import { defaultPassword, withDefaultOptions } from './libpq-defaults.ts';
+import { speedUpScram } from './scram.ts';
 import { newerTimeouts, sessionOptions } from './session-settings.ts';
 import { tlsOptions, type Transport, transportsFor } from './sql-tls.ts';
 
@@ -18,6 +19,8 @@ export interface SqlPlace {
    * Opens a replication connection. pg_hba.conf matches `database` by the database name, and `true` as "replication".
    */
   readonly replication?: 'database' | 'true';
+  /** The server's major version, if it is known. That saves a round trip. */
+  readonly majorVersion?: number | undefined;
 }
 
 /** A named statement is prepared once per connection. */
@@ -47,6 +50,8 @@ const needsTls = new Set<string>();
 const certificateReads = new OneAtATime();
 const passwordReads = new OneAtATime();
 
+speedUpScram();
+
 /**
  * One connection that never reconnects. A statement that misses its deadline closes the connection, because the driver
  * would queue all later statements behind it.
@@ -55,6 +60,7 @@ export class SqlConnection {
   readonly #client: Client;
   readonly #socket: Socket;
   #isOpen = true;
+  #majorVersion = 0;
 
   private constructor(client: Client, socket: Socket) {
     this.#client = client;
@@ -97,14 +103,14 @@ export class SqlConnection {
     client.on('end', () => {
       connection.#isOpen = false;
     });
-    let majorVersion = 0;
     client.connection.on('parameterStatus', ({ parameterName, parameterValue }: Record<string, string>) => {
-      if (parameterName === 'server_version') majorVersion = Number.parseInt(parameterValue ?? '', 10);
+      if (parameterName === 'server_version') connection.#majorVersion = Number.parseInt(parameterValue ?? '', 10);
     });
     const connect = async (): Promise<void> => {
       await client.connect();
       // A physical replication connection accepts no SQL.
-      const timeouts = place.replication === 'true' ? [] : newerTimeouts(majorVersion);
+      const needsSet = place.replication !== 'true' && place.majorVersion !== connection.majorVersion;
+      const timeouts = needsSet ? newerTimeouts(connection.majorVersion) : [];
       if (timeouts.length > 0) await client.query(timeouts.map((name) => `SET ${name} = 0`).join('; '));
     };
     await connection
@@ -118,6 +124,10 @@ export class SqlConnection {
 
   get isOpen(): boolean {
     return this.#isOpen;
+  }
+
+  get majorVersion(): number {
+    return this.#majorVersion;
   }
 
   /** The process that serves this connection. */
@@ -155,13 +165,12 @@ export class SqlConnection {
         this.destroy();
         reject(new SqlFailure(why, undefined));
       };
-      const onAbort = (): void => onLate(`${what} was cancelled`);
+      const stopListening = onCancel(deadline, () => onLate(`${what} was cancelled`));
       const cancelTimer = deadline.clock.after(budgetMs, () => onLate(`${what} timed out after ${budgetMs} ms`));
       const settle = (): void => {
         cancelTimer();
-        deadline.signal.removeEventListener('abort', onAbort);
+        stopListening();
       };
-      deadline.signal.addEventListener('abort', onAbort);
       work.then(resolve, (error: unknown) => {
         if (!isStatementError(error)) this.destroy();
         reject(failureFrom(error));
@@ -199,7 +208,7 @@ function clientConfig(place: SqlPlace, purpose: string, socket: Socket): ClientC
     application_name: `Kornak ${purpose}`,
     stream: () => socket,
     enableChannelBinding: place.login.options?.['channel_binding'] === 'require',
-    options: sessionOptions(STATEMENT_TIMEOUT_MS),
+    options: sessionOptions(STATEMENT_TIMEOUT_MS, place.majorVersion),
     replication: place.replication,
   };
   return config;
