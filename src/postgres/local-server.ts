@@ -16,7 +16,7 @@ import { CatchUpWatch } from './status/catch-up-watch.ts';
 import { ConfigurationFiles } from './conf/configuration-files.ts';
 import { DataDirectoryReader } from './data/data-directory.ts';
 import { atMost, type Deadline, deadlineIn, isOver } from '../system/deadline.ts';
-import { Disks } from './disk/disks.ts';
+import { Disks, type DisksState } from './disk/disks.ts';
 import type { DirectoryFacts } from './disk/protocol.ts';
 import { discardRecord, readRecords } from './rewind/divergence-archive.ts';
 import { historyFromText, historyTimelines, PLACEHOLDER, readHistory } from './wal/history-file.ts';
@@ -82,6 +82,7 @@ export class LocalServer implements Postgres {
   /** The last state that was read. */
   #lastData: LocalPostgres['data'] | undefined;
   #pidFile: string | undefined;
+  #hasLogList = true;
   #binaries: BinariesFound | undefined;
   #running: AbortController | undefined;
   #lastError: string | undefined;
@@ -112,11 +113,7 @@ export class LocalServer implements Postgres {
     const isWatched = options.diskProgram !== undefined;
     const postmasterNow = (): PostmasterId | undefined => this.#postmaster.find();
     this.#probe = isWatched ? new ServerProbe(options.clock, localPlace(options), postmasterNow) : undefined;
-    const state = () => ({
-      runs: postmasterNow() !== undefined,
-      data: this.#lastData?.kind,
-      logs: this.#probe?.logDirectory,
-    });
+    const state = (): DisksState => this.#disksState(postmasterNow());
     this.#disks = new Disks(options, state, (what) => this.#notify(what));
   }
 
@@ -131,6 +128,7 @@ export class LocalServer implements Postgres {
     const sql = this.#refused.filter(status, this.#stalls.orLogged(await this.#trouble.lookAgain(deadline)));
     if (postmaster !== undefined && sql.kind === 'seen') this.#catchUp.consider(postmaster, sql.value);
     const starting = postmaster !== undefined && sql.kind === 'unknown' && isStarting(this.#pidFile);
+    this.#disks.note(this.#disksState(postmaster));
     const brokenSlots = this.#logicalSlots.broken(postmaster);
     const trouble = await this.#troubleIn({ data, postmaster, sql }, deadline);
     return {
@@ -333,7 +331,7 @@ export class LocalServer implements Postgres {
       return this.#stalls.orLogged(await this.#trouble.look(deadline));
     }
     this.#stalls.forget();
-    await this.#trouble.forget(deadline);
+    await this.#trouble.forget(deadline, this.#hasLogList);
     return undefined;
   }
 
@@ -344,6 +342,10 @@ export class LocalServer implements Postgres {
     const { dataDir, note } = this.#options;
     for (const what of await endLeftOvers(dataDir, deadline))
       note?.(`killed ${what}, which a previous agent had started on ${dataDir}`, 'WARNING');
+  }
+
+  #disksState(postmaster: PostmasterId | undefined): DisksState {
+    return { runs: postmaster !== undefined, data: this.#lastData?.kind, logs: this.#probe?.logDirectory };
   }
 
   #health(postmaster: PostmasterId | undefined): LocalHealth {
@@ -363,6 +365,7 @@ export class LocalServer implements Postgres {
     const looked = await this.#looks.run(() => this.#disks.look(), deadline);
     if (looked?.value === undefined) return undefined;
     this.#pidFile = looked.value.pidFile;
+    this.#hasLogList = looked.value.hasLogList;
     this.#postmaster.notePidFile(this.#pidFile);
     this.#options.served?.note(this.#pidFile, this.#postmaster.find());
     return looked.value;

@@ -90,12 +90,15 @@ export class TroubleReader {
     return this.#last === undefined ? undefined : this.look(deadline);
   }
 
-  /** Discards everything logged so far, because the server is healthy or its data has been replaced. */
-  async forget(deadline: Deadline): Promise<void> {
+  /**
+   * Discards everything logged so far, because the server is healthy or its data has been replaced. `hasLogList` is false if
+   * current_logfiles is known to be missing.
+   */
+  async forget(deadline: Deadline, hasLogList = true): Promise<void> {
     this.#last = undefined;
     await this.#looks.run(async () => {
       await this.#stderr.skip(this.#stderrPath);
-      await this.#collected.skip((await collectorFile(this.#dataDir))?.path);
+      await this.#collected.skip(hasLogList ? (await collectorFile(this.#dataDir))?.path : undefined);
       this.#last = undefined;
     }, deadline);
   }

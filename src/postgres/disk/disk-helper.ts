@@ -12,9 +12,10 @@ const SMALL_NODE = ['--max-old-space-size=24', '--max-semi-space-size=1', '--sin
 /** Each thread may hang in its own call: one per directory, one for reading, and some spares. */
 const THREADS = '12';
 const START_AGAIN_MS = 1_000;
-/** A helper that sends no heartbeat for this long is killed and replaced. */
+/** A helper that sends nothing for this long is killed and replaced, once a request has waited for `ANSWER_MS`. */
 const SILENT_MS = 3_000;
-/** The same before its first message. On a slow machine, a shorter limit would kill every helper while it starts. */
+const ANSWER_MS = 2_000;
+/** The limit before its first message. On a slow machine, a shorter limit would kill every helper while it starts. */
 const STARTUP_MS = 30_000;
 
 /**
@@ -27,9 +28,11 @@ export class DiskHelper {
   #child: Child | undefined;
   #startedMs = Number.NEGATIVE_INFINITY;
   #lastMessageMs = Number.NEGATIVE_INFINITY;
+  #busySinceMs = Number.NEGATIVE_INFINITY;
   #hasAnswered = false;
   #lastId = 0;
   #rest = '';
+  #unsent = '';
   #isClosed = false;
 
   constructor(program: string, clock: Clock) {
@@ -41,6 +44,12 @@ export class DiskHelper {
   /** The time of the helper's last message, on the boot clock. */
   get lastMessageMs(): number {
     return this.#lastMessageMs;
+  }
+
+  /** Since when a message has been expected. Undefined for an idle helper, which sends none. */
+  get silentSinceMs(): number | undefined {
+    if (this.#child === undefined || !this.#hasAnswered) return this.#lastMessageMs;
+    return this.#waiting.size === 0 ? undefined : Math.max(this.#lastMessageMs, this.#busySinceMs);
   }
 
   /** Returns undefined if the helper exited or is not running. Rejects if the directory cannot be read. */
@@ -58,10 +67,8 @@ export class DiskHelper {
 
   /** Starts a missing helper and kills an unresponsive one. Call this periodically. */
   check(): void {
-    const nowMs = this.#clock.bootMs();
-    const dueMs = this.#hasAnswered ? this.#lastMessageMs + SILENT_MS : this.#startedMs + STARTUP_MS;
     if (this.#child === undefined) this.#start();
-    else if (nowMs > dueMs) this.#child.kill('SIGKILL');
+    else if (this.#clock.bootMs() > this.#dueMs()) this.#child.kill('SIGKILL');
   }
 
   close(): void {
@@ -70,16 +77,30 @@ export class DiskHelper {
     this.#child?.kill('SIGKILL');
   }
 
+  #dueMs(): number {
+    if (!this.#hasAnswered) return this.#startedMs + STARTUP_MS;
+    if (this.#waiting.size === 0) return Number.POSITIVE_INFINITY;
+    return Math.max(this.#lastMessageMs + SILENT_MS, this.#busySinceMs + ANSWER_MS);
+  }
+
   #ask(question: Request): Promise<DiskReply | undefined> {
     this.check();
     const child = this.#child;
     if (child === undefined) return Promise.resolve(undefined);
+    if (this.#waiting.size === 0) this.#busySinceMs = this.#clock.bootMs();
     this.#lastId += 1;
     const id = this.#lastId;
     return new Promise((resolve) => {
       this.#waiting.set(id, resolve);
-      child.stdin.write(`${JSON.stringify({ id, ...question })}\n`);
+      if (this.#unsent === '') queueMicrotask(() => this.#flush(child));
+      this.#unsent += `${JSON.stringify({ id, ...question })}\n`;
     });
+  }
+
+  /** Requests that are made together wake the helper only once. */
+  #flush(child: Child): void {
+    child.stdin.write(this.#unsent);
+    this.#unsent = '';
   }
 
   #start(): void {

@@ -25,6 +25,7 @@ export class Disks {
   readonly #state: () => DisksState;
   readonly #helper: DiskHelper | undefined;
   readonly #watch: StorageWatch | undefined;
+  #noted: DisksState | undefined;
 
   constructor(options: PostgresOptions, state: () => DisksState, onChange: (what: string) => void) {
     const { diskProgram, clock } = options;
@@ -38,6 +39,13 @@ export class Disks {
   look(): Promise<DirectoryFacts | undefined> {
     const { dataDir, stateDir } = this.#options;
     return this.#helper?.look(dataDir, stateDir) ?? look(dataDir, stateDir);
+  }
+
+  /** Call it with each observation, so that a new directory is probed at once. */
+  note(state: DisksState): void {
+    const before = this.#noted;
+    this.#noted = state;
+    if (before?.runs !== state.runs || before.data !== state.data || before.logs !== state.logs) this.#watch?.tick();
   }
 
   health(): Seen<readonly VolumeHealth[]> {

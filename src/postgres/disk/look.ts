@@ -1,5 +1,5 @@
-import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { readdir, readFile, stat } from './file-calls.ts';
 import type { DirectoryFacts } from './protocol.ts';
 
 /** Hidden files and lost+found, which do not make a data directory non-empty. */
@@ -17,12 +17,13 @@ export async function look(dataDir: string, stateDir: string): Promise<Directory
   const unfinished = await ifPresent(() => readFile(join(stateDir, 'unfinished'), 'utf8'));
   const control = await ifPresent(() => stat(join(dataDir, 'global/pg_control')));
   const pidFile = await ifPresent(() => readFile(join(dataDir, 'postmaster.pid'), 'latin1'));
-  const isThere = async (name: string): Promise<boolean> =>
-    (await ifPresent(() => stat(join(dataDir, name)))) !== undefined;
+  // The first listing may predate the end of the unfinished work. A second one costs less than a call for each name.
+  const names = (await ifPresent(() => readdir(dataDir))) ?? [];
   return {
     entries: entries.slice(0, ENTRIES_MAX),
-    hasSignal: (await isThere('standby.signal')) || (await isThere('recovery.signal')),
-    hasBackupLabel: await isThere('backup_label'),
+    hasSignal: names.includes('standby.signal') || names.includes('recovery.signal'),
+    hasBackupLabel: names.includes('backup_label'),
+    hasLogList: names.includes('current_logfiles'),
     ...(unfinished === undefined ? {} : { unfinished }),
     ...(control === undefined ? {} : { controlMs: control.mtimeMs }),
     ...(pidFile === undefined ? {} : { pidFile }),

@@ -1,13 +1,9 @@
 // The disk helper accesses the disks for the agent, so that a hung disk blocks only this process. It exits when its
 // standard input closes, and imports no project code from outside this folder.
-import { createInterface } from 'node:readline';
 import { look } from './look.ts';
-import { type DiskReply, type DiskRequest, HEARTBEAT_MS } from './protocol.ts';
+import type { DiskReply, DiskRequest } from './protocol.ts';
+import { Replies } from './replies.ts';
 import { probeByWriting } from './write-probe.ts';
-
-function send(value: DiskReply | { readonly id: 0 }): void {
-  process.stdout.write(`${JSON.stringify(value)}\n`);
-}
 
 async function answer(request: DiskRequest): Promise<DiskReply> {
   const { id } = request;
@@ -19,13 +15,15 @@ async function answer(request: DiskRequest): Promise<DiskReply> {
   }
 }
 
+// Missing files are routine here, and only the messages of errors are used.
+Error.stackTraceLimit = 0;
 process.chdir('/');
 process.stdout.on('error', () => process.exit(0));
-const lines = createInterface({ input: process.stdin });
-lines.on('line', (line) => {
-  const request = JSON.parse(line) as DiskRequest;
-  void answer(request).then(send);
+const replies = new Replies((text) => process.stdout.write(text));
+let rest = '';
+process.stdin.setEncoding('utf8').on('data', (chunk: string) => {
+  const lines = (rest + chunk).split('\n');
+  rest = lines.pop() ?? '';
+  for (const line of lines) void replies.send(answer(JSON.parse(line) as DiskRequest));
 });
-lines.on('close', () => process.exit(0));
-setInterval(() => send({ id: 0 }), HEARTBEAT_MS);
-send({ id: 0 });
+process.stdin.on('end', () => process.exit(0));

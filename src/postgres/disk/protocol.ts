@@ -1,5 +1,5 @@
-// The disk helper's protocol: one JSON object per line, and each reply has the id of its request. The helper also sends
-// heartbeats with id 0, so that a stalled helper is not mistaken for a hung disk.
+// The disk helper's protocol: one JSON object per line, and each reply has the id of its request. While a request is running,
+// the helper also sends heartbeats with id 0, so that a stalled helper is not mistaken for a hung disk.
 
 export type DiskRequest = { readonly id: number } & (
   | { readonly op: 'look'; readonly dataDir: string; readonly stateDir: string }
@@ -17,6 +17,8 @@ export interface DirectoryFacts {
   readonly hasSignal: boolean;
   /** The directory is a backup that was never started. */
   readonly hasBackupLabel: boolean;
+  /** The logging collector has listed its files in current_logfiles. */
+  readonly hasLogList: boolean;
   /** The contents of postmaster.pid, if it exists. */
   readonly pidFile?: string;
 }
@@ -35,6 +37,5 @@ export type DiskReply =
   | { readonly id: number; readonly probe: WriteProbe }
   | { readonly id: number; readonly failed: string };
 
-export const HEARTBEAT_MS = 250;
 /** Longest line either side reads. */
 export const LINE_CHARS_MAX = 65_536;

@@ -1,6 +1,7 @@
 import { constants } from 'node:fs';
-import { open, rm, stat, statfs } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { close, fchown, open, stat, statfs, write } from './file-calls.ts';
 import type { WriteProbe } from './protocol.ts';
 
 const PAGE = Buffer.alloc(4096);
@@ -47,13 +48,13 @@ async function writeNamed(dir: string): Promise<void> {
 }
 
 async function writeTo(path: string, flags: number, owner?: { uid: number; gid: number }): Promise<void> {
-  const file = await open(path, flags, 0o600);
+  // With O_DSYNC, the write includes the fdatasync.
+  const file = await open(path, flags | constants.O_DSYNC, 0o600);
   try {
-    if (owner !== undefined && process.getuid?.() === 0) await file.chown(owner.uid, owner.gid);
-    await file.write(PAGE);
-    await file.datasync();
+    if (owner !== undefined && process.getuid?.() === 0) await fchown(file, owner.uid, owner.gid);
+    await write(file, PAGE);
   } finally {
-    await file.close();
+    await close(file);
   }
 }
 

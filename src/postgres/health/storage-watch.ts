@@ -5,7 +5,10 @@ import type { DiskHelper } from '../disk/disk-helper.ts';
 import type { WriteProbe } from '../disk/protocol.ts';
 
 const EVERY_MS = 2_000;
+/** The interval between checks while a write or the helper is overdue. */
 const LOOK_MS = 500;
+/** A timer can fire slightly early by the boot clock. */
+const EARLY_MS = 20;
 /** A write within this time only means that the disk is busy. */
 const SLOW_MS = 1_000;
 /** PostgreSQL needs room for one more segment to keep writing WAL. */
@@ -22,7 +25,8 @@ interface Volume {
   readonly watched: Watched;
   sentMs: number | undefined;
   last: VolumeHealth | undefined;
-  nextMs: number;
+  /** The round of the last write. All directories are probed together, once in each round. */
+  round: number;
 }
 
 /** Periodically makes a small write in each directory, one at a time, and reports its result or that it hangs. */
@@ -34,18 +38,21 @@ export class StorageWatch {
   readonly #volumes = new Map<string, Volume>();
   #cancelTimer: CancelTimer | undefined;
   #lastReported = '';
+  #round = 0;
+  #nextRoundMs = Number.NEGATIVE_INFINITY;
+  #isClosed = false;
 
   constructor(helper: DiskHelper, clock: Clock, watched: () => readonly Watched[], onChange: (what: string) => void) {
     this.#helper = helper;
     this.#clock = clock;
     this.#watched = watched;
     this.#onChange = onChange;
-    this.#tick();
+    this.tick();
   }
 
   health(): Seen<readonly VolumeHealth[]> {
     const nowMs = this.#clock.bootMs();
-    if (nowMs - this.#helper.lastMessageMs > SLOW_MS) return unknown('the disk helper is not running');
+    if (nowMs - (this.#helper.silentSinceMs ?? nowMs) > SLOW_MS) return unknown('the disk helper is not running');
     const all = [...this.#volumes.values()].map((volume) => this.#healthOf(volume, nowMs));
     return seen(
       all.filter((one) => one !== undefined),
@@ -60,34 +67,49 @@ export class StorageWatch {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#cancelTimer?.();
   }
 
-  #tick(): void {
+  /** Starts the writes that are due. Call it when the watched directories have changed. */
+  tick(): void {
+    if (this.#isClosed) return;
     this.#helper.check();
+    const nowMs = this.#clock.bootMs();
+    if (nowMs >= this.#nextRoundMs - EARLY_MS) {
+      this.#round += 1;
+      this.#nextRoundMs = nowMs + EVERY_MS;
+    }
     const wanted = this.#watched();
     for (const key of this.#volumes.keys()) if (!wanted.some((one) => keyOf(one) === key)) this.#volumes.delete(key);
     for (const watched of wanted) this.#consider(watched);
     this.#reportChange();
-    this.#cancelTimer = this.#clock.after(LOOK_MS, () => this.#tick());
+    this.#tickIn(Math.min(LOOK_MS, this.#nextRoundMs - nowMs));
+  }
+
+  #tickIn(delayMs: number): void {
+    this.#cancelTimer?.();
+    if (!this.#isClosed) this.#cancelTimer = this.#clock.after(delayMs, () => this.tick());
   }
 
   #consider(watched: Watched): void {
     const key = keyOf(watched);
-    const nowMs = this.#clock.bootMs();
-    const volume = this.#volumes.get(key) ?? { watched, sentMs: undefined, last: undefined, nextMs: nowMs };
+    const volume = this.#volumes.get(key) ?? { watched, sentMs: undefined, last: undefined, round: 0 };
     this.#volumes.set(key, volume);
-    if (volume.sentMs === undefined && nowMs >= volume.nextMs) void this.#probe(volume, watched);
+    if (volume.sentMs === undefined && volume.round < this.#round) void this.#probe(volume, watched);
   }
 
   async #probe(volume: Volume, watched: Watched): Promise<void> {
-    const sentMs = this.#clock.bootMs();
-    volume.sentMs = sentMs;
+    volume.sentMs = this.#clock.bootMs();
+    volume.round = this.#round;
     const result = await this.#helper.write(watched.path);
     volume.sentMs = undefined;
-    volume.nextMs = sentMs + EVERY_MS;
     if (result !== undefined) volume.last = this.#judge(volume, watched, result);
     this.#reportChange();
+    const isRoundOver = [...this.#volumes.values()].every(
+      ({ sentMs, round }) => sentMs === undefined && round === this.#round,
+    );
+    if (isRoundOver && result !== undefined) this.#tickIn(this.#nextRoundMs - this.#clock.bootMs());
   }
 
   #judge({ last }: Volume, { use, path, isOptional }: Watched, result: WriteProbe): VolumeHealth | undefined {
