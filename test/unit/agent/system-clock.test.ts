@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { SystemClock } from '../../../src/agent/system-clock.ts';
 import { uptimeStepMs } from '../../../src/guard/uptime-clock.ts';
 
@@ -18,6 +18,50 @@ test('stays within the resolution of /proc/uptime, and never goes back', () => {
     expect(nowMs).toBeGreaterThanOrEqual(lastMs);
     lastMs = nowMs;
   }
+});
+
+/** A clock on a simulated machine. `sleep` suspends the machine. */
+function simulated() {
+  vi.useFakeTimers({ toFake: ['Date', 'performance'] });
+  onTestFinished(() => vi.useRealTimers());
+  const machine = { sleptMs: 0, readings: 0 };
+  const clock = new SystemClock(() => {
+    machine.readings += 1;
+    return Math.floor((performance.now() + 5_003 + machine.sleptMs) / uptimeStepMs) * uptimeStepMs;
+  });
+  const run = (forMs: number) => {
+    for (let passedMs = 0; passedMs < forMs; passedMs += 1) {
+      vi.advanceTimersByTime(1);
+      clock.bootMs();
+    }
+  };
+  return { clock, machine, run };
+}
+
+test('rarely reads boot time while the machine keeps running', () => {
+  const { machine, run } = simulated();
+  run(100);
+  machine.readings = 0;
+  run(1_000);
+  expect(machine.readings).toBeLessThanOrEqual(101);
+});
+
+test('includes a suspend in the next reading', () => {
+  const { clock, machine, run } = simulated();
+  run(100);
+  const beforeMs = clock.bootMs();
+  machine.sleptMs = 60_000;
+  vi.setSystemTime(Date.now() + 60_000);
+  expect(clock.bootMs()).toBeGreaterThan(beforeMs + 60_000 - uptimeStepMs);
+});
+
+test('includes a suspend within a second even if the wall clock hides it', () => {
+  const { clock, machine, run } = simulated();
+  run(100);
+  const beforeMs = clock.bootMs();
+  machine.sleptMs = 60_000;
+  vi.advanceTimersByTime(1_000);
+  expect(clock.bootMs()).toBeGreaterThan(beforeMs + 61_000 - uptimeStepMs);
 });
 
 test('reports the wall time with its offset', () => {
