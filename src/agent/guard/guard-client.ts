@@ -2,7 +2,7 @@ import { closeSync } from 'node:fs';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { patienceOf } from '../../api/http/after-reading.ts';
+import { afterReading, patienceOf } from '../../api/http/after-reading.ts';
 import { AGENT_ERRORS } from '../../errors/agent.ts';
 import { problemFields } from '../../errors/problem.ts';
 import { LineSplitter } from '../../guard/line-splitter.ts';
@@ -71,11 +71,11 @@ export class GuardClient implements Guard {
   }
 
   async #ask(command: Command, budgetMs: number): Promise<GuardAnswer> {
-    const timeout = patienceOf(budgetMs);
-    const socket = await this.#connected(timeout);
+    const endMs = performance.now() + budgetMs;
+    const socket = this.#socket?.destroyed === false ? this.#socket : await this.#connected(patienceOf(budgetMs));
     if (socket === undefined)
       return { kind: 'unanswered', why: `the guard could not be reached within ${budgetMs} ms` };
-    const reply = await this.#exchange(socket, command, timeout);
+    const reply = await this.#exchange(socket, command, endMs - performance.now());
     if (reply === undefined) return { kind: 'unanswered', why: `the guard did not respond within ${budgetMs} ms` };
     if (reply.dataDir !== this.#place.dataDir) return { kind: 'unanswered', why: this.#wrongDirectory(reply.dataDir) };
     if (reply.refused !== undefined) this.#onError(`the guard refused to ${command.op}: ${reply.refused}`, 'WARNING');
@@ -88,31 +88,29 @@ export class GuardClient implements Guard {
 
   /** The replacement of a dead guard starts disarmed. Until it is armed, nothing would fence PostgreSQL if the agent froze. */
   async #armSuccessor(order: GuardOrder): Promise<void> {
-    const timeout = patienceOf(successorMs);
-    const socket = await this.#connected(timeout);
+    const socket = await this.#connected(patienceOf(successorMs));
     // Do not overwrite a newer order that was sent in the meantime.
     if (socket === undefined || this.#inEffect !== order) return;
-    await this.#exchange(socket, { op: 'arm', order }, timeout);
+    await this.#exchange(socket, { op: 'arm', order }, successorMs);
   }
 
-  #exchange(socket: Socket, command: Command, timeout: AbortSignal): Promise<Reply | undefined> {
+  #exchange(socket: Socket, command: Command, budgetMs: number): Promise<Reply | undefined> {
     this.#lastId += 1;
     const request: Request = { id: this.#lastId, ...command };
     return new Promise((resolve) => {
       const end = (reply: Reply | undefined): void => {
         this.#waiting.delete(request.id);
-        timeout.removeEventListener('abort', giveUp);
+        cancelTimer();
         socket.off('close', giveUp);
         resolve(reply);
       };
       const giveUp = (): void => end(undefined);
-      timeout.addEventListener('abort', giveUp);
+      const cancelTimer = afterReading(Math.max(1, Math.ceil(budgetMs)), giveUp);
       socket.once('close', giveUp);
       this.#waiting.set(request.id, end);
       // A guard that does not read must not fill our memory.
       if (socket.writableLength > unsentBytesMax) socket.destroy();
       else socket.write(`${encodeMessage(request)}\n`);
-      if (timeout.aborted) giveUp();
     });
   }
 
