@@ -35,7 +35,7 @@ export function sendRequest(route: Route, outgoing: Outgoing, handlers: Response
 }
 
 /** Lets the kernel detect a dead host on an idle connection. */
-const TCP_KEEPALIVE_MS = 5_000;
+export const TCP_KEEPALIVE_MS = 5_000;
 
 class HttpRequest implements Request {
   #sentAtMs: number | undefined;

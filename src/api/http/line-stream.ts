@@ -32,6 +32,9 @@ export class LineStreams {
       stop();
     });
     response.socket?.setTimeout(0);
+    // Without chunked encoding, the body is the rest of the connection, and a line is a single write to the socket.
+    response.removeHeader('Transfer-Encoding');
+    response.setHeader('Connection', 'close');
     response.writeHead(status, { ...(contentType === undefined ? {} : { 'Content-Type': contentType }), ...headers });
     response.flushHeaders();
     lines.begin();
@@ -75,15 +78,16 @@ class Lines implements LineSink {
   private send(): void {
     const { next, response } = this;
     if (!this.isBegun || this.isWriting || next === undefined) return;
-    if (response.writableEnded || response.destroyed) return;
+    const { socket } = response;
+    if (response.writableEnded || socket?.writable !== true) return;
     this.next = undefined;
     this.isWriting = true;
-    this.giveUpLater();
-    response.write(next, () => {
+    socket.write(next, () => {
       this.isWriting = false;
       clearTimeout(this.timer);
       this.send();
     });
+    if (socket.writableLength > 0) this.giveUpLater();
   }
 
   private giveUpLater(): void {

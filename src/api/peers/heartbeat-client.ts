@@ -1,6 +1,7 @@
 // Reads the heartbeat stream of another member. Only complete, valid lines count, and an invalid stream is closed.
 import type { IncomingMessage } from 'node:http';
 import { StringDecoder } from 'node:string_decoder';
+import type { Beat } from '../../core/model/leader-signs.ts';
 import type { BeatSink } from '../../ports/peers.ts';
 import { afterReading } from '../http/after-reading.ts';
 import { type ApiClientOptions, beginRequest, withPath } from '../client.ts';
@@ -37,6 +38,8 @@ class Listening implements HeartbeatStream {
   private readonly decoder = new StringDecoder('utf8');
   private rest = '';
   private invalidLines = 0;
+  /** Nearly every line repeats the one before it. */
+  private last: { readonly line: string; readonly beat: Beat | undefined } | undefined;
   private isOver = false;
   private isBegun = false;
   private destroy: () => void = () => undefined;
@@ -95,7 +98,9 @@ class Listening implements HeartbeatStream {
     this.rest = lines.pop() ?? '';
     for (const line of lines) {
       if (this.isOver) return;
-      const beat = line.length > LINE_CHARS_MAX ? undefined : beatFrom(line);
+      if (line !== this.last?.line)
+        this.last = { line, beat: line.length > LINE_CHARS_MAX ? undefined : beatFrom(line) };
+      const { beat } = this.last;
       if (beat === undefined) this.invalidLines += 1;
       else this.sink.onBeat(beat);
     }
