@@ -127,6 +127,16 @@ export function hasVariable(pid: number, name: string, value: string): boolean {
   return readProc(`${pid}/environ`)?.split('\0').includes(wanted) === true;
 }
 
+/** Whether the process has an open pidfd that refers to `targetPid`. */
+export function hasPidfdFor(pid: number, targetPid: number): boolean {
+  try {
+    const descriptors = readdirSync(`/proc/${pid}/fdinfo`);
+    return descriptors.some((fd) => readProc(`${pid}/fdinfo/${fd}`)?.includes(`\nPid:\t${targetPid}\n`) === true);
+  } catch {
+    return false; // The process has exited.
+  }
+}
+
 /** The first word of a line of /proc/PID/status. */
 export function statusField(pid: number, field: string): string | undefined {
   return new RegExp(`^${field}:\\s*(\\S+)`, 'm').exec(readProc(`${pid}/status`) ?? '')?.[1];
