@@ -69,6 +69,8 @@ interface Run {
   };
   metrics: string;
   isBusy: boolean;
+  /** A state was not sent, because the last one was unacknowledged. */
+  hasSkipped?: boolean;
 }
 
 export class FeatureHost implements FeatureApi {
@@ -184,11 +186,12 @@ export class FeatureHost implements FeatureApi {
   }
 
   #sendState(run: Run): void {
-    if (!run.host.acceptsState) return;
+    run.hasSkipped = !run.host.acceptsState;
+    if (run.hasSkipped) return;
     const { sent } = run;
     const [setup, state, atMs] = [this.#options.setup(), this.#options.state(), this.#options.clock.bootMs()];
     const isNewSetup = sent?.setup.local !== setup.local || sent.setup.shared !== setup.shared;
-    if (!isNewSetup && isDeepStrictEqual(sent.state, state) && atMs - sent.atMs < CHECK_EVERY_MS) return;
+    if (!isNewSetup && atMs - sent.atMs < CHECK_EVERY_MS && isDeepStrictEqual(sent.state, state)) return;
     run.sent = { setup, state, atMs };
     run.host.sendState({ kind: 'state', setup: isNewSetup ? setup : undefined, ...state });
   }
@@ -199,7 +202,7 @@ export class FeatureHost implements FeatureApi {
       run.metrics = message.metrics;
       run.isBusy = message.isBusy;
       // The state may have changed while the last one was unacknowledged.
-      if (this.#run === run) this.#checkIn(0);
+      if (this.#run === run && run.hasSkipped === true) this.#checkIn(0);
       return;
     }
     const suppressed = message.level === 'DEBUG' ? 0 : this.#logLines.take(performance.now());

@@ -1,4 +1,5 @@
 // The readings that cost too much for every evaluation: this member's resources and, on the leader, etcd's quota and the backups.
+import { isFeatureConfigured } from '../../config/features/feature-settings.ts';
 import { callFeature } from '../../ctl/feature-client.ts';
 import type { BackupStatus } from '../backup/status.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
@@ -65,6 +66,8 @@ export class Collector {
 
   async #backups(): Promise<Verdict> {
     const context = this.#context;
+    // A request would start the backup feature, which then runs for as long as this process does.
+    if (!isFeatureConfigured(context.sources(), 'backup')) return NO_BACKUP_ALERTS;
     const self = context.cluster().view?.members.find(({ name }) => name === context.name);
     if (self === undefined) return UNKNOWN;
     const status = await callFeature<BackupStatus>(context, self, {

@@ -36,6 +36,12 @@ export class FeatureSlot {
     return this.#running;
   }
 
+  /** `reconcile` has nothing to do until the settings change. */
+  get isSettled(): boolean {
+    const isActive = this.#running !== undefined;
+    return this.#isConfigured ? isActive : !(this.#isRemoved && isActive);
+  }
+
   configure(sources: FeatureSources): void {
     const [feature, wasConfigured] = [this.#name, this.#isConfigured];
     this.#sources = sources;

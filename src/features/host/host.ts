@@ -122,6 +122,7 @@ export class Host {
     clearTimeout(this.#reconciler);
     if (this.#isStopped) return;
     for (const slot of this.#slots.values()) slot.reconcile();
+    if ([...this.#slots.values()].every(({ isSettled }) => isSettled)) return;
     this.#reconciler = setTimeout(() => this.#reconcile(), RECONCILE_MS);
   }
 }
