@@ -1,4 +1,4 @@
-// Measures an idle cluster: memory and CPU time of each agent and guard, and requests to etcd.
+// Measures an idle cluster: memory and CPU time of each agent, its guard and its helper processes, and requests to etcd.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from '../cluster.ts';
 import { type ProductName, PRODUCTS } from '../../src/lab/cluster/product.ts';
@@ -24,6 +24,8 @@ export interface MemberCost {
   readonly guard: Memory;
   readonly agentCpuPercent: number;
   readonly guardCpuPercent: number;
+  /** The agent's other children, except PostgreSQL. */
+  readonly helpersCpuPercent: number;
   readonly requestsPerMinute: number;
   readonly requests: Readonly<Record<string, number>>;
 }
@@ -58,9 +60,12 @@ async function idleOf(product: ProductName, members: number, seconds: number) {
     const primary = await cluster.ready();
     await sleep(SETTLE_MS);
     const etcd = (await pidsWith('etcd', cluster.etcd.endpoints[0] ?? '')).at(-1);
-    const watched = await Promise.all(cluster.members.map(async (node) => ({ node, guard: await node.guardPid() })));
+    const watched = cluster.members.map((node) => {
+      const { guard, jobs } = node.processes();
+      return { node, guard: guard[0]?.pid, helpers: jobs.map(({ pid }) => pid) };
+    });
     const readCpu = () =>
-      Promise.all(watched.map(async ({ node, guard }) => [await cpuMs(node.agentPid), await cpuMs(guard)] as const));
+      Promise.all(watched.map(({ node, guard, helpers }) => Promise.all([cpuMs(node.agentPid), cpuMs(guard), totalCpuMs(helpers)])));
     const [before, etcdBefore] = [await readCpu(), await cpuMs(etcd)];
     front.reset();
     const fromMs = performance.now();
@@ -79,6 +84,7 @@ async function idleOf(product: ProductName, members: number, seconds: number) {
           guard: await memoryOf(guard),
           agentCpuPercent: share(before[index]?.[0], after[index]?.[0]),
           guardCpuPercent: share(before[index]?.[1], after[index]?.[1]),
+          helpersCpuPercent: share(before[index]?.[2], after[index]?.[2]),
           requestsPerMinute: perMinute([...paths.values()].reduce((sum, each) => sum + each, 0)),
           requests: Object.fromEntries([...paths].map(([path, number]) => [path, perMinute(number)])),
         };
@@ -92,10 +98,17 @@ async function idleOf(product: ProductName, members: number, seconds: number) {
   }
 }
 
-function costText({ role, agent, guard, agentCpuPercent, guardCpuPercent, requestsPerMinute }: MemberCost): string {
+async function totalCpuMs(pids: readonly number[]): Promise<number> {
+  return (await Promise.all(pids.map((pid) => cpuMs(pid)))).reduce((sum, each) => sum + each, 0);
+}
+
+function costText(cost: MemberCost): string {
+  const { role, agent, guard, agentCpuPercent, guardCpuPercent, helpersCpuPercent, requestsPerMinute } = cost;
+  const total = agentCpuPercent + guardCpuPercent + helpersCpuPercent;
   const memory = ({ rssMiB, pssMiB }: Memory): string => `RSS ${rssMiB.toFixed(1)} PSS ${pssMiB.toFixed(1)} MiB`;
   return (
-    `${role}: agent ${memory(agent)}, guard ${memory(guard)}, CPU ${agentCpuPercent.toFixed(2)} + ${guardCpuPercent.toFixed(2)} %, ` +
+    `${role}: agent ${memory(agent)}, guard ${memory(guard)}, CPU ${total.toFixed(2)} % ` +
+    `(agent ${agentCpuPercent.toFixed(2)}, guard ${guardCpuPercent.toFixed(2)}, helpers ${helpersCpuPercent.toFixed(2)}), ` +
     `${requestsPerMinute.toFixed(1)} etcd requests a minute`
   );
 }

@@ -29,6 +29,7 @@ const IDLE_HEAD = [
   'guard PSS',
   'agent CPU',
   'guard CPU',
+  'helpers CPU',
   'etcd requests a minute',
   'etcd CPU',
   'start',
@@ -44,14 +45,7 @@ function idleRow(entry: Entry, role: 'leader' | 'replica'): readonly string[] {
     digits(median(costs, (cost) => inside(cost, 'agent')['rssMiB'])),
     digits(median(costs, (cost) => inside(cost, 'agent')['pssMiB'])),
     digits(median(costs, (cost) => inside(cost, 'guard')['pssMiB'])),
-    digits(
-      median(costs, (cost) => cost['agentCpuPercent']),
-      2,
-    ),
-    digits(
-      median(costs, (cost) => cost['guardCpuPercent']),
-      2,
-    ),
+    ...['agentCpuPercent', 'guardCpuPercent', 'helpersCpuPercent'].map((field) => digits(median(costs, (cost) => cost[field]), 2)),
     digits(median(costs, (cost) => cost['requestsPerMinute'])),
     isFirst ? digits(numberOf(entry, 'etcdCpuPercent') ?? 0, 2) : '',
     isFirst ? secondsText(numberOf(entry, 'startMs') ?? 0) : '',
