@@ -65,7 +65,11 @@ async function idleOf(product: ProductName, members: number, seconds: number) {
       return { node, guard: guard[0]?.pid, helpers: jobs.map(({ pid }) => pid) };
     });
     const readCpu = () =>
-      Promise.all(watched.map(({ node, guard, helpers }) => Promise.all([cpuMs(node.agentPid), cpuMs(guard), totalCpuMs(helpers)])));
+      Promise.all(
+        watched.map(({ node, guard, helpers }) =>
+          Promise.all([cpuMs(node.agentPid), cpuMs(guard), totalCpuMs(helpers)]),
+        ),
+      );
     const [before, etcdBefore] = [await readCpu(), await cpuMs(etcd)];
     front.reset();
     const fromMs = performance.now();

@@ -45,7 +45,12 @@ function idleRow(entry: Entry, role: 'leader' | 'replica'): readonly string[] {
     digits(median(costs, (cost) => inside(cost, 'agent')['rssMiB'])),
     digits(median(costs, (cost) => inside(cost, 'agent')['pssMiB'])),
     digits(median(costs, (cost) => inside(cost, 'guard')['pssMiB'])),
-    ...['agentCpuPercent', 'guardCpuPercent', 'helpersCpuPercent'].map((field) => digits(median(costs, (cost) => cost[field]), 2)),
+    ...['agentCpuPercent', 'guardCpuPercent', 'helpersCpuPercent'].map((field) =>
+      digits(
+        median(costs, (cost) => cost[field]),
+        2,
+      ),
+    ),
     digits(median(costs, (cost) => cost['requestsPerMinute'])),
     isFirst ? digits(numberOf(entry, 'etcdCpuPercent') ?? 0, 2) : '',
     isFirst ? secondsText(numberOf(entry, 'startMs') ?? 0) : '',

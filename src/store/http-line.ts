@@ -3,7 +3,14 @@ import http, { type Agent, type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import type { Clock } from '../ports/clock.ts';
 import type { TlsFiles } from './etcd-options.ts';
-import { reasonOf, sendRequest, TCP_KEEPALIVE_MS, type ResponseHandlers, type Outgoing, type Request } from './http-request.ts';
+import {
+  reasonOf,
+  sendRequest,
+  TCP_KEEPALIVE_MS,
+  type ResponseHandlers,
+  type Outgoing,
+  type Request,
+} from './http-request.ts';
 import { readTls, tlsStamp } from './tls-material.ts';
 
 export type Exchange =
@@ -101,7 +108,11 @@ export class HttpLine {
   /** Returns the reason as a string if no agent can be created. */
   #currentAgent(): Agent | string {
     if (this.#agent !== undefined) return this.#agent.agent;
-    const made = this.#newAgent({ keepAlive: true, keepAliveMsecs: TCP_KEEPALIVE_MS, maxFreeSockets: IDLE_CONNECTIONS_MAX });
+    const made = this.#newAgent({
+      keepAlive: true,
+      keepAliveMsecs: TCP_KEEPALIVE_MS,
+      maxFreeSockets: IDLE_CONNECTIONS_MAX,
+    });
     if (typeof made === 'string') return made;
     this.#agents.add(made.agent);
     this.#agent = made;

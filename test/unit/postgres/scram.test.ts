@@ -19,7 +19,10 @@ function expectedFor(password: string, salt: string, iterations: number): readon
   const clientKey = hmac(salted, 'Client Key');
   const signature = hmac(createHash('sha256').update(clientKey).digest(), message);
   const proof = Buffer.from(clientKey.map((byte, at) => byte ^ signature[at]));
-  return [`c=biws,r=abcdef,p=${proof.toString('base64')}`, hmac(hmac(salted, 'Server Key'), message).toString('base64')];
+  return [
+    `c=biws,r=abcdef,p=${proof.toString('base64')}`,
+    hmac(hmac(salted, 'Server Key'), message).toString('base64'),
+  ];
 }
 
 const LOGINS = [
