@@ -1,7 +1,7 @@
 // Builds a Markdown report with charts from the journal.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { format, resolveConfig } from 'prettier';
+import { format } from 'oxfmt';
 import { type Entry, readJournal } from '../journal.ts';
 import { apiSection, clustersSection, idleSection, outageSection, superviseSection } from './cost-section.ts';
 import { failoverSection } from './failover-section.ts';
@@ -28,7 +28,7 @@ export async function writeReport(journal: string, folder: string): Promise<void
     for (const [name, svg] of Object.entries(charts)) writeFileSync(join(folder, name), svg);
   const text = [...headLines(entries), ...sections.flatMap(bodyOf)].join('\n');
   const page = join(folder, 'report.md');
-  writeFileSync(page, await format(text, { ...(await resolveConfig(page)), parser: 'markdown' }));
+  writeFileSync(page, (await format(page, text)).code);
 }
 
 function bodyOf({ lines }: Section): readonly string[] {

@@ -23,7 +23,8 @@ export type WatchState =
 
 /** `exit` is answered only if it is refused. */
 export type Request = { readonly id: number } & (
-  { readonly op: 'arm'; readonly order: Order } | { readonly op: 'disarm' | 'state' | 'exit' }
+  | { readonly op: 'arm'; readonly order: Order }
+  | { readonly op: 'disarm' | 'state' | 'exit' }
 );
 
 /** `refused` is the reason why the request changed nothing. The state is always included. */

@@ -16,7 +16,8 @@ export type GuardState =
   | { readonly kind: 'fired'; readonly term: number; readonly left: number };
 
 export type GuardAnswer =
-  { readonly kind: 'ok'; readonly state: GuardState } | { readonly kind: 'unanswered'; readonly why: string };
+  | { readonly kind: 'ok'; readonly state: GuardState }
+  | { readonly kind: 'unanswered'; readonly why: string };
 
 /** The small process that fences PostgreSQL unless its deadline is extended. Renewals and promotions require an answer from it. */
 export interface Guard {

@@ -2,7 +2,8 @@
 import { recordFromText } from './json-record.ts';
 
 export type PrefixFound =
-  { readonly kind: 'ok'; readonly prefix: string } | { readonly kind: 'tooOld'; readonly why: string };
+  | { readonly kind: 'ok'; readonly prefix: string }
+  | { readonly kind: 'tooOld'; readonly why: string };
 
 /** `versionBody` is the response to GET /version. A response without a version is treated as a recent etcd. */
 export function gatewayPrefix(versionBody: string): PrefixFound {

@@ -7,7 +7,8 @@ import { type Answer, errorText, page } from './answer.ts';
 export type JsonObject = Readonly<Record<string, unknown>>;
 
 export type ReadBody =
-  { readonly kind: 'body'; readonly value: JsonObject } | { readonly kind: 'refused'; readonly answer: Answer };
+  | { readonly kind: 'body'; readonly value: JsonObject }
+  | { readonly kind: 'refused'; readonly answer: Answer };
 
 const BYTES_MAX = 1024 * 1024;
 const DEPTH_MAX = 32;

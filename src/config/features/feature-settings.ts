@@ -14,7 +14,8 @@ export interface FeatureSources {
 }
 
 export type Decoded<Name extends FeatureName> =
-  { readonly settings: FeatureSettings[Name] } | { readonly errors: readonly string[] };
+  | { readonly settings: FeatureSettings[Name] }
+  | { readonly errors: readonly string[] };
 
 function sectionOf(document: unknown, name: FeatureName): unknown {
   const kornak = isRecord(document) ? document['kornak'] : undefined;

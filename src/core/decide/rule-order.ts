@@ -3,7 +3,7 @@ import type { RuleId } from '../model/rule.ts';
 /**
  * The priority of every rule: the first one that matches decides. docs/explain/decisions.md has the same list with titles.
  */
-// prettier-ignore
+// oxfmt-ignore
 export const RULE_ORDER: readonly RuleId[] = [
   // Leaving maintenance mode: restore fencing before anything else happens.
   'Y05', 'Y85', 'Y86', 'Y87', 'Y88', 'Y89', 'W10',

@@ -74,7 +74,8 @@ export interface StateMessage {
 }
 
 export type AgentMessage =
-  StateMessage | { readonly kind: 'request'; readonly id: number; readonly request: FeatureRequest };
+  | StateMessage
+  | { readonly kind: 'request'; readonly id: number; readonly request: FeatureRequest };
 
 export type HostMessage =
   /** `metrics` is in Prometheus' text format. `isBusy`: a task is running. */

@@ -9,7 +9,8 @@ export interface WatchdogTimings {
 }
 
 export type WatchdogTimeout =
-  { readonly kind: 'fits'; readonly timeoutS: number } | { readonly kind: 'unfit'; readonly why: string };
+  | { readonly kind: 'fits'; readonly timeoutS: number }
+  | { readonly kind: 'unfit'; readonly why: string };
 
 /** Between the lease deadline and the reset: time to kill PostgreSQL and disarm the device. */
 export const RESET_AFTER_DEADLINE_MS = 700;

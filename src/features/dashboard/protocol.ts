@@ -38,7 +38,8 @@ export interface MemberRow {
   readonly tags: readonly string[];
   /** Undefined if no restart is pending. */
   readonly pendingRestart?:
-    readonly { readonly name: string; readonly from: string; readonly to: string }[] | undefined;
+    | readonly { readonly name: string; readonly from: string; readonly to: string }[]
+    | undefined;
 }
 
 export interface Verdict {

@@ -25,7 +25,9 @@ export interface SqlPlace {
 
 /** A named statement is prepared once per connection. */
 export type Statement =
-  string | { readonly name: string; readonly text: string } | { readonly text: string; readonly values: unknown[] };
+  | string
+  | { readonly name: string; readonly text: string }
+  | { readonly text: string; readonly values: unknown[] };
 
 /** Runs statements on some connection. */
 export type Sql = Pick<SqlConnection, 'query' | 'value'>;

@@ -83,7 +83,8 @@ interface MemberExplanation {
   readonly failsafe?: string | undefined;
   /** Its latest decision. */
   readonly decision?:
-    (CodeAndHint & { readonly name: string; readonly rule: string; readonly why: string }) | undefined;
+    | (CodeAndHint & { readonly name: string; readonly rule: string; readonly why: string })
+    | undefined;
 }
 
 async function askMember({ name, data }: Member, { callApi, terminal }: Session): Promise<MemberExplanation> {

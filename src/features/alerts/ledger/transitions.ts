@@ -10,7 +10,8 @@ const FAILOVER_DELAY_MS = 3_000;
 
 /** A difference between the verdict and the ledger. `sinceMs` is on the boot clock. */
 export type Change = { readonly sinceMs: number } & (
-  { readonly kind: 'fire'; readonly subject: Finding } | { readonly kind: 'resolve'; readonly subject: Incident }
+  | { readonly kind: 'fire'; readonly subject: Finding }
+  | { readonly kind: 'resolve'; readonly subject: Incident }
 );
 
 export interface Delays {

@@ -26,7 +26,8 @@ export interface MemberAnswer {
 
 /** Probes with the same `round` were sent at the same time. */
 export type Probe = { readonly round: number } & (
-  { readonly answer: MemberAnswer; readonly why?: undefined } | { readonly answer?: undefined; readonly why: string }
+  | { readonly answer: MemberAnswer; readonly why?: undefined }
+  | { readonly answer?: undefined; readonly why: string }
 );
 
 const BUDGET_MS = 2_000;
