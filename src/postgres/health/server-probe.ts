@@ -87,18 +87,19 @@ export class ServerProbe {
   async #round(): Promise<void> {
     const postmaster = this.#postmaster();
     const server = postmaster === undefined ? undefined : `${postmaster.pid} ${postmaster.startTicks}`;
-    if (server !== this.#server) {
+    const isNew = server !== this.#server;
+    if (isNew) {
       this.#server = server;
       this.#health = NO_SERVER_HEALTH;
       this.#flushed = undefined;
       this.#majorVersion = undefined;
       this.#saturatedSinceMs = undefined;
     }
-    if (postmaster !== undefined) await this.#ask(postmaster);
+    if (postmaster !== undefined) await this.#ask(postmaster, isNew);
     if (this.#cancelTimer !== undefined) this.#later(this.#health.silentSinceMs === undefined ? EVERY_MS : 0);
   }
 
-  async #ask(postmaster: PostmasterId): Promise<void> {
+  async #ask(postmaster: PostmasterId, isNew: boolean): Promise<void> {
     const sentMs = this.#clock.bootMs();
     const deadline = deadlineIn(this.#clock, PATIENCE_MS);
     this.#sentMs = sentMs;
@@ -115,17 +116,17 @@ export class ServerProbe {
       this.#sentMs = undefined;
       await this.#judgeCommits(row);
     } catch (error) {
-      this.#noteFailure(error, sentMs);
+      this.#noteFailure(error, sentMs, isNew);
     }
     this.#sentMs = undefined;
   }
 
-  #noteFailure(error: unknown, sentMs: number): void {
+  #noteFailure(error: unknown, sentMs: number, isNew: boolean): void {
     const { answeredMs, silentSinceMs } = this.#health;
     const isSilence = this.#clock.bootMs() - sentMs >= PATIENCE_MS;
     const why = error instanceof Error ? error.message : String(error);
-    // Startup, shutdown and refused logins are reported elsewhere.
-    const isReportedElsewhere = isLoginRefusal(error) || cannotConnectNow(error);
+    // Startup, shutdown and refused logins are reported elsewhere. A new postmaster may not be listening yet.
+    const isReportedElsewhere = isNew || isLoginRefusal(error) || cannotConnectNow(error);
     const isAnswer = isTooManyConnections(error) && sentMs - (this.#saturatedSinceMs ??= sentMs) <= SATURATED_MS;
     this.#health = {
       ...this.#health,
