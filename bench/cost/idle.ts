@@ -16,7 +16,7 @@ export interface IdleOrder {
 }
 
 /** Time for a new cluster to finish its startup work. */
-const SETTLE_MS = 20_000;
+const SETTLE_MS = 60_000;
 
 export interface MemberCost {
   readonly role: 'leader' | 'replica';

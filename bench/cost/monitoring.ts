@@ -23,7 +23,8 @@ export interface MonitoringOrder {
 const TABLES = 2_000;
 const TABLES_PER_TRANSACTION = 250;
 const SETTLE_MS = 60_000;
-const SCRAPE_MS = 5_000;
+/** The interval that `monitoring generate` writes. */
+const SCRAPE_MS = 10_000;
 
 export async function measureMonitoring({ seconds, journal, say }: MonitoringOrder): Promise<void> {
   let alarmMs: number | undefined;

@@ -38,7 +38,8 @@ export interface FeatureHostOptions {
 }
 
 const LIMITS: HostLimits = { silenceMs: 20_000, heapMiB: 256 };
-const CHECK_EVERY_MS = 2_000;
+/** An unchanged state is sent this often, which shows that the host responds and fetches its metrics. */
+const CHECK_EVERY_MS = 5_000;
 /** A host that only served requests exits after this long without one. */
 const IDLE_MS = 300_000;
 const RESTART_FIRST_MS = 250;

@@ -14,7 +14,7 @@ interface Rule {
   readonly annotations: { readonly runbook: string };
 }
 
-/** Series by `MEMBER METRIC`, in promtool's notation, with one sample every 5 s. */
+/** Series by `MEMBER METRIC`, in promtool's notation, with one sample every 10 s. */
 type Series = Readonly<Record<string, string | undefined>>;
 
 const SAMPLES = 140;
@@ -46,7 +46,7 @@ function memberSeries(name: string, isPrimary: boolean): Series {
     'kornak_alert_firing alert="no_primary"': 0,
   };
   const constants = Object.entries(values).map(([metric, value]) => [`${name} ${metric}`, constant(value)] as const);
-  return { ...Object.fromEntries(constants), [`${name} patroni_dcs_last_seen`]: `1+5x${SAMPLES}` };
+  return { ...Object.fromEntries(constants), [`${name} patroni_dcs_last_seen`]: `1+10x${SAMPLES}` };
 }
 
 const HEALTHY = { ...memberSeries('a', true), ...memberSeries('b', false) };
@@ -79,6 +79,7 @@ const CASES: readonly (readonly [string, Series, readonly string[]])[] = [
   ['a dead primary', down('a'), ['NoPrimary', 'MemberDown a']],
   ['a total outage', { ...down('a'), ...down('b') }, ['NoPrimary', 'MemberDown a', 'MemberDown b']],
   ['a stopped primary', { 'a patroni_postgres_running': constant(0) }, ['NoPrimary', 'MemberDown a']],
+  ['a switchover during one scrape', { 'a patroni_primary': '1+0x64 0 1+0x10' }, []],
   ['two primaries', memberSeries('b', true), ['MultiplePrimaries']],
   ['lag', { 'b patroni_xlog_replayed_location': constant(9e8) }, ['ReplicaLagging b']],
   ['broken replication', { 'b patroni_postgres_streaming': constant(0) }, ['ReplicaLagging b']],
@@ -117,7 +118,7 @@ function ruleTest([name, changes, firing]: (typeof CASES)[number]): unknown {
   const expr = 'count by (alertname, scope, member) (ALERTS{alertstate="firing"})';
   return {
     name,
-    interval: '5s',
+    interval: '10s',
     input_series: series,
     promql_expr_test: [{ expr, eval_time: '11m', exp_samples: samples }],
   };

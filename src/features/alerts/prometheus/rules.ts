@@ -37,11 +37,11 @@ function byMember(expr: string): string {
 function queryOf(alert: AlertName, { replicaLagBytes }: RuleSettings): Query {
   const notStreaming = 'patroni_postgres_streaming == 0 and patroni_replica == 1 and patroni_postgres_running == 1';
   const direct: Partial<Record<AlertName, Query>> = {
-    // `up` exists even when every member is down.
-    no_primary: { expr: `max by (scope) (${UP}) unless max by (scope) (${SERVING})`, for: '10s' },
+    // `up` exists even when every member is down. The delay spans two scrapes, so one during a switchover raises nothing.
+    no_primary: { expr: `max by (scope) (${UP}) unless max by (scope) (${SERVING})`, for: '15s' },
     multiple_primaries: {
       expr: 'count by (scope) (patroni_primary == 1 and patroni_postgres_running == 1) > 1',
-      for: '10s',
+      for: '15s',
     },
     member_down: { expr: byMember(`${UP} == 0 or patroni_postgres_running == 0`), for: '30s' },
     replica_lagging: { expr: byMember(`${lagQuery()} > ${replicaLagBytes} or (${notStreaming})`), for: '1m' },

@@ -19,7 +19,8 @@ export function scrapeConfig(scope: string, targets: readonly ScrapeTarget[], op
   const { exporter, exporterPort, alertmanager, caFile, certFile, keyFile = certFile } = options;
   const agents = {
     job_name: `kornak-${scope}`,
-    scrape_interval: '5s',
+    // A scrape makes the agent query PostgreSQL, which an idle replica does every 10 s in any case.
+    scrape_interval: '10s',
     // The metrics carry scope and name themselves. The targets repeat them for `up`.
     honor_labels: true,
     tls_config: (caFile ?? certFile) && { ca_file: caFile, cert_file: certFile, key_file: keyFile },
