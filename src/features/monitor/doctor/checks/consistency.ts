@@ -114,8 +114,8 @@ const versions: Check = ({ cluster, members, etcd, etcdUnit }) => [
     {
       what: 'the agent',
       severity: 'warning',
-      fix: 'Finish the upgrade: install the same version of Kornak on the other members, and restart their agents one at a time.',
-      commands: [shellCommand('systemctl', 'restart', 'kornak')],
+      fix: 'Finish the upgrade: install the same version of Kornak on the other members. The command replaces a Kornak agent without stopping PostgreSQL.',
+      commands: [shellCommand('systemctl', 'kill', '--kill-who=main', '--signal=USR2', 'kornak')],
     },
   ),
   ...mismatch(
