@@ -21,7 +21,7 @@ export const REPLICATION_ERRORS = {
   dataDirectoryNotEmpty: defineError({
     code: 'KN8004',
     message: 'the data directory is not empty and contains no PostgreSQL cluster: {detail}',
-    hint: 'check postgresql.data_dir; once the cluster has a leader, "kornakctl reinit" moves the files aside',
+    hint: 'check postgresql.data_dir; once the cluster has a leader, "kornakctl reinit CLUSTER MEMBER" moves the files aside',
   }),
   dataDirectoryHasCluster: defineError({
     code: 'KN8005',
@@ -31,7 +31,7 @@ export const REPLICATION_ERRORS = {
   dataDirectoryUnreadable: defineError({
     code: 'KN8006',
     message: 'cannot read the data directory: {detail}',
-    hint: 'check the disk, and that the directory belongs to the agent\'s user; "kornakctl reinit" replaces it from the leader',
+    hint: 'check the disk, and that the directory belongs to the agent\'s user; "kornakctl reinit CLUSTER MEMBER" replaces it from the leader',
   }),
   bootstrapFailed: defineError({
     code: 'KN8007',
@@ -161,7 +161,7 @@ export const REPLICATION_ERRORS = {
   aheadOfUpstream: defineError({
     code: 'KN8303',
     message: 'this replica is ahead of its upstream: {detail}',
-    hint: 'it may hold the only copy of the last commits; inspect them before you run "kornakctl reinit"',
+    hint: 'it may hold the only copy of the last commits; inspect them before you run "kornakctl reinit CLUSTER MEMBER"',
   }),
   replicationLoginRefused: defineError({
     code: 'KN8304',
@@ -191,7 +191,7 @@ export const REPLICATION_ERRORS = {
   foreignData: defineError({
     code: 'KN8309',
     message: 'the data belongs to another cluster: {detail}',
-    hint: 'check scope and postgresql.data_dir, then run "kornakctl reinit"',
+    hint: 'check scope and postgresql.data_dir, then run "kornakctl reinit CLUSTER MEMBER"',
   }),
   cannotRecover: defineError({
     code: 'KN8310',
@@ -228,7 +228,7 @@ export const REPLICATION_ERRORS = {
   dataDirectoryKept: defineError({
     code: 'KN8402',
     message: '{reason}; leaving the data directory in place because {setting} is false',
-    hint: 'run "kornakctl reinit" for {member} to clone it again',
+    hint: 'run "kornakctl reinit CLUSTER {member}" to clone it again',
   }),
   slotsUnready: defineError({
     code: 'KN8403',

@@ -178,7 +178,7 @@ export const OPERATIONS_ERRORS = {
   reinitLost: defineError({
     code: 'KN2232',
     message: 'the agent on {name} has no record of a completed copy',
-    hint: 'if the agent was restarted, it has lost the request; run "kornakctl reinit" again',
+    hint: 'if the agent was restarted, it has lost the request; run "kornakctl reinit CLUSTER MEMBER" again',
   }),
   reinitTimeout: defineError({
     code: 'KN2233',

@@ -14,7 +14,7 @@ export const ALERTS_ERRORS = {
   noChannels: defineError({
     code: 'KN0503',
     message: 'no notification channel is configured',
-    hint: 'add kornak.alerts.channels to the configuration file of every member, then run "kornakctl reload"',
+    hint: 'add kornak.alerts.channels to the configuration file of every member, then run "kornakctl reload CLUSTER"',
   }),
   noSuchChannel: defineError({
     code: 'KN0504',

@@ -104,7 +104,7 @@ export const DASHBOARD_ERRORS = {
   stopped: defineError({
     code: 'KN0921',
     message: 'the dashboard stopped while the action was running',
-    hint: 'check the state of the cluster; "kornakctl restart --rolling" resumes a rolling restart',
+    hint: 'check the state of the cluster; "kornakctl restart CLUSTER --rolling" resumes a rolling restart',
   }),
   unusablePassword: defineError({
     code: 'KN0922',

@@ -35,7 +35,7 @@ export const MONITOR_ERRORS = {
   preloadOverridden: defineError({
     code: 'KN0607',
     message: 'shared_preload_libraries on {member} is set in {place}, which overrides the cluster configuration',
-    hint: 'add pg_stat_statements to it there, run "kornakctl reload", and run the command again',
+    hint: 'add pg_stat_statements to it there, run "kornakctl reload CLUSTER", and run the command again',
   }),
   noLeader: defineError({
     code: 'KN0608',

@@ -133,7 +133,7 @@ export const RESTORE_ERRORS = {
   notHealthy: defineError({
     code: 'KN0238',
     message: 'the data was restored, but the cluster is not healthy yet: {reason}',
-    hint: 'run "kornakctl explain"; "kornakctl reinit" rebuilds a replica, and "kornakctl restore --resume" waits again',
+    hint: 'run "kornakctl explain"; "kornakctl reinit CLUSTER MEMBER" rebuilds a replica, and "kornakctl restore --resume" waits again',
   }),
   etcdWrite: defineError({
     code: 'KN0239',

@@ -35,7 +35,7 @@ export const REPLICA_ERRORS = {
   rewindDisabled: defineError({
     code: 'KN5307',
     message: 'pg_rewind is disabled on this member',
-    hint: 'set postgresql.use_pg_rewind, or run "kornakctl reinit"',
+    hint: 'set postgresql.use_pg_rewind, or run "kornakctl reinit CLUSTER MEMBER"',
   }),
   divergenceNotRecorded: defineError({
     code: 'KN5308',
@@ -45,7 +45,7 @@ export const REPLICA_ERRORS = {
   rewindFailed: defineError({
     code: 'KN5309',
     message: 'could not rewind: {detail}',
-    hint: 'fix the cause shown in the output, or run "kornakctl reinit"',
+    hint: 'fix the cause shown in the output, or run "kornakctl reinit CLUSTER MEMBER"',
   }),
   rewindSourceUnreachable: defineError({
     code: 'KN5310',

@@ -45,12 +45,12 @@ export const SERVER_ERRORS = {
   crashRecoveryFailed: defineError({
     code: 'KN5109',
     message: 'crash recovery failed: {detail}',
-    hint: 'fix the cause shown in the output, or run "kornakctl reinit"',
+    hint: 'fix the cause shown in the output, or run "kornakctl reinit CLUSTER MEMBER"',
   }),
   unstartedBackup: defineError({
     code: 'KN5110',
     message: 'cannot run crash recovery: {dataDir} has a backup_label, so it is a backup that was never started',
-    hint: 'start it as a standby, or run "kornakctl reinit"',
+    hint: 'start it as a standby, or run "kornakctl reinit CLUSTER MEMBER"',
   }),
   survivesKill: defineError({
     code: 'KN5111',

@@ -94,7 +94,7 @@ export const ALERTS = {
     title: 'certificate expiring',
     severity: 'warning',
     about: 'member',
-    hint: 'renew the certificate, then run "kornakctl reload"',
+    hint: 'renew the certificate, then run "kornakctl reload CLUSTER"',
   },
 } as const satisfies Readonly<Record<string, AlertInfo>>;
 

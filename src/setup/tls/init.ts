@@ -36,7 +36,7 @@ interface Issuer {
 
 const NEXT_STEPS = `
 Keep ca.key on this machine. Copy each directory in hosts/ to /etc/kornak/tls on its host, owned by the agent's user.
-Then add this to each member's file, and run "kornakctl reload":
+Then add this to each member's file, and run "kornakctl reload CLUSTER":
 
 restapi:
   certfile: /etc/kornak/tls/restapi.crt

@@ -13,7 +13,7 @@ function refusedWith(code: string) {
   return { problem: { code } };
 }
 
-test('a new cluster may archive into the archive that it is restored from only if it is told to take it over', async () => {
+test('a new cluster may archive into the archive that it is restored from only with --take-over-archive', async () => {
   const server = await LoneServer.start();
   await server.takeBaseBackup();
   const original = await server.sql('select system_identifier as value from pg_control_system()');
