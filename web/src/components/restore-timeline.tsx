@@ -22,7 +22,7 @@ function ticksBetween(start: number, end: number): readonly Tick[] {
   for (let step = 0; ; step += 1) {
     // Counting on the local clock keeps the ticks round after a change to or from summer time.
     const time = new Date(start).setHours(0, 0, 0, step * stepMs);
-    if (time > end - 0.15 * (end - start)) return ticks;
+    if (time > end - 0.25 * (end - start)) return ticks;
     const hour = clock(time).slice(0, 5);
     if (time >= start) ticks.push({ time, text: hour === '00:00' ? day(time) : hour });
   }
