@@ -1,4 +1,6 @@
 // Which hosts stay, join and leave, and the checks that concern the change as a whole.
+import { readYaml } from '../../config/yaml/yaml-file.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';
@@ -10,7 +12,7 @@ import {
   type ObservedHost,
   ownSystemId,
 } from '../observe/facts.ts';
-import { UNITS } from '../render/layout.ts';
+import { PATHS, UNITS } from '../render/layout.ts';
 import { mergeHosts } from '../render/manifest.ts';
 
 export interface Transition {
@@ -29,12 +31,22 @@ export function transitionOf(spec: ClusterSpec, { hosts, leaving }: Observation)
   const leaveLast = leaving.filter((host) => !isFirst(host));
   // A host's own manifest has its old roles until their services are stopped.
   const oldRoles = hosts.flatMap((host) => host.facts.manifest?.hosts.filter((each) => isSameHost(each, host)) ?? []);
+  const nodes = hostsWith('database', spec.hosts);
   return {
     isLive: [...hosts, ...leaving].some(({ facts }) => ownSystemId(facts) !== undefined),
     leaveFirst: leaving.filter(isFirst),
     leaveLast,
-    hosts: mergeHosts([...spec.hosts, ...oldRoles, ...leaveLast]),
+    hosts: mergeHosts([...spec.hosts, ...oldRoles, ...leaveLast]).map((host) =>
+      nodes.some((node) => isSameHost(node, host)) ? host : withCurrentTags(host, [...hosts, ...leaveLast]),
+    ),
   };
+}
+
+/** The cluster file no longer has the tags of a node that is leaving, but its own file does. */
+function withCurrentTags(host: Host, seen: readonly LeavingHost[]): Host {
+  const file = seen.find((each) => isSameHost(each, host))?.facts?.files.get(PATHS.member);
+  const tags = file && readYaml(file.content, PATHS.member).map?.['tags'];
+  return isRecord(tags) ? { ...host, tags } : host;
 }
 
 /** Throws Refusal if hosts would leave or join a cluster that is in no state for it. */

@@ -97,7 +97,10 @@ export function running(before: ClusterSpec, after = before, secrets?: Blueprint
       ...host,
       facts: old.find((each) => isSameHost(each, host))?.facts ?? host.facts,
     })),
-    leaving: old.filter((host) => !after.hosts.some((each) => isSameHost(each, host))),
+    // Setup knows a leaving host from the manifests, which have no tags.
+    leaving: old
+      .filter((host) => !after.hosts.some((each) => isSameHost(each, host)))
+      .map(({ tags: _tags, ...host }) => host),
     wasCreated: true,
     etcd: blueprint.etcdHosts.map(({ name, address }) => ({
       id: name,

@@ -181,6 +181,21 @@ describe('a plan for a running cluster', () => {
     );
     expect(verbs.join(' ')).toBe('join join join restart restart restart remove remove remove');
   });
+
+  it.each([
+    ['leaves the cluster', ''],
+    ['stays only for etcd', 'etcd: {hosts: {n1: 10.0.0.1, n2: 10.0.0.2, n3: 10.0.0.3}}'],
+  ])('keeps the tags of a node that %s until it has stopped', (_, more) => {
+    const before = decode(
+      'cluster: shop\nnodes: {n1: 10.0.0.1, n2: 10.0.0.2, n3: {address: 10.0.0.3, tags: {nofailover: true}}}',
+    );
+    const spec = specOf([1, 2, 4], more);
+    const written = planFor(spec, running(before, spec))
+      .stages.flatMap(({ steps }) => steps)
+      .flatMap((step) => (step.kind === 'files' && step.host.name === 'n3' ? step.changes : []))
+      .flatMap(({ path, after }) => (path === PATHS.member && after !== undefined ? [after.content] : []));
+    expect(written).toEqual([expect.stringContaining('nofailover: true')]);
+  });
 });
 
 describe('a plan is refused', () => {
