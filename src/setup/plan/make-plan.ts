@@ -79,7 +79,7 @@ class Planner {
       );
       return this.#finish(false);
     }
-    for (const host of leaveFirst) this.#removeFirst(host);
+    for (const host of leaveFirst.toSorted((a, b) => this.#leaderLast(a, b))) this.#removeFirst(host);
     this.#admit();
     this.#serial(
       'Update and start services',
@@ -260,7 +260,7 @@ class Planner {
   /** Replicas go first, so that a node that stays becomes the synchronous standby before the switchover. */
   #retire(): void {
     const candidates = this.#staying('database').map(({ host }) => host.name);
-    const ordered = this.#models.toSorted((a, b) => Number(this.#isLeader(a.host)) - Number(this.#isLeader(b.host)));
+    const ordered = this.#models.toSorted((a, b) => this.#leaderLast(a.host, b.host));
     const mayHaveMoved = this.#stages.some(({ steps }) =>
       steps.some(({ kind }) => kind === 'switchover' || kind === 'rollingRestart'),
     );
@@ -286,12 +286,15 @@ class Planner {
       return;
     }
     const members = this.#input.observation.cluster?.members ?? [];
-    const others = members.filter((member) => member.name !== host.name && isServing(member)).map(({ name }) => name);
+    const removed = this.#transition.leaveFirst.map(({ name }) => name);
+    const others = members
+      .filter((member) => !removed.includes(member.name) && isServing(member))
+      .map(({ name }) => name);
     if (this.#isLeader(host) && others.length === 0)
       throw new Refusal(
         SETUP_ERRORS.dataAtRisk({
           host: hostLabel(host),
-          reason: 'it is the primary, and no replica is streaming from it',
+          reason: 'it is the primary, and no replica that keeps its address is streaming from it',
         }),
       );
     const model = new HostModel(host, host.facts);
@@ -333,6 +336,10 @@ class Planner {
 
   #isLeader({ name }: Host): boolean {
     return leaderOf(this.#input.observation.cluster?.members ?? [])?.name === name;
+  }
+
+  #leaderLast(a: Host, b: Host): number {
+    return Number(this.#isLeader(a)) - Number(this.#isLeader(b));
   }
 
   #finalHost(host: Host): Host | undefined {

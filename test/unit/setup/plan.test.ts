@@ -16,6 +16,7 @@ import {
 } from './fixtures.ts';
 
 const THREE = specOf([1, 2, 3]);
+const OWN_ETCD = 'etcd: {hosts: {e1: 10.0.1.1, e2: 10.0.1.2, e3: 10.0.1.3}}';
 const MEMBERSHIP = /join|from etcd|switch over|stops PostgreSQL/;
 
 describe('a plan for a new cluster', () => {
@@ -175,7 +176,7 @@ describe('a plan for a running cluster', () => {
   });
 
   it('moves all of etcd, and restarts the agents between the joins and the removals', () => {
-    const spec = specOf([1, 2, 3], 'etcd: {hosts: {e1: 10.0.1.1, e2: 10.0.1.2, e3: 10.0.1.3}}');
+    const spec = specOf([1, 2, 3], OWN_ETCD);
     const verbs = titlesOf(planFor(spec, running(THREE, spec)), /join|from etcd|restart kornak.service/).map(
       (title) => title.split(' ')[1],
     );
@@ -195,6 +196,15 @@ describe('a plan for a running cluster', () => {
       .flatMap((step) => (step.kind === 'files' && step.host.name === 'n3' ? step.changes : []))
       .flatMap(({ path, after }) => (path === PATHS.member && after !== undefined ? [after.content] : []));
     expect(written).toEqual([expect.stringContaining('nofailover: true')]);
+  });
+
+  it('moves the primary to a new address after the replicas, and switches over to a node that stays', () => {
+    const spec = decode(`cluster: shop\nnodes: {n1: 10.0.2.1, n2: 10.0.2.2, n3: 10.0.0.3}\n${OWN_ETCD}`);
+    expect(titlesOf(planFor(spec, running(specOf([1, 2, 3], OWN_ETCD), spec)), MEMBERSHIP)).toEqual([
+      'n2: stop and disable kornak.service, which stops PostgreSQL',
+      'n1: if it is the primary, switch over to n3',
+      'n1: stop and disable kornak.service, which stops PostgreSQL',
+    ]);
   });
 });
 
@@ -237,6 +247,14 @@ describe('a plan is refused', () => {
     const leaving = observation.leaving.map((host) => ({ ...host, facts: undefined }));
     expect(refusalOf(() => planFor(REPLACED, { ...observation, leaving }))?.code).toBe('KN0834');
   });
+
+  it.each([OWN_ETCD, 'etcd: {existing: {hosts: [etcd.example.com]}}'])(
+    'if every node gets a new address, with %s',
+    (etcd) => {
+      const spec = decode(`cluster: shop\nnodes: {n1: 10.0.2.1, n2: 10.0.2.2, n3: 10.0.2.3}\n${etcd}`);
+      expect(refusalOf(() => planFor(spec, running(specOf([1, 2, 3], etcd), spec)))?.code).toBe('KN0833');
+    },
+  );
 });
 
 describe("etcd's quorum", () => {
