@@ -26,6 +26,8 @@ const RESERVED_DATABASES = new Set(['postgres', 'template0', 'template1', 'pgbou
 /** Setup or the agent sets these on each node. */
 const OWN_PARAMETERS =
   /^(listen_addresses|port|cluster_name|data_directory|unix_socket_directories|ssl|ssl_(cert|key|ca)_file)$/;
+/** Installing PostgreSQL creates a cluster in /var/lib/postgresql/VERSION/main, after the hosts have been checked for data. */
+const OVERLAPS_STOCK_CLUSTER = /^\/var\/lib(\/postgresql(\/\d+(\/main(\/.*)?)?)?)?$/;
 const GROUP_ACCESS = ['owner', 'read-write', 'read-only'] as const;
 const FINDINGS_SHOWN = 20;
 
@@ -159,6 +161,12 @@ function* postgresMistakes({ name, postgres, proxy }: ClusterSpec): Generator<Mi
       ['cluster'],
       "would share its data directory with Debian's own cluster",
       'choose another name, or set postgresql.data_dir',
+    ];
+  if (OVERLAPS_STOCK_CLUSTER.test(postgres.dataDir ?? ''))
+    yield [
+      ['postgresql', 'data_dir'],
+      "overlaps /var/lib/postgresql/VERSION/main, the directory of Debian's own cluster",
+      'choose another directory, or remove the key',
     ];
   for (const [key, value] of Object.entries(postgres.parameters)) {
     const path = ['postgresql', 'parameters', key];

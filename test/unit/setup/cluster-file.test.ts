@@ -88,6 +88,25 @@ describe('the cluster file', () => {
     expect(message).not.toContain('hunter2');
   });
 
+  it.each([
+    '/var/lib',
+    '/var/lib/postgresql',
+    '/var/lib/postgresql/15/',
+    '/var/lib/postgresql/15/main',
+    '/var/lib/postgresql/17/main/shop',
+  ])("refuses the data directory %s, which overlaps Debian's own cluster", (path) => {
+    expect(refusalOf(() => specOf([1], `postgresql: {data_dir: ${path}}`))?.message).toMatch(
+      /data_dir: .*Debian's own cluster/,
+    );
+  });
+
+  it.each(['/var/lib/postgresql/15/main2', '/var/lib/postgresql/data', '/data/postgresql/15/main'])(
+    'accepts the data directory %s',
+    (path) => {
+      expect(specOf([1], `postgresql: {data_dir: ${path}}`).postgres.dataDir).toBe(path);
+    },
+  );
+
   it('has a JSON Schema that requires the two keys and allows no unknown ones', () => {
     expect(clusterJsonSchema()).toMatchObject({
       required: ['cluster', 'nodes'],
