@@ -18,6 +18,7 @@ import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, PORTS, SYSTEM_ROLES } from './cluster-spec.ts';
 import { CLUSTER_FILE, type ClusterFile } from './declarations.ts';
 import { checkFeatureSection } from './feature-sections.ts';
+import { hbaDefect } from './hba-line.ts';
 import { assignRoles } from './host-roles.ts';
 import { secretNameIn } from './value-kinds.ts';
 
@@ -67,7 +68,8 @@ export function decodeClusterFile({ map, places, findings }: YamlFile, path: str
       remedy: 'add repository.path or repository.s3',
     });
   checkFeatureSection(ALERTS_SETTINGS, spec.alerts, report);
-  for (const [where, reason, remedy] of [...databaseMistakes(spec), ...userMistakes(spec), ...postgresMistakes(spec)])
+  const checks = [databaseMistakes, userMistakes, postgresMistakes, hbaMistakes];
+  for (const [where, reason, remedy] of checks.flatMap((mistakesIn) => [...mistakesIn(spec)]))
     refuse(report, 'invalidValue', { path: where, reason, remedy });
   check();
   return spec;
@@ -152,6 +154,13 @@ function* userMistakes({ databases, users }: ClusterSpec): Generator<Mistake> {
       users.some((each) => each.name === name && each.database === database && each.access === 'owner')
     )
       yield [path, `already owns ${database}`, 'remove it from users'];
+  }
+}
+
+function* hbaMistakes({ postgres }: ClusterSpec): Generator<Mistake> {
+  for (const [index, line] of postgres.pgHba.entries()) {
+    const defect = hbaDefect(line, postgres.version);
+    if (defect !== undefined) yield [['postgresql', 'pg_hba', String(index)], ...defect];
   }
 }
 

@@ -107,6 +107,43 @@ describe('the cluster file', () => {
     },
   );
 
+  it.each([
+    ['hostssl all all 10.1.0.0/16 scram', /no valid authentication method/],
+    ['hostsll all all 10.1.0.0/16 md5', /must start with local, host/],
+    ['hostssl all 10.1.0.0/16 md5', /TYPE DATABASE USER ADDRESS METHOD/],
+    ['local all all', /local DATABASE USER METHOD/],
+    ['local all all 10.1.0.0/16 md5', /no valid authentication method/],
+    ['host all all 10.1.0.1 md5', /invalid address/],
+    ['host all all 10.1.0.0/33 md5', /invalid address/],
+    ['host all all 10.1.0/16 md5', /invalid address/],
+    ['host all all all peer', /peer does not work with host/],
+    ['host all all all cert', /cert does not work with host/],
+    ['host all all all ldap ldapserver', /NAME=VALUE/],
+    ['host all all all md5 \\', /backslash/],
+    ['local all all peer\nhost all all all md4', /no valid authentication method/],
+    ['include more.conf', /postgresql.version 16/],
+    ['host all all all oauth issuer=x scope=y', /postgresql.version 18/],
+  ])('refuses the pg_hba line %j', (line, reason) => {
+    const { message } =
+      refusalOf(() => specOf([1], `postgresql: {pg_hba: ['# first', ${JSON.stringify(line)}]}`)) ?? {};
+    expect(message).toContain('postgresql.pg_hba.1');
+    expect(message).toMatch(reason);
+  });
+
+  it.each([
+    '',
+    'local all all peer map=admins # a comment',
+    'hostssl all all 10.1.0.0/16 scram-sha-256 clientcert=verify-full',
+    'host all all 10.1.0.0 255.255.0.0 reject',
+    'hostnossl "my #1 db",other +staff, @admins fd00::/64 md5',
+    'hostssl\tall all .example.com cert',
+    'host all all samenet ldap ldapserver=ldap.example.com ldapprefix="cn=" ldapsuffix=", dc=example, dc=com"',
+    'host all all all oauth issuer=x scope=y',
+    'include_dir "/etc/more rules"',
+  ])('accepts the pg_hba line %j', (line) => {
+    expect(specOf([1], `postgresql: {version: 18, pg_hba: [${JSON.stringify(line)}]}`).postgres.pgHba).toEqual([line]);
+  });
+
   it('has a JSON Schema that requires the two keys and allows no unknown ones', () => {
     expect(clusterJsonSchema()).toMatchObject({
       required: ['cluster', 'nodes'],
