@@ -14,6 +14,7 @@ import { hostPortText, splitHostPort } from '../../config/values/address.ts';
 import { HAPROXY_DEFAULTS } from '../../features/routing/haproxy/config.ts';
 import { isHost } from '../../features/routing/members.ts';
 import { PGBOUNCER_DEFAULTS } from '../../features/routing/pgbouncer/config.ts';
+import { nodeTags } from './node-tags.ts';
 import {
   type Collection,
   decodeNamed,
@@ -48,7 +49,7 @@ const HOST = plainSection({
     key: 'ssh_host',
     description: 'The name or address for SSH, if it differs.',
   }),
-  tags: freeMap({ key: 'tags', description: "Tags of a database node, as in a member's file." }),
+  tags: nodeTags({ key: 'tags', description: "Tags of a database node, as in a member's file." }),
 })({ key: 'host', isRequired: true, description: 'An IP address, or a map.' });
 
 export type HostEntry = Named<ReturnType<typeof HOST.decode>>[number];

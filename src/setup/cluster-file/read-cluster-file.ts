@@ -11,6 +11,7 @@ import { readConfigPath } from '../../config/sources/read-config-path.ts';
 import type { YamlFile } from '../../config/yaml/yaml-file.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
+import { serverParameters } from '../../core/settings/server-parameters.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { groupName } from '../../features/admin/roles/plan-database.ts';
 import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
@@ -68,7 +69,7 @@ export function decodeClusterFile({ map, places, findings }: YamlFile, path: str
       remedy: 'add repository.path or repository.s3',
     });
   checkFeatureSection(ALERTS_SETTINGS, spec.alerts, report);
-  const checks = [databaseMistakes, userMistakes, postgresMistakes, hbaMistakes];
+  const checks = [databaseMistakes, userMistakes, postgresMistakes, parameterMistakes, hbaMistakes];
   for (const [where, reason, remedy] of checks.flatMap((mistakesIn) => [...mistakesIn(spec)]))
     refuse(report, 'invalidValue', { path: where, reason, remedy });
   check();
@@ -157,6 +158,19 @@ function* userMistakes({ databases, users }: ClusterSpec): Generator<Mistake> {
   }
 }
 
+function* parameterMistakes({ postgres }: ClusterSpec): Generator<Mistake> {
+  const fixed = { listenAddresses: '', port: 0, clusterName: '', majorVersion: 0 };
+  for (const [key, value] of Object.entries(postgres.parameters)) {
+    const path = ['postgresql', 'parameters', key];
+    const [problem] = serverParameters({}, { parameters: { [key]: value } }, fixed).problems;
+    if (OWN_PARAMETERS.test(key)) yield [path, 'is set by Kornak on each node', 'remove it'];
+    else if (typeof value === 'object')
+      yield [path, 'must be text, a number or a boolean', 'write a list as one text with commas'];
+    // After the semicolon, the reason says what the agent would use instead.
+    else if (problem !== undefined) yield [path, problem.reason.replace(/;.*/, ''), 'correct or remove it'];
+  }
+}
+
 function* hbaMistakes({ postgres }: ClusterSpec): Generator<Mistake> {
   for (const [index, line] of postgres.pgHba.entries()) {
     const defect = hbaDefect(line, postgres.version);
@@ -177,12 +191,6 @@ function* postgresMistakes({ name, postgres, proxy }: ClusterSpec): Generator<Mi
       "overlaps /var/lib/postgresql/VERSION/main, the directory of Debian's own cluster",
       'choose another directory, or remove the key',
     ];
-  for (const [key, value] of Object.entries(postgres.parameters)) {
-    const path = ['postgresql', 'parameters', key];
-    if (OWN_PARAMETERS.test(key)) yield [path, 'is set by Kornak on each node', 'remove it'];
-    if (typeof value === 'object')
-      yield [path, 'must be text, a number or a boolean', 'write a list as one text with commas'];
-  }
   const ports = [
     ...Object.values(PORTS),
     postgres.port,

@@ -65,6 +65,9 @@ describe('the cluster file', () => {
     ['allowed_clients: [10.0.0.0/33]', /must be an IP address or a network/],
     ['allowed_clients: [10.0.0.5/24]', /first address of the network/],
     ['postgresql: {parameters: {port: 5433}}', /is set by Kornak/],
+    ['postgresql: {parameters: {max_connections: lots}}', /max_connections: lots: must be a whole number/],
+    ['postgresql: {parameters: {wal_level: minimal}}', /wal_level: minimal: must be replica or logical/],
+    ['postgresql: {parameters: {"work mem": 4MB}}', /not a valid parameter name/],
     ['postgresql: {data_dir: /var}', /absolute path below/],
     ['postgresql: {ssh: {port: 22}}', /the keys here are version, port/],
     ['users: {postgres: {database: app}}', /reserved/],
@@ -142,6 +145,23 @@ describe('the cluster file', () => {
     'include_dir "/etc/more rules"',
   ])('accepts the pg_hba line %j', (line) => {
     expect(specOf([1], `postgresql: {version: 18, pg_hba: [${JSON.stringify(line)}]}`).postgres.pgHba).toEqual([line]);
+  });
+
+  it.each([
+    ['nofailovr: true', /tags\.nofailovr: .*did you mean nofailover\?/],
+    ['nosync: maybe', /tags\.nosync: .*must be true or false/],
+    ['failover_priority: high', /tags\.failover_priority: .*whole number/],
+    ['replicatefrom: [a]', /tags\.replicatefrom: .*must be text/],
+  ])('refuses the tag %s', (tag, message) => {
+    expect(refusalOf(() => decode(`cluster: shop\nnodes: {a: {address: 10.0.0.1, tags: {${tag}}}}`))?.message).toMatch(
+      message,
+    );
+  });
+
+  it('keeps valid and custom tags as they are written', () => {
+    const tags = { nofailover: false, nosync: 'on', sync_priority: 0, replicatefrom: 'b', zone: 'eu-1', rack: 4 };
+    const spec = decode(`cluster: shop\nnodes: {a: {address: 10.0.0.1, tags: ${JSON.stringify(tags)}}}`);
+    expect(spec.hosts[0]?.tags).toEqual(tags);
   });
 
   it('has a JSON Schema that requires the two keys and allows no unknown ones', () => {
