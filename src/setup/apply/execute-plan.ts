@@ -7,6 +7,7 @@ import { createDatabase, createUser, grantPoolerAccess } from './access-actions.
 import * as cluster from './cluster-actions.ts';
 import { deleteMemberKey, joinEtcd, leaveEtcd, restartEtcd, waitEtcd } from './etcd-actions.ts';
 import {
+  checkParameters,
   dataDirectoryScript,
   filesScript,
   install,
@@ -25,6 +26,7 @@ type Executors = {
 const EXECUTORS: Executors = {
   install: (runner, { packages, packageFile }) => install(runner, packages, packageFile),
   disableStock: (runner, { unit }) => runner.change(disableStockScript(unit)),
+  checkParameters,
   dataDirectory: (runner, { path }) => runner.change(dataDirectoryScript(path)),
   files: (runner, { changes, pending }) => runner.change(filesScript(changes, pending)),
   start: (runner, { unit }) => runner.change(startScript(unit), undefined, unit),

@@ -1,11 +1,23 @@
 // Packages, files and services.
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { sha256 } from '../observe/host-facts.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { linesOf, sha256 } from '../observe/host-facts.ts';
+import { misspelledParameters } from '../plan/preflight.ts';
 import type { FileChange } from '../plan/step.ts';
 import { commandLine, printText, quote } from '../remote/quote.ts';
 import { SERVICES } from '../remote/services.ts';
-import { CONFIG_DIR, PATHS, SECRETS_DIR, stateDirOf, TLS_DIR, type Unit, UNIT_DIR, UNITS } from '../render/layout.ts';
+import {
+  binDir,
+  CONFIG_DIR,
+  PATHS,
+  SECRETS_DIR,
+  stateDirOf,
+  TLS_DIR,
+  type Unit,
+  UNIT_DIR,
+  UNITS,
+} from '../render/layout.ts';
 import type { ManagedFile } from '../render/managed-file.ts';
 import type { StepRunner } from './step-runner.ts';
 
@@ -42,6 +54,13 @@ export async function install(
     `rm -f ${UPLOADED}`,
   );
   await runner.change(script.join('\n'), INSTALL_MS);
+}
+
+export async function checkParameters(runner: StepRunner): Promise<void> {
+  const { spec, fixed } = runner.context;
+  const { stdout } = await runner.try(`${binDir(fixed['postgresql.version'])}/postgres --describe-config | cut -f 1`);
+  const [problem] = misspelledParameters(runner.host, spec, linesOf(stdout.toLowerCase()));
+  if (problem !== undefined) throw new Refusal(problem);
 }
 
 /** A restore renames the data directory, so postgres gets the parent if that is new. An existing parent keeps its owner. */

@@ -42,12 +42,14 @@ export function installActions(
     packages: missing.filter((name) => name !== KORNAK_PACKAGE),
     packageFile: missing.includes(KORNAK_PACKAGE) ? packageFile : undefined,
   };
-  const { dataDir } = spec.postgres;
+  const { dataDir, parameters } = spec.postgres;
+  const needsCheck = missing.includes(`postgresql-${version}`) && Object.keys(parameters).length > 0;
   const isNewNode = host.roles.includes('database') && !isRunning(host.facts, UNITS.agent);
   return [
     ...(missing.length === 0 ? [] : [install]),
     ...[...stock].map((unit) => ({ kind: 'disableStock', unit }) as const),
     // The default directory is in the home of postgres.
     ...(isNewNode && dataDir !== undefined ? [{ kind: 'dataDirectory', path: dataDir } as const] : []),
+    ...(needsCheck ? [{ kind: 'checkParameters' } as const] : []),
   ];
 }

@@ -17,6 +17,7 @@ const TITLES: Titles = {
   install: ({ packages, packageFile }) =>
     `install ${[...packages, ...(packageFile === undefined ? [] : [basename(packageFile)])].join(', ')}`,
   disableStock: ({ unit }) => `stop and disable the unused ${unit}`,
+  checkParameters: () => 'check the names in postgresql.parameters',
   dataDirectory: ({ path }) => `let postgres create ${path} and ${stateDirOf(path)}`,
   files: ({ changes }) =>
     `${changes.every(({ after }) => after === undefined) ? 'delete' : 'write'} ${changes.length} ${changes.length === 1 ? 'file' : 'files'}`,

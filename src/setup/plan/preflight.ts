@@ -2,7 +2,7 @@
 import { nearestName } from '../../core/settings/nearest-name.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { type ClusterSpec, hostLabel } from '../cluster-file/cluster-spec.ts';
+import { type ClusterSpec, type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
 import type { Service } from '../firewall/rules.ts';
 import {
   type HostProbe,
@@ -247,11 +247,16 @@ function* clockProblems({ observation, probes }: Preflight): Generator<Problem> 
     yield SETUP_ERRORS.clockSkew({ host: ahead.label, other: behind.label, seconds: Math.floor(skewMs / 1000) });
 }
 
-/** PostgreSQL does not describe its rarest parameters, so only a name that resembles a known one counts as misspelled. */
-function* parameterProblems({ spec, observation }: Preflight): Generator<Problem> {
+function parameterProblems({ spec, observation }: Preflight): readonly Problem[] {
   const host = observation.hosts.find(({ facts }) => facts.parameters.size > 0);
-  if (host === undefined) return;
-  const known = [...host.facts.parameters.keys()];
+  return host === undefined ? [] : [...misspelledParameters(host, spec, [...host.facts.parameters.keys()])];
+}
+
+/**
+ * `known` has the host's parameters in lower case. PostgreSQL does not describe its rarest parameters, so only a name that resembles
+ * a known one counts as misspelled.
+ */
+export function* misspelledParameters(host: Host, spec: ClusterSpec, known: readonly string[]): Generator<Problem> {
   for (const name of Object.keys(spec.postgres.parameters)) {
     const near = name.includes('.') || known.includes(name.toLowerCase()) ? undefined : nearestName(name, known);
     if (near !== undefined) yield SETUP_ERRORS.unknownParameter({ host: hostLabel(host), name, near });

@@ -15,6 +15,8 @@ export interface FileChange {
 export type Action =
   | { readonly kind: 'install'; readonly packages: readonly string[]; readonly packageFile: string | undefined }
   | { readonly kind: 'disableStock'; readonly unit: string }
+  /** Repeats a check that needs PostgreSQL to be installed. */
+  | { readonly kind: 'checkParameters' }
   | { readonly kind: 'dataDirectory'; readonly path: string }
   /** `pending` lists the markers of the reloads and restarts that the changes need. */
   | { readonly kind: 'files'; readonly changes: readonly FileChange[]; readonly pending: readonly string[] }

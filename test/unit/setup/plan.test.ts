@@ -34,6 +34,15 @@ describe('a plan for a new cluster', () => {
     expect(titlesOf(plan, /^n1: .*unused/)).toHaveLength(4);
   });
 
+  it('checks the names of the parameters once PostgreSQL is installed, before anything starts', () => {
+    const spec = specOf([1], 'postgresql: {parameters: {shared_bufers: 1GB}}');
+    const [install] = planFor(spec, bareHosts(spec)).stages;
+    expect(install?.steps.at(0)?.kind).toBe('install');
+    expect(install?.steps.at(-1)?.kind).toBe('checkParameters');
+    expect(titlesOf(planFor(THREE, bareHosts(THREE)), /check/)).toEqual([]);
+    expect(titlesOf(planFor(spec, running(spec)))).toEqual([]);
+  });
+
   it('installs no etcd if one exists', () => {
     const spec = specOf([1, 2], 'etcd: {existing: {hosts: [etcd.example.com]}}');
     expect(titlesOf(planFor(spec, bareHosts(spec)), /etcd/)).toEqual([]);
