@@ -4,7 +4,7 @@ import type { JsonRecord } from '../../core/model/json-record.ts';
 import { slotNameOf } from '../../core/layout/slot-name.ts';
 import { literal } from '../../postgres/sql/sql-connection.ts';
 import { hostsWith } from '../cluster-file/cluster-spec.ts';
-import { isServing, leaderOf, type MemberState } from '../observe/facts.ts';
+import { isReady, isServing, leaderOf, type MemberState } from '../observe/facts.ts';
 import { parseSections, sectionsScript } from '../observe/host-facts.ts';
 import { kornakctl, LIST_MEMBERS, parseMemberStates, psqlOnPrimary } from '../observe/live-cluster.ts';
 import { printText, quote } from '../remote/quote.ts';
@@ -27,17 +27,17 @@ async function readMembers(runner: StepRunner): Promise<readonly MemberState[]> 
 export function waitMember(runner: StepRunner): Promise<void> {
   const { fixed } = runner.context;
   const dir = quote(fixed['postgresql.data_dir']);
-  const isReady = `${binDir(fixed['postgresql.version'])}/pg_isready -q -h /var/run/postgresql -p ${fixed['postgresql.port']} -U postgres`;
+  const pgIsReady = `${binDir(fixed['postgresql.version'])}/pg_isready -q -h /var/run/postgresql -p ${fixed['postgresql.port']} -U postgres`;
   const script = sectionsScript({
-    members: `${isReady} && ${LIST_MEMBERS}`,
+    members: `${pgIsReady} && ${LIST_MEMBERS}`,
     unit: SERVICES.activeState(UNITS.agent),
-    progress: `${isReady} || { du -sk ${dir}; stat -c %Y ${dir}/global/pg_control; }`,
+    progress: `${pgIsReady} || { du -sk ${dir}; stat -c %Y ${dir}/global/pg_control; }`,
   });
   const check = async () => {
     const section = parseSections((await runner.try(script)).stdout);
     const member = parseMemberStates(section('members'))?.find(({ name }) => name === runner.host.name);
     if (section('unit') === 'failed') await runner.fail('the agent has exited', UNITS.agent);
-    if (member !== undefined && isServing(member) && section('unit') === 'active') return undefined;
+    if (member !== undefined && isReady(member) && section('unit') === 'active') return undefined;
     return {
       why: member === undefined ? 'it is not a running member' : `its state is "${member.state}"`,
       progress: section('progress'),
@@ -98,8 +98,8 @@ export async function dropSlots(runner: StepRunner, names: readonly string[], sl
     const members = await readMembers(runner);
     const listed = members.find(({ name }) => names.includes(name));
     if (listed !== undefined) return `the member key of ${listed.name} has not expired`;
-    const serving = members.filter(isServing).map(({ name }) => name);
-    const absent = expected.filter((name) => !serving.includes(name));
+    const ready = members.filter(isReady).map(({ name }) => name);
+    const absent = expected.filter((name) => !ready.includes(name));
     return absent.length === 0 ? undefined : `${absent.join(', ')} would lose a slot too, and is not streaming`;
   });
   const slots = names.map((name) => literal(slotNameOf(name))).join(', ');

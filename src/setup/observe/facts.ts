@@ -88,6 +88,7 @@ export interface MemberState {
   readonly role: string;
   readonly state: string;
   readonly hasPendingRestart: boolean;
+  readonly isNostream?: boolean;
 }
 
 export interface Catalog {
@@ -124,6 +125,11 @@ export function leaderOf(members: readonly MemberState[]): MemberState | undefin
 
 export function isServing({ role, state }: MemberState): boolean {
   return state === (role === 'Leader' ? 'running' : 'streaming');
+}
+
+/** A `nostream` replica never streams. It is in archive recovery, or only running if there is no archive. */
+export function isReady(member: MemberState): boolean {
+  return isServing(member) || (member.isNostream === true && ['in archive recovery', 'running'].includes(member.state));
 }
 
 export function isRunning(facts: HostFacts | undefined, unit: string): boolean {

@@ -1,6 +1,7 @@
 // Asks a running cluster about itself, with kornakctl and psql on one of its nodes.
 import { z } from 'zod';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
+import { flagOf } from '../../core/model/tags.ts';
 import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { type Host, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { commandLine, quote } from '../remote/quote.ts';
@@ -10,7 +11,13 @@ import type { LiveCluster, MemberState } from './facts.ts';
 import { parseSections, sectionsScript } from './host-facts.ts';
 
 const MEMBERS = z.array(
-  z.object({ Member: z.string(), Role: z.string(), State: z.string(), 'Pending restart': z.string().optional() }),
+  z.object({
+    Member: z.string(),
+    Role: z.string(),
+    State: z.string(),
+    'Pending restart': z.string().optional(),
+    Tags: z.record(z.string(), z.unknown()).optional(),
+  }),
 );
 
 const CATALOG = z.object({
@@ -78,6 +85,7 @@ export function parseMemberStates(output: string): readonly MemberState[] | unde
     role: row.Role,
     state: row.State,
     hasPendingRestart: row['Pending restart'] === '*',
+    isNostream: flagOf(row.Tags?.['nostream']) === true,
   }));
 }
 

@@ -2,7 +2,7 @@
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type Host, hostLabel, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';
-import { isServing, leaderOf, type LeavingHost, type Observation, ownSystemId } from '../observe/facts.ts';
+import { isReady, isServing, leaderOf, type LeavingHost, type Observation, ownSystemId } from '../observe/facts.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { statedKeys } from '../render/dynamic-config.ts';
 import { hostSetup, unitsOf } from '../render/host-setup.ts';
@@ -234,7 +234,7 @@ class Planner {
     const waiting = this.#staying('database').filter(
       ({ host }) =>
         !started.some((step) => isSameHost(step.host, host)) &&
-        !cluster?.members.some((member) => member.name === host.name && isServing(member)),
+        !cluster?.members.some((member) => member.name === host.name && isReady(member)),
     );
     const contexts = new Map(this.#models.flatMap(({ facts }) => [...facts.parameters]));
     const settings = cluster === undefined ? [] : settingsActions(cluster, this.#interim, contexts);

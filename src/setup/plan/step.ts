@@ -22,7 +22,7 @@ export type Action =
   | { readonly kind: 'files'; readonly changes: readonly FileChange[]; readonly pending: readonly string[] }
   | { readonly kind: 'start' | 'reload' | 'restart' | 'stop'; readonly unit: Unit }
   | { readonly kind: 'waitEtcd' }
-  /** Waits until the node is the leader or a streaming replica. */
+  /** Waits until the node is the leader, a streaming replica, or a running `nostream` replica. */
   | { readonly kind: 'waitMember' }
   /** With `orCreate`, starts as a member of a new etcd cluster if none answers. */
   | { readonly kind: 'joinEtcd'; readonly peers: readonly Host[]; readonly orCreate: boolean }
