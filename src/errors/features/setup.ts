@@ -194,6 +194,11 @@ export const SETUP_ERRORS = {
     message: 'the services are running, but no node can read the state of the cluster from etcd',
     hint: 'run "kornakctl doctor" on a node, and repair etcd first',
   }),
+  sharedSlot: defineError({
+    code: 'KN0839',
+    message: 'the new node {other} would share the replication slot {slot} with {name}, which leaves after it joins',
+    hint: 'give the new node exactly the old name, or one that differs in more than letter case, dots, hyphens and underscores',
+  }),
 
   // Applying a plan.
   planChanged: defineError({

@@ -1,4 +1,5 @@
 // The cluster that a cluster file describes, with defaults applied.
+import { slotNameOf } from '../../core/layout/slot-name.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import type { GroupAccess } from '../../features/admin/roles/plan-database.ts';
 import type { Workload } from '../tune/propose.ts';
@@ -89,6 +90,16 @@ export function hostsWith(role: Role, hosts: readonly Host[]): readonly Host[] {
 
 export function isSameHost(a: Host, b: Host): boolean {
   return a.name === b.name && a.address === b.address;
+}
+
+/** The nodes whose names give the same replication slot as that of an earlier node. */
+export function slotClashes(hosts: readonly Host[]): readonly { name: string; other: string; slot: string }[] {
+  const names = hostsWith('database', hosts).map(({ name }) => name);
+  return names.flatMap((name, index) => {
+    const slot = slotNameOf(name);
+    const other = names.slice(0, index).find((each) => slotNameOf(each) === slot);
+    return other === undefined ? [] : [{ name, other, slot }];
+  });
 }
 
 export function hostLabel({ name, address }: Host): string {

@@ -1,10 +1,10 @@
 // Decides which host runs what.
 import { refuse, type Report } from '../../config/report.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
-import { type Host, type Role, ROLES } from './cluster-spec.ts';
+import { type Host, type Role, ROLES, slotClashes } from './cluster-spec.ts';
 import type { ClusterFile, HostEntry } from './declarations.ts';
 
-/** Reports duplicate addresses, unknown names and an even number of etcd members. */
+/** Reports duplicate addresses, unknown names, shared replication slots and an even number of etcd members. */
 export function assignRoles(file: ClusterFile, report: Report): readonly Host[] {
   const { nodes, etcd, proxy } = file;
   const listed: Readonly<Record<Role, readonly (string | HostEntry)[]>> = {
@@ -14,6 +14,12 @@ export function assignRoles(file: ClusterFile, report: Report): readonly Host[] 
   };
   const hosts: Host[] = [];
   for (const role of ROLES) for (const entry of listed[role]) addRole(hosts, { role, entry }, report);
+  for (const { name, other, slot } of slotClashes(hosts))
+    refuse(report, 'invalidValue', {
+      path: ['nodes', name],
+      reason: `would share the replication slot ${slot} with ${other}`,
+      remedy: 'choose names that differ in more than letter case, dots, hyphens and underscores',
+    });
   checkCounts(file, hosts, report);
   return hosts;
 }

@@ -3,7 +3,14 @@ import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { type ClusterSpec, type Host, hostLabel, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';
+import {
+  type ClusterSpec,
+  type Host,
+  hostLabel,
+  hostsWith,
+  isSameHost,
+  slotClashes,
+} from '../cluster-file/cluster-spec.ts';
 import {
   isRunning,
   leaderOf,
@@ -51,6 +58,8 @@ function withCurrentTags(host: Host, seen: readonly LeavingHost[]): Host {
 
 /** Throws Refusal if hosts would leave or join a cluster that is in no state for it. */
 export function checkTransition(spec: ClusterSpec, observation: Observation, transition: Transition): void {
+  const [clash] = slotClashes(transition.hosts);
+  if (clash !== undefined) throw new Refusal(SETUP_ERRORS.sharedSlot(clash));
   if (spec.existingEtcd === undefined) checkEtcd(observation, transition);
   const [node] = leavingNodes(spec, observation, transition);
   if (node !== undefined && (transition.isLive || observation.wasCreated)) checkPrimary(node, observation);

@@ -45,6 +45,8 @@ describe('the cluster file', () => {
     ['nodes: {a: db.example.com}', /nodes\.a\.address: .*must be an IP address/],
     ['nodes: {a: 127.0.0.1}', /other hosts can reach/],
     ['nodes: {"a b": 10.0.0.1}', /the name must start with a letter/],
+    ['nodes: {db-1: 10.0.0.1, db_1: 10.0.0.2, c: 10.0.0.3}', /nodes\.db_1: .*replication slot db_1 with db-1/],
+    ['nodes: {db.1: 10.0.0.1, b: 10.0.0.2, DB-1: 10.0.0.3}', /nodes\.DB-1: .*replication slot db_1 with db\.1/],
     ['nodes: {}', /at least one node/],
     ['node: {a: 10.0.0.1}', /node: is an unknown key; did you mean nodes\?/],
     ['nodes: {a: {adress: 10.0.0.1}}', /nodes\.a\.adress: .*did you mean address\?/],

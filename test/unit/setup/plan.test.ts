@@ -264,6 +264,11 @@ describe('a plan is refused', () => {
       expect(refusalOf(() => planFor(spec, running(specOf([1, 2, 3], etcd), spec)))?.code).toBe('KN0833');
     },
   );
+
+  it('if a new node would share a replication slot with the one that it replaces', () => {
+    const spec = decode('cluster: shop\nnodes: {n1: 10.0.0.1, n2: 10.0.0.2, N3: 10.0.0.9}');
+    expect(refusalOf(() => planFor(spec, running(THREE, spec)))?.code).toBe('KN0839');
+  });
 });
 
 describe("etcd's quorum", () => {
