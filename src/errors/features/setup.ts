@@ -199,6 +199,11 @@ export const SETUP_ERRORS = {
     message: 'the new node {other} would share the replication slot {slot} with {name}, which leaves after it joins',
     hint: 'give the new node exactly the old name, or one that differs in more than letter case, dots, hyphens and underscores',
   }),
+  otherAccess: defineError({
+    code: 'KN0845',
+    message: 'user {name} has {current} access to {database}, and setup cannot change it to {wanted}',
+    hint: 'restore the old value, or run this on the primary and then apply the file again: {sql}',
+  }),
 
   // Applying a plan.
   planChanged: defineError({

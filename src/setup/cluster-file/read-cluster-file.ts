@@ -13,7 +13,7 @@ import { isRecord } from '../../core/model/json-record.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
 import { serverParameters } from '../../core/settings/server-parameters.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
-import { groupName } from '../../features/admin/roles/plan-database.ts';
+import { groupName, GROUPS } from '../../features/admin/roles/plan-database.ts';
 import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, PORTS, SYSTEM_ROLES } from './cluster-spec.ts';
@@ -30,7 +30,6 @@ const OWN_PARAMETERS =
   /^(listen_addresses|port|cluster_name|data_directory|unix_socket_directories|ssl|ssl_(cert|key|ca)_file)$/;
 /** Installing PostgreSQL creates a cluster in /var/lib/postgresql/VERSION/main, after the hosts have been checked for data. */
 const OVERLAPS_STOCK_CLUSTER = /^\/var\/lib(\/postgresql(\/\d+(\/main(\/.*)?)?)?)?$/;
-const GROUP_ACCESS = ['owner', 'read-write', 'read-only'] as const;
 const FINDINGS_SHOWN = 20;
 
 export async function readClusterFile(path: string): Promise<ClusterSpec> {
@@ -143,7 +142,7 @@ function* databaseMistakes({ databases }: ClusterSpec): Generator<Mistake> {
 }
 
 function* userMistakes({ databases, users }: ClusterSpec): Generator<Mistake> {
-  const groups = databases.flatMap((name) => GROUP_ACCESS.map((access) => groupName(name, access)));
+  const groups = databases.flatMap((name) => GROUPS.map((access) => groupName(name, access)));
   for (const { name, database, access } of users) {
     const path = access === 'owner' ? ['databases', database] : ['users', name];
     if (RESERVED_ROLES.has(name) || name.startsWith('pg_') || groups.includes(name))

@@ -1,6 +1,9 @@
 // The steps that change the cluster as a whole: its settings, databases and users.
-import { groupName } from '../../features/admin/roles/plan-database.ts';
-import { type ClusterSpec, type Host, hostsWith, type Role } from '../cluster-file/cluster-spec.ts';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { groupName, GROUPS } from '../../features/admin/roles/plan-database.ts';
+import { identifier } from '../../postgres/bootstrap/create-roles.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { type ClusterSpec, type Host, hostsWith, type Role, type UserSpec } from '../cluster-file/cluster-spec.ts';
 import type { Catalog, LiveCluster, Observation } from '../observe/facts.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { configPatch, parametersIn } from '../render/dynamic-config.ts';
@@ -34,6 +37,7 @@ export function accessActions(spec: ClusterSpec, catalog: Catalog | undefined): 
   const users = spec.users.filter(
     ({ name, database, access }) => roles.get(name)?.includes(groupName(database, access)) !== true,
   );
+  for (const user of users) checkAccessIsNew(user, roles.get(user.name) ?? []);
   const databases = spec.databases.filter(
     (name) =>
       catalog?.databases.includes(name) !== true ||
@@ -46,6 +50,16 @@ export function accessActions(spec: ClusterSpec, catalog: Catalog | undefined): 
     ...users.map((user) => ({ kind: 'createUser', user, isNew: !roles.has(user.name) }) as const),
     ...(needsPooler ? [{ kind: 'poolerAccess' } as const] : []),
   ];
+}
+
+/** Setup takes no rights away, so it cannot replace one kind of access with another. */
+function checkAccessIsNew({ name, database, access }: UserSpec, memberOf: readonly string[]): void {
+  const current = GROUPS.find((each) => memberOf.includes(groupName(database, each)));
+  if (current === undefined) return;
+  const revoke = `REVOKE ${identifier(groupName(database, current))} FROM ${identifier(name)};`;
+  const reset = `ALTER ROLE ${identifier(name)} IN DATABASE ${identifier(database)} RESET role;`;
+  const sql = current === 'owner' ? `${revoke} ${reset}` : revoke;
+  throw new Refusal(SETUP_ERRORS.otherAccess({ name, database, current, wanted: access, sql }));
 }
 
 /** Clears what removed hosts leave in the cluster. A name that a new host has taken stays in use. */

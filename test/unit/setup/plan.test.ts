@@ -269,6 +269,20 @@ describe('a plan is refused', () => {
     const spec = decode('cluster: shop\nnodes: {n1: 10.0.0.1, n2: 10.0.0.2, N3: 10.0.0.9}');
     expect(refusalOf(() => planFor(spec, running(THREE, spec)))?.code).toBe('KN0839');
   });
+
+  it.each([
+    [['app_ro'], 'REVOKE "app_ro" FROM "bob";'],
+    [['app_owner'], 'REVOKE "app_owner" FROM "bob"; ALTER ROLE "bob" IN DATABASE "app" RESET role;'],
+    [['other_ro'], undefined],
+    [[], undefined],
+  ])('only if a user has other access to the same database: %j', (groups, sql) => {
+    const spec = specOf([1, 2, 3], 'users: {bob: {database: app, access: read-write}}');
+    const { cluster, ...seen } = running(spec);
+    const catalog = { roles: { app: ['app_owner'], bob: groups }, databases: ['app'], hasPoolerAccess: true };
+    const problem = refusalOf(() => planFor(spec, { ...seen, cluster: cluster && { ...cluster, catalog } }));
+    expect(problem?.code).toBe(sql && 'KN0845');
+    expect(problem?.hint.match(/REVOKE.*;/)?.[0]).toBe(sql);
+  });
 });
 
 describe("etcd's quorum", () => {

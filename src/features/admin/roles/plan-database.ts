@@ -9,7 +9,7 @@ import { checkName, type SqlStep } from './steps.ts';
 
 const SUFFIXES = { owner: '_owner', 'read-write': '_rw', 'read-only': '_ro' } as const;
 export type GroupAccess = keyof typeof SUFFIXES;
-const GROUPS = Object.keys(SUFFIXES) as readonly GroupAccess[];
+export const GROUPS = Object.keys(SUFFIXES) as readonly GroupAccess[];
 
 const PRIVILEGES = {
   'read-write': {
