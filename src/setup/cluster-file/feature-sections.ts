@@ -2,8 +2,10 @@
 import { refuse, type Report } from '../../config/report.ts';
 import type { LocalSetting } from '../../config/settings/declaration.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
-import { isSecretPath } from '../../core/settings/mask.ts';
+import { isSecretPath, masked } from '../../core/settings/mask.ts';
 import { secretNameIn } from './value-kinds.ts';
+
+const CREDENTIAL_HEADER = /auth|cookie|credential|key|signature/i;
 
 /** Replaces each `{secret: NAME}`. */
 export function withSecrets(
@@ -43,8 +45,19 @@ function writtenSecrets(value: unknown, path: readonly string[]): readonly (read
   if (value === null || secretNameIn(value) !== undefined) return [];
   if (typeof value === 'object')
     return Object.entries(value).flatMap(([key, item]) => writtenSecrets(item, [...path, key]));
-  const key = path.at(-1) ?? '';
-  const isSecret =
-    path.at(-2) === 'slack' ? key.endsWith('url') : key === 'key' || (isSecretPath([key]) && !key.endsWith('_file'));
-  return isSecret ? [path] : [];
+  return isSecret(value, path) ? [path] : [];
+}
+
+function isSecret(value: unknown, path: readonly string[]): boolean {
+  const [parent, key = ''] = path.slice(-2);
+  if (parent === 'slack') return key.endsWith('url');
+  if (parent === 'headers' && CREDENTIAL_HEADER.test(key)) return true;
+  if (key.endsWith('url') && hasCredentials(value)) return true;
+  return key === 'key' || (isSecretPath([key]) && !key.endsWith('_file'));
+}
+
+function hasCredentials(url: unknown): boolean {
+  if (typeof url !== 'string' || !URL.canParse(url)) return false;
+  const { username, password, search } = new URL(url);
+  return username !== '' || password !== '' || masked(search) !== search;
 }

@@ -86,6 +86,12 @@ describe('the cluster file', () => {
     'backup: {repository: {path: /b}, passphrase: hunter2}',
     'backup: {repository: {s3: {bucket: b, key: hunter2}}}',
     'alerts: {channels: [{slack: {url: "https://example.com/hunter2"}}]}',
+    'alerts: {channels: [{webhook: {url: "https://bob:hunter2@example.com/hook"}}]}',
+    'alerts: {channels: [{webhook: {url: "https://hunter2@example.com/hook"}}]}',
+    'alerts: {channels: [{webhook: {url: "https://example.com/hook?token=hunter2"}}]}',
+    'alerts: {channels: [{webhook: {url: "https://example.com", headers: {Authorization: Bearer hunter2}}}]}',
+    'alerts: {channels: [{webhook: {url: "https://example.com", headers: {X-Api-Key: hunter2}}}]}',
+    'alerts: {channels: [{webhook: {url: "https://example.com", headers: {cookie: id=hunter2}}}]}',
     'etcd: {existing: {hosts: [e], password: hunter2}}',
   ])('refuses the secret in %s without repeating it', (section) => {
     const { message } = refusalOf(() => specOf([1], section)) ?? {};
@@ -164,6 +170,16 @@ describe('the cluster file', () => {
     const tags = { nofailover: false, nosync: 'on', sync_priority: 0, replicatefrom: 'b', zone: 'eu-1', rack: 4 };
     const spec = decode(`cluster: shop\nnodes: {a: {address: 10.0.0.1, tags: ${JSON.stringify(tags)}}}`);
     expect(spec.hosts[0]?.tags).toEqual(tags);
+  });
+
+  it('accepts a webhook without credentials, or with its credentials as secrets', () => {
+    const webhook = {
+      url: 'http://10.0.0.5:9000/alerts/@dba?team=db',
+      headers: { 'X-Team': 'db', Authorization: { secret: 'hook' } },
+    };
+    expect(specOf([1], `alerts: ${JSON.stringify({ channels: [{ webhook }] })}`).alerts).toEqual({
+      channels: [{ webhook }],
+    });
   });
 
   it('has a JSON Schema that requires the two keys and allows no unknown ones', () => {
