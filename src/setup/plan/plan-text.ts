@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
 import { isRecord } from '../../core/model/json-record.ts';
-import { isSecretPath } from '../../core/settings/mask.ts';
+import { isSecretPath, masked } from '../../core/settings/mask.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { unifiedDiff } from '../../ctl/output/unified-diff.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
@@ -70,14 +70,17 @@ export function planId(plan: Plan): string {
 function detailsOf(step: Step, withNewFiles: boolean): readonly string[] {
   if (step.kind === 'files') return step.changes.flatMap((change) => fileLines(change, withNewFiles));
   if (step.kind !== 'editConfig') return [];
-  return unifiedDiff(yamlLines(masked(step.before)), yamlLines(masked(mergePatch(step.before, step.patch).value)));
+  return unifiedDiff(
+    yamlLines(maskedValue(step.before)),
+    yamlLines(maskedValue(mergePatch(step.before, step.patch).value)),
+  );
 }
 
 function fileLines({ path, before, after }: FileChange, withNewFiles: boolean): readonly string[] {
   if (after === undefined) return [`delete ${path}`];
   const shown = (content: string): string =>
     after.shown === 'masked'
-      ? yamlLines(masked(readYaml(content, path).map ?? {}, after.secretKeys))
+      ? yamlLines(maskedValue(readYaml(content, path).map ?? {}, after.secretKeys))
       : content.trimEnd();
   const isShown = after.shown !== 'path';
   if (before === undefined)
@@ -96,15 +99,20 @@ function fileLines({ path, before, after }: FileChange, withNewFiles: boolean): 
   return [`change ${path}${remark}`, ...diff.map((line) => `  ${line}`)];
 }
 
-/** In the features' sections any text may be a secret, such as the URL of a webhook or an argument of a command. */
-function masked(value: unknown, secretKeys: readonly string[] = [], path: readonly string[] = []): unknown {
+function maskedValue(value: unknown, secretKeys: readonly string[] = [], path: readonly string[] = []): unknown {
   if (secretKeys.includes(path.join('.'))) return '***';
-  if (Array.isArray(value)) return value.map((item) => masked(item, secretKeys, path));
+  if (Array.isArray(value)) return value.map((item) => maskedValue(item, secretKeys, path));
   if (isRecord(value))
     return Object.fromEntries(
-      Object.entries(value).map(([key, item]) => [key, masked(item, secretKeys, [...path, key])]),
+      Object.entries(value).map(([key, item]) => [key, maskedValue(item, secretKeys, [...path, key])]),
     );
+  if (holdsSecret(path)) return '***';
+  return typeof value === 'string' ? masked(value) : value;
+}
+
+/** In the features' sections any text may be a secret, such as the URL of a webhook or an argument of a command. */
+function holdsSecret(path: readonly string[]): boolean {
   const key = path.at(-1) ?? '';
   const isFeatureSecret = path[0] === 'kornak' && (path.includes('channels') || /^(key|heartbeat_url)$/.test(key));
-  return isFeatureSecret || (isSecretPath([key]) && !key.endsWith('_file')) ? '***' : value;
+  return isFeatureSecret || (isSecretPath([key]) && !key.endsWith('_file'));
 }

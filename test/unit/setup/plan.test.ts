@@ -215,6 +215,20 @@ describe('a plan for a running cluster', () => {
       'n1: stop and disable kornak.service, which stops PostgreSQL',
     ]);
   });
+
+  it('hides a password inside a line of text', () => {
+    const withPassword = (password: string) =>
+      specOf(
+        [1],
+        `postgresql: {pg_hba: [hostssl all all all ldap ldapserver=dir ldapbindpasswd=${password} ldapbasedn=x]}`,
+      );
+    const spec = withPassword('hunter2');
+    for (const observation of [bareHosts(spec), running(specOf([1]), spec), running(withPassword('hunter1'), spec)]) {
+      const text = planLines(planFor(spec, observation), true).join('\n');
+      expect(text).toMatch(/ldapbindpasswd=\*\*\* ldapbasedn=x|kornak.yml \(a secret or a comment\)/);
+      expect(text).not.toContain('hunter');
+    }
+  });
 });
 
 describe('a plan is refused', () => {
