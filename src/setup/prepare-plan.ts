@@ -19,7 +19,8 @@ import { identityProblems, postgresVersion, preflightProblems } from './plan/pre
 import type { Plan } from './plan/step.ts';
 import { transitionOf } from './plan/transition.ts';
 import { fixedSettings } from './render/blueprint.ts';
-import { KORNAK_PACKAGE } from './render/host-setup.ts';
+import { checkConfigs } from './render/check-configs.ts';
+import { finalBlueprint, KORNAK_PACKAGE } from './render/host-setup.ts';
 import { smallestHardware } from './tune/propose.ts';
 
 export interface PlanOptions {
@@ -84,6 +85,7 @@ export async function preparePlan(options: PlanOptions, observer: Observer, term
   const secrets = await completeSecrets({ spec, dir: secretsDir, stored, hosts: withFacts, now: new Date() });
   const nodes = hosts.filter(({ roles }) => roles.includes('database')).map(({ facts }) => facts.hardware);
   const base = { spec, fixed, secrets, hardware: nodes.length === 0 ? undefined : smallestHardware(nodes) };
+  checkConfigs(finalBlueprint(base));
   return {
     observation,
     base,

@@ -6,13 +6,12 @@ import { yamlLines } from '../config/yaml/yaml-text.ts';
 import type { Terminal } from '../ctl/terminal/terminal.ts';
 import { SETUP_ERRORS } from '../errors/features/setup.ts';
 import { Refusal } from '../system/refusal.ts';
-import { hostsWith } from './cluster-file/cluster-spec.ts';
 import { readClusterFile } from './cluster-file/read-cluster-file.ts';
 import { completeSecrets } from './credentials/complete-secrets.ts';
 import { accessing, readSecrets, saveSecrets, secretsDirOf } from './credentials/directory.ts';
 import { type Blueprint, fixedSettings } from './render/blueprint.ts';
-import { statedKeys } from './render/dynamic-config.ts';
-import { hostSetup } from './render/host-setup.ts';
+import { checkConfigs } from './render/check-configs.ts';
+import { finalBlueprint, hostSetup } from './render/host-setup.ts';
 
 /** That of Debian 12. */
 const ASSUMED_VERSION = 15;
@@ -24,17 +23,10 @@ export async function render(file: string, out: string, terminal: Terminal): Pro
   const { hosts } = spec;
   const dir = secretsDirOf(file, spec.name);
   const secrets = await completeSecrets({ spec, dir, stored: await readSecrets(dir), hosts, now: new Date() });
-  await saveSecrets(dir, secrets);
   const fixed = fixedSettings(spec, spec.postgres.version ?? ASSUMED_VERSION);
-  const blueprint = {
-    spec,
-    fixed,
-    secrets,
-    hosts,
-    etcdHosts: hostsWith('etcd', hosts),
-    hardware: undefined,
-    dynamicKeys: statedKeys(spec),
-  };
+  const blueprint = finalBlueprint({ spec, fixed, secrets, hardware: undefined });
+  checkConfigs(blueprint);
+  await saveSecrets(dir, secrets);
   await accessing(out, () => writeHosts(blueprint, out));
   terminal.out(
     `Wrote the files of ${hosts.map(({ name }) => name).join(', ')} to ${out}. They contain passwords and private keys.`,

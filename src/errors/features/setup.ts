@@ -43,6 +43,11 @@ export const SETUP_ERRORS = {
     message: '{dir} has no certificate authority, and all hosts must use the same one',
     hint: 'apply the file on {first} first, and copy that directory from there',
   }),
+  invalidConfig: defineError({
+    code: 'KN0809',
+    message: '{path} on {host} would be invalid:{detail}',
+    hint: 'correct the file with that name in the secrets directory, or the setting in the cluster file',
+  }),
 
   // Checks of the hosts.
   checksFailed: defineError({

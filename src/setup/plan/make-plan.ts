@@ -1,11 +1,10 @@
 // Decides the steps from what was observed to what the cluster file describes. It does no I/O.
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { type Host, hostLabel, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';
+import { type Host, hostLabel, isSameHost } from '../cluster-file/cluster-spec.ts';
 import { isReady, isServing, leaderOf, type LeavingHost, type Observation, ownSystemId } from '../observe/facts.ts';
 import type { Blueprint } from '../render/blueprint.ts';
-import { statedKeys } from '../render/dynamic-config.ts';
-import { hostSetup, unitsOf } from '../render/host-setup.ts';
+import { finalBlueprint, hostSetup, unitsOf } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import { accessActions, cleanupActions, settingsActions } from './cluster-steps.ts';
 import { EtcdModel } from './etcd-model.ts';
@@ -60,8 +59,7 @@ class Planner {
         observation.etcd,
         this.#models.map(({ host }) => host),
       );
-    const { hosts } = base.spec;
-    this.#final = { ...base, hosts, etcdHosts: hostsWith('etcd', hosts), dynamicKeys: statedKeys(base.spec) };
+    this.#final = finalBlueprint(base);
     const keys = [...this.#final.dynamicKeys, ...present.flatMap(({ facts }) => facts?.manifest?.dynamicKeys ?? [])];
     const dynamicKeys = [...new Map(keys.map((path) => [JSON.stringify(path), path])).values()];
     this.#interim = { ...this.#final, hosts: transition.hosts, dynamicKeys };

@@ -1,8 +1,9 @@
 // Turns a blueprint into one host's packages, files and services.
-import type { ClusterSpec, Host } from '../cluster-file/cluster-spec.ts';
+import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { certificatesOf } from '../credentials/complete-secrets.ts';
 import { agentFiles, etcdAccessFiles, routerFile } from './agent-files.ts';
 import type { Blueprint } from './blueprint.ts';
+import { statedKeys } from './dynamic-config.ts';
 import { etcdFiles } from './etcd-files.ts';
 import { firewallFiles } from './firewall-files.ts';
 import { PATHS, type Unit, UNITS } from './layout.ts';
@@ -11,6 +12,12 @@ import { type Manifest, recordedHosts } from './manifest.ts';
 import { haproxyFiles, pgbouncerFiles } from './proxy-files.ts';
 
 export const KORNAK_PACKAGE = 'kornak';
+
+/** The cluster as the file describes it, with no change in progress. */
+export function finalBlueprint(base: Pick<Blueprint, 'spec' | 'fixed' | 'secrets' | 'hardware'>): Blueprint {
+  const { hosts } = base.spec;
+  return { ...base, hosts, etcdHosts: hostsWith('etcd', hosts), dynamicKeys: statedKeys(base.spec) };
+}
 
 export function packagesOf({ roles }: Host, spec: ClusterSpec, version: number): readonly string[] {
   const byRole = {
