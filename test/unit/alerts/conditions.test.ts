@@ -58,6 +58,13 @@ describe('members', () => {
     expect(keysOf(verdict(view))).toEqual(expected);
   });
 
+  test('a synchronous standby that runs but does not stream does not count', () => {
+    const strict = sync({ synchronous_mode_strict: true }, ['b']);
+    const { findings } = verdict({ ...strict, members: [member('a', { role: 'primary' }), member('b')] });
+    expect(findings.find(({ alert }) => alert === 'sync_degraded')?.summary).toContain('commits are blocked');
+    expect(keysOf(verdict({ ...strict, members: [member('a'), patroniMember('b')] }))).toEqual([]);
+  });
+
   test('a member whose key has expired is down until it is forgotten', () => {
     const status = { optime: at(1000), slots: {}, retainSlots: ['a', 'pg_4'] };
     expect(keysOf(verdict({ status }))).toEqual(['member_down/pg_4']);

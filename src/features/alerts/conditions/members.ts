@@ -82,11 +82,11 @@ function syncVerdict({ config: { value: config }, leader, sync, members }: Clust
   if (config?.synchronousMode === 'off') return clusterVerdict('sync_degraded', undefined);
   if (config === undefined || leader === undefined) return UNKNOWN;
   const { voters, quorum } = sync.value;
-  // Strict mode keeps the name of a dead standby in /sync.
-  const running = members.filter(
-    ({ name, data }) => data.state === 'running' && voters.some((voter) => voter.toLowerCase() === name.toLowerCase()),
-  );
-  const count = Math.min(running.length, Math.max(0, voters.length - quorum));
+  // Strict mode keeps the name of a dead or disconnected standby in /sync.
+  const streaming = members
+    .filter(({ name }) => voters.some((voter) => voter.toLowerCase() === name.toLowerCase()))
+    .filter(({ data }) => data.state === 'running' && notStreaming(data) === undefined);
+  const count = Math.min(streaming.length, Math.max(0, voters.length - quorum));
   if (count >= config.synchronousNodeCount) return clusterVerdict('sync_degraded', undefined);
   const effect = config.synchronousModeStrict ? 'commits are blocked' : 'commits are stored only on the primary';
   const summary = `${leader.name} has ${count} of ${config.synchronousNodeCount} synchronous standbys`;
