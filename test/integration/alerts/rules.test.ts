@@ -50,6 +50,12 @@ function memberSeries(name: string, isPrimary: boolean): Series {
 }
 
 const HEALTHY = { ...memberSeries('a', true), ...memberSeries('b', false) };
+const STANDBY_LEADER = {
+  ...memberSeries('a', false),
+  'a patroni_standby_leader': constant(1),
+  'a patroni_replica': constant(0),
+  'a patroni_postgres_streaming': constant(0),
+};
 
 function down(name: string): Series {
   const own = Object.keys(HEALTHY).filter((key) => key.startsWith(`${name} `));
@@ -66,15 +72,11 @@ function repeated(alert: string, rule: string, member = ''): readonly [string, S
 /** The changes to a healthy cluster, and every `RULE MEMBER` that must fire. */
 const CASES: readonly (readonly [string, Series, readonly string[]])[] = [
   ['a healthy cluster', {}, []],
+  ['a standby cluster that reads an archive', STANDBY_LEADER, []],
   [
-    'a standby cluster',
-    {
-      ...memberSeries('a', false),
-      'a patroni_standby_leader': constant(1),
-      'a patroni_replica': constant(0),
-      'a patroni_postgres_streaming': constant(0),
-    },
-    [],
+    'a standby leader that has lost its source',
+    { ...STANDBY_LEADER, 'b kornak_alert_firing alert="replica_lagging",member="a"': constant(1) },
+    ['ReplicaLagging a'],
   ],
   ['a dead primary', down('a'), ['NoPrimary', 'MemberDown a']],
   ['a total outage', { ...down('a'), ...down('b') }, ['NoPrimary', 'MemberDown a', 'MemberDown b']],

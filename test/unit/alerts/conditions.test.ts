@@ -65,6 +65,17 @@ describe('members', () => {
     expect(keysOf(verdict({ ...strict, members: [member('a'), patroniMember('b')] }))).toEqual([]);
   });
 
+  test.each<[object, Partial<MemberData>, string[]]>([
+    [{ host: 'source' }, { replicationState: 'streaming' }, []],
+    [{ host: 'source' }, {}, ['replica_lagging/a']],
+    [{ host: 'source', restore_command: 'x' }, { replicationState: 'in archive recovery' }, ['replica_lagging/a']],
+    [{ restore_command: 'x' }, { replicationState: 'in archive recovery' }, []],
+    [{ host: 'source' }, { state: 'stopped' }, ['member_down/a']],
+  ])('a standby leader with the source %j and %j', (source, data, expected) => {
+    const members = [member('a', { role: 'standby_leader', ...data })];
+    expect(keysOf(verdict({ config: configKey({ standby_cluster: source }), members }))).toEqual(expected);
+  });
+
   test('a member whose key has expired is down until it is forgotten', () => {
     const status = { optime: at(1000), slots: {}, retainSlots: ['a', 'pg_4'] };
     expect(keysOf(verdict({ status }))).toEqual(['member_down/pg_4']);

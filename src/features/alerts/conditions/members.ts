@@ -55,17 +55,24 @@ function stateVerdict({ name, data: { state } }: Member): Verdict {
   return verdictOn({ alert: 'member_down', member: name }, summary);
 }
 
-function lagVerdict({ name, data }: Member, { leader, status }: ClusterView, bytesMax: bigint): Verdict {
+function lagVerdict({ name, data }: Member, view: ClusterView, bytesMax: bigint): Verdict {
+  const { leader, status } = view;
   const subject = { alert: 'replica_lagging', member: name } as const;
-  if (leader?.name === name) return verdictOn(subject, undefined);
+  if (leader?.name === name && !followsRemoteServer(data, view)) return verdictOn(subject, undefined);
   if (leader === undefined || data.state !== 'running') return UNKNOWN;
   const stalled = notStreaming(data);
   if (stalled !== undefined) return verdictOn(subject, `${name} ${stalled}`);
+  if (leader.name === name) return verdictOn(subject, undefined);
   const position = relevantPosition(data);
   if (position === undefined || status.optime === undefined) return UNKNOWN;
   const lag = status.optime - position;
   const summary = `${name} is ${sizeText(lag)} behind ${leader.name} (threshold ${sizeText(bytesMax)})`;
   return verdictOn(subject, lag > bytesMax ? summary : undefined);
+}
+
+/** A standby cluster without a `host` gets its WAL only from an archive. */
+function followsRemoteServer({ role }: Member['data'], { config }: ClusterView): boolean {
+  return role === 'standby_leader' && config.value?.standbyCluster?.host !== undefined;
 }
 
 /** Older Patroni versions do not publish a replication state. */

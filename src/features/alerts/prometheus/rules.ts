@@ -34,8 +34,15 @@ function byMember(expr: string): string {
   return `max by (scope, member) (label_replace(${expr}, "member", "$1", "name", "(.*)"))`;
 }
 
+function firing(alert: AlertName): string {
+  return `max by (scope, member) (kornak_alert_firing{alert="${alert}"}) == 1`;
+}
+
 function queryOf(alert: AlertName, { replicaLagBytes }: RuleSettings): Query {
   const notStreaming = 'patroni_postgres_streaming == 0 and patroni_replica == 1 and patroni_postgres_running == 1';
+  const lagging = byMember(`${lagQuery()} > ${replicaLagBytes} or (${notStreaming})`);
+  // The basic metrics do not show whether a standby leader is meant to stream or only reads an archive.
+  const lostSource = `${firing('replica_lagging')} and ${byMember('patroni_standby_leader == 1')}`;
   const direct: Partial<Record<AlertName, Query>> = {
     // `up` exists even when every member is down. The delay spans two scrapes, so one during a switchover raises nothing.
     no_primary: { expr: `max by (scope) (${UP}) unless max by (scope) (${SERVING})`, for: '15s' },
@@ -44,14 +51,14 @@ function queryOf(alert: AlertName, { replicaLagBytes }: RuleSettings): Query {
       for: '15s',
     },
     member_down: { expr: byMember(`${UP} == 0 or patroni_postgres_running == 0`), for: '30s' },
-    replica_lagging: { expr: byMember(`${lagQuery()} > ${replicaLagBytes} or (${notStreaming})`), for: '1m' },
+    replica_lagging: { expr: `${lagging} or (${lostSource})`, for: '1m' },
     // Comparing the time with Prometheus' clock would make the rule depend on clock skew.
     etcd_unreachable: {
       expr: 'max by (scope) (changes(patroni_dcs_last_seen[30s]) == 0 and on (scope, name) up == 1)',
       for: '30s',
     },
   };
-  return direct[alert] ?? { expr: `max by (scope, member) (kornak_alert_firing{alert="${alert}"}) == 1` };
+  return direct[alert] ?? { expr: firing(alert) };
 }
 
 const PROMETHEUS_ONLY: Readonly<Record<string, Description & Query>> = {
