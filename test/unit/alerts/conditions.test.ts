@@ -49,6 +49,11 @@ describe('members', () => {
       withB({ replayLsn: at(1), receiveLsn: at(1000), tags: { nofailover: true, noloadbalance: true } }),
       [],
     ],
+    [
+      'a replica that is tagged nostream',
+      withB({ replicationState: 'in archive recovery', replayLsn: at(1), tags: { nostream: true } }),
+      [],
+    ],
     ['an old Patroni', { members: [member('a'), patroniMember('b', { xlogLocation: at(1000) })] }, []],
     ['enough synchronous standbys', sync({}, ['B']), []],
     ['no synchronous standby', sync({}, []), ['sync_degraded/']],

@@ -2,6 +2,7 @@
 import { slotNameOf } from '../../../core/layout/slot-name.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { sizeText } from '../../../core/model/size-text.ts';
+import { flagOf } from '../../../core/model/tags.ts';
 import { mayDelayReplay } from '../../monitor/thresholds.ts';
 import type { KnownMember } from '../ledger/ledger.ts';
 import { clusterVerdict, combined, UNKNOWN, type Verdict, verdictOn } from './finding.ts';
@@ -58,7 +59,7 @@ function stateVerdict({ name, data: { state } }: Member): Verdict {
 function lagVerdict({ name, data }: Member, view: ClusterView, bytesMax: bigint): Verdict {
   const { leader, status } = view;
   const subject = { alert: 'replica_lagging', member: name } as const;
-  if (leader?.name === name && !followsRemoteServer(data, view)) return verdictOn(subject, undefined);
+  if (!shouldStream(name, data, view)) return verdictOn(subject, undefined);
   if (leader === undefined || data.state !== 'running') return UNKNOWN;
   const stalled = notStreaming(data);
   if (stalled !== undefined) return verdictOn(subject, `${name} ${stalled}`);
@@ -70,8 +71,10 @@ function lagVerdict({ name, data }: Member, view: ClusterView, bytesMax: bigint)
   return verdictOn(subject, lag > bytesMax ? summary : undefined);
 }
 
-/** A standby cluster without a `host` gets its WAL only from an archive. */
-function followsRemoteServer({ role }: Member['data'], { config }: ClusterView): boolean {
+/** A standby leader without a `host` gets its WAL only from an archive, as a member that is tagged `nostream` does. */
+function shouldStream(name: string, { role, tags }: Member['data'], { leader, config }: ClusterView): boolean {
+  if (flagOf(tags?.['nostream']) === true) return false;
+  if (leader?.name !== name) return true;
   return role === 'standby_leader' && config.value?.standbyCluster?.host !== undefined;
 }
 
