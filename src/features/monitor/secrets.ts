@@ -14,8 +14,19 @@ const DEPTH_MAX = 16;
 
 /** Masks the `known` secrets, and whatever has the form of one. */
 export function withoutSecretText(text: string, known: readonly string[] = []): string {
-  const rest = known.reduce((result, secret) => result.replaceAll(secret, HIDDEN), text);
-  const sql = rest.replaceAll(NESTED_PASSWORD, `$1${HIDDEN}`).replaceAll(SQL_PASSWORD, `$1'${HIDDEN}'`);
+  // A secret that is one word may be a keyword that the patterns need, so it is masked last.
+  // The patterns could mask only a part of any other secret, so those are masked first.
+  const words = known.filter((secret) => /^[\w-]+$/.test(secret));
+  const others = known.filter((secret) => !words.includes(secret));
+  return withoutKnown(withoutRecognized(withoutKnown(text, others)), words);
+}
+
+function withoutKnown(text: string, secrets: readonly string[]): string {
+  return secrets.reduce((result, secret) => result.replaceAll(secret, HIDDEN), text);
+}
+
+function withoutRecognized(text: string): string {
+  const sql = text.replaceAll(NESTED_PASSWORD, `$1${HIDDEN}`).replaceAll(SQL_PASSWORD, `$1'${HIDDEN}'`);
   return masked(sql.replaceAll(PASSWORD_HASH, HIDDEN));
 }
 

@@ -44,6 +44,20 @@ describe('secrets', () => {
     expect(withoutSecretText('failed: hunter2', secrets)).toBe('failed: ***');
   });
 
+  it.each(["alter role a password 'hunter2'", 'host=h password=hunter2', 'tool --db-password hunter2'])(
+    'masks %s even if a configured secret is the keyword',
+    (text) => {
+      expect(withoutSecretText(text, ['db-password', 'password'])).not.toContain('hunter2');
+    },
+  );
+
+  it.each(['my hunter2', "it's-hunter2", 'a"hunter2', 'https://u:p@chat.example/hunter2'])(
+    'masks all of the configured secret %s',
+    (secret) => {
+      expect(withoutSecretText(`password=${secret} and ${secret}`, [secret])).toBe('password=*** and ***');
+    },
+  );
+
   it('masks settings by name', () => {
     const settings = {
       'kornak.alerts.channels': [{ slack: { url: 'https://chat.example/hunter2' } }],
