@@ -4,9 +4,11 @@ import { HIDDEN, isSecretPath, masked } from '../../core/settings/mask.ts';
 
 /** `PASSWORD 'x'` in SQL, in any kind of quotes. The closing quote is missing if PostgreSQL has truncated the statement. */
 const SQL_PASSWORD =
-  /(\bpassword\s{0,64}(?:=\s{0,64})?)(?:E'(?:[^'\\]|\\.|'')*'?|(?:U&)?'(?:[^']|'')*'?|\$(\w{0,63})\$[^]*?(?:\$\2\$|$))/gi;
+  /(\bpassword\s{0,64}(?:=\s{0,64})?)(?:E'(?:[^'\\]|\\.|'')*'?|(?:U&)?'(?:[^']|'')*'?|(?<=\s)"(?:[^"]|"")*"?|\$(\w{0,63})\$[^]*?(?:\$\2\$|$))/gi;
 /** A connection string inside an SQL literal has doubled quotes: `'host=h password=''x'''`. */
 const NESTED_PASSWORD = /(\bpassword\s{0,64}=\s{0,64})''(?![\s'),;]|$)[^]*?(?:(?<!\\)''|$)/gi;
+/** A password in double quotes is a syntax error, and PostgreSQL's message repeats it without the keyword. */
+const QUOTED_TOKEN = /(\bat or near ")".*"/g;
 const PASSWORD_HASH = /SCRAM-SHA-256\$\d+:[\w+/=$:]+|\bmd5[0-9a-f]{32}\b/g;
 /** Replacing a shorter text everywhere would make a log unreadable. */
 const KNOWN_LENGTH_MIN = 4;
@@ -26,7 +28,10 @@ function withoutKnown(text: string, secrets: readonly string[]): string {
 }
 
 function withoutRecognized(text: string): string {
-  const sql = text.replaceAll(NESTED_PASSWORD, `$1${HIDDEN}`).replaceAll(SQL_PASSWORD, `$1'${HIDDEN}'`);
+  const sql = text
+    .replaceAll(QUOTED_TOKEN, `$1${HIDDEN}"`)
+    .replaceAll(NESTED_PASSWORD, `$1${HIDDEN}`)
+    .replaceAll(SQL_PASSWORD, `$1'${HIDDEN}'`);
   return masked(sql.replaceAll(PASSWORD_HASH, HIDDEN));
 }
 

@@ -22,6 +22,10 @@ describe('secrets', () => {
     "CREATE USER a ENCRYPTED PASSWORD E'x\\'hunter2' login",
     "alter role a password 'x''hunter2",
     'alter role a password $p$hunter2$p$',
+    'ALTER ROLE a PASSWORD "x"" hunter2" login',
+    'alter role a password "hunter2',
+    'ERROR:  syntax error at or near ""x"" hunter2"" at character 23',
+    'ERROR:  unterminated quoted identifier at or near ""hunter2;" at character 23',
     "create subscription s connection 'host=h password=hunter2'",
     "create subscription s connection 'host=h password=''hunter2'' dbname=d' publication p",
     "select dblink_connect('password = ''my hunter2",
@@ -38,6 +42,13 @@ describe('secrets', () => {
     );
     expect(withoutSecretText("where password = '' or password = $1 order by $2")).toContain('order by $2');
   });
+
+  it.each(['column "password" does not exist', 'syntax error at or near "password" at character 9'])(
+    'keeps %s',
+    (text) => {
+      expect(withoutSecretText(text)).toBe(text);
+    },
+  );
 
   it('masks a configured secret wherever it appears', () => {
     const secrets = secretsIn({ channels: [{ url: new Redacted('hunter2') }] });
