@@ -1,6 +1,7 @@
 // Cases that are hard to produce on a real cluster. test/long/monitor has a real one for each finding.
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
+import type { Problem } from '../../../src/errors/problem.ts';
 import { emptyStatus } from '../../../src/features/backup/report.ts';
 import type { RunRecord } from '../../../src/features/backup/status.ts';
 import { diagnose } from '../../../src/features/monitor/doctor/diagnose.ts';
@@ -9,6 +10,7 @@ import type { Evidence, MemberEvidence } from '../../../src/features/monitor/doc
 import { OLDER } from '../../../src/features/monitor/doctor/report.ts';
 import { reportLines } from '../../../src/features/monitor/doctor/print-report.ts';
 import { memberAt } from '../../../src/features/monitor/find-members.ts';
+import { at as lsn, configKey, member as memberKey, view } from '../../support/core-builders.ts';
 
 const PRIMARY = { state: 'running', role: 'master', xlog: { location: 100 }, replication: [{ application_name: 'b' }] };
 const REPLICA = { state: 'running', role: 'replica', xlog: { replayed_location: 100 } };
@@ -165,4 +167,36 @@ it('lists the most urgent finding first, and prints names as plain text and as o
   const lines = reportLines(report);
   expect(lines.join('')).not.toMatch(/\p{Cc}/u);
   expect(lines).toContain(String.raw`    kornakctl logs c --member 'x; reboot\u001b[2J' --since 10m`);
+});
+
+describe('commands from a hint', () => {
+  const backupFinding = (problem: Problem) =>
+    diagnose(evidence([member('a', PRIMARY)], { backup: { ...emptyStatus('a'), problems: [problem] } })).findings[0];
+
+  it.each<[Problem, readonly string[]]>([
+    [BACKUP_ERRORS.noBackup(), ['kornakctl backup list c', 'kornakctl backup create c']],
+    [BACKUP_ERRORS.corrupt({ detail: '' }), ['kornakctl backup create c --type full']],
+    [BACKUP_ERRORS.restartPending({ scope: 'c', member: 'a' }), ['kornakctl restart c a']],
+  ])('name the cluster once: %#', (problem, commands) => {
+    expect(backupFinding(problem)?.commands).toEqual([...commands, 'kornakctl backup status c']);
+  });
+
+  it('are not steps if they are one of several remedies', () => {
+    const finding = backupFinding(BACKUP_ERRORS.repositoryFull({ repository: '/backups', detail: '' }));
+    expect(finding?.fix).toContain('"kornakctl backup expire c"');
+    expect(finding?.commands).toEqual(['kornakctl backup status c']);
+  });
+
+  it.each([
+    ['b', [memberKey('b', { xlogLocation: lsn(100), timeline: 1 })]],
+    ['NAME', []],
+  ])('never make a failover to %s a step', (candidate, members) => {
+    const paused = view({ leader: undefined, config: configKey({ pause: true }), members });
+    const [finding] = diagnose(evidence([member('b', REPLICA)], { view: paused, leader: undefined })).findings;
+    expect(finding).toMatchObject({
+      id: 'no-primary',
+      fix: `Run "kornakctl resume c", or run "kornakctl failover c --candidate ${candidate}".`,
+      commands: ['kornakctl explain c'],
+    });
+  });
 });

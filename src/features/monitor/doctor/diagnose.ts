@@ -1,3 +1,4 @@
+import { withCluster } from './checks/check.ts';
 import { CONSISTENCY_CHECKS } from './checks/consistency.ts';
 import { ETCD_CHECKS } from './checks/etcd.ts';
 import { LEADERSHIP_CHECKS } from './checks/leadership.ts';
@@ -34,7 +35,7 @@ export function diagnose(evidence: Evidence): DoctorReport {
     checked_at: new Date(evidence.nowMs).toISOString(),
     status: worst === 'notice' ? 'ok' : worst,
     members: evidence.members.map(({ name }) => name),
-    findings,
+    findings: findings.map((finding) => ({ ...finding, fix: withCluster(finding.fix, evidence.cluster) })),
     skipped: [...(evidence.hasAllMembers ? [] : [unknown]), ...evidence.skipped],
   };
 }

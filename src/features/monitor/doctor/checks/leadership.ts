@@ -4,7 +4,7 @@ import { slotNameOf } from '../../../../core/layout/slot-name.ts';
 import { shellCommand, size } from '../../text.ts';
 import { type Evidence, isPrimary, type MemberEvidence, runningLeader } from '../evidence.ts';
 import type { Finding } from '../report.ts';
-import { type Check, commandsIn, ctl, logsCommand, sentence } from './check.ts';
+import { type Check, ctl, logsCommand, sentence } from './check.ts';
 
 const START_AGENT = shellCommand('systemctl', 'restart', 'kornak');
 
@@ -87,7 +87,8 @@ const noPrimary: Check = (evidence) => {
           : `${name} is ${status.state} (${status.role})${explanation ? `: ${explanation.why}` : ''}`,
       ),
       fix: sentence(hint),
-      commands: [...commandsIn(hint), ctl('explain', cluster)],
+      // The commands in the hint are a choice for the operator, and some can lose data.
+      commands: [ctl('explain', cluster)],
     },
   ];
 };

@@ -51,6 +51,17 @@ const CRITICAL: ReadonlySet<string> = new Set(
   ),
 );
 
+/** The commands in these hints always apply. Those in other hints are alternatives, or depend on a condition. */
+const HAS_STEPS: ReadonlySet<string> = new Set(
+  [
+    BACKUP_ERRORS.noBackup,
+    BACKUP_ERRORS.corrupt,
+    BACKUP_ERRORS.walMissing,
+    BACKUP_ERRORS.restartPending,
+    BACKUP_ERRORS.recoveryFailed,
+  ].map(({ code }) => code),
+);
+
 const FIRST_BACKUP = {
   message: 'the first backup has not been taken yet',
   hint: 'wait for the schedule to take it, or run "kornakctl backup create"',
@@ -80,7 +91,7 @@ const backups: Check = ({ backup, cluster, members }) => {
         `last usable backup: ${backup?.last_backup?.finished_at ?? 'none'}`,
       ],
       fix: sentence(hint),
-      commands: [...new Set([...commandsIn(hint), ctl('backup', 'status', cluster)])],
+      commands: [...(HAS_STEPS.has(code) ? commandsIn(hint, cluster) : []), ctl('backup', 'status', cluster)],
     }));
 };
 
