@@ -48,11 +48,12 @@ export class Doctor {
     );
   }
 
-  /** Runs the printed commands in a shell and confirms their prompts. The lab has no systemd, so tests do that part themselves. */
+  /** Runs the printed commands in a shell and answers their prompts. The lab has no systemd, so tests do that part themselves. */
   async follow({ commands }: Finding): Promise<void> {
-    const env = { KORNAKCTL_CONFIG_FILE: this.#file, PGPASSWORD: PASSWORDS.superuser, PGDATABASE: 'postgres' };
+    const env = { KORNAKCTL_CONFIG_FILE: this.#file };
     for (const command of commands.filter((each) => !/^(?:systemctl|timedatectl) /.test(each))) {
-      const { code, stdout, stderr } = await run(['sh', '-c', command], { env, input: 'y\n' });
+      const input = command.endsWith(' --password') ? `${PASSWORDS.superuser}\n` : 'y\n';
+      const { code, stdout, stderr } = await run(['sh', '-c', command], { env, input });
       if (code !== 0 || stdout.includes('ERROR, '))
         throw new Error(`${command} exited with ${code}: ${stdout}${stderr}`);
     }

@@ -7,6 +7,7 @@ import type { RunRecord } from '../../../src/features/backup/status.ts';
 import { diagnose } from '../../../src/features/monitor/doctor/diagnose.ts';
 import { statusFrom } from '../../../src/features/monitor/doctor/documents.ts';
 import type { Evidence, MemberEvidence } from '../../../src/features/monitor/doctor/evidence.ts';
+import type { Inspection } from '../../../src/features/monitor/doctor/inspection.ts';
 import { OLDER } from '../../../src/features/monitor/doctor/report.ts';
 import { reportLines } from '../../../src/features/monitor/doctor/print-report.ts';
 import { memberAt } from '../../../src/features/monitor/find-members.ts';
@@ -198,5 +199,49 @@ describe('commands from a hint', () => {
       fix: `Run "kornakctl resume c", or run "kornakctl failover c --candidate ${candidate}".`,
       commands: ['kornakctl explain c'],
     });
+  });
+});
+
+describe('a fix that runs SQL', () => {
+  const PAUSED = { ...REPLICA, xlog: { ...REPLICA.xlog, paused: true } };
+  const SQL = "--command 'select pg_wal_replay_resume()'";
+  const inspected = (name: string, superuser: Inspection['superuser']): Partial<MemberEvidence> => ({
+    inspection: {
+      facts: { member: name, clock_ms: 0, disks: [], certificates: [], postgres: null, postgres_error: null },
+      thresholds: null,
+      agent_version: '1',
+      config_file: '',
+      superuser,
+      api: { listen: '', is_authenticated: true, is_restricted: true, is_tls: false, verifies_peers: false },
+      hba: null,
+      other_services: [],
+      has_setup_etcd: false,
+      unmanaged_primaries: [],
+    },
+  });
+  const paused = (...members: readonly MemberEvidence[]) =>
+    diagnose(evidence(members)).findings.find(({ id }) => id === 'replay-paused');
+
+  it("reads the superuser's password from its file", () => {
+    const superuser = { username: 'dba', password_file: '/etc/my secrets/dba' };
+    const finding = paused(member('a', PRIMARY), member('b', PAUSED, inspected('b', superuser)));
+    expect(finding?.commands).toEqual([
+      `PGPASSWORD="$(cat '/etc/my secrets/dba')" kornakctl query c --member b --username dba ${SQL}`,
+    ]);
+    expect(finding?.fix).toContain('as root on b');
+  });
+
+  it('asks for a password that is not in a file of its own', () => {
+    const replica = member('b', PAUSED, inspected('b', { username: 'dba', password_file: null }));
+    expect(paused(member('a', PRIMARY), replica)?.commands).toEqual([
+      `kornakctl query c --member b --username dba ${SQL} --password`,
+    ]);
+  });
+
+  it('takes the login from another member if the affected one runs Patroni', () => {
+    const leader = member('a', PRIMARY, inspected('a', { username: 'dba', password_file: '/dba' }));
+    const finding = paused(leader, member('b', PAUSED));
+    expect(finding?.commands[0]).toContain('--member b --username dba');
+    expect(finding?.fix).toContain('as root on a');
   });
 });

@@ -10,6 +10,7 @@ import { withConnection } from '../../../postgres/sql/sql-connection.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { collectMemberFacts } from '../facts/collect.ts';
+import { recordIn } from '../find-members.ts';
 import { ownUnit } from '../logs/journal.ts';
 import { jsonRows, selectRow } from '../query.ts';
 import { thresholdsIn } from '../thresholds.ts';
@@ -44,6 +45,7 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
     thresholds: 'settings' in alerts ? thresholdsIn(alerts.settings) : null,
     agent_version: ownVersion(),
     config_file: member.configPaths[0] ?? "the agent's environment",
+    superuser: superuserOf(context, config),
     api: apiProtection(config),
     hba:
       hba === undefined
@@ -52,6 +54,15 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
     other_services: services ?? [],
     has_setup_etcd: hasEtcd,
     unmanaged_primaries: primaries,
+  };
+}
+
+function superuserOf(context: Context, { postgresql }: LocalConfig): Inspection['superuser'] {
+  const written = ['postgresql', 'authentication', 'superuser'].reduce(recordIn, context.sources().local);
+  const file = written['password_file'];
+  return {
+    username: postgresql.superuser.username,
+    password_file: typeof file === 'string' && file !== '' ? file : null,
   };
 }
 

@@ -9,6 +9,8 @@ export interface Inspection {
   readonly agent_version: string;
   /** The member's configuration file, for use in messages. */
   readonly config_file: string;
+  /** The login for fixes that run SQL. `password_file` is a path on the member's host. */
+  readonly superuser: { readonly username: string; readonly password_file: string | null };
   readonly api: ApiProtection;
   /** Null if PostgreSQL did not answer. */
   readonly hba: HbaFacts | null;

@@ -17,8 +17,22 @@ export function logsCommand(cluster: string, member: string): string {
   return ctl('logs', cluster, '--member', member, '--since', '10m');
 }
 
-export function sqlCommand(cluster: string, member: string, sql: string): string {
-  return ctl('query', cluster, '--member', member, '--username', 'postgres', '--command', sql);
+/** A fix that runs `sql` on a member as the superuser. `kornakctl query` takes no login from a configuration file. */
+export function sqlFix(
+  { cluster, members }: Evidence,
+  member: string,
+  { fix, sql }: { readonly fix: string; readonly sql: string },
+): Pick<Finding, 'fix' | 'commands'> {
+  const inspected = members.filter(({ inspection }) => inspection !== undefined);
+  const host = inspected.find(({ name }) => name === member) ?? inspected[0];
+  const { username = 'postgres', password_file: file = null } = host?.inspection?.superuser ?? {};
+  const query = ctl('query', cluster, '--member', member, '--username', username, '--command', sql);
+  if (host === undefined || file === null)
+    return { fix: `${fix} The command asks for the password of ${username}.`, commands: [`${query} --password`] };
+  return {
+    fix: `${fix} Run the command as root on ${host.name}, which has the password file.`,
+    commands: [`PGPASSWORD="$(${shellCommand('cat', file)})" ${query}`],
+  };
 }
 
 export function editCommand(cluster: string, setting: string): string {

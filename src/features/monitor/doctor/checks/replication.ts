@@ -4,7 +4,7 @@ import { size } from '../../text.ts';
 import { mayDelayReplay } from '../../thresholds.ts';
 import { type Evidence, type MemberEvidence, runningLeader, type StatusDocument, thresholdsOf } from '../evidence.ts';
 import type { Finding } from '../report.ts';
-import { type Check, ctl, logsCommand, sentence, sqlCommand } from './check.ts';
+import { type Check, ctl, logsCommand, sentence, sqlFix } from './check.ts';
 
 type Standby = MemberEvidence & { readonly status: StatusDocument };
 
@@ -76,8 +76,10 @@ function paused(standby: Standby, evidence: Evidence): Finding | undefined {
     member: name,
     summary: `WAL replay is paused on ${name}`,
     evidence: [`pg_is_wal_replay_paused() is true, and it is ${size(lagOf(standby, evidence) ?? 0)} behind the leader`],
-    fix: 'Resume replay. If PostgreSQL paused it because a parameter is lower than on the primary, restart the member instead.',
-    commands: [sqlCommand(evidence.cluster, name, 'select pg_wal_replay_resume()')],
+    ...sqlFix(evidence, name, {
+      fix: 'Resume replay. If PostgreSQL paused it because a parameter is lower than on the primary, restart the member instead.',
+      sql: 'select pg_wal_replay_resume()',
+    }),
   };
 }
 

@@ -6,7 +6,7 @@ import { duration, size } from '../../text.ts';
 import { isArchiverStalled, usedPercent } from '../../thresholds.ts';
 import { type Evidence, runningLeader, thresholdsOf } from '../evidence.ts';
 import type { Finding, Severity } from '../report.ts';
-import { type Check, ctl, editCommand, logsCommand, sqlCommand } from './check.ts';
+import { type Check, ctl, editCommand, logsCommand, sqlFix } from './check.ts';
 import { missingMembers } from './leadership.ts';
 
 const DISK_CRITICAL_PERCENT = 95;
@@ -74,6 +74,7 @@ function abandonedSlot(slot: SlotRow, facts: MemberFacts, evidence: Evidence): F
     return isRecord(configured) && Object.hasOwn(configured, slot.name);
   });
   const isLost = slot.wal_status === 'lost';
+  const fix = `${isLost ? 'Its consumer must be resynchronized' : 'Start its consumer'}. If the slot is no longer needed, remove it; the consumer cannot continue after that.`;
   return {
     id: 'slot-abandoned',
     severity: slotSeverity(slot, facts, thresholdsOf(evidence, member).slotRetentionBytes),
@@ -84,12 +85,9 @@ function abandonedSlot(slot: SlotRow, facts: MemberFacts, evidence: Evidence): F
       ...(slot.xmin_age === null ? [] : [`it holds back vacuum by ${slot.xmin_age} transactions`]),
       ...(section === undefined ? [] : [`it is listed under ${section} in the cluster configuration`]),
     ],
-    fix: `${isLost ? 'Its consumer must be resynchronized' : 'Start its consumer'}. If the slot is no longer needed, remove it; the consumer cannot continue after that.`,
-    commands: [
-      section === undefined
-        ? sqlCommand(cluster, member, `select pg_drop_replication_slot('${slot.name}')`)
-        : editCommand(cluster, `${section}.${slot.name}=null`),
-    ],
+    ...(section === undefined
+      ? sqlFix(evidence, member, { fix, sql: `select pg_drop_replication_slot('${slot.name}')` })
+      : { fix, commands: [editCommand(cluster, `${section}.${slot.name}=null`)] }),
   };
 }
 
