@@ -115,6 +115,26 @@ describe('leadership', () => {
   });
 });
 
+it('names a frozen agent and a frozen etcd, which accept connections but never answer', async () => {
+  replica.signal('SIGSTOP');
+  try {
+    expect(await doctor.finds('member-unreachable')).toMatchObject({ member: replica.name });
+  } finally {
+    replica.signal('SIGCONT');
+  }
+  await doctor.findsNothing();
+
+  for (const member of cluster.etcd.members) member.freeze();
+  try {
+    await doctor.finds('etcd-unavailable', /is unreachable/);
+    expect((await doctor.report()).members).toEqual(['a', 'b']);
+  } finally {
+    await cluster.etcd.heal();
+  }
+  await noteRoles();
+  await doctor.findsNothing();
+});
+
 describe('replication', () => {
   it('names the cause of broken replication, and the missing synchronous standby', async () => {
     await configure('synchronous_mode=true');

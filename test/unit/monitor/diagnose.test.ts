@@ -79,6 +79,18 @@ it('warns if checks failed to run, but not if an older member does not offer the
   expect([statusWith('HTTP 401'), statusWith(OLDER)]).toEqual(['warning', 'ok']);
 });
 
+it('reports each reason for skipped checks once, unless another finding already warns', () => {
+  const skipped = [
+    { subject: 'disks of a', reason: 'HTTP 401' },
+    { subject: 'disks of b', reason: OLDER },
+    { subject: 'backups', reason: 'HTTP 401' },
+  ];
+  const report = diagnose(evidence([member('a', PRIMARY), member('b', REPLICA)], { skipped }));
+  expect(report.findings).toMatchObject([{ id: 'checks-incomplete', severity: 'warning', evidence: ['HTTP 401'] }]);
+  expect(report.skipped).toEqual(skipped);
+  expect(found(evidence([member('a', PRIMARY), member('b', {})], { skipped }))).toEqual(['member-unreachable b']);
+});
+
 it('only warns about an empty repository until a backup has been tried', () => {
   const listing = { repository: '/backups', stanza: 'c', encrypted: false, backups: [], restorable: [], gaps: [] };
   const statusAfter = (attempt: RunRecord | null): string => {
