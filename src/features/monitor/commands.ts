@@ -64,7 +64,7 @@ const doctorCommand: CommandDefinition = (program, { open, terminal, done }) => 
     .description(
       'Check the cluster and show how to fix each problem; exits 0 (ok), 1 (warning), 2 (critical) or 3 (not checked)',
     )
-    .option('--bundle [file]', 'also write logs, state and settings to a .tar.gz file, without secrets')
+    .option('--bundle [file]', 'also write logs, state and settings to a .tar.gz file, without secrets', bundlePath)
     .option('--json', 'print the report as a JSON object')
     .addOption(memberUrlOption())
     .action(async (cluster: string | undefined, flags: DoctorOptions) => {
@@ -117,6 +117,12 @@ function memberUrlOption(): Option {
       if (/^https?:\/\/[^@]+$/.test(url) && URL.canParse(url)) return [...earlier, url];
       throw new InvalidArgumentError('It must be a URL such as http://10.0.0.1:8008.');
     });
+}
+
+/** In `doctor --bundle billing`, the option would take the name of the cluster as its value. */
+function bundlePath(text: string): string {
+  if (/[./]/.test(text)) return text;
+  throw new InvalidArgumentError('It must be a file name such as bundle.tar.gz. Name the cluster before --bundle.');
 }
 
 function countUpTo(max: number): (text: string) => number {
