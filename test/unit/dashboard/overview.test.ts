@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { HOST_ERRORS } from '../../../src/errors/features/host.ts';
 import { Hub } from '../../../src/features/dashboard/hub.ts';
-import type { Overview } from '../../../src/features/dashboard/protocol.ts';
+import type { Overview, Report } from '../../../src/features/dashboard/protocol.ts';
 import { ClusterMonitor } from '../../../src/features/dashboard/state/cluster-monitor.ts';
 import { MockCluster } from '../../support/mock-cluster.ts';
 
@@ -107,6 +108,32 @@ describe('the sentence about health and data loss', () => {
       /^The cluster is running with 1 open problem,/,
     );
     expect((await overviewAfter(withAlert(true))).verdict.level).toBe('ok');
+  });
+
+  describe.each(['alerts', 'findings'] as const)('if the report of the %s', (name) => {
+    const verdictWith = async (report: Report<never>) => {
+      const off = { state: 'off' } as const;
+      const reports = { alerts: off, findings: off, proxies: off, backups: off, [name]: report };
+      return (await overviewAfter((_, hub) => hub.publish('reports', reports))).verdict;
+    };
+
+    test('has failed, says that checks could not run', async () => {
+      expect(await verdictWith({ state: 'failed', failure: HOST_ERRORS.busy() })).toMatchObject({
+        level: 'warning',
+        sentence: 'Some health checks could not run, but a failover now would lose no data.',
+      });
+    });
+
+    test.each<[string, Report<never>]>([
+      ['is loading', { state: 'loading' }],
+      ['is not configured', { state: 'off' }],
+      [
+        'is not offered by Patroni',
+        { state: 'failed', failure: HOST_ERRORS.unsupported({ name: 'pg1', feature: name }) },
+      ],
+    ])('%s, does not warn', async (_, report) => {
+      expect((await verdictWith(report)).level).toBe('ok');
+    });
   });
 
   test('does not rule out a failover if only the dashboard has lost etcd', async () => {

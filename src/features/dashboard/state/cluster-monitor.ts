@@ -3,6 +3,7 @@
 import { storedEventsOf } from '../../../api/status/stored-event.ts';
 import { slotNameOf } from '../../../core/layout/slot-name.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
+import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import type { Hub } from '../hub.ts';
 import type { Overview } from '../protocol.ts';
 import type { DashboardSource, EtcdReading } from '../source.ts';
@@ -71,7 +72,11 @@ export class ClusterMonitor {
       alerts?.state === 'ok' ? alerts.value?.filter((it) => it.level !== 'info' && it.isSilenced !== true) : undefined;
     const critical = findings?.state === 'ok' ? findings.value?.filter((it) => it.level === 'critical') : undefined;
     const issueCount = (firing?.length ?? 0) + (critical?.length ?? 0);
-    return overviewOf({ ...this.facts(), now: Date.now(), etcdSeenAt: this.#etcdSeenAt, issueCount });
+    // As in doctor, it is no failure that Patroni or an older version does not offer the checks.
+    const hasFailedChecks = [alerts, findings].some(
+      (report) => report?.state === 'failed' && report.failure?.code !== HOST_ERRORS.unsupported.code,
+    );
+    return overviewOf({ ...this.facts(), now: Date.now(), etcdSeenAt: this.#etcdSeenAt, issueCount, hasFailedChecks });
   }
 
   /** The members that answered their last probe, leader first. */

@@ -14,6 +14,8 @@ export interface OverviewFacts extends ClusterFacts {
   readonly etcdSeenAt: number | undefined;
   /** Active alerts that are not silenced, and critical findings of `doctor`. */
   readonly issueCount: number;
+  /** The alerts or the findings could not be read, so there may be more issues. */
+  readonly hasFailedChecks: boolean;
 }
 
 interface Situation extends OverviewFacts {
@@ -132,15 +134,19 @@ function noPrimary(view: ClusterView, situation: Situation): Verdict {
   };
 }
 
-function troubleOf({ isEtcdReachable, members, issueCount }: Situation): string | undefined {
+function troubleOf(situation: Situation): string | undefined {
+  const { isEtcdReachable, members } = situation;
   if (!isEtcdReachable) return 'The primary is running while etcd is unreachable';
   const [first, ...others] = members.filter(({ level }) => level !== 'ok');
-  if (first === undefined)
-    return issueCount === 0
-      ? undefined
-      : `The cluster is running with ${issueCount} open ${issueCount === 1 ? 'problem' : 'problems'}`;
+  if (first === undefined) return reportedTrouble(situation);
   if (others.length > 0) return `${NAMES.format([first, ...others].map(({ name }) => name))} are not replicating`;
   return /failed$|^crashed$/.test(first.state) ? `${first.name} has failed` : `${first.name} is ${first.state}`;
+}
+
+function reportedTrouble({ issueCount, hasFailedChecks }: Situation): string | undefined {
+  if (issueCount > 0)
+    return `The cluster is running with ${issueCount} open ${issueCount === 1 ? 'problem' : 'problems'}`;
+  return hasFailedChecks ? 'Some health checks could not run' : undefined;
 }
 
 const NO_LOSS = 'a failover now would lose no data';
