@@ -173,7 +173,7 @@ export function withFeatures(cluster: MockCluster): MockCluster {
       last_drill: drill,
       last_successful_drill: drill,
     }),
-    'GET /kornak/dashboard/status': () => ({ url: 'http://127.0.0.1:1/' }),
+    'GET /kornak/dashboard/status': () => ({ url: 'http://db.test:1/' }),
     'GET /kornak/dashboard/history': samples,
     'GET /kornak/dashboard/counters': () => ({ transactions: Date.now(), connections: 21 }),
     'GET /kornak/monitor/stats/queries': () => ({

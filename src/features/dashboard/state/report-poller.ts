@@ -1,4 +1,5 @@
 // Polls the other features while a page is open.
+import { isLoopback } from '../../../config/values/address.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { callFeature } from '../../../ctl/feature-client.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
@@ -103,6 +104,12 @@ export class ReportPoller {
   async #peerOf(member: Member): Promise<readonly { readonly name: string; readonly url: string }[]> {
     const call = { feature: 'dashboard', path: '/status' } as const;
     const { url } = (await callFeature<DashboardStatus>(this.#source, member, call).catch(() => undefined)) ?? {};
-    return typeof url === 'string' && /^https?:\/\//.test(url) ? [{ name: member.name, url }] : [];
+    if (typeof url !== 'string' || !/^https?:\/\//.test(url) || !URL.canParse(url)) return [];
+    // The loopback address of another host would lead the browser to its own machine.
+    return isLoopbackUrl(url) && !isLoopbackUrl(member.data.apiUrl ?? '') ? [] : [{ name: member.name, url }];
   }
+}
+
+function isLoopbackUrl(url: string): boolean {
+  return URL.canParse(url) && isLoopback(new URL(url).hostname.replace(/^\[(.*)]$/, '$1'));
 }
