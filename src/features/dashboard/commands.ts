@@ -1,5 +1,12 @@
 import { InvalidArgumentError } from 'commander';
 import { type CommandDefinition, type GlobalOptions, withSession } from '../../ctl/command-definition.ts';
+import { memberUrlOption } from '../monitor/commands.ts';
+
+interface DashboardFlags {
+  readonly port?: number;
+  readonly operator?: boolean;
+  readonly memberUrl: readonly string[];
+}
 
 function portFrom(text: string): number {
   if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);
@@ -12,17 +19,15 @@ const dashboardCommand: CommandDefinition = (program, parts) => {
     .description('Serve the web dashboard on localhost until interrupted')
     .option('--port <number>', 'the port to listen on (default: 8009, or a free port if that is in use)', portFrom)
     .option('--operator', 'allow actions, and print a login that is valid for this run')
+    .addOption(memberUrlOption())
     .action(
-      withSession(
-        program,
-        parts,
-        async (session, cluster: string | undefined, flags: { port?: number; operator?: boolean }) => {
-          const { serveLocally } = await import('./local-dashboard.ts');
-          const { configFile, dcs, dcsUrl } = program.opts<GlobalOptions>();
-          const config = { configFile, dcsUrl: dcs ?? dcsUrl, isInsecure: false };
-          return serveLocally({ cluster, config, port: flags.port, isOperator: flags.operator === true }, session);
-        },
-      ),
+      withSession(program, parts, async (session, cluster: string | undefined, flags: DashboardFlags) => {
+        const { serveLocally } = await import('./local-dashboard.ts');
+        const { configFile, dcs, dcsUrl } = program.opts<GlobalOptions>();
+        const config = { configFile, dcsUrl: dcs ?? dcsUrl, isInsecure: false };
+        const { port, operator, memberUrl: memberUrls } = flags;
+        return serveLocally({ cluster, config, port, isOperator: operator === true, memberUrls }, session);
+      }),
     );
 };
 

@@ -1,16 +1,15 @@
 // kornakctl dashboard: the same pages, served on localhost with kornakctl's access to the cluster.
 import { randomBytes } from 'node:crypto';
-import { withPath } from '../../api/client.ts';
 import { DASHBOARD_PORT, DASHBOARD_SETTINGS, type DashboardUser } from '../../config/features/dashboard.ts';
-import { recordFromJson } from '../../core/layout/fields.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { namedCluster } from '../../ctl/cluster/named-cluster.ts';
 import { userName } from '../../ctl/cluster/operator-identity.ts';
-import { noSuchCluster } from '../../ctl/cluster/read-cluster.ts';
 import { tryRead } from '../../ctl/cluster/try-read.ts';
 import { type CtlOptions, loadKornakSection } from '../../ctl/ctl-config.ts';
 import type { Session } from '../../ctl/session.ts';
-import { Refusal } from '../../system/refusal.ts';
+import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
+import { formatProblem } from '../../errors/problem.ts';
+import { findMembers } from '../monitor/find-members.ts';
 import { Dashboard } from './dashboard.ts';
 import { listen, type Listener } from './server/listen.ts';
 import { newPasswordHash } from './server/passwords.ts';
@@ -21,21 +20,17 @@ export interface LocalOptions {
   readonly config: CtlOptions;
   readonly port: number | undefined;
   readonly isOperator: boolean;
+  readonly memberUrls: readonly string[];
 }
-
-const ASK_MS = 3_000;
 
 export async function serveLocally(options: LocalOptions, session: Session): Promise<number> {
   const { terminal } = session;
   const cluster = namedCluster(options.cluster, session);
   const settings = await loadKornakSection(DASHBOARD_SETTINGS, options.config, process.env);
-  const first = await tryRead(cluster, session);
-  if ('why' in first) terminal.talk(`Warning: ${first.why}`);
-  else if (first.isAbsent === true) throw new Refusal(await noSuchCluster(cluster, session));
+  const source = await openSource(cluster, session, options.memberUrls);
   const login = options.isOperator ? await temporaryLogin() : undefined;
   const users = login === undefined ? (settings.users ?? []) : [login.user];
-  const apiUrls = 'why' in first && cluster === session.scope ? await failsafeMembers(session) : {};
-  const dashboard = new Dashboard(sessionSource(cluster, session, apiUrls));
+  const dashboard = new Dashboard(source);
   try {
     const listener = await listenLocally(dashboard, users, options.port);
     terminal.progress(undefined);
@@ -74,12 +69,23 @@ function listenLocally(
   return port === undefined ? on(DASHBOARD_PORT).catch(() => on(0)) : on(port);
 }
 
-/** While etcd is down, the member whose file kornakctl reads still knows the others. */
-async function failsafeMembers({ ownApiUrl, callApi }: Session): Promise<Readonly<Record<string, string>>> {
-  const url = withPath(ownApiUrl ?? '', '/failsafe');
-  const reply = url === undefined ? undefined : await callApi({ method: 'GET', url, budgetMs: ASK_MS });
-  const members = reply?.kind === 'answered' && reply.status === 200 ? recordFromJson(reply.body) : undefined;
-  return Object.fromEntries(Object.entries(members ?? {}).map(([name, apiUrl]) => [name, String(apiUrl)]));
+/** While etcd is down, the members at `memberUrls` and the one whose file kornakctl reads still know the others. */
+export async function openSource(
+  cluster: string,
+  session: Session,
+  memberUrls: readonly string[],
+): Promise<DashboardSource> {
+  const { members, etcdError } = await findMembers(cluster, session, memberUrls);
+  if (etcdError !== undefined)
+    session.terminal.talk(
+      members.length > 0
+        ? `Warning: ${etcdError}`
+        : formatProblem(MONITOR_ERRORS.noMemberFound({ cluster, detail: etcdError })),
+    );
+  const apiUrls = members.flatMap(({ name, data: { apiUrl } }) =>
+    apiUrl === undefined ? [] : [[name, apiUrl] as const],
+  );
+  return sessionSource(cluster, session, Object.fromEntries(apiUrls));
 }
 
 export function sessionSource(

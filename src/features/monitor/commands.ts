@@ -107,7 +107,7 @@ const logsCommand: CommandDefinition = (program, parts) => {
 
 export const MONITOR_COMMANDS: readonly CommandDefinition[] = [doctorCommand, logsCommand, statsCommand];
 
-function memberUrlOption(): Option {
+export function memberUrlOption(): Option {
   return new Option(
     '--member-url <url>',
     "a member's REST API, to find the members while etcd is down; may be repeated",
