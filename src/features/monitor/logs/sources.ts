@@ -5,7 +5,7 @@ import { withPath } from '../../../api/client.ts';
 import { collectorFile } from '../../../postgres/diagnosis/log-files.ts';
 import type { RecentLine } from '../../../ports/log.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
-import { ownUnit, readJournal } from './journal.ts';
+import { ownUnit, readJournal, readServiceJournal } from './journal.ts';
 import { isInWindow, type LogSource, type LogWindow, type SourceLogs } from './logs.ts';
 import { stampOf } from './parse-log.ts';
 import { readFiles, withRotated } from './read-files.ts';
@@ -36,7 +36,7 @@ export class LogSources {
     const found =
       paths.length > 0
         ? await readFiles({ paths, format: 'stderr' }, window)
-        : await readJournal(`*${source}*`, window);
+        : await readServiceJournal(`*${source}*`, window);
     return found === undefined ? [] : [found];
   }
 
