@@ -71,6 +71,15 @@ export function dataDirectoryScript(path: string): string {
     runuser -u postgres -- test -w ${parent} || ${create} -m 700 ${commandLine([path, stateDirOf(path)])}`;
 }
 
+/**
+ * On a new machine, postgres does not exist until setup has installed it. A missing directory is not created, because it may be a share that
+ * is not mounted. If chown fails, as on NFS with root_squash, doctor reports that the repository is not writable.
+ */
+export function repositoryDirectoryScript(path: string): string {
+  const dir = quote(`${path}/.`);
+  return `if [ "$(stat -c %u ${dir} 2>/dev/null)" = 0 ] && ! ls -A ${dir} | grep -qvxF lost+found; then chown postgres ${dir} || :; fi`;
+}
+
 /** Changes nothing unless every file is still as it was when the plan was made. */
 export function filesScript(changes: readonly FileChange[], pending: readonly string[]): string {
   const checks = changes.map(({ path, before }) => {

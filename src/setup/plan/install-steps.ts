@@ -1,4 +1,6 @@
 // Packages, the stock services that come with them, and the place for the data.
+import { textField } from '../../core/layout/fields.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
 import { isRunning, type ObservedHost, type StockService } from '../observe/facts.ts';
 import { STOCK_UNITS, stockClusterUnit } from '../observe/stock-services.ts';
@@ -45,11 +47,14 @@ export function installActions(
   const { dataDir, parameters } = spec.postgres;
   const needsCheck = missing.includes(`postgresql-${version}`) && Object.keys(parameters).length > 0;
   const isNewNode = host.roles.includes('database') && !isRunning(host.facts, UNITS.agent);
+  const repository = spec.backup?.['repository'];
+  const backupDir = isRecord(repository) ? textField(repository, 'path') : undefined;
   return [
     ...(missing.length === 0 ? [] : [install]),
     ...[...stock].map((unit) => ({ kind: 'disableStock', unit }) as const),
     // The default directory is in the home of postgres.
     ...(isNewNode && dataDir !== undefined ? [{ kind: 'dataDirectory', path: dataDir } as const] : []),
+    ...(isNewNode && backupDir !== undefined ? [{ kind: 'repositoryDirectory', path: backupDir } as const] : []),
     ...(needsCheck ? [{ kind: 'checkParameters' } as const] : []),
   ];
 }

@@ -19,6 +19,7 @@ const TITLES: Titles = {
   disableStock: ({ unit }) => `stop and disable the unused ${unit}`,
   checkParameters: () => 'check the names in postgresql.parameters',
   dataDirectory: ({ path }) => `let postgres create ${path} and ${stateDirOf(path)}`,
+  repositoryDirectory: ({ path }) => `give ${path} to postgres, if it is empty and belongs to root`,
   files: ({ changes }) =>
     `${changes.every(({ after }) => after === undefined) ? 'delete' : 'write'} ${changes.length} ${changes.length === 1 ? 'file' : 'files'}`,
   start: ({ unit }) => `enable and start ${unit}`,

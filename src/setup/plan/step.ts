@@ -18,6 +18,7 @@ export type Action =
   /** Repeats a check that needs PostgreSQL to be installed. */
   | { readonly kind: 'checkParameters' }
   | { readonly kind: 'dataDirectory'; readonly path: string }
+  | { readonly kind: 'repositoryDirectory'; readonly path: string }
   /** `pending` lists the markers of the reloads and restarts that the changes need. */
   | { readonly kind: 'files'; readonly changes: readonly FileChange[]; readonly pending: readonly string[] }
   | { readonly kind: 'start' | 'reload' | 'restart' | 'stop'; readonly unit: Unit }

@@ -11,7 +11,7 @@ const NODES = { pg1: '10.0.0.11', pg2: '10.0.0.12', pg3: '10.0.0.13' };
 const HOSTS: Readonly<Record<string, string>> = { ops: '10.0.0.5', ...NODES };
 
 /** Stands in for NFS. */
-const MOUNT_BACKUPS = `install -d -o postgres /run/lab/shared/backups
+const MOUNT_BACKUPS = `install -d /run/lab/shared/backups
 mount -t tmpfs -o mode=755 empty /mnt
 mkdir /mnt/backups
 mount --bind /run/lab/shared/backups /mnt/backups`;

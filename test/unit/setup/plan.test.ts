@@ -43,6 +43,12 @@ describe('a plan for a new cluster', () => {
     expect(titlesOf(planFor(spec, running(spec)))).toEqual([]);
   });
 
+  it('gives the backup directory to postgres on new nodes only', () => {
+    const spec = specOf([1], 'backup: {repository: {path: /mnt/backups}}');
+    expect(titlesOf(planFor(spec, bareHosts(spec)), /give \/mnt\/backups to postgres/)).toHaveLength(1);
+    expect(titlesOf(planFor(spec, running(spec)))).toEqual([]);
+  });
+
   it('installs no etcd if one exists', () => {
     const spec = specOf([1, 2], 'etcd: {existing: {hosts: [etcd.example.com]}}');
     expect(titlesOf(planFor(spec, bareHosts(spec)), /etcd/)).toEqual([]);
