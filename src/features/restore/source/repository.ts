@@ -1,11 +1,9 @@
 // The pgBackRest repository of this cluster, or of another one.
 import { join } from 'node:path';
-import { type BackupSettings, hasRepository } from '../../../config/features/backup.ts';
-import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
+import { hasRepository } from '../../../config/features/backup.ts';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { callFeature } from '../../../ctl/feature-client.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
-import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type Catalog as RepositoryCatalog, segmentBytesOf } from '../../backup/archive/coverage.ts';
 import { readBackup, readCatalog } from '../../backup/pgbackrest/catalog.ts';
@@ -17,6 +15,7 @@ import type { BackupStatus } from '../../backup/status.ts';
 import { spoolIn } from '../copy/places.ts';
 import { BULK_MS, type Host, within } from '../host.ts';
 import { type Catalog, timelineOfSegment } from '../plan/catalog.ts';
+import { settingsFor } from './repository-settings.ts';
 import type { BackupSource } from './source.ts';
 
 const READ_MS = 50_000;
@@ -25,7 +24,9 @@ const STATUS_MS = 2_000;
 /** `config` is the dynamic configuration of `cluster`, if etcd has one. */
 export async function repositorySource(host: Host, cluster: string, config: JsonRecord = {}): Promise<BackupSource> {
   const { context, member, binaries } = host;
-  const { own, settings } = settingsFor(host, cluster, config);
+  const own = settingsFor(context.sources());
+  const settings = cluster === context.scope ? own : settingsFor(context.sources(), config);
+  if (!hasRepository(settings)) throw new Refusal(BACKUP_ERRORS.notConfigured());
   const stanza = stanzaOf(settings, cluster);
   const dir = join(context.dir, `pgbackrest-${stanza}`);
   const repository = await writeRepository({ settings, stanza, dir }, member.runAs, within(host, READ_MS));
@@ -55,26 +56,6 @@ export async function repositorySource(host: Host, cluster: string, config: Json
       }),
     restoreCommand: (dataDir, until) => restoreCommandFor(repository, dataDir, { until, spoolDir: spoolIn(dataDir) }),
   };
-}
-
-/** Another cluster's repository is the one in its /config, or else this cluster's. Secrets come from this member's file. */
-function settingsFor(
-  { context }: Host,
-  cluster: string,
-  config: JsonRecord,
-): Record<'own' | 'settings', BackupSettings> {
-  const { local, shared } = context.sources();
-  const own = decoded(local, shared);
-  const theirs = cluster === context.scope ? own : decoded({}, config);
-  const settings = theirs !== own && hasRepository(theirs) ? decoded(local, config) : own;
-  if (!hasRepository(settings)) throw new Refusal(BACKUP_ERRORS.notConfigured());
-  return { own, settings: { ...settings, stanza: theirs.stanza } };
-}
-
-function decoded(local: JsonRecord, shared: JsonRecord): BackupSettings {
-  const result = featureSettingsOf({ local, shared }, 'backup');
-  if ('settings' in result) return result.settings;
-  throw new Refusal(HOST_ERRORS.invalidSettings({ feature: 'backup', detail: result.errors.join('; ') }));
 }
 
 /** As far as the backup feature on this member knows. A restore must not depend on its answer. */
