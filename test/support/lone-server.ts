@@ -1,5 +1,5 @@
 // One PostgreSQL server without an agent or etcd, on which the restore and dump features run in the test's process.
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, existsSync } from 'node:fs';
 import { Client } from 'pg';
 import { onTestFinished } from 'vitest';
 import type { Context } from '../../src/features/dump/tools.ts';
@@ -54,6 +54,8 @@ export class LoneServer {
   readonly version: number;
   readonly dataDir: string;
   readonly archiveCommand = `cp %p ${this.dir}/archive/%f`;
+  /** The member's pgBackRest repository. It is configured once a test has created it. */
+  readonly repository = `${this.dir}/repository`;
   /** The fields of a restore request that name the base backup. */
   readonly source = { from_basebackup: `${this.dir}/base`, wal_archive: `${this.dir}/archive` };
 
@@ -138,7 +140,7 @@ export class LoneServer {
       signal: new AbortController().signal,
       log: { log: (_: string, text: string) => console.error(text) },
       sources: () => ({
-        local: { kornak: { backup: { repository: { path: `${this.dir}/repository` } } } },
+        local: existsSync(this.repository) ? { kornak: { backup: { repository: { path: this.repository } } } } : {},
         shared: {},
       }),
       publish: () => undefined,

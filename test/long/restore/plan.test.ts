@@ -1,9 +1,13 @@
 // Restores that the plan refuses because of where they would write. A lone server is enough for that.
 import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import { survey } from '../../../src/features/restore/plan/survey.ts';
 import { loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
+import { AS_POSTGRES } from '../../../src/lab/process/postgres-account.ts';
+import { runChecked } from '../../../src/lab/process/run.ts';
+import { HAS_PGBACKREST } from '../../support/backups.ts';
 import { LoneServer, valueAt } from '../../support/lone-server.ts';
 import { scratchDirectory } from '../../support/restores.ts';
 
@@ -35,6 +39,44 @@ test('a new cluster may archive into the archive that it is restored from only w
   ] as const)
     expect(await survey(host, { ...request, inspect: inspects })).toMatchObject({ takesOverArchive: false });
 });
+
+test.skipIf(!HAS_PGBACKREST)(
+  "a new cluster from a base backup does not archive into the original's stanza unasked",
+  async () => {
+    const server = await LoneServer.start();
+    await server.takeBaseBackup();
+    const [host, request] = [server.restoreHost(), { target, ...server.source }];
+    const takeover = { ...request, take_over_archive: true };
+    const { dir, dataDir, repository } = server;
+
+    await runChecked([...AS_POSTGRES, 'mkdir', repository]);
+    expect(await survey(host, request)).toMatchObject({ takesOverArchive: false });
+
+    const places = [
+      `--repo1-path=${repository}`,
+      `--lock-path=${dir}`,
+      `--pg1-path=${dataDir}`,
+      `--pg1-socket-path=${dir}`,
+    ];
+    await runChecked([
+      ...AS_POSTGRES,
+      'pgbackrest',
+      '--no-config',
+      '--log-level-file=off',
+      '--stanza=demo',
+      ...places,
+      'stanza-create',
+    ]);
+    await expect(survey(host, request)).rejects.toMatchObject(refusedWith('KN0223'));
+    expect(await survey(host, takeover)).toMatchObject({ takesOverArchive: true });
+    expect(await survey(host, { ...request, inspect: true })).toMatchObject({ takesOverArchive: false });
+
+    for (const name of ['backup.info', 'backup.info.copy'])
+      writeFileSync(`${repository}/backup/demo/${name}`, 'damaged');
+    await expect(survey(host, request)).rejects.toMatchObject(refusedWith('KN0122'));
+    expect(await survey(host, takeover)).toMatchObject({ takesOverArchive: true });
+  },
+);
 
 test.skipIf(loopDisksRefused() !== undefined)(
   'a data directory that is a mount point can be inspected, but is not replaced',

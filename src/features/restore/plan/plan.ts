@@ -57,7 +57,7 @@ async function notesOf(host: Host, found: Survey, request: RestoreRequest): Prom
   const losesWalLink = request.inspect !== true && hasWalLink && (await walHomeOf(host.dataDir)) === undefined;
   return [
     takesOverArchive &&
-      'This cluster will archive into the source, and expire its backups. The original must never run again.',
+      "This cluster will continue the original's archive, and expire its backups. The original must never run again.",
     hasFallback && 'If the target precedes this backup, older backups are tried.',
     isLastRelevant && last !== undefined && abandonedNote(last, request.target),
     losesWalLink && 'The separate WAL directory cannot be renamed, so the restored data will have pg_wal inside it.',

@@ -9,7 +9,7 @@ import { linksIn, parked, whyNotRenamable } from '../copy/places.ts';
 import type { Host } from '../host.ts';
 import type { RestoreRequest } from '../request.ts';
 import { baseBackupSource } from '../source/base-backup.ts';
-import { repositorySource } from '../source/repository.ts';
+import { ownStanzaOf, repositorySource } from '../source/repository.ts';
 import type { BackupSource } from '../source/source.ts';
 import { segmentHeader, segmentNamesIn, withLocalWal } from '../source/wal-directory.ts';
 import { type Catalog, newestTimeline, type Tablespace } from './catalog.ts';
@@ -45,10 +45,8 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   const { catalog, timeline, primary, localWalDir } = wal;
   assertOwnBackup(catalog, view, request, scope);
   // A copy keeps the system identifier, so neither pgBackRest nor Kornak can tell a rehearsal from the loss of the original.
-  const takesOverArchive =
-    request.inspect !== true && source.isOwnArchive && view.initialize.value !== catalog.systemId;
-  if (takesOverArchive && request.take_over_archive !== true)
-    throw new Refusal(RESTORE_ERRORS.archiveInUse({ cluster: scope, source: source.description }));
+  const isNewCluster = request.inspect !== true && view.initialize.value !== catalog.systemId;
+  const takesOverArchive = isNewCluster && (await checkTakeover(host, request, source, catalog));
   const liveLsn = primary && (primary.data.xlogLocation ?? 0n) + catalog.segmentBytes;
   const nowMs = Date.parse(clock.wallAt());
   const all = routesTo(catalog, { target: request.target, timeline, backup: request.backup, liveLsn, nowMs });
@@ -57,6 +55,28 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   await assertPlaceFor(host.dataDir, request);
   await assertFits(host, route, tablespaces, localWalDir !== undefined);
   return { ...wal, view, source, route, hasFallback: others.length > 0, tablespaces, takesOverArchive };
+}
+
+/** Whether a new cluster would write into an archive of the original. Throws Refusal unless the request confirms that. */
+async function checkTakeover(
+  host: Host,
+  request: RestoreRequest,
+  source: BackupSource,
+  { systemId }: Catalog,
+): Promise<boolean> {
+  const archiveInUse = async (): Promise<string | undefined> => {
+    if (source.isOwnArchive) return source.description;
+    return request.from_basebackup === undefined ? undefined : ownStanzaOf(host, systemId);
+  };
+  // The repository may have been lost with the original, and must not prevent a restore that does not need it.
+  if (request.take_over_archive === true)
+    return archiveInUse().then(
+      (archive) => archive !== undefined,
+      () => true,
+    );
+  const archive = await archiveInUse();
+  if (archive === undefined) return false;
+  throw new Refusal(RESTORE_ERRORS.archiveInUse({ cluster: host.context.scope, source: archive }));
 }
 
 async function openSource(host: Host, request: RestoreRequest, origin: ClusterView): Promise<BackupSource> {

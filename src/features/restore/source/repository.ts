@@ -1,14 +1,15 @@
 // The pgBackRest repository of this cluster, or of another one.
 import { join } from 'node:path';
-import { hasRepository } from '../../../config/features/backup.ts';
+import { type BackupSettings, hasRepository } from '../../../config/features/backup.ts';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { callFeature } from '../../../ctl/feature-client.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type Catalog as RepositoryCatalog, segmentBytesOf } from '../../backup/archive/coverage.ts';
-import { readBackup, readCatalog } from '../../backup/pgbackrest/catalog.ts';
+import { readBackup, readCatalog, readInfo } from '../../backup/pgbackrest/catalog.ts';
 import { locationOf, stanzaOf } from '../../backup/pgbackrest/config.ts';
-import { writeRepository } from '../../backup/pgbackrest/repository.ts';
+import { type Repository, writeRepository } from '../../backup/pgbackrest/repository.ts';
 import { checkProgram } from '../../backup/pgbackrest/run.ts';
 import { restoreCommandFor, restoreFiles } from '../../backup/scratch/restore-files.ts';
 import type { BackupStatus } from '../../backup/status.ts';
@@ -23,16 +24,15 @@ const STATUS_MS = 2_000;
 
 /** `config` is the dynamic configuration of `cluster`, if etcd has one. */
 export async function repositorySource(host: Host, cluster: string, config: JsonRecord = {}): Promise<BackupSource> {
-  const { context, member, binaries } = host;
+  const { context, binaries } = host;
   const own = settingsFor(context.sources());
   const settings = cluster === context.scope ? own : settingsFor(context.sources(), config);
   if (!hasRepository(settings)) throw new Refusal(BACKUP_ERRORS.notConfigured());
-  const stanza = stanzaOf(settings, cluster);
-  const dir = join(context.dir, `pgbackrest-${stanza}`);
-  const repository = await writeRepository({ settings, stanza, dir }, member.runAs, within(host, READ_MS));
+  const repository = await openRepository(host, settings, cluster);
+  const { stanza, dir } = repository;
   await checkProgram(repository, binaries.majorVersion, within(host, READ_MS));
   return {
-    description: `stanza ${stanza} in ${repository.location}`,
+    description: descriptionOf(repository),
     isOwnArchive:
       hasRepository(own) && locationOf(own) === repository.location && stanzaOf(own, context.scope) === stanza,
     async catalog(timeline) {
@@ -56,6 +56,28 @@ export async function repositorySource(host: Host, cluster: string, config: Json
       }),
     restoreCommand: (dataDir, until) => restoreCommandFor(repository, dataDir, { until, spoolDir: spoolIn(dataDir) }),
   };
+}
+
+/** Describes the stanza that this cluster archives into, if it belongs to this system identifier. Throws if it cannot be read. */
+export async function ownStanzaOf(host: Host, systemId: string): Promise<string | undefined> {
+  const settings = settingsFor(host.context.sources());
+  if (!hasRepository(settings)) return undefined;
+  const repository = await openRepository(host, settings, host.context.scope);
+  const info = await readInfo(repository, within(host, READ_MS)).catch((error: unknown) => {
+    if (error instanceof KornakError && error.problem.code === BACKUP_ERRORS.noStanza.code) return undefined;
+    throw error;
+  });
+  return info?.systemId === systemId ? descriptionOf(repository) : undefined;
+}
+
+function openRepository(host: Host, settings: BackupSettings, cluster: string): Promise<Repository> {
+  const stanza = stanzaOf(settings, cluster);
+  const dir = join(host.context.dir, `pgbackrest-${stanza}`);
+  return writeRepository({ settings, stanza, dir }, host.member.runAs, within(host, READ_MS));
+}
+
+function descriptionOf({ stanza, location }: Repository): string {
+  return `stanza ${stanza} in ${location}`;
 }
 
 /** As far as the backup feature on this member knows. A restore must not depend on its answer. */
