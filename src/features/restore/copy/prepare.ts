@@ -8,7 +8,7 @@ import { reasonOf } from '../../../postgres/job-failure.ts';
 import { WalPath } from '../../backup/archive/coverage.ts';
 import { withDiskWatch } from '../../backup/disk-watch.ts';
 import type { Host } from '../host.ts';
-import { type Survey, survey } from '../plan/survey.ts';
+import { assertSameSystem, type Survey, survey } from '../plan/survey.ts';
 import type { CopyState, Extracted } from '../records.ts';
 import type { RestoreRequest } from '../request.ts';
 import { withLocalFallback } from '../source/wal-directory.ts';
@@ -72,7 +72,8 @@ export async function discardCopy(host: Host, { label, request, tablespaces }: C
   if (request !== undefined) await removeParked(host.dataDir, label, tablespaces);
 }
 
-async function extract({ host }: CopyServer, request: RestoreRequest, preparation: Preparation): Promise<void> {
+async function extract(server: CopyServer, request: RestoreRequest, preparation: Preparation): Promise<void> {
+  const { host } = server;
   const { state, update, progress } = preparation;
   await discardCopy(host, state());
   progress({ phase: 'reading the backups' });
@@ -96,6 +97,7 @@ async function extract({ host }: CopyServer, request: RestoreRequest, preparatio
   const onProgress = (fraction: number): void => progress({ phase, fraction });
   await extractCopy(host, { source, backup: route.backup, tablespaces, label, onProgress });
   await archiving;
+  assertSameSystem(host, found, request, (await server.control()).control.systemId);
   await update({ extracted: extractedFrom(found, parked(host.dataDir, label)) });
 }
 

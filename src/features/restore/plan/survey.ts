@@ -108,7 +108,22 @@ function runningPrimary(view: ClusterView): Member | undefined {
   return leader?.data.role === 'primary' && leader.data.state === 'running' ? leader : undefined;
 }
 
-function assertOwnBackup({ systemId }: Catalog, view: ClusterView, request: RestoreRequest, cluster: string): void {
+/** The catalog of a base backup has the system identifier of its WAL archive. Only the extracted copy shows the backup's own. */
+export function assertSameSystem({ context }: Host, found: Survey, request: RestoreRequest, systemId: string): void {
+  const { view, catalog, source } = found;
+  if (systemId === catalog.systemId) return;
+  assertOwnBackup({ systemId }, view, request, context.scope);
+  const reason = `its system identifier is ${catalog.systemId}, but the backup's is ${systemId}`;
+  const dir = request.wal_archive ?? source.description;
+  throw new Refusal(RESTORE_ERRORS.archiveUnreadable({ dir, member: context.name, reason }));
+}
+
+function assertOwnBackup(
+  { systemId }: Pick<Catalog, 'systemId'>,
+  view: ClusterView,
+  request: RestoreRequest,
+  cluster: string,
+): void {
   const ours = view.initialize.value ?? '';
   if (request.from_cluster === undefined && ours !== '' && ours !== systemId)
     throw new Refusal(RESTORE_ERRORS.foreignBackup({ theirs: systemId, ours, cluster }));
