@@ -85,6 +85,18 @@ test('a backup that is known to be damaged is passed over', () => {
   expect(routesTo({ ...catalog(), backups }, wish)[0].backup.label).toBe('old');
 });
 
+test.each<[string, Target, Partial<RouteWish>, readonly string[], string]>([
+  ['is passed over', LATEST, {}, [], 'old'],
+  ['is used if it is named', LATEST, { backup: 'new' }, [], 'new'],
+  ['is used if a gap follows the older one', LATEST, {}, ['1/4'], 'new'],
+  ['is tried last for a restore point that may follow a gap', { kind: 'name', value: 'x' }, {}, ['1/4'], 'old,new'],
+])('a backup with page errors %s', (...[, target, more, missing, expected]) => {
+  const backups = [backup('old', 1, 2), { ...backup('new', 2, 8), hasPageErrors: true }];
+  const wish = { target, timeline: 2, backup: undefined, liveLsn: undefined, nowMs: minute(20), ...more };
+  const routes = routesTo({ ...catalog(missing), backups }, wish);
+  expect(routes.map((route) => route.backup.label).join()).toBe(expected);
+});
+
 describe('requests', () => {
   test.each<RestoreFlags>([
     {},

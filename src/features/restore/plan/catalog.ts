@@ -17,6 +17,8 @@ export interface CatalogBackup {
   readonly bytes: number;
   /** A verification or a drill has found it damaged. It is used only if it is named. */
   readonly isDamaged?: boolean;
+  /** The database had pages with invalid checksums. It is used only if no other backup reaches the target. */
+  readonly hasPageErrors?: boolean;
 }
 
 export interface Catalog {

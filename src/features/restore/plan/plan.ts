@@ -50,7 +50,7 @@ function discardedBytes({ catalog, timeline, route, view }: Survey, { kind, valu
 }
 
 async function notesOf(host: Host, found: Survey, request: RestoreRequest): Promise<readonly string[]> {
-  const { view, hasFallback, takesOverArchive } = found;
+  const { view, route, hasFallback, takesOverArchive } = found;
   const last = await readRecord(host, 'last');
   const isLastRelevant = request.timeline === undefined && last?.timeline === lastRestore(view)?.timeline;
   const hasWalLink = (await linksIn(host.dataDir)).some(({ name }) => name === 'pg_wal');
@@ -58,6 +58,8 @@ async function notesOf(host: Host, found: Survey, request: RestoreRequest): Prom
   return [
     takesOverArchive &&
       "This cluster will continue the original's archive, and expire its backups. The original must never run again.",
+    route.backup.hasPageErrors === true &&
+      'This backup has pages with invalid checksums. Run pg_amcheck after the restore.',
     hasFallback && 'If the target precedes this backup, older backups are tried.',
     isLastRelevant && last !== undefined && abandonedNote(last, request.target),
     losesWalLink && 'The separate WAL directory cannot be renamed, so the restored data will have pg_wal inside it.',

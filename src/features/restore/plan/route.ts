@@ -34,6 +34,24 @@ export interface Route {
  * older backups follow. Throws Refusal if the target is certainly out of reach.
  */
 export function routesTo(catalog: Catalog, wish: RouteWish): readonly [Route, ...Route[]] {
+  const all = newestFirst(catalog, wish);
+  const [first, ...rest] = withoutPageErrors(catalog, wish);
+  if (first === undefined) return all;
+  const reachesMore = ({ backup, endLsn }: Route): boolean =>
+    backup.startLsn < first.backup.startLsn || endLsn > first.endLsn;
+  return [first, ...rest, ...all.filter((route) => route.backup.hasPageErrors === true && reachesMore(route))];
+}
+
+function withoutPageErrors(catalog: Catalog, wish: RouteWish): readonly Route[] {
+  try {
+    return newestFirst({ ...catalog, backups: catalog.backups.filter((each) => each.hasPageErrors !== true) }, wish);
+  } catch (error) {
+    if (error instanceof Refusal) return [];
+    throw error;
+  }
+}
+
+function newestFirst(catalog: Catalog, wish: RouteWish): readonly [Route, ...Route[]] {
   const { target, timeline } = wish;
   if (target.kind === 'time' && Date.parse(target.value) > wish.nowMs) throw tooLate(target, 'it is in the future');
   const history = timeline === 1 ? [] : catalog.histories.get(timeline);

@@ -12,7 +12,7 @@ import { locationOf, stanzaOf } from '../../backup/pgbackrest/config.ts';
 import { type Repository, writeRepository } from '../../backup/pgbackrest/repository.ts';
 import { checkProgram } from '../../backup/pgbackrest/run.ts';
 import { restoreCommandFor, restoreFiles } from '../../backup/scratch/restore-files.ts';
-import type { BackupStatus } from '../../backup/status.ts';
+import type { ArchiveGap, BackupStatus } from '../../backup/status.ts';
 import { spoolIn } from '../copy/places.ts';
 import { BULK_MS, type Host, within } from '../host.ts';
 import { type Catalog, timelineOfSegment } from '../plan/catalog.ts';
@@ -37,8 +37,11 @@ export async function repositorySource(host: Host, cluster: string, config: Json
       hasRepository(own) && locationOf(own) === repository.location && stanzaOf(own, context.scope) === stanza,
     async catalog(timeline) {
       const reading = readCatalog(repository, within(host, READ_MS), timeline);
-      const [catalog, damaged] = await Promise.all([reading, cluster === context.scope ? damagedBackups(host) : []]);
-      return catalogFrom(catalog, damaged);
+      const [catalog, status] = await Promise.all([
+        reading,
+        cluster === context.scope ? backupStatus(host) : undefined,
+      ]);
+      return catalogFrom(catalog, status);
     },
     async tablespaces({ label }) {
       const { tablespaceOids, tablespacePaths } = await readBackup(repository, label, within(host, READ_MS));
@@ -81,17 +84,27 @@ function descriptionOf({ stanza, location }: Repository): string {
 }
 
 /** As far as the backup feature on this member knows. A restore must not depend on its answer. */
-async function damagedBackups({ context }: Host): Promise<readonly string[]> {
+async function backupStatus({ context }: Host): Promise<BackupStatus | undefined> {
   const self = context.cluster().view?.members.find(({ name }) => name === context.name);
   const call = { feature: 'backup', path: '/status', budgetMs: STATUS_MS } as const;
-  const status = self && (await callFeature<BackupStatus>(context, self, call).catch(() => undefined));
-  return (status?.listing?.backups ?? []).filter(({ state }) => state === 'damaged').map(({ label }) => label);
+  return self && (await callFeature<BackupStatus>(context, self, call).catch(() => undefined));
 }
 
-function catalogFrom(catalog: RepositoryCatalog, damaged: readonly string[]): Catalog {
+/** Only a verification finds damaged WAL, and reports it as a gap. A segment that was stored since then has filled the gap. */
+function isKnownDamaged(name: string, storedMs: number, { listing, last_verify: verified }: BackupStatus): boolean {
+  const position = name.slice(8);
+  const isIn = ({ first, last }: ArchiveGap): boolean =>
+    name >= first && name <= last && position >= first.slice(8) && position <= last.slice(8);
+  return listing?.gaps.some(isIn) === true && verified !== null && storedMs <= Date.parse(verified.finished_at);
+}
+
+export function catalogFrom(catalog: RepositoryCatalog, status: BackupStatus | undefined): Catalog {
   const { systemId, backups, archived, timeline, history } = catalog;
-  // Times are in whole seconds, rounded down.
-  const segments = [...archived].map(([name, storedMs]) => [name, storedMs + 1000] as const);
+  const damaged = (status?.listing?.backups ?? []).filter(({ state }) => state === 'damaged').map(({ label }) => label);
+  const segments = [...archived]
+    .filter(([name, storedMs]) => status === undefined || !isKnownDamaged(name, storedMs, status))
+    // Times are in whole seconds, rounded down.
+    .map(([name, storedMs]) => [name, storedMs + 1000] as const);
   return {
     systemId,
     segmentBytes: segmentBytesOf(backups),
