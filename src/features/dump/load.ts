@@ -2,7 +2,7 @@
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { DumpFormat } from './dump-file.ts';
-import { restoredName } from './names.ts';
+import { newTableName, restoredName } from './names.ts';
 import { isIndex, partsOf, qualified, type Relation, renameTable } from './table.ts';
 import { commandText, type Tools } from './tools.ts';
 
@@ -51,7 +51,10 @@ export async function loadTable(
   const parts = await tools.sql(scratch, (query) => partsOf(query, table));
   const [original] = parts;
   if (original === undefined) throw new Refusal(DUMP_ERRORS.noTable({ table }));
-  const copy = { ...original, name: as ?? restoredName(original.name, new Date()) };
+  const copy = {
+    ...original,
+    name: as === undefined ? restoredName(original.name, new Date()) : newTableName(as, original.schema),
+  };
   const [{ taken, name } = {}] = await tools.sql(database, (query) =>
     query("SELECT to_regclass($1) IS NOT NULL AS taken, format('%I.%I', $2::text, $3::text) AS name", [
       qualified(copy),

@@ -1,4 +1,4 @@
-import { NAME_BYTES_MAX } from './request.ts';
+import { NAME_BYTES_MAX, splitTableName, usageError } from './request.ts';
 
 /** Such as 20240116T020000Z. */
 export function compactTime(at: Date): string {
@@ -15,6 +15,15 @@ export function withSuffix(name: string, suffix: string): string {
 /** Needs no quotes in SQL if the original needs none. */
 export function restoredName(original: string, at: Date): string {
   return withSuffix(original, `_restored_${compactTime(at).replace('T', '_').slice(0, -1)}`);
+}
+
+/** The name that `--as` gives to a table of this schema. */
+export function newTableName(as: string, schema: string): string {
+  const { schema: written = schema, name } = splitTableName(as);
+  if (written === schema || written.toLowerCase() === schema) return name;
+  throw usageError(
+    `the table can only be restored into its own schema, ${schema}; move it afterwards with ALTER TABLE`,
+  );
 }
 
 /** A file name for any database name. The index keeps it unique. */

@@ -18,6 +18,17 @@ export interface DumpRestoreRequest {
 export const NAME_BYTES_MAX = 63;
 const TEXT_FIELDS = new Set(['dump', 'file', 'database', 'table', 'as']);
 
+const NAME_PART = '"(?:[^"]|"")+"|[^".]+';
+const TABLE_NAME = new RegExp(`^(?:(${NAME_PART})\\.)?(${NAME_PART})$`);
+
+/** Splits the new name of a table, and removes SQL quotes. Unquoted text keeps its case. */
+export function splitTableName(text: string): { readonly schema: string | undefined; readonly name: string } {
+  const [, schema, name] = TABLE_NAME.exec(text) ?? [];
+  if (name === undefined) throw usageError(`${text} is not a table name; put a name with dots or quotes in SQL quotes`);
+  const unquoted = (part: string): string => (part.startsWith('"') ? part.slice(1, -1).replaceAll('""', '"') : part);
+  return { schema: schema && unquoted(schema), name: unquoted(name) };
+}
+
 export function usageError(reason: string): WrongUsage {
   return new WrongUsage(DUMP_ERRORS.usage({ reason }));
 }
@@ -41,9 +52,16 @@ export function checkedRestore(body: JsonRecord): DumpRestoreRequest {
   return body;
 }
 
-function conflictIn({ dump, file, database, table, as = '', roles }: DumpRestoreRequest): string | undefined {
+function newNameOf({ table, as }: DumpRestoreRequest): string {
+  if (as === undefined) return '';
+  return table === undefined ? as : splitTableName(as).name;
+}
+
+function conflictIn(request: DumpRestoreRequest): string | undefined {
+  const { dump, file, database, table, roles } = request;
   if ((dump === undefined) === (file === undefined)) return 'give either --dump or --file';
-  if (Buffer.byteLength(as) > NAME_BYTES_MAX) return `the new name is longer than ${NAME_BYTES_MAX} bytes`;
+  if (Buffer.byteLength(newNameOf(request)) > NAME_BYTES_MAX)
+    return `the new name is longer than ${NAME_BYTES_MAX} bytes`;
   if (database === undefined && (table ?? dump) !== undefined) return '--database is required';
   if (file === undefined) return undefined;
   if (roles === true) return '--roles does not apply to --file';

@@ -37,6 +37,21 @@ test('the subscriptions of an SQL file are not restored, and leave no scratch da
   expect(await server.sql('select count(*) as value from pg_subscription')).toBe('1');
 });
 
+test('a dropped table is restored under its qualified name', async () => {
+  const server = await LoneServer.start();
+  await server.sql('create table "Orders" as select 1 as value');
+  const script = await server.run('pg_dump');
+  await server.sql('drop table "Orders"');
+  const request = { database: 'postgres', table: 'public."Orders"' };
+
+  await expect(restoreScript(server, script, { ...request, as: 'other.orders' })).rejects.toThrow('own schema');
+  expect(await restoreScript(server, script, { ...request, as: request.table })).toMatchObject({
+    table: request.table,
+  });
+
+  expect(await server.sql('table "Orders"')).toBe('1');
+});
+
 describe.skipIf(loopDisksRefused() !== undefined)('on a disk with little more than the reserve', () => {
   const noSpace = (code: string) => ({ problem: { code } });
   /** About 17 bytes a row after compression. */

@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { checkedFormat } from '../../../src/features/dump/dump-file.ts';
-import { dumpFileName, restoredName } from '../../../src/features/dump/names.ts';
+import { dumpFileName, newTableName, restoredName } from '../../../src/features/dump/names.ts';
+import { checkedRestore } from '../../../src/features/dump/request.ts';
 import { expiredDumps } from '../../../src/features/dump/retention.ts';
 import { missingRoles } from '../../../src/features/dump/roles.ts';
 import type { Dump } from '../../../src/features/dump/status.ts';
@@ -41,6 +42,26 @@ test('only missing roles are created, and existing ones keep their passwords', (
 test('a default name fits in 63 bytes and keeps its suffix', () => {
   const name = restoredName('ж'.repeat(31), new Date('2024-01-16T12:00:00Z'));
   expect(name).toBe(`${'ж'.repeat(19)}_restored_20240116_120000`);
+});
+
+test.each([
+  ['Orders', 'Orders'],
+  ['public.orders', 'orders'],
+  ['PUBLIC.orders', 'orders'],
+  ['"Orders"', 'Orders'],
+  ['"public"."a.""b"""', 'a."b"'],
+])('a table that is restored as %s is named %s', (as, expected) => {
+  expect(newTableName(as, 'public')).toBe(expected);
+});
+
+test.each(['other.orders', 'shop.public.orders', '"orders', 'public.', '""'])('a table is not restored as %s', (as) => {
+  expect(() => newTableName(as, 'public')).toThrow(/own schema|not a table name/);
+});
+
+test('the schema does not count towards the length of a new table name', () => {
+  const request = (bytes: number) => ({ dump: '1', database: 'd', table: 't', as: `public.${'x'.repeat(bytes)}` });
+  expect(checkedRestore(request(63))).toEqual(request(63));
+  expect(() => checkedRestore(request(64))).toThrow('63 bytes');
 });
 
 test('a database name cannot choose the path of its file', () => {
