@@ -47,8 +47,14 @@ export function createDump(context: Context, named: readonly string[], task: Run
       context,
       (await readdir(directory).catch(() => [])).filter((name) => PARTIAL.test(name)),
     );
+    const existing = await tools.sql(undefined, (query) => query('SELECT datname FROM pg_database'));
     const dump = await writeDump(context, tools, chosen, task);
-    const expired = expiredDumps((await listDumps(context)).dumps, retention, usual);
+    const expired = expiredDumps(
+      (await listDumps(context)).dumps,
+      retention,
+      usual,
+      existing.map(({ datname }) => String(datname)),
+    );
     await removeAll(
       context,
       expired.map(({ id }) => id).filter((id) => id !== dump.id),

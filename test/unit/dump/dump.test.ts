@@ -18,9 +18,11 @@ test.each([
   ['the oldest beyond the count', ['ab', 'ab', 'ab', 'ab'], ['0', '1']],
   ['nothing for dumps of another database', ['ab', 'a', 'a', 'a'], ['1']],
   ['a dropped database with the last complete dump that has it', ['abc', 'ab', 'ab'], ['0']],
+  ['nothing of a database that exists but is not dumped regularly', ['x', 'ab', 'ab'], []],
+  ['such a database by its own count', ['x', 'x', 'x', 'ab'], ['0']],
   ['nothing below the count', ['ab', 'ab'], []],
 ])('retention expires %s', (_, dumps, expected) => {
-  expect(expiredDumps(dumps.map(dumpOf), 2, ['a', 'b']).map(({ id }) => id)).toEqual(expected);
+  expect(expiredDumps(dumps.map(dumpOf), 2, ['a', 'b'], ['a', 'b', 'x']).map(({ id }) => id)).toEqual(expected);
 });
 
 test('only missing roles are created, and existing ones keep their passwords', () => {
