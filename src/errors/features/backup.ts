@@ -221,4 +221,9 @@ export const BACKUP_ERRORS = {
     message: 'PostgreSQL was stopped by a signal while it recovered the restored copy',
     hint: 'check the kernel log for an out-of-memory kill, then try again; the backup is not marked as damaged',
   }),
+  replayFailed: defineError({
+    code: 'KN0167',
+    message: 'the backup was restored, but PostgreSQL could not replay the WAL after it: {detail}',
+    hint: 'take a new backup, and run "kornakctl backup verify" to check the WAL; this backup is not marked as damaged',
+  }),
 };

@@ -25,7 +25,7 @@ export const RESTORE_ERRORS = {
   noBackup: defineError({
     code: 'KN0210',
     message: 'there is no backup to restore: {reason}',
-    hint: 'check the backups with "kornakctl backup list"',
+    hint: 'check the backups with "kornakctl backup list"; to try one that is marked as damaged, name it with --backup',
   }),
   targetTooEarly: defineError({
     code: 'KN0211',

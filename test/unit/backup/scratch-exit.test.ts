@@ -8,5 +8,5 @@ test.each([
   [1, 'PANIC:  invalid page\nLOG:  startup process (PID 7) was terminated by signal 6: Aborted', 'KN0161'],
   [1, 'FATAL:  could not locate required checkpoint record', 'KN0161'],
 ])('a scratch server that exits with %s and logs %j fails with %s', (code, stderr, expected) => {
-  expect(exitProblem({ kind: 'exited', code, stdout: '', stderr }).code).toBe(expected);
+  expect(exitProblem({ kind: 'exited', code, stdout: '', stderr }, false).code).toBe(expected);
 });

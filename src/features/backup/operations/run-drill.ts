@@ -144,7 +144,7 @@ async function replayedUpTo(
   if ((lsnFromText(replayed) ?? 0n) >= path.startOf(path.numberOf(plan.last_segment)))
     return { replayed_lsn: replayed, last_commit_at: at instanceof Date ? at.toISOString() : null };
   const detail = `replay ended at ${replayed}, before segment ${plan.last_segment}`;
-  throw new KornakError(BACKUP_ERRORS.recoveryFailed({ detail }));
+  throw new KornakError(BACKUP_ERRORS.replayFailed({ detail }));
 }
 
 async function runAmcheck({ setup, task, deadline }: Operation, program: string, place: SqlPlace): Promise<void> {

@@ -41,6 +41,8 @@ export interface ScratchServer {
 }
 
 const POLL_MS = 50;
+/** PostgreSQL logs this once it has replayed the backup's own WAL. */
+const CONSISTENT = 'consistent recovery state reached';
 
 /** These go on the command line, which overrides the restored postgresql.auto.conf without changing it. */
 export function isolationSettings(majorVersion: number): Settings {
@@ -82,6 +84,7 @@ export async function startScratch(options: ScratchOptions): Promise<ScratchServ
   const settings: Settings = { ...isolation, ...minimums, ...filesIn(runDir), ...options.settings };
   const stopper = new AbortController();
   let failure: Problem | undefined;
+  let [isConsistent, logEnd] = [false, ''];
   const exited = runAttached(
     {
       program: programPath('postgres'),
@@ -92,10 +95,14 @@ export async function startScratch(options: ScratchOptions): Promise<ScratchServ
       ],
       runAs,
       deadline: { ...deadline, signal: AbortSignal.any([deadline.signal, stopper.signal]) },
-      onStderr: (chunk) => options.onLog?.(chunk),
+      onStderr: (chunk) => {
+        logEnd = logEnd.slice(-CONSISTENT.length) + chunk;
+        isConsistent ||= logEnd.includes(CONSISTENT);
+        options.onLog?.(chunk);
+      },
     },
     'QUIT',
-  ).then((result) => (failure = exitProblem(result)));
+  ).then((result) => (failure = exitProblem(result, isConsistent)));
   const pidFile = async (): Promise<readonly string[]> =>
     ((await readIfPresent(join(dataDir, 'postmaster.pid'))) ?? '').split('\n');
   return {
@@ -158,12 +165,12 @@ async function waitFor<T>(
   throw new KornakError(failure() ?? BACKUP_ERRORS.recoveryFailed({ detail: 'it exited' }));
 }
 
-/** A signal from outside says nothing about the backup. A PANIC or a crash, which end in other signals, may. */
-export function exitProblem({ kind, code, stderr }: ProgramResult): Problem {
+/** A signal from outside says nothing about the backup, and neither does a failure after the copy became consistent. */
+export function exitProblem({ kind, code, stderr }: ProgramResult, isConsistent: boolean): Problem {
   const signalled = /terminated by signal (?:9|15)\b|received \w+ shutdown request/.test(stderr);
   return signalled || (kind === 'exited' && code === null)
     ? BACKUP_ERRORS.scratchKilled()
-    : BACKUP_ERRORS.recoveryFailed({ detail: causeIn(stderr) });
+    : BACKUP_ERRORS[isConsistent ? 'replayFailed' : 'recoveryFailed']({ detail: causeIn(stderr) });
 }
 
 function causeIn(log: string): string {
