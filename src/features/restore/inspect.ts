@@ -54,7 +54,7 @@ export async function inspect(
     progress({ phase: 'opening the copy' });
     await reopenReadOnly(server, state.extracted?.highestTimeline ?? 0);
     const user = member.config().postgresql.superuser.username;
-    const places = { port, socket_dir: context.dir, data_dir: server.dir };
+    const places = { port, socket_dir: server.socketDir, data_dir: server.dir };
     const open = { member: context.name, target: request.target, stopped, user, ...places };
     await writeRecord(host, 'inspection', { ...state, open });
     const text = `a copy of the cluster at ${targetText(request.target)} is open on port ${port} of ${context.name}`;

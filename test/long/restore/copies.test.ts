@@ -1,11 +1,12 @@
 // What happens to a copy between its extraction and the end of its recovery. A lone server is enough for that.
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { startScratch } from '../../../src/features/backup/scratch/scratch-server.ts';
 import { type Host, postgresProgram, within } from '../../../src/features/restore/host.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import type { RestoreRequest } from '../../../src/features/restore/request.ts';
-import { LoneServer } from '../../support/lone-server.ts';
+import { LoneServer, valueAt } from '../../support/lone-server.ts';
+import { scratchDirectory } from '../../support/restores.ts';
 
 function open(host: Host, request: Partial<RestoreRequest>) {
   onTestFinished(async () => void (await endInspection(host)));
@@ -42,4 +43,21 @@ test.each([
   onTestFinished(() => scratch.stop());
 
   await expect(scratch.waitFor(() => scratch.isPromoted())).rejects.toMatchObject({ problem: { code } });
+});
+
+test.each([
+  ['is too long for a socket', 'x'.repeat(100)],
+  ['has a comma', 'a,b'],
+])('a copy is recovered although the path of the state directory %s', async (_, name) => {
+  const server = await LoneServer.start();
+  await server.takeBaseBackup();
+  const usual = server.restoreHost();
+  const host = { ...usual, context: { ...usual.context, dir: `${scratchDirectory(name)}/${name}` } };
+
+  const { port, socket_dir: socketDir } = await open(host, server.source);
+
+  expect(await valueAt({ host: socketDir, port }, 'select 1 as value')).toBe('1');
+  expect(statSync(socketDir).mode & 0o777).toBe(0o700);
+  await endInspection(host);
+  expect(existsSync(socketDir)).toBe(false);
 });

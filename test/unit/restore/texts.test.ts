@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { planLines } from '../../../src/features/restore/cli/texts.ts';
+import { inspectionLines, planLines } from '../../../src/features/restore/cli/texts.ts';
 import type { RestorePlan } from '../../../src/features/restore/status.ts';
 
 const PLAN: RestorePlan = {
@@ -26,4 +26,10 @@ test.each([
   onTestFinished(() => void vi.unstubAllEnvs());
   const target = planLines(PLAN, false).find((line) => line.includes('Target:'));
   expect(target?.match(/\d\d:\d\d:\d\d/g)).toEqual(times);
+});
+
+test('the command that connects to an inspected copy can be pasted into a shell', () => {
+  const places = { port: 5433, socket_dir: '/my data', data_dir: '/copy' };
+  const lines = inspectionLines({ member: 'a', target: PLAN.target, stopped: '', user: 'db admin', ...places });
+  expect(lines.join('\n')).toContain("psql -h '/my data' -p 5433 -U 'db admin'");
 });

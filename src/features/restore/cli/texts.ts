@@ -1,5 +1,6 @@
 // What `kornakctl restore` prints.
 import { localSeconds } from '../../../ctl/output/local-time.ts';
+import { shellQuote } from '../../../system/shell-quote.ts';
 import { sizeToText } from '../../backup/sizes.ts';
 import { type Target, targetText, utcText } from '../request.ts';
 import type { Inspection, RestoreOutcome, RestorePlan, RestoreStatus } from '../status.ts';
@@ -87,8 +88,8 @@ export function outcomeLines(cluster: string, result: RestoreOutcome): readonly 
 export function inspectionLines({ member, stopped, port, user, socket_dir: socketDir }: Inspection): readonly string[] {
   return [
     `The copy is open read-only; recovery stopped ${stopped}.`,
-    `Connect on ${member} with: psql -h 127.0.0.1 -p ${port} -U ${user}`,
-    `If pg_hba.conf does not allow that, run as the PostgreSQL account: psql -h ${socketDir} -p ${port} -U ${user}`,
+    `Connect on ${member} with: psql -h 127.0.0.1 -p ${port} -U ${shellQuote(user)}`,
+    `If pg_hba.conf does not allow that, run as the PostgreSQL account: psql -h ${shellQuote(socketDir)} -p ${port} -U ${shellQuote(user)}`,
     'Remove it with: kornakctl restore --end-inspection',
   ];
 }

@@ -20,6 +20,7 @@ import { writeFileIfChanged } from '../../../system/write-file.ts';
 import { isolationSettings } from '../../backup/scratch/scratch-server.ts';
 import { type Host, postgresProgram, runAsPostgres, within } from '../host.ts';
 import { OWN_SOCKET_RULE } from './access-rules.ts';
+import { createSocketDirectory, removeSocketDirectory } from './socket-directory.ts';
 
 export type Parameters = Readonly<Record<string, string>>;
 
@@ -75,13 +76,20 @@ export class CopyServer {
   readonly logPath: string;
   readonly #port: number;
   #postmaster: PostmasterId | undefined;
+  #socketDir: string;
 
-  /** Without `listen_addresses`, the port only names the socket in the feature's private directory. */
+  /** Without `listen_addresses`, the port only names the socket in a private directory. */
   constructor(host: Host, dir: string, port = 1) {
     this.host = host;
     this.dir = dir;
     this.#port = port;
+    this.#socketDir = host.context.dir;
     this.logPath = join(host.context.dir, port === 1 ? 'restore.log' : 'inspect.log');
+  }
+
+  /** It may change with each start. */
+  get socketDir(): string {
+    return this.#socketDir;
   }
 
   async control(): Promise<CopyControl> {
@@ -93,6 +101,7 @@ export class CopyServer {
   /** Does not wait until it accepts connections. The server outlives the feature host. */
   async start(parameters: Parameters): Promise<void> {
     const { runAs } = this.host.member;
+    this.#socketDir = await createSocketDirectory(this.host, this.dir);
     const all = {
       ...isolationSettings(this.host.binaries.majorVersion),
       ...DURABLE,
@@ -126,7 +135,7 @@ export class CopyServer {
       config_file: empty,
       ident_file: empty,
       hba_file: await write('hba.conf', OWN_SOCKET_RULE),
-      unix_socket_directories: context.dir,
+      unix_socket_directories: this.#socketDir,
       port: String(this.#port),
       // Rewound replicas need the WAL from the last checkpoint before the target.
       ...(binaries.majorVersion >= 13 ? { wal_keep_size: '256MB' } : { wal_keep_segments: '16' }),
@@ -146,7 +155,7 @@ export class CopyServer {
   /** Runs the statements as the configured superuser, and returns the first row of the last one. */
   sql(...statements: readonly string[]): Promise<Readonly<Record<string, unknown>>> {
     const { database, superuser } = this.host.member.config().postgresql;
-    const place = { host: this.host.context.dir, port: this.#port, database, login: { username: superuser.username } };
+    const place = { host: this.#socketDir, port: this.#port, database, login: { username: superuser.username } };
     const deadline = within(this.host, SQL_MS);
     return withConnection(place, 'restore', deadline, async (connection) => {
       let row = {};
@@ -173,6 +182,7 @@ export class CopyServer {
     await poll(() => (this.isRunning() ? undefined : true), POLL_MS, within(this.host, STOP_MS));
     const { state } = (await this.control()).control;
     if (this.isRunning() || !state.startsWith('shut down')) throw this.failure('it did not shut down cleanly');
+    await removeSocketDirectory(this.host, this.dir);
   }
 
   /** Ends everything that works on the copy, including what an earlier feature host started. Cannot be cancelled. */
@@ -187,6 +197,7 @@ export class CopyServer {
       throw this.failure('its processes survived SIGKILL');
     // Until it died, the server could start another prefetch, which would re-create the directory of a deleted copy.
     await killWritersOf(this.dir, clock);
+    await removeSocketDirectory(this.host, this.dir);
   }
 
   failure(detail: string): Refusal {
