@@ -9,17 +9,23 @@ import { BULK_MS, type Host, within } from '../host.ts';
 import { readView } from './cluster-keys.ts';
 
 const POLL_MS = 100;
-/** The longest time in which no member changes its state or position, unless one is being cloned. */
+/** The longest time in which no member reaches a new state or position, unless one is being cloned. */
 const STALL_MS = 600_000;
+/** Further clones of one member do not count as progress. */
+const CLONES_MAX = 3;
+/** A replica that stays this close to the primary without streaming only follows the archive. */
+const CAUGHT_UP_BYTES = 64n << 20n;
+const STATES_MAX = 10_000;
 /** These errors need an operator: a held divergence, and a data directory that the settings say to keep. */
 const NEEDS_OPERATOR = /kornakctl (divergence discard|reinit)/;
 
 export interface Unhealthy {
   readonly phase: string;
   readonly reason: string;
-  /** Changes whenever something happens. */
-  readonly state: string;
-  readonly isCloning: boolean;
+  /** One for each member that is awaited. */
+  readonly states: readonly string[];
+  /** The names of the members that are being cloned. */
+  readonly cloning: readonly string[];
   readonly isStuck: boolean;
 }
 
@@ -29,17 +35,39 @@ export function whyUnhealthy(view: ClusterView, minTimeline: number): Unhealthy 
   const { role, state, timeline = 0 } = leader?.data ?? {};
   if (role !== 'primary' || state !== 'running' || timeline < minTimeline) {
     const reason = leader === undefined ? 'it has no leader' : `the state of ${leader.name} is "${state}"`;
-    return { phase: 'starting the primary', reason, state: reason, isCloning: false, isStuck: false };
+    return { phase: 'starting the primary', reason, states: [reason], cloning: [], isStuck: false };
   }
   const late = view.members.filter((member) => member.name !== leader?.name && !follows(member, timeline));
   if (late.length === 0) return undefined;
   return {
     phase: `rebuilding ${late.map(({ name }) => name).join(', ')}`,
     reason: late.map(({ name, data }) => `${name}: ${data.kornak?.healing?.why ?? data.state}`).join('; '),
-    state: late.map(({ name, data }) => [name, data.state, data.replayLsn, data.kornak?.healing?.rung].join()).join(),
-    isCloning: late.some(({ data }) => data.state === 'creating replica'),
+    states: late.map((member) => stateOf(member, leader)),
+    cloning: late.filter(({ data }) => data.state === 'creating replica').map(({ name }) => name),
     isStuck: late.every(({ data }) => data.state === 'stopped' && NEEDS_OPERATOR.test(data.kornak?.healing?.why ?? '')),
   };
+}
+
+function stateOf({ name, data }: Member, leader: Member | undefined): string {
+  const isBehind = (data.replayLsn ?? 0n) + CAUGHT_UP_BYTES < (leader?.data.xlogLocation ?? 0n);
+  return [name, data.state, isBehind && data.replayLsn, data.kornak?.healing?.rung].join();
+}
+
+/** Tells progress from a member that fails and starts over. */
+export class ProgressWatch {
+  readonly #seen = new Set<string>();
+  readonly #clones = new Map<string, number>();
+  #cloning: readonly string[] = [];
+
+  hasProgressed({ states, cloning }: Unhealthy): boolean {
+    for (const name of cloning.filter((each) => !this.#cloning.includes(each)))
+      this.#clones.set(name, (this.#clones.get(name) ?? 0) + 1);
+    this.#cloning = cloning;
+    const isNew = states.some((state) => !this.#seen.has(state));
+    if (this.#seen.size > STATES_MAX) this.#seen.clear();
+    for (const state of states) this.#seen.add(state);
+    return isNew || cloning.some((name) => (this.#clones.get(name) ?? 0) <= CLONES_MAX);
+  }
 }
 
 function follows({ data }: Member, timeline: number): boolean {
@@ -53,14 +81,15 @@ export async function awaitCluster(
   progress: (now: TaskProgress) => void,
 ): Promise<void> {
   const { clock } = host.context;
-  let last = { state: '', reason: 'etcd is unreachable', sinceMs: clock.bootMs() };
+  const watch = new ProgressWatch();
+  let last = { reason: 'etcd is unreachable', sinceMs: clock.bootMs() };
   const look = async (): Promise<boolean | undefined> => {
     const view = await readView(host);
     const now = view && whyUnhealthy(view, minTimeline);
     if (view !== undefined && now === undefined) return true;
     if (now !== undefined) {
       progress({ phase: now.phase });
-      last = { ...now, sinceMs: now.isCloning || now.state !== last.state ? clock.bootMs() : last.sinceMs };
+      last = { reason: now.reason, sinceMs: watch.hasProgressed(now) ? clock.bootMs() : last.sinceMs };
     }
     return now?.isStuck === true || clock.bootMs() - last.sinceMs > STALL_MS ? false : undefined;
   };
