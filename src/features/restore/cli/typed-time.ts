@@ -13,7 +13,29 @@ const UNITS: readonly (readonly [name: RegExp, ms: number])[] = [
 ];
 const AMOUNT = /(\d+(?:\.\d+)?|an? )\s*([a-z]+)(?:\s+and\s+|[\s,]*)/gy;
 const ABSOLUTE =
-  /^(?<day>\d{4}-\d\d-\d\d|\d{8}|today|yesterday)(?:T| | at )(?<hour>\d\d?(?=:)|\d\d):?(?<minute>\d\d)(?::?(?<second>\d\d)(?:[.,](?<fraction>\d{1,9}))?)? ?(?<zone>.*)$/i;
+  /^(?<day>\d{4}[-/.]\d\d?[-/.]\d\d?|\d{8}|today|yesterday)(?:T| | at )(?<hour>\d\d?(?=:)|\d\d):?(?<minute>\d\d)(?::?(?<second>\d\d)(?:[.,](?<fraction>\d{1,9}))?)?(?: ?(?<half>[ap]m)\b)? ?(?<zone>.*)$/i;
+/** Abbreviations with one meaning: their offset in hours, and a zone that uses them. */
+const ABBREVIATIONS = new Map<string, readonly [hours: number, zone: string]>([
+  ['WET', [0, 'Europe/Lisbon']],
+  ['WEST', [1, 'Europe/Lisbon']],
+  ['CET', [1, 'Europe/Berlin']],
+  ['CEST', [2, 'Europe/Berlin']],
+  ['EET', [2, 'Europe/Helsinki']],
+  ['EEST', [3, 'Europe/Helsinki']],
+  ['MSK', [3, 'Europe/Moscow']],
+  ['SAST', [2, 'Africa/Johannesburg']],
+  ['HKT', [8, 'Asia/Hong_Kong']],
+  ['JST', [9, 'Asia/Tokyo']],
+  ['KST', [9, 'Asia/Seoul']],
+  ['AEST', [10, 'Australia/Sydney']],
+  ['AEDT', [11, 'Australia/Sydney']],
+  ['NZST', [12, 'Pacific/Auckland']],
+  ['NZDT', [13, 'Pacific/Auckland']],
+  ['EST', [-5, 'America/New_York']],
+  ['EDT', [-4, 'America/New_York']],
+  ['MDT', [-6, 'America/Denver']],
+  ['PDT', [-7, 'America/Los_Angeles']],
+]);
 const ADD_OFFSET = 'add an offset, such as +03:00 or UTC';
 
 /** Returns ISO 8601 in UTC, with microseconds if they were typed. `localZone` applies if the text names none. */
@@ -21,16 +43,41 @@ export function parseTypedTime(typed: string, now: Date, localZone: string): str
   const text = typed.trim().replaceAll(/\s+/g, ' ');
   const agoMs = relativeMs(text.toLowerCase());
   if (agoMs !== undefined) return new Date(now.getTime() - agoMs).toISOString();
+  return absoluteTime(text, now, localZone);
+}
+
+function absoluteTime(text: string, now: Date, localZone: string): string {
   const parts = ABSOLUTE.exec(text)?.groups;
   if (parts === undefined) throw unreadable(text);
-  const { day = '', hour = '', minute, second = '00', fraction = '', zone = '' } = parts;
-  const offsetAt = offsetsOf(zone === '' ? localZone : zone, text);
-  const wall = `${dateOf(day.toLowerCase(), now.getTime() + offsetAt(now.getTime()))}T${hour.padStart(2, '0')}:${minute}:${second}`;
+  const { day = '', hour = '', minute, second = '00', fraction = '', half, zone = '' } = parts;
+  const [hours, region] = zoneOf(zone, localZone);
+  const offsetAt = offsetsOf(region, text);
+  const wall = `${dateOf(day.toLowerCase(), now.getTime() + offsetAt(now.getTime()))}T${hourOf(hour, half, text)}:${minute}:${second}`;
   const wallMs = Date.parse(`${wall}Z`);
   // Date accepts February 30.
   if (Number.isNaN(wallMs) || !new Date(wallMs).toISOString().startsWith(wall)) throw invalid(text);
   const digits = fraction.slice(0, 6).padEnd(3, '0');
-  return new Date(onlyInstant(wallMs, offsetAt, text)).toISOString().replace('.000', `.${digits}`);
+  const atMs = hours === undefined ? onlyInstant(wallMs, offsetAt, text) : inSeason(wallMs, hours, offsetAt, text);
+  return new Date(atMs).toISOString().replace('.000', `.${digits}`);
+}
+
+/** The offset that an abbreviation stands for, and the zone to look up. */
+function zoneOf(typed: string, localZone: string): readonly [hours: number | undefined, zone: string] {
+  return ABBREVIATIONS.get(typed.toUpperCase()) ?? [undefined, typed === '' ? localZone : typed];
+}
+
+/** `half` is AM or PM, if one was typed. */
+function hourOf(hour: string, half: string | undefined, text: string): string {
+  if (half === undefined) return hour.padStart(2, '0');
+  if (Number(hour) < 1 || Number(hour) > 12) throw invalid(text);
+  return String((Number(hour) % 12) + (half.toLowerCase() === 'pm' ? 12 : 0)).padStart(2, '0');
+}
+
+/** People also write CET for the summer time, which is an hour off. */
+function inSeason(wallMs: number, hours: number, offsetAt: OffsetAt, text: string): number {
+  const offsetMs = hours * 60 * MINUTE_MS;
+  if (offsetAt(wallMs - offsetMs) === offsetMs) return wallMs - offsetMs;
+  throw ambiguous(text, 'that zone usually has another offset on that date', ADD_OFFSET);
 }
 
 function relativeMs(text: string): number | undefined {
@@ -47,7 +94,8 @@ function relativeMs(text: string): number | undefined {
 }
 
 function dateOf(day: string, wallNowMs: number): string {
-  if (/^\d/.test(day)) return day.replace(/^(\d{4})(\d\d)(\d\d)$/, '$1-$2-$3');
+  const [, ...numbers] = /^(\d{4})\D?(\d\d?)\D?(\d\d?)$/.exec(day) ?? [];
+  if (numbers.length > 0) return numbers.map((number) => number.padStart(2, '0')).join('-');
   return new Date(wallNowMs - (day === 'today' ? 0 : DAY_MS)).toISOString().slice(0, 10);
 }
 
@@ -59,7 +107,6 @@ function offsetsOf(zone: string, text: string): OffsetAt {
   const fixedMs = fixedOffsetMs(zone);
   if (fixedMs !== undefined) return () => fixedMs;
   if (/^(utc|gmt) ?[+-]\d/i.test(zone)) throw ambiguous(text, `the sign in ${zone} is read both ways`, ADD_OFFSET);
-  if (/^[ap]m\b/i.test(zone)) throw invalid(text);
   if (/^[a-z]{2,5}$/i.test(zone)) throw ambiguous(text, `${zone} may stand for more than one zone`, ADD_OFFSET);
   try {
     const format = new Intl.DateTimeFormat('en-US', { timeZone: zone, timeZoneName: 'longOffset' });
@@ -84,7 +131,7 @@ function onlyInstant(wallMs: number, offsetAt: OffsetAt, text: string): number {
 }
 
 function unreadable(text: string): WrongUsage {
-  if (/^(\d{4}-\d\d-\d\d|today|yesterday)$/i.test(text))
+  if (/^(\d{4}[-/.]\d\d?[-/.]\d\d?|today|yesterday)$/i.test(text))
     return ambiguous(text, 'it has no time of day', `add one, as in "${text} 00:00:00"`);
   if (/^\d\d?:\d\d(:\d\d)?$/.test(text)) return ambiguous(text, 'it has no date', `add one, as in "today ${text}"`);
   if (/^\d\d?[./-]\d\d?[./-]\d{2,4}\b/.test(text))
