@@ -12,6 +12,7 @@ import type { Session } from '../../ctl/session.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { withJsonFailure } from '../backup/cli/shared.ts';
 import { sizeToText } from '../backup/sizes.ts';
 import { checkedRestore, type DumpRestoreRequest, usageError } from './request.ts';
 import type { Dump, DumpListing, DumpRestored } from './status.ts';
@@ -33,6 +34,10 @@ export interface RestoreFlags extends ListFlags, DumpRestoreRequest {
 interface Found extends Dump {
   readonly members: readonly string[];
 }
+
+export const create = withJsonFailure(runCreate);
+export const list = withJsonFailure(runList);
+export const restore = withJsonFailure(runRestore);
 
 async function viewOf(named: string | undefined, session: Session): Promise<ClusterView> {
   return (await readExisting(namedCluster(named, session), session)).view;
@@ -57,7 +62,7 @@ function namesOf({ databases }: Dump): readonly string[] {
   return databases.map(({ name }) => name);
 }
 
-export async function create(named: string | undefined, flags: CreateFlags, session: Session): Promise<number> {
+async function runCreate(named: string | undefined, flags: CreateFlags, session: Session): Promise<number> {
   const leader = leaderOf(await viewOf(named, session), named, session);
   const body = { databases: flags.database };
   const task = await callFeature<TaskRecord>(session, leader, {
@@ -89,7 +94,7 @@ async function findDumps(members: readonly Member[], session: Session): Promise<
   return [...found.values()].toSorted((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-export async function list(named: string | undefined, flags: ListFlags, session: Session): Promise<number> {
+async function runList(named: string | undefined, flags: ListFlags, session: Session): Promise<number> {
   const dumps = await findDumps((await viewOf(named, session)).members, session);
   const columns = ['Dump', 'Started', 'Size', 'Databases', 'Readable on'].map((title) => ({
     title,
@@ -110,7 +115,7 @@ export async function list(named: string | undefined, flags: ListFlags, session:
   );
 }
 
-export async function restore(named: string | undefined, flags: RestoreFlags, session: Session): Promise<number> {
+async function runRestore(named: string | undefined, flags: RestoreFlags, session: Session): Promise<number> {
   const { member: wanted, json: _, ...request } = flags;
   const view = await viewOf(named, session);
   const leader = leaderOf(view, named, session);

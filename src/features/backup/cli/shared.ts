@@ -27,8 +27,16 @@ export async function reportingFailure(
     if (!(error instanceof KornakError)) throw error;
     const { message, code, hint } = error.problem;
     if (isJson) terminal.out(JSON.stringify({ ok: false, error: message, code, hint }));
-    throw error instanceof Refusal ? error : new Refusal(error.problem);
+    throw error;
   }
+}
+
+type Run<Flags> = (cluster: string | undefined, flags: Flags, session: Session) => Promise<number>;
+
+/** A command that reports its failure in the same way. */
+export function withJsonFailure<Flags extends { readonly json?: boolean }>(run: Run<Flags>): Run<Flags> {
+  return (cluster, flags, session) =>
+    reportingFailure(session.terminal, flags.json === true, () => run(cluster, flags, session));
 }
 
 /** `2024-01-16 12:00:00+00`, which `kornakctl restore --to-time` accepts. */

@@ -8,6 +8,7 @@ import type { Session } from '../../../ctl/session.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { withJsonFailure } from '../../backup/cli/shared.ts';
 import type { RestoreRequest } from '../request.ts';
 import type { Inspection, RestoreOutcome, RestorePlan, RestoreStatus } from '../status.ts';
 import { memberToRestoreOn, memberWithRecord } from './choose-member.ts';
@@ -25,7 +26,9 @@ interface Command {
   readonly flags: RestoreFlags;
 }
 
-export async function restore(named: string | undefined, flags: RestoreFlags, session: Session): Promise<number> {
+export const restore = withJsonFailure(runRestore);
+
+async function runRestore(named: string | undefined, flags: RestoreFlags, session: Session): Promise<number> {
   const action = actionOf(flags);
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
   const request = action === undefined ? requestOf(flags, session.terminal.now(), timeZone) : undefined;
