@@ -2,10 +2,12 @@
 import { existsSync, statSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { startScratch } from '../../../src/features/backup/scratch/scratch-server.ts';
+import { TargetMissed } from '../../../src/features/restore/copy/recover.ts';
 import { type Host, postgresProgram, within } from '../../../src/features/restore/host.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import type { RestoreRequest } from '../../../src/features/restore/request.ts';
 import { LoneServer, valueAt } from '../../support/lone-server.ts';
+import { binDirOf } from '../../support/postgres-versions.ts';
 import { scratchDirectory } from '../../support/restores.ts';
 
 function open(host: Host, request: Partial<RestoreRequest>) {
@@ -60,4 +62,11 @@ test.each([
   expect(statSync(socketDir).mode & 0o777).toBe(0o700);
   await endInspection(host);
   expect(existsSync(socketDir)).toBe(false);
+});
+
+test.skipIf(binDirOf(12) === undefined)('on PostgreSQL 12, a missed target allows trying an older backup', async () => {
+  const server = await LoneServer.start(12);
+  await server.takeBaseBackup();
+  const request = { ...server.source, target: { kind: 'name', value: 'never created' } } as const;
+  await expect(open(server.restoreHost(), request)).rejects.toBeInstanceOf(TargetMissed);
 });

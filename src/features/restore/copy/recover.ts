@@ -134,7 +134,9 @@ function hasEnded(state: State, { target, mustPass }: Recovery, isRetryOver: boo
 async function stopPointOf(server: CopyServer, state: State, recovery: Recovery): Promise<string | undefined> {
   const { target, mustPass, mustNotPass } = recovery;
   const at = lsnToText(state.replayed);
-  if (!state.isRecovering) throw notReached(recovery, `PostgreSQL ended recovery by itself at ${at}`);
+  // PostgreSQL 12 promotes if it does not find the target. Later versions exit.
+  if (!state.isRecovering)
+    throw new TargetMissed(notReached(recovery, `PostgreSQL ended recovery by itself at ${at}`).problem);
   if (mustNotPass !== undefined && state.replayed > mustNotPass)
     throw notReached(recovery, `WAL is missing at ${lsnToText(mustNotPass)}`);
   if (state.isPaused) return stopPointIn(await server.log());
