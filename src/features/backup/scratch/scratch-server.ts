@@ -50,6 +50,8 @@ export function isolationSettings(majorVersion: number): Settings {
     archive_mode: 'off',
     archive_command: '',
     ...(majorVersion >= 15 ? { archive_library: '' } : { stats_temp_directory: 'pg_stat_tmp' }),
+    // Reading ahead would fail on a damaged segment before the WAL that precedes it has been replayed.
+    ...(majorVersion >= 15 && { recovery_prefetch: 'off' }),
     archive_cleanup_command: '',
     recovery_end_command: '',
     recovery_min_apply_delay: '0',
