@@ -1,6 +1,8 @@
 // What happens to a copy between its extraction and the end of its recovery. A lone server is enough for that.
 import { existsSync, statSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
+import { Redacted } from '../../../src/core/model/redacted.ts';
+import { isVerifierOf } from '../../../src/features/admin/roles/scram.ts';
 import { startScratch } from '../../../src/features/backup/scratch/scratch-server.ts';
 import { TargetMissed } from '../../../src/features/restore/copy/recover.ts';
 import { type Host, postgresProgram, within } from '../../../src/features/restore/host.ts';
@@ -62,6 +64,24 @@ test.each([
   expect(statSync(socketDir).mode & 0o777).toBe(0o700);
   await endInspection(host);
   expect(existsSync(socketDir)).toBe(false);
+});
+
+test.each([
+  ['keeps the salt of a password that is still right', 'current', true],
+  ['replaces a password that has changed since', 'earlier', false],
+])('a restored copy %s', async (_, password, isKept) => {
+  const server = await LoneServer.start();
+  await server.sql(`alter role postgres password '${password}'`);
+  await server.takeBaseBackup();
+  const host = server.restoreHost();
+  host.member.config().postgresql.superuser.password = new Redacted('current');
+
+  const { port, socket_dir: socketDir } = await open(host, server.source);
+
+  const query = "select rolpassword as value from pg_authid where rolname = 'postgres'";
+  const restored = await valueAt({ host: socketDir, port }, query);
+  expect(isVerifierOf(restored, 'current')).toBe(true);
+  expect(restored === (await server.sql(query))).toBe(isKept);
 });
 
 test.skipIf(binDirOf(12) === undefined)('on PostgreSQL 12, a missed target allows trying an older backup', async () => {

@@ -1,7 +1,6 @@
 // Ends the recovery of a copy on a new timeline, and leaves it cleanly shut down.
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { roleStatements } from '../../../postgres/bootstrap/create-roles.ts';
 import { killWritersOf } from '../../../postgres/clone/copy-programs.ts';
 import { historyTimelines } from '../../../postgres/wal/history-file.ts';
 import { putPlaceholders } from '../../../postgres/wal/placeholders.ts';
@@ -12,6 +11,7 @@ import type { CopyServer } from './copy-server.ts';
 import { spoolIn } from './places.ts';
 import { stateOf } from './recover.ts';
 import { failureIn } from './recovery-log.ts';
+import { resetRoles } from './roles.ts';
 
 const POLL_MS = 25;
 const OPEN_MS = 3_600_000;
@@ -40,10 +40,9 @@ export async function finishInterruptedPromotion(server: CopyServer): Promise<vo
   await finish(server);
 }
 
-/** The passwords may have changed since the target, which would lock out the agent and the replicas. */
 async function finish(server: CopyServer): Promise<void> {
   await awaitOpen(server, false);
-  await server.sql(...roleStatements(server.host.member.config().postgresql, 'all'));
+  await resetRoles(server);
   await server.stop();
   // WAL after the target may still be arriving.
   await killWritersOf(server.dir, server.host.context.clock);
