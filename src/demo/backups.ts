@@ -13,7 +13,8 @@ import { SCOPE } from './member-file.ts';
 
 export interface BackupsOptions {
   readonly home: string;
-  readonly table: string;
+  /** The tables of all writers. A restore would discard the later rows of any that was not dropped. */
+  readonly tables: () => readonly string[];
   readonly report: (source: string, text: string) => void;
 }
 
@@ -50,9 +51,10 @@ export class DemoBackups {
     this.#show(result);
   }
 
-  /** The lock keeps the writer out, so every acknowledged row is older than the time that is returned. */
+  /** The lock keeps the writers out, so every acknowledged row is older than the time to restore to. */
   async dropTable(leader: Member): Promise<void> {
-    const { table, report } = this.#options;
+    const { tables, report } = this.#options;
+    const table = tables().join(', ');
     if (this.isTableDropped) return report('demo', 'drop-table: the table is gone already');
     if (!this.#hasBackup) return report('demo', 'drop-table: back up first');
     const client = leader.client(10_000);

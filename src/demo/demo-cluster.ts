@@ -64,7 +64,8 @@ export class DemoCluster {
     );
     const targets = this.members.map(({ node }) => node.target);
     this.writer = new DemoWriter(targets, { table: TABLE, timeoutMs: 1_000 });
-    this.backups = new DemoBackups({ home: path, table: TABLE, report: options.onEvent });
+    const tables = (): string[] => [this.writer, this.proxies?.writer].flatMap((writer) => writer?.table ?? []);
+    this.backups = new DemoBackups({ home: path, tables, report: options.onEvent });
     this.dashboard = new DemoDashboard({
       configFile: configFileOf(path, members[0]?.name ?? ''),
       logFile: logFileOf(path, 'dashboard'),

@@ -8,7 +8,7 @@ const COLUMNS = 'number bigint PRIMARY KEY, at timestamptz NOT NULL DEFAULT now(
 const FRESH_ACK_MS = 500;
 
 export class DemoWriter extends RowWriter {
-  readonly #table: string;
+  readonly table: string;
   #hasTable = false;
   #lostCount: number | undefined;
 
@@ -22,7 +22,7 @@ export class DemoWriter extends RowWriter {
       ledger: new Ledger({ keepsHistory: false }),
       ...limits,
     });
-    this.#table = table;
+    this.table = table;
   }
 
   get isServed(): boolean {
@@ -56,10 +56,8 @@ export class DemoWriter extends RowWriter {
   }
 
   async #prepareTable({ client }: Session): Promise<void> {
-    await client.query(`CREATE TABLE IF NOT EXISTS ${this.#table} (${COLUMNS})`);
-    const { rows } = await client.query<{ last: string }>(
-      `SELECT coalesce(max(number), 0) AS last FROM ${this.#table}`,
-    );
+    await client.query(`CREATE TABLE IF NOT EXISTS ${this.table} (${COLUMNS})`);
+    const { rows } = await client.query<{ last: string }>(`SELECT coalesce(max(number), 0) AS last FROM ${this.table}`);
     this.ledger.continueAfter(Number(rows[0]?.last ?? 0));
     this.#hasTable = true;
   }
