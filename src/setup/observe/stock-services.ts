@@ -28,9 +28,10 @@ postgres_use() {
 etcd_use() {
   if is_edited etcd-server /etc/default/etcd; then echo "/etc/default/etcd was edited"; return; fi
   [ -d /var/lib/etcd/default/member ] || return 0
-  # Revision 1 means that no key was ever written.
-  case $(etcdctl --endpoints=http://127.0.0.1:2379 --command-timeout=3s get / -w json 2>&1) in
-    *'"revision":1,'*) ;;
+  # Revision 1 means that no key was ever written. Neither etcdctl nor curl needs to be installed.
+  local request='POST /v3/kv/range HTTP/1.0\r\nContent-Length: 14\r\n\r\n{"key":"Lw=="}'
+  case $(timeout 10 bash -c 'exec 3<>/dev/tcp/127.0.0.1/2379 && printf "$0" >&3 && cat <&3' "$request" 2>&1) in
+    *'"revision":"1"'*) ;;
     *) echo "it may hold keys" ;;
   esac
 }

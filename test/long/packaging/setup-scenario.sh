@@ -36,7 +36,9 @@ UNIT
   step apply
   printf 'cluster: guest\nnodes: {one: 10.20.0.10}\nfirewall: true\npostgresql: {data_dir: /srv/guest}\n' >cluster.yml
   apply | grep --line-buffered -v '^       '
-  fact applied "${PIPESTATUS[0]}"
+  status=${PIPESTATUS[0]}
+  fact applied "$status"
+  [ "$status" = 0 ] || exit 1
   sql 'create table kept as select 42 as answer'
 
   step reload
