@@ -33,7 +33,7 @@ async function run(timeout: number, program: string, ...args: string[]): Promise
   await promisify(execFile)(program, args, { timeout, maxBuffer: 1e8 });
 }
 
-export async function buildBase(): Promise<void> {
+async function buildBase(): Promise<void> {
   if (existsSync(BASE)) return;
   const partial = `${BASE}.partial`;
   await rm(partial, { recursive: true, force: true });
@@ -49,24 +49,6 @@ export async function buildBase(): Promise<void> {
   );
   await rm(join(partial, 'var/cache/apt/archives'), { recursive: true });
   await rename(partial, BASE);
-}
-
-/** Downloads `packages` and what else the guest lacks for them. Returns the files of an apt repository with those and `own`. */
-export async function buildRepository(dir: string, packages: readonly string[], own: string): Promise<string[]> {
-  await buildBase();
-  await mkdir(join(dir, 'partial'), { recursive: true });
-  const options = [
-    'Debug::NoLocking=1',
-    `Dir::State::status=${BASE}/var/lib/dpkg/status`,
-    `Dir::Cache=${join(dir, 'partial')}`,
-    `Dir::Cache::archives=${dir}`,
-  ].flatMap((option) => ['-o', option]);
-  await run(600_000, 'apt-get', ...options, '-y', '--download-only', '--no-install-recommends', 'install', ...packages);
-  await cp(own, join(dir, basename(own)));
-  // apt writes the colon of an epoch as %3a, which is ambiguous in a URL.
-  for (const name of await readdir(dir)) await rename(join(dir, name), join(dir, name.replace('%3a', '_')));
-  await run(600_000, 'sh', '-c', 'cd "$0" && dpkg-scanpackages . > Packages', dir);
-  return (await readdir(dir)).filter((name) => /\.deb$|^Packages$/.test(name)).map((name) => join(dir, name));
 }
 
 /**

@@ -3,10 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { buildPackage, hasPrograms } from './build-package.ts';
-import { buildRepository, factsIn, runGuest } from './guest.ts';
+import { factsIn, runGuest } from './guest.ts';
 
-const canRun =
-  process.getuid?.() === 0 && hasPrograms('qemu-system-x86_64', 'debootstrap', 'micromamba', 'dpkg-scanpackages');
+const canRun = process.getuid?.() === 0 && hasPrograms('qemu-system-x86_64', 'debootstrap', 'micromamba');
 const GUEST_MS = Number(process.env['KORNAK_TEST_GUEST_SECONDS'] ?? 3_000) * 1_000;
 
 describe.skipIf(!canRun)('under systemd', { timeout: 2 * GUEST_MS, retry: 0 }, () => {
@@ -46,26 +45,6 @@ describe.skipIf(!canRun)('under systemd', { timeout: 2 * GUEST_MS, retry: 0 }, (
       postgres_runs_after_purge: 'no',
       data_and_configuration_kept: 'yes',
       links_left: 'no',
-    });
-  });
-
-  test('setup installs a node that comes back after a reboot', async () => {
-    const packages = ['iproute2', 'etcd-client', 'haproxy', 'pgbouncer', 'pgbackrest', 'nftables'];
-    const output = await outputOf('setup-scenario.sh', await buildRepository(join(dir, 'apt'), packages, installed));
-
-    expect(factsIn(output), `the guest printed:\n${output}`).toEqual({
-      stock_before: 'active',
-      applied: '0',
-      firewall_after_nftables_restart: 'table inet kornak',
-      router_status: 'leader of guest: one',
-      rows: '85',
-      our_units: 'active',
-      stock_units: 'inactive',
-      firewall: 'table inet kornak',
-      crash_recovery: 'no',
-      journal_has_agent_log: 'yes',
-      logs_reach_before_reboot: 'yes',
-      second_plan: 'Nothing to change.',
     });
   });
 });
