@@ -1,3 +1,4 @@
+import { containsName } from '../../core/election/union.ts';
 import type { GuardState } from '../../ports/guard.ts';
 import { priorityOf } from '../database/sync-names.ts';
 import type { PgHost } from '../database/world.ts';
@@ -73,13 +74,15 @@ export class PauseCheck {
     if (ledger.isPaused && !wasPrimary)
       fail('I9', `${name} acquires the leader lock in maintenance mode as a standby, without a request`);
     const last = ledger.terms.at(-1)?.name;
-    if (last !== undefined && last !== name && ledger.marks.has(last) && this.commitsWithout(last, name))
+    if (last !== undefined && last !== name && ledger.marks.has(last) && this.commitsWithout(last, name, ledger))
       fail('I9', `${name} acquires the leader lock while ${last}, unguarded, runs as a primary`);
   }
 
-  /** If the taker is one of its synchronous standbys instead, I1 and I2 check that the primary acknowledges nothing more. */
-  private commitsWithout(primary: string, taker: string): boolean {
-    return this.isPrimary(primary) && priorityOf(this.context.hosts.get(primary)?.server?.sync.names, taker) === 0;
+  /** If it waits for the taker, or only for members of /sync, I1 and I2 check instead that it acknowledges nothing more. */
+  private commitsWithout(primary: string, taker: string, { sync }: Ledger): boolean {
+    const names = this.context.hosts.get(primary)?.server?.sync.names;
+    const waitsForVoters = names?.names.every((name) => containsName(sync.voters, name)) === true;
+    return this.isPrimary(primary) && priorityOf(names, taker) === 0 && !waitsForVoters;
   }
 
   private isPrimary(name: string): boolean {
