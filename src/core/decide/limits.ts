@@ -83,6 +83,8 @@ export const LIMITS = {
 
   /** How long a new leader waits for the running synchronous standbys of the previous term to connect. */
   reconnectMs: 3_000,
+  /** How long PostgreSQL may take to report a new `synchronous_standby_names`. */
+  reloadMs: 2_000,
 
   /** The multiple of `loop_wait` for which a member that is shutting down waits to be removed from /sync. */
   leaveSyncLoops: 2,

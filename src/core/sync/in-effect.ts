@@ -32,6 +32,10 @@ export function markMove({ input, snapshot }: SyncContext): SyncMove | undefined
   const { primary } = input;
   const text = primary.sync.names;
   if (snapshot.holders !== undefined || snapshot.names.names.length === 0) return undefined;
+  // A reload is asynchronous, so the reported value may be about to change.
+  if (input.reload === 'pending') return { why: 'waiting for PostgreSQL to reload synchronous_standby_names' };
+  if (input.reload === 'overdue')
+    return { why: `setting synchronous_standby_names back to ${text}`, setNames: text, mark: null };
   const late = awaited(primary, snapshot.names);
   if (late !== undefined)
     return { why: `waiting for ${late} to load synchronous_standby_names = ${text}`, isUnread: true };

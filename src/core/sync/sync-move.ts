@@ -28,6 +28,11 @@ export interface SyncInput {
   readonly unsettled: boolean;
   /** The value that Kornak last wrote to the setting, to distinguish it from a user's own value. */
   readonly lastSet: string | undefined;
+  /**
+   * Set if the server does not report `lastSet`. The reload may still be `pending`. Once it is `overdue`, the write has failed or
+   * another value overrides it.
+   */
+  readonly reload?: 'pending' | 'overdue' | undefined;
   /** A forced checkpoint is running or still due in this term. The checkpointer reloads no settings during it. */
   readonly checkpointAhead: boolean;
 }

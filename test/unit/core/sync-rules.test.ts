@@ -176,3 +176,23 @@ describe.each([
     expect(syncStepsWith(standby)).toMatchObject([{ kind: 'writeSync', value: syncOf('a', []) }]);
   });
 });
+
+describe('a standby that returns while its removal is being reloaded', () => {
+  const cluster = { config: config({ synchronous_mode: true }), sync: { value: syncOf('a'), revision: 30 } };
+  const status = { senders: [sender('b', { syncPriority: 1 })], sync: names('b') };
+  const after = (ms: number) =>
+    leading(status, cluster, { mem: { syncNamesSet: undefined, syncNamesSetMs: NOW_MS - ms } });
+
+  test('is not admitted on the strength of the old setting', () => {
+    expect(leading(status, cluster).memory.syncMark).toBeDefined();
+    expect(after(10).memory.syncMark).toBeUndefined();
+    expect(after(10).plan.steps.map(({ kind }) => kind)).not.toContain('writeSync');
+  });
+
+  test('gets the setting back if the reload never shows', () => {
+    const { plan, memory: next } = after(5_000);
+    expect(plan.steps).toContainEqual({ kind: 'applySettings', settings: expect.objectContaining({ syncNames: 'b' }) });
+    expect(next.syncMark).toBeUndefined();
+    expect(leading(status, cluster, { mem: next }).memory.syncMark).toBeDefined();
+  });
+});

@@ -7,7 +7,7 @@ import type { Step } from '../../model/plan.ts';
 import { planSync } from '../../sync/plan-sync.ts';
 import { deadStandbys, noteStalls, type Stalls, suspects } from '../../sync/stalled.ts';
 import type { SyncMember } from '../../sync/standbys.ts';
-import type { SyncMove } from '../../sync/sync-move.ts';
+import type { SyncInput, SyncMove } from '../../sync/sync-move.ts';
 import { isSameName } from '../../sync/sync-names.ts';
 import type { Context, EventDraft } from '../context.ts';
 import { settingsWith } from '../context.ts';
@@ -49,6 +49,11 @@ function expectedBack({ ctx, held }: Leading, running: readonly Member[]): Reado
   return new Set(running.filter(({ data }) => data.role === 'replica').map(({ name }) => name));
 }
 
+function reloadOf({ ctx: { mem, nowMs }, primary }: Leading): SyncInput['reload'] {
+  if (mem.syncNamesSetMs === undefined || (mem.syncNamesSet ?? '') === primary.sync.names) return undefined;
+  return nowMs - mem.syncNamesSetMs < LIMITS.reloadMs ? 'pending' : 'overdue';
+}
+
 function moveOf(leadership: Leading, stalls: Stalls): SyncMove | undefined {
   const { ctx, held, primary } = leadership;
   const running = runningOthers(ctx).filter(({ name }) => hasOwnSlot(ctx, name));
@@ -68,6 +73,7 @@ function moveOf(leadership: Leading, stalls: Stalls): SyncMove | undefined {
     mark: ctx.mem.syncMark,
     unsettled: ctx.obs.unsettled.has('sync'),
     lastSet: ctx.mem.syncNamesSet,
+    reload: reloadOf(leadership),
     checkpointAhead: ctx.mem.checkpointTerm !== held.term || ctx.obs.job?.job.kind === 'checkpoint',
   });
 }
@@ -118,10 +124,10 @@ function levelOf(move: SyncMove | undefined): Task['level'] {
   return isSettingOnly ? undefined : 'DEBUG';
 }
 
-function remembered(move: SyncMove | undefined): Partial<Memory> {
+function remembered(move: SyncMove | undefined, nowMs: number): Partial<Memory> {
   return {
     ...(move?.mark === undefined ? {} : { syncMark: move.mark ?? undefined }),
-    ...(move?.setNames === undefined ? {} : { syncNamesSet: move.setNames ?? undefined }),
+    ...(move?.setNames === undefined ? {} : { syncNamesSet: move.setNames ?? undefined, syncNamesSetMs: nowMs }),
   };
 }
 
@@ -142,7 +148,7 @@ export function syncTask(leadership: Leading): Task | undefined {
     probe: suspects(syncStalls, ctx.nowMs),
     memory: {
       syncWatch: { stalls: syncStalls, strictHeld: move?.holds === true, leaving: undefined, unread },
-      ...remembered(move),
+      ...remembered(move, ctx.nowMs),
     },
     events: [...(move === undefined ? [] : eventsOf(ctx, move)), ...unreadEvents(unread, ctx.mem)],
     soon: steps.length > 0 || (move !== undefined && move.holds !== true),

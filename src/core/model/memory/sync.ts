@@ -34,6 +34,8 @@ export interface SyncMemory {
   readonly syncMark: SyncMark | undefined;
   /** The value of `synchronous_standby_names` that the core last set. */
   readonly syncNamesSet: string | undefined;
+  /** When the core last changed it on a running primary. */
+  readonly syncNamesSetMs: number | undefined;
   /** The value that the primary last reported under the current lease. */
   readonly syncNamesSeen: string | undefined;
   /** `synchronous_commit` as the local primary last reported it. */
@@ -46,6 +48,7 @@ export interface SyncMemory {
 export const INITIAL_SYNC_MEMORY: SyncMemory = {
   syncMark: undefined,
   syncNamesSet: undefined,
+  syncNamesSetMs: undefined,
   syncNamesSeen: undefined,
   synchronousCommit: undefined,
   syncWatch: { stalls: new Map(), strictHeld: false, leaving: undefined },
