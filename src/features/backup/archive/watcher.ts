@@ -94,7 +94,10 @@ export class Watcher {
     if (!isPrimary || timeline === undefined || this.#serverProblem !== undefined) return undefined;
     if (timeline !== this.#promoted?.timeline) this.#promoted = { timeline, atMs: context.clock.bootMs() };
     const spoolDir = join(context.dir, 'spool/archive', stanzaOf(context.settings(), context.scope), 'out');
-    return readArchiveProgress(member.dataDir, spoolDir, facts);
+    const progress = await readArchiveProgress(member.dataDir, spoolDir, facts);
+    // pgBackRest deletes its error file when it tries again.
+    const isSameFailure = progress.status.failing && this.progress?.status.failing === true;
+    return isSameFailure ? { ...progress, output: progress.output ?? this.progress?.output } : progress;
   }
 
   /** Reads the repository now, after any inspection that is running. Rejects with KornakError. */
