@@ -16,6 +16,7 @@ export class Collector {
   #verdict = UNKNOWN;
   #lastMs = -Infinity;
   #settings: unknown;
+  #backupsSinceMs: number | undefined;
   #running: Promise<void> | undefined;
   /** Kept for its connections, until the member's configuration changes. */
   #etcd: { readonly config: unknown; readonly probe: EtcdProbe } | undefined;
@@ -75,7 +76,12 @@ export class Collector {
       path: '/status',
       budgetMs: REQUEST_MS,
     });
-    const nowMs = Date.parse(context.clock.wallAt());
-    return status.configured ? backupsVerdict(status, nowMs, context.settings().backupAgeMs) : NO_BACKUP_ALERTS;
+    if (!status.configured) return NO_BACKUP_ALERTS;
+    this.#backupsSinceMs ??= context.clock.bootMs();
+    return backupsVerdict(status, {
+      nowMs: Date.parse(context.clock.wallAt()),
+      ageMaxMs: context.settings().backupAgeMs,
+      configuredForMs: context.clock.bootMs() - this.#backupsSinceMs,
+    });
   }
 }

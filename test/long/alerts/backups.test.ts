@@ -17,7 +17,9 @@ test.skipIf(!HAS_PGBACKREST)('backup_too_old and drill_failed', async () => {
   const missing = nextFiring(http, 'backup_too_old');
   const [member] = await startMembers(cluster);
   await backupsReady(member);
+  await member.ctl('edit-config', '--force', '-s', 'kornak.alerts.backup_age=1');
   expect((await missing).summary).toContain('no usable backup');
+  await member.ctl('edit-config', '--force', '-s', 'kornak.alerts.backup_age=26h');
   const { backup } = await backupJson(member, 'create');
   await expectResolved(http, await missing);
 

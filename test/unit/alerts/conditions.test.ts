@@ -36,6 +36,16 @@ describe('members', () => {
     sync: { value: syncOf('a', voters, quorum), revision: 1 },
   });
 
+  test.each([
+    ['preparing', false],
+    ['stopping', true],
+    ['starting', true],
+  ] as const)('alerts name a restore in the phase %s as their cause: %s', (phase, isNamed) => {
+    const restore = { value: { run: { id: '1', member: 'a', phase }, restored: undefined }, revision: 1 };
+    const { findings } = verdict({ ...withB({ state: 'starting' }), ...sync({}, []), restore });
+    expect(findings.map(({ summary }) => summary.includes('a is restoring the cluster'))).toEqual([isNamed, isNamed]);
+  });
+
   test.each<[string, Partial<ClusterView>, string[]]>([
     ['a healthy cluster', {}, []],
     ['a crashed server', withB({ state: 'crashed' }), ['member_down/b']],
@@ -241,6 +251,7 @@ describe('backups', () => {
   const listing = { repository: '', stanza: '', encrypted: false, backups: [], restorable: [], gaps: [] };
   const backup = (finishedAt: string): BackupEntry => ({ label: 'F', finished_at: finishedAt }) as BackupEntry;
   const failed: RunRecord = { ok: false, member: 'a', started_at: '', finished_at: '', duration_ms: 1 };
+  const times = { nowMs: NOW_MS, ageMaxMs: 86_400_000, configuredForMs: 300_000 };
   const none: Status = {
     listing,
     last_backup: null,
@@ -258,6 +269,14 @@ describe('backups', () => {
     ['a repository that has not been read yet', { listing: null }, []],
     ['a failed drill', { last_backup: backup('2030-01-10T00:00:00Z'), last_drill: failed }, ['drill_failed/']],
   ])('%s', (_, status, expected) => {
-    expect(keysOf(backupsVerdict({ ...none, ...status }, NOW_MS, 86_400_000))).toEqual(expected);
+    expect(keysOf(backupsVerdict({ ...none, ...status }, times))).toEqual(expected);
+  });
+
+  test.each<[string, Partial<Status>, string[]]>([
+    ['the first backup is awaited', {}, []],
+    ['a failed first backup is reported at once', { last_attempt: failed }, ['backup_too_old/']],
+    ['unusable backups are reported at once', { listing: { ...listing, backups: [backup('')] } }, ['backup_too_old/']],
+  ])('just after backups were turned on, %s', (_, status, expected) => {
+    expect(keysOf(backupsVerdict({ ...none, ...status }, { ...times, configuredForMs: 60_000 }))).toEqual(expected);
   });
 });

@@ -9,21 +9,33 @@ export const NO_BACKUP_ALERTS: Verdict = combined([
   clusterVerdict('drill_failed', undefined),
 ]);
 
-export function backupsVerdict(status: Backups, nowMs: number, ageMaxMs: number): Verdict {
+/** The first backup starts by itself about a minute after backups are turned on. */
+const FIRST_BACKUP_WAIT_MS = 300_000;
+
+export interface BackupTimes {
+  readonly nowMs: number;
+  readonly ageMaxMs: number;
+  /** How long this process has known that backups are turned on. */
+  readonly configuredForMs: number;
+}
+
+export function backupsVerdict(status: Backups, times: BackupTimes): Verdict {
   const drill = status.last_drill;
   const failure = `the drill on ${drill?.member} at ${drill?.finished_at} failed: ${drill?.problem?.message ?? 'no reason was recorded'}`;
   return combined([
-    ageVerdict(status, nowMs, ageMaxMs),
+    ageVerdict(status, times),
     clusterVerdict('drill_failed', drill?.ok === false ? failure : undefined),
   ]);
 }
 
-function ageVerdict(status: Backups, nowMs: number, ageMaxMs: number): Verdict {
+function ageVerdict(status: Backups, { nowMs, ageMaxMs, configuredForMs }: BackupTimes): Verdict {
   const { listing, last_backup: backup, last_attempt: attempt, running, problems } = status;
   const problem = attempt?.problem ?? (listing === null ? problems[0] : undefined);
   const cause = problem === undefined ? '' : `: ${problem.message}`;
   if (backup === null) {
-    const isStarting = problem === undefined && (listing === null || running !== null);
+    const isNew =
+      attempt === null && listing?.backups.length === 0 && configuredForMs < Math.min(FIRST_BACKUP_WAIT_MS, ageMaxMs);
+    const isStarting = problem === undefined && (listing === null || running !== null || isNew);
     return isStarting ? UNKNOWN : clusterVerdict('backup_too_old', `no usable backup is known${cause}`);
   }
   const ageMs = nowMs - Date.parse(backup.finished_at);

@@ -31,7 +31,7 @@ export function membersVerdict(view: ClusterView, roster: readonly KnownMember[]
     findings: [],
     covers: ({ member }) => member !== '' && !present.includes(member) && !missing.includes(member),
   };
-  return combined([
+  const verdict = combined([
     removed,
     ...missing.map((member) =>
       verdictOn({ alert: 'member_down', member }, `${member} is no longer registered in etcd`),
@@ -39,6 +39,15 @@ export function membersVerdict(view: ClusterView, roster: readonly KnownMember[]
     ...members.flatMap((member) => [stateVerdict(member), lagVerdict(member, view, BigInt(lagBytesMax))]),
     syncVerdict(view),
   ]);
+  return withRestoreNote(verdict, view);
+}
+
+/** A restore stops and rebuilds every member. The alerts still fire, because it may have got stuck. */
+function withRestoreNote(verdict: Verdict, { restore }: ClusterView): Verdict {
+  const run = restore?.value?.run;
+  if (run === undefined || run.phase === 'preparing') return verdict;
+  const note = `${run.member} is restoring the cluster, which restarts every member`;
+  return { ...verdict, findings: verdict.findings.map((each) => ({ ...each, summary: `${each.summary} (${note})` })) };
 }
 
 /** The key of a dead member expires. The leader keeps its slot for a while, which names members that the roster lacks. */
