@@ -1,6 +1,7 @@
 // Opens a restored copy read-only beside the live server.
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
+import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { TaskProgress } from '../../core/model/task.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
@@ -55,7 +56,8 @@ export async function inspect(
     await reopenReadOnly(server, state.extracted?.highestTimeline ?? 0);
     const user = member.config().postgresql.superuser.username;
     const places = { port, socket_dir: server.socketDir, data_dir: server.dir };
-    const open = { member: context.name, target: request.target, stopped, user, ...places };
+    const account = member.runAs?.user ?? ownAccountName();
+    const open = { member: context.name, target: request.target, stopped, user, account, ...places };
     await writeRecord(host, 'inspection', { ...state, open });
     const text = `a copy of the cluster at ${targetText(request.target)} is open on port ${port} of ${context.name}`;
     context.publish({ kind: 'restore.inspecting', text });
@@ -63,6 +65,15 @@ export async function inspect(
   } catch (error) {
     await endInspection(host);
     throw error;
+  }
+}
+
+/** As sudo accepts it. In a container, the user ID may have no name. */
+function ownAccountName(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    return `#${process.getuid?.()}`;
   }
 }
 

@@ -45,7 +45,9 @@ export interface Inspection {
   readonly stopped: string;
   readonly port: number;
   readonly user: string;
-  /** Only the PostgreSQL account can connect here. It needs no password. */
+  /** The system account that runs PostgreSQL. */
+  readonly account: string;
+  /** Only that account can connect here. It needs no password. */
   readonly socket_dir: string;
   readonly data_dir: string;
 }

@@ -41,7 +41,7 @@ chmod 755 /usr/bin/systemctl /usr/bin/journalctl
 
 echo 'admin:x:4242:4242::/home:/bin/sh' >> /etc/passwd
 echo 'admin:*:20000::::::' >> /etc/shadow
-echo 'admin ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers
+printf 'root ALL=(ALL) ALL\nadmin ALL=(ALL) NOPASSWD: ALL\n' > /etc/sudoers
 install -m 600 /run/lab/shared/host_key /etc/ssh/host_key
 install -m 644 /run/lab/shared/user_key.pub /etc/ssh/authorized_keys
 install -m 600 /run/lab/shared/user_key /root/.ssh/id_ed25519

@@ -29,7 +29,7 @@ test.each([
 });
 
 test('the command that connects to an inspected copy can be pasted into a shell', () => {
-  const places = { port: 5433, socket_dir: '/my data', data_dir: '/copy' };
+  const places = { port: 5433, account: 'pg', socket_dir: '/my data', data_dir: '/copy' };
   const lines = inspectionLines({ member: 'a', target: PLAN.target, stopped: '', user: 'db admin', ...places });
-  expect(lines.join('\n')).toContain("psql -h '/my data' -p 5433 -U 'db admin'");
+  expect(lines.join('\n')).toContain("sudo -u pg psql -h '/my data' -p 5433 -U 'db admin'");
 });

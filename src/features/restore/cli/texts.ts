@@ -85,11 +85,12 @@ export function outcomeLines(cluster: string, result: RestoreOutcome): readonly 
   ];
 }
 
-export function inspectionLines({ member, stopped, port, user, socket_dir: socketDir }: Inspection): readonly string[] {
+export function inspectionLines(inspection: Inspection): readonly string[] {
+  const { member, stopped, port, user, account, socket_dir: socketDir } = inspection;
   return [
     `The copy is open read-only; recovery stopped ${stopped}.`,
-    `Connect on ${member} with: psql -h 127.0.0.1 -p ${port} -U ${shellQuote(user)}`,
-    `If pg_hba.conf does not allow that, run as the PostgreSQL account: psql -h ${shellQuote(socketDir)} -p ${port} -U ${shellQuote(user)}`,
+    `Connect on ${member} with: sudo -u ${shellQuote(account)} psql -h ${shellQuote(socketDir)} -p ${port} -U ${shellQuote(user)}`,
+    `It also listens on 127.0.0.1:${port}, for the users that pg_hba.conf allows without TLS.`,
     'Remove it with: kornakctl restore --end-inspection',
   ];
 }

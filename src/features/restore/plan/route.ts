@@ -73,6 +73,7 @@ function usableBackups(
   { target, timeline, backup: label }: RouteWish,
   history: readonly HistoryEntry[],
 ): readonly [CatalogBackup, ...CatalogBackup[]] {
+  if (backups.length === 0) throw noBackup('the repository has none yet');
   const named = backups.filter((backup) => (label === undefined ? backup.isDamaged !== true : backup.label === label));
   if (named.length === 0)
     throw noBackup(label === undefined ? 'the repository has none that is intact' : `none is named ${label}`);
