@@ -122,5 +122,6 @@ function connectionLines({ base: { spec }, secretsDir }: Prepared): readonly str
           `Port ${port} pools transactions. Use ${writePort} for sessions on the primary, and ${readPort} for the replicas.`,
         ]
       : []),
+    'To manage the cluster, run kornakctl as root on any of its nodes. Start with "kornakctl list".',
   ];
 }

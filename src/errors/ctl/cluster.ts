@@ -5,12 +5,12 @@ export const CLUSTER_ERRORS = {
   noSuchCluster: defineError({
     code: 'KN2101',
     message: 'cluster "{cluster}" does not exist in etcd',
-    hint: 'check the cluster name and the namespace; clusters in this namespace: {clusters}',
+    hint: 'check the namespace and the cluster name, which comes before any member name; clusters in this namespace: {clusters}',
   }),
   etcdUnreachable: defineError({
     code: 'KN2102',
     message: 'could not read from etcd: {detail}',
-    hint: 'check that etcd is running and has a quorum, and check the address and credentials in the etcd3 section',
+    hint: 'check that etcd is running and has a quorum, and check the address, TLS settings and credentials in the etcd3 section',
   }),
   noSrvRecord: defineError({
     code: 'KN2103',
