@@ -28,14 +28,18 @@ export function backupsVerdict(status: Backups, times: BackupTimes): Verdict {
   ]);
 }
 
-function ageVerdict(status: Backups, { nowMs, ageMaxMs, configuredForMs }: BackupTimes): Verdict {
+function awaitsFirst({ listing, last_attempt: attempt }: Backups, { ageMaxMs, configuredForMs }: BackupTimes): boolean {
+  const isNew = attempt === null && listing?.backups.length === 0;
+  return isNew && configuredForMs < Math.min(FIRST_BACKUP_WAIT_MS, ageMaxMs);
+}
+
+function ageVerdict(status: Backups, times: BackupTimes): Verdict {
+  const { nowMs, ageMaxMs } = times;
   const { listing, last_backup: backup, last_attempt: attempt, running, problems } = status;
   const problem = attempt?.problem ?? (listing === null ? problems[0] : undefined);
   const cause = problem === undefined ? '' : `: ${problem.message}`;
   if (backup === null) {
-    const isNew =
-      attempt === null && listing?.backups.length === 0 && configuredForMs < Math.min(FIRST_BACKUP_WAIT_MS, ageMaxMs);
-    const isStarting = problem === undefined && (listing === null || running !== null || isNew);
+    const isStarting = problem === undefined && (listing === null || running !== null || awaitsFirst(status, times));
     return isStarting ? UNKNOWN : clusterVerdict('backup_too_old', `no usable backup is known${cause}`);
   }
   const ageMs = nowMs - Date.parse(backup.finished_at);
