@@ -43,5 +43,6 @@ export const SELDOM_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['S18', 'a switchover is cancelled while the outcome of a write of /sync is unknown'],
   ['W30', 'a required watchdog breaks after the leader lock was acquired'],
   ['B65', 'a directory is empty while /sync names its member'],
+  ['V46', 'a manual failover in maintenance mode finds no leader, and another member decides before the candidate'],
   ['T70', 'the restart of a leader fails'],
 ]);

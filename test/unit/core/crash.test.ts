@@ -148,6 +148,29 @@ describe('a crashed primary with a synchronous standby', () => {
   });
 });
 
+describe('a stopped primary whose lease has not expired', () => {
+  const successor = { sync: { value: syncOf('b', ['a']), revision: 90 } };
+  const switchover = { candidate: 'b', revision: 0, startedMs: 0, stoppedMs: NOW_MS - 60_000 } as Memory['switchover'];
+
+  test.each<[string, Scene]>([
+    ['another member holds the lock', { cluster: { ...successor, leader: { ...leaderKey('b'), term: 90 } } }],
+    ['another member has held the lock', { cluster: { ...successor, leader: undefined } }],
+    [
+      'the lock was taken during a switchover',
+      { cluster: { ...successor, leader: { ...leaderKey('b'), term: 90 } }, mem: { switchover } },
+    ],
+  ])('is not started again if %s', (_, scene) => {
+    const { rule, plan, events } = crash(scene);
+    expect(plan.steps.map(({ kind }) => kind)).toEqual(['releaseKey']);
+    expect(rule).toBe('F35');
+    expect(events.map(({ kind }) => kind)).toContain('leader.lost');
+  });
+
+  test('keeps its lease while its view of etcd is older than its own term', () => {
+    expect(crash({ voters: [], cluster: { leader: undefined, revision: held().term - 1 } }).rule).not.toBe('F35');
+  });
+});
+
 test('synchronous_commit is remembered after the primary has stopped answering', () => {
   const serving = observation({ postgres: primary(), lease: held(), cluster: view({ leader: leaderKey('a') }) });
   const { memory: before } = decide(serving, memory());

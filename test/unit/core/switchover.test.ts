@@ -445,7 +445,7 @@ describe('handing over', () => {
       cluster: { leader: undefined, sync: { value: syncOf('a', ['b', 'c'], 1), revision: 30 } },
       more: { postgres: shut, peers: new Map(), unsettled: new Set(['sync'] as const) },
       mem: { switchover: { ...stopped.switchover, stoppedMs: NOW_MS - 6_000 } },
-      rule: 'S20',
+      rule: 'F35',
     },
     {
       name: 'the switchover is aborted once the outcome of that write is known',
