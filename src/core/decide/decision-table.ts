@@ -51,7 +51,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('F20 U30'),
     },
     down: {
-      held: rules('Y85 H30 D17 U15 U30 G20 S08 S10 S15 S18 F35 S20 P05 H50 D10 D12 D13 D20 D40 D50 D70'),
+      held: rules('Y85 H30 D17 U15 U30 G20 S08 S10 S15 S18 S20 P05 H50 D10 D12 D13 D20 D40 D70'),
       named: rules('L10'),
       other: rules('H50 D40 D50 D52 D53 D54 D55 D57 D60 D70'),
       nobody: rules('G20 G30 B55 H50 D30 D40 D70'),
@@ -102,7 +102,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('U25 U30'),
     },
     starting: {
-      held: rules('Y85 C15 L50 M30 C90'),
+      held: rules('Y85 C15 M30 C90'),
       named: rules('L10'),
       other: rules('M30 D70'),
       nobody: rules(''),
@@ -116,7 +116,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('F20 U30'),
     },
     down: {
-      held: rules('Y85 H30 U30 G20 G30 C15 S10 F35 P05 H50 D40 D50 D52 D54 D55 D57 D60 D70'),
+      held: rules('Y85 H30 U30 G20 G30 C15 S10 P05 H50 D40 D50 D52 D54 D55 D57 D60 D70'),
       named: rules('L10'),
       other: rules('H50 D40 D50 D52 D53 D54 D55 D57 D60 D70'),
       nobody: rules('G30 C85 H50 D30 D40 D70'),
@@ -181,7 +181,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('Y50 Y55'),
     },
     down: {
-      held: rules('Y55 Y65 S08 S10 S15 F35 D10 D40 D50 D54 D55 D57 D60 D70'),
+      held: rules('Y55 Y65 S08 S10 S15 D10 D40 D50 D54 D55 D57 D60 D70'),
       named: rules('Y65'),
       other: rules('Y20 Y75 H50 D40 D50 D53 D54 D55 D57 D60 D70'),
       nobody: rules('Y20 Y75 D30 D40 D70'),

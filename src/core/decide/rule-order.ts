@@ -30,8 +30,8 @@ export const RULE_ORDER: readonly RuleId[] = [
   'B05', 'B10', 'B20', 'B30', 'B40', 'C75', 'C77', 'C80', 'C85', 'B50', 'B55', 'B60', 'B65', 'B70', 'B75', 'B80',
   // Conversion to and from a standby cluster.
   'C10', 'C15', 'C20', 'C25',
-  // Switchover. F35 follows the planned releases, and precedes every rule that sees etcd and starts a primary.
-  'S08', 'S10', 'S15', 'S18', 'F35', 'S20', 'S30', 'S35', 'S37', 'S38', 'S40',
+  // Switchover.
+  'S08', 'S10', 'S15', 'S18', 'S20', 'S30', 'S35', 'S37', 'S38', 'S40',
   // Preconditions for leading, then restarts.
   'W20', 'W30', 'P05', 'T50', 'T60', 'T70',
   // This member holds the leader lock and is not the primary yet.

@@ -65,10 +65,15 @@ export class Collector {
     return quotaVerdict(await this.#etcd.probe.health(REQUEST_MS), this.#context.settings().etcdQuotaPercent);
   }
 
+  #backupsOff(): Verdict {
+    this.#backupsSinceMs = undefined;
+    return NO_BACKUP_ALERTS;
+  }
+
   async #backups(): Promise<Verdict> {
     const context = this.#context;
     // A request would start the backup feature, which then runs for as long as this process does.
-    if (!isFeatureConfigured(context.sources(), 'backup')) return NO_BACKUP_ALERTS;
+    if (!isFeatureConfigured(context.sources(), 'backup')) return this.#backupsOff();
     const self = context.cluster().view?.members.find(({ name }) => name === context.name);
     if (self === undefined) return UNKNOWN;
     const status = await callFeature<BackupStatus>(context, self, {
@@ -76,7 +81,7 @@ export class Collector {
       path: '/status',
       budgetMs: REQUEST_MS,
     });
-    if (!status.configured) return NO_BACKUP_ALERTS;
+    if (!status.configured) return this.#backupsOff();
     this.#backupsSinceMs ??= context.clock.bootMs();
     return backupsVerdict(status, {
       nowMs: Date.parse(context.clock.wallAt()),

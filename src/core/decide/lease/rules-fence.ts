@@ -1,12 +1,11 @@
 import type { GuardView } from '../../model/observation.ts';
-import { type Context, controlOf, type EventDraft, type HeldLease, type Rule, type Ruling } from '../context.ts';
+import type { Context, Rule, Ruling } from '../context.ts';
 import { UNKNOWN_MAP } from '../failsafe/failsafe.ts';
 import { LIMITS } from '../limits.ts';
 import { surelyWritesNothing } from './writes-nothing.ts';
 import { LEAD_AGAIN } from '../failsafe/rules-failsafe.ts';
 import { ISOLATION_RULE } from './isolation.ts';
 import { adoptedLeaseMs } from './lease-length.ts';
-import { releaseStep } from './release.ts';
 import { HA_ERRORS } from '../../../errors/ha.ts';
 
 type ArmedGuard = Extract<GuardView, { kind: 'armed' }>;
@@ -51,12 +50,6 @@ function waitForEtcd(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Why the leader lock is no longer this term's, if etcd shows that. The lease can outlive the lock, as after a revocation. */
-function lockLoss({ view, leader }: Context, { term }: HeldLease): string | undefined {
-  if (view === undefined || view.revision < term || leader?.term === term) return undefined;
-  return leader === undefined ? 'the leader lock is gone' : `${leader.name} holds the leader lock`;
-}
-
 function reasonToFence(ctx: Context): string | undefined {
   if (!ctx.mayWrite) return undefined;
   if (ctx.held === undefined) {
@@ -65,7 +58,9 @@ function reasonToFence(ctx: Context): string | undefined {
       ? `the leader lease was lost: ${lease.why}`
       : 'the server may accept writes, but this member does not hold the leader lock';
   }
-  return lockLoss(ctx, ctx.held);
+  if (ctx.view === undefined || ctx.view.revision < ctx.held.term) return undefined;
+  if (ctx.leader?.term === ctx.held.term) return undefined;
+  return ctx.leader === undefined ? 'the leader lock is gone' : `${ctx.leader.name} holds the leader lock`;
 }
 
 function fence(ctx: Context): Ruling | undefined {
@@ -95,39 +90,27 @@ function fence(ctx: Context): Ruling | undefined {
   };
 }
 
-function lossEvent({ me }: Context, term: number, reason: string): EventDraft {
-  const problem = HA_ERRORS.leaderLeaseLost({ member: me, reason });
-  return { kind: 'leader.lost', text: problem.message, level: 'ERROR', problem, evidence: { reign: term } };
-}
-
-/** Otherwise PostgreSQL would be restarted as primary under that lease. /sync is the successor's, so its commits would not wait. */
-function endLeaseWithoutLock(ctx: Context): Ruling | undefined {
-  const { held, mem } = ctx;
-  const reason = held && lockLoss(ctx, held);
-  if (held === undefined || reason === undefined || controlOf(ctx) === undefined) return undefined;
-  return {
-    why: `PostgreSQL is down and ${reason}; giving up the lease`,
-    level: 'DEBUG',
-    steps: [releaseStep(ctx, held.term, undefined)],
-    memory: { switchover: undefined, lossReported: held.term },
-    events: mem.lossReported === held.term ? [] : [lossEvent(ctx, held.term, reason)],
-    wakeInMs: LIMITS.paceMs,
-  };
-}
-
 /** Once nothing can write, the lost lease is discarded. */
 function forgetLost(ctx: Context): Ruling | undefined {
   // Backends that outlive their postmaster can still write, so they must be killed first.
   const { lease } = ctx.obs;
   if (lease.kind !== 'lost' || ctx.mayWrite || !surelyWritesNothing(ctx)) return undefined;
   const { term } = lease;
+  const problem = HA_ERRORS.leaderLeaseLost({ member: ctx.me, reason: lease.why });
+  const event = {
+    kind: 'leader.lost',
+    text: problem.message,
+    level: 'ERROR',
+    problem,
+    evidence: { reign: term },
+  } as const;
   return {
     why: 'PostgreSQL accepts no writes; disarming the guard of the lost lease',
     level: 'DEBUG',
     steps: [{ kind: 'disarmGuard' }],
     memory: { lossReported: term },
     // This rule repeats while the guard does not answer.
-    events: ctx.mem.lossReported === term ? [] : [lossEvent(ctx, term, lease.why)],
+    events: ctx.mem.lossReported === term ? [] : [event],
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -153,7 +136,6 @@ export const FENCE_RULES: readonly Rule[] = [
   LEAD_AGAIN,
   ISOLATION_RULE,
   { id: 'F30', title: 'kill a server that may accept writes without the lease', match: fence },
-  { id: 'F35', title: 'give up a lease whose leader lock is lost, instead of restarting', match: endLeaseWithoutLock },
   { id: 'F40', title: 'discard a lost lease once nothing can write', match: forgetLost },
   { id: 'F50', title: 'disarm a guard that is no longer needed', match: disarmUnneededGuard },
 ];

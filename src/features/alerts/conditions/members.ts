@@ -43,9 +43,11 @@ export function membersVerdict(view: ClusterView, roster: readonly KnownMember[]
 }
 
 /** A restore stops and rebuilds every member. The alerts still fire, because it may have got stuck. */
-function withRestoreNote(verdict: Verdict, { restore }: ClusterView): Verdict {
+function withRestoreNote(verdict: Verdict, { restore, members }: ClusterView): Verdict {
   const run = restore?.value?.run;
   if (run === undefined || run.phase === 'preparing') return verdict;
+  // The record outlasts a member that died during its restore.
+  if (!members.some(({ name }) => name === run.member)) return verdict;
   const note = `${run.member} is restoring the cluster, which restarts every member`;
   return { ...verdict, findings: verdict.findings.map((each) => ({ ...each, summary: `${each.summary} (${note})` })) };
 }

@@ -89,7 +89,7 @@ export function inspectionLines(inspection: Inspection): readonly string[] {
   const { member, stopped, port, user, account, socket_dir: socketDir } = inspection;
   return [
     `The copy is open read-only; recovery stopped ${stopped}.`,
-    `Connect on ${member} with: sudo -u ${shellQuote(account)} psql -h ${shellQuote(socketDir)} -p ${port} -U ${shellQuote(user)}`,
+    `Connect on ${member} with: sudo -u ${shellQuote(account)} psql -h ${shellQuote(socketDir)} -p ${port} -U ${shellQuote(user)} -d postgres`,
     `It also listens on 127.0.0.1:${port}, for the users that pg_hba.conf allows without TLS.`,
     'Remove it with: kornakctl restore --end-inspection',
   ];
