@@ -10,7 +10,7 @@ type Leads = Readonly<Record<LeadSituation, Cell>>;
  */
 export const ANYWHERE: ReadonlySet<RuleId> = new Set(
   rules(
-    'Y05 W10 Y15 Y25 F04 F05 F28 F30 F40 F50 H10 X10 X15 X20 X30 X40 N10 N20 T10 T20 T30 T40 J10 J20 Q10 Q20 Q30 Q40 Q50 Y60 Y95 G10 R10 B10 W20 W30 T50 T60 T70 L15 Z90',
+    'Y05 W10 Y15 Y25 F04 F05 F28 F30 F35 F40 F50 H10 X10 X15 X20 X30 X40 N10 N20 T10 T20 T30 T40 J10 J20 Q10 Q20 Q30 Q40 Q50 Y60 Y95 G10 R10 B10 W20 W30 T50 T60 T70 L15 Z90',
   ),
 );
 
@@ -51,7 +51,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('F20 U30'),
     },
     down: {
-      held: rules('Y85 H30 D17 U15 U30 G20 S08 S10 S15 S18 S20 P05 H50 D10 D12 D13 D20 D40 D70'),
+      held: rules('Y85 H30 D17 U15 U30 G20 S08 S10 S15 S18 S20 P05 H50 D10 D12 D13 D20 D40 D50 D70'),
       named: rules('L10'),
       other: rules('H50 D40 D50 D52 D53 D54 D55 D57 D60 D70'),
       nobody: rules('G20 G30 B55 H50 D30 D40 D70'),
@@ -102,7 +102,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('U25 U30'),
     },
     starting: {
-      held: rules('Y85 C15 M30 C90'),
+      held: rules('Y85 C15 L50 M30 C90'),
       named: rules('L10'),
       other: rules('M30 D70'),
       nobody: rules(''),

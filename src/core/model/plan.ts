@@ -170,7 +170,7 @@ export type Step =
   | { readonly kind: 'startJob'; readonly job: Job; readonly deadlineMs: number }
   | { readonly kind: 'cancelJob'; readonly why: string }
   /** Treats the lease as lost before its deadline, which fences PostgreSQL. */
-  | { readonly kind: 'abandonLease'; readonly why: string }
+  | { readonly kind: 'abandonLease'; readonly problem: Problem }
   /** Cancels any running job and sends SIGKILL to every PostgreSQL process. */
   | { readonly kind: 'fence'; readonly why: string }
   /** Requires PostgreSQL to be down or a standby. Disarms the guard and clears a lost lease (`none` in the next observation). */

@@ -1,7 +1,6 @@
 import { known } from '../../core/model/seen.ts';
 import { encodeMember } from '../../core/layout/member-key.ts';
 import { encodeStatus, NO_STATUS } from '../../core/layout/status-key.ts';
-import { RUNTIME_ERRORS } from '../../errors/runtime.ts';
 import { BUDGETS } from '../budgets.ts';
 import { pause } from '../pause.ts';
 import type { Write } from '../cluster/transactor.ts';
@@ -59,8 +58,8 @@ function isStillOurs(term: number, { keys, mirror, self }: StepContext): boolean
   return key?.value === self.name && key.modRevision === term;
 }
 
-export const abandonLease: Perform<'abandonLease'> = ({ why }, { keeper }) => {
-  keeper.lose(RUNTIME_ERRORS.leaseAbandoned({ reason: why }));
+export const abandonLease: Perform<'abandonLease'> = ({ problem }, { keeper }) => {
+  keeper.lose(problem);
   return Promise.resolve(DONE);
 };
 

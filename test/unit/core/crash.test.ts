@@ -160,14 +160,20 @@ describe('a stopped primary whose lease has not expired', () => {
       { cluster: { ...successor, leader: { ...leaderKey('b'), term: 90 } }, mem: { switchover } },
     ],
   ])('is not started again if %s', (_, scene) => {
-    const { rule, plan, events } = crash(scene);
-    expect(plan.steps.map(({ kind }) => kind)).toEqual(['releaseKey']);
+    const { rule, plan } = crash(scene);
+    expect(plan.steps.map(({ kind }) => kind)).toEqual(['abandonLease']);
     expect(rule).toBe('F35');
-    expect(events.map(({ kind }) => kind)).toContain('leader.lost');
   });
 
-  test('keeps its lease while its view of etcd is older than its own term', () => {
-    expect(crash({ voters: [], cluster: { leader: undefined, revision: held().term - 1 } }).rule).not.toBe('F35');
+  test('repeats a release with an unknown outcome instead of reporting a loss', () => {
+    const { rule } = crash({ cluster: { leader: undefined }, more: { unsettled: new Set(['release'] as const) } });
+    expect(rule).toBe('L15');
+  });
+
+  test('restarts with its last synchronous standbys if etcd has gone back to an earlier term', () => {
+    const cluster = { ...successor, leader: undefined, revision: held().term - 1 };
+    const { plan } = crash({ cluster, mem: { syncNamesSeen: 'c' } });
+    expect(plan.steps).toMatchObject([{ job: { kind: 'startPrimary', settings: { syncNames: 'c' } } }]);
   });
 });
 

@@ -63,7 +63,7 @@ describe('fencing', () => {
       name: 'a primary is killed if another member holds the leader lock',
       obs: observation({ postgres: primary(), lease: held(10), cluster: view({ leader: leaderKey('b', 20) }) }),
       rule: 'F30',
-      steps: ['fence'],
+      steps: ['abandonLease', 'fence'],
     },
     {
       name: 'a view older than the term is ignored',

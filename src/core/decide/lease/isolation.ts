@@ -12,6 +12,7 @@ import { isSameName } from '../../sync/sync-names.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { HA_ERRORS } from '../../../errors/ha.ts';
+import { RUNTIME_ERRORS } from '../../../errors/runtime.ts';
 
 function votersOf({ sync, members }: ClusterView, before: Voters): Voters {
   const now = sync.value.voters.map((name) => ({
@@ -84,7 +85,8 @@ function abandonLease(ctx: Context): Ruling | undefined {
   if (isolatedForMs(ctx) < config.retryTimeoutMs) return undefined;
   const problem = HA_ERRORS.leaderIsolated({ seconds: config.retryTimeoutMs / 1000 });
   const why = problem.message;
-  return { why, level: 'ERROR', problem, steps: [{ kind: 'abandonLease', why }], wakeInMs: LIMITS.paceMs };
+  const step = { kind: 'abandonLease', problem: RUNTIME_ERRORS.leaseAbandoned({ reason: why }) } as const;
+  return { why, level: 'ERROR', problem, steps: [step], wakeInMs: LIMITS.paceMs };
 }
 
 export const ISOLATION_RULE: Rule = {

@@ -1,4 +1,5 @@
 import type { GuardView } from '../../model/observation.ts';
+import type { Step } from '../../model/plan.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { UNKNOWN_MAP } from '../failsafe/failsafe.ts';
 import { LIMITS } from '../limits.ts';
@@ -7,6 +8,7 @@ import { LEAD_AGAIN } from '../failsafe/rules-failsafe.ts';
 import { ISOLATION_RULE } from './isolation.ts';
 import { adoptedLeaseMs } from './lease-length.ts';
 import { HA_ERRORS } from '../../../errors/ha.ts';
+import { RUNTIME_ERRORS } from '../../../errors/runtime.ts';
 
 type ArmedGuard = Extract<GuardView, { kind: 'armed' }>;
 
@@ -50,6 +52,15 @@ function waitForEtcd(ctx: Context): Ruling | undefined {
   };
 }
 
+/** How etcd shows that the lease has no leader lock any more. A lease can outlive its lock, as after a revocation. */
+function lockLoss({ held, view, leader }: Context): string | undefined {
+  if (held === undefined || view === undefined || view.revision < held.term) return undefined;
+  if (leader?.term === held.term) return undefined;
+  return leader === undefined ? 'the leader lock is gone' : `${leader.name} holds the leader lock`;
+}
+
+const END_LEASE: Step = { kind: 'abandonLease', problem: RUNTIME_ERRORS.leaderKeyChanged() };
+
 function reasonToFence(ctx: Context): string | undefined {
   if (!ctx.mayWrite) return undefined;
   if (ctx.held === undefined) {
@@ -58,9 +69,7 @@ function reasonToFence(ctx: Context): string | undefined {
       ? `the leader lease was lost: ${lease.why}`
       : 'the server may accept writes, but this member does not hold the leader lock';
   }
-  if (ctx.view === undefined || ctx.view.revision < ctx.held.term) return undefined;
-  if (ctx.leader?.term === ctx.held.term) return undefined;
-  return ctx.leader === undefined ? 'the leader lock is gone' : `${ctx.leader.name} holds the leader lock`;
+  return lockLoss(ctx);
 }
 
 function fence(ctx: Context): Ruling | undefined {
@@ -71,7 +80,7 @@ function fence(ctx: Context): Ruling | undefined {
     why: problem.message,
     level: 'DEBUG',
     problem,
-    steps: [{ kind: 'fence', why }],
+    steps: [...(ctx.held === undefined ? [] : [END_LEASE]), { kind: 'fence', why }],
     memory: { switchover: undefined, fencingSinceMs: ctx.mem.fencingSinceMs ?? ctx.nowMs },
     // A server that survives is killed repeatedly, but reported only once.
     events:
@@ -88,6 +97,16 @@ function fence(ctx: Context): Ruling | undefined {
           ],
     wakeInMs: LIMITS.paceMs,
   };
+}
+
+/**
+ * Other rules start or promote PostgreSQL because the lease is valid, so it must end with its lock. A renewal would find the loss too,
+ * but renewals may have stopped. After a release with an unknown outcome the lock is expected to be gone, and the release is retried.
+ */
+function endLeaseWithoutLock(ctx: Context): Ruling | undefined {
+  const loss = lockLoss(ctx);
+  if (loss === undefined || ctx.obs.unsettled.has('release')) return undefined;
+  return { why: `${loss}; ending the leader lease`, level: 'DEBUG', steps: [END_LEASE], wakeInMs: LIMITS.paceMs };
 }
 
 /** Once nothing can write, the lost lease is discarded. */
@@ -136,6 +155,7 @@ export const FENCE_RULES: readonly Rule[] = [
   LEAD_AGAIN,
   ISOLATION_RULE,
   { id: 'F30', title: 'kill a server that may accept writes without the lease', match: fence },
+  { id: 'F35', title: 'end a lease whose leader lock is lost', match: endLeaseWithoutLock },
   { id: 'F40', title: 'discard a lost lease once nothing can write', match: forgetLost },
   { id: 'F50', title: 'disarm a guard that is no longer needed', match: disarmUnneededGuard },
 ];

@@ -5,7 +5,7 @@ import type { PeerStatus } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 import { type Asked, asked, serves } from './asked.ts';
 import type { Context, HeldLease, Rule, Ruling } from '../context.ts';
-import { memberOf, settingsGiven, settingsWith, startJob, syncManner } from '../context.ts';
+import { memberOf, settingsGiven, settingsWith, startJob } from '../context.ts';
 import { dueOf } from './due.ts';
 import { LIMITS } from '../limits.ts';
 import { plannedStop } from '../server/planned-stop.ts';
@@ -15,7 +15,7 @@ import { isPreparing, readyToStop } from '../server/rules-before-stop.ts';
 import { chooseSuccessor } from './successor.ts';
 import { unionOf } from '../../election/election.ts';
 import { containsName } from '../../election/union.ts';
-import { namesToRestartWith } from '../../sync/first-names.ts';
+import { syncNamesOfTerm } from '../server/rules-down.ts';
 import { HA_ERRORS } from '../../../errors/ha.ts';
 
 function drop(revision: number, why: string): Ruling {
@@ -270,8 +270,7 @@ function abortSwitchover(ctx: Context): Ruling | undefined {
     ctx.obs.postgres.postmaster !== undefined
   )
     return undefined;
-  const sync = view.sync.value;
-  const syncNames = sync.leader === ctx.me ? namesToRestartWith(sync, mem.syncNamesSet, syncManner(ctx)) : undefined;
+  const syncNames = syncNamesOfTerm(ctx);
   const problem = HA_ERRORS.switchoverAborted({ candidate: mem.switchover.candidate });
   return {
     why: problem.message,

@@ -28,8 +28,10 @@ import { asError, asDebug } from '../problem-ruling.ts';
  * /sync may add. Those standbys were already in the previous setting.
  */
 export function syncNamesOfTerm(ctx: Context): string | undefined {
-  if (ctx.view === undefined || ctx.view.sync.value.leader !== ctx.me) return undefined;
-  return namesToRestartWith(ctx.view.sync.value, ctx.mem.syncNamesSet, syncManner(ctx));
+  const { view, mem, config } = ctx;
+  if (view?.sync.value.leader === ctx.me) return namesToRestartWith(view.sync.value, mem.syncNamesSet, syncManner(ctx));
+  // /sync was deleted, or etcd was restored from a snapshot. That is no reason to stop waiting for the standbys.
+  return config.synchronousMode === 'off' || mem.syncNamesSeen === '' ? undefined : mem.syncNamesSeen;
 }
 
 function startPrimary(ctx: Context, why: string): Ruling {

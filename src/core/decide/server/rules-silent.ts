@@ -55,8 +55,8 @@ function mayBeHandedOver({ mem: { switchover }, nowMs }: Context): boolean {
 }
 
 /**
- * No other member can hold the lock while the lease or the failsafe grants are valid, and in failsafe mode an outage
- * can last hours.
+ * In failsafe mode an outage can last hours. Only a revocation can take the lock while the lease or the grants are valid,
+ * and commits then wait for standbys that have stopped streaming.
  */
 function restart(ctx: Context): Ruling | undefined {
   const { held, mem, nowMs } = ctx;
