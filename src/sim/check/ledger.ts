@@ -28,6 +28,8 @@ export interface Term {
   readonly ofStandby: boolean;
   /** /sync did not name this member when it acquired the lock. */
   readonly isOutsider: boolean;
+  /** When the lock was acquired, the previous leader had voted, and had tags that keep it from leading. */
+  readonly hadPreviousDeclined: boolean;
   endedAtMs: number | undefined;
   /** The lease expired, as opposed to the key being deleted. */
   hasExpired: boolean;
@@ -169,6 +171,11 @@ export class Ledger {
     else this.marks.add(marked);
   }
 
+  private hasLastLeaderDeclined(): boolean {
+    const name = this.terms.at(-1)?.name;
+    return name !== undefined && this.votedAt(name) !== undefined && this.declines(name);
+  }
+
   private noteLeader(
     change: Change,
     key: { readonly value: string; readonly leaseId: string | undefined } | undefined,
@@ -192,6 +199,7 @@ export class Ledger {
       isOrdered: this.request?.candidate === key.value,
       ofStandby: this.isStandbyCluster,
       isOutsider: this.sync.leader !== undefined && !containsName(unionOf({ sync: { value: this.sync } }), key.value),
+      hadPreviousDeclined: this.hasLastLeaderDeclined(),
       endedAtMs: undefined,
       hasExpired: false,
       deadlineAtMs: nowMs + (ttlMs * 5) / 6 / this.clockRateOf(key.value),

@@ -90,7 +90,8 @@ export class PromotionCheck {
     const previous = terms.findLast((each) => each.term < term.term);
     const agentStartedAtMs = this.agentStarts.get(host.name) ?? 0;
     const nowMs = this.context.nowMs();
-    const isPreviousBack = previous !== undefined && this.hadItsTurn(previous.name, nowMs);
+    const isPreviousBack =
+      term.hadPreviousDeclined || (previous !== undefined && this.hadItsTurn(previous.name, nowMs));
     const why = this.context.losses.judge({ host, from, term, previous, agentStartedAtMs, isPreviousBack, nowMs });
     if (why !== undefined) this.context.fail('I3', why);
   }
