@@ -3,7 +3,7 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['G05', 'a simulated PostgreSQL has no passwords; test/long/cluster/identity.test.ts tests it on a real server'],
   ['V25', 'no simulated disk is restored to an earlier state; test/unit/core/replaced-data.test.ts tests the rule'],
   ['L20', 'a member acquires the lock only with its WAL receiver stopped, and nothing restarts the receiver'],
-  ['B75', 'simulated members have no backups; test/unit/core/restore.test.ts tests the rule'],
+  ['B75', 'simulated members have no backups; test/unit/core/no-leader-method.test.ts tests the rule'],
   ...['Q10', 'Q20', 'Q30', 'Q40', 'Q50', 'V37'].map(
     (id) => [id, 'the simulation has no backups; test/unit/core/restore.test.ts tests the rule'] as const,
   ),
