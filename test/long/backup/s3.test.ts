@@ -17,6 +17,11 @@ let replica: TestMember;
 const configure = (member: TestMember, backup: object) =>
   member.api('/config', { method: 'PATCH', body: { kornak: { backup } } });
 
+async function replicaHasEveryRow(): Promise<void> {
+  const { length } = await leader.sql('select from marks');
+  await until('the replica has every row', async () => (await replica.sql('select from marks')).length === length);
+}
+
 describe.skipIf(!HAS_PGBACKREST || RCLONE === undefined)('with pgBackRest and rclone installed', () => {
   beforeAll(async () => {
     cluster = await prepareCluster({ members: ['a', 'b'] });
@@ -65,10 +70,11 @@ describe.skipIf(!HAS_PGBACKREST || RCLONE === undefined)('with pgBackRest and rc
 
   test('a rebuilt replica restores from the repository', async () => {
     await writeSegments(leader, 3);
+    await until('the primary has announced the backup', async () => /"clone_from": ?"/.test(await cluster.storeDump()));
     await leader.ctl('reinit', 'demo', replica.name, '--force', '--wait');
     await cluster.healthy();
     expect(await readFile(join(replica.dataDir, 'backup_label.old'), 'utf8')).toContain('pgBackRest');
-    await until('the replica has every row', async () => (await replica.sql('select from marks')).length === 3);
+    await replicaHasEveryRow();
     await backupsReady(leader);
   });
 
@@ -76,7 +82,7 @@ describe.skipIf(!HAS_PGBACKREST || RCLONE === undefined)('with pgBackRest and rc
     await configure(leader, { schedule: { incr: '*/20 * * * * *' } });
     s3.signal('SIGSTOP');
     await writeSegments(leader, 2);
-    await until('the replica has every row', async () => (await replica.sql('select from marks')).length === 5);
+    await replicaHasEveryRow();
     const log = () => readFile(`${replica.dataDir}.kornak/postgres.log`, 'utf8');
     const before = (await log()).length;
     await leader.killNode();
