@@ -46,6 +46,13 @@ describe('members', () => {
     expect(findings.map(({ summary }) => summary.includes('a is restoring the cluster'))).toEqual([isNamed, isNamed]);
   });
 
+  test('alerts do not name a restore whose member is gone', () => {
+    const run = { id: '1', member: 'gone', phase: 'starting' } as const;
+    const restore = { value: { run, restored: undefined }, revision: 1 };
+    const { findings } = verdict({ ...withB({ state: 'crashed' }), restore });
+    expect(findings.map(({ summary }) => summary.includes('restoring'))).toEqual([false]);
+  });
+
   test.each<[string, Partial<ClusterView>, string[]]>([
     ['a healthy cluster', {}, []],
     ['a crashed server', withB({ state: 'crashed' }), ['member_down/b']],
