@@ -21,7 +21,7 @@ const alerts = quickAlerts(http, {
   failover_window: 15,
   replica_lag: '1MB',
   slot_retention: '20MB',
-  etcd_quota_percent: 40,
+  etcd_quota_percent: 10,
 });
 let cluster: TestCluster;
 let primary: TestMember;
@@ -38,7 +38,8 @@ shareCluster(
       ignore_slots: [{ name: 'abandoned' }],
       kornak: { leader_ttl: 10 },
     },
-    etcdFlags: { 'quota-backend-bytes': String(16 * 2 ** 20) },
+    // etcd's file can grow by a multiple of what is written, so the quota is far above the threshold.
+    etcdFlags: { 'quota-backend-bytes': String(64 * 2 ** 20) },
     // It runs in the data directory.
     parameters: { archive_mode: 'on', archive_command: 'test ! -e ../archive-is-down' },
     more: () => ({ kornak: { alerts } }),
