@@ -79,6 +79,13 @@ describe('choosing the backup', () => {
   });
 });
 
+test('an empty repository is not reported as damaged', () => {
+  const wish = { target: LATEST, timeline: 2, backup: undefined, liveLsn: undefined, nowMs: minute(20) };
+  const damaged = [{ ...backup('old', 1, 2), isDamaged: true }];
+  expect(() => routesTo({ ...catalog(), backups: [] }, wish)).toThrow(/none yet/);
+  expect(() => routesTo({ ...catalog(), backups: damaged }, wish)).toThrow(/none that is intact/);
+});
+
 test('a backup that is known to be damaged is passed over', () => {
   const backups = [backup('old', 1, 2), { ...backup('new', 2, 8), isDamaged: true }];
   const wish = { target: LATEST, timeline: 2, backup: undefined, liveLsn: undefined, nowMs: minute(20) };
