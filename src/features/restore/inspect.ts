@@ -10,6 +10,7 @@ import { Refusal } from '../../system/refusal.ts';
 import { writeFileIfChanged } from '../../system/write-file.ts';
 import { memberAccessRules } from './copy/access-rules.ts';
 import type { CopyServer } from './copy/copy-server.ts';
+import { INSPECT_LABEL } from './copy/places.ts';
 import { discardCopy, prepareCopy } from './copy/prepare.ts';
 import { awaitOpen, promote } from './copy/promote.ts';
 import { configuredParameter, type Host } from './host.ts';
@@ -45,7 +46,7 @@ export async function inspect(
   const { context, member } = host;
   const port = await assertCanInspect(host, request);
   await endInspection(host);
-  let state: CopyState = { label: 'inspect', request, tablespaces: [], missed: [] };
+  let state: CopyState = { label: INSPECT_LABEL, request, tablespaces: [], missed: [] };
   const update = (change: Partial<CopyState>): Promise<void> => {
     state = { ...state, ...change };
     return writeRecord(host, 'inspection', state);

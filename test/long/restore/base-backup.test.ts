@@ -11,6 +11,7 @@ import {
 } from 'node:fs';
 import { expect, test } from 'vitest';
 import { decides } from '../../support/decisions.ts';
+import { Doctor } from '../../support/doctor.ts';
 import { TestMember, until } from '../../support/kornak-cluster.ts';
 import {
   ctl,
@@ -72,6 +73,19 @@ test('stops at each kind of target, and an inspection leaves the cluster alone',
   expect(await one('select pg_postmaster_start_time()::text as value')).toBe(started);
   expect(readdirSync(`${dir}/archive`).filter((name) => !name.startsWith('00000001'))).toEqual([]);
   expect(readdirSync(leader.dir).filter((name) => name.includes('inspect'))).toEqual([]);
+});
+
+test('doctor reports a forgotten inspection copy, and its fix deletes the copy', async () => {
+  const { leader, source } = await withBaseBackup({ members: ['a'] });
+  const doctor = new Doctor(leader.file);
+  const { data_dir: dir } = (await restore(leader, '--inspect', '--latest', ...source)).result;
+
+  const finding = await doctor.finds('inspected-copy');
+  expect(finding).toMatchObject({ severity: 'notice', member: 'a', evidence: [expect.stringContaining(dir)] });
+  await doctor.follow(finding);
+
+  await doctor.findsNo('inspected-copy');
+  expect(existsSync(dir)).toBe(false);
 });
 
 test('bad input is refused, and leaves the cluster running on its data', async () => {

@@ -1,4 +1,4 @@
-// Cases that are hard to produce on a real cluster. test/long/monitor has a real one for each finding.
+// Cases that are hard to produce on a real cluster. test/long has a real one for each finding.
 import { describe, expect, it } from 'vitest';
 import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import type { Problem } from '../../../src/errors/problem.ts';
@@ -228,6 +228,7 @@ describe('a fix that runs SQL', () => {
       hba: null,
       other_services: [],
       has_setup_etcd: false,
+      inspected_copy: null,
       unmanaged_primaries: [],
     },
   });

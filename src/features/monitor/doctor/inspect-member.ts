@@ -1,4 +1,5 @@
 // Answers an inspection request on the local member.
+import { realpath } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { withPath } from '../../../api/client.ts';
 import { addressOf } from '../../../api/status/cluster-document.ts';
@@ -8,7 +9,9 @@ import { hostPortText } from '../../../config/values/address.ts';
 import { ownVersion } from '../../../ctl/own-version.ts';
 import { withConnection } from '../../../postgres/sql/sql-connection.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
+import { exists } from '../../../system/write-file.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
+import { INSPECT_LABEL, parked } from '../../restore/copy/places.ts';
 import { collectMemberFacts } from '../facts/collect.ts';
 import { recordIn } from '../find-members.ts';
 import { ownUnit } from '../logs/journal.ts';
@@ -30,13 +33,14 @@ const HBA = `select current_setting('hba_file') as file, ${jsonRows(`
 export async function inspectMember(context: Context, member: LocalMember): Promise<Inspection> {
   const config = member.config();
   const places = servicePlaces(process.env, ownUnit());
-  const [facts, hba, services, hasEtcd, primaries] = await Promise.all([
+  const [facts, hba, services, hasEtcd, copy, primaries] = await Promise.all([
     collectMemberFacts(member),
     member
       .sql({ timeoutMs: SQL_MS }, (query) => selectRow<Omit<HbaFacts, 'source'>>(query, HBA))
       .catch(() => undefined),
     fromDisk('other services', () => otherServices(member.dataDir, places)),
     hasSetupEtcd(places),
+    fromDisk('inspected copy', () => inspectedCopy(member)),
     unmanagedPrimaries(context, member),
   ]);
   const alerts = featureSettingsOf(context.sources(), 'alerts');
@@ -53,8 +57,15 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
         : { ...hba, source: hbaSource(context, config, facts.postgres?.is_in_recovery === true) },
     other_services: services ?? [],
     has_setup_etcd: hasEtcd,
+    inspected_copy: copy ?? null,
     unmanaged_primaries: primaries,
   };
+}
+
+/** Looks for the directory, because it stays when its server has stopped. */
+async function inspectedCopy({ dataDir }: LocalMember): Promise<string | undefined> {
+  const dir = parked(await realpath(dataDir), INSPECT_LABEL);
+  return (await exists(dir)) ? dir : undefined;
 }
 
 function superuserOf(context: Context, { postgresql }: LocalConfig): Inspection['superuser'] {

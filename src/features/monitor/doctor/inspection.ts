@@ -17,6 +17,8 @@ export interface Inspection {
   readonly other_services: readonly OtherService[];
   /** This host runs etcd as `kornakctl setup` installs it. */
   readonly has_setup_etcd: boolean;
+  /** The directory that `restore --inspect` created, if it exists. */
+  readonly inspected_copy: string | null;
   /** The members whose agent does not answer, but whose PostgreSQL is running as a primary. */
   readonly unmanaged_primaries: readonly { readonly member: string; readonly address: string }[];
 }

@@ -12,6 +12,9 @@ export interface Link {
   readonly target: string;
 }
 
+/** The label of the copy that `restore --inspect` opens. */
+export const INSPECT_LABEL = 'inspect';
+
 export function parked(home: string, label: string): string {
   return `${home}.${label}`;
 }

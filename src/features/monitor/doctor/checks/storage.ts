@@ -138,9 +138,27 @@ function archiverFinding({ member, postgres }: MemberFacts, cluster: string): Fi
   };
 }
 
+const inspectedCopies: Check = ({ cluster, members }) =>
+  members.flatMap(({ name, inspection }): readonly Finding[] => {
+    const dir = inspection?.inspected_copy;
+    if (typeof dir !== 'string') return [];
+    return [
+      {
+        id: 'inspected-copy',
+        severity: 'notice',
+        member: name,
+        summary: `${name} has a copy of the database from "restore --inspect"`,
+        evidence: [`${dir} takes as much disk space as the database`],
+        fix: 'Delete the copy when nobody needs it any more.',
+        commands: [ctl('restore', cluster, '--end-inspection', '--member', name)],
+      },
+    ];
+  });
+
 export const STORAGE_CHECKS: readonly Check[] = [
   (evidence) =>
     allFacts(evidence).flatMap((facts) => facts.disks.flatMap((disk) => diskFinding(disk, facts, evidence) ?? [])),
+  inspectedCopies,
   slots,
   (evidence) => allFacts(evidence).flatMap((facts) => archiverFinding(facts, evidence.cluster) ?? []),
 ];
