@@ -2,6 +2,7 @@
 // standard input: {"to": an address, or null for all, "delayMs": number}.
 import { connect, createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
+import { DelayQueue } from './delay-queue.ts';
 
 interface Route {
   /** The local port that accepts connections. */
@@ -16,15 +17,9 @@ let defaultMs = 0;
 
 const delayTo = (address: string): number => Math.max(defaultMs, delays.get(address) ?? 0);
 
-/** Preserves the order of the data, even when the delay gets shorter. */
 function forward(from: Socket, to: Socket, address: string): void {
-  let lastMs = 0;
-  const later = (act: () => void): void => {
-    lastMs = Math.max(lastMs, performance.now() + delayTo(address));
-    const waitMs = lastMs - performance.now();
-    if (waitMs <= 0) act();
-    else setTimeout(act, waitMs);
-  };
+  const queue = new DelayQueue();
+  const later = (act: () => void): void => queue.add(delayTo(address), act);
   from.on('data', (chunk: Buffer) => later(() => void (to.destroyed || to.write(chunk))));
   from.on('end', () => later(() => void (to.destroyed || to.end())));
   from.on('close', (hadError) => later(() => (hadError ? to.resetAndDestroy() : to.destroy())));
