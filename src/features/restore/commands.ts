@@ -17,7 +17,10 @@ const restoreCommand: CommandDefinition = (program, parts) => {
     .option('--take-over-archive', 'confirm that the original cluster is lost, and continue its archive')
     .option('--from-basebackup <dir>', 'restore a backup made with pg_basebackup')
     .option('--wal-archive <dir>', 'directory with the WAL for --from-basebackup')
-    .option('--member <name>', 'member that restores the data and becomes the leader')
+    .option(
+      '--member <name>',
+      'member that restores the data and becomes the leader; for an inspection, the member with the copy',
+    )
     .option('--inspect', 'open the restored copy read-only on another port, and leave the cluster alone')
     .option('--port <port>', 'port for --inspect; the default is any free one')
     .option('--end-inspection', 'stop and delete the copy that --inspect opened')

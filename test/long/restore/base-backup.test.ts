@@ -80,11 +80,11 @@ test('doctor reports a forgotten inspection copy, and its fix deletes the copy',
   const doctor = new Doctor(leader.file);
   const { data_dir: dir } = (await restore(leader, '--inspect', '--latest', ...source)).result;
 
-  const finding = await doctor.finds('inspected-copy');
+  const finding = await doctor.finds('inspection-copy');
   expect(finding).toMatchObject({ severity: 'notice', member: 'a', evidence: [expect.stringContaining(dir)] });
   await doctor.follow(finding);
 
-  await doctor.findsNo('inspected-copy');
+  await doctor.findsNo('inspection-copy');
   expect(existsSync(dir)).toBe(false);
 });
 

@@ -228,7 +228,7 @@ describe('a fix that runs SQL', () => {
       hba: null,
       other_services: [],
       has_setup_etcd: false,
-      inspected_copy: null,
+      inspection_copy: null,
       unmanaged_primaries: [],
     },
   });

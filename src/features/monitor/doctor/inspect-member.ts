@@ -40,7 +40,7 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
       .catch(() => undefined),
     fromDisk('other services', () => otherServices(member.dataDir, places)),
     hasSetupEtcd(places),
-    fromDisk('inspected copy', () => inspectedCopy(member)),
+    fromDisk('inspection copy', () => inspectionCopy(member)),
     unmanagedPrimaries(context, member),
   ]);
   const alerts = featureSettingsOf(context.sources(), 'alerts');
@@ -57,14 +57,14 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
         : { ...hba, source: hbaSource(context, config, facts.postgres?.is_in_recovery === true) },
     other_services: services ?? [],
     has_setup_etcd: hasEtcd,
-    inspected_copy: copy ?? null,
+    inspection_copy: copy ?? null,
     unmanaged_primaries: primaries,
   };
 }
 
 /** Looks for the directory, because it stays when its server has stopped. */
-async function inspectedCopy({ dataDir }: LocalMember): Promise<string | undefined> {
-  const dir = parked(await realpath(dataDir), INSPECT_LABEL);
+async function inspectionCopy({ dataDir }: LocalMember): Promise<string | undefined> {
+  const dir = parked(await realpath(dataDir).catch(() => dataDir), INSPECT_LABEL);
   return (await exists(dir)) ? dir : undefined;
 }
 

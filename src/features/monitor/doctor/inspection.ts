@@ -18,7 +18,7 @@ export interface Inspection {
   /** This host runs etcd as `kornakctl setup` installs it. */
   readonly has_setup_etcd: boolean;
   /** The directory that `restore --inspect` created, if it exists. */
-  readonly inspected_copy: string | null;
+  readonly inspection_copy: string | null;
   /** The members whose agent does not answer, but whose PostgreSQL is running as a primary. */
   readonly unmanaged_primaries: readonly { readonly member: string; readonly address: string }[];
 }

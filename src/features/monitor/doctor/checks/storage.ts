@@ -138,18 +138,18 @@ function archiverFinding({ member, postgres }: MemberFacts, cluster: string): Fi
   };
 }
 
-const inspectedCopies: Check = ({ cluster, members }) =>
+const inspectionCopies: Check = ({ cluster, members }) =>
   members.flatMap(({ name, inspection }): readonly Finding[] => {
-    const dir = inspection?.inspected_copy;
+    const dir = inspection?.inspection_copy;
     if (typeof dir !== 'string') return [];
     return [
       {
-        id: 'inspected-copy',
+        id: 'inspection-copy',
         severity: 'notice',
         member: name,
         summary: `${name} has a copy of the database from "restore --inspect"`,
-        evidence: [`${dir} takes as much disk space as the database`],
-        fix: 'Delete the copy when nobody needs it any more.',
+        evidence: [`it is in ${dir}, and can take as much disk space as the database`],
+        fix: 'Delete the copy once it is no longer needed. The command also cancels an inspection that is still being restored. If it finds no copy, check the directory and delete it yourself.',
         commands: [ctl('restore', cluster, '--end-inspection', '--member', name)],
       },
     ];
@@ -158,7 +158,7 @@ const inspectedCopies: Check = ({ cluster, members }) =>
 export const STORAGE_CHECKS: readonly Check[] = [
   (evidence) =>
     allFacts(evidence).flatMap((facts) => facts.disks.flatMap((disk) => diskFinding(disk, facts, evidence) ?? [])),
-  inspectedCopies,
+  inspectionCopies,
   slots,
   (evidence) => allFacts(evidence).flatMap((facts) => archiverFinding(facts, evidence.cluster) ?? []),
 ];
