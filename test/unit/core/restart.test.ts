@@ -107,6 +107,12 @@ describe('a requested restart', () => {
     expect(made.plan.steps.map(({ kind }) => kind)).toEqual(['cancelJob']);
   });
 
+  test.each<RestartWish>([{}, { restartPending: true }])('waits for a change of the upstream: %j', (wish) => {
+    const job = runningJob({ kind: 'follow', follow: undefined, settings: NO_SETTINGS });
+    const waiting = decide(replica({ ...now(wish), job }), memory());
+    expect([waiting.rule, waiting.plan.steps]).toEqual(['J20', []]);
+  });
+
   test('is cancelled when the lease is lost', () => {
     const lost = observation({ cluster: leaderView, postgres: down(), job: runningJob(restartJob()) });
     expect(decide(lost, memory()).plan.steps).toMatchObject([{ kind: 'cancelJob' }]);
@@ -118,8 +124,8 @@ describe('a requested restart', () => {
     ['no pending restart', leading(now({ restartPending: true })), 'restart conditions are not satisfied'],
     [
       'another running job',
-      replica({ ...now(), job: runningJob({ kind: 'follow', follow: undefined, settings: NO_SETTINGS }) }),
-      'changing the upstream already in progress',
+      replica({ ...now(), job: runningJob({ kind: 'startStandby', follow: undefined, settings: NO_SETTINGS }) }),
+      'starting PostgreSQL as standby already in progress',
     ],
     [
       'a server that is starting',

@@ -92,6 +92,8 @@ function unschedule(ctx: Context): Ruling | undefined {
 function objection(ctx: Context, request: RestartRequest): string | undefined {
   const { job, postgres } = ctx.obs;
   if (ctx.mem.restart !== undefined) return 'restart already in progress';
+  // A change of the upstream is a brief reload that the operator cannot foresee, so the request waits for it.
+  if (job?.job.kind === 'follow') return undefined;
   if (job !== undefined && !jobHas(job.job, 'background'))
     return `${JOB_KINDS[job.job.kind].activity} already in progress`;
   if (postgres.data.kind !== 'cluster') return 'there is no PostgreSQL cluster to restart';
