@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { bootstrapWithBackups, repositoryOf } from '../../../src/lab/backup/repository.ts';
 import { backupJson, backupsReady, breakArchiving, HAS_PGBACKREST, writeSegments } from '../../support/backups.ts';
 import { LONG_LEASE, ownCluster, startPair } from '../../support/cluster-fixtures.ts';
+import { expectEvent } from '../../support/events.ts';
 import { until } from '../../support/kornak-cluster.ts';
 
 describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
@@ -35,7 +36,7 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
       amcheck: 'passed',
       queries: 1,
     });
-    expect((await replica.ctl('events')).stdout).toMatch(/archived \d+ missing WAL files/);
+    await expectEvent(replica, /archived \d+ missing WAL files/);
     expect((await replica.api('/metrics')).text).toMatch(/^kornak_archive_gaps\{.*\} 0$/m);
 
     await replica.shutDown();

@@ -5,6 +5,7 @@ import { chromiumMissing, inspect, launchBrowser, logIn, newProfile, openPage } 
 import { makeCertificates } from '../../support/certificates.ts';
 import { shareCluster, startMembers } from '../../support/cluster-fixtures.ts';
 import { dashboardCluster, dashboardUrl, PASSWORD } from '../../support/dashboard-cluster.ts';
+import { expectEvent } from '../../support/events.ts';
 import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 
 const certificates = makeCertificates();
@@ -68,7 +69,7 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard in Chromium', () =
     await dialog.getByRole('button', { name: 'Switch over' }).click();
     await dialog.getByText('Succeeded').waitFor({ timeout: 60_000 });
     expect((await cluster.primary()).name).toBe(candidate);
-    expect((await leader.ctl('events', '--kind', 'request')).stdout).toMatch(/POST \/switchover.*alice \(dashboard\)/);
+    await expectEvent(leader, /POST \/switchover.*alice \(dashboard\)/);
 
     await page.keyboard.press('Escape');
     await openPage(page, 'Events');

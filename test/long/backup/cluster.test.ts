@@ -12,6 +12,7 @@ import {
   writeSegments,
 } from '../../support/backups.ts';
 import { LONG_LEASE, ownCluster, startPair } from '../../support/cluster-fixtures.ts';
+import { expectEvent } from '../../support/events.ts';
 import { until } from '../../support/kornak-cluster.ts';
 import { fitForPatroni, patroniCommand, patroniMissing } from '../../support/patroni-member.ts';
 import { LoopDisk, loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
@@ -70,7 +71,7 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
       async () => (await backupStatus(replica)).listing?.gaps[0]?.is_covered,
       60_000,
     );
-    expect((await replica.ctl('events')).stdout).toContain('WAL is missing from the archive');
+    await expectEvent(replica, 'WAL is missing from the archive');
   });
 
   test.skipIf(loopDisksRefused() !== undefined)(

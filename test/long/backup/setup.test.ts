@@ -12,6 +12,7 @@ import {
   writeSegments,
 } from '../../support/backups.ts';
 import { LONG_LEASE } from '../../support/cluster-fixtures.ts';
+import { expectEvent } from '../../support/events.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 
 let cluster: TestCluster;
@@ -150,7 +151,7 @@ describe.skipIf(!HAS_PGBACKREST)('a cluster of one', () => {
     expect(await backupJson(primary, 'verify')).toMatchObject({ code: 'KN0128' });
     await until('a backup covers the gap', async () => (await backupStatus(primary)).listing?.gaps[0]?.is_covered);
     expect((await backupJson(primary, 'list')).restorable).toHaveLength(2);
-    expect((await primary.ctl('events')).stdout).toContain(`WAL is missing from the archive: ${name}`);
+    await expectEvent(primary, `WAL is missing from the archive: ${name}`);
   });
 
   test('the retention expires old backups after a new one', async () => {

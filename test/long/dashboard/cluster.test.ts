@@ -18,6 +18,7 @@ import {
 } from '../../support/browser.ts';
 import { LONG_LEASE, shareCluster, startMembers } from '../../support/cluster-fixtures.ts';
 import { dashboardCluster, dashboardUrl, PASSWORD } from '../../support/dashboard-cluster.ts';
+import { expectEvent } from '../../support/events.ts';
 import { PASSWORDS, type TestCluster, until } from '../../support/kornak-cluster.ts';
 
 const options = await dashboardCluster();
@@ -90,7 +91,7 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard of a real cluster'
     await perform(page, 'Rolling restart', 'Restart');
     await cluster.healthy();
     for (const member of cluster.members) expect(await member.show('huge_pages')).toBe('off');
-    expect((await cluster.ctl('events')).stdout).toMatch(/edit-config postgresql.parameters.*alice \(dashboard\)/);
+    await expectEvent(cluster, /edit-config postgresql.parameters.*alice \(dashboard\)/);
   });
 
   test('pauses, resumes and reinitializes through kornakctl dashboard', async () => {
@@ -127,7 +128,7 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard of a real cluster'
     await perform(page, 'Back up now', 'Back up');
     await page.getByRole('region', { name: 'Backups' }).getByText('Usable').first().waitFor();
     await page.locator('.lane .range').waitFor();
-    expect((await cluster.ctl('events')).stdout).toMatch(/Full backup: succeeded.*alice \(dashboard\)/);
+    await expectEvent(cluster, /Full backup: succeeded.*alice \(dashboard\)/);
   });
 
   test("shows real statistics, and none of the members' secrets", async () => {

@@ -3,6 +3,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Proxies } from '../../../src/lab/proxy/proxies.ts';
 import { newClient } from '../../../src/lab/writer/session.ts';
 import { LONG_LEASE, shareCluster, startMembers } from '../../support/cluster-fixtures.ts';
+import { expectEvent } from '../../support/events.ts';
 import { type TestCluster, until } from '../../support/kornak-cluster.ts';
 import { memberBehind, NEEDS_PROXIES, ownProxies, startClients, switchOver } from '../../support/routing.ts';
 import { patchConfig } from '../../support/sync-cluster.ts';
@@ -36,7 +37,6 @@ describe.skipIf(NEEDS_PROXIES[0])('a cluster behind HAProxy and PgBouncer', () =
 
   const pausing = (proxies: Proxies) =>
     until('PgBouncer is paused', () => proxies.pgbouncer.log().includes('PAUSE command issued'));
-  const events = async () => (await cluster.ctl('events')).stdout;
 
   test('two PgBouncers, one of them direct, hold clients through a restart and a rolling restart', async () => {
     const all = [await started('one'), await started('two', true)];
@@ -52,7 +52,7 @@ describe.skipIf(NEEDS_PROXIES[0])('a cluster behind HAProxy and PgBouncer', () =
     expect(await all[1]?.status()).toContainEqual(
       expect.objectContaining({ kind: 'pgbouncer', writesTo: primary.name }),
     );
-    expect(await events()).not.toContain('pause_timeout');
+    expect((await cluster.ctl('events')).stdout).not.toContain('pause_timeout');
   });
 
   test('an open transaction cancels a switchover and a restart, unless it may be closed', async () => {
@@ -62,9 +62,7 @@ describe.skipIf(NEEDS_PROXIES[0])('a cluster behind HAProxy and PgBouncer', () =
     const transaction = await openTransaction(proxies);
     const leader = await cluster.healthy();
     await expect(switchOver(cluster)).rejects.toThrow('503 Switchover failed');
-    expect(await events()).toContain(
-      'switchover refused: transactions on PgBouncer on drain did not finish within 4 s',
-    );
+    await expectEvent(cluster, 'switchover refused: transactions on PgBouncer on drain did not finish within 4 s');
     await clients.served();
     expect((await leader.api('/restart', { method: 'POST' })).text).toContain('restart cancelled: transactions on');
     await clients.served();
@@ -136,7 +134,7 @@ describe.skipIf(NEEDS_PROXIES[0])('a cluster behind HAProxy and PgBouncer', () =
 
     await proxies.pgbouncer.kill();
     expect(await switchOver(cluster)).not.toBe(primary);
-    expect(await events()).toContain('continuing without a pause of PgBouncer on restarted: cannot reach PgBouncer');
+    await expectEvent(cluster, 'continuing without a pause of PgBouncer on restarted: cannot reach PgBouncer');
   });
 
   test('the feature also runs in the feature host of a member', async () => {
