@@ -113,6 +113,15 @@ describe('a requested restart', () => {
     expect([waiting.rule, waiting.plan.steps]).toEqual(['J20', []]);
   });
 
+  test('is refused for its own conditions when a later request is acceptable', () => {
+    const requests = [
+      { kind: 'restart', wish: { restartPending: true }, id: 7 },
+      { kind: 'restart', wish: {}, id: 8 },
+    ] as const;
+    const made = decide(leading({ requests }), serving);
+    expect(answerOf(made)).toMatchObject({ requestId: 7, ok: false, text: 'restart conditions are not satisfied' });
+  });
+
   test('is cancelled when the lease is lost', () => {
     const lost = observation({ cluster: leaderView, postgres: down(), job: runningJob(restartJob()) });
     expect(decide(lost, memory()).plan.steps).toMatchObject([{ kind: 'cancelJob' }]);

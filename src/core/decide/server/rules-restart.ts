@@ -103,11 +103,13 @@ function objection(ctx: Context, request: RestartRequest): string | undefined {
 }
 
 function refuse(ctx: Context): Ruling | undefined {
-  const request = ctx.obs.requests.filter((each): each is RestartRequest => each.kind === 'restart').at(-1);
-  // The request that started the running restart is answered when it ends.
-  if (request === undefined || request.id === ctx.mem.restart?.requestId) return undefined;
-  const why = objection(ctx, request);
-  return why === undefined ? undefined : answer(request.id, false, why);
+  for (const request of ctx.obs.requests) {
+    // The request that started the running restart is answered when it ends.
+    if (request.kind !== 'restart' || request.id === ctx.mem.restart?.requestId) continue;
+    const why = objection(ctx, request);
+    if (why !== undefined) return answer(request.id, false, why);
+  }
+  return undefined;
 }
 
 function startWithinMs(ctx: Context, wish: RestartWish): number {
