@@ -69,7 +69,7 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard in Chromium', () =
     await dialog.getByRole('button', { name: 'Switch over' }).click();
     await dialog.getByText('Succeeded').waitFor({ timeout: 60_000 });
     expect((await cluster.primary()).name).toBe(candidate);
-    await expectEvent(leader, /POST \/switchover.*alice \(dashboard\)/);
+    await expectEvent(leader, /request\.\w+ +POST \/switchover.*alice \(dashboard\)/);
 
     await page.keyboard.press('Escape');
     await openPage(page, 'Events');

@@ -52,7 +52,7 @@ describe.skipIf(NEEDS_PROXIES[0])('a cluster behind HAProxy and PgBouncer', () =
     expect(await all[1]?.status()).toContainEqual(
       expect.objectContaining({ kind: 'pgbouncer', writesTo: primary.name }),
     );
-    expect((await cluster.ctl('events')).stdout).not.toContain('pause_timeout');
+    expect((await cluster.ctl('events', '--kind', 'routing.pause_expired')).stdout).toBe('');
   });
 
   test('an open transaction cancels a switchover and a restart, unless it may be closed', async () => {
