@@ -7,8 +7,8 @@ import type { SqlStep } from '../../features/admin/roles/steps.ts';
 import { AUTH_FUNCTION_SQL, authRoleSql, DATABASES_SQL } from '../../features/routing/pgbouncer/auth-sql.ts';
 import type { UserSpec } from '../cluster-file/cluster-spec.ts';
 import { secretLine, userPasswordName } from '../credentials/complete-secrets.ts';
-import { psqlOnPrimary } from '../observe/live-cluster.ts';
-import { printText } from '../remote/quote.ts';
+import { psqlOnHost, psqlOnPrimary } from '../observe/live-cluster.ts';
+import { printText, quote } from '../remote/quote.ts';
 import type { StepRunner } from './step-runner.ts';
 
 type Rows = readonly Record<string, unknown>[];
@@ -46,9 +46,10 @@ async function select(runner: StepRunner, query: string, database?: string): Pro
 
 function runSteps(runner: StepRunner, steps: readonly SqlStep[]): Promise<string> {
   const { nodes, fixed } = runner.context;
+  const findPrimary = `primary=$(${psqlOnPrimary(nodes, fixed)} -c ${quote(String.raw`\echo :HOST`)})`;
   const commands = steps.map(({ database, statements, isAlone }) => {
-    const psql = `${psqlOnPrimary(nodes, fixed, database)} ${isAlone ? '' : '--single-transaction '}--file=-`;
+    const psql = `${psqlOnHost('"$primary"', fixed, database)} ${isAlone ? '' : '--single-transaction '}--file=-`;
     return `${printText(statements.map((text) => `${text};\n`).join(''))} | ${psql}`;
   });
-  return runner.change([':', ...commands].join('\n'));
+  return runner.change([findPrimary, ...commands].join('\n'));
 }

@@ -43,10 +43,17 @@ export function kornakctl(...args: readonly string[]): string {
 
 export const LIST_MEMBERS = kornakctl('list', '--format', 'json');
 
-/** psql as the superuser, on whichever of `nodes` is the primary. */
-export function psqlOnPrimary(nodes: readonly Host[], fixed: FixedSettings, database = 'postgres'): string {
+/**
+ * psql in the database postgres, on whichever of `nodes` is the primary. Other databases need `psqlOnHost`, because libpq does not
+ * try the next host after a replica has answered that it does not have the database yet.
+ */
+export function psqlOnPrimary(nodes: readonly Host[], fixed: FixedSettings): string {
+  return psqlOnHost(quote(nodes.map(({ address }) => address).join(',')), fixed);
+}
+
+/** psql as the superuser. `hostWord` is a shell word and is not quoted again. The command fails on a replica. */
+export function psqlOnHost(hostWord: string, fixed: FixedSettings, database = 'postgres'): string {
   const settings = {
-    PGHOST: nodes.map(({ address }) => address).join(','),
     PGPORT: String(fixed['postgresql.port']),
     PGUSER: SYSTEM_ROLES.superuser,
     PGDATABASE: database,
@@ -58,7 +65,7 @@ export function psqlOnPrimary(nodes: readonly Host[], fixed: FixedSettings, data
   };
   const variables = Object.entries(settings).map(([name, value]) => `${name}=${quote(value)}`);
   const password = `PGPASSWORD="$(cat ${passwordPath('superuser')})"`;
-  return `${password} ${variables.join(' ')} ${binDir(fixed['postgresql.version'])}/psql -XAtqw -v ON_ERROR_STOP=1`;
+  return `${password} PGHOST=${hostWord} ${variables.join(' ')} ${binDir(fixed['postgresql.version'])}/psql -XAtqw -v ON_ERROR_STOP=1`;
 }
 
 export function clusterScript(nodes: readonly Host[], fixed: FixedSettings): string {

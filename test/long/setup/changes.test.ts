@@ -17,6 +17,7 @@ const SECOND = `${HOSTS}${postgresql('max_connections: 210, work_mem: 5MB')}
 backup: {repository: {path: /run/lab/shared/backups}, passphrase: {secret: passphrase}}
 alerts: {channels: [{webhook: {url: {secret: hook}}}]}
 `;
+const THIRD = SECOND.replace('proxy: {', 'proxy: {names: [db.example.com], ');
 
 describe.skipIf(machinesMissing())(
   'two nodes, and a host for etcd and the proxies',
@@ -61,9 +62,7 @@ describe.skipIf(machinesMissing())(
     });
 
     it('issues certificates for a new name, and has the servers load them', async () => {
-      const output = await lab.apply(
-        clusterFile([1, 2], SECOND.replace('proxy: {', 'proxy: {names: [db.example.com], ')),
-      );
+      const output = await lab.apply(clusterFile([1, 2], THIRD));
 
       expect(output).not.toContain('restart');
       for (const port of [5000, 6432]) {
@@ -72,6 +71,20 @@ describe.skipIf(machinesMissing())(
           lab.operator.run(`openssl s_client -starttls postgres -connect 10.20.0.12:${port} ${verify}`),
         );
       }
+    });
+
+    it('creates a database while the first node is a replica that does not have it yet', async () => {
+      const onFirstNode = (sql: string) => lab.node(1).run('cd /; runuser -u postgres -- psql -XAtq', sql);
+      if ((await lab.leader(1)) === 1) await lab.node(1).run('kornakctl switchover --candidate patroni-2 --force');
+      await until('patroni-1 streams', async () => (await lab.members(1))[0]?.State === 'streaming', 60_000);
+      await onFirstNode("ALTER SYSTEM SET recovery_min_apply_delay = '1h'; SELECT pg_reload_conf()");
+      const hasOrders = async () => (await onFirstNode("SELECT 1 FROM pg_database WHERE datname = 'orders'")) === '1';
+
+      await lab.apply(clusterFile([1, 2], THIRD.replace('databases: {', 'databases: {orders: {owner: clerk}, ')));
+
+      expect(await hasOrders()).toBe(false);
+      await onFirstNode('ALTER SYSTEM RESET recovery_min_apply_delay; SELECT pg_reload_conf()');
+      await until('patroni-1 has the database', hasOrders);
     });
 
     it('closes both proxies to a client outside allowed_clients, with --local', async () => {
