@@ -1,4 +1,4 @@
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import { defineConfig } from 'vitest/config';
 
 /** Kornak, Patroni, libpq and etcd read settings from the environment. No test may see those of the developer's shell. */
@@ -16,7 +16,6 @@ const ruleRemoval = {
       : undefined,
 };
 
-const SRC = join(import.meta.dirname, 'src/');
 const DIST = join(import.meta.dirname, 'dist/');
 
 /**
@@ -28,7 +27,8 @@ const builtModules = {
   enforce: 'pre' as const,
   resolveId(id: string, importer = '') {
     const path = id.startsWith('.') ? resolve(dirname(importer), id) : id;
-    return path.startsWith(SRC) && path.endsWith('.ts') ? `${DIST}${path.slice(SRC.length, -2)}js` : undefined;
+    const name = /^(?:src\/|(?=lab\/|sim\/))(.+)\.ts$/.exec(relative(import.meta.dirname, path))?.[1];
+    return name === undefined ? undefined : `${DIST}${name}.js`;
   },
 };
 const usesBuild = process.env['TEST_COMPILED_MODULES'] !== undefined;

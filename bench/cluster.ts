@@ -1,12 +1,12 @@
 // A lab cluster of one product, set up for measurements: on a real disk, and created by the real initdb.
-import { Cluster } from '../src/lab/cluster/cluster.ts';
-import type { Member } from '../src/lab/cluster/member.ts';
-import { type Settings, type SyncMode, syncModeSettings } from '../src/lab/cluster/member-config.ts';
-import { type ClusterParts, prepareParts } from '../src/lab/cluster/prepare.ts';
-import { type ProductName, PRODUCTS } from '../src/lab/cluster/product.ts';
-import { LOOPBACK } from '../src/lab/network/host.ts';
-import { LAB_SUBNET } from '../src/lab/network/namespaces.ts';
-import { until } from '../src/lab/wait.ts';
+import { Cluster } from '../lab/cluster/cluster.ts';
+import type { Member } from '../src/local/cluster/member.ts';
+import { type Settings, type SyncMode, syncModeSettings } from '../lab/cluster/member-config.ts';
+import { type ClusterParts, prepareParts } from '../lab/cluster/prepare.ts';
+import { type ProductName, PRODUCTS } from '../src/local/cluster/product.ts';
+import { LOOPBACK } from '../src/local/network/host.ts';
+import { LAB_SUBNET } from '../lab/network/namespaces.ts';
+import { until } from '../src/local/wait.ts';
 
 /** The measuring clients log in without a password, because checking it would load a small machine noticeably. */
 export const BENCH_USER = 'bench';

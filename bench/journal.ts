@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname, resolve } from 'node:path';
 import { isRecord } from '../src/core/model/json-record.ts';
-import { type Product } from '../src/lab/cluster/product.ts';
+import { type Product } from '../src/local/cluster/product.ts';
 import { machine } from './machine.ts';
 
 export const JOURNAL = resolve(import.meta.dirname, '../build/bench/runs.jsonl');

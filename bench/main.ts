@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { namespacesMissing } from '../src/lab/network/namespaces.ts';
-import { isSyncMode, type SyncMode } from '../src/lab/cluster/member-config.ts';
-import { type ProductName, PRODUCTS } from '../src/lab/cluster/product.ts';
+import { namespacesMissing } from '../lab/network/namespaces.ts';
+import { isSyncMode, type SyncMode } from '../lab/cluster/member-config.ts';
+import { type ProductName, PRODUCTS } from '../src/local/cluster/product.ts';
 import { BACKUP_PARTS, measureBackup } from './backup/measure.ts';
 import { measureFailover, START } from './failover/measure.ts';
 import { FAULTS } from './failover/faults.ts';

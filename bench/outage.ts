@@ -1,7 +1,7 @@
 // Measures the longest gap between acknowledged inserts during a complete etcd outage, with and without failsafe mode.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CountingWriter } from '../src/lab/writer/counting-writer.ts';
-import { prepareCluster, type Cluster } from '../src/lab/cluster/cluster.ts';
+import { CountingWriter } from '../lab/writer/counting-writer.ts';
+import { prepareCluster, type Cluster } from '../lab/cluster/cluster.ts';
 import { type Summary, summarise, summaryToText } from './summary.ts';
 
 interface Row {

@@ -1,9 +1,9 @@
 // pgbench on one member, with PostgreSQL's defaults and then after `kornakctl tune`.
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import type { Member } from '../src/lab/cluster/member.ts';
-import { DEBIAN_BIN_DIR, KORNAK } from '../src/lab/cluster/product.ts';
-import { runChecked } from '../src/lab/process/run.ts';
+import type { Member } from '../src/local/cluster/member.ts';
+import { DEBIAN_BIN_DIR, KORNAK } from '../src/local/cluster/product.ts';
+import { runChecked } from '../src/local/process/run.ts';
 import { BenchCluster } from './cluster.ts';
 import type { Journal } from './journal.ts';
 

@@ -1,8 +1,9 @@
 // Builds dist/ from src/ and records when the build started, so that the launchers can detect a stale build. --all also type-checks the
-// simulation, the benchmarks and the dashboard's front end.
+// simulation, the lab, the benchmarks and the dashboard's front end.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
+import { buildTool, TOOLS } from './build-tool.mjs';
 import { buildWeb } from './build-web.mjs';
 import { bundle } from './bundle.mjs';
 
@@ -11,14 +12,15 @@ const programs = ['src/agent', 'src/cli', 'src/demo', 'src/guard', 'src/router']
 const bundles = join(root, 'dist/bundle');
 
 /** Removes JavaScript whose source was deleted. */
-function dropOrphans(dist, src) {
+function dropOrphans(dist) {
   if (!existsSync(dist)) return;
   for (const entry of readdirSync(dist, { recursive: true, withFileTypes: true })) {
     const made = /\.(js|js\.map|d\.ts)$/;
     if (entry.parentPath === bundles || entry.parentPath === join(dist, 'web')) continue;
     if (!entry.isFile() || !made.test(entry.name)) continue;
     const path = join(entry.parentPath, entry.name);
-    const source = join(src, relative(dist, path)).replace(made, '.ts');
+    const name = relative(dist, path).replace(made, '.ts');
+    const source = TOOLS.includes(name.split('/')[0]) ? join(root, name) : join(root, 'src', name);
     if (!existsSync(source)) rmSync(path);
   }
 }
@@ -31,10 +33,10 @@ function compile(projects) {
 async function build(extraProjects) {
   const dist = join(root, 'dist');
   const startedAt = new Date();
-  dropOrphans(dist, join(root, 'src'));
+  dropOrphans(dist);
   const status = compile(programs) || buildWeb(root);
   if (status === 0) {
-    await bundle(root);
+    await Promise.all([bundle(root), ...TOOLS.map((name) => buildTool(root, name))]);
     const stamp = join(dist, '.built');
     writeFileSync(stamp, '');
     utimesSync(stamp, startedAt, startedAt);

@@ -65,7 +65,8 @@ function addProgram(stage) {
     ['ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund', '--no-bin-links', '--prefix', home],
     home,
   );
-  for (const path of ['package-lock.json', 'dist/sim']) rmSync(join(home, path), { recursive: true, force: true });
+  for (const path of ['package-lock.json', 'dist/lab', 'dist/sim'])
+    rmSync(join(home, path), { recursive: true, force: true });
   for (const path of pathsBelow(home))
     if (UNUSED.test(`/${path}`) || /koffi-.*musl|musl_[^/]+$/.test(path))
       rmSync(join(home, path), { recursive: true, force: true });

@@ -5,6 +5,7 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
 import { isMainThread, parentPort, Worker } from 'node:worker_threads';
+import { buildTool } from './build-tool.mjs';
 
 const root = resolve(import.meta.dirname, '..');
 
@@ -19,10 +20,11 @@ export const load = (file) => import(pathToFileURL(resolve(root, 'dist/sim', fil
 /** A tick scheduled from a promise runs after the microtask queue is empty. */
 export const atRest = (callback) => void Promise.resolve().then(() => process.nextTick(callback));
 
-export function build() {
+export async function build() {
   const tsc = resolve(root, 'node_modules/typescript/bin/tsc');
-  const { status } = spawnSync(process.execPath, [tsc, '-b', resolve(root, 'src/sim')], { stdio: ['ignore', 2, 2] });
+  const { status } = spawnSync(process.execPath, [tsc, '-b', resolve(root, 'sim')], { stdio: ['ignore', 2, 2] });
   if (status !== 0) process.exit(1);
+  await buildTool(root, 'sim');
 }
 
 async function work() {

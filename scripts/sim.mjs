@@ -113,7 +113,7 @@ async function main(args) {
     const soak = resolve(root, 'scripts/soak-sim.mjs');
     return spawnSync(process.execPath, [soak, ...rest], { stdio: 'inherit' }).status === 0;
   }
-  build();
+  await build();
   const startedMs = performance.now();
   if (args.includes('--mutants')) {
     const rows = await allMutants(value('--mutants'), args.includes('--all'));

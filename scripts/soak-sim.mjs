@@ -12,9 +12,9 @@ const root = resolve(import.meta.dirname, '..');
 const ledger = resolve(root, 'build/soak/sim-ledger.md');
 /** `npm run check` uses the seeds below this one. */
 const FIRST_SEED = 100_001;
-const SIMULATED = ['src/core', 'src/ports', 'src/runtime', 'src/sim'];
+const SIMULATED = ['src/core', 'src/ports', 'src/runtime', 'sim'];
 /** Soak runs do not use the mutants. */
-const MUTANTS = 'src/sim/mutant/';
+const MUTANTS = 'sim/mutant/';
 const SEED_HOURS = 2;
 const HOUR_MS = 3_600_000;
 const HEADER = `
@@ -91,7 +91,7 @@ function nextJob() {
 }
 
 mkdirSync(dirname(ledger), { recursive: true });
-build();
+await build();
 await pool(nextJob, (_job, result) => {
   early.set(result.seed, result);
   for (let seed = from + sum.runs; early.has(seed); seed += 1) {

@@ -10,6 +10,8 @@ const CHECKED = [
   'SECURITY.md',
   'docs',
   'src',
+  'sim',
+  'lab',
   'web',
   'bench',
   'test',

@@ -1,10 +1,10 @@
 // Compares the failover after a node has died with a working repository and with one that hangs.
 import { closeSync, constants, openSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
-import { bootstrapWithBackups, repositoryOf } from '../../src/lab/backup/repository.ts';
-import { PRODUCTS } from '../../src/lab/cluster/product.ts';
-import { runChecked } from '../../src/lab/process/run.ts';
-import { until } from '../../src/lab/wait.ts';
+import { bootstrapWithBackups, repositoryOf } from '../../lab/backup/repository.ts';
+import { PRODUCTS } from '../../src/local/cluster/product.ts';
+import { runChecked } from '../../src/local/process/run.ts';
+import { until } from '../../src/local/wait.ts';
 import { BenchCluster } from '../cluster.ts';
 import { type Fault, FAULTS } from '../failover/faults.ts';
 import { once } from '../failover/once.ts';

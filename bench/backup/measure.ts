@@ -1,15 +1,15 @@
 // Compares `kornakctl backup create` and `kornakctl restore` with pgBackRest run by hand, with the same configuration.
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { bootstrapWithBackups } from '../../src/lab/backup/repository.ts';
-import type { Member } from '../../src/lab/cluster/member.ts';
-import { PASSWORDS } from '../../src/lab/cluster/member-config.ts';
-import { DEBIAN_BIN_DIR, PRODUCTS } from '../../src/lab/cluster/product.ts';
-import { freePorts } from '../../src/lab/network/ports.ts';
-import { AS_POSTGRES } from '../../src/lab/process/postgres-account.ts';
-import { argumentsOf } from '../../src/lab/process/processes.ts';
-import { runChecked } from '../../src/lab/process/run.ts';
-import { until } from '../../src/lab/wait.ts';
+import { bootstrapWithBackups } from '../../lab/backup/repository.ts';
+import type { Member } from '../../src/local/cluster/member.ts';
+import { PASSWORDS } from '../../src/local/cluster/member.ts';
+import { DEBIAN_BIN_DIR, PRODUCTS } from '../../src/local/cluster/product.ts';
+import { freePorts } from '../../src/local/network/ports.ts';
+import { AS_POSTGRES } from '../../src/local/process/postgres-account.ts';
+import { argumentsOf } from '../../src/local/process/processes.ts';
+import { runChecked } from '../../src/local/process/run.ts';
+import { until } from '../../src/local/wait.ts';
 import { BenchCluster } from '../cluster.ts';
 import { memoryOf } from '../cost/process-cost.ts';
 import { secondsText, summarise, summaryToText } from '../summary.ts';

@@ -1,7 +1,7 @@
 // Measures REST API throughput and latency with ApacheBench. Each request opens a new connection, as a load balancer's check does.
 // The client shares the machine.
-import { type ProductName, PRODUCTS } from '../../src/lab/cluster/product.ts';
-import { run, runChecked } from '../../src/lab/process/run.ts';
+import { type ProductName, PRODUCTS } from '../../src/local/cluster/product.ts';
+import { run, runChecked } from '../../src/local/process/run.ts';
 import type { Journal } from '../journal.ts';
 import { type Running, sideBySide } from './side-by-side.ts';
 

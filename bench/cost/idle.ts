@@ -1,7 +1,7 @@
 // Measures an idle cluster: memory and CPU time of each agent, its guard and its helper processes, and requests to etcd.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from '../cluster.ts';
-import { type ProductName, PRODUCTS } from '../../src/lab/cluster/product.ts';
+import { type ProductName, PRODUCTS } from '../../src/local/cluster/product.ts';
 import type { Journal } from '../journal.ts';
 import { EtcdFront } from './etcd-front.ts';
 import { cpuMs, type Memory, memoryOf, pidsWith } from './process-cost.ts';

@@ -5,7 +5,7 @@ import type { DataDirectory, LocalPostgres, Sender, Slot, Upstream } from '../..
 import { lsn } from '../../src/core/model/lsn.ts';
 import { seen } from '../../src/core/model/seen.ts';
 import type { JobControl, Postgres } from '../../src/ports/postgres.ts';
-import { idlePostgres } from '../../src/sim/idle-ports.ts';
+import { idlePostgres } from '../../sim/idle-ports.ts';
 
 export const PRETEND_SYSTEM_ID = '7711251641445478941';
 const END = lsn(100_000_000);

@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from '../cluster.ts';
-import type { Member } from '../../src/lab/cluster/member.ts';
-import { PRODUCTS } from '../../src/lab/cluster/product.ts';
+import type { Member } from '../../src/local/cluster/member.ts';
+import { PRODUCTS } from '../../src/local/cluster/product.ts';
 import { quantile } from '../summary.ts';
 import type { ApiOrder } from './api.ts';
 import { Line } from './http-line.ts';

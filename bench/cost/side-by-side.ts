@@ -1,5 +1,5 @@
-import type { Member } from '../../src/lab/cluster/member.ts';
-import type { ProductName } from '../../src/lab/cluster/product.ts';
+import type { Member } from '../../src/local/cluster/member.ts';
+import type { ProductName } from '../../src/local/cluster/product.ts';
 import { BenchCluster } from '../cluster.ts';
 
 export interface Running {

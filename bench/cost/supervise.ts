@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { killAll } from '../../src/lab/process/processes.ts';
+import { killAll } from '../../src/local/process/processes.ts';
 import { isAlive } from '../../src/system/process-table.ts';
 import { BenchCluster } from '../cluster.ts';
-import type { Member } from '../../src/lab/cluster/member.ts';
-import { PRODUCTS } from '../../src/lab/cluster/product.ts';
+import type { Member } from '../../src/local/cluster/member.ts';
+import { PRODUCTS } from '../../src/local/cluster/product.ts';
 import type { Journal } from '../journal.ts';
 import { summarise, summaryToText } from '../summary.ts';
 

@@ -1,9 +1,9 @@
 // The time of `kornakctl stats tables` in a database with many tables.
 import { type Stats, TABLE_SORTS } from '../../src/features/monitor/stats/stats.ts';
-import { prepareCluster } from '../../src/lab/cluster/cluster.ts';
-import type { Member } from '../../src/lab/cluster/member.ts';
-import { KORNAK } from '../../src/lab/cluster/product.ts';
-import { runChecked } from '../../src/lab/process/run.ts';
+import { prepareCluster } from '../../lab/cluster/cluster.ts';
+import type { Member } from '../../src/local/cluster/member.ts';
+import { KORNAK } from '../../src/local/cluster/product.ts';
+import { runChecked } from '../../src/local/process/run.ts';
 import type { Journal } from '../journal.ts';
 import { summarise, summaryToText } from '../summary.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fieldOf, isList, recordFromJson } from '../../src/core/layout/fields.ts';
 import type { StoredEvent } from '../../src/core/explain/failover-chain.ts';
 import { storedEventsOf } from '../../src/api/status/stored-event.ts';
-import type { Member } from '../../src/lab/cluster/member.ts';
+import type { Member } from '../../src/local/cluster/member.ts';
 import type { KeyMoment } from './leader-key.ts';
 
 export const LINKS = ['noticed', 'key gone', 'key taken', 'promote sent', 'writable', 'first ack'] as const;

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { signalPid } from '../../src/lab/process/processes.ts';
-import { until } from '../../src/lab/wait.ts';
+import { signalPid } from '../../src/local/process/processes.ts';
+import { until } from '../../src/local/wait.ts';
 import type { BenchCluster } from '../cluster.ts';
-import type { Member } from '../../src/lab/cluster/member.ts';
+import type { Member } from '../../src/local/cluster/member.ts';
 import type { Writers } from './writers.ts';
 
 export interface Scene {

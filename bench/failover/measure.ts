@@ -1,6 +1,6 @@
 import { BenchCluster, type ClusterOrder } from '../cluster.ts';
-import type { SyncMode } from '../../src/lab/cluster/member-config.ts';
-import { type ProductName, PRODUCTS } from '../../src/lab/cluster/product.ts';
+import type { SyncMode } from '../../lab/cluster/member-config.ts';
+import { type ProductName, PRODUCTS } from '../../src/local/cluster/product.ts';
 import type { Journal } from '../journal.ts';
 import { summarise, summaryToText } from '../summary.ts';
 import { type Fault, FAULTS } from './faults.ts';

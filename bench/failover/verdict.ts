@@ -1,5 +1,5 @@
 // Computes outage, loss and overlap from the clients' acknowledgements and the rows that survived.
-import { type LedgerEntry, longestGap } from '../../src/lab/writer/ledger.ts';
+import { type LedgerEntry, longestGap } from '../../src/local/writer/ledger.ts';
 
 export type Ack = Omit<LedgerEntry, 'sentMs'>;
 

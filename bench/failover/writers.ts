@@ -1,8 +1,8 @@
 // The clients of a measurement. The racing one follows the primary. A patient one on each member shows when that member
 // accepts writes.
-import type { Member } from '../../src/lab/cluster/member.ts';
-import { Ledger, type LedgerEntry } from '../../src/lab/writer/ledger.ts';
-import { RowWriter } from '../../src/lab/writer/row-writer.ts';
+import type { Member } from '../../src/local/cluster/member.ts';
+import { Ledger, type LedgerEntry } from '../../src/local/writer/ledger.ts';
+import { RowWriter } from '../../src/local/writer/row-writer.ts';
 import { BENCH_USER } from '../cluster.ts';
 
 export class Writers {

@@ -1,7 +1,7 @@
 // How role changes and repairs scale with load, data, members and replication slots.
-import { KORNAK } from '../../src/lab/cluster/product.ts';
-import { until } from '../../src/lab/wait.ts';
-import { fill, keepLoaded } from '../../src/lab/writer/pgbench.ts';
+import { KORNAK } from '../../src/local/cluster/product.ts';
+import { until } from '../../src/local/wait.ts';
+import { fill, keepLoaded } from '../../lab/writer/pgbench.ts';
 import { BenchCluster, type ClusterOrder } from '../cluster.ts';
 import { type Fault, FAULTS } from '../failover/faults.ts';
 import { runText } from '../failover/measure.ts';

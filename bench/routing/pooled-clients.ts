@@ -3,10 +3,10 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'pg';
-import { DEBIAN_BIN_DIR } from '../../src/lab/cluster/product.ts';
-import { launch } from '../../src/lab/process/launch.ts';
-import { withTimeout } from '../../src/lab/wait.ts';
-import type { SqlTarget } from '../../src/lab/writer/session.ts';
+import { DEBIAN_BIN_DIR } from '../../src/local/cluster/product.ts';
+import { launch } from '../../src/local/process/launch.ts';
+import { withTimeout } from '../../src/local/wait.ts';
+import type { SqlTarget } from '../../src/local/writer/session.ts';
 
 export interface Load {
   readonly target: SqlTarget;

@@ -1,9 +1,9 @@
 // Things that happen on an ordinary bad day, none of which is a reason to stop the primary.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Member } from '../../src/lab/cluster/member.ts';
-import type { EtcdMember } from '../../src/lab/etcd/etcd-member.ts';
-import { moveRaftLeader, raftLeader } from '../../src/lab/etcd/queries.ts';
-import { until } from '../../src/lab/wait.ts';
+import type { Member } from '../../src/local/cluster/member.ts';
+import type { EtcdMember } from '../../src/local/etcd/etcd-member.ts';
+import { moveRaftLeader, raftLeader } from '../../lab/etcd/queries.ts';
+import { until } from '../../src/local/wait.ts';
 import type { BenchCluster, ClusterOrder } from '../cluster.ts';
 
 export interface Disturbance {

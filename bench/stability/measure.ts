@@ -1,10 +1,10 @@
 // Counts how often a disturbance stops a healthy primary, with a client writing and every core busy.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { SyncMode } from '../../src/lab/cluster/member-config.ts';
-import type { Member } from '../../src/lab/cluster/member.ts';
-import { type ProductName, PRODUCTS } from '../../src/lab/cluster/product.ts';
-import { starveCpu } from '../../src/lab/faults/cpu-load.ts';
-import { CountingWriter } from '../../src/lab/writer/counting-writer.ts';
+import type { SyncMode } from '../../lab/cluster/member-config.ts';
+import type { Member } from '../../src/local/cluster/member.ts';
+import { type ProductName, PRODUCTS } from '../../src/local/cluster/product.ts';
+import { starveCpu } from '../../lab/faults/cpu-load.ts';
+import { CountingWriter } from '../../lab/writer/counting-writer.ts';
 import { BenchCluster } from '../cluster.ts';
 import type { Journal } from '../journal.ts';
 import { type Disturbance, type Setup, SETUPS } from './disturbances.ts';

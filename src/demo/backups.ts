@@ -4,11 +4,11 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BACKUP_ERRORS } from '../errors/features/backup.ts';
-import type { Member } from '../lab/cluster/member.ts';
-import { freePorts } from '../lab/network/ports.ts';
-import { findProgram } from '../lab/process/launch.ts';
-import { findServerOwner, giveTo } from '../lab/process/postgres-account.ts';
-import type { RunResult } from '../lab/process/run.ts';
+import type { Member } from '../local/cluster/member.ts';
+import { freePorts } from '../local/network/ports.ts';
+import { findProgram } from '../local/process/launch.ts';
+import { findServerOwner, giveTo } from '../local/process/postgres-account.ts';
+import type { RunResult } from '../local/process/run.ts';
 import { SCOPE } from './member-file.ts';
 
 export interface BackupsOptions {

@@ -1,4 +1,4 @@
-import { LOOPBACK } from '../lab/network/host.ts';
+import { LOOPBACK } from '../local/network/host.ts';
 import { SUPERUSER } from './member-file.ts';
 
 /** A libpq URL that connects to the current primary. It refers to a password file, so the password is never displayed. */

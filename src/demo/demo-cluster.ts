@@ -1,8 +1,8 @@
 // The running demo: etcd, the members, the writer and the watchers.
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { EtcdCluster } from '../lab/etcd/etcd-cluster.ts';
-import type { Program } from '../lab/process/launch.ts';
+import { EtcdCluster } from '../local/etcd/etcd-cluster.ts';
+import type { Program } from '../local/process/launch.ts';
 import { DemoBackups } from './backups.ts';
 import { ClusterWatch } from './cluster-watch.ts';
 import { DemoDashboard } from './demo-dashboard.ts';
@@ -10,11 +10,11 @@ import { configFileOf, type DemoHome, logFileOf } from './demo-home.ts';
 import { DemoProxies } from './demo-proxies.ts';
 import { lastLinesOf } from './file-tail.ts';
 import { DemoMember } from './member.ts';
-import type { ProcessId } from '../lab/process/processes.ts';
+import type { ProcessId } from '../local/process/processes.ts';
 import { type Topology, TopologyWatch } from './topology.ts';
 import { DEMO_ERRORS } from '../errors/demo.ts';
 import type { Problem } from '../errors/problem.ts';
-import { StartError } from '../lab/start-error.ts';
+import { StartError } from '../local/start-error.ts';
 import { writeRecord } from './state-directory.ts';
 import { isRecovered, type Outcome } from './verdict.ts';
 import { DemoWriter } from './writer.ts';

@@ -1,8 +1,8 @@
 // The demo's dashboard. kornakctl serves it, so it keeps its address whichever member is killed.
 import { rmSync } from 'node:fs';
-import { KORNAK } from '../lab/cluster/product.ts';
-import { launch, type Program } from '../lab/process/launch.ts';
-import { holdsWithin } from '../lab/wait.ts';
+import { KORNAK } from '../local/cluster/product.ts';
+import { launch, type Program } from '../local/process/launch.ts';
+import { holdsWithin } from '../local/wait.ts';
 import { lastLinesOf } from './file-tail.ts';
 import type { DashboardLogin } from './picture.ts';
 

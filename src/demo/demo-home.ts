@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { connectionString, passwordFileText } from './connection-string.ts';
 import { type DemoRecord, newPasswords } from './demo-record.ts';
 import { type MemberPlace, memberFileText } from './member-file.ts';
-import { abortProcesses, memberProcesses } from '../lab/cluster/member-processes.ts';
+import { abortProcesses, memberProcesses } from '../local/cluster/member-processes.ts';
 import type { DemoOptions } from './options.ts';
 import { choosePorts, type DemoPorts } from './ports.ts';
-import type { ProxyPorts } from '../lab/proxy/proxies.ts';
-import { identify, signalAll, waitForExit } from '../lab/process/processes.ts';
-import { findServerOwner, giveTo, requireReachable, type ServerOwner } from '../lab/process/postgres-account.ts';
+import type { ProxyPorts } from '../local/proxy/proxies.ts';
+import { identify, signalAll, waitForExit } from '../local/process/processes.ts';
+import { findServerOwner, giveTo, requireReachable, type ServerOwner } from '../local/process/postgres-account.ts';
 import {
   emptyStateDirectory,
   openStateDirectory,

@@ -1,10 +1,10 @@
 // HAProxy and PgBouncer in front of the demo's cluster, and a second writer that goes through them. The demo also runs without them.
 import { join } from 'node:path';
-import type { Member } from '../lab/cluster/member.ts';
-import type { Program } from '../lab/process/launch.ts';
-import { Proxies } from '../lab/proxy/proxies.ts';
-import { missingProxies } from '../lab/proxy/proxy-program.ts';
-import { holdsWithin } from '../lab/wait.ts';
+import type { Member } from '../local/cluster/member.ts';
+import type { Program } from '../local/process/launch.ts';
+import { Proxies } from '../local/proxy/proxies.ts';
+import { missingProxies } from '../local/proxy/proxy-program.ts';
+import { holdsWithin } from '../local/wait.ts';
 import type { DemoHome } from './demo-home.ts';
 import { SCOPE } from './member-file.ts';
 import { DemoWriter } from './writer.ts';

@@ -1,7 +1,7 @@
 // The demo's record in its directory. It is used to resume a kept cluster and to clean up after a demo that was killed.
 import { randomBytes } from 'node:crypto';
 import type { DemoPorts } from './ports.ts';
-import type { ProcessId } from '../lab/process/processes.ts';
+import type { ProcessId } from '../local/process/processes.ts';
 
 export interface Passwords {
   readonly superuser: string;

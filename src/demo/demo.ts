@@ -8,7 +8,7 @@ import type { Picture, ShownEvent } from './picture.ts';
 import type { Action } from './script.ts';
 import { seconds } from './screen.ts';
 import { DEMO_ERRORS } from '../errors/demo.ts';
-import { StartError } from '../lab/start-error.ts';
+import { StartError } from '../local/start-error.ts';
 import { removeStateDirectory } from './state-directory.ts';
 import { countStreaming, isRecovered, type Verdict } from './verdict.ts';
 import type { View } from './view.ts';

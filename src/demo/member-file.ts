@@ -1,5 +1,5 @@
 // The configuration of one member: an ordinary Patroni file, as one would write it by hand.
-import { LOOPBACK } from '../lab/network/host.ts';
+import { LOOPBACK } from '../local/network/host.ts';
 import type { Passwords } from './demo-record.ts';
 import type { DemoPorts, MemberPorts } from './ports.ts';
 

@@ -1,6 +1,6 @@
 // Reads an agent's status and cluster view from its REST API. Any field may be missing.
 import { JOB_KINDS } from '../core/model/job-kinds.ts';
-import { LOOPBACK } from '../lab/network/host.ts';
+import { LOOPBACK } from '../local/network/host.ts';
 import { RESTAPI_USER, type MemberPlace } from './member-file.ts';
 
 export interface ReportedEvent {

@@ -1,9 +1,9 @@
 // A lab member under a supervisor, and what the demo's user has done to it.
 import { dirname } from 'node:path';
-import { Member } from '../lab/cluster/member.ts';
-import { SUPERVISE } from '../lab/cluster/member-processes.ts';
-import type { Program } from '../lab/process/launch.ts';
-import { signalAll } from '../lab/process/processes.ts';
+import { Member } from '../local/cluster/member.ts';
+import { SUPERVISE } from '../local/cluster/member-processes.ts';
+import type { Program } from '../local/process/launch.ts';
+import { signalAll } from '../local/process/processes.ts';
 import type { MemberPlace } from './member-file.ts';
 
 /** A member that was killed or frozen on purpose is not expected to stream. */

@@ -1,8 +1,8 @@
 import { DEMO_ERRORS } from '../errors/demo.ts';
-import { LOOPBACK } from '../lab/network/host.ts';
-import { isPortFree, tryListen } from '../lab/network/ports.ts';
-import type { ProxyPorts } from '../lab/proxy/proxies.ts';
-import { StartError } from '../lab/start-error.ts';
+import { LOOPBACK } from '../local/network/host.ts';
+import { isPortFree, tryListen } from '../local/network/ports.ts';
+import type { ProxyPorts } from '../local/proxy/proxies.ts';
+import { StartError } from '../local/start-error.ts';
 
 export interface MemberPorts {
   readonly postgres: number;

@@ -18,7 +18,7 @@ import { join, resolve } from 'node:path';
 import { type DemoRecord, recordFrom, recordText } from './demo-record.ts';
 import { isAlive } from '../system/process-table.ts';
 import { DEMO_ERRORS } from '../errors/demo.ts';
-import { StartError } from '../lab/start-error.ts';
+import { StartError } from '../local/start-error.ts';
 
 export interface StateDirectory {
   /** With symbolic links resolved, to match the working directories that the kernel reports. */

@@ -1,5 +1,5 @@
 // Queries the PostgreSQL servers for the replication topology, so that the verdict does not depend on what the agents report.
-import { openSession, type Session, type SqlTarget } from '../lab/writer/session.ts';
+import { openSession, type Session, type SqlTarget } from '../local/writer/session.ts';
 
 export interface Topology {
   /** The servers that accept writes. More than one means split brain. */

@@ -1,7 +1,7 @@
 // The demo's client: the lab's row writer on a table that survives in a kept cluster.
-import { Ledger } from '../lab/writer/ledger.ts';
-import { RowWriter } from '../lab/writer/row-writer.ts';
-import type { Session, SqlTarget } from '../lab/writer/session.ts';
+import { Ledger } from '../local/writer/ledger.ts';
+import { RowWriter } from '../local/writer/row-writer.ts';
+import type { Session, SqlTarget } from '../local/writer/session.ts';
 
 const COLUMNS = 'number bigint PRIMARY KEY, at timestamptz NOT NULL DEFAULT now()';
 /** A write this recent shows that the cluster serves this client. */

@@ -5,8 +5,8 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { followMembers } from '../../src/agent/etcd-members.ts';
 import { srvEndpoints, withMembers } from '../../src/store/discovery.ts';
 import { EtcdStore } from '../../src/store/etcd-store.ts';
-import { type EtcdCluster, startEtcd } from '../../src/lab/etcd/etcd-cluster.ts';
-import { freePorts } from '../../src/lab/network/ports.ts';
+import { type EtcdCluster, startEtcd } from '../../src/local/etcd/etcd-cluster.ts';
+import { freePorts } from '../../src/local/network/ports.ts';
 import { realClock as clock } from '../support/real-clock.ts';
 
 const budget = { budgetMs: 15_000 };

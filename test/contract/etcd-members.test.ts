@@ -1,8 +1,8 @@
 // Failures that need three real etcd members, and that a single member or the simulation cannot show.
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { EtcdStore } from '../../src/store/etcd-store.ts';
-import { startEtcd, type EtcdCluster } from '../../src/lab/etcd/etcd-cluster.ts';
-import type { EtcdMember } from '../../src/lab/etcd/etcd-member.ts';
+import { startEtcd, type EtcdCluster } from '../../src/local/etcd/etcd-cluster.ts';
+import type { EtcdMember } from '../../src/local/etcd/etcd-member.ts';
 import { eventually, realClock, sleep } from '../support/real-clock.ts';
 import { answered, expectKind, freshPrefix, putTxn, readTxn, recordingSink } from './store/harness.ts';
 

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { EtcdOptions } from '../../src/store/etcd-options.ts';
 import { EtcdStore } from '../../src/store/etcd-store.ts';
 import { makeCertificates, type Certificates } from '../support/certificates.ts';
-import { startEtcd, type EtcdCluster } from '../../src/lab/etcd/etcd-cluster.ts';
+import { startEtcd, type EtcdCluster } from '../../src/local/etcd/etcd-cluster.ts';
 import { eventually, realClock } from '../support/real-clock.ts';
 import { expectKind, putTxn, recordingSink } from './store/harness.ts';
 

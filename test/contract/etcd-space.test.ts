@@ -10,7 +10,7 @@ import { etcdDcs } from '../../src/ctl/cluster/etcd-dcs.ts';
 import { AuditTrail } from '../../src/store/audit-trail.ts';
 import type { EtcdOptions } from '../../src/store/etcd-options.ts';
 import { EtcdStore } from '../../src/store/etcd-store.ts';
-import { startEtcd } from '../../src/lab/etcd/etcd-cluster.ts';
+import { startEtcd } from '../../src/local/etcd/etcd-cluster.ts';
 import { eventually, realClock } from '../support/real-clock.ts';
 import { expectKind, putTxn } from './store/harness.ts';
 

@@ -1,5 +1,5 @@
 import { EtcdStore } from '../../src/store/etcd-store.ts';
-import { startEtcd } from '../../src/lab/etcd/etcd-cluster.ts';
+import { startEtcd } from '../../src/local/etcd/etcd-cluster.ts';
 import { eventually, realClock, sleep } from '../support/real-clock.ts';
 import { storeContract } from './store/contract.ts';
 import type { StoreHarness } from './store/harness.ts';

@@ -19,11 +19,10 @@ const mayImport: Record<string, readonly string[]> = {
   setup: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'ctl', 'features'],
   cli: ['errors', 'system', 'core', 'ctl', 'features', 'setup'],
   router: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'ctl', 'features', 'agent'],
-  lab: ['errors', 'system', 'core'],
-  demo: ['errors', 'system', 'core', 'ctl', 'features', 'lab'],
-  sim: ['errors', 'core', 'ports', 'runtime'],
+  local: ['errors', 'system', 'core'],
+  demo: ['errors', 'system', 'core', 'ctl', 'features', 'local'],
 };
-const pure = ['core', 'ports', 'runtime', 'sim'];
+const pure = ['src/core', 'src/ports', 'src/runtime', 'sim'];
 
 let repo: ScratchRepo;
 
@@ -52,10 +51,10 @@ test('only the listed imports are allowed', () => {
   expect([...repo.lint()].toSorted()).toEqual(forbidden.toSorted());
 });
 
-test('no source folder imports from test/', () => {
-  repo.write('test/support/thing.ts', 'export const thing = 1;\n');
+test.each(['test', 'lab', 'sim'])('no folder of src imports from %s/', (folder) => {
+  repo.write(`${folder}/thing.ts`, 'export const thing = 1;\n');
   for (const layer of layers())
-    repo.write(`src/${layer}/bad.ts`, "export { thing } from '../../test/support/thing.ts';\n");
+    repo.write(`src/${layer}/bad.ts`, `export { thing } from '../../${folder}/thing.ts';\n`);
   expect(new Set(repo.lint())).toEqual(new Set(layers().map((layer) => `src/${layer}/bad.ts: no-restricted-imports`)));
 });
 
@@ -85,18 +84,18 @@ describe.each(pure)('%s', (layer) => {
     { name: 'the console', code: "console.log('x');\nexport {};" },
     { name: 'a node module', code: "export { readFileSync } from 'node:fs';" },
   ])('does not compile with $name', ({ code }) => {
-    repo.write(`src/${layer}/bad.ts`, `${code}\n`);
-    expect(repo.compile().join('\n')).toMatch(new RegExp(`^src/${layer}/bad\\.ts.*error TS`, 'm'));
+    repo.write(`${layer}/bad.ts`, `${code}\n`);
+    expect(repo.compile().join('\n')).toMatch(new RegExp(`^${layer}/bad\\.ts.*error TS`, 'm'));
   });
 
   test('may not read the clock, use random numbers or import a package', () => {
-    repo.write(`src/${layer}/date.ts`, 'export const now = (): number => Date.now();\n');
-    repo.write(`src/${layer}/dice.ts`, 'export const roll = (): number => Math.random();\n');
-    repo.write(`src/${layer}/package.ts`, "export { z } from 'zod';\n");
+    repo.write(`${layer}/date.ts`, 'export const now = (): number => Date.now();\n');
+    repo.write(`${layer}/dice.ts`, 'export const roll = (): number => Math.random();\n');
+    repo.write(`${layer}/package.ts`, "export { z } from 'zod';\n");
     expect([...repo.lint()].toSorted()).toEqual([
-      `src/${layer}/date.ts: no-restricted-globals`,
-      `src/${layer}/dice.ts: no-restricted-properties`,
-      `src/${layer}/package.ts: no-restricted-imports`,
+      `${layer}/date.ts: no-restricted-globals`,
+      `${layer}/dice.ts: no-restricted-properties`,
+      `${layer}/package.ts: no-restricted-imports`,
     ]);
   });
 });

@@ -23,8 +23,8 @@ function run(root: string, tool: string, args: readonly string[]): string {
 }
 
 function lint(root: string): readonly string[] {
-  const lines = run(root, 'oxlint/bin/oxlint', ['--format=unix', 'src']).split('\n');
-  const complaint = /^(?<path>src\/[^:]+):\d+:\d+:.*\[\w+\/\w+\((?<rule>[^)]+)\)\]$/;
+  const lines = run(root, 'oxlint/bin/oxlint', ['--format=unix', 'src', 'sim']).split('\n');
+  const complaint = /^(?<path>(?:src|sim)\/[^:]+):\d+:\d+:.*\[\w+\/\w+\((?<rule>[^)]+)\)\]$/;
   return lines.flatMap((line) => {
     const found = complaint.exec(line)?.groups;
     return found === undefined ? [] : [`${found['path']}: ${found['rule']}`];
@@ -38,7 +38,7 @@ export function layers(): readonly string[] {
 
 export function buildScratchRepo(): ScratchRepo {
   const root = mkdtempSync(join(tmpdir(), 'kornak-repo-'));
-  const settings = ['package.json', 'tsconfig.base.json', '.oxlintrc.json'];
+  const settings = ['package.json', 'tsconfig.base.json', '.oxlintrc.json', 'sim/tsconfig.json'];
   for (const path of [...settings, ...layers().map((name) => `src/${name}/tsconfig.json`)]) {
     if (existsSync(join(repository, path))) cpSync(join(repository, path), join(root, path));
   }
@@ -51,7 +51,7 @@ export function buildScratchRepo(): ScratchRepo {
     },
     compile() {
       const projects = layers().map((name) => `src/${name}`);
-      const lines = run(root, 'typescript/bin/tsc', ['-b', '--pretty', 'false', ...projects]).split('\n');
+      const lines = run(root, 'typescript/bin/tsc', ['-b', '--pretty', 'false', ...projects, 'sim']).split('\n');
       return lines.filter((line) => line.includes('error TS'));
     },
     lint: () => lint(root),

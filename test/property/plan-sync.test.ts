@@ -8,7 +8,7 @@ import { lsn } from '../../src/core/model/lsn.ts';
 import { planSync } from '../../src/core/sync/plan-sync.ts';
 import type { SyncInput, SyncMove } from '../../src/core/sync/sync-move.ts';
 import { parseSyncNames, type SyncNames } from '../../src/core/sync/sync-names.ts';
-import { Chance } from '../../src/sim/time/chance.ts';
+import { Chance } from '../../sim/time/chance.ts';
 import { primaryStatus, sender } from '../support/core-builders.ts';
 import { syncInput, syncMember } from '../support/sync-input.ts';
 import { cases } from './runs.ts';

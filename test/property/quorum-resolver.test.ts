@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { resolveQuorum } from '../../src/core/sync/quorum-resolver.ts';
 import { hasOverlap, type QuorumOp, type QuorumState } from '../../src/core/sync/quorum-state.ts';
-import { Chance } from '../../src/sim/time/chance.ts';
+import { Chance } from '../../sim/time/chance.ts';
 import { cases } from './runs.ts';
 
 const STATES = cases(20_000);

@@ -1,6 +1,6 @@
 // A failing seed is useful only if it fails again in the same way.
 import { expect, test } from 'vitest';
-import { simulate } from '../../src/sim/run.ts';
+import { simulate } from '../../sim/run.ts';
 
 const SEEDS = process.env['KORNAK_TEST_LONG'] === undefined ? [3] : [3, 8, 21];
 

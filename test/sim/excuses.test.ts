@@ -1,18 +1,18 @@
 // The exceptions that the checkers allow, and their limits. An exception that is too broad would hide real violations.
 import { describe, expect, test } from 'vitest';
-import { Checker } from '../../src/sim/check/checker.ts';
-import { type Fencers, GuardWatch } from '../../src/sim/check/guard-watch.ts';
-import { Ledger, type Term } from '../../src/sim/check/ledger.ts';
-import { LossCheck } from '../../src/sim/check/loss.ts';
-import { PauseCheck } from '../../src/sim/check/pause-check.ts';
+import { Checker } from '../../sim/check/checker.ts';
+import { type Fencers, GuardWatch } from '../../sim/check/guard-watch.ts';
+import { Ledger, type Term } from '../../sim/check/ledger.ts';
+import { LossCheck } from '../../sim/check/loss.ts';
+import { PauseCheck } from '../../sim/check/pause-check.ts';
 import { keysBelow } from '../../src/core/layout/keys.ts';
-import { emptyDisk, newFiles } from '../../src/sim/database/disk.ts';
-import { cutAt, Forest, type WalEnd } from '../../src/sim/database/wal.ts';
-import type { PgHost } from '../../src/sim/database/world.ts';
-import { optionsOf } from '../../src/sim/swarm.ts';
-import { Agenda } from '../../src/sim/time/agenda.ts';
-import { Chance } from '../../src/sim/time/chance.ts';
-import { Machine } from '../../src/sim/time/machine.ts';
+import { emptyDisk, newFiles } from '../../sim/database/disk.ts';
+import { cutAt, Forest, type WalEnd } from '../../sim/database/wal.ts';
+import type { PgHost } from '../../sim/database/world.ts';
+import { optionsOf } from '../../sim/swarm.ts';
+import { Agenda } from '../../sim/time/agenda.ts';
+import { Chance } from '../../sim/time/chance.ts';
+import { Machine } from '../../sim/time/machine.ts';
 
 const SETTINGS = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: true };
 const keys = keysBelow('/service/sim/');

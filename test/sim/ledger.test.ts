@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { keysBelow } from '../../src/core/layout/keys.ts';
 import type { GrantRequest } from '../../src/ports/peers.ts';
-import { Ledger } from '../../src/sim/check/ledger.ts';
+import { Ledger } from '../../sim/check/ledger.ts';
 
 const LEADER = 'ada';
 const TERM = 7;

@@ -1,13 +1,13 @@
 // The simulated etcd must pass the same contract tests as the real one.
-import { Network } from '../../src/sim/network.ts';
-import { StoreClient } from '../../src/sim/keystore/client.ts';
-import { StoreServer } from '../../src/sim/keystore/server.ts';
-import { Agenda } from '../../src/sim/time/agenda.ts';
-import { Chance } from '../../src/sim/time/chance.ts';
-import { Machine } from '../../src/sim/time/machine.ts';
-import { Process } from '../../src/sim/time/process.ts';
-import { Settler } from '../../src/sim/time/settler.ts';
-import { Trace } from '../../src/sim/time/trace.ts';
+import { Network } from '../../sim/network.ts';
+import { StoreClient } from '../../sim/keystore/client.ts';
+import { StoreServer } from '../../sim/keystore/server.ts';
+import { Agenda } from '../../sim/time/agenda.ts';
+import { Chance } from '../../sim/time/chance.ts';
+import { Machine } from '../../sim/time/machine.ts';
+import { Process } from '../../sim/time/process.ts';
+import { Settler } from '../../sim/time/settler.ts';
+import { Trace } from '../../sim/time/trace.ts';
 import { storeContract } from '../contract/store/contract.ts';
 import type { StoreHarness } from '../contract/store/harness.ts';
 

@@ -1,11 +1,11 @@
 // Which standbys a commit waits for, and how a forced checkpoint delays that (F3 in test/tables/safety-findings.md).
 import { beforeEach, describe, expect, test } from 'vitest';
-import { isSatisfied, syncNamesFromText } from '../../src/sim/database/sync-names.ts';
-import { SyncWait } from '../../src/sim/database/sync-wait.ts';
-import { Agenda } from '../../src/sim/time/agenda.ts';
-import { Chance } from '../../src/sim/time/chance.ts';
-import { Machine } from '../../src/sim/time/machine.ts';
-import { Process } from '../../src/sim/time/process.ts';
+import { isSatisfied, syncNamesFromText } from '../../sim/database/sync-names.ts';
+import { SyncWait } from '../../sim/database/sync-wait.ts';
+import { Agenda } from '../../sim/time/agenda.ts';
+import { Chance } from '../../sim/time/chance.ts';
+import { Machine } from '../../sim/time/machine.ts';
+import { Process } from '../../sim/time/process.ts';
 
 const standby = (name: string, flushedLsn: number) => ({ name, flushedLsn });
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { commonLsn, contains, cutAt, Forest, forksOf, normalized, positionOf } from '../../src/sim/database/wal.ts';
+import { commonLsn, contains, cutAt, Forest, forksOf, normalized, positionOf } from '../../sim/database/wal.ts';
 
 describe('simulated WAL', () => {
   const forest = new Forest();

@@ -7,8 +7,8 @@ import type { TaskRecord } from '../../src/core/model/task.ts';
 import type { BackupResult } from '../../src/features/backup/operations/backup.ts';
 import type { DrillResult } from '../../src/features/backup/operations/drill.ts';
 import type { BackupListing, BackupStatus } from '../../src/features/backup/status.ts';
-import { repositoryOf } from '../../src/lab/backup/repository.ts';
-import { argumentsOf, signalAll } from '../../src/lab/process/processes.ts';
+import { repositoryOf } from '../../lab/backup/repository.ts';
+import { argumentsOf, signalAll } from '../../src/local/process/processes.ts';
 import { type TestCluster, type TestMember, until } from './kornak-cluster.ts';
 
 type CommandResult = Partial<

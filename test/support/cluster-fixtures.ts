@@ -1,6 +1,6 @@
 // Ties the life of a real cluster to vitest, so that a failed test never leaves its cluster to another test or to a retry.
 import { afterAll, beforeEach, onTestFinished } from 'vitest';
-import { CountingWriter } from '../../src/lab/writer/counting-writer.ts';
+import { CountingWriter } from '../../lab/writer/counting-writer.ts';
 import { type ClusterOptions, prepareCluster, type TestCluster, type TestMember, until } from './kornak-cluster.ts';
 
 /** For tests that do not wait for the leader lease to expire: a busy machine must not cause a failover. */

@@ -1,7 +1,7 @@
 // A real cluster in which every member serves the dashboard.
 import { passwordHashText } from '../../src/config/values/password-hash.ts';
 import { newPasswordHash } from '../../src/features/dashboard/server/passwords.ts';
-import { freePorts } from '../../src/lab/network/ports.ts';
+import { freePorts } from '../../src/local/network/ports.ts';
 import { type ClusterOptions, type TestMember, until } from './kornak-cluster.ts';
 
 export const PASSWORD = 'correct horse';

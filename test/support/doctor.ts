@@ -1,8 +1,8 @@
 // Runs doctor on a real cluster, and follows its advice as an operator would.
 import { expect } from 'vitest';
 import type { DoctorReport, Finding } from '../../src/features/monitor/doctor/report.ts';
-import { KORNAK } from '../../src/lab/cluster/product.ts';
-import { run } from '../../src/lab/process/run.ts';
+import { KORNAK } from '../../src/local/cluster/product.ts';
+import { run } from '../../src/local/process/run.ts';
 import { PASSWORDS, until } from './kornak-cluster.ts';
 
 export const API_LOGIN = { username: 'operator', password: 'ap1-s3cret' };

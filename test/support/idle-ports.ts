@@ -3,7 +3,7 @@ import type { Keys } from '../../src/core/layout/keys.ts';
 import type { TakeOver } from '../../src/core/model/plan.ts';
 import type { FakeStore } from './runtime-ports.ts';
 
-export { idlePostgres, NO_WATCHDOG } from '../../src/sim/idle-ports.ts';
+export { idlePostgres, NO_WATCHDOG } from '../../sim/idle-ports.ts';
 
 /** What a decision at this moment would compare. */
 export function takeOverNow(store: FakeStore, keys: Keys, change: Partial<TakeOver> = {}): TakeOver {

@@ -1,13 +1,13 @@
 // The lab's cluster with the defaults for tests, and a check for leaked passwords when it stops.
-import { Cluster } from '../../src/lab/cluster/cluster.ts';
-import { PASSWORDS } from '../../src/lab/cluster/member-config.ts';
-import { type ClusterOptions, prepareParts } from '../../src/lab/cluster/prepare.ts';
-import { type AgentCommand, KORNAK } from '../../src/lab/cluster/product.ts';
-import { argumentsOf, liveProcesses } from '../../src/lab/process/processes.ts';
+import { Cluster } from '../../lab/cluster/cluster.ts';
+import { PASSWORDS } from '../../src/local/cluster/member.ts';
+import { type ClusterOptions, prepareParts } from '../../lab/cluster/prepare.ts';
+import { type AgentCommand, KORNAK } from '../../src/local/cluster/product.ts';
+import { argumentsOf, liveProcesses } from '../../src/local/process/processes.ts';
 import { leaksIn } from './leaks.ts';
 
-export { Member as TestMember } from '../../src/lab/cluster/member.ts';
-export { until } from '../../src/lab/wait.ts';
+export { Member as TestMember } from '../../src/local/cluster/member.ts';
+export { until } from '../../src/local/wait.ts';
 export { type AgentCommand, type ClusterOptions, PASSWORDS };
 
 export const kornakCommand: AgentCommand = KORNAK.agent;

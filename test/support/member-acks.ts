@@ -1,5 +1,5 @@
-import { Ledger } from '../../src/lab/writer/ledger.ts';
-import { RowWriter } from '../../src/lab/writer/row-writer.ts';
+import { Ledger } from '../../src/local/writer/ledger.ts';
+import { RowWriter } from '../../src/local/writer/row-writer.ts';
 import type { TestMember } from './kornak-cluster.ts';
 
 /** Inserts into `acks` on one member whenever it accepts writes, which reveals two primaries at the same time. */

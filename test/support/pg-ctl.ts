@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { AS_POSTGRES } from '../../src/lab/process/postgres-account.ts';
+import { AS_POSTGRES } from '../../src/local/process/postgres-account.ts';
 import type { TestMember } from './kornak-cluster.ts';
 
 const BIN_DIR = '/usr/lib/postgresql/15/bin';

@@ -8,11 +8,11 @@ import type { FollowTarget, Job, JobFacts, JobOutcome, JobProgress, ServerSettin
 import type { LocalPostgres, PrimaryStatus, StandbyStatus } from '../../src/core/model/local-postgres.ts';
 import { Redacted } from '../../src/core/model/redacted.ts';
 import type { Problem } from '../../src/errors/problem.ts';
-import { processesIn } from '../../src/lab/process/processes.ts';
+import { processesIn } from '../../src/local/process/processes.ts';
 import { LocalServer } from '../../src/postgres/local-server.ts';
 import type { PostgresOptions } from '../../src/postgres/options.ts';
 import type { SystemAccount } from '../../src/system/as-account.ts';
-import { freePorts } from '../../src/lab/network/ports.ts';
+import { freePorts } from '../../src/local/network/ports.ts';
 import { eventually, realClock } from './real-clock.ts';
 
 export const SETTINGS: ServerSettings = {

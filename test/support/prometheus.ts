@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { findProgram } from '../../src/lab/process/launch.ts';
+import { findProgram } from '../../src/local/process/launch.ts';
 
 export const HAS_PROMETHEUS = ['prometheus', 'promtool'].every((name) => findProgram(name) !== undefined);
 

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { run, type RunResult } from '../../src/lab/process/run.ts';
+import { run, type RunResult } from '../../src/local/process/run.ts';
 
 export const BIN = resolve(import.meta.dirname, '../../bin');
 

@@ -1,9 +1,9 @@
 // Proxies and their clients, tied to the life of a test.
 import { onTestFinished } from 'vitest';
-import { proxiesFor, ProxyClients } from '../../src/lab/proxy/cluster-proxies.ts';
-import type { Proxies } from '../../src/lab/proxy/proxies.ts';
-import { missingProxies } from '../../src/lab/proxy/proxy-program.ts';
-import { newClient, type SqlTarget } from '../../src/lab/writer/session.ts';
+import { proxiesFor, ProxyClients } from '../../lab/proxy/cluster-proxies.ts';
+import type { Proxies } from '../../src/local/proxy/proxies.ts';
+import { missingProxies } from '../../src/local/proxy/proxy-program.ts';
+import { newClient, type SqlTarget } from '../../src/local/writer/session.ts';
 import type { TestCluster, TestMember } from './kornak-cluster.ts';
 
 export const NEEDS_PROXIES = [missingProxies().length > 0, `not installed: ${missingProxies().join(', ')}`] as const;

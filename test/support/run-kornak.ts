@@ -1,4 +1,4 @@
-import { run, type RunResult } from '../../src/lab/process/run.ts';
+import { run, type RunResult } from '../../src/local/process/run.ts';
 import { kornakCommand } from './kornak-cluster.ts';
 
 /** Runs `kornak` to completion. */

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { selfSigned } from '../../src/features/backup/operations/certificate.ts';
-import { freePorts } from '../../src/lab/network/ports.ts';
-import { until } from '../../src/lab/wait.ts';
+import { freePorts } from '../../src/local/network/ports.ts';
+import { until } from '../../src/local/wait.ts';
 
 export const RCLONE = ['/opt/kornak-test/rclone/bin/rclone', 'rclone'].find(
   (program) => spawnSync(program, ['serve', 's3', '--help']).status === 0,

@@ -1,7 +1,7 @@
 // An operator's machine beside bare hosts, for tests of `kornakctl setup`.
-import { type Machine, MachineRoom } from '../../src/lab/machines/machines.ts';
-import type { RunResult } from '../../src/lab/process/run.ts';
-import { until } from '../../src/lab/wait.ts';
+import { type Machine, MachineRoom } from '../../lab/machines/machines.ts';
+import type { RunResult } from '../../src/local/process/run.ts';
+import { until } from '../../src/local/wait.ts';
 
 export const LAB_PACKAGE = '/run/lab/shared/kornak.deb';
 const IS_VERBOSE = process.env['KORNAK_TEST_VERBOSE'] !== undefined;

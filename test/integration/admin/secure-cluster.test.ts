@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { afterAll, expect, test } from 'vitest';
-import type { EtcdCluster } from '../../../src/lab/etcd/etcd-cluster.ts';
-import { newClient } from '../../../src/lab/writer/session.ts';
+import type { EtcdCluster } from '../../../src/local/etcd/etcd-cluster.ts';
+import { newClient } from '../../../src/local/writer/session.ts';
 import { LONG_LEASE, shareCluster } from '../../support/cluster-fixtures.ts';
 import { type TestCluster, until } from '../../support/kornak-cluster.ts';
 import {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type Channel, channelOf } from '../../../src/features/alerts/channels/channel.ts';
 import { notificationOf } from '../../../src/features/alerts/channels/notification.ts';
-import { freePorts } from '../../../src/lab/network/ports.ts';
+import { freePorts } from '../../../src/local/network/ports.ts';
 import { PROCESS_CLOCK } from '../../../src/system/process-clock.ts';
 import { alertSettings, incident } from '../../support/alert-builders.ts';
 import { makeCertificates } from '../../support/certificates.ts';

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { runbookText } from '../../../src/features/alerts/ctl/runbook.ts';
 import { monitoringFiles } from '../../../src/features/alerts/prometheus/generate.ts';
-import { run } from '../../../src/lab/process/run.ts';
+import { run } from '../../../src/local/process/run.ts';
 import { alertSettings } from '../../support/alert-builders.ts';
 import { HAS_PROMETHEUS, scratchDirectory } from '../../support/prometheus.ts';
 

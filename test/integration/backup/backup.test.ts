@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { bootstrapWithBackups, repositoryOf } from '../../../src/lab/backup/repository.ts';
+import { bootstrapWithBackups, repositoryOf } from '../../../lab/backup/repository.ts';
 import { backupJson, backupsReady, breakArchiving, HAS_PGBACKREST, writeSegments } from '../../support/backups.ts';
 import { LONG_LEASE, ownCluster, startPair } from '../../support/cluster-fixtures.ts';
 import { expectEvent } from '../../support/events.ts';

@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { freePorts } from '../../../src/lab/network/ports.ts';
+import { freePorts } from '../../../src/local/network/ports.ts';
 
 const KORNAK = resolve(import.meta.dirname, '../../../bin/kornak');
 const SCREEN_LINES = 24;

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
-import { argumentsOf, liveProcesses } from '../../../src/lab/process/processes.ts';
+import { argumentsOf, liveProcesses } from '../../../src/local/process/processes.ts';
 import { workingDirectory } from '../../../src/system/process-table.ts';
 
 const kornak = fileURLToPath(new URL('../../../bin/kornak', import.meta.url));

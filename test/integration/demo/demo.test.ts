@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { until } from '../../../src/lab/wait.ts';
+import { until } from '../../../src/local/wait.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 import { DemoRig, lastLine } from './demo-rig.ts';
 

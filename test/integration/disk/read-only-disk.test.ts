@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ownCluster, startWriter } from '../../support/cluster-fixtures.ts';
-import { LoopDisk, loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
+import { LoopDisk, loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
 
 test.skipIf(loopDisksRefused() !== undefined)(
   'the synchronous standby takes over when the disk of the leader becomes read-only',

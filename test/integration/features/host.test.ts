@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { argumentsOf } from '../../../src/lab/process/processes.ts';
+import { argumentsOf } from '../../../src/local/process/processes.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 
 let cluster: TestCluster;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { readProcess } from '../../../src/guard/process-table.ts';
-import { freePorts } from '../../../src/lab/network/ports.ts';
+import { freePorts } from '../../../src/local/network/ports.ts';
 import { GuardRig, present, printReaction, until } from './guard-rig.ts';
 
 const binDir = '/usr/lib/postgresql/15/bin';

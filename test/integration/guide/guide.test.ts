@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { until } from '../../support/kornak-cluster.ts';
-import { namespacesMissing, Network } from '../../../src/lab/network/namespaces.ts';
+import { namespacesMissing, Network } from '../../../lab/network/namespaces.ts';
 
 const REPOSITORY = resolve(import.meta.dirname, '../../..');
 const GUIDE = resolve(import.meta.dirname, '../../fixtures/guide/patroni.yml');

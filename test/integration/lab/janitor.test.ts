@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { run } from '../../../src/lab/process/run.ts';
-import { holdsWithin } from '../../../src/lab/wait.ts';
+import { run } from '../../../src/local/process/run.ts';
+import { holdsWithin } from '../../../src/local/wait.ts';
 
 const WORKSPACE = new URL('../../../dist/lab/cluster/workspace.js', import.meta.url).href;
 const KILLED_RUN = `

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { machinesMissing } from '../../../src/lab/machines/machines.ts';
+import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
 describe('kornakctl setup', () => {

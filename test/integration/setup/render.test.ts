@@ -3,7 +3,7 @@ import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { run, runChecked } from '../../../src/lab/process/run.ts';
+import { run, runChecked } from '../../../src/local/process/run.ts';
 
 const NEEDED = ['/usr/bin/systemd-analyze', '/usr/sbin/haproxy', '/usr/sbin/pgbouncer', '/usr/sbin/nft'];
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Host } from '../../../src/lab/network/host.ts';
-import { namespacesMissing } from '../../../src/lab/network/namespaces.ts';
-import { findProgram } from '../../../src/lab/process/launch.ts';
-import { run, runChecked } from '../../../src/lab/process/run.ts';
+import type { Host } from '../../../src/local/network/host.ts';
+import { namespacesMissing } from '../../../lab/network/namespaces.ts';
+import { findProgram } from '../../../src/local/process/launch.ts';
+import { run, runChecked } from '../../../src/local/process/run.ts';
 import { firewallText } from '../../../src/setup/firewall/formats.ts';
 import { firewallRules } from '../../../src/setup/firewall/rules.ts';
 import { ownCluster, startMembers, startWriter } from '../../support/cluster-fixtures.ts';

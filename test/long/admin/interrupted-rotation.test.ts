@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { apiClient } from '../../../src/api/client.ts';
 import { load } from '../../../src/config/load.ts';
-import type { EtcdCluster } from '../../../src/lab/etcd/etcd-cluster.ts';
+import type { EtcdCluster } from '../../../src/local/etcd/etcd-cluster.ts';
 import { LONG_LEASE, shareCluster } from '../../support/cluster-fixtures.ts';
 import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import {

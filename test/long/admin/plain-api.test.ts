@@ -2,9 +2,9 @@
 import { cp, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { AS_POSTGRES } from '../../../src/lab/process/postgres-account.ts';
-import { KORNAK } from '../../../src/lab/cluster/product.ts';
-import { run, runChecked } from '../../../src/lab/process/run.ts';
+import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
+import { KORNAK } from '../../../src/local/cluster/product.ts';
+import { run, runChecked } from '../../../src/local/process/run.ts';
 import { LONG_LEASE, ownCluster, startPair } from '../../support/cluster-fixtures.ts';
 import { PASSWORDS, type TestMember, until } from '../../support/kornak-cluster.ts';
 import {

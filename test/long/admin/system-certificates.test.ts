@@ -1,7 +1,7 @@
 import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { namespacesMissing } from '../../../src/lab/network/namespaces.ts';
-import { run, runChecked } from '../../../src/lab/process/run.ts';
+import { namespacesMissing } from '../../../lab/network/namespaces.ts';
+import { run, runChecked } from '../../../src/local/process/run.ts';
 import { createAuthority, issueCertificate } from '../../../src/setup/tls/authority.ts';
 import { ownCluster, START_MS_MAX } from '../../support/cluster-fixtures.ts';
 

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findKillTarget } from '../../../src/guard/kill-directory.ts';
-import { type EtcdCluster, startEtcd } from '../../../src/lab/etcd/etcd-cluster.ts';
-import { freePorts } from '../../../src/lab/network/ports.ts';
+import { type EtcdCluster, startEtcd } from '../../../src/local/etcd/etcd-cluster.ts';
+import { freePorts } from '../../../src/local/network/ports.ts';
 
 const mainUrl = new URL('../../../dist/agent/main.js', import.meta.url).href;
 /** Like bin/kornak, without the check for an outdated build. */

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { bootstrapWithBackups } from '../../../src/lab/backup/repository.ts';
+import { bootstrapWithBackups } from '../../../lab/backup/repository.ts';
 import { expectResolved, nextFiring, quickAlerts } from '../../support/alert-cluster.ts';
 import { backupJson, backupsReady, HAS_PGBACKREST } from '../../support/backups.ts';
 import { LONG_LEASE, ownCluster, startMembers } from '../../support/cluster-fixtures.ts';

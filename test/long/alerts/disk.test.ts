@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { LoopDisk, loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
+import { LoopDisk, loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
 import { expectResolved, nextFiring, quickAlerts, quiet } from '../../support/alert-cluster.ts';
 import { LONG_LEASE, startMembers } from '../../support/cluster-fixtures.ts';
 import { prepareCluster } from '../../support/kornak-cluster.ts';

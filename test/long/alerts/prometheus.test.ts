@@ -2,9 +2,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../../src/lab/network/ports.ts';
-import { findProgram, launch } from '../../../src/lab/process/launch.ts';
-import { run } from '../../../src/lab/process/run.ts';
+import { freePorts } from '../../../src/local/network/ports.ts';
+import { findProgram, launch } from '../../../src/local/process/launch.ts';
+import { run } from '../../../src/local/process/run.ts';
 import { LONG_LEASE, ownCluster, startPair } from '../../support/cluster-fixtures.ts';
 import { PASSWORDS, until } from '../../support/kornak-cluster.ts';
 import { HAS_PROMETHEUS, scratchDirectory } from '../../support/prometheus.ts';

@@ -1,8 +1,8 @@
 // Backups in clusters that cannot do everything: a Patroni member, a closed port, a full repository, and WAL that nobody kept.
 import { createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { bootstrapWithBackups } from '../../../src/lab/backup/repository.ts';
-import { freePorts } from '../../../src/lab/network/ports.ts';
+import { bootstrapWithBackups } from '../../../lab/backup/repository.ts';
+import { freePorts } from '../../../src/local/network/ports.ts';
 import {
   backupJson,
   backupsReady,
@@ -15,7 +15,7 @@ import { LONG_LEASE, ownCluster, startPair } from '../../support/cluster-fixture
 import { expectEvent } from '../../support/events.ts';
 import { until } from '../../support/kornak-cluster.ts';
 import { fitForPatroni, patroniCommand, patroniMissing } from '../../support/patroni-member.ts';
-import { LoopDisk, loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
+import { LoopDisk, loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
 import { join } from 'node:path';
 
 describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {

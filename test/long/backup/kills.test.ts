@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { TaskRecord } from '../../../src/core/model/task.ts';
-import { bootstrapWithBackups } from '../../../src/lab/backup/repository.ts';
-import { argumentsOf, liveProcesses, signalAll } from '../../../src/lab/process/processes.ts';
-import { holdsWithin } from '../../../src/lab/wait.ts';
+import { bootstrapWithBackups } from '../../../lab/backup/repository.ts';
+import { argumentsOf, liveProcesses, signalAll } from '../../../src/local/process/processes.ts';
+import { holdsWithin } from '../../../src/local/wait.ts';
 import {
   backupsReady,
   backupStatus,

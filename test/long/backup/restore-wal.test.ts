@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { archivingCommands } from '../../../src/config/features/backup-commands.ts';
 import { restoreWalScript } from '../../../src/features/backup/member/scripts.ts';
-import { run } from '../../../src/lab/process/run.ts';
+import { run } from '../../../src/local/process/run.ts';
 
 const SEGMENT = '000000010000000000000007';
 

@@ -2,8 +2,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { bootstrapWithBackups } from '../../../src/lab/backup/repository.ts';
-import { argumentsOf, liveProcesses } from '../../../src/lab/process/processes.ts';
+import { bootstrapWithBackups } from '../../../lab/backup/repository.ts';
+import { argumentsOf, liveProcesses } from '../../../src/local/process/processes.ts';
 import { backupJson, backupsReady, backupStatus, HAS_PGBACKREST, writeSegments } from '../../support/backups.ts';
 import { startPair } from '../../support/cluster-fixtures.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';

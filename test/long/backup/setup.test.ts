@@ -2,7 +2,7 @@
 import { chmod, mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { backupSettings, repositoryOf } from '../../../src/lab/backup/repository.ts';
+import { backupSettings, repositoryOf } from '../../../lab/backup/repository.ts';
 import {
   backupJson,
   backupsReady,

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname, resolve } from 'node:path';
-import type { SyncMode } from '../../../src/lab/cluster/member-config.ts';
+import type { SyncMode } from '../../../lab/cluster/member-config.ts';
 import { chainOf, type Witness } from './evidence.ts';
 import type { NetFaultKind } from './net/net-schedule.ts';
 import type { RoundResult } from './round.ts';

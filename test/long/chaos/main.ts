@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
-import { type Cluster, prepareCluster } from '../../../src/lab/cluster/cluster.ts';
-import { isSyncMode, type SyncMode, syncModeSettings } from '../../../src/lab/cluster/member-config.ts';
+import { type Cluster, prepareCluster } from '../../../lab/cluster/cluster.ts';
+import { isSyncMode, type SyncMode, syncModeSettings } from '../../../lab/cluster/member-config.ts';
 import {
   appendFailure,
   appendResult,

@@ -1,10 +1,10 @@
 // One round: start writers on every member, inject the scheduled faults, undo them, wait for recovery and check the data.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cluster } from '../../../src/lab/cluster/cluster.ts';
-import type { SyncMode } from '../../../src/lab/cluster/member-config.ts';
-import type { Member } from '../../../src/lab/cluster/member.ts';
-import { until } from '../../../src/lab/wait.ts';
-import { Ledger } from '../../../src/lab/writer/ledger.ts';
+import type { Cluster } from '../../../lab/cluster/cluster.ts';
+import type { SyncMode } from '../../../lab/cluster/member-config.ts';
+import type { Member } from '../../../src/local/cluster/member.ts';
+import { until } from '../../../src/local/wait.ts';
+import { Ledger } from '../../../src/local/writer/ledger.ts';
 import { faultToText, type PlannedFault, scheduleOf } from './schedule.ts';
 import { strike } from './strike.ts';
 import { longestSilence, type Overlap, overlapsOf } from './verdict.ts';

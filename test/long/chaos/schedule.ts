@@ -1,4 +1,4 @@
-import { Chance } from '../../../src/sim/time/chance.ts';
+import { Chance } from '../../../sim/time/chance.ts';
 
 /** Faults for a cluster of three members and three etcd members. */
 export const FAULT_KINDS = [

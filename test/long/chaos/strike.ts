@@ -1,7 +1,7 @@
-import type { Cluster } from '../../../src/lab/cluster/cluster.ts';
-import type { SyncMode } from '../../../src/lab/cluster/member-config.ts';
-import type { Member } from '../../../src/lab/cluster/member.ts';
-import type { EtcdMember } from '../../../src/lab/etcd/etcd-member.ts';
+import type { Cluster } from '../../../lab/cluster/cluster.ts';
+import type { SyncMode } from '../../../lab/cluster/member-config.ts';
+import type { Member } from '../../../src/local/cluster/member.ts';
+import type { EtcdMember } from '../../../src/local/etcd/etcd-member.ts';
 import type { PlannedFault } from './schedule.ts';
 
 interface FaultContext {

@@ -1,4 +1,4 @@
-import type { Ack } from '../../../src/lab/writer/ledger.ts';
+import type { Ack } from '../../../src/local/writer/ledger.ts';
 
 /** Two members that acknowledged an insert within the same time slice. */
 export interface Overlap {

@@ -1,7 +1,7 @@
 import type { Client } from 'pg';
-import type { Member } from '../../../src/lab/cluster/member.ts';
-import type { Ledger } from '../../../src/lab/writer/ledger.ts';
-import { RowWriter } from '../../../src/lab/writer/row-writer.ts';
+import type { Member } from '../../../src/local/cluster/member.ts';
+import type { Ledger } from '../../../src/local/writer/ledger.ts';
+import { RowWriter } from '../../../src/local/writer/row-writer.ts';
 
 export const CREATE_TABLE = 'create table chaos (id bigint primary key, round int not null, member text not null)';
 export const INSERT = 'insert into chaos (id, round, member) values ($1, $2, $3)';

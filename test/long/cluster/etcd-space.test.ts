@@ -1,6 +1,6 @@
 // What a real cluster writes to etcd, and what it does when etcd accepts no writes.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { CountingWriter } from '../../../src/lab/writer/counting-writer.ts';
+import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { prepareCluster, type TestCluster, until } from '../../support/kornak-cluster.ts';
 
 let cluster: TestCluster;

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PASSWORDS, prepareCluster, TestMember, type TestCluster, until } from '../../support/kornak-cluster.ts';
-import { freePorts } from '../../../src/lab/network/ports.ts';
+import { freePorts } from '../../../src/local/network/ports.ts';
 import { mkdir, chown, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 

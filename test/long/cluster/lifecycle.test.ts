@@ -2,7 +2,7 @@ import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startMembers } from '../../support/cluster-fixtures.ts';
-import { CountingWriter } from '../../../src/lab/writer/counting-writer.ts';
+import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { PASSWORDS, prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 
 describe('an asynchronous cluster of three', () => {

@@ -4,7 +4,7 @@ import { appendFile, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { AS_POSTGRES } from '../../../src/lab/process/postgres-account.ts';
+import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
 import { PASSWORDS, prepareCluster, until } from '../../support/kornak-cluster.ts';
 import { pgCtl } from '../../support/pg-ctl.ts';
 import { runKornak } from '../../support/run-kornak.ts';

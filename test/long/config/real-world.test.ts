@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
-import { AS_POSTGRES } from '../../../src/lab/process/postgres-account.ts';
+import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
 import {
   type AgentCommand,
   kornakCommand,

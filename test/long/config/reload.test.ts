@@ -2,7 +2,7 @@
 import { appendFile, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePorts } from '../../../src/lab/network/ports.ts';
+import { freePorts } from '../../../src/local/network/ports.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { patchConfig } from '../../support/sync-cluster.ts';
 

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { DASHBOARD_ERRORS } from '../../../src/errors/features/dashboard.ts';
-import { bootstrapWithBackups } from '../../../src/lab/backup/repository.ts';
-import { launch } from '../../../src/lab/process/launch.ts';
+import { bootstrapWithBackups } from '../../../lab/backup/repository.ts';
+import { launch } from '../../../src/local/process/launch.ts';
 import { backupsReady, HAS_PGBACKREST } from '../../support/backups.ts';
 import {
   chromiumMissing,

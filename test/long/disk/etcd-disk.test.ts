@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { EtcdStore } from '../../../src/store/etcd-store.ts';
-import { startEtcd } from '../../../src/lab/etcd/etcd-cluster.ts';
-import { LoopDisk, loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
+import { startEtcd } from '../../../src/local/etcd/etcd-cluster.ts';
+import { LoopDisk, loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
 import { eventually, realClock } from '../../support/real-clock.ts';
 
 const budget = { budgetMs: 3_000 };

@@ -2,9 +2,9 @@ import { readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import type { Dump, DumpRestored } from '../../../src/features/dump/status.ts';
-import { DEBIAN_BIN_DIR } from '../../../src/lab/cluster/product.ts';
-import { runChecked } from '../../../src/lab/process/run.ts';
-import { newClient } from '../../../src/lab/writer/session.ts';
+import { DEBIAN_BIN_DIR } from '../../../src/local/cluster/product.ts';
+import { runChecked } from '../../../src/local/process/run.ts';
+import { newClient } from '../../../src/local/writer/session.ts';
 import { LONG_LEASE, ownCluster, startMembers } from '../../support/cluster-fixtures.ts';
 import { PASSWORDS, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { ctl, scratchDirectory } from '../../support/restores.ts';

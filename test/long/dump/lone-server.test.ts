@@ -7,7 +7,7 @@ import { createDump } from '../../../src/features/dump/create.ts';
 import type { DumpRestoreRequest } from '../../../src/features/dump/request.ts';
 import { restoreDump } from '../../../src/features/dump/restore.ts';
 import type { RunningTask } from '../../../src/features/feature.ts';
-import { loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
+import { loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
 import { LoneServer, smallDisk } from '../../support/lone-server.ts';
 
 const TASK = { id: '1', signal: new AbortController().signal, progress: () => undefined } as RunningTask;

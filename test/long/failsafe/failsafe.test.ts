@@ -2,7 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { CountingWriter } from '../../../src/lab/writer/counting-writer.ts';
+import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { sleep } from '../../support/real-clock.ts';
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { LoopDisk, loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
+import { LoopDisk, loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
 import { MemoryGroup, memoryGroupsRefused } from '../../support/memory-group.ts';
 import { bootMs, GuardRig, isAlive, kill, present, until } from '../../integration/guard/guard-rig.ts';
 

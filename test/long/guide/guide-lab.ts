@@ -1,9 +1,9 @@
 // The machines that docs/guide.md asks the reader to have.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Machine, MachineRoom } from '../../../src/lab/machines/machines.ts';
-import { PACKAGE_ROOT } from '../../../src/lab/paths.ts';
-import { until } from '../../../src/lab/wait.ts';
+import { type Machine, MachineRoom } from '../../../lab/machines/machines.ts';
+import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
+import { until } from '../../../src/local/wait.ts';
 import { type GuideStep, QUESTION } from '../../support/guide.ts';
 import { LAB_PACKAGE, type MemberRow } from '../../support/setup-lab.ts';
 

@@ -2,9 +2,9 @@
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { machinesMissing } from '../../../src/lab/machines/machines.ts';
-import { PACKAGE_ROOT } from '../../../src/lab/paths.ts';
-import { holdsWithin } from '../../../src/lab/wait.ts';
+import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
+import { holdsWithin } from '../../../src/local/wait.ts';
 import { type GuideStep, guideSteps, missingLines, readGuide } from '../../support/guide.ts';
 import { GuideLab, type Outcome } from './guide-lab.ts';
 

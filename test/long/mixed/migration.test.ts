@@ -1,6 +1,6 @@
 // The steps of docs/start/from-patroni.md, there and back, under writes.
 import { expect, test } from 'vitest';
-import { CountingWriter } from '../../../src/lab/writer/counting-writer.ts';
+import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import {
   type AgentCommand,
   kornakCommand,

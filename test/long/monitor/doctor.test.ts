@@ -3,9 +3,9 @@ import { mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { SettingMap } from '../../../src/core/settings/read-settings.ts';
-import { LoopDisk, loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
-import { TcpProxy } from '../../../src/lab/network/tcp-proxy.ts';
-import { findProgram } from '../../../src/lab/process/launch.ts';
+import { LoopDisk, loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
+import { TcpProxy } from '../../../lab/network/tcp-proxy.ts';
+import { findProgram } from '../../../src/local/process/launch.ts';
 import { LONG_LEASE, shareCluster, startPair } from '../../support/cluster-fixtures.ts';
 import { API_LOGIN, Doctor, WITH_API_LOGIN } from '../../support/doctor.ts';
 import {

@@ -1,7 +1,7 @@
 // The etcd probe against an etcd with authentication, where a cluster's user is not root.
 import { expect, it, onTestFinished } from 'vitest';
 import { EtcdProbe } from '../../../src/features/monitor/etcd/etcd-probe.ts';
-import { startEtcd } from '../../../src/lab/etcd/etcd-cluster.ts';
+import { startEtcd } from '../../../src/local/etcd/etcd-cluster.ts';
 import { realClock } from '../../support/real-clock.ts';
 
 it('measures etcd as an ordinary user, and tells a wrong password from an outage', async () => {

@@ -6,7 +6,7 @@ import { postgresFacts } from '../../../src/features/monitor/facts/postgres-fact
 import { collectStats, serverOf } from '../../../src/features/monitor/stats/collect-stats.ts';
 import { createStatementsExtension } from '../../../src/features/monitor/stats/statements.ts';
 import { STATS_VIEWS, TABLE_SORTS } from '../../../src/features/monitor/stats/stats.ts';
-import { until } from '../../../src/lab/wait.ts';
+import { until } from '../../../src/local/wait.ts';
 import { withConnection } from '../../../src/postgres/sql/sql-connection.ts';
 import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';

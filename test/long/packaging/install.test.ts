@@ -49,6 +49,8 @@ describe.skipIf(!existsSync(join(repository, '.git')))('installing from a fresh 
     const installed = await readdir(join(prefix, 'lib/node_modules/kornak'));
     expect(installed).toContain('LICENSE');
     expect(installed).not.toContain('src');
+    const built = await readdir(join(prefix, 'lib/node_modules/kornak/dist'));
+    expect(built.filter((name) => ['lab', 'sim'].includes(name))).toEqual([]);
 
     const script = 'wait 1; kill-leader; wait 10; restore; wait 1; quit';
     const args = ['demo', '--dir', join(directory, 'demo'), '--script', script];

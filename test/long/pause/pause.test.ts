@@ -1,6 +1,6 @@
 // Maintenance mode in a real cluster: no automatic action, manual changes are tolerated, and resuming is safe.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CountingWriter } from '../../../src/lab/writer/counting-writer.ts';
+import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { decides } from '../../support/decisions.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { pgCtl } from '../../support/pg-ctl.ts';

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import type { Job } from '../../../src/core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { title } from '../../../src/system/process-table.ts';
-import { LoopDisk, loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
+import { LoopDisk, loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 

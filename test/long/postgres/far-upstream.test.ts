@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from 'vitest';
-import { TcpProxy } from '../../../src/lab/network/tcp-proxy.ts';
+import { TcpProxy } from '../../../lab/network/tcp-proxy.ts';
 import { PostgresBench, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync }
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { DivergenceCause } from '../../../src/core/model/divergence-record.ts';
-import { loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
+import { loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
 import { nameInStateDir } from '../../../src/postgres/data/relocate.ts';
 import { markUnfinished } from '../../../src/postgres/data/unfinished-mark.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';

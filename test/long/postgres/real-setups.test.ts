@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import type { ServerSettings } from '../../../src/core/model/job.ts';
 import type { ReplicaMethod } from '../../../src/core/model/user-programs.ts';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
-import { loopDisksRefused } from '../../../src/lab/faults/loop-disk.ts';
+import { loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 

@@ -3,7 +3,7 @@ import { chownSync, copyFileSync, existsSync, readdirSync, rmSync, symlinkSync, 
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
-import { processesIn } from '../../../src/lab/process/processes.ts';
+import { processesIn } from '../../../src/local/process/processes.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import { endArchivingAtExit } from '../../../src/postgres/wal/last-archiving.ts';
 import { allProcesses, title } from '../../../src/system/process-table.ts';

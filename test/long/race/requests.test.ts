@@ -1,8 +1,8 @@
 // Failover tags, and manual switchovers and failovers.
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { TcpProxy } from '../../../src/lab/network/tcp-proxy.ts';
-import { CountingWriter } from '../../../src/lab/writer/counting-writer.ts';
+import { TcpProxy } from '../../../lab/network/tcp-proxy.ts';
+import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { retag } from '../../support/sync-cluster.ts';
 

@@ -1,6 +1,6 @@
 // Members restart in the worst order. A member that is behind must not be promoted before those with more WAL return.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CountingWriter } from '../../../src/lab/writer/counting-writer.ts';
+import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { decides } from '../../support/decisions.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 

@@ -2,9 +2,9 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { TaskRecord } from '../../../src/core/model/task.ts';
-import { KORNAK } from '../../../src/lab/cluster/product.ts';
-import { findProgram, launch, type Program } from '../../../src/lab/process/launch.ts';
-import { liveProcesses, signalAll } from '../../../src/lab/process/processes.ts';
+import { KORNAK } from '../../../src/local/cluster/product.ts';
+import { findProgram, launch, type Program } from '../../../src/local/process/launch.ts';
+import { liveProcesses, signalAll } from '../../../src/local/process/processes.ts';
 import { workingDirectory } from '../../../src/system/process-table.ts';
 import { killFeatureHost, useSmallSegments } from '../../support/backups.ts';
 import { LONG_LEASE, shareCluster, startMembers } from '../../support/cluster-fixtures.ts';

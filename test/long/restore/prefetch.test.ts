@@ -4,9 +4,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { spoolIn } from '../../../src/features/restore/copy/places.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import type { Target } from '../../../src/features/restore/request.ts';
-import { AS_POSTGRES } from '../../../src/lab/process/postgres-account.ts';
-import { argumentsOf, liveProcesses } from '../../../src/lab/process/processes.ts';
-import { runChecked } from '../../../src/lab/process/run.ts';
+import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
+import { argumentsOf, liveProcesses } from '../../../src/local/process/processes.ts';
+import { runChecked } from '../../../src/local/process/run.ts';
 import { HAS_PGBACKREST } from '../../support/backups.ts';
 import { LoneServer, valueAt } from '../../support/lone-server.ts';
 

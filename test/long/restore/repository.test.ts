@@ -1,7 +1,7 @@
 // Restores from a pgBackRest repository. test/integration/restore has the plain case.
 import { readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { repositoryOf } from '../../../src/lab/backup/repository.ts';
+import { repositoryOf } from '../../../lab/backup/repository.ts';
 import { backupsReady, HAS_PGBACKREST, repositoryFiles, writeSegments } from '../../support/backups.ts';
 import { LONG_LEASE, ownCluster, startMembers } from '../../support/cluster-fixtures.ts';
 import { TestMember, until } from '../../support/kornak-cluster.ts';

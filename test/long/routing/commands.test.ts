@@ -2,10 +2,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { KORNAK } from '../../../src/lab/cluster/product.ts';
-import { findServerOwner, giveTo } from '../../../src/lab/process/postgres-account.ts';
-import { run } from '../../../src/lab/process/run.ts';
-import { newClient } from '../../../src/lab/writer/session.ts';
+import { KORNAK } from '../../../src/local/cluster/product.ts';
+import { findServerOwner, giveTo } from '../../../src/local/process/postgres-account.ts';
+import { run } from '../../../src/local/process/run.ts';
+import { newClient } from '../../../src/local/writer/session.ts';
 import { LONG_LEASE, ownCluster, startMembers } from '../../support/cluster-fixtures.ts';
 import { PASSWORDS } from '../../support/kornak-cluster.ts';
 import { NEEDS_PROXIES, ownProxies } from '../../support/routing.ts';

@@ -6,7 +6,7 @@ import { onTestFinished } from 'vitest';
 import type { Member } from '../../../src/core/model/cluster.ts';
 import type { FeatureKey } from '../../../src/features/feature.ts';
 import type { DriverContext } from '../../../src/features/routing/driver.ts';
-import { ProxyProgram, type ProxyProgramOptions } from '../../../src/lab/proxy/proxy-program.ts';
+import { ProxyProgram, type ProxyProgramOptions } from '../../../src/local/proxy/proxy-program.ts';
 import { PROCESS_CLOCK } from '../../../src/system/process-clock.ts';
 import { makeCertificates } from '../../support/certificates.ts';
 import { leaderKey, view } from '../../support/core-builders.ts';

@@ -1,7 +1,7 @@
 // Planned stops of the primary behind real proxies, and what happens when something goes wrong during one.
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { Proxies } from '../../../src/lab/proxy/proxies.ts';
-import { newClient } from '../../../src/lab/writer/session.ts';
+import type { Proxies } from '../../../src/local/proxy/proxies.ts';
+import { newClient } from '../../../src/local/writer/session.ts';
 import { LONG_LEASE, shareCluster, startMembers } from '../../support/cluster-fixtures.ts';
 import { expectEvent } from '../../support/events.ts';
 import { type TestCluster, until } from '../../support/kornak-cluster.ts';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { machinesMissing } from '../../../src/lab/machines/machines.ts';
+import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { addressOf, clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
 describe.skipIf(machinesMissing())('hosts that are not ready', { retry: 0 }, () => {

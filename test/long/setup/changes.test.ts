@@ -1,7 +1,7 @@
 // The optional sections, an interrupted apply and changes of a running cluster. The tests build on each other.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { machinesMissing } from '../../../src/lab/machines/machines.ts';
-import { until } from '../../../src/lab/wait.ts';
+import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { until } from '../../../src/local/wait.ts';
 import { type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
 const HOSTS = `

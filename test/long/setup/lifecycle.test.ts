@@ -1,8 +1,8 @@
 // One cluster from bare machines to the replacement of its nodes. The tests build on each other.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AlertsStatus } from '../../../src/features/alerts/status.ts';
-import { machinesMissing } from '../../../src/lab/machines/machines.ts';
-import { until } from '../../../src/lab/wait.ts';
+import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { until } from '../../../src/local/wait.ts';
 import { addressOf, type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
 const namesOf = (nodes: readonly number[]): readonly string[] => nodes.map((node) => `patroni-${node}`);

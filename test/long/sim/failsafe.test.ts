@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Mutant } from '../../../src/sim/mutant/mutant.ts';
-import type { Options } from '../../../src/sim/options.ts';
-import { simulate } from '../../../src/sim/run.ts';
+import type { Mutant } from '../../../sim/mutant/mutant.ts';
+import type { Options } from '../../../sim/options.ts';
+import { simulate } from '../../../sim/run.ts';
 
 /** The only faults are repeated etcd outages, lasting seconds to minutes. */
 function outages(isFailsafe: boolean): Mutant {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { simulate } from '../../../src/sim/run.ts';
+import { simulate } from '../../../sim/run.ts';
 
 test.each([
   { seed: 10_470, found: 'a promotion waited forever for a server that had been killed' },

@@ -1,10 +1,10 @@
 // When voters replace a silent leader and when they do not, with one kind of fault at a time.
 import { expect, test } from 'vitest';
 import type { MemberData } from '../../../src/core/model/cluster.ts';
-import type { FaultKind } from '../../../src/sim/fault/kinds.ts';
-import type { Decide, Mutant } from '../../../src/sim/mutant/mutant.ts';
-import type { Options } from '../../../src/sim/options.ts';
-import { type RunResult, simulate } from '../../../src/sim/run.ts';
+import type { FaultKind } from '../../../sim/fault/kinds.ts';
+import type { Decide, Mutant } from '../../../sim/mutant/mutant.ts';
+import type { Options } from '../../../sim/options.ts';
+import { type RunResult, simulate } from '../../../sim/run.ts';
 
 interface Trouble {
   readonly faults: readonly FaultKind[];

@@ -1,6 +1,6 @@
 // Invariant A3: everyday disturbances do not stop a healthy primary.
 import { describe, expect, test } from 'vitest';
-import { simulate } from '../../../src/sim/run.ts';
+import { simulate } from '../../../sim/run.ts';
 
 /** A run without faults, except for one kind of disturbance. */
 function run(seed, settings) {

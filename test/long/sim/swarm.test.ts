@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { RULES } from '../../../src/core/decide/rules.ts';
-import { PAUSED_PROGRAMS } from '../../../src/sim/fault/program-pauses.ts';
-import type { Summary } from '../../../src/sim/summary.ts';
+import { PAUSED_PROGRAMS } from '../../../sim/fault/program-pauses.ts';
+import type { Summary } from '../../../sim/summary.ts';
 import { NEVER_SIMULATED, SELDOM_SIMULATED } from './never-simulated.ts';
 
 const root = join(import.meta.dirname, '../../..');

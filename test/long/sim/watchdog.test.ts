@@ -1,9 +1,9 @@
 // The watchdog without the guard: a machine whose agent is frozen or killed is reset before another member takes over.
 import { expect, test } from 'vitest';
-import { guardOff } from '../../../src/sim/mutant/lease-mutants.ts';
-import type { Mutant } from '../../../src/sim/mutant/mutant.ts';
-import type { Options } from '../../../src/sim/options.ts';
-import { simulate } from '../../../src/sim/run.ts';
+import { guardOff } from '../../../sim/mutant/lease-mutants.ts';
+import type { Mutant } from '../../../sim/mutant/mutant.ts';
+import type { Options } from '../../../sim/options.ts';
+import { simulate } from '../../../sim/run.ts';
 
 const SEEDS = 6;
 const MS_MAX = 120_000;

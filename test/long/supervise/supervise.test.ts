@@ -1,7 +1,7 @@
 // Agent crashes with and without a supervisor, in a real synchronous cluster under write load.
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CountingWriter } from '../../../src/lab/writer/counting-writer.ts';
+import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { MemberAcks } from '../../support/member-acks.ts';
 

@@ -2,8 +2,8 @@
 // connections refused. Once the leader has failed, the same voter acquires the lock.
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CountingWriter } from '../../../src/lab/writer/counting-writer.ts';
-import { TcpProxy } from '../../../src/lab/network/tcp-proxy.ts';
+import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
+import { TcpProxy } from '../../../lab/network/tcp-proxy.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { settled } from '../../support/sync-cluster.ts';
 

@@ -1,7 +1,7 @@
 // The voters replace a silent synchronous leader without waiting for its lease (docs/explain/safety.md). The new leader's
 // log shows whether they did.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CountingWriter } from '../../../src/lab/writer/counting-writer.ts';
+import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { patchConfig, syncKey } from '../../support/sync-cluster.ts';
 

@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Cluster } from '../../../src/lab/cluster/cluster.ts';
-import type { Member } from '../../../src/lab/cluster/member.ts';
-import { PACKAGE_ROOT } from '../../../src/lab/paths.ts';
-import { until } from '../../../src/lab/wait.ts';
-import { CountingWriter } from '../../../src/lab/writer/counting-writer.ts';
+import type { Cluster } from '../../../lab/cluster/cluster.ts';
+import type { Member } from '../../../src/local/cluster/member.ts';
+import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
+import { until } from '../../../src/local/wait.ts';
+import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { prepareCluster } from '../../support/kornak-cluster.ts';
 import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease, RELEASE_COMMIT } from './released-checkout.ts';
 

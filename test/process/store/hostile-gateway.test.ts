@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http';
 import { afterAll, describe, expect, it } from 'vitest';
 import { EtcdStore } from '../../../src/store/etcd-store.ts';
 import { fakeGateway, header, json, type FakeGateway, type Respond } from '../../support/fake-gateway.ts';
-import { freePorts } from '../../../src/lab/network/ports.ts';
+import { freePorts } from '../../../src/local/network/ports.ts';
 import { realClock } from '../../support/real-clock.ts';
 
 const budget = { budgetMs: 1_000 };

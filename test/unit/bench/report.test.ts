@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { PRODUCTS } from '../../../src/lab/cluster/product.ts';
+import { PRODUCTS } from '../../../src/local/cluster/product.ts';
 import { Journal } from '../../../bench/journal.ts';
 import { writeReport } from '../../../bench/report/write-report.ts';
 import { quantile, summarise } from '../../../bench/summary.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { asyncLoss, forksOf, lsnOf, type StoreStory } from '../../long/chaos/checks/async-bound.ts';
-import { changesOf, type KeyChange } from '../../../src/lab/etcd/key-history.ts';
+import { changesOf, type KeyChange } from '../../../lab/etcd/key-history.ts';
 
 const change = (revision: number, value: string | undefined): KeyChange => ({ revision, value });
 const status = (revision: number, optime: number): KeyChange => change(revision, JSON.stringify({ optime }));

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { changedRounds, checkRows } from '../../long/chaos/checks/row-check.ts';
-import type { Ack } from '../../../src/lab/writer/ledger.ts';
+import type { Ack } from '../../../src/local/writer/ledger.ts';
 
 const answers = (member: string, ...ids: readonly number[]): readonly Ack[] =>
   ids.map((id) => ({ id, member, atMs: id * 1_000 }));

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { longestSilence, overlapsOf } from '../../long/chaos/verdict.ts';
-import type { Ack } from '../../../src/lab/writer/ledger.ts';
+import type { Ack } from '../../../src/local/writer/ledger.ts';
 
 const at = (id: number, member: string, atMs: number): Ack => ({ id, member, atMs });
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type DemoRecord, newPasswords } from '../../../src/demo/demo-record.ts';
 import { readProcess } from '../../../src/system/process-table.ts';
-import { StartError } from '../../../src/lab/start-error.ts';
+import { StartError } from '../../../src/local/start-error.ts';
 import { emptyStateDirectory, openStateDirectory, writeRecord } from '../../../src/demo/state-directory.ts';
 
 let root: string;

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { MUTANTS } from '../../../src/sim/mutant/mutants.ts';
+import { MUTANTS } from '../../../sim/mutant/mutants.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const SCENARIOS = { B: 8, C: 1, D: 8, K: 2, F: 11, W: 8, I: 3, N: 3, A: 7, P: 9, R: 3, S: 3, Q: 6, V: 3 } as const;

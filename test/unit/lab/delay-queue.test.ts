@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { DelayQueue } from '../../../src/lab/faults/delay-queue.ts';
+import { DelayQueue } from '../../../lab/faults/delay-queue.ts';
 
 let nowMs = 0;
 let sent: string[] = [];

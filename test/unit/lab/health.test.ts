@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type MemberView, healthyPrimary } from '../../../src/lab/cluster/health.ts';
+import { type MemberView, healthyPrimary } from '../../../lab/cluster/health.ts';
 
 const listing = (...rows: readonly (readonly [name: string, role: string, state: string])[]) => ({
   members: rows.map(([name, role, state]) => ({ name, role, state })),

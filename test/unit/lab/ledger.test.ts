@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Ledger, longestGap } from '../../../src/lab/writer/ledger.ts';
+import { Ledger, longestGap } from '../../../src/local/writer/ledger.ts';
 
 const entry = (id: number, atMs: number) => ({ id, atMs, sentMs: atMs, member: 'a', by: 'writer' });
 

@@ -7,7 +7,7 @@ import {
   liveProcesses,
   signalAll,
   withDescendants,
-} from '../../../src/lab/process/processes.ts';
+} from '../../../src/local/process/processes.ts';
 import { isAlive, readProcess } from '../../../src/system/process-table.ts';
 
 async function sleeper(): Promise<number> {

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { runChecked } from '../../../src/lab/process/run.ts';
+import { runChecked } from '../../../src/local/process/run.ts';
 
 afterEach(() => vi.unstubAllEnvs());
 

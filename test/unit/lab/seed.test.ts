@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { installSeedingInitdb } from '../../../src/lab/cluster/seed.ts';
-import { runChecked } from '../../../src/lab/process/run.ts';
+import { installSeedingInitdb } from '../../../lab/cluster/seed.ts';
+import { runChecked } from '../../../src/local/process/run.ts';
 
 /** Writes its own pid into the data directory, to distinguish a copy from a new run. */
 const FAKE_INITDB = `#!/bin/sh

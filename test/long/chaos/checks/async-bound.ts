@@ -1,6 +1,6 @@
 // Checks data loss in asynchronous mode. A new primary may start at most `maximum_lag_on_failover` behind the old primary's
 // last published position. The allowed loss is that lag plus the WAL written after the publication.
-import type { KeyChange } from '../../../../src/lab/etcd/key-history.ts';
+import type { KeyChange } from '../../../../lab/etcd/key-history.ts';
 
 /** The changes of etcd keys during a round, oldest first. */
 export interface StoreStory {

@@ -1,5 +1,5 @@
 // Checks that the survivor has every acknowledged row of a round, and no row whose deletion was acknowledged.
-import type { Ack } from '../../../../src/lab/writer/ledger.ts';
+import type { Ack } from '../../../../src/local/writer/ledger.ts';
 import { type Overlap, overlapsOf } from '../verdict.ts';
 
 /** The responses that the clients of a round received. */

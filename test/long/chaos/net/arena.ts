@@ -1,8 +1,8 @@
 // The cluster of a `--net` run: three machines on one switch, each with its own disk and etcd member.
-import { type Cluster, prepareCluster } from '../../../../src/lab/cluster/cluster.ts';
-import { type SyncMode, syncModeSettings } from '../../../../src/lab/cluster/member-config.ts';
-import { Delays } from '../../../../src/lab/faults/delays.ts';
-import { DATA_DIR_ON_DISK, type Machine, machinesOf } from '../../../../src/lab/faults/machine.ts';
+import { type Cluster, prepareCluster } from '../../../../lab/cluster/cluster.ts';
+import { type SyncMode, syncModeSettings } from '../../../../lab/cluster/member-config.ts';
+import { Delays } from '../../../../lab/faults/delays.ts';
+import { DATA_DIR_ON_DISK, type Machine, machinesOf } from '../../../../lab/faults/machine.ts';
 import { CREATE_TABLE } from '../writer.ts';
 
 export interface Arena {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClientLoop } from '../../../../src/lab/writer/client-loop.ts';
-import { connectToPrimary, type Session, type SqlTarget } from '../../../../src/lab/writer/session.ts';
+import { ClientLoop } from '../../../../src/local/writer/client-loop.ts';
+import { connectToPrimary, type Session, type SqlTarget } from '../../../../src/local/writer/session.ts';
 import type { ListTransaction } from '../checks/list-check.ts';
 
 const PACE_MS = 40;

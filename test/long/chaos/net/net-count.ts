@@ -1,10 +1,10 @@
 // After recovery, compares the acknowledged writes with the survivor's data, and checks the members' logs.
-import type { Cluster } from '../../../../src/lab/cluster/cluster.ts';
-import { MAXIMUM_LAG_BYTES } from '../../../../src/lab/cluster/member-config.ts';
-import type { Member } from '../../../../src/lab/cluster/member.ts';
-import { currentRevision, keyHistory } from '../../../../src/lab/etcd/queries.ts';
-import { until } from '../../../../src/lab/wait.ts';
-import type { Ledger } from '../../../../src/lab/writer/ledger.ts';
+import type { Cluster } from '../../../../lab/cluster/cluster.ts';
+import { MAXIMUM_LAG_BYTES } from '../../../../lab/cluster/member-config.ts';
+import type { Member } from '../../../../src/local/cluster/member.ts';
+import { currentRevision, keyHistory } from '../../../../lab/etcd/queries.ts';
+import { until } from '../../../../src/local/wait.ts';
+import type { Ledger } from '../../../../src/local/writer/ledger.ts';
 import { asyncLoss, forksOf, type StoreStory } from '../checks/async-bound.ts';
 import { ALL_ROWS, unequalTo } from '../checks/equality.ts';
 import { brokenLists } from '../checks/list-check.ts';

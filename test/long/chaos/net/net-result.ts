@@ -1,4 +1,4 @@
-import type { SyncMode } from '../../../../src/lab/cluster/member-config.ts';
+import type { SyncMode } from '../../../../lab/cluster/member-config.ts';
 import type { RoundResult } from '../round.ts';
 import type { AsyncLoss } from '../checks/async-bound.ts';
 import type { NetFaultKind } from './net-schedule.ts';

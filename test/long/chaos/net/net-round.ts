@@ -1,9 +1,9 @@
 // One `--net` round: start clients on each host, inject the scheduled faults, undo them, wait for recovery and check the
 // data.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cluster } from '../../../../src/lab/cluster/cluster.ts';
-import { until } from '../../../../src/lab/wait.ts';
-import { Ledger } from '../../../../src/lab/writer/ledger.ts';
+import type { Cluster } from '../../../../lab/cluster/cluster.ts';
+import { until } from '../../../../src/local/wait.ts';
+import { Ledger } from '../../../../src/local/writer/ledger.ts';
 import { logTime } from '../round.ts';
 import { faultToText } from '../schedule.ts';
 import { longestSilence } from '../verdict.ts';

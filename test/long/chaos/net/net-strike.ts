@@ -1,9 +1,9 @@
-import { raftLeader } from '../../../../src/lab/etcd/queries.ts';
-import { starveCpu } from '../../../../src/lab/faults/cpu-load.ts';
-import { canFakeTime, type Machine, removeFakeTimeFiles } from '../../../../src/lab/faults/machine.ts';
-import { clearPacketFaults, filterPackets, type Manner } from '../../../../src/lab/faults/packet-filter.ts';
-import { signalPid } from '../../../../src/lab/process/processes.ts';
-import { withTimeout } from '../../../../src/lab/wait.ts';
+import { raftLeader } from '../../../../lab/etcd/queries.ts';
+import { starveCpu } from '../../../../lab/faults/cpu-load.ts';
+import { canFakeTime, type Machine, removeFakeTimeFiles } from '../../../../lab/faults/machine.ts';
+import { clearPacketFaults, filterPackets, type Manner } from '../../../../lab/faults/packet-filter.ts';
+import { signalPid } from '../../../../src/local/process/processes.ts';
+import { withTimeout } from '../../../../src/local/wait.ts';
 import { title } from '../../../../src/system/process-table.ts';
 import type { Arena } from './arena.ts';
 import type { NetFault, NetFaultKind } from './net-schedule.ts';

@@ -1,4 +1,4 @@
-import type { SyncMode } from '../../../../src/lab/cluster/member-config.ts';
+import type { SyncMode } from '../../../../lab/cluster/member-config.ts';
 import type { NetRoundResult } from './net-result.ts';
 
 const SHOWN_MAX = 5;

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
-import { loopDisksRefused } from '../../../../src/lab/faults/loop-disk.ts';
-import { canFakeTime } from '../../../../src/lab/faults/machine.ts';
-import { namespacesMissing } from '../../../../src/lab/network/namespaces.ts';
-import { cgroupRoot } from '../../../../src/lab/process/process-group.ts';
+import { loopDisksRefused } from '../../../../lab/faults/loop-disk.ts';
+import { canFakeTime } from '../../../../lab/faults/machine.ts';
+import { namespacesMissing } from '../../../../lab/network/namespaces.ts';
+import { cgroupRoot } from '../../../../lab/process/process-group.ts';
 
 const PROGRAMS = ['ip', 'nft', 'nsenter', 'setpriv', 'ss', 'etcd', 'mkfs.ext4', 'e2fsck', 'findmnt'] as const;
 

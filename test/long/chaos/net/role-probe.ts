@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClientLoop } from '../../../../src/lab/writer/client-loop.ts';
-import { acceptsWrites, openSession, type Session, type SqlTarget } from '../../../../src/lab/writer/session.ts';
+import { ClientLoop } from '../../../../src/local/writer/client-loop.ts';
+import { acceptsWrites, openSession, type Session, type SqlTarget } from '../../../../src/local/writer/session.ts';
 import type { RoleSample } from '../checks/two-primaries.ts';
 
 const EVERY_MS = 100;

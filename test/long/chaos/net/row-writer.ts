@@ -1,5 +1,5 @@
 import type { Client } from 'pg';
-import type { Session } from '../../../../src/lab/writer/session.ts';
+import type { Session } from '../../../../src/local/writer/session.ts';
 import { INSERT, MemberWriter } from '../writer.ts';
 import { lsnOf, type PlacedRow } from '../checks/async-bound.ts';
 

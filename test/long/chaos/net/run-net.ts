@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { SyncMode } from '../../../../src/lab/cluster/member-config.ts';
+import type { SyncMode } from '../../../../lab/cluster/member-config.ts';
 import { chainOf, keepLogs } from '../evidence.ts';
 import {
   appendFailure,

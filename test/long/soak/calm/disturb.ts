@@ -1,8 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { moveRaftLeader, raftLeader } from '../../../../src/lab/etcd/queries.ts';
-import { starveCpu } from '../../../../src/lab/faults/cpu-load.ts';
-import type { EtcdCluster } from '../../../../src/lab/etcd/etcd-cluster.ts';
+import { moveRaftLeader, raftLeader } from '../../../../lab/etcd/queries.ts';
+import { starveCpu } from '../../../../lab/faults/cpu-load.ts';
+import type { EtcdCluster } from '../../../../src/local/etcd/etcd-cluster.ts';
 import type { Disturbance, Starvation, StoreElection, StoreHang } from './disturbances.ts';
 
 /** A starved etcd may be without a leader for a while. */

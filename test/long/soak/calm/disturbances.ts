@@ -1,5 +1,5 @@
 // Disturbances that must not cause a failover. The seed determines all of them.
-import { Chance } from '../../../../src/sim/time/chance.ts';
+import { Chance } from '../../../../sim/time/chance.ts';
 
 export interface Starvation {
   readonly kind: 'starvation';

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { isSyncMode } from '../../../../src/lab/cluster/member-config.ts';
+import { isSyncMode } from '../../../../lab/cluster/member-config.ts';
 import { SoakLedger } from '../ledger.ts';
 import { disturbancesOf, disturbanceToText } from './disturbances.ts';
 import { runCalm } from './run.ts';

@@ -3,10 +3,10 @@ import { loadavg } from 'node:os';
 import { relative } from 'node:path';
 import { chainOf, keepLogs } from '../../chaos/evidence.ts';
 import { logTime } from '../../chaos/round.ts';
-import { type SyncMode, syncModeSettings } from '../../../../src/lab/cluster/member-config.ts';
-import { raftTerm, readKey } from '../../../../src/lab/etcd/queries.ts';
-import { AS_POSTGRES } from '../../../../src/lab/process/postgres-account.ts';
-import { CountingWriter } from '../../../../src/lab/writer/counting-writer.ts';
+import { type SyncMode, syncModeSettings } from '../../../../lab/cluster/member-config.ts';
+import { raftTerm, readKey } from '../../../../lab/etcd/queries.ts';
+import { AS_POSTGRES } from '../../../../src/local/process/postgres-account.ts';
+import { CountingWriter } from '../../../../lab/writer/counting-writer.ts';
 import {
   kornakCommand,
   prepareCluster,

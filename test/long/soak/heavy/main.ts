@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { CountingWriter } from '../../../../src/lab/writer/counting-writer.ts';
-import { fill, keepLoaded } from '../../../../src/lab/writer/pgbench.ts';
+import { CountingWriter } from '../../../../lab/writer/counting-writer.ts';
+import { fill, keepLoaded } from '../../../../lab/writer/pgbench.ts';
 import { prepareCluster, type TestCluster } from '../../../support/kornak-cluster.ts';
 import { SoakLedger } from '../ledger.ts';
 import { type Act, ACTS } from './acts.ts';

@@ -1,6 +1,6 @@
 // Role changes and API requests for a long time. An agent must use no more resources afterwards than before.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type SyncMode, syncModeSettings } from '../../../../src/lab/cluster/member-config.ts';
+import { type SyncMode, syncModeSettings } from '../../../../lab/cluster/member-config.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../../support/kornak-cluster.ts';
 import { retag } from '../../../support/sync-cluster.ts';
 import { ApiClients } from './api-clients.ts';

@@ -1,0 +1,156 @@
+// Several hosts on one machine. Each has a network namespace, and a bridge in one more namespace is their switch.
+import { execFileSync } from 'node:child_process';
+import { launch, type Program } from '../../src/local/process/launch.ts';
+import { ProcessGroup } from '../process/process-group.ts';
+import { run, runChecked, type RunResult } from '../../src/local/process/run.ts';
+import type { Host } from '../../src/local/network/host.ts';
+import { tryLock } from '../../src/local/network/ports.ts';
+
+export interface NamespaceHost extends Host {
+  readonly namespace: string;
+  readonly group: ProcessGroup;
+}
+
+/** Covers the cluster addresses (10.77.N.x) and control addresses (10.78.N.x) of every reachable network. */
+export const LAB_SUBNET = '10.76.0.0/14';
+const SUBNETS = 250;
+
+/** Returns why network namespaces are unavailable, or undefined if they work. */
+export function namespacesMissing(): string | undefined {
+  const probe = `kornak-probe-${process.pid}`;
+  try {
+    execFileSync('ip', ['netns', 'add', probe], { stdio: 'pipe' });
+    execFileSync('ip', ['netns', 'del', probe], { stdio: 'pipe' });
+    return undefined;
+  } catch (error) {
+    return `cannot create network namespaces: ${String(error)}`;
+  }
+}
+
+export class Network {
+  readonly hosts: readonly NamespaceHost[];
+  readonly #name: string;
+  readonly #switch: string;
+
+  private constructor(name: string, hosts: readonly NamespaceHost[]) {
+    this.#name = name;
+    this.#switch = `${name}-sw`;
+    this.hosts = hosts;
+  }
+
+  /** An isolated network with the given addresses, all in one /24. Use `run` to reach its hosts. */
+  static async create(name: string, addresses: readonly string[]): Promise<Network> {
+    const hosts = addresses.map((address, index) => newHost(`${name}-${index}`, address, address));
+    const network = new Network(name, hosts);
+    await network.#build();
+    return network;
+  }
+
+  /** A network that this process reaches through the switch, and through a control link to each host. */
+  static async createReachable(name: string, size: number): Promise<Network> {
+    const subnet = await reserveSubnet();
+    const hosts = Array.from({ length: size }, (_, index) =>
+      newHost(`${name}-${index}`, `10.77.${subnet}.${index + 1}`, `10.78.${subnet}.${4 * index + 2}`),
+    );
+    const network = new Network(name, hosts);
+    await network.#build();
+    await linkToUs(network.#switch, `klab${subnet}u`, `10.77.${subnet}.254/24`);
+    await ip('-n', network.#switch, 'link', 'set', 'lab', 'master', 'br0');
+    for (const [index, { namespace, controlAddress }] of hosts.entries()) {
+      await linkToUs(namespace, `klab${subnet}c${index}`, `10.78.${subnet}.${4 * index + 1}/30`);
+      await ip('-n', namespace, 'addr', 'add', `${controlAddress}/30`, 'dev', 'lab');
+    }
+    return network;
+  }
+
+  /** Unplugs a host at the switch, or plugs it in. Its packets are lost silently. */
+  async setCable(host: Host, isPlugged: boolean): Promise<void> {
+    const index = this.hosts.findIndex((each) => each === host);
+    await ip('-n', this.#switch, 'link', 'set', `p${index}`, isPlugged ? 'up' : 'down');
+  }
+
+  /** Takes a host's own interface down or up. Unlike an unplugged cable, this gives its programs errors. */
+  async setInterface(host: Host, isUp: boolean): Promise<void> {
+    await runChecked([...host.enter, 'ip', 'link', 'set', 'eth0', isUp ? 'up' : 'down']);
+  }
+
+  /** Starts a program on a host, with private bind mounts (source → target). */
+  start(
+    host: Host,
+    command: readonly string[],
+    logFile: string,
+    mounts: Readonly<Record<string, string>> = {},
+  ): Program {
+    const bind = ['sh', '-c', 'mount --bind "$1" "$2" && shift 2 && exec "$@"', 'sh'];
+    const binds = Object.entries(mounts).flatMap((paths) => bind.concat(paths));
+    const prefix = [...host.launchPrefix, 'unshare', '--mount', ...binds];
+    return launch({ command: [...prefix, ...command], logFile, orphanSignal: 'KILL' });
+  }
+
+  /** Runs a program on a host to completion. */
+  run(host: Host, command: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<RunResult> {
+    return run([...host.enter, ...command], { env });
+  }
+
+  remove(): Promise<void> {
+    return removeNetwork(this.#name);
+  }
+
+  async #build(): Promise<void> {
+    await ip('netns', 'add', this.#switch);
+    await ip('-n', this.#switch, 'link', 'add', 'br0', 'type', 'bridge');
+    await ip('-n', this.#switch, 'link', 'set', 'br0', 'up');
+    for (const [index, { namespace, address }] of this.hosts.entries()) {
+      const port = `p${index}`;
+      await ip('netns', 'add', namespace);
+      await ip('-n', namespace, 'link', 'set', 'lo', 'up');
+      await ip('link', 'add', 'eth0', 'netns', namespace, 'type', 'veth', 'peer', 'name', port, 'netns', this.#switch);
+      await ip('-n', this.#switch, 'link', 'set', port, 'master', 'br0', 'up');
+      await ip('-n', namespace, 'addr', 'add', `${address}/24`, 'dev', 'eth0');
+      await ip('-n', namespace, 'link', 'set', 'eth0', 'up');
+    }
+  }
+}
+
+/** Kills everything on the named network and removes it. Does nothing if there is no such network. */
+export async function removeNetwork(name: string): Promise<void> {
+  const { stdout } = await run(['ip', 'netns', 'list']);
+  const namespaces = stdout.split('\n').map((line) => line.split(' ')[0] ?? '');
+  for (const namespace of namespaces.filter((each) => each.startsWith(`${name}-`))) {
+    const group = new ProcessGroup(namespace);
+    await group.kill();
+    await group.remove();
+    // The kernel removes a namespace lazily. Deleting the link frees the name and address of our end now.
+    await run(['ip', '-n', namespace, 'link', 'del', 'lab']);
+    await ip('netns', 'del', namespace);
+  }
+}
+
+function newHost(namespace: string, address: string, controlAddress: string): NamespaceHost {
+  const group = new ProcessGroup(namespace);
+  const enter = ['nsenter', `--net=/run/netns/${namespace}`];
+  const launchPrefix = [...group.prefix, ...enter];
+  return { namespace, group, address, controlAddress, listenAddress: '0.0.0.0', enter, launchPrefix };
+}
+
+async function reserveSubnet(): Promise<number> {
+  // Start at a random subnet, since the links of a run that just ended may still exist.
+  const first = Math.floor(Math.random() * SUBNETS);
+  for (let offset = 0; offset < SUBNETS; offset += 1) {
+    const subnet = (first + offset) % SUBNETS;
+    if ((await tryLock(`subnet-${subnet}`)) !== undefined) return subnet;
+  }
+  throw new Error(`all ${SUBNETS} lab subnets are in use`);
+}
+
+/** Creates a link whose far end is the interface `lab` in the namespace. */
+async function linkToUs(namespace: string, ourInterface: string, ourAddress: string): Promise<void> {
+  await ip('link', 'add', ourInterface, 'type', 'veth', 'peer', 'name', 'lab', 'netns', namespace);
+  await ip('addr', 'add', ourAddress, 'dev', ourInterface);
+  await ip('link', 'set', ourInterface, 'up');
+  await ip('-n', namespace, 'link', 'set', 'lab', 'up');
+}
+
+async function ip(...args: string[]): Promise<void> {
+  await runChecked(['ip', ...args]);
+}

@@ -1,0 +1,95 @@
+// All processes of one network namespace, frozen, thawed or killed together. Uses a cgroup where the kernel allows it,
+// and otherwise signals each process.
+import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { until } from '../../src/local/wait.ts';
+import { signalPid } from '../../src/local/process/processes.ts';
+import { run } from '../../src/local/process/run.ts';
+
+/** The cgroup v2 mount point, or undefined if there is none that we can write to. */
+export function cgroupRoot(): string | undefined {
+  const mounts = readFileSync('/proc/mounts', 'utf8').split('\n');
+  const root = mounts.map((line) => line.split(' ')).find(([, , type]) => type === 'cgroup2')?.[1];
+  if (root === undefined) return undefined;
+  const probe = join(root, `kornak-probe-${process.pid}`);
+  try {
+    mkdirSync(probe);
+    const isUsable = existsSync(join(probe, 'cgroup.freeze')) && existsSync(join(probe, 'cgroup.kill'));
+    rmdirSync(probe);
+    return isUsable ? root : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export class ProcessGroup {
+  readonly #dir: string | undefined;
+  readonly #namespace: string;
+
+  constructor(namespace: string) {
+    const root = cgroupRoot();
+    this.#dir = root === undefined ? undefined : join(root, namespace);
+    this.#namespace = namespace;
+    if (this.#dir !== undefined) mkdirSync(this.#dir, { recursive: true });
+  }
+
+  /** A command prefix that runs the command in this group. */
+  get prefix(): readonly string[] {
+    if (this.#dir === undefined) return [];
+    return ['sh', '-c', 'echo $$ > "$0" && exec "$@"', join(this.#dir, 'cgroup.procs')];
+  }
+
+  async freeze(): Promise<void> {
+    const dir = this.#dir;
+    if (dir === undefined) return this.signalAll('SIGSTOP');
+    this.#control('cgroup.freeze', '1');
+    await until(`${dir} is frozen`, () => readFileSync(join(dir, 'cgroup.events'), 'utf8').includes('frozen 1'));
+  }
+
+  async thaw(): Promise<void> {
+    if (this.#dir === undefined) return this.signalAll('SIGCONT');
+    this.#control('cgroup.freeze', '0');
+  }
+
+  /** Works on a frozen group too. Resolves when no process is left. */
+  async kill(): Promise<void> {
+    await until(`all processes of ${this.#namespace} have exited`, async () => {
+      this.#control('cgroup.kill', '1');
+      await this.signalAll('SIGKILL');
+      await this.thaw();
+      return (await this.#pids()).length === 0;
+    });
+  }
+
+  /** Call this after `kill`. The kernel may need a moment to release the cgroup. */
+  async remove(): Promise<void> {
+    const dir = this.#dir;
+    if (dir === undefined) return;
+    await until(`${dir} is removed`, () => {
+      if (existsSync(dir)) rmdirSync(dir);
+      return true;
+    });
+  }
+
+  /** Repeats the lookup to catch processes that were forked in the meantime. */
+  async signalAll(signal: NodeJS.Signals): Promise<void> {
+    const signalled = new Set<number>();
+    for (let pass = 0; pass < 10; pass += 1) {
+      const fresh = (await this.#pids()).filter((pid) => !signalled.has(pid));
+      if (fresh.length === 0) return;
+      for (const pid of fresh) {
+        signalled.add(pid);
+        signalPid(pid, signal);
+      }
+    }
+  }
+
+  async #pids(): Promise<readonly number[]> {
+    const { stdout } = await run(['ip', 'netns', 'pids', this.#namespace]);
+    return stdout.split('\n').filter(Boolean).map(Number);
+  }
+
+  #control(file: string, value: string): void {
+    if (this.#dir !== undefined && existsSync(this.#dir)) writeFileSync(join(this.#dir, file), value);
+  }
+}

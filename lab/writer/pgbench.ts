@@ -1,0 +1,29 @@
+// Runs pgbench against whichever member is the primary.
+import { execFile } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import type { Cluster } from '../cluster/cluster.ts';
+import { PASSWORDS } from '../../src/local/cluster/member.ts';
+
+type Members = Pick<Cluster, 'members'>;
+
+const FILL_MS = 3_600_000;
+const AGAIN_MS = 300;
+
+function pgbench({ members }: Members, args: readonly string[], signal: AbortSignal): Promise<unknown> {
+  const hosts = members.map(({ port }) => `127.0.0.1:${port}`).join();
+  const dsn = `postgres://postgres@${hosts}/postgres?target_session_attrs=read-write`;
+  const env = { ...process.env, PGPASSWORD: PASSWORDS.superuser };
+  return promisify(execFile)('pgbench', [...args, dsn], { env, signal });
+}
+
+/** Creates about 15 MiB for each unit of `scale`. */
+export async function fill(cluster: Members, scale: number): Promise<void> {
+  await pgbench(cluster, ['--initialize', '--quiet', `--scale=${scale}`], AbortSignal.timeout(FILL_MS));
+}
+
+/** Runs eight clients until the signal aborts, and restarts them whenever they lose their connections. */
+export async function keepLoaded(cluster: Members, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted)
+    await pgbench(cluster, ['--no-vacuum', '--client=8', '--time=3600'], signal).catch(() => sleep(AGAIN_MS));
+}

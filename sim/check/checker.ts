@@ -1,0 +1,328 @@
+import { holds } from '../database/disk.ts';
+import { contains, normalized, type WalEnd, walEndToText } from '../database/wal.ts';
+import type { PgHost, Witness } from '../database/world.ts';
+import type { Agenda } from '../time/agenda.ts';
+import type { Ledger, Term } from './ledger.ts';
+import type { GuardState } from '../../src/ports/guard.ts';
+import { BUDGETS } from '../../src/runtime/budgets.ts';
+import type { Options } from '../options.ts';
+import { LossCheck } from './loss.ts';
+import { PauseCheck } from './pause-check.ts';
+import { brokenVote } from './vote-check.ts';
+import { type Beginning, isForeign, isLossy, PromotionCheck } from './promotion-check.ts';
+import { type Fencers, GuardWatch, type Program, THAW_MS } from './guard-watch.ts';
+import { RefusalWatch } from './refusal-watch.ts';
+import { Violation } from './violation.ts';
+
+/**
+ * Time from the last check of the leader key, which a slow network may delay, to the end of recovery. A key deleted in
+ * between is noticed too late.
+ */
+const PROMOTE_MS = 260;
+/** The guard's reaction time: its timer plus the kill. */
+const KILL_MS = 15;
+
+export interface CheckContext {
+  readonly agenda: Agenda;
+  readonly ledger: Ledger;
+  readonly options: Options;
+}
+
+export interface Tally {
+  acknowledged: number;
+  acknowledgedSynchronously: number;
+  /** Asynchronous commits lost with a leader. Such loss is allowed within bounds. */
+  lostAsynchronously: number;
+  /** Writes of a primary that thawed before its guard. */
+  excusedAfterThaw: number;
+  /** Writes of a primary whose agent and guard were both stopped. */
+  leftAlone: number;
+  /** Disturbances that the primary had to survive (A3). */
+  disturbances: number;
+}
+
+/** Checks every event against the invariants in docs/explain/safety.md. The first violation ends the run. */
+export class Checker implements Witness {
+  violation: Violation | undefined;
+  readonly tally: Tally = {
+    acknowledged: 0,
+    acknowledgedSynchronously: 0,
+    lostAsynchronously: 0,
+    excusedAfterThaw: 0,
+    leftAlone: 0,
+    disturbances: 0,
+  };
+  private readonly agenda: Agenda;
+  private readonly ledger: () => Ledger;
+  private readonly hosts: ReadonlyMap<string, PgHost>;
+  /** The last synchronously acknowledged commit. A server that has it also has all earlier ones. */
+  private newest: WalEnd | undefined;
+
+  readonly pause: PauseCheck;
+  private readonly promoteMs: number;
+  private readonly isGuarded: boolean;
+  readonly losses: LossCheck;
+  readonly promotions: PromotionCheck;
+
+  /** Tracks whether an agent or a guard could have fenced each member. */
+  private readonly guards: GuardWatch;
+  readonly refusals: RefusalWatch;
+
+  constructor(
+    context: CheckContext,
+    hosts: ReadonlyMap<string, PgHost>,
+    fencersOf: (name: string) => Fencers | undefined,
+  ) {
+    this.agenda = context.agenda;
+    this.guards = new GuardWatch(fencersOf, () => this.agenda.nowMs);
+    this.refusals = new RefusalWatch(() => this.agenda.nowMs);
+    const guardOf = (name: string): GuardState['kind'] | 'away' =>
+      this.guards.isBetweenGuards(name) ? 'away' : (fencersOf(name)?.guard.state().kind ?? 'disarmed');
+    this.ledger = () => context.ledger;
+    this.hosts = hosts;
+    this.losses = new LossCheck(context.options);
+    const fail = (invariant: string, text: string): void => this.fail(invariant, text);
+    this.pause = new PauseCheck({
+      ledger: this.ledger,
+      nowMs: () => this.agenda.nowMs,
+      hosts,
+      guardOf,
+      isSettled: (name, lengthMs) => this.guards.isSettled(name, lengthMs),
+      fail,
+    });
+    this.promotions = new PromotionCheck({
+      ledger: this.ledger,
+      nowMs: () => this.agenda.nowMs,
+      hosts,
+      losses: this.losses,
+      excuses: (host, term) => this.excusePromotion(host, term),
+      fail,
+    });
+    this.isGuarded = context.options.isGuarded !== false;
+    this.promoteMs = PROMOTE_MS + (context.options.slowRate > 0 ? BUDGETS.confirm : 0);
+  }
+
+  serving(
+    host: PgHost,
+    how:
+      | { readonly kind: 'promoted'; readonly term: number; readonly from: WalEnd }
+      | { readonly kind: 'started' | 'byHand' },
+  ): void {
+    const log = host.disk.files?.log;
+    if (log === undefined) return;
+    if (how.kind === 'promoted') this.promotions.promoted(host, how, log);
+    if (how.kind === 'byHand') this.promotions.promotedByHand(host, log);
+    const { newest } = this;
+    // An old leader may restart on its old timeline before its deadline. It is not a later primary, and I1 checks its
+    // commits.
+    if (how.kind === 'started' && newest !== undefined && log.branch.timeline < newest.branch.timeline) return;
+    if (newest !== undefined && !contains(log, newest) && !this.isThawedFormerLeader(host)) {
+      this.fail(
+        'I2',
+        `${host.name} serves from ${walEndToText(log)} without the acknowledged commit at ${walEndToText(newest)}`,
+      );
+    }
+  }
+
+  /** A member with an empty data directory cannot vote. Once a clone has started, only /sync prevents it from voting. */
+  private isEmpty(name: string): boolean {
+    const disk = this.hosts.get(name)?.disk;
+    return disk !== undefined && disk.files === undefined && disk.unfinished === undefined;
+  }
+
+  private isThawedFormerLeader(host: PgHost): boolean {
+    return this.ledger().current?.name !== host.name && this.hasJustThawed(host);
+  }
+
+  accepted(host: PgHost): void {
+    if (this.isGuarded) {
+      if (this.guards.isLeftAlone(host.name)) {
+        this.tally.leftAlone += 1;
+        return;
+      }
+      if (!this.hasJustThawed(host)) this.checkGuarded(host);
+    }
+    if (!this.pause.isExcused(host)) this.checkTerm(host);
+  }
+
+  /** Call before an agent or a guard starts or resumes. */
+  noteUp(name: string, program: Program): void {
+    this.guards.noteUp(name, program);
+    if (program === 'agent') this.refusals.forget(name);
+  }
+
+  private checkGuarded(host: PgHost): void {
+    this.pause.checkWrite(host);
+    const late = this.pause.isExcused(host) ? undefined : this.guards.overstayed(host.name);
+    if (late !== undefined) this.fail('I4', `${host.name} accepts a write ${late}`);
+  }
+
+  private checkTerm(host: PgHost): void {
+    const ledger = this.ledger();
+    const nowMs = this.agenda.nowMs;
+    const term = ledger.lastTermOf(host.name);
+    if (term === undefined) {
+      this.fail('I4', `${host.name} accepts a write and has never been the leader`);
+      return;
+    }
+    const isAlone = ledger.failsafe.length === 1 && ledger.failsafe[0] === host.name;
+    const refused = nowMs > term.grantedUntilMs ? this.refusals.overstayed(host.name, term.term) : undefined;
+    const why = isAlone ? undefined : (overstayed(term, nowMs) ?? refused);
+    if (why === undefined) return;
+    if (this.hasJustThawed(host)) this.tally.excusedAfterThaw += 1;
+    else this.fail('I4', `${host.name} accepts a write in term ${term.term} ${why}`);
+  }
+
+  acknowledged(host: PgHost, at: WalEnd, acceptedAtMs: number): void {
+    this.tally.acknowledged += 1;
+    const without = this.promotions.begunWithout(at);
+    const later = without.at(-1);
+    const isSynchronous = this.isProtected(host) && !without.some((each) => each.gaveUp);
+    if (isSynchronous) this.tally.acknowledgedSynchronously += 1;
+    if (later === undefined && !isSynchronous) this.losses.acknowledged(host, at, this.agenda.nowMs);
+    if (later !== undefined) this.checkLate(host, { at, acceptedAtMs, isSynchronous }, later);
+    if (!isSynchronous) return;
+    this.protect(at);
+    const broken = brokenVote(this.ledger(), this.hosts.values(), host, at);
+    if (broken !== undefined) this.fail('I5', broken);
+  }
+
+  fenced(host: PgHost): void {
+    this.pause.checkFenced(host);
+  }
+
+  /** A manually promoted server has no synchronous standbys until /sync names it as the leader. */
+  private isProtected(host: PgHost): boolean {
+    const { isSynchronous, sync, current } = this.ledger();
+    const leads = sync.leader === host.name && current?.name === host.name;
+    // A manual failover gives up the former primary's extra commits when the lock is acquired, before the promotion.
+    if (current !== undefined && current.name !== host.name && isLossy(current)) return false;
+    return isSynchronous && !this.wasLeftAsynchronous(host) && (host.server?.isByHand !== true || leads);
+  }
+
+  /** Synchronous mode enabled by a successor guarantees nothing for a former primary that thaws. */
+  private wasLeftAsynchronous({ name }: PgHost): boolean {
+    const ledger = this.ledger();
+    return ledger.sync.leader !== name && ledger.lastTermOf(name)?.endedAsynchronous === true;
+  }
+
+  replaced(host: PgHost): void {
+    this.checkElectable(`the data of ${host.name} changed`);
+  }
+
+  /** Discarded WAL must have a divergence record, and /sync must not rely on this copy. */
+  discardsWal(host: PgHost, at: WalEnd): void {
+    const systemId = host.disk.files?.systemId;
+    const isOfCluster = [...this.hosts.values()].some(
+      (each) => each !== host && each.disk.files?.systemId === systemId,
+    );
+    if (!isOfCluster) return;
+    const isRecorded = host.disk.records.some(({ end }) => contains(end, at));
+    if (!isRecorded)
+      this.fail('I7', `${host.name} discards its WAL at ${walEndToText(at)} without a divergence record`);
+    const { sync } = this.ledger();
+    const union = [sync.leader, ...sync.voters];
+    if (union.includes(host.name))
+      this.fail('I7', `${host.name} discards its data while /sync names it (${union.join(', ')})`);
+  }
+
+  startedTorn(host: PgHost): void {
+    this.fail('I7', `${host.name} starts PostgreSQL after an interrupted rewind`);
+  }
+
+  /** Any `quorum + 1` of the members in /sync must include one that has every acknowledged commit. */
+  checkElectable(when: string): void {
+    const { newest } = this;
+    const { sync } = this.ledger();
+    if (newest === undefined || sync.leader === undefined) return;
+    const union = [...new Set([sync.leader, ...sync.voters])];
+    const leader = this.hosts.get(sync.leader);
+    const lacking = union.filter(
+      (name) => !this.holds(name, newest) && !isForeign(this.hosts.get(name), leader) && !this.isEmpty(name),
+    );
+    if (lacking.length < sync.quorum + 1) return;
+    this.fail(
+      'I6',
+      `${when}: ${lacking.join(', ')} form a quorum of /sync (${union.join(', ')}; quorum ${sync.quorum}) and lack the acknowledged commit at ${walEndToText(newest)}`,
+    );
+  }
+
+  /** Stops protecting earlier commits, after synchronous mode was disabled or an operator accepted data loss. */
+  release(): void {
+    this.newest = undefined;
+  }
+
+  /** Returns the last protected commit if `log` does not contain it. */
+  missingAt(log: WalEnd): WalEnd | undefined {
+    return this.newest === undefined || contains(log, this.newest) ? undefined : this.newest;
+  }
+
+  /** Whether `log` contains every protected commit. */
+  hasAllCommits(log: WalEnd): boolean {
+    return this.missingAt(log) === undefined;
+  }
+
+  fail(invariant: string, text: string): void {
+    this.violation ??= new Violation(invariant, text);
+  }
+
+  private holds(name: string, commit: WalEnd): boolean {
+    const host = this.hosts.get(name);
+    return host !== undefined && holds(host.disk, commit);
+  }
+
+  private excusePromotion(host: PgHost, term: number): boolean {
+    const isExcused = this.hasJustThawed(host) || this.hasJustGone(term);
+    if (isExcused) this.tally.excusedAfterThaw += 1;
+    return isExcused;
+  }
+
+  private checkLate(
+    host: PgHost,
+    commit: { readonly at: WalEnd; readonly acceptedAtMs: number; readonly isSynchronous: boolean },
+    later: Beginning,
+  ): void {
+    const text = `${host.name} acknowledges a commit at ${walEndToText(commit.at)}, which ${later.host.name} does not have on timeline ${later.branch.timeline}`;
+    if (commit.isSynchronous) this.fail('I1', text);
+    else if (commit.acceptedAtMs < later.atMs || this.pause.isExcused(host)) this.tally.lostAsynchronously += 1;
+    else if (this.isGuarded && this.guards.isLeftAlone(host.name)) this.tally.leftAlone += 1;
+    else if (this.hasJustThawed(host)) this.tally.excusedAfterThaw += 1;
+    else this.fail('I1', `${text} and which began before`);
+  }
+
+  private protect(at: WalEnd): void {
+    const { newest } = this;
+    if (newest !== undefined && contains(newest, at)) return;
+    if (newest !== undefined && !contains(at, newest)) {
+      this.fail(
+        'I2',
+        `the commit acknowledged at ${walEndToText(at)} and the one at ${walEndToText(newest)} are on diverged timelines`,
+      );
+      return;
+    }
+    this.newest = { branch: normalized(at).branch, lsn: at.lsn };
+    this.checkElectable('a commit was acknowledged');
+  }
+
+  /** The leader key was deleted manually before its holder's deadline, after the promote signal was sent. */
+  private hasJustGone(term: number): boolean {
+    const ended = this.ledger().terms.find((each) => each.term === term);
+    if (ended?.endedAtMs === undefined || ended.hasExpired) return false;
+    return this.agenda.nowMs - ended.endedAtMs <= this.promoteMs;
+  }
+
+  private hasJustThawed(host: PgHost): boolean {
+    return this.agenda.nowMs - host.machine.thawedAtMs <= THAW_MS;
+  }
+}
+
+/** Returns why the leader of a term must no longer write, or undefined if it may. */
+function overstayed(term: Term, nowMs: number): string | undefined {
+  if (nowMs <= term.grantedUntilMs + KILL_MS) return undefined;
+  if (nowMs > term.deadlineAtMs + KILL_MS) return `${Math.round(nowMs - term.deadlineAtMs)} ms past its deadline`;
+  if (term.endedAtMs === undefined) return undefined;
+  if (term.hasExpired) return 'after its lease expired';
+  return nowMs > term.endedAtMs + term.ttlMs
+    ? `${Math.round(nowMs - term.endedAtMs)} ms after the leader key was deleted`
+    : undefined;
+}

@@ -1,0 +1,105 @@
+import type { FollowTarget, ServerSettings } from '../../src/core/model/job.ts';
+import type { ControlState, UnfinishedWork } from '../../src/core/model/local-postgres.ts';
+import type { LogicalSlot } from '../../src/core/model/logical-slot.ts';
+import { contains, type WalEnd } from './wal.ts';
+
+/** A replication slot on a disk. */
+export interface SimSlot {
+  /** undefined: physical. */
+  readonly logical: Omit<LogicalSlot, 'name'> | undefined;
+  restartLsn: number | undefined;
+  isLost: boolean;
+}
+
+/** The contents of a data directory. Its WAL is flushed, so it survives every crash. */
+export interface ClusterFiles {
+  readonly systemId: string;
+  log: WalEnd;
+  control: ControlState;
+  /** The start of the last checkpoint record, on its own branch. */
+  checkpoint: WalEnd;
+  /** The minimum position that a standby has replayed. Only its WAL shows what it received beyond that. */
+  minRecoveryEnd: WalEnd;
+  standbySignal: boolean;
+  /** A base backup that has never been started. */
+  backupLabel: boolean;
+  settings: ServerSettings;
+  follow: FollowTarget | undefined;
+  /** WAL before this position has been removed here. */
+  walFrom: number;
+  readonly slots: Map<string, SimSlot>;
+}
+
+export type DiskFaultKind = 'stalled' | 'readOnly' | 'full';
+
+/** A disk fault and the simulation time at which it began. */
+export interface DiskFault {
+  readonly kind: DiskFaultKind;
+  readonly sinceMs: number;
+}
+
+export interface Disk {
+  /** undefined: the data directory is empty. */
+  files: ClusterFiles | undefined;
+  /** The marker kept beside the data directory while an interrupted job would leave it unusable. */
+  unfinished: UnfinishedWork | undefined;
+  lastError: string | undefined;
+  /** The directory really is half old and half new, whether or not the marker says so. */
+  isTorn: boolean;
+  /** The divergence records written before WAL was discarded. */
+  readonly records: DivergenceNote[];
+  /** There is no room to archive diverged WAL. */
+  isTight: boolean;
+  fault: DiskFault | undefined;
+  /** Operations that resume when the disk is no longer stalled. */
+  waiting: (() => void)[];
+  /** An agent has recorded maintenance mode on this disk. */
+  pauseNoted: boolean;
+}
+
+export interface DivergenceNote {
+  readonly id: string;
+  readonly end: WalEnd;
+  readonly verdict: 'none' | 'diverged';
+  isHeld: boolean;
+}
+
+export function emptyDisk(): Disk {
+  return {
+    files: undefined,
+    unfinished: undefined,
+    lastError: undefined,
+    isTorn: false,
+    records: [],
+    isTight: false,
+    fault: undefined,
+    waiting: [],
+    pauseNoted: false,
+  };
+}
+
+export function newFiles(systemId: string, log: WalEnd, settings: ServerSettings): ClusterFiles {
+  return {
+    systemId,
+    log,
+    control: 'shut down',
+    checkpoint: log,
+    minRecoveryEnd: log,
+    standbySignal: false,
+    backupLabel: false,
+    settings,
+    follow: undefined,
+    walFrom: 0,
+    slots: new Map(),
+  };
+}
+
+/** The WAL that a voter could provide. An unfinished data directory has none. */
+export function heldBy(disk: Disk): WalEnd | undefined {
+  return disk.unfinished === undefined ? disk.files?.log : undefined;
+}
+
+export function holds(disk: Disk, commit: WalEnd): boolean {
+  const log = heldBy(disk);
+  return log !== undefined && contains(log, commit);
+}

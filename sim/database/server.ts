@@ -1,0 +1,320 @@
+import type { FollowTarget, ServerSettings } from '../../src/core/model/job.ts';
+import type { PostmasterId } from '../../src/core/model/local-postgres.ts';
+import { Chance } from '../time/chance.ts';
+import { Process } from '../time/process.ts';
+import type { ClusterFiles } from './disk.ts';
+import { whenResponsive, writeRefusal } from './disk-fault.ts';
+import { Receiver } from './receiver.ts';
+import { SyncWait } from './sync-wait.ts';
+import { contains, cutAt, type WalEnd, walEndToText } from './wal.ts';
+import type { PgHost, PgServer, PgWorld, WalReceiver, WalSender } from './world.ts';
+
+const CHECKPOINT_BYTES = 112;
+
+/** A running PostgreSQL, for the lifetime of its postmaster. */
+export class Server implements PgServer {
+  readonly host: PgHost;
+  readonly world: PgWorld;
+  readonly files: ClusterFiles;
+  readonly process: Process;
+  readonly id: PostmasterId;
+  role: 'primary' | 'standby';
+  phase: 'starting' | 'up' | 'stopping' = 'starting';
+  readonly senders: WalSender[] = [];
+  readonly sync: SyncWait;
+  follow: FollowTarget | undefined;
+  receiver: Receiver | undefined;
+  /** A standby has replayed all the WAL that was on disk when it started. */
+  replayedAll = false;
+  /** Replay is blocked by a conflict until this time. */
+  replayStalledUntilMs = 0;
+  startedAtMs: number;
+  /** Simulation time since which the postmaster has not accepted connections. */
+  unresponsiveSinceMs: number | undefined;
+  /** The last WAL receiver error in the server log. */
+  refusal: string | undefined;
+  /** An operator started or promoted it with pg_ctl. */
+  isByHand = false;
+  private replayedBefore: WalEnd;
+  private receivedAtMs = 0;
+  private changed: (what: string) => void = () => undefined;
+
+  constructor(host: PgHost, world: PgWorld, files: ClusterFiles) {
+    this.host = host;
+    this.world = world;
+    this.files = files;
+    this.process = new Process(host.machine);
+    this.id = { pid: world.chance.integer(300, 32000), startTicks: Math.floor(host.machine.bootMs() / 10) };
+    this.role = files.standbySignal ? 'standby' : 'primary';
+    // A separate random stream leaves the rest of the run unchanged.
+    const reading = new Chance(this.id.pid);
+    this.sync = new SyncWait(
+      this.process,
+      files.settings.syncNames,
+      () => this.senders,
+      () => reading.between(1, world.behavior.walsenderReadMsMax),
+    );
+    this.follow = files.standbySignal ? files.follow : undefined;
+    this.startedAtMs = world.agenda.nowMs;
+    this.replayedBefore = cutAt(
+      files.log,
+      Math.max(files.checkpoint.lsn, files.log.lsn - world.chance.integer(0, 4000)),
+    );
+    this.start();
+  }
+
+  log(): WalEnd {
+    return this.files.log;
+  }
+
+  onChange(changed: (what: string) => void): void {
+    this.changed = changed;
+  }
+
+  replayed(): WalEnd {
+    const { agenda, behavior } = this.world;
+    const isBehind =
+      !this.replayedAll ||
+      agenda.nowMs < this.replayStalledUntilMs ||
+      agenda.nowMs < this.receivedAtMs + behavior.replayLagMs;
+    return isBehind ? this.replayedBefore : this.files.log;
+  }
+
+  /** Pauses replay for a while. WAL is still received. */
+  stallReplay(lengthMs: number): void {
+    this.replayedBefore = this.replayed();
+    this.replayStalledUntilMs = this.world.agenda.nowMs + lengthMs;
+  }
+
+  /** A client's commit: writes the WAL, waits for the standbys, then acknowledges. */
+  commit(bytes: number, acknowledge: (at: WalEnd) => void, refuse: (why: string) => void): void {
+    if (this.phase !== 'up' || this.role !== 'primary') {
+      refuse(this.phase === 'up' ? 'read-only' : 'not accepting connections');
+      return;
+    }
+    const { world } = this;
+    this.process.after(world.behavior.commitMs * (0.5 + world.chance.next()), () => {
+      if (this.phase !== 'up') return;
+      const refusal = writeRefusal(this.host.disk);
+      if (refusal === undefined) whenResponsive(this.host.disk, () => this.flush(bytes, acknowledge));
+      else refuse(refusal);
+    });
+  }
+
+  /** The write of a killed backend may still reach the disk, but the client gets no acknowledgement. */
+  private flush(bytes: number, acknowledge: (at: WalEnd) => void): void {
+    const { world } = this;
+    if (!this.process.alive) {
+      if (this.host.server === this && world.chance.happens(0.5)) this.append(bytes);
+      return;
+    }
+    this.process.run(() => {
+      if (this.phase !== 'up') return;
+      const at = this.append(bytes);
+      const acceptedAtMs = world.agenda.nowMs;
+      world.witness.accepted(this.host, at);
+      this.sync.wait(at.lsn, () => {
+        world.witness.acknowledged(this.host, at, acceptedAtMs);
+        acknowledge(at);
+      });
+    });
+  }
+
+  reload(settings: ServerSettings): void {
+    this.process.after(this.world.chance.between(0.5, 4), () => {
+      if ((settings.syncNames ?? '') !== this.sync.text) this.sync.reload(settings.syncNames);
+    });
+  }
+
+  /** Changes the upstream immediately and stops the current WAL receiver. */
+  turnTo(follow: FollowTarget | undefined): void {
+    this.follow = follow;
+    this.endReceiver('upstream changed');
+    this.receive();
+  }
+
+  endReceiver(why: string): void {
+    this.receiver?.end(why);
+  }
+
+  receiverEnded(receiver: WalReceiver, why: string): void {
+    if (this.receiver !== receiver) return;
+    this.receiver = undefined;
+    this.refusal = why;
+    if (why.endsWith('already been removed')) this.restoreFromArchive();
+    this.world.trace.note(this.host.name, () => `receiver from ${receiver.target.member} ends: ${why}`);
+    this.changed('receiver lost');
+    const pauseMs = this.world.behavior.receiverRetryMs * (0.5 + this.world.chance.next());
+    this.process.after(pauseMs, () => this.receive());
+  }
+
+  streaming(): void {
+    this.world.trace.note(
+      this.host.name,
+      () => `streams from ${this.receiver?.target.member ?? ''} at ${walEndToText(this.files.log)}`,
+    );
+    this.changed('receiver streams');
+  }
+
+  received(snapshot: WalEnd): void {
+    this.replayedBefore = this.replayed();
+    this.receivedAtMs = this.world.agenda.nowMs;
+    this.files.log = snapshot;
+    this.pumpAll();
+  }
+
+  acknowledgedBy(sender: WalSender): void {
+    if (this.role === 'primary') this.sync.release(sender);
+  }
+
+  /** A standby has caught up for the first time. */
+  caughtUp(): void {
+    this.changed('a standby caught up');
+  }
+
+  lost(connection: WalSender): void {
+    const at = this.senders.indexOf(connection);
+    if (at >= 0) this.senders.splice(at, 1);
+    const slot = this.files.slots.get(connection.slot ?? '');
+    if (slot !== undefined) slot.restartLsn = Math.max(slot.restartLsn ?? 0, connection.flushedLsn);
+    this.changed('a standby is gone');
+  }
+
+  /** Ends recovery on a new timeline. */
+  promote(timeline: number, term: number | undefined): void {
+    this.endReceiver('promoted');
+    const from = this.files.log;
+    this.files.log = this.world.forest.fork(from, timeline);
+    this.files.standbySignal = false;
+    this.files.follow = undefined;
+    this.files.control = 'in production';
+    this.role = 'primary';
+    this.sync.restarted();
+    this.isByHand = term === undefined;
+    this.world.witness.serving(this.host, term === undefined ? { kind: 'byHand' } : { kind: 'promoted', term, from });
+    this.forceCheckpoint();
+    this.changed('promoted');
+  }
+
+  /** Starts a forced checkpoint. Its record is written when it ends. */
+  forceCheckpoint(): number {
+    const lengthMs = this.world.chance.between(20, this.world.behavior.checkpointMsMax);
+    this.sync.checkpoint(lengthMs);
+    if (this.role === 'primary') this.writeCheckpoint();
+    return lengthMs;
+  }
+
+  /**
+   * Starts a fast shutdown: sessions end, and the last record is sent to the standbys. `ended` is called when each of
+   * them has it or has disconnected.
+   */
+  stopFast(ended: (shutdown: WalEnd | undefined) => void): void {
+    if (this.host.disk.fault?.kind === 'readOnly') {
+      // The shutdown checkpoint cannot be written, so the server aborts.
+      this.kill();
+      ended(undefined);
+      return;
+    }
+    this.phase = 'stopping';
+    this.sync.cancel();
+    this.endReceiver('shutting down');
+    if (this.role === 'primary') this.writeCheckpoint();
+    const wait = (): void => {
+      const isSent = this.senders.every((each) => each.flushedLsn >= this.files.log.lsn);
+      if (!isSent) this.process.after(5, wait);
+      else this.finish(ended);
+    };
+    this.process.after(this.world.chance.between(5, 60), wait);
+  }
+
+  /** Kills only the postmaster. Its backends keep running until they notice or are killed. */
+  orphan(): void {
+    if (this.host.server !== this || !this.process.alive || this.phase !== 'up') return;
+    this.host.orphans?.kill();
+    if (this.host.orphans !== undefined) return;
+    this.host.server = undefined;
+    this.host.orphans = this;
+    this.unresponsiveSinceMs = this.world.agenda.nowMs;
+    this.changed('postmaster gone');
+    this.process.after(this.world.chance.between(20, this.world.behavior.orphansMsMax), () => this.kill());
+  }
+
+  /** Sends SIGKILL to every process. Nothing runs after that, but a process blocked on a stalled disk exits only later. */
+  kill(): void {
+    if (!this.process.alive) return;
+    if (this.role === 'standby') this.files.minRecoveryEnd = this.replayed();
+    this.process.kill();
+    this.sync.cancel();
+    this.receiver?.end('killed');
+    for (const sender of this.senders.slice()) sender.closeSender();
+    whenResponsive(this.host.disk, () => {
+      if (this.host.server === this) this.host.server = undefined;
+      if (this.host.orphans === this) this.host.orphans = undefined;
+      this.changed('postmaster gone');
+    });
+  }
+
+  private start(): void {
+    const { world, files } = this;
+    const isClean = files.control === 'shut down' || files.control === 'shut down in recovery';
+    const recoveryMs = isClean
+      ? world.chance.between(40, 250)
+      : world.chance.between(100, world.behavior.recoveryMsMax);
+    files.control = this.role === 'primary' ? 'in production' : 'in archive recovery';
+    this.process.after(recoveryMs, () => {
+      this.phase = 'up';
+      if (this.role === 'primary') this.serve(isClean);
+      else this.process.after(world.chance.between(0, world.behavior.replayMsMax), () => this.caughtUpWithDisk());
+      this.changed('accepts connections');
+    });
+  }
+
+  private serve(isClean: boolean): void {
+    this.replayedAll = true;
+    this.world.witness.serving(this.host, { kind: 'started' });
+    this.writeCheckpoint();
+    if (!isClean) this.sync.checkpoint(this.world.chance.between(10, 300));
+  }
+
+  private caughtUpWithDisk(): void {
+    this.replayedAll = true;
+    this.changed('replayed what was on disk');
+    this.receive();
+  }
+
+  /** Restores from the archive the WAL that the upstream has removed. */
+  private restoreFromArchive(): void {
+    const upstream = this.world.hosts.get(this.follow?.upstream.host ?? '')?.server;
+    if (!this.world.behavior.hasArchive || upstream === undefined || this.role !== 'standby') return;
+    const archived = cutAt(upstream.log(), upstream.files.walFrom);
+    if (contains(archived, this.files.log)) this.received(archived);
+  }
+
+  /** Starts a WAL receiver if one is needed. */
+  private receive(): void {
+    const isDue = this.role === 'standby' && this.phase === 'up' && this.replayedAll && this.receiver === undefined;
+    if (isDue && this.follow !== undefined) this.receiver = new Receiver(this, this.follow);
+  }
+
+  private append(bytes: number): WalEnd {
+    this.files.log = this.world.forest.append(this.files.log, bytes);
+    this.pumpAll();
+    return this.files.log;
+  }
+
+  private pumpAll(): void {
+    for (const sender of this.senders) sender.pump();
+  }
+
+  private finish(ended: (shutdown: WalEnd | undefined) => void): void {
+    const isPrimary = this.role === 'primary';
+    this.files.control = isPrimary ? 'shut down' : 'shut down in recovery';
+    this.kill();
+    ended(isPrimary ? this.files.checkpoint : undefined);
+  }
+
+  private writeCheckpoint(): void {
+    const { branch, lsn } = this.append(CHECKPOINT_BYTES);
+    this.files.checkpoint = { branch, lsn: lsn - CHECKPOINT_BYTES };
+  }
+}

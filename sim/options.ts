@@ -1,0 +1,83 @@
+import type { WatchdogMode } from '../src/core/model/watchdog.ts';
+import type { FaultKind } from './fault/kinds.ts';
+import type { PgBehavior } from './database/world.ts';
+
+export type Disturbance = 'replica-and-etcd-leader-cut' | 'etcd-stall' | 'agent-restart' | 'agent-freeze';
+
+/** The parameters that a seed fixes before its run starts. Each run enables a different subset (swarm testing). */
+export interface Options {
+  readonly seed: number;
+  readonly memberCount: number;
+  /** False: the guards do nothing in this run, and they are not checked. */
+  readonly isGuarded?: boolean;
+  readonly isSynchronous: boolean;
+  readonly synchronousNodeCount: number;
+  /** Quorum-based instead of priority-based synchronous replication. */
+  readonly isQuorum: boolean;
+  readonly isStrict: boolean;
+  readonly maximumLagOnSyncnodeBytes: number;
+  readonly leaderTtlMs: number;
+  /** `kornak.leader_ttl` is left unset, instead of being set to `leaderTtlMs`. */
+  readonly isLeaseDefault?: boolean;
+  readonly retryTimeoutMs: number;
+  /** Absent: etcd's default of 1 s. */
+  readonly etcdElectionTimeoutMs?: number;
+  /** Repeated throughout the run, and checked by invariant A3. */
+  readonly disturbance?: Disturbance;
+  /** Mean time between agent upgrades. Absent: no upgrades. */
+  readonly upgradesEveryMs?: number;
+  /** Mean time between restarts of all agents that have given a failsafe grant. Absent: this happens only by chance. */
+  readonly restartsUnderGrantEveryMs?: number;
+  /** Mean time between voters returning with an empty disk. Absent: never. */
+  readonly disksLostEveryMs?: number;
+  readonly divergence: 'keep' | 'hold';
+  readonly isFailsafe: boolean;
+  readonly maximumLagBytes: number;
+  readonly primaryStartTimeoutMs: number;
+  readonly primaryRaceBackoffMs: number;
+  readonly checksTimeline: boolean;
+  /** Members bootstrap only on the operator's request. */
+  readonly isBootstrapAsked: boolean;
+  readonly loopWaitMs: number;
+  /** Clocks run fast or slow by up to this fraction. */
+  readonly clockError: number;
+  readonly networkDelayMs: number;
+  readonly lossRate: number;
+  readonly slowRate: number;
+  /** Share of watch events that are delayed while requests are answered normally. Absent: no extra delay. */
+  readonly lateWatchRate?: number;
+  /** Share of etcd's responses that are lost. */
+  readonly lostAnswerRate: number;
+  readonly behavior: PgBehavior;
+  /** Whether members use a watchdog device, and whether a leader requires one. */
+  readonly watchdog: WatchdogMode;
+  /** Number of watchdog devices that cannot be opened. */
+  readonly brokenWatchdogs: number;
+  readonly clientCount: number;
+  readonly thinkMs: number;
+  /** Mean time between two faults. */
+  readonly faultEveryMs: number;
+  /** Mean duration of a temporary fault. */
+  readonly faultLengthMs: number;
+  /** Mean time between pauses of the processes on one machine. Absent: no pauses. */
+  readonly pausesEveryMs?: number;
+  /** Probability that a fault targets the leader instead of a random member. */
+  readonly leaderBias: number;
+  readonly memberSlotsTtlS: number;
+  /** In the format of the `slots` setting. */
+  readonly permanentSlots: Readonly<Record<string, unknown>>;
+  /** `replicatefrom` by member. */
+  readonly upstreams: ReadonlyMap<string, string | undefined>;
+  readonly faults: ReadonlyMap<FaultKind, number>;
+  /** How long a member with a stalled disk may remain the leader. Set it only in runs without other faults. */
+  readonly leaderHangsMsMax?: number;
+  /**
+   * Maximum clock rate of the fencing mechanism: 1 for a watchdog without the guard, as no time daemon adjusts its
+   * clock.
+   */
+  readonly fenceClockRateMax?: number;
+  /** How long faults are injected before all of them are repaired. */
+  readonly faultyMs: number;
+  /** How long the cluster may then take to become healthy. */
+  readonly healingMs: number;
+}
