@@ -3,7 +3,7 @@ import { CONTRACT, HEALTH_CHECK } from '../src/api/contract.ts';
 import { OWN_METRICS } from '../src/api/metrics/own-metrics.ts';
 import { PATRONI_METRICS } from '../src/api/metrics/patroni-metrics.ts';
 import { answersOf, openApiDocument } from '../src/api/openapi/document.ts';
-import { ownVersion } from '../src/ctl/own-version.ts';
+import { ownVersion } from '../src/client/own-version.ts';
 import { ctlProgram } from '../src/cli/program.ts';
 import { TASK_ROUTES } from '../src/features/host/routes.ts';
 import { FEATURES } from '../src/features/registry.ts';

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { type Command, CommanderError } from 'commander';
-import { ownVersion } from '../ctl/own-version.ts';
+import { ownVersion } from '../client/own-version.ts';
 import { usageProblem } from './base-program.ts';
 import type { GlobalOptions, ProgramParts } from '../ctl/command-definition.ts';
 import { RealTerminal } from '../ctl/terminal/real-terminal.ts';
@@ -57,7 +57,7 @@ async function openSession(
   terminal: Terminal,
 ): Promise<Session> {
   const [{ loadCtlConfig }, { realSession }] = await Promise.all([
-    import('../ctl/ctl-config.ts'),
+    import('../client/ctl-config.ts'),
     import('../ctl/real-session.ts'),
   ]);
   const options = { configFile, dcsUrl: dcs ?? dcsUrl, isInsecure: insecure === true };

@@ -1,14 +1,14 @@
 import { apiClient } from '../api/client.ts';
 import { etcdOptionsOf } from '../store/etcd-access.ts';
 import { EtcdStore } from '../store/etcd-store.ts';
-import type { CtlConfig } from './ctl-config.ts';
+import type { CtlConfig } from '../client/ctl-config.ts';
 import { systemAuthorities } from '../system/trust-store.ts';
-import { etcdDcs } from './cluster/etcd-dcs.ts';
+import { etcdDcs } from '../client/etcd-dcs.ts';
 import { PROCESS_CLOCK } from '../system/process-clock.ts';
 import { Refusal } from '../system/refusal.ts';
 import type { Session } from './session.ts';
 import type { Terminal } from './terminal/terminal.ts';
-import { operatorIdentity } from './cluster/operator-identity.ts';
+import { operatorIdentity } from '../client/operator-identity.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 
 export async function realSession(config: CtlConfig, terminal: Terminal, isStrict: boolean): Promise<Session> {

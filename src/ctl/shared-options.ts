@@ -1,6 +1,6 @@
 // Options that several commands take.
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { MEMBER_ROLES, type MemberRole } from './cluster/chosen-members.ts';
+import { MEMBER_ROLES, type MemberRole } from './chosen-members.ts';
 import { FORMATS } from './output/format.ts';
 
 const WATCH_MS = 2_000;

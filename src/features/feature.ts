@@ -8,7 +8,7 @@ import type { FeatureReply, FeatureRequest, MemberStatus } from '../core/model/f
 import type { JsonRecord } from '../core/model/json-record.ts';
 import type { Redacted } from '../core/model/redacted.ts';
 import type { TaskProgress, TaskRecord } from '../core/model/task.ts';
-import type { Dcs } from '../ctl/session.ts';
+import type { Dcs } from '../client/client.ts';
 import type { Problem } from '../errors/problem.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log, LogLevel } from '../ports/log.ts';

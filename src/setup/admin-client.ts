@@ -7,7 +7,7 @@ import { errorCode } from '../config/checks/observed.ts';
 import { slotNameOf } from '../core/layout/slot-name.ts';
 import type { ClusterView, Member } from '../core/model/cluster.ts';
 import type { JsonRecord } from '../core/model/json-record.ts';
-import { callFeature } from '../ctl/feature-client.ts';
+import { callFeature } from '../client/feature-client.ts';
 import type { Session } from '../ctl/session.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 import { ADMIN_ERRORS } from '../errors/features/admin.ts';

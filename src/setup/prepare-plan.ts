@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { ownVersion } from '../ctl/own-version.ts';
+import { ownVersion } from '../client/own-version.ts';
 import type { Terminal } from '../ctl/terminal/terminal.ts';
 import { SETUP_ERRORS } from '../errors/features/setup.ts';
 import { formatProblem, type Problem } from '../errors/problem.ts';

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { watchEtcdSpace } from '../../src/agent/etcd-space.ts';
 import { journalEntries, RETAINED_BYTES } from '../../src/core/layout/journal.ts';
 import { keysFor } from '../../src/core/layout/keys.ts';
-import { etcdDcs } from '../../src/ctl/cluster/etcd-dcs.ts';
+import { etcdDcs } from '../../src/client/etcd-dcs.ts';
 import { AuditTrail } from '../../src/store/audit-trail.ts';
 import type { EtcdOptions } from '../../src/store/etcd-options.ts';
 import { EtcdStore } from '../../src/store/etcd-store.ts';

@@ -2,7 +2,7 @@ import type { CallApi } from '../../api/client.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { CodeAndHint } from './code-lines.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { errorOf } from '../cluster/member-error.ts';
+import { errorOf } from '../../client/call-member.ts';
 
 /** Collects a command's messages and requests, and prints them as one JSON object for `--json`. */
 export class Report {

@@ -1,6 +1,6 @@
 // The readings that cost too much for every evaluation: this member's resources and, on the leader, etcd's quota and the backups.
 import { isFeatureConfigured } from '../../config/features/feature-settings.ts';
-import { callFeature } from '../../ctl/feature-client.ts';
+import { callFeature } from '../../client/feature-client.ts';
 import type { BackupStatus } from '../backup/status.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
 import { type EtcdProbe, memberEtcdProbe } from '../monitor/etcd/etcd-probe.ts';

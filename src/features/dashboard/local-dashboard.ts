@@ -2,10 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { DASHBOARD_PORT, DASHBOARD_SETTINGS, type DashboardUser } from '../../config/features/dashboard.ts';
 import { Redacted } from '../../core/model/redacted.ts';
-import { namedCluster } from '../../ctl/cluster/named-cluster.ts';
-import { userName } from '../../ctl/cluster/operator-identity.ts';
-import { tryRead } from '../../ctl/cluster/try-read.ts';
-import { type CtlOptions, loadKornakSection } from '../../ctl/ctl-config.ts';
+import { namedCluster, tryRead } from '../../client/read-cluster.ts';
+import { userName } from '../../client/operator-identity.ts';
+import { type CtlOptions, loadKornakSection } from '../../client/ctl-config.ts';
 import type { Session } from '../../ctl/session.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { formatProblem } from '../../errors/problem.ts';

@@ -1,6 +1,6 @@
 import type { CallApi } from '../../api/client.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
-import type { Dcs } from '../../ctl/session.ts';
+import type { Dcs } from '../../client/client.ts';
 
 export interface EtcdReading {
   /** Undefined if etcd has never answered. */

@@ -5,7 +5,7 @@ import type { FeatureSources } from '../../config/features/feature-settings.ts';
 import { FEATURE_NAMES } from '../../config/features/index.ts';
 import { keysFor } from '../../core/layout/keys.ts';
 import type { FeatureReply, FeatureRequest } from '../../core/model/feature-messages.ts';
-import { etcdDcs } from '../../ctl/cluster/etcd-dcs.ts';
+import { etcdDcs } from '../../client/etcd-dcs.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Log } from '../../ports/log.ts';

@@ -4,7 +4,7 @@ import { errorCode } from '../../config/checks/observed.ts';
 import { formatFinding } from '../../config/finding.ts';
 import { load } from '../../config/load.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
-import { readExisting } from '../../ctl/cluster/read-cluster.ts';
+import { readExisting } from '../../client/read-cluster.ts';
 import type { Session } from '../../ctl/session.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';

@@ -1,8 +1,7 @@
 // kornakctl tls init: writes a CA and certificates to a directory. It changes nothing on the members.
 import { join } from 'node:path';
 import type { ClusterView } from '../../core/model/cluster.ts';
-import { namedCluster } from '../../ctl/cluster/named-cluster.ts';
-import { readExisting } from '../../ctl/cluster/read-cluster.ts';
+import { namedCluster, readExisting } from '../../client/read-cluster.ts';
 import type { Session } from '../../ctl/session.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import { certificateDefect, checkAuthority, type KeyPair } from '../../features/admin/tls/certificates.ts';

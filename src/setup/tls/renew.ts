@@ -1,8 +1,7 @@
 // kornakctl tls renew. Every member checks its new certificates before any member installs one.
 import { resolve } from 'node:path';
 import { oneLine } from '../../core/layout/one-line.ts';
-import { namedCluster } from '../../ctl/cluster/named-cluster.ts';
-import { readExisting } from '../../ctl/cluster/read-cluster.ts';
+import { namedCluster, readExisting } from '../../client/read-cluster.ts';
 import type { Session } from '../../ctl/session.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import { certificatesIn, summaryOf } from '../../features/admin/tls/certificates.ts';

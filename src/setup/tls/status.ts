@@ -1,6 +1,5 @@
 // kornakctl tls status
-import { namedCluster } from '../../ctl/cluster/named-cluster.ts';
-import { readExisting } from '../../ctl/cluster/read-cluster.ts';
+import { namedCluster, readExisting } from '../../client/read-cluster.ts';
 import type { Format } from '../../ctl/output/format.ts';
 import { cell, optionalCell, printedRows } from '../../ctl/output/print-rows.ts';
 import type { Session } from '../../ctl/session.ts';

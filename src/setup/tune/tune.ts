@@ -1,8 +1,7 @@
 // kornakctl tune: compares the proposal with the settings in effect, and applies it like edit-config.
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
-import { namedCluster } from '../../ctl/cluster/named-cluster.ts';
-import { readExisting } from '../../ctl/cluster/read-cluster.ts';
+import { namedCluster, readExisting } from '../../client/read-cluster.ts';
 import { editConfig } from '../../ctl/commands/edit-config/edit-config.ts';
 import { overrideWarnings } from '../../ctl/commands/edit-config/local-overrides.ts';
 import { rollingRestart } from '../../ctl/commands/restart/rolling-restart.ts';

@@ -2,8 +2,7 @@
 import { secretFromText } from '../../config/sources/secret-files.ts';
 import { oneLine } from '../../core/layout/one-line.ts';
 import type { Member } from '../../core/model/cluster.ts';
-import { namedCluster } from '../../ctl/cluster/named-cluster.ts';
-import { readExisting } from '../../ctl/cluster/read-cluster.ts';
+import { namedCluster, readExisting } from '../../client/read-cluster.ts';
 import type { Format } from '../../ctl/output/format.ts';
 import { type Cell, cell, printedRows } from '../../ctl/output/print-rows.ts';
 import type { Session } from '../../ctl/session.ts';

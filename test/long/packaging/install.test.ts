@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { ownVersion } from '../../../src/ctl/own-version.ts';
+import { ownVersion } from '../../../src/client/own-version.ts';
 
 const repository = resolve(import.meta.dirname, '../../..');
 const timeout = 600_000;

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { load } from '../../../src/config/load.ts';
-import { loadCtlConfig } from '../../../src/ctl/ctl-config.ts';
+import { loadCtlConfig } from '../../../src/client/ctl-config.ts';
 import {
   documentWith,
   observeDynamicSetting,

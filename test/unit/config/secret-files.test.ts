@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { load } from '../../../src/config/load.ts';
 import { mergePatch } from '../../../src/core/settings/merge-patch.ts';
 import type { SettingMap } from '../../../src/core/settings/read-settings.ts';
-import { loadCtlConfig } from '../../../src/ctl/ctl-config.ts';
+import { loadCtlConfig } from '../../../src/client/ctl-config.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'kornak-secrets-'));
 afterAll(() => rmSync(dir, { recursive: true }));

@@ -7,7 +7,8 @@ import { keysFor } from '../../../src/core/layout/keys.ts';
 import type { FailoverRequest } from '../../../src/core/model/cluster.ts';
 import { Aborted } from '../../../src/ctl/terminal/terminal.ts';
 import { Refusal } from '../../../src/system/refusal.ts';
-import type { ClusterReading, Session } from '../../../src/ctl/session.ts';
+import type { ClusterReading } from '../../../src/client/client.ts';
+import type { Session } from '../../../src/ctl/session.ts';
 import type { Terminal } from '../../../src/ctl/terminal/terminal.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 

@@ -2,8 +2,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import { loadCtlConfig } from '../../../src/ctl/ctl-config.ts';
-import { dcsFromUrl } from '../../../src/ctl/cluster/dcs-url.ts';
+import { loadCtlConfig } from '../../../src/client/ctl-config.ts';
+import { dcsFromUrl } from '../../../src/client/dcs-url.ts';
 
 const folders: string[] = [];
 

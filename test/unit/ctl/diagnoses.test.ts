@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
-import { etcdDcs } from '../../../src/ctl/cluster/etcd-dcs.ts';
+import { etcdDcs } from '../../../src/client/etcd-dcs.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 import { BATMAN, member, type Scenario } from './a-session.ts';
 import { runCtl } from './run-ctl.ts';

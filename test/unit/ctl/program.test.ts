@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { etcdDcs } from '../../../src/ctl/cluster/etcd-dcs.ts';
+import { etcdDcs } from '../../../src/client/etcd-dcs.ts';
 import { exitCodeOf } from '../../../src/cli/run.ts';
 import { Aborted } from '../../../src/ctl/terminal/terminal.ts';
 import { Refusal } from '../../../src/system/refusal.ts';

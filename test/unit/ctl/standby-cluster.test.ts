@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { demoteCluster, promoteCluster } from '../../../src/ctl/commands/standby-cluster/standby-cluster.ts';
 import { Refusal } from '../../../src/system/refusal.ts';
-import type { ClusterReading } from '../../../src/ctl/session.ts';
+import type { ClusterReading } from '../../../src/client/client.ts';
 import { aSession, BATMAN, type FakeSession, readingOf, type Scenario, ETCD_DOWN } from './a-session.ts';
 
 const OPTIONS = { cluster: 'batman', isForced: false };

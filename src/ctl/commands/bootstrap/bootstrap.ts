@@ -6,9 +6,9 @@ import { Refusal } from '../../../system/refusal.ts';
 import type { Session } from '../../session.ts';
 import type { StoredEvent } from '../../../core/explain/failover-chain.ts';
 import { storedEventsOf } from '../../../api/status/stored-event.ts';
-import { failedRequest } from '../../cluster/call-member.ts';
+import { failedRequest } from '../../../client/call-member.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
-import { readExisting } from '../../cluster/read-cluster.ts';
+import { readExisting } from '../../../client/read-cluster.ts';
 
 export interface BootstrapOptions {
   readonly cluster: string;

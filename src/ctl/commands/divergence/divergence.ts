@@ -4,16 +4,14 @@ import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
 import { spacedJson } from '../../../core/layout/compact-json.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import { namedCluster } from '../../cluster/named-cluster.ts';
+import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { optionalCell, printedRows } from '../../output/print-rows.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import type { Session } from '../../session.ts';
-import { failedRequest } from '../../cluster/call-member.ts';
-import { memberNames } from '../../cluster/chosen-members.ts';
+import { type Session, readOrWarn } from '../../session.ts';
+import { failedRequest, errorOf } from '../../../client/call-member.ts';
+import { memberNames } from '../../chosen-members.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
-import { errorOf } from '../../cluster/member-error.ts';
 import { codeLines } from '../../output/code-lines.ts';
-import { readExisting, readOrWarn } from '../../cluster/read-cluster.ts';
 
 export type DivergenceAction = 'list' | 'show' | 'discard';
 

@@ -1,4 +1,4 @@
-import type { SingleMemberSelection } from '../../cluster/chosen-members.ts';
+import type { SingleMemberSelection } from '../../chosen-members.ts';
 import { type CommandDefinition, withSession } from '../../command-definition.ts';
 import { addMemberOptions } from '../../shared-options.ts';
 

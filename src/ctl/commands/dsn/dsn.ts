@@ -1,5 +1,5 @@
 import { spacedJson } from '../../../core/layout/compact-json.ts';
-import { oneMember, type SingleMemberSelection } from '../../cluster/chosen-members.ts';
+import { oneMember, type SingleMemberSelection } from '../../chosen-members.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';

@@ -12,7 +12,7 @@ import { firstFew } from '../../../config/review/first-few.ts';
 import { unusedDynamicKeys } from '../../../config/review/unused-dynamic-keys.ts';
 import { validateOnMember } from './trial.ts';
 import { mapFromYaml, withPair } from './config-change.ts';
-import { namedCluster } from '../../cluster/named-cluster.ts';
+import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Session } from '../../session.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
@@ -20,7 +20,6 @@ import { unifiedDiff } from '../../output/unified-diff.ts';
 import { yamlBlock } from '../../../config/yaml/yaml-text.ts';
 import { overrideWarnings } from './local-overrides.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
-import { readExisting } from '../../cluster/read-cluster.ts';
 
 export interface EditConfigOptions {
   readonly cluster: string | undefined;

@@ -1,7 +1,6 @@
 import { textField } from '../../../core/layout/fields.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
-import { callMember, failureDetail } from '../../cluster/call-member.ts';
-import { listedAnswer } from '../../cluster/listed-answer.ts';
+import { callMember, failureDetail, listedAnswer } from '../../../client/call-member.ts';
 import type { Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { codeLines } from '../../output/code-lines.ts';

@@ -1,12 +1,11 @@
 import { storedEventsOf } from '../../../api/status/stored-event.ts';
 import type { StoredEvent } from '../../../core/explain/failover-chain.ts';
 import { spacedJson } from '../../../core/layout/compact-json.ts';
-import { eventFields, factsOf } from '../../output/event-text.ts';
+import { eventFields, factsOf } from '../../../client/event-text.ts';
 import { localSeconds } from '../../output/local-time.ts';
-import { namedCluster } from '../../cluster/named-cluster.ts';
-import type { ClusterReading, Session } from '../../session.ts';
-import { tryRead } from '../../cluster/try-read.ts';
-import { readOrWarn } from '../../cluster/read-cluster.ts';
+import { namedCluster, tryRead } from '../../../client/read-cluster.ts';
+import type { ClusterReading } from '../../../client/client.ts';
+import { type Session, readOrWarn } from '../../session.ts';
 import { codeLines } from '../../output/code-lines.ts';
 
 export interface EventsOptions {

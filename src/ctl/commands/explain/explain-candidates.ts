@@ -8,10 +8,9 @@ import type { PeerStatus } from '../../../core/model/observation.ts';
 import { seen, type Seen, unknown } from '../../../core/model/seen.ts';
 import { sizeText } from '../../../core/model/size-text.ts';
 import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
-import { namedCluster } from '../../cluster/named-cluster.ts';
+import { namedCluster } from '../../../client/read-cluster.ts';
 import { prettyTable } from '../../output/pretty-table.ts';
-import type { Session } from '../../session.ts';
-import { readOrWarn } from '../../cluster/read-cluster.ts';
+import { type Session, readOrWarn } from '../../session.ts';
 
 const BUDGET_MS = 2_000;
 

@@ -13,14 +13,13 @@ import { fieldOf, isList, recordFromJson, textField } from '../../../core/layout
 import { historyRow } from '../../../core/layout/history-key.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { chainFields, chainLines } from './chain-lines.ts';
-import { eventFields, factsOf } from '../../output/event-text.ts';
+import { eventFields, factsOf } from '../../../client/event-text.ts';
 import { noPrimaryLines } from '../../output/no-primary-lines.ts';
-import { namedCluster } from '../../cluster/named-cluster.ts';
-import type { Session } from '../../session.ts';
+import { namedCluster } from '../../../client/read-cluster.ts';
+import { type Session, readOrWarn } from '../../session.ts';
 import { storedEventsOf } from '../../../api/status/stored-event.ts';
 import { leaderLeaseMs } from '../../../core/settings/leader-lease.ts';
 import { type CodeAndHint, codeLines } from '../../output/code-lines.ts';
-import { readOrWarn } from '../../cluster/read-cluster.ts';
 
 export interface ExplainOptions {
   readonly cluster: string | undefined;

@@ -4,18 +4,16 @@ import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { isStandbyCluster } from '../../../core/settings/is-standby-cluster.ts';
 import { localStamp } from '../../output/local-time.ts';
-import { namedCluster } from '../../cluster/named-cluster.ts';
+import { namedCluster, tryRead, readExisting } from '../../../client/read-cluster.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { refusedExit, type Session } from '../../session.ts';
-import { tryRead } from '../../cluster/try-read.ts';
 import {
   type Action,
   type ManualFailoverOptions,
   confirmedRequest,
   type Confirmed,
 } from './manual-failover-request.ts';
-import { readExisting } from '../../cluster/read-cluster.ts';
-import { printFailure } from '../../cluster/member-error.ts';
+import { printFailure } from '../../output/print-failure.ts';
 
 /** The API answers once the outcome is known, within 2 * max(10 s, loop_wait). */
 const BUDGET_MS = 180_000;

@@ -1,10 +1,10 @@
 import type { Member } from '../../../core/model/cluster.ts';
-import { callMember, failureDetail } from '../../cluster/call-member.ts';
-import { chosenMembers, type MemberSelection, memberNames } from '../../cluster/chosen-members.ts';
+import { callMember, failureDetail } from '../../../client/call-member.ts';
+import { chosenMembers, type MemberSelection, memberNames } from '../../chosen-members.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
-import { printFailure } from '../../cluster/member-error.ts';
+import { printFailure } from '../../output/print-failure.ts';
 
 const BUDGET_MS = 15_000;
 

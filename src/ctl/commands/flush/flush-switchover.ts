@@ -1,10 +1,9 @@
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
-import { callMember } from '../../cluster/call-member.ts';
+import { callMember } from '../../../client/call-member.ts';
 import { localStamp } from '../../output/local-time.ts';
-import { refusedExit, type Session } from '../../session.ts';
-import { readOrWarn } from '../../cluster/read-cluster.ts';
-import { printFailure } from '../../cluster/member-error.ts';
+import { refusedExit, type Session, readOrWarn } from '../../session.ts';
+import { printFailure } from '../../output/print-failure.ts';
 
 const BUDGET_MS = 15_000;
 

@@ -1,8 +1,7 @@
-import { namedCluster } from '../../cluster/named-cluster.ts';
+import { namedCluster } from '../../../client/read-cluster.ts';
 import type { Format } from '../../output/format.ts';
 import { cell, printedRows } from '../../output/print-rows.ts';
-import type { Session } from '../../session.ts';
-import { readOrWarn } from '../../cluster/read-cluster.ts';
+import { type Session, readOrWarn } from '../../session.ts';
 
 export interface HistoryOptions {
   readonly cluster: string | undefined;

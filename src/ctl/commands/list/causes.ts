@@ -4,9 +4,10 @@ import { isList, recordFromJson, textField } from '../../../core/layout/fields.t
 import { oneLine } from '../../../core/layout/one-line.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
-import { callMember } from '../../cluster/call-member.ts';
+import { callMember } from '../../../client/call-member.ts';
 import { type CodeAndHint, codeLines } from '../../output/code-lines.ts';
-import type { ClusterReading, Session } from '../../session.ts';
+import type { ClusterReading } from '../../../client/client.ts';
+import type { Session } from '../../session.ts';
 
 const BUDGET_MS = 2_000;
 const FAILURES: ReadonlySet<string> = new Set(['job.failed', 'bootstrap.failed']);

@@ -6,7 +6,7 @@ import type { Session } from '../../session.ts';
 import { watched } from '../../terminal/watched.ts';
 import { causeLines } from './causes.ts';
 import { formatProblem } from '../../../errors/problem.ts';
-import { noSuchCluster } from '../../cluster/read-cluster.ts';
+import { noSuchCluster } from '../../../client/read-cluster.ts';
 
 export interface ListOptions {
   /** If empty, the configured `scope`. */

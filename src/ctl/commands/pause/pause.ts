@@ -2,15 +2,14 @@
 import type { ApiReply } from '../../../api/client.ts';
 import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import { callMember } from '../../cluster/call-member.ts';
-import { memberNames } from '../../cluster/chosen-members.ts';
-import { namedCluster } from '../../cluster/named-cluster.ts';
+import { callMember } from '../../../client/call-member.ts';
+import { memberNames } from '../../chosen-members.ts';
+import { namedCluster, tryRead, readExisting } from '../../../client/read-cluster.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { type ClusterReading, refusedExit, type Session } from '../../session.ts';
-import { tryRead } from '../../cluster/try-read.ts';
+import type { ClusterReading } from '../../../client/client.ts';
+import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
-import { readExisting } from '../../cluster/read-cluster.ts';
-import { printFailure } from '../../cluster/member-error.ts';
+import { printFailure } from '../../output/print-failure.ts';
 
 export interface PauseOptions {
   readonly cluster: string | undefined;

@@ -1,16 +1,15 @@
 import { type Client, DatabaseError } from 'pg';
-import { type MemberRole, oneMember, type SingleMemberSelection } from '../../cluster/chosen-members.ts';
+import { type MemberRole, oneMember, type SingleMemberSelection } from '../../chosen-members.ts';
 import type { Format } from '../../output/format.ts';
 import { localSeconds } from '../../output/local-time.ts';
 import { cell, printedRows, type Rows } from '../../output/print-rows.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { refusedExit, type Session } from '../../session.ts';
+import { refusedExit, type Session, readOrWarn } from '../../session.ts';
 import { connected } from './sql-client.ts';
 import { type Value, valueCell } from './value-cell.ts';
 import { watched } from '../../terminal/watched.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { formatProblem } from '../../../errors/problem.ts';
-import { readOrWarn } from '../../cluster/read-cluster.ts';
 
 export interface QueryOptions extends SingleMemberSelection {
   readonly command?: string;

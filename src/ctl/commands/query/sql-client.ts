@@ -5,7 +5,7 @@ import { Client, type ClientConfig, DatabaseError } from 'pg';
 import pgpass from 'pgpass';
 import type { Problem } from '../../../errors/problem.ts';
 import { systemAuthorities } from '../../../system/trust-store.ts';
-import { userName } from '../../cluster/operator-identity.ts';
+import { userName } from '../../../client/operator-identity.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 

@@ -3,15 +3,13 @@ import { spacedJson } from '../../../core/layout/compact-json.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { positionToText } from '../../../core/model/lsn.ts';
 import { planRecovery, type RecoveryFacts, type RecoveryPlan } from '../../../core/explain/recovery-plan.ts';
-import { namedCluster } from '../../cluster/named-cluster.ts';
+import { namedCluster, tryRead, noSuchCluster } from '../../../client/read-cluster.ts';
 import { prettyTable } from '../../output/pretty-table.ts';
 import { type RecoveryAnswer, gatherAll } from './recovery-facts.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Session } from '../../session.ts';
-import { tryRead } from '../../cluster/try-read.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { formatProblem } from '../../../errors/problem.ts';
-import { noSuchCluster } from '../../cluster/read-cluster.ts';
 
 export interface RecoverOptions {
   readonly cluster: string | undefined;

@@ -3,10 +3,10 @@ import { countField, isList, recordFromJson, textField } from '../../../core/lay
 import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import { callMember } from '../../cluster/call-member.ts';
+import { callMember } from '../../../client/call-member.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Session } from '../../session.ts';
-import { memberNames } from '../../cluster/chosen-members.ts';
+import { memberNames } from '../../chosen-members.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 
 const ASK_MS = 30_000;

@@ -1,14 +1,14 @@
 import type { ApiReply } from '../../../api/client.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { awaitCopies } from './await-copies.ts';
-import { callMember, failureDetail } from '../../cluster/call-member.ts';
+import { callMember, failureDetail } from '../../../client/call-member.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { timeoutMsOf } from '../../timeout-option.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
-import { readExisting } from '../../cluster/read-cluster.ts';
-import { printFailure } from '../../cluster/member-error.ts';
+import { readExisting } from '../../../client/read-cluster.ts';
+import { printFailure } from '../../output/print-failure.ts';
 
 export interface ReinitOptions {
   readonly cluster: string;

@@ -2,9 +2,8 @@ import type { Problem } from '../../../errors/problem.ts';
 import type { Format } from '../../output/format.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import type { Session } from '../../session.ts';
+import { type Session, readOrWarn } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
-import { readOrWarn } from '../../cluster/read-cluster.ts';
 
 const AWARE = 'Yes I am aware';
 

@@ -1,13 +1,13 @@
 // restart: the questions that patronictl asks, then one request to each member.
 import type { ApiReply } from '../../../api/client.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import { callMember, failureDetail } from '../../cluster/call-member.ts';
-import { chosenMembers, type MemberSelection, memberNames } from '../../cluster/chosen-members.ts';
+import { callMember, failureDetail } from '../../../client/call-member.ts';
+import { chosenMembers, type MemberSelection, memberNames } from '../../chosen-members.ts';
 import { scheduledTime } from '../../scheduled-time.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
-import { printFailure } from '../../cluster/member-error.ts';
+import { printFailure } from '../../output/print-failure.ts';
 
 export interface RestartOptions extends MemberSelection {
   /** Restart one of them, chosen at random. */

@@ -4,15 +4,14 @@ import { recordFromJson, textField } from '../../../core/layout/fields.ts';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
-import { callMember, failureDetail } from '../../cluster/call-member.ts';
-import { chosenMembers, memberNames } from '../../cluster/chosen-members.ts';
+import { callMember, failureDetail, memberRefusal } from '../../../client/call-member.ts';
+import { chosenMembers, memberNames } from '../../chosen-members.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { nextStep, type MemberState, type Step } from './next-step.ts';
 import { type HealthCheck, promotableStandbys, waitUntilHealthy, type HealthyCluster } from './wait-until-healthy.ts';
 import type { Session } from '../../session.ts';
 import { timeoutMsOf } from '../../timeout-option.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
-import { memberRefusal } from '../../cluster/member-error.ts';
 
 export interface RollingOptions {
   readonly cluster: string;

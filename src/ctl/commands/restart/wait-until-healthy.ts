@@ -5,10 +5,10 @@ import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { isNeverLeader } from '../../../core/model/tags.ts';
-import { callMember } from '../../cluster/call-member.ts';
+import { callMember } from '../../../client/call-member.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Session } from '../../session.ts';
-import { tryRead } from '../../cluster/try-read.ts';
+import { tryRead } from '../../../client/read-cluster.ts';
 import type { MemberState } from './next-step.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 

@@ -1,14 +1,12 @@
 import { yamlBlock } from '../../../config/yaml/yaml-text.ts';
 import { spacedJson } from '../../../core/layout/compact-json.ts';
 import { withoutSecrets } from '../../../core/settings/hidden-secrets.ts';
-import { callMember, failedRequest } from '../../cluster/call-member.ts';
-import { listedAnswer } from '../../cluster/listed-answer.ts';
-import { namedCluster } from '../../cluster/named-cluster.ts';
+import { callMember, failedRequest, listedAnswer } from '../../../client/call-member.ts';
+import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import type { Session } from '../../session.ts';
-import { memberNames } from '../../cluster/chosen-members.ts';
+import { type Session, readOrWarn } from '../../session.ts';
+import { memberNames } from '../../chosen-members.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
-import { readExisting, readOrWarn } from '../../cluster/read-cluster.ts';
 
 const BUDGET_MS = 15_000;
 const VALUE_WIDTH = 72;

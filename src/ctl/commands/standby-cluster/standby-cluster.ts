@@ -4,16 +4,15 @@ import type { Member } from '../../../core/model/cluster.ts';
 import { lsnToText } from '../../../core/model/lsn.ts';
 import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { isStandbyCluster } from '../../../core/settings/is-standby-cluster.ts';
-import { callMember, failureDetail } from '../../cluster/call-member.ts';
+import { callMember, failureDetail } from '../../../client/call-member.ts';
 import { localSeconds } from '../../output/local-time.ts';
-import { namedCluster } from '../../cluster/named-cluster.ts';
+import { namedCluster, tryRead, readExisting } from '../../../client/read-cluster.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { type ClusterReading, refusedExit, type Session } from '../../session.ts';
-import { tryRead } from '../../cluster/try-read.ts';
+import type { ClusterReading } from '../../../client/client.ts';
+import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
-import { readExisting } from '../../cluster/read-cluster.ts';
-import { printFailure } from '../../cluster/member-error.ts';
+import { printFailure } from '../../output/print-failure.ts';
 
 export interface StandbyTarget {
   readonly host: string | undefined;

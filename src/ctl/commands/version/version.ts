@@ -1,9 +1,8 @@
 import { countField, recordFromJson, textField } from '../../../core/layout/fields.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import type { Session } from '../../session.ts';
+import { type Session, readOrWarn } from '../../session.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
-import { readOrWarn } from '../../cluster/read-cluster.ts';
 
 /** Printing kornakctl's own version needs no configuration, so the session is opened on demand. */
 export interface LazySession {

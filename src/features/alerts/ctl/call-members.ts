@@ -1,6 +1,6 @@
 import type { Member } from '../../../core/model/cluster.ts';
-import { namedCluster } from '../../../ctl/cluster/named-cluster.ts';
-import { callFeature, type FeatureCall } from '../../../ctl/feature-client.ts';
+import { namedCluster } from '../../../client/read-cluster.ts';
+import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';
 import type { Problem } from '../../../errors/problem.ts';

@@ -1,6 +1,5 @@
 import type { ClusterView } from '../../../core/model/cluster.ts';
-import { noSuchCluster } from '../../../ctl/cluster/read-cluster.ts';
-import { tryRead } from '../../../ctl/cluster/try-read.ts';
+import { noSuchCluster, tryRead } from '../../../client/read-cluster.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { deadlineIn, within } from '../../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../../system/process-clock.ts';

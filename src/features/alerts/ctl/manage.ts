@@ -1,6 +1,6 @@
 // kornakctl alerts test, silence, unsilence and forget.
 import { oneLine } from '../../../core/layout/one-line.ts';
-import type { FeatureCall } from '../../../ctl/feature-client.ts';
+import type { FeatureCall } from '../../../client/feature-client.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';
 import { Refusal } from '../../../system/refusal.ts';

@@ -1,5 +1,5 @@
 // One look at the repository. On the primary, it also creates the stanza and fills gaps in the archive.
-import { callFeature } from '../../../ctl/feature-client.ts';
+import { callFeature } from '../../../client/feature-client.ts';
 import type { Lsn } from '../../../core/model/lsn.ts';
 import { lastRestore } from '../../../core/model/restore.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';

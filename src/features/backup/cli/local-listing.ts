@@ -7,7 +7,7 @@ import { type BackupSettings, hasRepository } from '../../../config/features/bac
 import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
 import { type ConfigDocument, mapAt, valueAt } from '../../../config/sources/config-document.ts';
 import { mergePatch } from '../../../core/settings/merge-patch.ts';
-import { readCtlDocument } from '../../../ctl/ctl-config.ts';
+import { readCtlDocument } from '../../../client/ctl-config.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import type { SystemAccount } from '../../../system/as-account.ts';

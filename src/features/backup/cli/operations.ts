@@ -1,7 +1,8 @@
 // kornakctl backup create, verify, expire and drill.
 import type { Member } from '../../../core/model/cluster.ts';
 import type { TaskRecord } from '../../../core/model/task.ts';
-import { callFeature, followTask } from '../../../ctl/feature-client.ts';
+import { callFeature } from '../../../client/feature-client.ts';
+import { followTask } from '../../../ctl/follow-task.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { Refusal } from '../../../system/refusal.ts';

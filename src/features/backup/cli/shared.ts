@@ -1,6 +1,5 @@
 import type { Member } from '../../../core/model/cluster.ts';
-import { namedCluster } from '../../../ctl/cluster/named-cluster.ts';
-import { readExisting } from '../../../ctl/cluster/read-cluster.ts';
+import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import type { Session } from '../../../ctl/session.ts';
 import type { Terminal } from '../../../ctl/terminal/terminal.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';

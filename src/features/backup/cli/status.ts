@@ -1,6 +1,6 @@
 // kornakctl backup status. It exits with 1 if anything needs attention.
 import type { TaskRecord } from '../../../core/model/task.ts';
-import { callFeature } from '../../../ctl/feature-client.ts';
+import { callFeature } from '../../../client/feature-client.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { formatProblem } from '../../../errors/problem.ts';

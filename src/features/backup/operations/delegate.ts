@@ -1,7 +1,7 @@
 // Hands the heavy part of an operation to a replica.
 import type { Member } from '../../../core/model/cluster.ts';
 import type { TaskRecord } from '../../../core/model/task.ts';
-import { callFeature } from '../../../ctl/feature-client.ts';
+import { callFeature } from '../../../client/feature-client.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';

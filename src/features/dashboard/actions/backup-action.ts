@@ -1,4 +1,4 @@
-import { callFeature } from '../../../ctl/feature-client.ts';
+import { callFeature } from '../../../client/feature-client.ts';
 import { runOperation } from '../../backup/cli/operations.ts';
 import { leaderOf } from '../../backup/cli/shared.ts';
 import type { BackupStatus, BackupType } from '../../backup/status.ts';

@@ -1,6 +1,6 @@
 // The actions that change members: switchover, rolling restart, reinitialize, pause and resume.
 import { whyNoPrimary } from '../../../core/explain/no-primary.ts';
-import { tryRead } from '../../../ctl/cluster/try-read.ts';
+import { tryRead } from '../../../client/read-cluster.ts';
 import { manualFailover } from '../../../ctl/commands/failover/manual-failover.ts';
 import { replayWarnings } from '../../../ctl/commands/failover/replay-warning.ts';
 import { pause, type PauseAction } from '../../../ctl/commands/pause/pause.ts';

@@ -1,6 +1,6 @@
 // Plans and runs actions. An action runs on the server, so it continues when its page is closed, and every page sees its progress.
 import { randomUUID } from 'node:crypto';
-import { readExisting } from '../../../ctl/cluster/read-cluster.ts';
+import { readExisting } from '../../../client/read-cluster.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { Refusal } from '../../../system/refusal.ts';

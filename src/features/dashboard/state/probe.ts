@@ -5,7 +5,7 @@ import { countField, isList, recordFromJson, textField } from '../../../core/lay
 import type { Member } from '../../../core/model/cluster.ts';
 import { isRecord, type JsonRecord } from '../../../core/model/json-record.ts';
 import type { PeerStatus } from '../../../core/model/observation.ts';
-import { callMember } from '../../../ctl/cluster/call-member.ts';
+import { callMember } from '../../../client/call-member.ts';
 
 export interface MemberAnswer {
   readonly name: string | undefined;

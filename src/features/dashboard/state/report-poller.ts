@@ -1,7 +1,7 @@
 // Polls the other features while a page is open.
 import { isLoopback } from '../../../config/values/address.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import { callFeature } from '../../../ctl/feature-client.ts';
+import { callFeature } from '../../../client/feature-client.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { failureOf } from '../failure.ts';

@@ -1,7 +1,7 @@
 // Reads the other features' routes, and converts their responses for the pages.
 import type { Member } from '../../../core/model/cluster.ts';
 import { masked } from '../../../core/settings/mask.ts';
-import { callFeature } from '../../../ctl/feature-client.ts';
+import { callFeature } from '../../../client/feature-client.ts';
 import type { AlertsStatus } from '../../alerts/status.ts';
 import { gapToText } from '../../backup/archive/coverage.ts';
 import type { BackupListing, BackupStatus, RunRecord } from '../../backup/status.ts';

@@ -1,6 +1,6 @@
 // Collects the points of the charts from all members.
 import type { Member } from '../../../core/model/cluster.ts';
-import { callFeature } from '../../../ctl/feature-client.ts';
+import { callFeature } from '../../../client/feature-client.ts';
 import type { Sample } from '../protocol.ts';
 import type { DashboardSource } from '../source.ts';
 import type { ActivityCounters } from '../status.ts';

@@ -9,7 +9,7 @@ import {
 import { textField } from '../../../core/layout/fields.ts';
 import { withoutSecrets } from '../../../core/settings/hidden-secrets.ts';
 import { masked } from '../../../core/settings/mask.ts';
-import { factsOf } from '../../../ctl/output/event-text.ts';
+import { factsOf } from '../../../client/event-text.ts';
 import type { LeaderChange, Level, Timeline, TimelineEntry } from '../protocol.ts';
 
 const ENTRIES_MAX = 300;

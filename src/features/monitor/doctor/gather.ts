@@ -2,9 +2,9 @@
 import { recordFromJson } from '../../../core/layout/fields.ts';
 import { keysFor } from '../../../core/layout/keys.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import { callMember } from '../../../ctl/cluster/call-member.ts';
-import { callFeature, type FeatureCall } from '../../../ctl/feature-client.ts';
-import type { EtcdSettings } from '../../../ctl/session.ts';
+import { callMember } from '../../../client/call-member.ts';
+import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
+import type { EtcdSettings } from '../../../client/client.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { BackupStatus } from '../../backup/status.ts';

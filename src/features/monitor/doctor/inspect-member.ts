@@ -6,7 +6,7 @@ import { addressOf } from '../../../api/status/cluster-document.ts';
 import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
 import type { LocalConfig } from '../../../config/local-config.ts';
 import { hostPortText } from '../../../config/values/address.ts';
-import { ownVersion } from '../../../ctl/own-version.ts';
+import { ownVersion } from '../../../client/own-version.ts';
 import { withConnection } from '../../../postgres/sql/sql-connection.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import { exists } from '../../../system/write-file.ts';

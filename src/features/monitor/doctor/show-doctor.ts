@@ -1,4 +1,4 @@
-import { namedCluster } from '../../../ctl/cluster/named-cluster.ts';
+import { namedCluster } from '../../../client/read-cluster.ts';
 import type { Session } from '../../../ctl/session.ts';
 import type { Terminal } from '../../../ctl/terminal/terminal.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';

@@ -1,8 +1,8 @@
 // `kornakctl stats queries --enable`. Repeating it is safe, and it never restarts PostgreSQL.
 import type { Member } from '../../../core/model/cluster.ts';
-import { callMember, failedRequest } from '../../../ctl/cluster/call-member.ts';
-import { namedCluster } from '../../../ctl/cluster/named-cluster.ts';
-import { callFeature } from '../../../ctl/feature-client.ts';
+import { callMember, failedRequest } from '../../../client/call-member.ts';
+import { namedCluster } from '../../../client/read-cluster.ts';
+import { callFeature } from '../../../client/feature-client.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';

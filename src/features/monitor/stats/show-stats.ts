@@ -1,6 +1,6 @@
 import type { Member } from '../../../core/model/cluster.ts';
-import { namedCluster } from '../../../ctl/cluster/named-cluster.ts';
-import { callFeature } from '../../../ctl/feature-client.ts';
+import { namedCluster } from '../../../client/read-cluster.ts';
+import { callFeature } from '../../../client/feature-client.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { watched } from '../../../ctl/terminal/watched.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';

@@ -1,9 +1,9 @@
 // `kornakctl restore`. The work runs as a task on a member, so it continues if this command is interrupted.
 import type { Member } from '../../../core/model/cluster.ts';
 import type { TaskRecord } from '../../../core/model/task.ts';
-import { namedCluster } from '../../../ctl/cluster/named-cluster.ts';
-import { readExisting } from '../../../ctl/cluster/read-cluster.ts';
-import { callFeature, type FeatureCall, followTask } from '../../../ctl/feature-client.ts';
+import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
+import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
+import { followTask } from '../../../ctl/follow-task.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import { lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
-import { callFeature } from '../../../ctl/feature-client.ts';
+import { callFeature } from '../../../client/feature-client.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { WalPath } from '../../backup/archive/coverage.ts';

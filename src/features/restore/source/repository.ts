@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { type BackupSettings, hasRepository } from '../../../config/features/backup.ts';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
-import { callFeature } from '../../../ctl/feature-client.ts';
+import { callFeature } from '../../../client/feature-client.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { Refusal } from '../../../system/refusal.ts';

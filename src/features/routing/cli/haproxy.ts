@@ -1,7 +1,6 @@
 import { spacedJson } from '../../../core/layout/compact-json.ts';
 import { oneLine } from '../../../core/layout/one-line.ts';
-import { namedCluster } from '../../../ctl/cluster/named-cluster.ts';
-import { readExisting } from '../../../ctl/cluster/read-cluster.ts';
+import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import type { Session } from '../../../ctl/session.ts';
 import type { Terminal } from '../../../ctl/terminal/terminal.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';

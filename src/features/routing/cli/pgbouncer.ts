@@ -1,8 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { ClusterView } from '../../../core/model/cluster.ts';
-import { namedCluster } from '../../../ctl/cluster/named-cluster.ts';
-import { readExisting } from '../../../ctl/cluster/read-cluster.ts';
+import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';

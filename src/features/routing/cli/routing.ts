@@ -1,9 +1,8 @@
 import { spacedJson } from '../../../core/layout/compact-json.ts';
 import { recordFromJson } from '../../../core/layout/fields.ts';
 import { oneLine } from '../../../core/layout/one-line.ts';
-import { namedCluster } from '../../../ctl/cluster/named-cluster.ts';
-import { readExisting } from '../../../ctl/cluster/read-cluster.ts';
-import { callFeature } from '../../../ctl/feature-client.ts';
+import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
+import { callFeature } from '../../../client/feature-client.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';

@@ -17,7 +17,7 @@ import { readConfigPath } from '../config/sources/read-config-path.ts';
 import { withSecretFiles } from '../config/sources/secret-files.ts';
 import type { SettingMap } from '../core/settings/read-settings.ts';
 import { Refusal } from '../system/refusal.ts';
-import { dcsFromUrl } from './cluster/dcs-url.ts';
+import { dcsFromUrl } from './dcs-url.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 
 export interface CtlConfig extends CtlAccess {

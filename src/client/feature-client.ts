@@ -7,8 +7,8 @@ import type { TaskRecord } from '../core/model/task.ts';
 import { HOST_ERRORS } from '../errors/features/host.ts';
 import type { ErrorCode } from '../errors/problem.ts';
 import { Refusal } from '../system/refusal.ts';
-import { callMember, failedRequest } from './cluster/call-member.ts';
-import type { Session } from './session.ts';
+import { callMember, failedRequest } from './call-member.ts';
+import type { Client, Observer } from './client.ts';
 
 export interface FeatureCall {
   readonly feature: FeatureName;
@@ -28,11 +28,11 @@ const SILENCE_MS = 60_000;
 
 /** Returns the JSON response, whose type the caller states. Throws Refusal with the feature's own code and hint. */
 export async function callFeature<Body>(
-  session: Pick<Session, 'callApi'>,
+  client: Pick<Client, 'callApi'>,
   member: Member,
   { feature, method = 'GET', path, body, budgetMs = BUDGET_MS }: FeatureCall,
 ): Promise<Body> {
-  const reply = await callMember(member, { method, path: `/kornak/${feature}${path}`, body, budgetMs }, session);
+  const reply = await callMember(member, { method, path: `/kornak/${feature}${path}`, body, budgetMs }, client);
   if (reply.kind !== 'answered') throw failedRequest(member.name, reply);
   // Patroni and Kornak 0.1 answer an unknown GET with their status, and other methods with 501.
   if (reply.feature === undefined && reply.status !== 401 && reply.status !== 403 && reply.status !== 429)
@@ -48,28 +48,32 @@ function refusalOf(name: string, reply: ApiReply & { readonly kind: 'answered' }
   return new Refusal({ code: code as ErrorCode, message, hint });
 }
 
-/** Shows the task's progress until it ends, and returns its result. Throws Refusal unless it succeeded. */
-export async function followTask<Result>(
-  session: Pick<Session, 'callApi' | 'terminal'>,
-  member: Member,
-  feature: FeatureName,
-  started: TaskRecord,
+export interface StartedTask {
+  readonly member: Member;
+  readonly feature: FeatureName;
+  readonly started: TaskRecord;
+}
+
+/** Reports the task's progress until it ends, and returns its result. Throws Refusal unless it succeeded. */
+export async function awaitTask<Result>(
+  client: Pick<Client, 'callApi'>,
+  { member, feature, started }: StartedTask,
+  observer: Observer,
 ): Promise<Result> {
-  const { terminal } = session;
   let task = started;
-  let heardAtMs = terminal.now().getTime();
+  let heardAtMs = observer.now().getTime();
   try {
     for (let pauseMs = POLL_FIRST_MS; task.state === 'running'; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
-      terminal.progress(task.progress?.phase ?? task.kind, task.progress?.fraction);
-      await terminal.sleep(pauseMs);
-      const now = await readTask(session, member, feature, task.id);
-      const nowMs = terminal.now().getTime();
+      observer.progress(task.progress?.phase ?? task.kind, task.progress?.fraction);
+      await observer.sleep(pauseMs);
+      const now = await readTask(client, member, feature, task.id);
+      const nowMs = observer.now().getTime();
       if (typeof now !== 'string') [task, heardAtMs] = [now, nowMs];
       else if (nowMs - heardAtMs > SILENCE_MS)
         throw new Refusal(HOST_ERRORS.taskLost({ name: member.name, id: task.id, detail: now }));
     }
   } finally {
-    terminal.progress(undefined);
+    observer.progress(undefined);
   }
   if (task.problem !== undefined) throw new Refusal(task.problem);
   return task.result as Result;
@@ -77,13 +81,13 @@ export async function followTask<Result>(
 
 /** Returns the reason if the member does not answer. */
 async function readTask(
-  session: Pick<Session, 'callApi'>,
+  client: Pick<Client, 'callApi'>,
   member: Member,
   feature: FeatureName,
   id: string,
 ): Promise<TaskRecord | string> {
   try {
-    return await callFeature<TaskRecord>(session, member, { feature, path: `/tasks/${id}` });
+    return await callFeature<TaskRecord>(client, member, { feature, path: `/tasks/${id}` });
   } catch (error) {
     if (!(error instanceof Refusal) || error.problem.code === HOST_ERRORS.noTask.code) throw error;
     return error.message;

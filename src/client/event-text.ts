@@ -1,4 +1,4 @@
-import type { StoredEvent } from '../../core/explain/failover-chain.ts';
+import type { StoredEvent } from '../core/explain/failover-chain.ts';
 
 export function factsOf(evidence: StoredEvent['evidence']): readonly string[] {
   return Object.entries(evidence).map(([name, value]) => `${name}=${factText(value)}`);

@@ -1,15 +1,15 @@
-import { compactJson } from '../../core/layout/compact-json.ts';
-import { decodeCluster, type StoredKey } from '../../core/layout/decode-cluster.ts';
-import { encodeFailover } from '../../core/layout/failover-key.ts';
-import { journalEntries } from '../../core/layout/journal.ts';
-import { type Keys, keysFor } from '../../core/layout/keys.ts';
-import { AuditTrail } from '../../store/audit-trail.ts';
-import type { EtcdStore } from '../../store/etcd-store.ts';
-import { Refusal } from '../../system/refusal.ts';
-import type { ClusterReading, Dcs } from '../session.ts';
+import { compactJson } from '../core/layout/compact-json.ts';
+import { decodeCluster, type StoredKey } from '../core/layout/decode-cluster.ts';
+import { encodeFailover } from '../core/layout/failover-key.ts';
+import { journalEntries } from '../core/layout/journal.ts';
+import { type Keys, keysFor } from '../core/layout/keys.ts';
+import { AuditTrail } from '../store/audit-trail.ts';
+import type { EtcdStore } from '../store/etcd-store.ts';
+import { Refusal } from '../system/refusal.ts';
+import type { ClusterReading, Dcs } from './client.ts';
 import { operatorIdentity } from './operator-identity.ts';
-import type { Problem } from '../../errors/problem.ts';
-import { CTL_ERRORS } from '../../errors/ctl.ts';
+import type { Problem } from '../errors/problem.ts';
+import { CTL_ERRORS } from '../errors/ctl.ts';
 
 const BUDGET_MS = 5_000;
 const RECORD_MAX = 400;

@@ -1,12 +1,11 @@
 // Selects the members that a command applies to, by role and by name.
-import { type MemberRoleShown, type ShownMember, shownMembers } from '../../api/status/cluster-document.ts';
-import type { ClusterView, Member } from '../../core/model/cluster.ts';
-import { namedCluster } from './named-cluster.ts';
-import { printedMembers } from '../output/print-members.ts';
-import { Refusal } from '../../system/refusal.ts';
-import type { Session } from '../session.ts';
-import { CTL_ERRORS } from '../../errors/ctl.ts';
-import { readExisting } from './read-cluster.ts';
+import { type MemberRoleShown, type ShownMember, shownMembers } from '../api/status/cluster-document.ts';
+import type { ClusterView, Member } from '../core/model/cluster.ts';
+import { namedCluster, readExisting } from '../client/read-cluster.ts';
+import { printedMembers } from './output/print-members.ts';
+import { Refusal } from '../system/refusal.ts';
+import type { readOrWarn, Session } from './session.ts';
+import { CTL_ERRORS } from '../errors/ctl.ts';
 
 export const MEMBER_ROLES = ['leader', 'primary', 'standby-leader', 'replica', 'standby', 'any'] as const;
 export type MemberRole = (typeof MEMBER_ROLES)[number];
@@ -47,7 +46,7 @@ export interface SingleMemberSelection {
 export async function oneMember(
   { cluster, role, member }: SingleMemberSelection,
   session: Session,
-  read = readExisting,
+  read: typeof readOrWarn = readExisting,
 ): Promise<ShownMember | undefined> {
   if (role !== undefined && member !== undefined) throw new Refusal(CTL_ERRORS.roleAndMember());
   const { view } = await read(namedCluster(cluster, session), session);

@@ -1,5 +1,5 @@
-import { Refusal } from '../../system/refusal.ts';
-import { CTL_ERRORS } from '../../errors/ctl.ts';
+import { Refusal } from '../system/refusal.ts';
+import { CTL_ERRORS } from '../errors/ctl.ts';
 
 export interface DcsUrl {
   readonly endpoint: string;

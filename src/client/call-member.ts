@@ -1,0 +1,74 @@
+import { type ApiCall, type ApiReply, withPath } from '../api/client.ts';
+import type { Route } from '../api/contract.ts';
+import type { FeatureName } from '../config/features/index.ts';
+import type { Member } from '../core/model/cluster.ts';
+import type { Client } from './client.ts';
+import { CTL_ERRORS } from '../errors/ctl.ts';
+import { Refusal } from '../system/refusal.ts';
+import { ERROR_AREAS } from '../errors/catalog.ts';
+import { recordFromJson, textField } from '../core/layout/fields.ts';
+import type { Problem } from '../errors/problem.ts';
+import { type JsonRecord, isRecord } from '../core/model/json-record.ts';
+
+/** A feature's routes are declared in its own folder, so only their prefix is checked here. */
+type FeaturePath = { readonly path: `/kornak/${FeatureName}${string}` };
+
+export type MemberCall = Omit<ApiCall, 'url'> & (Route | FeaturePath);
+
+export function callMember(
+  { data }: Member,
+  { path, ...call }: MemberCall,
+  { callApi }: Pick<Client, 'callApi'>,
+): Promise<ApiReply> {
+  const url = withPath(data.apiUrl ?? '', path);
+  return url === undefined
+    ? Promise.resolve({ kind: 'unreachable', why: 'the member has not published an api_url', isUnsent: true })
+    : callApi({ ...call, url });
+}
+
+/** Describes a request that failed or whose outcome is unknown, for patronictl's `Failed:` lines. */
+export function failureDetail(reply: ApiReply): string {
+  if (reply.kind === 'answered') return `status code=${reply.status}, (${reply.body})`;
+  const isCertain = reply.kind === 'unreachable' && reply.isUnsent === true;
+  return isCertain ? reply.why : `${reply.why}; the result is unknown`;
+}
+
+/** The error for a request that the command cannot continue without. */
+export function failedRequest(name: string, reply: ApiReply): Refusal {
+  if (reply.kind !== 'answered') return new Refusal(CTL_ERRORS.memberUnreachable({ name, detail: reply.why }));
+  return memberRefusal(CTL_ERRORS.memberRefused({ name, detail: failureDetail(reply) }), reply);
+}
+
+/** A JSON response has both fields in its body. A plain-text response has only the code, in a header. */
+export function errorOf(reply: ApiReply): { readonly code?: string; readonly hint?: string | undefined } {
+  if (reply.kind !== 'answered' || reply.status < 400) return {};
+  const body = recordFromJson(reply.body) ?? {};
+  const code = reply.code ?? textField(body, 'code');
+  return code === undefined ? {} : { code, hint: textField(body, 'hint') ?? catalogHint(code) };
+}
+
+/** A hint with placeholders is left out, because only the member knows their values. */
+function catalogHint(code: string): string | undefined {
+  const entry = ERROR_AREAS.flatMap(({ errors }) => Object.values(errors)).find((it) => it.template.code === code);
+  return entry === undefined || /\{\w+\}/.test(entry.template.hint) ? undefined : entry.template.hint;
+}
+
+/** Adds the member's code to the message, and prefers the member's hint because it is more specific. */
+export function memberRefusal(problem: Problem, reply: ApiReply): Refusal {
+  const { code, hint = problem.hint } = errorOf(reply);
+  return new Refusal(code === undefined ? problem : { ...problem, message: `${problem.message} [${code}]`, hint });
+}
+
+/**
+ * The objects in a 200 response that is a JSON array. Undefined for any other response, such as Patroni's for an
+ * unknown path.
+ */
+export function listedAnswer(reply: ApiReply): readonly JsonRecord[] | undefined {
+  if (reply.kind !== 'answered' || reply.status !== 200) return undefined;
+  try {
+    const list: unknown = JSON.parse(reply.body);
+    return Array.isArray(list) ? list.filter(isRecord) : undefined;
+  } catch {
+    return undefined;
+  }
+}
