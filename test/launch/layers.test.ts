@@ -14,13 +14,27 @@ const mayImport: Record<string, readonly string[]> = {
   config: ['errors', 'system', 'core', 'ports'],
   api: ['errors', 'system', 'core', 'ports'],
   agent: ['errors', 'system', 'core', 'ports', 'runtime', 'store', 'postgres', 'guard', 'config', 'api'],
-  ctl: ['errors', 'system', 'core', 'store', 'api', 'config'],
-  features: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'ctl'],
-  setup: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'ctl', 'features'],
-  cli: ['errors', 'system', 'core', 'ctl', 'features', 'setup'],
-  router: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'ctl', 'features', 'agent'],
+  client: ['errors', 'system', 'core', 'ports', 'store', 'api', 'config'],
+  ctl: ['errors', 'system', 'core', 'store', 'api', 'config', 'client'],
+  features: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'client', 'ctl'],
+  setup: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'client', 'ctl', 'features'],
+  cli: ['errors', 'system', 'core', 'client', 'ctl', 'features', 'setup'],
+  router: [
+    'errors',
+    'system',
+    'core',
+    'ports',
+    'store',
+    'postgres',
+    'config',
+    'api',
+    'client',
+    'ctl',
+    'features',
+    'agent',
+  ],
   local: ['errors', 'system', 'core'],
-  demo: ['errors', 'system', 'core', 'ctl', 'features', 'local'],
+  demo: ['errors', 'system', 'core', 'client', 'ctl', 'features', 'local'],
 };
 const pure = ['src/core', 'src/ports', 'src/runtime', 'sim'];
 
@@ -70,11 +84,14 @@ test('the compiler by itself refuses an import of a folder that is not reference
   expect(repo.compile().join('\n')).toMatch(/^src\/core\/bad\.ts.*error TS(6059|6307)/m);
 });
 
-test.each(['ports', 'config', 'api', 'ctl', 'demo'])('%s may import the model but not the decision rules', (layer) => {
-  repo.write('src/core/decide/thing.ts', 'export const thing = 1;\n');
-  repo.write(`src/${layer}/bad.ts`, "export { thing } from '../core/decide/thing.ts';\n");
-  expect(repo.lint()).toEqual([`src/${layer}/bad.ts: no-restricted-imports`]);
-});
+test.each(['ports', 'config', 'api', 'client', 'ctl', 'demo'])(
+  '%s may import the model but not the decision rules',
+  (layer) => {
+    repo.write('src/core/decide/thing.ts', 'export const thing = 1;\n');
+    repo.write(`src/${layer}/bad.ts`, "export { thing } from '../core/decide/thing.ts';\n");
+    expect(repo.lint()).toEqual([`src/${layer}/bad.ts: no-restricted-imports`]);
+  },
+);
 
 describe.each(pure)('%s', (layer) => {
   test.each([
