@@ -2,7 +2,7 @@
 import type { ApiCall, ApiReply } from '../../src/api/client.ts';
 import type { JsonRecord } from '../../src/core/model/json-record.ts';
 import type { Session } from '../../src/ctl/session.ts';
-import { sessionSource } from '../../src/features/dashboard/local-dashboard.ts';
+import { sessionSource } from '../../src/features/dashboard/cli/local-dashboard.ts';
 import type { DashboardSource } from '../../src/features/dashboard/source.ts';
 import { Refusal } from '../../src/system/refusal.ts';
 import { aSession, ETCD_DOWN, readingOf } from '../unit/ctl/a-session.ts';

@@ -3,10 +3,10 @@ import { oneLine } from '../../core/layout/one-line.ts';
 import { durationMsFromText } from '../../core/settings/quantity.ts';
 import { type CommandDefinition, type GlobalOptions, withSession } from '../../ctl/command-definition.ts';
 import { ALERT_NAMES } from './catalog.ts';
-import type { CheckOptions } from './ctl/check.ts';
-import type { ListOptions } from './ctl/list.ts';
-import type { ClusterOption, SilenceOptions, TestOptions } from './ctl/manage.ts';
-import type { GenerateOptions } from './prometheus/generate.ts';
+import type { CheckOptions } from './cli/check.ts';
+import type { ListOptions } from './cli/list.ts';
+import type { ClusterOption, SilenceOptions, TestOptions } from './cli/manage.ts';
+import type { GenerateOptions } from './cli/generate.ts';
 
 const UNKNOWN_EXIT = 3;
 
@@ -24,7 +24,7 @@ const checkCommand: CommandDefinition = (program, { open, done, terminal }) => {
       throw new CommanderError(UNKNOWN_EXIT, error.code, error.message);
     })
     .action(async (cluster: string | undefined, flags: CheckOptions) => {
-      const { check } = await import('./ctl/check.ts');
+      const { check } = await import('./cli/check.ts');
       done(await check({ ...flags, cluster }, () => open(program.opts<GlobalOptions>()), terminal));
     });
 };
@@ -41,7 +41,7 @@ const alertsCommand: CommandDefinition = (program, parts) => {
     .option('--json', 'print a JSON object')
     .action(
       withSession(program, parts, async (session, flags: ListOptions) =>
-        (await import('./ctl/list.ts')).list(flags, session),
+        (await import('./cli/list.ts')).list(flags, session),
       ),
     );
   subcommand('test [channel]', 'Send a test notification from every member, and exit with 1 if any fails')
@@ -49,7 +49,7 @@ const alertsCommand: CommandDefinition = (program, parts) => {
     .option('--json', 'print a JSON array')
     .action(
       withSession(program, parts, async (session, channel: string | undefined, flags: TestOptions) =>
-        (await import('./ctl/manage.ts')).test({ ...flags, channel }, session),
+        (await import('./cli/manage.ts')).test({ ...flags, channel }, session),
       ),
     );
   subcommand(
@@ -61,24 +61,24 @@ const alertsCommand: CommandDefinition = (program, parts) => {
     .option('--reason <text>', 'a note for other operators')
     .action(
       withSession(program, parts, async (session, alert: string | undefined, flags: SilenceOptions) =>
-        (await import('./ctl/manage.ts')).silence(alert ?? 'all', flags, session),
+        (await import('./cli/manage.ts')).silence(alert ?? 'all', flags, session),
       ),
     );
   subcommand('unsilence <id>', 'End a silence early').action(
     withSession(program, parts, async (session, id: string, flags: ClusterOption) =>
-      (await import('./ctl/manage.ts')).unsilence(id, flags, session),
+      (await import('./cli/manage.ts')).unsilence(id, flags, session),
     ),
   );
   alerts
     .command('runbook [alert]')
     .description('Print what an alert means, whether data is at risk, and what to do. It needs no cluster')
     .action(async (alert: string | undefined) => {
-      parts.terminal.out(await (await import('./ctl/runbook.ts')).runbookText(alert));
+      parts.terminal.out(await (await import('./cli/runbook.ts')).runbookText(alert));
       parts.done(0);
     });
   subcommand('forget <member>', 'Resolve the alerts of a member that was removed on purpose').action(
     withSession(program, parts, async (session, member: string, flags: ClusterOption) =>
-      (await import('./ctl/manage.ts')).forget(member, flags, session),
+      (await import('./cli/manage.ts')).forget(member, flags, session),
     ),
   );
 };
@@ -99,7 +99,7 @@ const monitoringCommand: CommandDefinition = (program, parts) => {
     .option('--force', 'overwrite files that have different content')
     .action(
       withSession(program, parts, async (session, dir: string, flags: GenerateOptions) =>
-        (await import('./prometheus/generate.ts')).generate(dir, flags, session),
+        (await import('./cli/generate.ts')).generate(dir, flags, session),
       ),
     );
 };

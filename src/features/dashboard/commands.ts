@@ -22,7 +22,7 @@ const dashboardCommand: CommandDefinition = (program, parts) => {
     .addOption(memberUrlOption())
     .action(
       withSession(program, parts, async (session, cluster: string | undefined, flags: DashboardFlags) => {
-        const { serveLocally } = await import('./local-dashboard.ts');
+        const { serveLocally } = await import('./cli/local-dashboard.ts');
         const { configFile, dcs, dcsUrl } = program.opts<GlobalOptions>();
         const config = { configFile, dcsUrl: dcs ?? dcsUrl, isInsecure: false };
         const { port, operator, memberUrl: memberUrls } = flags;
@@ -36,7 +36,7 @@ const hashPasswordCommand: CommandDefinition = (program, { terminal, done }) => 
     .command('hash-password')
     .description('Hash a password for kornak.dashboard.users, read from a prompt or standard input')
     .action(async () => {
-      const { printPasswordHash } = await import('./hash-password.ts');
+      const { printPasswordHash } = await import('./cli/hash-password.ts');
       await printPasswordHash(terminal, process.stdin.isTTY);
       done(0);
     });

@@ -2,10 +2,10 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type CommandDefinition, type GlobalOptions, withSession } from '../../ctl/command-definition.ts';
 import { withZone } from '../../ctl/output/local-time.ts';
 import { addWatchOptions, collect, type WatchFlags, watchIntervalMs } from '../../ctl/shared-options.ts';
-import type { DoctorOptions } from './doctor/show-doctor.ts';
+import type { DoctorOptions } from './cli/show-doctor.ts';
 import { LINES_MAX, LOG_SOURCES } from './logs/logs.ts';
-import type { LogsOptions } from './logs/show-logs.ts';
-import type { StatsOptions } from './stats/show-stats.ts';
+import type { LogsOptions } from './cli/show-logs.ts';
+import type { StatsOptions } from './cli/show-stats.ts';
 import { DEFAULT_LIMIT, LIMIT_MAX, QUERY_SORTS, STATS_VIEWS, type StatsView, TABLE_SORTS } from './stats/stats.ts';
 import { withPlainErrors } from './text.ts';
 
@@ -35,8 +35,8 @@ const statsCommand: CommandDefinition = (program, parts) => {
         parts,
         async (session, cluster: string | undefined, flags: StatsOptions & WatchFlags & { enable?: true }) => {
           const options = { ...flags, view, cluster, everyMs: watchIntervalMs(flags) };
-          if (flags.enable !== true) return (await import('./stats/show-stats.ts')).showStats(options, session);
-          return withPlainErrors((await import('./stats/enable-statements.ts')).enableStatements(options, session));
+          if (flags.enable !== true) return (await import('./cli/show-stats.ts')).showStats(options, session);
+          return withPlainErrors((await import('./cli/enable-statements.ts')).enableStatements(options, session));
         },
       ),
     );
@@ -68,7 +68,7 @@ const doctorCommand: CommandDefinition = (program, { open, terminal, done }) => 
     .option('--json', 'print the report as a JSON object')
     .addOption(memberUrlOption())
     .action(async (cluster: string | undefined, flags: DoctorOptions) => {
-      const { showDoctor } = await import('./doctor/show-doctor.ts');
+      const { showDoctor } = await import('./cli/show-doctor.ts');
       done(await showDoctor({ ...flags, cluster }, terminal, () => open(program.opts<GlobalOptions>())));
     });
 };
@@ -99,7 +99,7 @@ const logsCommand: CommandDefinition = (program, parts) => {
       withSession(program, parts, async (session, cluster: string | undefined, flags: LogsOptions) => {
         if (flags.since !== undefined && flags.until !== undefined && flags.since > flags.until)
           program.error('error: --since is later than --until', { exitCode: 2 });
-        const { showLogs } = await import('./logs/show-logs.ts');
+        const { showLogs } = await import('./cli/show-logs.ts');
         return withPlainErrors(showLogs({ ...flags, cluster }, session));
       }),
     );

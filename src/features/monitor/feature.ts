@@ -10,7 +10,7 @@ import { LogSources } from './logs/sources.ts';
 import { choice, InvalidParameter } from './parameters.ts';
 import { secretsIn, withoutSecretText, withoutSecretValues } from './secrets.ts';
 import { collectStats, serverOf } from './stats/collect-stats.ts';
-import type { MemberStatements } from './stats/enable-statements.ts';
+import type { MemberStatements } from './cli/enable-statements.ts';
 import { createStatementsExtension, statementsState } from './stats/statements.ts';
 import { STATS_VIEWS } from './stats/stats.ts';
 

@@ -5,7 +5,7 @@ import { yamlLines } from '../../config/yaml/yaml-text.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import { isSecretPath, masked } from '../../core/settings/mask.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
-import { unifiedDiff } from '../../ctl/output/unified-diff.ts';
+import { unifiedDiff } from '../../client/unified-diff.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
 import { sha256 } from '../observe/host-facts.ts';
 import { stateDirOf, UNITS } from '../render/layout.ts';

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ALERTS_ERRORS } from '../../../src/errors/features/alerts.ts';
 import { ALERT_NAMES } from '../../../src/features/alerts/catalog.ts';
-import { runbookText } from '../../../src/features/alerts/ctl/runbook.ts';
+import { runbookText } from '../../../src/features/alerts/cli/runbook.ts';
 import { ruleFile } from '../../../src/features/alerts/prometheus/rules.ts';
 import { alertSettings } from '../../support/alert-builders.ts';
 

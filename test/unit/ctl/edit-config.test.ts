@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { editConfig, type EditConfigOptions } from '../../../src/ctl/commands/edit-config/edit-config.ts';
-import { withPair } from '../../../src/ctl/commands/edit-config/config-change.ts';
-import { unifiedDiff } from '../../../src/ctl/output/unified-diff.ts';
+import { withPair } from '../../../src/client/config-text.ts';
+import { unifiedDiff } from '../../../src/client/unified-diff.ts';
 import { aSession, BATMAN, type FakeSession, failure } from './a-session.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 

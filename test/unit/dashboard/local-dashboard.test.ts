@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
 import { Hub } from '../../../src/features/dashboard/hub.ts';
-import { openSource } from '../../../src/features/dashboard/local-dashboard.ts';
+import { openSource } from '../../../src/features/dashboard/cli/local-dashboard.ts';
 import { ClusterMonitor } from '../../../src/features/dashboard/state/cluster-monitor.ts';
 import { aSession } from '../ctl/a-session.ts';
 import { runCtl } from '../ctl/run-ctl.ts';

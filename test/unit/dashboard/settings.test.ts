@@ -6,7 +6,7 @@ import { EMPTY_DOCUMENT } from '../../../src/config/sources/config-document.ts';
 import { passwordHashFrom } from '../../../src/config/values/password-hash.ts';
 import { DASHBOARD_ERRORS } from '../../../src/errors/features/dashboard.ts';
 import { exposureOf } from '../../../src/features/dashboard/exposure.ts';
-import { printPasswordHash } from '../../../src/features/dashboard/hash-password.ts';
+import { printPasswordHash } from '../../../src/features/dashboard/cli/hash-password.ts';
 import { LoginLimit } from '../../../src/features/dashboard/server/login-limit.ts';
 import { isPassword } from '../../../src/features/dashboard/server/passwords.ts';
 import { failure, FakeTerminal } from '../ctl/a-session.ts';

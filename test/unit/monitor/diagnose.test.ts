@@ -9,7 +9,7 @@ import { statusFrom } from '../../../src/features/monitor/doctor/documents.ts';
 import type { Evidence, MemberEvidence } from '../../../src/features/monitor/doctor/evidence.ts';
 import type { Inspection } from '../../../src/features/monitor/doctor/inspection.ts';
 import { OLDER } from '../../../src/features/monitor/doctor/report.ts';
-import { reportLines } from '../../../src/features/monitor/doctor/print-report.ts';
+import { reportLines } from '../../../src/features/monitor/cli/print-report.ts';
 import { memberAt } from '../../../src/features/monitor/find-members.ts';
 import { at as lsn, configKey, member as memberKey, view } from '../../support/core-builders.ts';
 

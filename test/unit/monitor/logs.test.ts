@@ -6,7 +6,7 @@ import { journalLogs } from '../../../src/features/monitor/logs/journal.ts';
 import type { LogWindow } from '../../../src/features/monitor/logs/logs.ts';
 import { type LogStyle, recordsIn } from '../../../src/features/monitor/logs/parse-log.ts';
 import { readFiles, withRotated } from '../../../src/features/monitor/logs/read-files.ts';
-import { logLine } from '../../../src/features/monitor/logs/show-logs.ts';
+import { logLine } from '../../../src/features/monitor/cli/show-logs.ts';
 
 const NOON = Date.parse('2026-07-01T12:00:00Z');
 const STYLE: LogStyle = { format: 'stderr', zone: 'Europe/Berlin', modifiedMs: NOON + 5_000 };

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { shellWords } from '../../../src/config/values/shell-words.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { secretsIn, withoutSecretText, withoutSecretValues } from '../../../src/features/monitor/secrets.ts';
-import { librariesToSet, type MemberStatements } from '../../../src/features/monitor/stats/enable-statements.ts';
+import { librariesToSet, type MemberStatements } from '../../../src/features/monitor/cli/enable-statements.ts';
 import { plainJson, shellCommand } from '../../../src/features/monitor/text.ts';
 
 it.each(['a b', "it's", `"'$(reboot)`, '`x`;y', '', '*'])('quotes %j as one word of a command', (word) => {

@@ -1,6 +1,7 @@
 import { countField, recordFromJson, textField } from '../../../core/layout/fields.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
 import type { Member } from '../../../core/model/cluster.ts';
+import { serverVersion } from '../../../core/model/server-version.ts';
 import { type Session, readOrWarn } from '../../session.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
 
@@ -47,11 +48,4 @@ async function versionsOf({ data }: Member, { callApi }: Session): Promise<strin
   const agent = isRecord(document['patroni']) ? textField(document['patroni'], 'version') : undefined;
   const server = countField(document, 'server_version');
   return `Patroni ${agent ?? 'unknown'} PostgreSQL ${server === undefined ? 'unknown' : serverVersion(server)}`;
-}
-
-/** 150018 is 15.18, 90624 is 9.6.24. */
-export function serverVersion(number: number): string {
-  const major = Math.floor(number / 10_000);
-  if (major >= 10) return `${major}.${number % 10_000}`;
-  return `${major}.${Math.floor(number / 100) % 100}.${number % 100}`;
 }

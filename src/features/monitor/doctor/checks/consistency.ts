@@ -1,5 +1,5 @@
 // Members run the same versions and settings, agree on the time, and are the only ones to start their PostgreSQL.
-import { serverVersion } from '../../../../ctl/commands/version/version.ts';
+import { serverVersion } from '../../../../core/model/server-version.ts';
 import { duration, shellCommand } from '../../text.ts';
 import type { MemberEvidence } from '../evidence.ts';
 import type { Finding } from '../report.ts';

@@ -10,7 +10,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { findMembers } from '../find-members.ts';
 import { plain, plainJson, shellCommand } from '../text.ts';
 import { leaderOf, type StatsOptions } from './show-stats.ts';
-import { preloads, type StatementsState } from './statements.ts';
+import { preloads, type StatementsState } from '../stats/statements.ts';
 
 /** The response of `GET /kornak/monitor/statements`. */
 export interface MemberStatements extends StatementsState {

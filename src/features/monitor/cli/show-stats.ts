@@ -9,7 +9,7 @@ import { findMembers, type FoundMembers, memberNamed, requireMembers } from '../
 import { withParameters } from '../parameters.ts';
 import { plainJson, withPlainErrors } from '../text.ts';
 import { statsLines } from './print-stats.ts';
-import type { Stats, StatsView } from './stats.ts';
+import type { Stats, StatsView } from '../stats/stats.ts';
 
 export interface StatsOptions {
   readonly view: StatsView;

@@ -4,8 +4,8 @@ import type { Terminal } from '../../../ctl/terminal/terminal.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { formatProblem } from '../../../errors/problem.ts';
 import { plain, plainJson, withPlainErrors } from '../text.ts';
-import { diagnose } from './diagnose.ts';
-import { gatherEvidence } from './gather.ts';
+import { diagnose } from '../doctor/diagnose.ts';
+import { gatherEvidence } from '../doctor/gather.ts';
 import { reportLines } from './print-report.ts';
 
 export interface DoctorOptions {

@@ -1,5 +1,5 @@
 import { plain } from '../text.ts';
-import { type DoctorReport, type Finding, SEVERITIES } from './report.ts';
+import { type DoctorReport, type Finding, SEVERITIES } from '../doctor/report.ts';
 
 export function reportLines({ cluster, members, findings, skipped }: DoctorReport): readonly string[] {
   const counts = SEVERITIES.flatMap((severity) => {

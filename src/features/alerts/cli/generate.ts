@@ -12,9 +12,9 @@ import { Refusal } from '../../../system/refusal.ts';
 import { readIfPresent, writeFileIfChanged } from '../../../system/write-file.ts';
 import { missingMembers } from '../conditions/members.ts';
 import { sharedSettings } from '../shared-settings.ts';
-import { dashboards } from './dashboards.ts';
-import { ruleFile, type RuleSettings } from './rules.ts';
-import { RULE_FILE, scrapeConfig, type ScrapeOptions, type ScrapeTarget } from './scrape-config.ts';
+import { dashboards } from '../prometheus/dashboards.ts';
+import { ruleFile, type RuleSettings } from '../prometheus/rules.ts';
+import { RULE_FILE, scrapeConfig, type ScrapeOptions, type ScrapeTarget } from '../prometheus/scrape-config.ts';
 
 export interface GenerateOptions extends ScrapeOptions {
   readonly cluster?: string;

@@ -3,7 +3,7 @@ import { localSeconds } from '../../../ctl/output/local-time.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import type { ArchiverFacts, ReceiverFacts } from '../facts/member-facts.ts';
 import { duration, plain, size } from '../text.ts';
-import type { Stats, StatsView } from './stats.ts';
+import type { Stats, StatsView } from '../stats/stats.ts';
 
 type Value = string | number | null;
 /** A title, the cell of a row, and optionally how a number is shown. Numbers are aligned to the right. */

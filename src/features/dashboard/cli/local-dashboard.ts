@@ -1,18 +1,18 @@
 // kornakctl dashboard: the same pages, served on localhost with kornakctl's access to the cluster.
 import { randomBytes } from 'node:crypto';
-import { DASHBOARD_PORT, DASHBOARD_SETTINGS, type DashboardUser } from '../../config/features/dashboard.ts';
-import { Redacted } from '../../core/model/redacted.ts';
-import { namedCluster, tryRead } from '../../client/read-cluster.ts';
-import { userName } from '../../client/operator-identity.ts';
-import { type CtlOptions, loadKornakSection } from '../../client/ctl-config.ts';
-import type { Session } from '../../ctl/session.ts';
-import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
-import { formatProblem } from '../../errors/problem.ts';
-import { findMembers } from '../monitor/find-members.ts';
-import { Dashboard } from './dashboard.ts';
-import { listen, type Listener } from './server/listen.ts';
-import { newPasswordHash } from './server/passwords.ts';
-import type { DashboardSource, EtcdReading } from './source.ts';
+import { DASHBOARD_PORT, DASHBOARD_SETTINGS, type DashboardUser } from '../../../config/features/dashboard.ts';
+import { Redacted } from '../../../core/model/redacted.ts';
+import { namedCluster, tryRead } from '../../../client/read-cluster.ts';
+import { userName } from '../../../client/operator-identity.ts';
+import { type CtlOptions, loadKornakSection } from '../../../client/ctl-config.ts';
+import type { Session } from '../../../ctl/session.ts';
+import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
+import { formatProblem } from '../../../errors/problem.ts';
+import { findMembers } from '../../monitor/find-members.ts';
+import { Dashboard } from '../dashboard.ts';
+import { listen, type Listener } from '../server/listen.ts';
+import { newPasswordHash } from '../server/passwords.ts';
+import type { DashboardSource, EtcdReading } from '../source.ts';
 
 export interface LocalOptions {
   readonly cluster: string | undefined;

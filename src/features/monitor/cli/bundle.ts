@@ -16,13 +16,13 @@ import type { EffectiveValue } from '../../../ports/config-api.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { FoundMembers } from '../find-members.ts';
 import { inTimeOrder, LINES_MAX, LOG_SOURCES, type LogEntry, type MemberLogs } from '../logs/logs.ts';
-import { logLine } from '../logs/show-logs.ts';
+import { logLine } from './show-logs.ts';
 import { errorText } from '../query.ts';
 import { withoutSecretText, withoutSecretValues } from '../secrets.ts';
 import { plain } from '../text.ts';
-import type { Evidence } from './evidence.ts';
+import type { Evidence } from '../doctor/evidence.ts';
 import { reportLines } from './print-report.ts';
-import type { DoctorReport } from './report.ts';
+import type { DoctorReport } from '../doctor/report.ts';
 
 export interface Examination {
   readonly report: DoctorReport;

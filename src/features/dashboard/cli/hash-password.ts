@@ -1,8 +1,8 @@
-import { passwordHashText } from '../../config/values/password-hash.ts';
-import type { Terminal } from '../../ctl/terminal/terminal.ts';
-import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
-import { Refusal } from '../../system/refusal.ts';
-import { newPasswordHash } from './server/passwords.ts';
+import { passwordHashText } from '../../../config/values/password-hash.ts';
+import type { Terminal } from '../../../ctl/terminal/terminal.ts';
+import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { newPasswordHash } from '../server/passwords.ts';
 
 const LENGTH_MIN = 8;
 const LENGTH_MAX = 1_024;

@@ -9,7 +9,7 @@ import { findMembers, memberNamed, requireMembers } from '../find-members.ts';
 import { withParameters } from '../parameters.ts';
 import { errorText } from '../query.ts';
 import { plain, plainJson } from '../text.ts';
-import { DEFAULT_LINES, inTimeOrder, LINES_MAX, type LogEntry, type MemberLogs } from './logs.ts';
+import { DEFAULT_LINES, inTimeOrder, LINES_MAX, type LogEntry, type MemberLogs } from '../logs/logs.ts';
 
 export interface LogsOptions {
   readonly cluster: string | undefined;
