@@ -1,4 +1,5 @@
 // Renders the live view as lines of text that fit the terminal's width. Pure.
+import { sizeText } from '../core/model/units.ts';
 import type { MemberPicture } from './cluster-watch.ts';
 import type { DashboardLogin, Picture, ShownEvent, WriterPicture } from './picture.ts';
 
@@ -56,7 +57,7 @@ function memberTable(members: readonly MemberPicture[], { columns, palette }: Sc
 function memberCells(member: MemberPicture): readonly string[] {
   const { name, port, role, state, timeline, lagBytes } = member;
   const shown = (text: string): string => (text === '' ? '-' : text);
-  const lag = lagBytes === undefined ? '-' : bytes(lagBytes);
+  const lag = lagBytes === undefined ? '-' : sizeText(lagBytes);
   return [name, String(port), shown(role), shown(state), String(timeline ?? '-'), lag, remark(member)];
 }
 
@@ -130,11 +131,6 @@ function keyLines({ keys, columns, palette }: ScreenOptions): readonly string[] 
 
 export function seconds(ms: number, digits: number): string {
   return `${(ms / 1_000).toFixed(digits)} s`;
-}
-
-function bytes(count: number): string {
-  if (count < 1_024) return `${count} B`;
-  return count < 1_048_576 ? `${Math.round(count / 1_024)} kB` : `${Math.round(count / 1_048_576)} MB`;
 }
 
 function clip(text: string, width: number): string {

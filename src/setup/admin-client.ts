@@ -15,6 +15,7 @@ import { readText } from '../features/admin/hardware.ts';
 import { inboxFile, MARKER_FILE } from '../features/admin/inbox.ts';
 import type { AdminStatus } from '../features/admin/status.ts';
 import { Refusal } from '../system/refusal.ts';
+import { shellQuote } from '../system/shell-quote.ts';
 import { writeFileIfChanged } from '../system/write-file.ts';
 import type { PlanFlags } from './plan-options.ts';
 
@@ -108,13 +109,9 @@ export function writing<T>(path: string, write: () => Promise<T>): Promise<T> {
   });
 }
 
-export function shellWord(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
-}
-
 /** kornakctl as it is called on that member. */
 export function ctlOn({ config_paths: [file] }: AdminStatus): string {
-  return file === undefined ? 'kornakctl' : `kornakctl -c ${shellWord(file)}`;
+  return file === undefined ? 'kornakctl' : `kornakctl -c ${shellQuote(file)}`;
 }
 
 /** False for a dry run. Throws Refusal if the user declines. */

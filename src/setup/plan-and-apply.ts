@@ -5,6 +5,7 @@ import type { Terminal } from '../ctl/terminal/terminal.ts';
 import { SETUP_ERRORS } from '../errors/features/setup.ts';
 import { KornakError } from '../errors/kornak-error.ts';
 import { Refusal } from '../system/refusal.ts';
+import { shellQuote } from '../system/shell-quote.ts';
 import { executePlan } from './apply/execute-plan.ts';
 import { type Host, hostLabel, hostsWith } from './cluster-file/cluster-spec.ts';
 import { readClusterFile } from './cluster-file/read-cluster-file.ts';
@@ -15,7 +16,6 @@ import { accessProblem } from './observe/observe.ts';
 import { planId, planLines } from './plan/plan-text.ts';
 import { type PlanOptions, type Prepared, preparePlan } from './prepare-plan.ts';
 import { type ShellFor, withConnections } from './remote/connections.ts';
-import { quote } from './remote/quote.ts';
 
 export interface ShowOptions extends PlanOptions {
   readonly verbose?: boolean;
@@ -116,7 +116,7 @@ function connectionLines({ base: { spec }, secretsDir }: Prepared): readonly str
     '',
     `Connect to ${spec.name} with:`,
     `  postgresql://${encodeURIComponent(name)}@${addresses}/${encodeURIComponent(database)}?${query}`,
-    `The password is in ${quote(passwordFile)}.`,
+    `The password is in ${shellQuote(passwordFile)}.`,
     ...(proxies.length > 0
       ? [
           `Port ${port} pools transactions. Use ${writePort} for sessions on the primary, and ${readPort} for the replicas.`,

@@ -5,7 +5,7 @@ import { unlistedBar } from '../election/unlisted.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import { positionToText, type WalPosition } from '../model/lsn.ts';
 import { predatesRestore } from '../model/restore.ts';
-import { sizeText } from '../model/size-text.ts';
+import { sizeText } from '../model/units.ts';
 
 /** What a member reports about its data. */
 export interface RecoveryFacts {

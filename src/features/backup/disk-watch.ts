@@ -1,8 +1,8 @@
 // Keeps restores and dumps from filling a disk that the live server may need.
 import { statfs } from 'node:fs/promises';
+import { sizeText } from '../../core/model/units.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { sizeToText } from './sizes.ts';
 
 export interface DiskWatch {
   /** A directory that does not exist yet is skipped. */
@@ -26,7 +26,7 @@ export async function withDiskWatch<T>(
   const filling = new AbortController();
   const check = async (dir: string): Promise<void> => {
     const free = await freeBytes(dir);
-    if (free < RESERVE_BYTES) filling.abort(new Refusal(problem({ dir, free: sizeToText(free) })));
+    if (free < RESERVE_BYTES) filling.abort(new Refusal(problem({ dir, free: sizeText(free) })));
   };
   const timer = setInterval(() => void Promise.allSettled(dirs().map(check)), EVERY_MS);
   try {

@@ -5,6 +5,7 @@ import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import type { TaskRecord } from '../../core/model/task.ts';
 import { namedCluster, readExisting } from '../../client/read-cluster.ts';
 import { callFeature } from '../../client/feature-client.ts';
+import { sizeText } from '../../core/model/units.ts';
 import { followTask } from '../../ctl/follow-task.ts';
 import { localSeconds } from '../../ctl/output/local-time.ts';
 import { prettyTable } from '../../ctl/output/pretty-table.ts';
@@ -13,7 +14,6 @@ import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { withJsonFailure } from '../backup/cli/shared.ts';
-import { sizeToText } from '../backup/sizes.ts';
 import { checkedRestore, type DumpRestoreRequest, usageError } from './request.ts';
 import type { Dump, DumpListing, DumpRestored } from './status.ts';
 
@@ -55,7 +55,7 @@ function print({ terminal }: Session, { json }: ListFlags, document: object, tex
 }
 
 function sizeOf({ databases }: Dump): string {
-  return sizeToText(databases.reduce((sum, { bytes }) => sum + bytes, 0));
+  return sizeText(databases.reduce((sum, { bytes }) => sum + bytes, 0));
 }
 
 function namesOf({ databases }: Dump): readonly string[] {

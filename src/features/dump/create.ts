@@ -1,6 +1,7 @@
 // Takes a dump. It gets its final name only when every file is complete, and only then do older dumps expire.
 import { readdir, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { sizeText } from '../../core/model/units.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
@@ -8,7 +9,6 @@ import { Refusal } from '../../system/refusal.ts';
 import { runProgram } from '../../system/run-program.ts';
 import { exists, syncDirectory, writeFileIfChanged } from '../../system/write-file.ts';
 import { freeBytes, RESERVE_BYTES } from '../backup/disk-watch.ts';
-import { sizeToText } from '../backup/sizes.ts';
 import type { RunningTask } from '../feature.ts';
 import { directoryOf, listDumps, MANIFEST, PARTIAL, ROLES, unusable } from './directory.ts';
 import { compactTime, dumpFileName } from './names.ts';
@@ -101,8 +101,7 @@ async function assertRoom(context: Context, chosen: readonly Database[]): Promis
   );
   const needed = chosen.reduce((sum, { name }) => sum + (lastBytes.get(name) ?? 0), RESERVE_BYTES);
   const free = await freeBytes(dir);
-  if (free < needed)
-    throw new Refusal(DUMP_ERRORS.noSpace({ dir, needed: sizeToText(needed), free: sizeToText(free) }));
+  if (free < needed) throw new Refusal(DUMP_ERRORS.noSpace({ dir, needed: sizeText(needed), free: sizeText(free) }));
 }
 
 async function dumpFiles(

@@ -1,6 +1,5 @@
 // Formats values for a terminal. Query text, names and log lines come from other people, and must not control it.
 import { oneLine } from '../../core/layout/one-line.ts';
-import { sizeText } from '../../core/model/size-text.ts';
 import { Refusal } from '../../system/refusal.ts';
 
 /** These reorder the text around them. */
@@ -20,27 +19,6 @@ export function plainJson(value: unknown): string {
 
 function escaped(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-}
-
-export function size(bytes: number): string {
-  return sizeText(BigInt(Math.round(bytes)));
-}
-
-export function duration(seconds: number): string {
-  if (seconds < 1) return `${Math.round(seconds * 1000)} ms`;
-  if (seconds < 120) return `${Number(seconds.toFixed(1))} s`;
-  if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`;
-  return seconds < 172_800 ? `${Math.floor(seconds / 3_600)} h` : `${Math.floor(seconds / 86_400)} days`;
-}
-
-/** A command line that is safe to paste into a POSIX shell. */
-export function shellCommand(...words: readonly string[]): string {
-  return words.map(shellWord).join(' ');
-}
-
-function shellWord(word: string): string {
-  if (/^[\w@%+=:,./-]+$/.test(word)) return word;
-  return word.includes("'") && !/["$`\\!]/.test(word) ? `"${word}"` : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }
 
 /** An error message may quote a name or a server's response. */

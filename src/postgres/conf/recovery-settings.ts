@@ -1,6 +1,7 @@
 import type { FollowTarget } from '../../core/model/job.ts';
 import { parameterText } from '../../core/settings/parameter-text.ts';
 import { isRecoveryParameter } from '../../core/settings/recovery-parameters.ts';
+import { singleQuoted } from '../../system/shell-quote.ts';
 import { primaryConninfo } from '../sql/conninfo.ts';
 import type { PostgresOptions } from '../options.ts';
 import { confLine, settingIn } from './postgresql-conf.ts';
@@ -68,7 +69,7 @@ export function recoveryLines(
  * to a lost site, would stop the server.
  */
 function firstOf(commands: readonly string[]): string {
-  const apart = commands.filter((text) => text !== '').map((text) => `(eval '${text.replaceAll("'", `'"'"'`)}')`);
+  const apart = commands.filter((text) => text !== '').map((text) => `(eval ${singleQuoted(text)})`);
   return [...new Set(apart), 'exit 1'].join(' || ');
 }
 

@@ -1,6 +1,6 @@
 // Tests whether PostgreSQL would start with a set of settings, running one check after another until one fails.
 import { join, resolve } from 'node:path';
-import { sizeText } from '../../core/model/size-text.ts';
+import { sizeText } from '../../core/model/units.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import type { RoleSettings } from '../../core/settings/role-settings.ts';
 import type { ServerParameter } from '../../core/settings/server-parameters.ts';
@@ -115,14 +115,14 @@ async function scratchStart(
   if (small.outcome !== 'passed') return small;
   return {
     outcome: 'skipped',
-    text: `${sizeText(BigInt(bytes))} of memory cannot be spared for a test; PostgreSQL starts with smaller memory settings`,
+    text: `${sizeText(bytes)} of memory cannot be spared for a test; PostgreSQL starts with smaller memory settings`,
   };
 }
 
 function aboveMemory(what: string, bytes: number): string | undefined {
   const { all } = memoryBytes();
   return bytes > all
-    ? `${what}: ${sizeText(BigInt(bytes))} is more than the ${sizeText(BigInt(all))} of memory on this host`
+    ? `${what}: ${sizeText(bytes)} is more than the ${sizeText(all)} of memory on this host`
     : undefined;
 }
 

@@ -5,10 +5,11 @@ import { planUser } from '../../features/admin/roles/plan-user.ts';
 import { scramVerifier } from '../../features/admin/roles/scram.ts';
 import type { SqlStep } from '../../features/admin/roles/steps.ts';
 import { AUTH_FUNCTION_SQL, authRoleSql, DATABASES_SQL } from '../../features/routing/pgbouncer/auth-sql.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
 import type { UserSpec } from '../cluster-file/cluster-spec.ts';
 import { secretLine, userPasswordName } from '../credentials/complete-secrets.ts';
 import { psqlOnHost, psqlOnPrimary } from '../observe/live-cluster.ts';
-import { printText, quote } from '../remote/quote.ts';
+import { printText } from '../remote/shell.ts';
 import type { StepRunner } from './step-runner.ts';
 
 type Rows = readonly Record<string, unknown>[];
@@ -46,7 +47,7 @@ async function select(runner: StepRunner, query: string, database?: string): Pro
 
 function runSteps(runner: StepRunner, steps: readonly SqlStep[]): Promise<string> {
   const { nodes, fixed } = runner.context;
-  const findPrimary = `primary=$(${psqlOnPrimary(nodes, fixed)} -c ${quote(String.raw`\echo :HOST`)})`;
+  const findPrimary = `primary=$(${psqlOnPrimary(nodes, fixed)} -c ${shellQuote(String.raw`\echo :HOST`)})`;
   const commands = steps.map(({ database, statements, isAlone }) => {
     const psql = `${psqlOnHost('"$primary"', fixed, database)} ${isAlone ? '' : '--single-transaction '}--file=-`;
     return `${printText(statements.map((text) => `${text};\n`).join(''))} | ${psql}`;

@@ -3,12 +3,13 @@ import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { slotNameOf } from '../../core/layout/slot-name.ts';
 import { literal } from '../../postgres/sql/sql-connection.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
 import { hostsWith } from '../cluster-file/cluster-spec.ts';
 import { isReady, isServing, leaderOf, type MemberState } from '../observe/facts.ts';
 import { parseSections, sectionsScript } from '../observe/host-facts.ts';
 import { kornakctl, LIST_MEMBERS, parseMemberStates, psqlOnPrimary } from '../observe/live-cluster.ts';
-import { printText, quote } from '../remote/quote.ts';
 import { SERVICES } from '../remote/services.ts';
+import { printText } from '../remote/shell.ts';
 import { binDir, UNITS } from '../render/layout.ts';
 import { stopScript } from './host-actions.ts';
 import type { StepRunner } from './step-runner.ts';
@@ -26,7 +27,7 @@ async function readMembers(runner: StepRunner): Promise<readonly MemberState[]> 
 /** A clone or a recovery may take hours, so the time limit counts from the last change in the data directory. */
 export function waitMember(runner: StepRunner): Promise<void> {
   const { fixed } = runner.context;
-  const dir = quote(fixed['postgresql.data_dir']);
+  const dir = shellQuote(fixed['postgresql.data_dir']);
   const pgIsReady = `${binDir(fixed['postgresql.version'])}/pg_isready -q -h /var/run/postgresql -p ${fixed['postgresql.port']} -U postgres`;
   const script = sectionsScript({
     members: `${pgIsReady} && ${LIST_MEMBERS}`,
@@ -71,7 +72,7 @@ export async function leaveCluster(runner: StepRunner): Promise<void> {
     return leader === undefined ? 'no other node is the primary' : undefined;
   });
   // PostgreSQL outlives an agent that has crashed.
-  const control = `runuser -u postgres -- ${binDir(fixed['postgresql.version'])}/pg_ctl -D ${quote(fixed['postgresql.data_dir'])}`;
+  const control = `runuser -u postgres -- ${binDir(fixed['postgresql.version'])}/pg_ctl -D ${shellQuote(fixed['postgresql.data_dir'])}`;
   await runner.change(
     `${stopScript(UNITS.agent)}\nif ${control} status; then ${control} stop -m fast -t 3600; fi`,
     STOP_MS,
@@ -103,10 +104,10 @@ export async function dropSlots(runner: StepRunner, names: readonly string[], sl
     return absent.length === 0 ? undefined : `${absent.join(', ')} would lose a slot too, and is not streaming`;
   });
   const slots = names.map((name) => literal(slotNameOf(name))).join(', ');
-  const count = `${psqlOnPrimary(nodes, fixed)} -c ${quote(`SELECT count(*) FROM pg_replication_slots WHERE slot_name IN (${slots})`)}`;
+  const count = `${psqlOnPrimary(nodes, fixed)} -c ${shellQuote(`SELECT count(*) FROM pg_replication_slots WHERE slot_name IN (${slots})`)}`;
   await runner.change(`log=$(mktemp)
   (
-    trap ${quote(`${patchScript({ member_slots_ttl: slotsTtl ?? null })} || exit 1`)} EXIT
+    trap ${shellQuote(`${patchScript({ member_slots_ttl: slotsTtl ?? null })} || exit 1`)} EXIT
     ${patchScript({ member_slots_ttl: 0 })} || exit
     for _ in $(seq 30); do [ "$(${count})" != 0 ] || break; sleep 1; done
   ) >"$log" 2>&1 || { cat "$log" >&2; exit 1; }

@@ -2,11 +2,12 @@
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { Refusal } from '../../system/refusal.ts';
+import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
 import { linesOf, sha256 } from '../observe/host-facts.ts';
 import { misspelledParameters } from '../plan/preflight.ts';
 import type { FileChange } from '../plan/step.ts';
-import { commandLine, printText, quote } from '../remote/quote.ts';
 import { SERVICES } from '../remote/services.ts';
+import { printText } from '../remote/shell.ts';
 import {
   binDir,
   CONFIG_DIR,
@@ -47,7 +48,7 @@ export async function install(
   const apt = 'DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get -q -y -o DPkg::Lock::Timeout=300';
   // Without an answer to its question about an edited configuration file, dpkg would fail.
   const options = '--no-install-recommends --no-remove -o Dpkg::Options::=--force-confold';
-  const names = commandLine([...packages, ...(packageFile === undefined ? [] : [UPLOADED])]);
+  const names = shellCommand(...packages, ...(packageFile === undefined ? [] : [UPLOADED]));
   script.push(
     `${apt} update >${APT_LOG} 2>&1 || :`,
     `${apt} install ${options} ${names} >>${APT_LOG} 2>&1 || { tail -n 8 ${APT_LOG} >&2; exit 1; }`,
@@ -65,10 +66,10 @@ export async function checkParameters(runner: StepRunner): Promise<void> {
 
 /** A restore renames the data directory, so postgres gets the parent if that is new. An existing parent keeps its owner. */
 export function dataDirectoryScript(path: string): string {
-  const parent = quote(dirname(path));
+  const parent = shellQuote(dirname(path));
   const create = 'install -d -o postgres -g postgres';
   return `[ -e ${parent} ] || ${create} -m 755 ${parent}
-    runuser -u postgres -- test -w ${parent} || ${create} -m 700 ${commandLine([path, stateDirOf(path)])}`;
+    runuser -u postgres -- test -w ${parent} || ${create} -m 700 ${shellCommand(path, stateDirOf(path))}`;
 }
 
 /**
@@ -76,7 +77,7 @@ export function dataDirectoryScript(path: string): string {
  * is not mounted. If chown fails, as on NFS with root_squash, doctor reports that the repository is not writable.
  */
 export function repositoryDirectoryScript(path: string): string {
-  const dir = quote(`${path}/.`);
+  const dir = shellQuote(`${path}/.`);
   return `if [ "$(stat -c %u ${dir} 2>/dev/null)" = 0 ] && ! ls -A ${dir} | grep -qvxF lost+found; then chown postgres ${dir} || :; fi`;
 }
 
@@ -84,17 +85,19 @@ export function repositoryDirectoryScript(path: string): string {
 export function filesScript(changes: readonly FileChange[], pending: readonly string[]): string {
   const checks = changes.map(({ path, before }) => {
     const test =
-      before === undefined ? `[ ! -e ${quote(path)} ]` : `[ "$(sha256sum < ${quote(path)})" = '${before.sha256}  -' ]`;
-    return `${test} || { echo ${quote(`${path} has changed since the plan was made`)} >&2; exit 1; }`;
+      before === undefined
+        ? `[ ! -e ${shellQuote(path)} ]`
+        : `[ "$(sha256sum < ${shellQuote(path)})" = '${before.sha256}  -' ]`;
+    return `${test} || { echo ${shellQuote(`${path} has changed since the plan was made`)} >&2; exit 1; }`;
   });
   const dirs = [...new Set(changes.flatMap(({ path, after }) => (after === undefined ? [] : [dirname(path)])))];
   return [
     ...checks,
     ...(pending.length === 0
       ? []
-      : [`mkdir -p ${PATHS.pending}`, commandLine(['touch', ...pending.map((name) => `${PATHS.pending}/${name}`)])]),
+      : [`mkdir -p ${PATHS.pending}`, shellCommand('touch', ...pending.map((name) => `${PATHS.pending}/${name}`))]),
     ...dirs.map((dir) => `[ -d ${dir} ] || install -d ${DIRECTORY_OPTIONS[dir] ?? '-m 755'} ${dir}`),
-    ...changes.map(({ path, after }) => (after === undefined ? `rm -f ${quote(path)}` : writeScript(after))),
+    ...changes.map(({ path, after }) => (after === undefined ? `rm -f ${shellQuote(path)}` : writeScript(after))),
     ...(changes.some(({ path }) => path.startsWith(UNIT_DIR)) ? [SERVICES.rereadUnits] : []),
   ].join('\n');
 }
@@ -104,7 +107,7 @@ export function writeScript({ path, content, owner, mode }: ManagedFile): string
   return [
     `new=$(mktemp ${path.startsWith(UNIT_DIR) ? UNIT_DIR : CONFIG_DIR}/.setup.XXXXXX)`,
     `${printText(content)} > "$new"`,
-    `chmod ${mode.toString(8)} "$new"; chown -h ${owner}: "$new"; sync "$new"; mv -fT "$new" ${quote(path)}`,
+    `chmod ${mode.toString(8)} "$new"; chown -h ${owner}: "$new"; sync "$new"; mv -fT "$new" ${shellQuote(path)}`,
   ].join('\n');
 }
 

@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
 import { accessing } from '../credentials/directory.ts';
-import { quote } from '../remote/quote.ts';
 
 /** Lines that start with `#` and no space are settings that can be uncommented. */
 export const SAMPLE_FILE = `# yaml-language-server: $schema=/usr/lib/kornak/cluster.schema.json
@@ -78,5 +78,5 @@ nodes:
 export async function writeSampleFile(path: string): Promise<string> {
   if (existsSync(path)) throw new Refusal(SETUP_ERRORS.outputExists({ path }));
   await accessing(path, () => writeFile(path, SAMPLE_FILE, { flag: 'wx' }));
-  return `Wrote ${path}. Enter the names and addresses of your hosts, then run "kornakctl setup plan ${quote(path)}".`;
+  return `Wrote ${path}. Enter the names and addresses of your hosts, then run "kornakctl setup plan ${shellQuote(path)}".`;
 }

@@ -1,7 +1,7 @@
 // etcd's membership, read and changed with etcdctl on one of its hosts.
 import { hostPortText } from '../../config/values/address.ts';
+import { shellCommand } from '../../system/shell-quote.ts';
 import { PORTS } from '../cluster-file/cluster-spec.ts';
-import { commandLine } from '../remote/quote.ts';
 import { ETCD_DIR } from '../render/layout.ts';
 import type { EtcdMember } from './facts.ts';
 import { linesOf, parseSections, sectionsScript } from './host-facts.ts';
@@ -17,7 +17,7 @@ export function peerUrl(address: string): string {
 export function etcdctl(addresses: readonly string[], ...args: readonly string[]): string {
   const tls = [`--cacert=${ETCD_DIR}/ca.crt`, `--cert=${ETCD_DIR}/server.crt`, `--key=${ETCD_DIR}/server.key`];
   const endpoints = `--endpoints=${addresses.map(clientUrl).join(',')}`;
-  return `ETCDCTL_API=3 ${commandLine(['etcdctl', endpoints, ...tls, '--command-timeout=3s', ...args])}`;
+  return `ETCDCTL_API=3 ${shellCommand('etcdctl', endpoints, ...tls, '--command-timeout=3s', ...args)}`;
 }
 
 /** The JSON output has 64-bit ids, which JavaScript would round, so this reads the plain one. */

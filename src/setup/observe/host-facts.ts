@@ -1,7 +1,7 @@
 // One read-only script that describes a host, and the parser for its output.
 import { createHash } from 'node:crypto';
+import { shellQuote } from '../../system/shell-quote.ts';
 import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
-import { quote } from '../remote/quote.ts';
 import { parseServiceStates, SERVICES } from '../remote/services.ts';
 import { CONFIG_DIR, defaultDataDir, PATHS, UNIT_DIR, UNITS } from '../render/layout.ts';
 import { parseManifest } from '../render/manifest.ts';
@@ -26,7 +26,7 @@ export function linesOf(text: string): readonly string[] {
 }
 
 export function factsScript({ name, postgres }: ClusterSpec): string {
-  const explicit = postgres.dataDir === undefined ? '' : quote(postgres.dataDir);
+  const explicit = postgres.dataDir === undefined ? '' : shellQuote(postgres.dataDir);
   const recorded = String.raw`$(sed -n 's/.*"postgresql.data_dir": "\([^"]*\)".*/\1/p' ${PATHS.manifest} 2>/dev/null)`;
   return sectionsScript({
     os: '. /etc/os-release; printf "%s\\n" "$ID" "${VERSION_ID:-0}" "$PRETTY_NAME"',

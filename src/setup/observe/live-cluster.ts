@@ -3,8 +3,8 @@ import { z } from 'zod';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { flagOf } from '../../core/model/tags.ts';
 import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
+import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
 import { type Host, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
-import { commandLine, quote } from '../remote/quote.ts';
 import { binDir, passwordPath, PATHS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
 import type { LiveCluster, MemberState } from './facts.ts';
@@ -38,7 +38,7 @@ const CATALOG_SQL = `SELECT json_build_object(
 const NO_STATEMENT_LOG = '-c log_statement=none -c log_min_error_statement=panic -c log_min_duration_statement=-1';
 
 export function kornakctl(...args: readonly string[]): string {
-  return commandLine(['kornakctl', '-c', PATHS.member, '--strict-exit', ...args]);
+  return shellCommand('kornakctl', '-c', PATHS.member, '--strict-exit', ...args);
 }
 
 export const LIST_MEMBERS = kornakctl('list', '--format', 'json');
@@ -48,7 +48,7 @@ export const LIST_MEMBERS = kornakctl('list', '--format', 'json');
  * try the next host after a replica has answered that it does not have the database yet.
  */
 export function psqlOnPrimary(nodes: readonly Host[], fixed: FixedSettings): string {
-  return psqlOnHost(quote(nodes.map(({ address }) => address).join(',')), fixed);
+  return psqlOnHost(shellQuote(nodes.map(({ address }) => address).join(',')), fixed);
 }
 
 /** psql as the superuser. `hostWord` is a shell word and is not quoted again. The command fails on a replica. */
@@ -63,7 +63,7 @@ export function psqlOnHost(hostWord: string, fixed: FixedSettings, database = 'p
     PGSSLROOTCERT: PATHS.authority,
     PGOPTIONS: '-c statement_timeout=30s -c client_min_messages=warning -c search_path=pg_catalog ' + NO_STATEMENT_LOG,
   };
-  const variables = Object.entries(settings).map(([name, value]) => `${name}=${quote(value)}`);
+  const variables = Object.entries(settings).map(([name, value]) => `${name}=${shellQuote(value)}`);
   const password = `PGPASSWORD="$(cat ${passwordPath('superuser')})"`;
   return `${password} PGHOST=${hostWord} ${variables.join(' ')} ${binDir(fixed['postgresql.version'])}/psql -XAtqw -v ON_ERROR_STOP=1`;
 }
@@ -72,7 +72,7 @@ export function clusterScript(nodes: readonly Host[], fixed: FixedSettings): str
   return sectionsScript({
     members: LIST_MEMBERS,
     config: kornakctl('show-config'),
-    catalog: `${psqlOnPrimary(nodes, fixed)} -c ${quote(CATALOG_SQL)}`,
+    catalog: `${psqlOnPrimary(nodes, fixed)} -c ${shellQuote(CATALOG_SQL)}`,
   });
 }
 

@@ -1,7 +1,7 @@
 // A host's clock, its connections to the other hosts, and the packages that it can install.
 import { splitHostPort } from '../../config/values/address.ts';
+import { shellCommand } from '../../system/shell-quote.ts';
 import { type ClusterSpec, type Host, isSameHost } from '../cluster-file/cluster-spec.ts';
-import { commandLine } from '../remote/quote.ts';
 import type { Shell, ShellResult } from '../remote/shell.ts';
 import { portsOf } from '../render/firewall-files.ts';
 import { UNITS } from '../render/layout.ts';
@@ -51,7 +51,7 @@ export async function probeHost(
     sectionsScript({
       blocked: `${connections.join('\n')}\nwait`,
       lists: 'ls /var/lib/apt/lists | grep _Packages',
-      candidates: packages.length === 0 ? ':' : commandLine(['apt-cache', 'policy', ...packages]),
+      candidates: packages.length === 0 ? ':' : shellCommand('apt-cache', 'policy', ...packages),
     }),
     PROBE_MS,
   );

@@ -1,5 +1,5 @@
 // Debian's packages start their own PostgreSQL cluster, etcd and proxies. Setup turns them off only if nobody uses them.
-import { quote } from '../remote/quote.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
 import { SERVICES, type ServiceState } from '../remote/services.ts';
 import type { StockService } from './facts.ts';
 
@@ -89,7 +89,7 @@ export function disableStockScript(unit: string): string {
   return [
     STOCK_USE,
     ...(version === undefined ? [] : [`[ -e ${startFile} ] || exit 0`]),
-    `use=$(stock_use ${quote(unit)})`,
+    `use=$(stock_use ${shellQuote(unit)})`,
     `if [ -n "$use" ]; then echo "it is in use: $use" >&2; exit 1; fi`,
     version === undefined ? SERVICES.disable(unit) : `sed -i 's/^auto$/manual/' ${startFile}`,
     SERVICES.stop(unit),

@@ -1,4 +1,5 @@
 // The checks before a plan is made. Each problem names its host and its fix.
+import { sizeText } from '../../core/model/units.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
@@ -159,7 +160,7 @@ function* spaceProblems(host: ObservedHost, { fixed, observation }: Preflight): 
   const isNode = roles.includes('database');
   if (isNode ? ownSystemId(facts) !== undefined : facts.manifest !== undefined) return;
   const needed = 2 * GIB + (isNode ? (observation.cluster?.dataBytes ?? 0) : 0);
-  const sizes = { free: gibibytes(facts.freeBytes), needed: gibibytes(needed) };
+  const sizes = { free: sizeText(facts.freeBytes), needed: sizeText(needed) };
   if (facts.freeBytes < needed)
     yield SETUP_ERRORS.diskFull({
       host: hostLabel(host),
@@ -196,10 +197,6 @@ function clusterSystemId({ hosts, leaving, cluster }: Observation): string | und
   const leader = leaderOf(cluster?.members ?? [])?.name;
   const ordered = [...hosts, ...leaving].toSorted((a, b) => Number(b.name === leader) - Number(a.name === leader));
   return ordered.map(({ facts }) => ownSystemId(facts)).find((id) => id !== undefined);
-}
-
-function gibibytes(bytes: number): string {
-  return `${(bytes / GIB).toFixed(1)} GiB`;
 }
 
 function* packageProblems(host: ObservedHost, { spec, fixed, probes }: Preflight): Generator<Problem> {

@@ -1,5 +1,5 @@
 // All that setup asks of the service manager, as shell commands for systemd.
-import { quote } from './quote.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
 
 export interface ServiceState {
   /** Also while it is starting. */
@@ -10,21 +10,21 @@ export interface ServiceState {
 export const SERVICES = {
   isPresent: 'test -d /run/systemd/system',
   rereadUnits: 'systemctl daemon-reload',
-  enable: (unit: string) => `systemctl enable --quiet ${quote(unit)}`,
-  start: (unit: string) => `systemctl start ${quote(unit)}`,
+  enable: (unit: string) => `systemctl enable --quiet ${shellQuote(unit)}`,
+  start: (unit: string) => `systemctl start ${shellQuote(unit)}`,
   /** For etcd and the agent, which become ready only together with other hosts. */
-  startWithoutWaiting: (unit: string) => `systemctl start --no-block ${quote(unit)}`,
-  restart: (unit: string) => `systemctl restart ${quote(unit)}`,
-  reload: (unit: string) => `systemctl reload ${quote(unit)}`,
-  stop: (unit: string) => `systemctl stop ${quote(unit)}`,
-  disable: (unit: string) => `systemctl disable --quiet ${quote(unit)}`,
+  startWithoutWaiting: (unit: string) => `systemctl start --no-block ${shellQuote(unit)}`,
+  restart: (unit: string) => `systemctl restart ${shellQuote(unit)}`,
+  reload: (unit: string) => `systemctl reload ${shellQuote(unit)}`,
+  stop: (unit: string) => `systemctl stop ${shellQuote(unit)}`,
+  disable: (unit: string) => `systemctl disable --quiet ${shellQuote(unit)}`,
   /** Prints `active`, `activating`, `failed` or another state. */
-  activeState: (unit: string) => `systemctl show --property=ActiveState --value ${quote(unit)}`,
-  mainPid: (unit: string) => `systemctl show --property=MainPID --value ${quote(unit)}`,
-  lastLog: (unit: string) => `journalctl --no-pager --output=cat --lines=10 --unit=${quote(unit)}`,
+  activeState: (unit: string) => `systemctl show --property=ActiveState --value ${shellQuote(unit)}`,
+  mainPid: (unit: string) => `systemctl show --property=MainPID --value ${shellQuote(unit)}`,
+  lastLog: (unit: string) => `journalctl --no-pager --output=cat --lines=10 --unit=${shellQuote(unit)}`,
   /** `parseServiceStates` reads its output. */
   states: (units: readonly string[]) =>
-    `systemctl show --property=Id,ActiveState,UnitFileState ${units.map(quote).join(' ')}`,
+    `systemctl show --property=Id,ActiveState,UnitFileState ${units.map(shellQuote).join(' ')}`,
 } as const;
 
 export function parseServiceStates(output: string): ReadonlyMap<string, ServiceState> {

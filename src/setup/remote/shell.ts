@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { shellQuote } from '../../system/shell-quote.ts';
 import type { Host, SshSettings } from '../cluster-file/cluster-spec.ts';
-import { quote } from './quote.ts';
 
 export type ShellResult =
   | { readonly kind: 'exited'; readonly code: number; readonly stdout: string; readonly stderr: string }
@@ -47,7 +47,7 @@ export function sshShell(host: Host, ssh: SshSettings, controlDir: string): Shel
   ];
   const destination = ['--', host.sshHost ?? host.address];
   return {
-    ...rootShell((command) => ['ssh', ...args, ...destination, `sh -c ${quote(command)}`]),
+    ...rootShell((command) => ['ssh', ...args, ...destination, `sh -c ${shellQuote(command)}`]),
     async close() {
       await exchange(['ssh', ...args, '-O', 'exit', ...destination], Readable.from([]), 5_000);
     },
@@ -60,7 +60,7 @@ export function localShell(): Shell {
 
 function rootShell(commandLine: (command: string) => readonly string[]): Omit<Shell, 'close'> {
   const asRoot = async (command: string, input: Readable, timeoutMs: number): Promise<ShellResult> => {
-    const inner = `sh -c ${quote(`echo ${STARTED}; ${command}`)}`;
+    const inner = `sh -c ${shellQuote(`echo ${STARTED}; ${command}`)}`;
     const line = commandLine(`if [ "$(id -u)" = 0 ]; then exec ${inner}; else exec sudo -n ${inner}; fi`);
     const result = await exchange(line, input, timeoutMs);
     if (result.kind !== 'exited') return result;
@@ -71,7 +71,8 @@ function rootShell(commandLine: (command: string) => readonly string[]): Omit<Sh
   };
   return {
     run: (script, timeoutMs) => asRoot('exec bash -s', Readable.from([complete(script)]), timeoutMs),
-    upload: (localPath, remotePath) => asRoot(`cat > ${quote(remotePath)}`, createReadStream(localPath), UPLOAD_MS),
+    upload: (localPath, remotePath) =>
+      asRoot(`cat > ${shellQuote(remotePath)}`, createReadStream(localPath), UPLOAD_MS),
   };
 }
 
@@ -107,4 +108,9 @@ function exchange(
     });
     input.on('error', (error) => giveUp(error.message)).pipe(child.stdin.on('error', () => undefined));
   });
+}
+
+/** A command that prints `text`. printf is built into the shell, so the text stays out of the process list. */
+export function printText(text: string): string {
+  return `printf %s ${shellQuote(Buffer.from(text).toString('base64'))} | base64 -d`;
 }

@@ -9,6 +9,7 @@ import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import type { NewPasswords } from '../../features/admin/secrets/rotation-file.ts';
 import { AGENT_ROLES, type AgentRole, type RotationStatus } from '../../features/admin/status.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
 import { writeFileIfChanged } from '../../system/write-file.ts';
 import {
   absentMembers,
@@ -20,7 +21,6 @@ import {
   reach,
   type ReachedMember,
   remoteChannel,
-  shellWord,
   writing,
 } from '../admin-client.ts';
 import type { PlanFlags } from '../plan-options.ts';
@@ -145,7 +145,7 @@ async function explainStaging(rotation: NewPasswords, { cluster, reached, sessio
   const lines = [
     `The new passwords are in ${path}. Copy this file to each member over SSH, and run there, as root or as the agent's user:`,
     ...reached.map(({ member, status }) => `  on ${member.name}: ${ctlOn(status)} secrets stage ${name}`),
-    `Then run "kornakctl secrets rotate ${shellWord(cluster)} --resume" once, and delete the copies.`,
+    `Then run "kornakctl secrets rotate ${shellQuote(cluster)} --resume" once, and delete the copies.`,
   ];
   for (const line of lines) session.terminal.out(line);
   const names = reached.filter((each) => remoteChannel(session, each) === undefined).map(({ member }) => member.name);

@@ -6,7 +6,8 @@ import type { Session } from '../../ctl/session.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import { certificatesIn, summaryOf } from '../../features/admin/tls/certificates.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { ctlOn, isConfirmed, type ReachedMember, remoteChannel, shellWord } from '../admin-client.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
+import { ctlOn, isConfirmed, type ReachedMember, remoteChannel } from '../admin-client.ts';
 import { tlsDirectory, writePair } from './directory.ts';
 import { readInventory } from './inventory.ts';
 import { givenReplacements, issuedReplacements, type Replacement, type SelectionFlags } from './replacements.ts';
@@ -98,7 +99,7 @@ function manualSteps(replacement: Replacement, cluster: string, session: Session
   const reload =
     agent === undefined
       ? []
-      : [`  run: ${ctlOn(agent.status)} reload ${shellWord(cluster)} ${shellWord(owner)} --force`];
+      : [`  run: ${ctlOn(agent.status)} reload ${shellQuote(cluster)} ${shellQuote(owner)} --force`];
   return [
     `On ${owner}, because ${obstacleOf(replacement, session) ?? ''}. Keep each file's owner and mode:`,
     ...copies,

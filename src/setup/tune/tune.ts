@@ -1,5 +1,6 @@
 // kornakctl tune: compares the proposal with the settings in effect, and applies it like edit-config.
 import type { ClusterView } from '../../core/model/cluster.ts';
+import { sizeText } from '../../core/model/units.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { namedCluster, readExisting } from '../../client/read-cluster.ts';
 import { editConfig } from '../../ctl/commands/edit-config/edit-config.ts';
@@ -12,7 +13,8 @@ import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import type { Hardware } from '../../features/admin/hardware.ts';
 import type { TuningFacts } from '../../features/admin/status.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { absentMembers, askMembers, getAdmin, shellWord } from '../admin-client.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
+import { absentMembers, askMembers, getAdmin } from '../admin-client.ts';
 import { compareTuning, shareOfMachine, type TuningRow } from './compare.ts';
 import { proposeTuning, sizeSetting, smallestHardware, type Workload } from './propose.ts';
 
@@ -104,7 +106,7 @@ function parametersOf(view: ClusterView): SettingMap {
 }
 
 function hardwareText({ memoryBytes, cores, storage, walDiskBytes }: Hardware): string {
-  const disk = walDiskBytes === undefined ? [] : [`a WAL disk of ${(walDiskBytes / 2 ** 30).toFixed(1)}GB`];
+  const disk = walDiskBytes === undefined ? [] : [`a WAL disk of ${sizeText(walDiskBytes)}`];
   const kind = storage === 'unknown' ? 'unknown storage' : storage.toUpperCase();
   return [
     `${sizeSetting(memoryBytes / 2 ** 20)} of RAM`,
@@ -159,7 +161,7 @@ async function offerRestart(cluster: string, { restart, force }: TuneFlags, sess
       session,
     );
   session.terminal.out(
-    `Some settings take effect only after: kornakctl restart ${shellWord(cluster)} --rolling --pending`,
+    `Some settings take effect only after: kornakctl restart ${shellQuote(cluster)} --rolling --pending`,
   );
   return 0;
 }

@@ -430,7 +430,7 @@ describe('after a total outage', () => {
       more: back,
       mem: longAgo,
       rule: 'V55',
-      why: '293 s for the last leader, c: it has at least 12 MB',
+      why: '293 s for the last leader, c: it has at least 12.4 MB',
     },
     {
       name: 'it is awaited even by a member at its last published position',

@@ -3,7 +3,8 @@ import { shellWords } from '../../../src/config/values/shell-words.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { secretsIn, withoutSecretText, withoutSecretValues } from '../../../src/features/monitor/secrets.ts';
 import { librariesToSet, type MemberStatements } from '../../../src/features/monitor/cli/enable-statements.ts';
-import { plainJson, shellCommand } from '../../../src/features/monitor/text.ts';
+import { plainJson } from '../../../src/features/monitor/text.ts';
+import { shellCommand } from '../../../src/system/shell-quote.ts';
 
 it.each(['a b', "it's", `"'$(reboot)`, '`x`;y', '', '*'])('quotes %j as one word of a command', (word) => {
   expect(shellWords(shellCommand('echo', word))).toEqual(['echo', word]);

@@ -1,5 +1,6 @@
+import { durationText } from '../../../src/core/model/units.ts';
 import { FailureNotice, Status } from '../components/status.tsx';
-import { duration, sentence } from '../format.ts';
+import { sentence } from '../format.ts';
 import type { Operation } from '../protocol.ts';
 
 export function OperationState({
@@ -11,7 +12,7 @@ export function OperationState({
 }) {
   if (endedAt === undefined)
     return <Status level="info">Running for {Math.max(0, Math.floor((now - startedAt) / 1000))} s</Status>;
-  const took = duration(endedAt - startedAt);
+  const took = durationText(endedAt - startedAt);
   return state === 'failed' ? (
     <Status level="critical">Failed after {took}</Status>
   ) : (

@@ -1,6 +1,7 @@
 // The diagram. It is a nested list whose lines are drawn with CSS, so it reflows on a phone and a screen reader can follow it.
 import type { ComponentChildren } from 'preact';
-import { bytes, capitalized, clock } from '../format.ts';
+import { sizeText } from '../../../src/core/model/units.ts';
+import { capitalized, clock } from '../format.ts';
 import type { Level, MemberRow, Overview, ProxyHost } from '../protocol.ts';
 import { Icon, type IconName } from './icon.tsx';
 import { Status } from './status.tsx';
@@ -88,7 +89,7 @@ function Followers({ all, members }: { readonly all: readonly MemberRow[]; reado
           <div class="link">
             <span class="link-label">
               <b>{member.mode === undefined ? 'Not streaming' : MODES[member.mode]}</b>
-              {member.lagBytes !== undefined && <span>lag {bytes(member.lagBytes)}</span>}
+              {member.lagBytes !== undefined && <span>lag {sizeText(member.lagBytes)}</span>}
             </span>
           </div>
           <MemberNode member={member} />

@@ -1,4 +1,5 @@
-import { duration, sentence } from '../format.ts';
+import { durationText } from '../../../src/core/model/units.ts';
+import { sentence } from '../format.ts';
 import type { LeaderChange } from '../protocol.ts';
 
 export function changeTitle({ kind, from, to }: LeaderChange): string {
@@ -29,7 +30,7 @@ export function Waterfall({ change }: { readonly change: LeaderChange }) {
             <div class="track">
               <span style={{ left: `min(${percent(startMs)}, 100% - 3px)`, width: percent(durationMs) }} />
             </div>
-            <span class="number">{duration(durationMs)}</span>
+            <span class="number">{durationText(durationMs)}</span>
           </li>
         ))}
       </ol>

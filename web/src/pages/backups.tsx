@@ -1,8 +1,9 @@
+import { durationText, sizeText } from '../../../src/core/model/units.ts';
 import { ActionButton } from '../actions/dialog.tsx';
 import { Card, Empty, Facts, Table, WhenLoaded } from '../components/layout.tsx';
 import { RestoreTimeline } from '../components/restore-timeline.tsx';
 import { FailureNotice, Notice, Status } from '../components/status.tsx';
-import { ago, bytes, dateTime, duration, sentence } from '../format.ts';
+import { ago, dateTime, sentence } from '../format.ts';
 import type { PageProps } from '../live.ts';
 import type { Backups } from '../protocol.ts';
 
@@ -91,9 +92,9 @@ function Repository({ backups: all, now }: { readonly backups: Backups; readonly
                 TYPES[it.type] ?? it.type,
                 <BackupState state={it.state} />,
                 <span class="code">{it.label}</span>,
-                duration(it.to - it.from),
-                bytes(it.databaseBytes),
-                bytes(it.storedBytes),
+                durationText(it.to - it.from),
+                sizeText(it.databaseBytes),
+                sizeText(it.storedBytes),
               ])}
           />
         </Card>
@@ -122,7 +123,7 @@ function Drills({ drills }: Pick<Backups, 'drills'>) {
               dateTime(it.at),
               <DrillResult isPassed={it.isPassed} />,
               sentence(it.text),
-              it.durationMs === undefined ? null : duration(it.durationMs),
+              it.durationMs === undefined ? null : durationText(it.durationMs),
             ])}
         />
       )}

@@ -1,10 +1,11 @@
 import { useMemo, useState } from 'preact/hooks';
+import { durationText } from '../../../src/core/model/units.ts';
 import { Icon } from '../components/icon.tsx';
 import { Card, Empty, Search, Segments } from '../components/layout.tsx';
 import { Prose } from '../components/prose.tsx';
 import { Loading } from '../components/status.tsx';
 import { changeTitle, Waterfall } from '../components/waterfall.tsx';
-import { ago, clock, dateTime, duration, longDay, TIME_ZONE } from '../format.ts';
+import { ago, clock, dateTime, longDay, TIME_ZONE } from '../format.ts';
 import type { PageProps } from '../live.ts';
 import type { LeaderChange, TimelineEntry } from '../protocol.ts';
 
@@ -57,7 +58,7 @@ function Change({
         <span class="muted">
           {dateTime(change.at)} · {ago(change.at, now)}
         </span>
-        <b class="end">{duration(change.totalMs)}</b>
+        <b class="end">{durationText(change.totalMs)}</b>
       </summary>
       <Waterfall change={change} />
     </details>

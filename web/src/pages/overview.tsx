@@ -1,10 +1,11 @@
+import { durationText, sizeText } from '../../../src/core/model/units.ts';
 import { Icon } from '../components/icon.tsx';
 import { Card, Table, WhenLoaded } from '../components/layout.tsx';
 import { Prose } from '../components/prose.tsx';
 import { Status } from '../components/status.tsx';
 import { Topology } from '../components/topology.tsx';
 import { changeTitle } from '../components/waterfall.tsx';
-import { ago, bytes, capitalized, duration, heading, sentence } from '../format.ts';
+import { ago, capitalized, heading, sentence } from '../format.ts';
 import type { Live, PageProps } from '../live.ts';
 import type { Issue, MemberRow, Report, Verdict } from '../protocol.ts';
 
@@ -69,7 +70,7 @@ function Headline({
           <span>
             <span class="muted">Last leader change, {ago(change.at, live.now)}</span>
             <b>
-              {changeTitle(change)} in {duration(change.totalMs)}
+              {changeTitle(change)} in {durationText(change.totalMs)}
             </b>
           </span>
           <Icon name="chevron" />
@@ -106,7 +107,7 @@ function memberCells({ name, role, level, state, detail, lagBytes, timeline, lsn
       <Status level={level}>{capitalized(state)}</Status>
       {detail !== undefined && <p class="muted note">{detail}</p>}
     </>,
-    lagBytes === undefined ? null : bytes(lagBytes),
+    lagBytes === undefined ? null : sizeText(lagBytes),
     timeline,
     lsn,
     address,

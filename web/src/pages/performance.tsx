@@ -1,18 +1,19 @@
 import { useMemo, useState } from 'preact/hooks';
+import { durationText, sizeText } from '../../../src/core/model/units.ts';
 import { type Fetched, useFetched } from '../api.ts';
 import { Chart, type Metric } from '../components/chart.tsx';
 import { Card, Empty, Segments, Table, WhenLoaded } from '../components/layout.tsx';
 import { useMemberChoice } from '../components/member-choice.tsx';
 import { Prose } from '../components/prose.tsx';
-import { bytes, count, duration, MINUTE_MS } from '../format.ts';
+import { count, MINUTE_MS } from '../format.ts';
 import type { Live, PageProps } from '../live.ts';
 import type { Sample, StatsTable, StatsTopic } from '../protocol.ts';
 
 const METRICS: readonly Metric[] = [
-  { title: 'Replication lag', field: 'lagBytes', format: bytes, isBytes: true },
+  { title: 'Replication lag', field: 'lagBytes', format: sizeText, isBytes: true },
   { title: 'Transactions per second', field: 'transactionsPerS', format: count, isBytes: false },
   { title: 'Connections', field: 'connections', format: count, isBytes: false },
-  { title: 'WAL written per second', field: 'walBytesPerS', format: bytes, isBytes: true },
+  { title: 'WAL written per second', field: 'walBytesPerS', format: sizeText, isBytes: true },
 ];
 
 const TOPICS = [
@@ -25,7 +26,7 @@ const NONE = {
   tables: 'There are no tables',
   locks: 'No session waits for a lock',
 };
-const NUMBERS = { count, bytes, ms: duration, percent: (value: number) => `${count(value)}%` };
+const NUMBERS = { count, bytes: sizeText, ms: durationText, percent: (value: number) => `${count(value)}%` };
 
 /** The server sends new samples by itself, so the whole hour is fetched only once a minute. */
 function useHistory({ sampled = 0, recentSamples: recent }: Live): Fetched<readonly Sample[]> {

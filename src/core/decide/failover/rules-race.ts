@@ -6,7 +6,7 @@ import type { ClusterView, Vote } from '../../model/cluster.ts';
 import { comparePositions, positionToText } from '../../model/lsn.ts';
 import type { PeerStatus } from '../../model/observation.ts';
 import type { Seen } from '../../model/seen.ts';
-import { sizeText } from '../../model/size-text.ts';
+import { sizeText } from '../../model/units.ts';
 import { failoverPriority, isNeverLeader } from '../../model/tags.ts';
 import { type Context, memberOf, type Rule, type Ruling } from '../context.ts';
 import { failsafeListed } from '../failsafe/failsafe.ts';

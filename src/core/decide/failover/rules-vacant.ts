@@ -1,7 +1,7 @@
 import type { ClusterView, FailoverRequest } from '../../model/cluster.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
 import { comparePositions, positionToText } from '../../model/lsn.ts';
-import { sizeText } from '../../model/size-text.ts';
+import { sizeText } from '../../model/units.ts';
 import { isNeverLeader } from '../../model/tags.ts';
 import { currentVotes, unionOf } from '../../election/election.ts';
 import { bytesBehind, ledLast, wasPutBack } from '../../election/remembered.ts';

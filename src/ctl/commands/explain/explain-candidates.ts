@@ -6,7 +6,7 @@ import type { ClusterView, Member, Tags } from '../../../core/model/cluster.ts';
 import { positionToText } from '../../../core/model/lsn.ts';
 import type { PeerStatus } from '../../../core/model/observation.ts';
 import { seen, type Seen, unknown } from '../../../core/model/seen.ts';
-import { sizeText } from '../../../core/model/size-text.ts';
+import { sizeText } from '../../../core/model/units.ts';
 import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { namedCluster } from '../../../client/read-cluster.ts';
 import { prettyTable } from '../../output/pretty-table.ts';

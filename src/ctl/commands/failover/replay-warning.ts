@@ -1,5 +1,5 @@
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
-import { sizeText } from '../../../core/model/size-text.ts';
+import { sizeText } from '../../../core/model/units.ts';
 import { isNeverLeader } from '../../../core/model/tags.ts';
 
 /** One WAL segment of the default size. Less than that is normally replayed within a second. */

@@ -1,6 +1,6 @@
+import { durationText } from '../../../core/model/units.ts';
 import type { BackupStatus } from '../../backup/status.ts';
 import { clusterVerdict, combined, UNKNOWN, type Verdict } from './finding.ts';
-import { durationText } from './wording.ts';
 
 type Backups = Pick<BackupStatus, 'listing' | 'last_backup' | 'last_attempt' | 'last_drill' | 'running' | 'problems'>;
 

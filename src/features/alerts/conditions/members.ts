@@ -1,7 +1,7 @@
 // The alerts that follow from the members' keys in etcd.
 import { slotNameOf } from '../../../core/layout/slot-name.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
-import { sizeText } from '../../../core/model/size-text.ts';
+import { sizeText } from '../../../core/model/units.ts';
 import { flagOf } from '../../../core/model/tags.ts';
 import { mayDelayReplay } from '../../monitor/thresholds.ts';
 import type { KnownMember } from '../ledger/ledger.ts';

@@ -1,6 +1,6 @@
 // The alerts about a member's disks, slots, archiver and certificates, and about etcd's quota.
 import type { FeatureSettings } from '../../../config/features/index.ts';
-import { sizeText } from '../../../core/model/size-text.ts';
+import { durationText, sizeText } from '../../../core/model/units.ts';
 import { type EtcdHealth, quotaUsed } from '../../monitor/etcd/etcd-health.ts';
 import type {
   ArchiverFacts,
@@ -12,7 +12,7 @@ import type {
 import { isArchiverStalled, usedPercent } from '../../monitor/thresholds.ts';
 import type { AlertName } from '../catalog.ts';
 import { clusterVerdict, combined, UNKNOWN, type Verdict, verdictOn } from './finding.ts';
-import { durationText, listText } from './wording.ts';
+import { listText } from './wording.ts';
 
 type Settings = FeatureSettings['alerts'];
 
@@ -34,14 +34,10 @@ export function resourcesVerdict(facts: MemberFacts, settings: Settings): Verdic
   ]);
 }
 
-function bytesText(bytes: number): string {
-  return sizeText(BigInt(Math.round(bytes)));
-}
-
 function diskProblem(disk: DiskFacts, percentMax: number): readonly string[] {
   const { path, free_bytes: free } = disk;
   const percent = usedPercent(disk);
-  return percent >= percentMax ? [`the file system of ${path} is ${percent}% full, with ${bytesText(free)} free`] : [];
+  return percent >= percentMax ? [`the file system of ${path} is ${percent}% full, with ${sizeText(free)} free`] : [];
 }
 
 function certificateProblem(
@@ -56,7 +52,7 @@ function certificateProblem(
 
 function slotProblem({ name, is_active: isActive, retained_bytes: bytes }: SlotRow, bytesMax: number): string[] {
   if (bytes === null || bytes <= bytesMax) return [];
-  return [`${isActive ? 'active' : 'inactive'} slot ${name} retains ${bytesText(bytes)} of WAL`];
+  return [`${isActive ? 'active' : 'inactive'} slot ${name} retains ${sizeText(bytes)} of WAL`];
 }
 
 function archiverProblem(archiver: ArchiverFacts): readonly string[] {

@@ -1,11 +1,11 @@
 // kornakctl backup list.
+import { sizeText } from '../../../core/model/units.ts';
 import type { GlobalOptions, ProgramParts } from '../../../ctl/command-definition.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { gapToText } from '../archive/coverage.ts';
-import { sizeToText } from '../sizes.ts';
 import type { BackupListing } from '../status.ts';
 import { readLocally } from './local-listing.ts';
 import { leaderOf, reportingFailure, timeToText } from './shared.ts';
@@ -79,8 +79,8 @@ function listingLines(listing: BackupListing): readonly string[] {
     backup.type,
     timeToText(backup.finished_at),
     String(backup.timeline),
-    sizeToText(backup.database_bytes),
-    sizeToText(backup.repository_bytes),
+    sizeText(backup.database_bytes),
+    sizeText(backup.repository_bytes),
     backup.state.replace('_wal', ' WAL').replace('_', ' '),
   ]);
   return [

@@ -2,6 +2,7 @@
 import type { Member } from '../../../core/model/cluster.ts';
 import type { TaskRecord } from '../../../core/model/task.ts';
 import { callFeature } from '../../../client/feature-client.ts';
+import { durationText, sizeText } from '../../../core/model/units.ts';
 import { followTask } from '../../../ctl/follow-task.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
@@ -10,8 +11,7 @@ import type { BackupResult } from '../operations/backup.ts';
 import type { DrillResult } from '../operations/drill.ts';
 import type { ExpireResult } from '../operations/expire.ts';
 import type { VerifyResult } from '../operations/verify.ts';
-import { sizeToText } from '../sizes.ts';
-import { durationToText, leaderOf, reportingFailure, timeToText } from './shared.ts';
+import { leaderOf, reportingFailure, timeToText } from './shared.ts';
 
 export interface OperationFlags {
   readonly cluster?: string | undefined;
@@ -27,9 +27,9 @@ export interface OperationFlags {
 const TYPE_NAMES = { full: 'Full', diff: 'Differential', incr: 'Incremental' } as const;
 
 function backupLines({ backup, member, duration_ms: ms, expired, notes }: BackupResult): readonly string[] {
-  const sizes = `${sizeToText(backup.database_bytes)}, stored as ${sizeToText(backup.repository_bytes)}`;
+  const sizes = `${sizeText(backup.database_bytes)}, stored as ${sizeText(backup.repository_bytes)}`;
   return [
-    `${TYPE_NAMES[backup.type]} backup ${backup.label} of ${member} finished in ${durationToText(ms)} (${sizes})`,
+    `${TYPE_NAMES[backup.type]} backup ${backup.label} of ${member} finished in ${durationText(ms)} (${sizes})`,
     ...notes.map((note) => `Note: ${note}`),
     ...(expired.length === 0 ? [] : expireLines({ expired, dry_run: false })),
   ];
@@ -43,15 +43,15 @@ function expireLines({ expired, dry_run: isDryRun }: ExpireResult): readonly str
 
 function verifyLines({ backups, wal_segments: segments, duration_ms: ms }: VerifyResult): readonly string[] {
   return [
-    `The repository is sound (backups: ${backups}, WAL segments: ${segments}, no gaps); checked in ${durationToText(ms)}`,
+    `The repository is sound (backups: ${backups}, WAL segments: ${segments}, no gaps); checked in ${durationText(ms)}`,
   ];
 }
 
 function drillLines(result: DrillResult): readonly string[] {
   const commit = result.last_commit_at === null ? '' : `, last commit at ${timeToText(result.last_commit_at)}`;
   return [
-    `Drill of backup ${result.label} passed on ${result.member} in ${durationToText(result.duration_ms)}`,
-    `  restored in ${durationToText(result.restore_ms)}, up to ${result.replayed_lsn}${commit}`,
+    `Drill of backup ${result.label} passed on ${result.member} in ${durationText(result.duration_ms)}`,
+    `  restored in ${durationText(result.restore_ms)}, up to ${result.replayed_lsn}${commit}`,
     `  pg_amcheck ${result.amcheck}; queries passed: ${result.queries}`,
   ];
 }

@@ -42,7 +42,3 @@ export function withJsonFailure<Flags extends { readonly json?: boolean }>(run: 
 export function timeToText(iso: string): string {
   return `${iso.slice(0, 19).replace('T', ' ')}+00`;
 }
-
-export function durationToText(ms: number): string {
-  return ms < 120_000 ? `${(ms / 1000).toFixed(1)} s` : `${Math.round(ms / 60_000)} min`;
-}

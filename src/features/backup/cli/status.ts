@@ -1,13 +1,14 @@
 // kornakctl backup status. It exits with 1 if anything needs attention.
 import type { TaskRecord } from '../../../core/model/task.ts';
 import { callFeature } from '../../../client/feature-client.ts';
+import { durationText } from '../../../core/model/units.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { formatProblem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { ArchiveStatus, BackupStatus, RunRecord } from '../status.ts';
 import { rangeLines } from './list.ts';
-import { durationToText, leaderOf, reportingFailure, timeToText } from './shared.ts';
+import { leaderOf, reportingFailure, timeToText } from './shared.ts';
 
 export function status(cluster: string | undefined, isJson: boolean, session: Session): Promise<number> {
   return reportingFailure(session.terminal, isJson, async () => {
@@ -24,7 +25,7 @@ export function status(cluster: string | undefined, isJson: boolean, session: Se
 
 function runToText(run: RunRecord | null): string {
   if (run === null) return 'never';
-  return `${run.ok ? 'passed' : 'failed'} at ${timeToText(run.finished_at)} on ${run.member}, in ${durationToText(run.duration_ms)}`;
+  return `${run.ok ? 'passed' : 'failed'} at ${timeToText(run.finished_at)} on ${run.member}, in ${durationText(run.duration_ms)}`;
 }
 
 function archiveToText(archive: ArchiveStatus | null): string {

@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { DrillCheck } from '../../../config/features/backup.ts';
 import { lsnFromText } from '../../../core/model/lsn.ts';
+import { sizeText } from '../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { findBinaries } from '../../../postgres/control/binaries.ts';
@@ -20,7 +21,6 @@ import type { Backup } from '../pgbackrest/info.ts';
 import { runAttached } from '../pgbackrest/run.ts';
 import { assertRoomFor, restoreCommandFor, restoreFiles } from '../scratch/restore-files.ts';
 import { type ScratchServer, startScratch } from '../scratch/scratch-server.ts';
-import { sizeToText } from '../sizes.ts';
 import type { Operation } from './coordinator.ts';
 
 export interface DrillPlan {
@@ -128,7 +128,7 @@ async function isRecovered(server: ScratchServer, dir: string): Promise<true | u
   const free = await freeBytes(dir);
   if (free >= RESERVE_BYTES) return server.isPromoted();
   throw new KornakError(
-    BACKUP_ERRORS.noSpace({ dir, needed: `more than ${sizeToText(RESERVE_BYTES)}`, free: sizeToText(free) }),
+    BACKUP_ERRORS.noSpace({ dir, needed: `more than ${sizeText(RESERVE_BYTES)}`, free: sizeText(free) }),
   );
 }
 

@@ -1,4 +1,5 @@
 // Restores a backup into an empty directory.
+import { sizeText } from '../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { writerMark } from '../../../postgres/clone/copy-programs.ts';
@@ -8,7 +9,6 @@ import { freeBytes } from '../disk-watch.ts';
 import type { Backup } from '../pgbackrest/info.ts';
 import { configArguments, type Repository } from '../pgbackrest/repository.ts';
 import { fractionFromLine, runPgBackRest } from '../pgbackrest/run.ts';
-import { sizeToText } from '../sizes.ts';
 
 export interface RestoreFiles {
   readonly label: string;
@@ -31,7 +31,7 @@ export async function assertRoomFor({ databaseBytes }: Pick<Backup, 'databaseByt
   const free = await freeBytes(dir);
   const needed = databaseBytes * 1.1 + SPARE_BYTES;
   if (free < needed)
-    throw new KornakError(BACKUP_ERRORS.noSpace({ dir, needed: sizeToText(needed), free: sizeToText(free) }));
+    throw new KornakError(BACKUP_ERRORS.noSpace({ dir, needed: sizeText(needed), free: sizeText(free) }));
 }
 
 /** Writes no recovery settings and no signal file. Links in the data directory, such as pg_wal, become directories. */

@@ -1,8 +1,9 @@
 import { callFeature } from '../../../client/feature-client.ts';
+import { shellQuote } from '../../../system/shell-quote.ts';
 import { runOperation } from '../../backup/cli/operations.ts';
 import { leaderOf } from '../../backup/cli/shared.ts';
 import type { BackupStatus, BackupType } from '../../backup/status.ts';
-import { type ActionDefinition, shellWord, succeed } from './definition.ts';
+import { type ActionDefinition, succeed } from './definition.ts';
 
 const TYPES = {
   full: { name: 'Full backup', content: 'the whole database' },
@@ -13,7 +14,7 @@ const TYPES = {
 export function backupAction(cluster: string, type: BackupType): ActionDefinition {
   return {
     title: TYPES[type].name,
-    command: `kornakctl backup create ${shellWord(cluster)} --type ${type}`,
+    command: `kornakctl backup create ${shellQuote(cluster)} --type ${type}`,
     resource: 'backup',
     async plan(_, session) {
       const status = await callFeature<BackupStatus>(session, await leaderOf(cluster, session), {

@@ -11,14 +11,8 @@ import { assertRestartable, promotableStandbys } from '../../../ctl/commands/res
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import {
-  type ActionDefinition,
-  type ActionSession,
-  memberNamed,
-  type PlanFacts,
-  shellWord,
-  succeed,
-} from './definition.ts';
+import { shellQuote } from '../../../system/shell-quote.ts';
+import { type ActionDefinition, type ActionSession, memberNamed, type PlanFacts, succeed } from './definition.ts';
 
 const LEADERSHIP = 'leadership';
 const POLL_MS = 500;
@@ -27,7 +21,7 @@ const LEADER_POLLS = 1_200;
 export function switchoverAction(cluster: string, leader: string, candidate: string): ActionDefinition {
   return {
     title: `Switchover from ${leader} to ${candidate}`,
-    command: `kornakctl switchover ${shellWord(cluster)} --leader ${shellWord(leader)} --candidate ${shellWord(candidate)}`,
+    command: `kornakctl switchover ${shellQuote(cluster)} --leader ${shellQuote(leader)} --candidate ${shellQuote(candidate)}`,
     resource: LEADERSHIP,
     plan({ view, overview }) {
       const current = view.leader?.name;
@@ -68,7 +62,7 @@ async function awaitLeader(candidate: string, session: ActionSession): Promise<v
 export function restartAction(cluster: string, isPending: boolean): ActionDefinition {
   return {
     title: isPending ? 'Rolling restart of members with a pending restart' : 'Rolling restart',
-    command: `kornakctl restart ${shellWord(cluster)} --rolling${isPending ? ' --pending' : ''}`,
+    command: `kornakctl restart ${shellQuote(cluster)} --rolling${isPending ? ' --pending' : ''}`,
     resource: LEADERSHIP,
     plan(facts) {
       const { view, overview } = facts;
@@ -122,7 +116,7 @@ function restartSteps({ view, overview }: PlanFacts, isPending: boolean): readon
 export function reinitializeAction(cluster: string, member: string): ActionDefinition {
   return {
     title: `Reinitialize ${member}`,
-    command: `kornakctl reinit ${shellWord(cluster)} ${shellWord(member)} --wait`,
+    command: `kornakctl reinit ${shellQuote(cluster)} ${shellQuote(member)} --wait`,
     resource: `member ${member}`,
     plan({ view, overview }) {
       if (view.leader === undefined) throw new Refusal(CTL_ERRORS.noLeader());
@@ -150,7 +144,7 @@ export function pauseAction(cluster: string, action: PauseAction): ActionDefinit
   const isPause = action === 'pause';
   return {
     title: isPause ? 'Pause automatic failover' : 'Resume automatic failover',
-    command: `kornakctl ${action} ${shellWord(cluster)} --wait`,
+    command: `kornakctl ${action} ${shellQuote(cluster)} --wait`,
     resource: 'pause',
     plan({ view }) {
       if ((view.config.value?.paused ?? false) === isPause)

@@ -2,9 +2,10 @@ import { editConfig } from '../../../ctl/commands/edit-config/edit-config.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { shellQuote } from '../../../system/shell-quote.ts';
 import { failureOf } from '../failure.ts';
 import type { ConfigDocument } from '../protocol.ts';
-import { type ActionDefinition, type ActionSession, shellWord, succeed } from './definition.ts';
+import { type ActionDefinition, type ActionSession, succeed } from './definition.ts';
 
 const WARNING = 'Warning: ';
 const STEPS = [
@@ -29,7 +30,7 @@ export function configAction(cluster: string, { yaml, revision }: ConfigDocument
   };
   return {
     title: 'Change the configuration',
-    command: `kornakctl edit-config ${shellWord(cluster)}`,
+    command: `kornakctl edit-config ${shellQuote(cluster)}`,
     resource: 'configuration',
     async plan(_, session) {
       const refusal = await edit(session, true).then(

@@ -38,8 +38,3 @@ export async function succeed(command: Promise<number>, { terminal }: ActionSess
 export function memberNamed(view: ClusterView, name: string | undefined): Member | undefined {
   return view.members.find((member) => member.name === name);
 }
-
-/** An argument for the command that a plan shows. */
-export function shellWord(text: string): string {
-  return /^[\w./@-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
-}

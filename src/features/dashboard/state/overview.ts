@@ -4,7 +4,7 @@ import { whyNoPrimary } from '../../../core/explain/no-primary.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import type { PeerStatus } from '../../../core/model/observation.ts';
 import { seen, type Seen, unknown } from '../../../core/model/seen.ts';
-import { sizeText } from '../../../core/model/size-text.ts';
+import { sizeText } from '../../../core/model/units.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import type { MemberRow, Overview, Verdict } from '../protocol.ts';
 import { type ClusterFacts, leaderOf, memberRows } from './members.ts';
@@ -207,7 +207,7 @@ function synchronousOutlook(best: Contender, { view, field, leader, probes }: Si
 
 function asynchronousOutlook({ name }: Contender, { members, config }: Situation): Outlook {
   const lagBytes = members.find((member) => member.name === name)?.lagBytes ?? 0;
-  const lag = lagBytes === 0 ? '' : `, and is ${sizeText(BigInt(lagBytes))} behind`;
+  const lag = lagBytes === 0 ? '' : `, and is ${sizeText(lagBytes)} behind`;
   const isIntended = config.synchronousMode === 'off';
   return {
     clause: 'a failover now could lose recent commits',

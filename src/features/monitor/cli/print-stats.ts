@@ -1,8 +1,9 @@
 // Turns statistics into tables for a terminal.
+import { durationText, sizeText } from '../../../core/model/units.ts';
 import { localSeconds } from '../../../ctl/output/local-time.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import type { ArchiverFacts, ReceiverFacts } from '../facts/member-facts.ts';
-import { duration, plain, size } from '../text.ts';
+import { plain } from '../text.ts';
 import type { Stats, StatsView } from '../stats/stats.ts';
 
 type Value = string | number | null;
@@ -22,19 +23,19 @@ const PRINTERS: {
       ['State', (row) => row.state],
       ['Sync state', (row) => row.sync_state],
       ['Priority', (row) => row.sync_priority],
-      ['Flush lag', (row) => row.flush_lag_bytes, size],
-      ['Replay lag', (row) => row.replay_lag_bytes, size],
-      ['Replay delay', (row) => row.replay_lag_seconds, duration],
+      ['Flush lag', (row) => row.flush_lag_bytes, sizeText],
+      ['Replay lag', (row) => row.replay_lag_bytes, sizeText],
+      ['Replay delay', (row) => row.replay_lag_seconds, secondsText],
     ]),
   ],
   wal: (wal) => {
     const rows = Object.entries({
-      'Size of pg_wal': `${size(wal.directory_bytes)} in ${wal.file_count} files`,
-      max_wal_size: size(wal.max_wal_size_bytes),
-      'Retained by slots': size(wal.retained_by_slots_bytes),
+      'Size of pg_wal': `${sizeText(wal.directory_bytes)} in ${wal.file_count} files`,
+      max_wal_size: sizeText(wal.max_wal_size_bytes),
+      'Retained by slots': sizeText(wal.retained_by_slots_bytes),
       Position: wal.lsn,
       'Last checkpoint': time(wal.last_checkpoint_at),
-      'Written since then': size(wal.since_checkpoint_bytes),
+      'Written since then': sizeText(wal.since_checkpoint_bytes),
       ...archiverRows(wal.archiver),
     });
     return [
@@ -51,7 +52,7 @@ const PRINTERS: {
       ['Database', (row) => row.database],
       ['Active', (row) => (row.is_active ? 'yes' : 'no')],
       ['WAL status', (row) => row.wal_status],
-      ['Retained WAL', (row) => row.retained_bytes, size],
+      ['Retained WAL', (row) => row.retained_bytes, sizeText],
       ['xmin age', (row) => row.xmin_age],
     ]),
   ],
@@ -64,7 +65,7 @@ const PRINTERS: {
       ['Client', (row) => row.client_addr ?? 'local'],
       ['State', (row) => row.state],
       ['Waits for', (row) => (row.state === 'active' ? row.wait_event : null)],
-      ['Transaction', (row) => row.transaction_seconds, duration],
+      ['Transaction', (row) => row.transaction_seconds, secondsText],
       ['Query', (row) => query(row.query)],
     ]),
   ],
@@ -73,7 +74,7 @@ const PRINTERS: {
       ['Database', (row) => row.database],
       ['Calls', (row) => row.calls],
       ['Mean ms', (row) => row.mean_ms, (ms) => ms.toFixed(2)],
-      ['Total', (row) => row.total_ms / 1000, duration],
+      ['Total', (row) => row.total_ms, durationText],
       ['Rows', (row) => row.rows],
       ['Cache hits', (row) => row.cache_hit_percent, (percent) => `${percent}%`],
       ['Query', (row) => query(row.query)],
@@ -83,7 +84,7 @@ const PRINTERS: {
     table(`Tables on ${member} (${rows.length} of ${count})`, rows, [
       ['Database', (row) => row.database],
       ['Table', (row) => `${row.schema}.${row.table}`],
-      ['Size', (row) => row.total_bytes ?? 'locked', size],
+      ['Size', (row) => row.total_bytes ?? 'locked', sizeText],
       ['Live rows', (row) => row.live_rows],
       ['Dead rows', (row) => row.dead_rows],
       ['Inserted', (row) => row.inserted],
@@ -102,7 +103,7 @@ const PRINTERS: {
       ['User', (row) => row.user],
       ['State', (row) => row.state],
       ['Waits for', (row) => (row.mode === null ? null : `${row.mode} on ${row.target}`)],
-      ['Transaction', (row) => row.transaction_seconds, duration],
+      ['Transaction', (row) => row.transaction_seconds, secondsText],
       ['Query', (row) => query(row.query)],
     ]),
   ],
@@ -140,7 +141,7 @@ function time(iso: string | null): string | null {
 function receiverLine(member: string, receiver: ReceiverFacts): string {
   const source = receiver.sender_host === null ? '' : ` from ${receiver.sender_host}:${receiver.sender_port}`;
   return plain(
-    `${member} is a standby: ${receiver.status}${source}, ${size(receiver.unreplayed_bytes ?? 0)} to replay`,
+    `${member} is a standby: ${receiver.status}${source}, ${sizeText(receiver.unreplayed_bytes ?? 0)} to replay`,
   );
 }
 
@@ -152,4 +153,8 @@ function archiverRows(archiver: ArchiverFacts): Readonly<Record<string, Value>> 
     Archived: archiver.archived_count + last(archiver.last_archived_wal, archiver.last_archived_at),
     Failures: archiver.failed_count + last(archiver.last_failed_wal, archiver.last_failed_at),
   };
+}
+
+function secondsText(seconds: number): string {
+  return durationText(seconds * 1000);
 }

@@ -1,7 +1,7 @@
 // What `kornakctl restore` prints.
+import { sizeText } from '../../../core/model/units.ts';
 import { localSeconds } from '../../../ctl/output/local-time.ts';
 import { shellQuote } from '../../../system/shell-quote.ts';
-import { sizeToText } from '../../backup/sizes.ts';
 import { type Target, targetText, utcText } from '../request.ts';
 import type { Inspection, RestoreOutcome, RestorePlan, RestoreStatus } from '../status.ts';
 
@@ -38,7 +38,7 @@ export function planLines(plan: RestorePlan, isExclusive: boolean): readonly str
     ...rows([
       ['Target', `${isExclusive ? 'just before ' : ''}${fullTarget(target)}, on timeline ${timeline}`],
       ['Source', plan.source],
-      ['Backup', `${backup.label}, ${sizeToText(backup.bytes)}${finished}`],
+      ['Backup', `${backup.label}, ${sizeText(backup.bytes)}${finished}`],
       ['WAL', `${wal.first} to ${wal.last}, ${completeness}`],
       ['Discards', discardText(plan)],
       ['Keeps', replaces.length > 0 && `the current data of ${plan.member}, in ${plan.data_dir}.before-restore-ID`],
@@ -53,7 +53,7 @@ function discardText({ mode, target, replaces, cluster, discarded_wal_bytes: byt
   if (replaces.length === 0) return 'nothing';
   if (mode === 'new_cluster') return `all data that ${cluster} has now`;
   if (target.kind === 'latest') return 'any commit whose WAL is neither archived nor on the restoring member';
-  const size = bytes === null ? '' : ` (up to ${sizeToText(bytes)} of WAL so far)`;
+  const size = bytes === null ? '' : ` (up to ${sizeText(bytes)} of WAL so far)`;
   return `every commit after the target, in all databases${size}`;
 }
 

@@ -1,4 +1,4 @@
-import { shellCommand } from '../../text.ts';
+import { shellCommand } from '../../../../system/shell-quote.ts';
 import type { Evidence } from '../evidence.ts';
 import type { Finding } from '../report.ts';
 

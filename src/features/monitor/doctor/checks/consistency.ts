@@ -1,6 +1,7 @@
 // Members run the same versions and settings, agree on the time, and are the only ones to start their PostgreSQL.
 import { serverVersion } from '../../../../core/model/server-version.ts';
-import { duration, shellCommand } from '../../text.ts';
+import { durationText } from '../../../../core/model/units.ts';
+import { shellCommand } from '../../../../system/shell-quote.ts';
 import type { MemberEvidence } from '../evidence.ts';
 import type { Finding } from '../report.ts';
 import { type Check, ctl, restartEtcd } from './check.ts';
@@ -60,7 +61,7 @@ const clockSkew: Check = ({ members }) => {
         id: 'clock-skew',
         severity: 'warning',
         member: name,
-        summary: `the clock of ${name} is ${duration(Math.abs(offsetMs) / 1000)} ${offsetMs > 0 ? 'ahead of' : 'behind'} the others`,
+        summary: `the clock of ${name} is ${durationText(Math.abs(offsetMs))} ${offsetMs > 0 ? 'ahead of' : 'behind'} the others`,
         evidence: clocks.map(
           (each) => `${each.name}: ${((each.minMs + each.maxMs) / 2000).toFixed(1)} s from this machine's clock`,
         ),

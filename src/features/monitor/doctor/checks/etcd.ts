@@ -1,6 +1,7 @@
 // etcd: quorum, latency, quota and compaction.
+import { sizeText } from '../../../../core/model/units.ts';
+import { shellCommand } from '../../../../system/shell-quote.ts';
 import { type EndpointHealth, type EtcdHealth, quotaUsed } from '../../etcd/etcd-health.ts';
-import { shellCommand, size } from '../../text.ts';
 import { type Evidence, thresholdsOf } from '../evidence.ts';
 import type { Finding } from '../report.ts';
 import { type Check, logsCommand, restartEtcd } from './check.ts';
@@ -108,7 +109,9 @@ function quota(etcd: EtcdHealth, percentMax: number): Finding | undefined {
       ...healthy(etcd).flatMap(({ url, size_bytes: bytes, quota_bytes: limit }) =>
         bytes === null
           ? []
-          : [`${url}: the database has ${size(bytes)}, and the quota is ${limit === null ? 'unknown' : size(limit)}`],
+          : [
+              `${url}: the database has ${sizeText(bytes)}, and the quota is ${limit === null ? 'unknown' : sizeText(limit)}`,
+            ],
       ),
     ],
     fix: 'Compact and defragment etcd, and start it with --auto-compaction-retention=1h. If that frees too little, raise --quota-backend-bytes.',

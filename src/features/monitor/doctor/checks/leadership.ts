@@ -1,7 +1,8 @@
 // Exactly one primary, and members that can replace it.
 import { whyNoPrimary } from '../../../../core/explain/no-primary.ts';
 import { slotNameOf } from '../../../../core/layout/slot-name.ts';
-import { shellCommand, size } from '../../text.ts';
+import { sizeText } from '../../../../core/model/units.ts';
+import { shellCommand } from '../../../../system/shell-quote.ts';
 import { type Evidence, isPrimary, type MemberEvidence, runningLeader } from '../evidence.ts';
 import type { Finding } from '../report.ts';
 import { type Check, ctl, logsCommand, sentence } from './check.ts';
@@ -137,7 +138,7 @@ const absentMembers: Check = (evidence) =>
         'its key in etcd has expired, so its agent is stopped or cannot reach etcd',
         ...(slot === undefined
           ? []
-          : [`its replication slot retains ${size(slot.retained_bytes ?? 0)} of WAL on the leader`]),
+          : [`its replication slot retains ${sizeText(slot.retained_bytes ?? 0)} of WAL on the leader`]),
       ],
       fix: `Start the agent on ${name}. If the member was removed on purpose, this clears when member_slots_ttl has passed.`,
       commands: [START_AGENT],

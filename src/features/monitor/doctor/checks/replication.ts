@@ -1,6 +1,6 @@
 // Every replica streams, keeps up, and protects commits as configured.
 import { flagOf } from '../../../../core/model/tags.ts';
-import { size } from '../../text.ts';
+import { sizeText } from '../../../../core/model/units.ts';
 import { mayDelayReplay } from '../../thresholds.ts';
 import { type Evidence, type MemberEvidence, runningLeader, type StatusDocument, thresholdsOf } from '../evidence.ts';
 import type { Finding } from '../report.ts';
@@ -56,7 +56,7 @@ function broken(standby: Standby, evidence: Evidence): Finding | undefined {
     severity: standbys(evidence).some((each) => isStreaming(each, evidence) !== false) ? 'warning' : 'critical',
     member: standby.name,
     summary: `${standby.name} is not streaming WAL`,
-    evidence: [causeOf(standby), ...(lag === undefined ? [] : [`it is ${size(lag)} behind the leader`])],
+    evidence: [causeOf(standby), ...(lag === undefined ? [] : [`it is ${sizeText(lag)} behind the leader`])],
     ...repairFix(standby, evidence.cluster),
   };
 }
@@ -75,7 +75,9 @@ function paused(standby: Standby, evidence: Evidence): Finding | undefined {
     severity: 'warning',
     member: name,
     summary: `WAL replay is paused on ${name}`,
-    evidence: [`pg_is_wal_replay_paused() is true, and it is ${size(lagOf(standby, evidence) ?? 0)} behind the leader`],
+    evidence: [
+      `pg_is_wal_replay_paused() is true, and it is ${sizeText(lagOf(standby, evidence) ?? 0)} behind the leader`,
+    ],
     ...sqlFix(evidence, name, {
       fix: 'Resume replay. If PostgreSQL paused it because a parameter is lower than on the primary, restart the member instead.',
       sql: 'select pg_wal_replay_resume()',
@@ -94,8 +96,8 @@ function lagging(standby: Standby, evidence: Evidence): Finding | undefined {
     id: 'replica-lagging',
     severity: 'warning',
     member: name,
-    summary: `${name} is ${size(lag)} behind the leader`,
-    evidence: [`${size(lag - unreplayed)} has not been received, and ${size(unreplayed)} waits to be replayed`],
+    summary: `${name} is ${sizeText(lag)} behind the leader`,
+    evidence: [`${sizeText(lag - unreplayed)} has not been received, and ${sizeText(unreplayed)} waits to be replayed`],
     fix:
       unreplayed > lag / 2
         ? `Replay is slow or blocked. End long queries on ${name}, and check its disk and recovery_min_apply_delay.`

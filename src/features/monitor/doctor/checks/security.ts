@@ -1,5 +1,5 @@
 // Certificates, the REST API and pg_hba.conf.
-import { duration } from '../../text.ts';
+import { durationText } from '../../../../core/model/units.ts';
 import { type Evidence, thresholdsOf } from '../evidence.ts';
 import type { HbaRule, Inspection } from '../inspection.ts';
 import type { Finding } from '../report.ts';
@@ -26,7 +26,7 @@ const certificates: Check = (evidence) => {
   return [...inFiles, ...served].flatMap(({ member, place, subject, expires_at: at }) => {
     const leftMs = Date.parse(at) - evidence.nowMs;
     if (!(leftMs < thresholdsOf(evidence, member).certificateExpiryMs)) return [];
-    const span = duration(Math.abs(leftMs) / 1000);
+    const span = durationText(Math.abs(leftMs));
     return {
       id: 'certificate-expiring',
       severity: leftMs < EXPIRY_CRITICAL_MS ? 'critical' : 'warning',

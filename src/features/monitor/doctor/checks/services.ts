@@ -1,7 +1,7 @@
 // Proxies and backups. Their features diagnose them, and doctor passes that on.
+import { durationText } from '../../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../../errors/features/backup.ts';
 import type { ProxyStatus } from '../../../routing/status.ts';
-import { duration } from '../../text.ts';
 import { isPrimary, thresholdsOf } from '../evidence.ts';
 import type { Finding } from '../report.ts';
 import { type Check, commandsIn, ctl, sentence } from './check.ts';
@@ -106,10 +106,10 @@ const backupAge: Check = (evidence) => {
       id: 'backup-old',
       severity: 'warning',
       member: null,
-      summary: `the last usable backup is ${duration(ageMs / 1000)} old`,
+      summary: `the last usable backup is ${durationText(ageMs)} old`,
       evidence: [
         `${last.label} finished at ${last.finished_at}`,
-        `kornak.alerts.backup_age is ${duration(limitMs / 1000)}`,
+        `kornak.alerts.backup_age is ${durationText(limitMs)}`,
       ],
       fix: 'Take a backup now, and check kornak.backup.schedule.',
       commands: [ctl('backup', 'create', cluster)],

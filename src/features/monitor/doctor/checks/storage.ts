@@ -1,8 +1,8 @@
 // Disk space, and what makes WAL accumulate.
 import { slotNameOf } from '../../../../core/layout/slot-name.ts';
 import { isRecord } from '../../../../core/model/json-record.ts';
+import { durationText, sizeText } from '../../../../core/model/units.ts';
 import type { DiskFacts, MemberFacts, SlotRow } from '../../facts/member-facts.ts';
-import { duration, size } from '../../text.ts';
 import { isArchiverStalled, usedPercent } from '../../thresholds.ts';
 import { type Evidence, runningLeader, thresholdsOf } from '../evidence.ts';
 import type { Finding, Severity } from '../report.ts';
@@ -32,8 +32,10 @@ function diskFinding(disk: DiskFacts, { member, postgres }: MemberFacts, evidenc
     member,
     summary: `a disk of ${member} is ${percent}% full`,
     evidence: [
-      `${disk.path} (${disk.uses.join(', ')}) has ${size(disk.free_bytes)} free of ${size(disk.total_bytes)}`,
-      ...(retained < RETAINED_BYTES_MIN ? [] : [`slot ${postgres?.slots[0]?.name} retains ${size(retained)} of WAL`]),
+      `${disk.path} (${disk.uses.join(', ')}) has ${sizeText(disk.free_bytes)} free of ${sizeText(disk.total_bytes)}`,
+      ...(retained < RETAINED_BYTES_MIN
+        ? []
+        : [`slot ${postgres?.slots[0]?.name} retains ${sizeText(retained)} of WAL`]),
     ],
     fix: 'Enlarge the disk or free space. Look at WAL, tables and old data directories. Never delete files in pg_wal.',
     commands: [
@@ -79,7 +81,7 @@ function abandonedSlot(slot: SlotRow, facts: MemberFacts, evidence: Evidence): F
     id: 'slot-abandoned',
     severity: slotSeverity(slot, facts, thresholdsOf(evidence, member).slotRetentionBytes),
     member,
-    summary: `replication slot ${slot.name} on ${member} has no consumer and ${isLost ? 'has lost its WAL' : `retains ${size(slot.retained_bytes ?? 0)} of WAL`}`,
+    summary: `replication slot ${slot.name} on ${member} has no consumer and ${isLost ? 'has lost its WAL' : `retains ${sizeText(slot.retained_bytes ?? 0)} of WAL`}`,
     evidence: [
       `it is an inactive ${slot.type} slot${slot.database === null ? '' : ` in database ${slot.database}`}`,
       ...(slot.xmin_age === null ? [] : [`it holds back vacuum by ${slot.xmin_age} transactions`]),
@@ -100,10 +102,10 @@ function retainingSlot(slot: SlotRow, facts: MemberFacts, evidence: Evidence): F
     id: 'slot-retention',
     severity: slotSeverity(slot, facts, bytesMax),
     member,
-    summary: `replication slot ${name} on ${member} retains ${size(bytes)} of WAL`,
+    summary: `replication slot ${name} on ${member} retains ${sizeText(bytes)} of WAL`,
     evidence: [
       `it is an ${isActive ? 'active' : 'inactive'} ${type} slot`,
-      `kornak.alerts.slot_retention is ${size(bytesMax)}`,
+      `kornak.alerts.slot_retention is ${sizeText(bytesMax)}`,
     ],
     fix: "Find out why the slot's consumer does not keep up. A copy on a replica follows the slot on the leader.",
     commands: [ctl('stats', 'slots', evidence.cluster, '--member', member)],
@@ -130,7 +132,7 @@ function archiverFinding({ member, postgres }: MemberFacts, cluster: string): Fi
     member,
     summary: `WAL archiving is ${archiver.is_failing ? 'failing' : 'not keeping up'} on ${member}`,
     evidence: [
-      `${archiver.waiting_files} files are waiting, the oldest for ${duration(waitedSeconds)}`,
+      `${archiver.waiting_files} files are waiting, the oldest for ${durationText(waitedSeconds * 1000)}`,
       ...(archiver.is_failing ? [`archiving ${archiver.last_failed_wal} failed at ${archiver.last_failed_at}`] : []),
     ],
     fix: "Correct archive_command or its destination; PostgreSQL's log has the command's error. Until then, WAL fills the disk and recent commits are in no backup.",
