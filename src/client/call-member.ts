@@ -15,6 +15,12 @@ type FeaturePath = { readonly path: `/kornak/${FeatureName}${string}` };
 
 export type MemberCall = Omit<ApiCall, 'url'> & (Route | FeaturePath);
 
+/** What a member's response means for the operation that asked. */
+export interface MemberOutcome<Kind> {
+  readonly kind: Kind | 'failed';
+  readonly reply: ApiReply;
+}
+
 export function callMember(
   { data }: Member,
   { path, ...call }: MemberCall,
@@ -71,4 +77,14 @@ export function listedAnswer(reply: ApiReply): readonly JsonRecord[] | undefined
   } catch {
     return undefined;
   }
+}
+
+/** The HTTP status, or undefined if there was no response. */
+export function statusOf(reply: ApiReply): number | undefined {
+  return reply.kind === 'answered' ? reply.status : undefined;
+}
+
+/** The JSON object in a response, whatever its status. Empty if there is none. */
+export function documentOf(reply: ApiReply): JsonRecord {
+  return (reply.kind === 'answered' ? recordFromJson(reply.body) : undefined) ?? {};
 }

@@ -1,4 +1,5 @@
 // A command's first read of a cluster, which tells a mistyped name from an outage.
+import type { ClusterView, Member } from '../core/model/cluster.ts';
 import type { Problem } from '../errors/problem.ts';
 import type { ClusterReading, Client } from './client.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
@@ -38,4 +39,12 @@ export function namedCluster(named: string | undefined, { scope }: Pick<Client, 
   const cluster = named ?? scope;
   if (cluster === undefined) throw new Refusal(CTL_ERRORS.noClusterName());
   return cluster;
+}
+
+export function memberNames(members: readonly Member[]): string {
+  return members.map(({ name }) => name).join(', ');
+}
+
+export function leaderFirst({ members, leader }: ClusterView): readonly Member[] {
+  return members.toSorted((a, b) => Number(b.name === leader?.name) - Number(a.name === leader?.name));
 }

@@ -63,7 +63,3 @@ function hasRole(shown: MemberRoleShown | undefined, role: MemberRole): boolean 
   if (role === 'replica' || role === 'standby') return !leads;
   return shown === (role === 'primary' ? 'leader' : 'standby_leader');
 }
-
-export function memberNames(members: readonly Member[]): string {
-  return members.map(({ name }) => name).join(', ');
-}

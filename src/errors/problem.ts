@@ -61,3 +61,6 @@ export function formatProblem({ code, message, hint, isPatroniText }: Problem): 
 export function problemFields({ code, hint }: Problem): { readonly code: ErrorCode; readonly hint: string } {
   return { code, hint };
 }
+
+/** Something to know before an operation runs. It does not prevent it. */
+export type Warning = Pick<Problem, 'message'> & Partial<Problem>;

@@ -1,4 +1,5 @@
 import { oneLine } from '../../core/layout/one-line.ts';
+import type { Warning } from '../../errors/problem.ts';
 
 /** From a member's response or event. Patroni and older releases send neither field. */
 export interface CodeAndHint {
@@ -11,4 +12,8 @@ export function codeLines({ code, hint }: CodeAndHint): readonly string[] {
   return Object.entries({ code, hint }).flatMap(([label, text]) =>
     text === undefined ? [] : [`  ${label}: ${oneLine(text)}`],
   );
+}
+
+export function warningText(warning: Warning): string {
+  return [`Warning: ${warning.message}`, ...codeLines(warning)].join('\n');
 }

@@ -4,8 +4,10 @@ import { sizeText } from '../../core/model/units.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { namedCluster, readExisting } from '../../client/read-cluster.ts';
 import { editConfig } from '../../ctl/commands/edit-config/edit-config.ts';
-import { overrideWarnings } from '../../ctl/commands/edit-config/local-overrides.ts';
+import { overrideWarnings } from '../../client/operations/config-change.ts';
 import { rollingRestart } from '../../ctl/commands/restart/rolling-restart.ts';
+import { warningText } from '../../ctl/output/code-lines.ts';
+import type { Warning } from '../../errors/problem.ts';
 import type { Format } from '../../ctl/output/format.ts';
 import { cell, printedRows } from '../../ctl/output/print-rows.ts';
 import type { Session } from '../../ctl/session.ts';
@@ -54,11 +56,11 @@ export async function tune(named: string | undefined, flags: TuneFlags, session:
   // edit-config reports the overrides of what it writes.
   const unreported = rows.filter(({ isToWrite }) => !(isToWrite && flags.apply));
   const paths = unreported.map(({ name }) => `postgresql.parameters.${name}`);
-  for (const text of [
+  for (const warning of [
     ...(await overrideWarnings({ cluster, view, paths }, session)),
     ...alteredSettings(members, rows),
   ])
-    terminal.talk(`Warning: ${text}`);
+    terminal.talk(warningText(warning));
   if (changes.length === 0) terminal.talk('Not changed: the dynamic configuration needs no change');
   else if (!flags.apply) terminal.talk(`Run this command with --apply to change ${changes.length} settings`);
   if (!flags.apply || (changes.length > 0 && !(await write(cluster, changes, flags, session)))) return 0;
@@ -126,14 +128,14 @@ function tableOf(rows: readonly TuningRow[], format: Format): string {
   });
 }
 
-function alteredSettings(members: readonly MemberFacts[], rows: readonly TuningRow[]): readonly string[] {
+function alteredSettings(members: readonly MemberFacts[], rows: readonly TuningRow[]): readonly Warning[] {
   return members.flatMap((member) =>
     member.settings
       .filter(({ name, overridden_in: file }) => file !== null && rows.some((row) => row.name === name))
-      .map(
-        ({ name, overridden_in: file }) =>
-          `${name} is overridden on ${member.name} by ${file ?? ''}\n  hint: run ALTER SYSTEM RESET ${name} there`,
-      ),
+      .map(({ name, overridden_in: file }) => ({
+        message: `${name} is overridden on ${member.name} by ${file ?? ''}`,
+        hint: `run ALTER SYSTEM RESET ${name} there`,
+      })),
   );
 }
 

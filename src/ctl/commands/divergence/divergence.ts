@@ -4,12 +4,11 @@ import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
 import { spacedJson } from '../../../core/layout/compact-json.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
+import { namedCluster, readExisting, memberNames } from '../../../client/read-cluster.ts';
 import { optionalCell, printedRows } from '../../output/print-rows.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type Session, readOrWarn } from '../../session.ts';
 import { failedRequest, errorOf } from '../../../client/call-member.ts';
-import { memberNames } from '../../chosen-members.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { codeLines } from '../../output/code-lines.ts';
 

@@ -1,25 +1,20 @@
-import type { ClusterView } from '../../../core/model/cluster.ts';
-import { changedPaths } from '../../../core/settings/changed-paths.ts';
-import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
-import { withoutSecrets, withSecretsOf } from '../../../core/settings/hidden-secrets.ts';
-import { mergePatch } from '../../../core/settings/merge-patch.ts';
-import { featureRefusals } from '../../../config/features/feature-settings.ts';
-import { newRefusals } from '../../../core/settings/new-refusals.ts';
-import { settingProblemToText } from '../../../core/settings/setting-problem.ts';
-import { tooManyStandbys } from '../../../core/settings/too-many-standbys.ts';
-import type { SettingMap } from '../../../core/settings/read-settings.ts';
-import { firstFew } from '../../../config/review/first-few.ts';
-import { unusedDynamicKeys } from '../../../config/review/unused-dynamic-keys.ts';
-import { validateOnMember } from './trial.ts';
 import { mapFromYaml, withPair } from '../../../client/config-text.ts';
+import {
+  type ConfigPlan,
+  currentConfig,
+  overrideWarnings,
+  planConfigChange,
+  runConfigChange,
+  validateOnMember,
+} from '../../../client/operations/config-change.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
+import { yamlBlock } from '../../../config/yaml/yaml-text.ts';
+import { mergePatch } from '../../../core/settings/merge-patch.ts';
+import type { SettingMap } from '../../../core/settings/read-settings.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { warningText } from '../../output/code-lines.ts';
 import type { Session } from '../../session.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
-import { unifiedDiff } from '../../../client/unified-diff.ts';
-import { yamlBlock } from '../../../config/yaml/yaml-text.ts';
-import { overrideWarnings } from './local-overrides.ts';
-import { CTL_ERRORS } from '../../../errors/ctl.ts';
 
 export interface EditConfigOptions {
   readonly cluster: string | undefined;
@@ -38,43 +33,32 @@ export interface EditConfigOptions {
 
 /** Changes the dynamic configuration in etcd, unless another client changes it first. */
 export async function editConfig(options: EditConfigOptions, session: Session): Promise<number> {
-  const { terminal, dcs } = session;
+  const { terminal } = session;
   const cluster = namedCluster(options.cluster, session);
   const { view } = await readExisting(cluster, session);
-  const { raw, revision } = view.config;
-  if (raw === undefined) throw new Refusal(CTL_ERRORS.noConfigKey({ cluster }));
-  const { value: changed, unknown } = withSecretsOf(raw, await changedConfig(raw, options, terminal));
-  if (yamlBlock(raw) === yamlBlock(changed) && unknown.length === 0) {
+  const plan = planConfigChange(cluster, view, await changedConfig(currentConfig(cluster, view), options, terminal));
+  if (plan === undefined) {
     terminal.out('Not changed');
     return 0;
   }
-  if (!options.isQuiet) await terminal.page(diffText(raw, changed));
-  const refusals = [...unknown, ...newRefusals(raw, changed, featureRefusals)];
-  if (refusals.length > 0) throw new Refusal(CTL_ERRORS.invalidChange({ detail: refusals.join('; ') }));
-  const paths = changedPaths(raw, changed);
-  const overrides = await overrideWarnings({ cluster, view, paths }, session);
-  for (const warning of [...warningsOf(changed, view), ...overrides]) terminal.talk(`Warning: ${warning}`);
-  if (options.skipsTrial !== true) await validateOnMember(view, changed, session);
+  if (!options.isQuiet) await terminal.page(plan.diff.join('\n') || 'Only secret values differ');
+  await review(plan, options, session);
   if (!(await isToBeWritten(options, terminal))) return 0;
-  await dcs.writeConfig(cluster, changed, revision);
+  await runConfigChange(plan, session);
   terminal.out('Configuration changed');
-  await dcs.record(cluster, `edit-config ${paths.join(', ')}`);
   return 0;
 }
 
-function diffText(before: SettingMap, after: SettingMap): string {
-  const diff = unifiedDiff(yamlBlock(withoutSecrets(before)), yamlBlock(withoutSecrets(after)));
-  return diff.length === 0 ? 'Only secret values differ' : diff.join('\n');
-}
-
-function warningsOf(changed: SettingMap, { members }: ClusterView): readonly string[] {
-  const { config, problems } = decodeDynamicConfig(changed);
-  const tooMany = tooManyStandbys(config, members);
-  return [
-    ...firstFew(problems.map(settingProblemToText), (count) => `and ${count} more values that cannot be used`),
-    ...unusedDynamicKeys(changed),
-    ...(tooMany === undefined ? [] : [tooMany]),
-  ];
+/** Prints the warnings and the result of the validation. Throws Refusal if the change must not be written. */
+async function review(plan: ConfigPlan, { skipsTrial }: EditConfigOptions, session: Session): Promise<void> {
+  const { terminal } = session;
+  if (plan.refusal !== undefined) throw new Refusal(plan.refusal);
+  for (const warning of [...plan.warnings, ...(await overrideWarnings(plan, session))])
+    terminal.talk(warningText(warning));
+  if (skipsTrial === true) return;
+  const { report, refusal } = await validateOnMember(plan, session, terminal);
+  for (const line of report) terminal.talk(line);
+  if (refusal !== undefined) throw new Refusal(refusal);
 }
 
 async function isToBeWritten(options: EditConfigOptions, terminal: Terminal): Promise<boolean> {

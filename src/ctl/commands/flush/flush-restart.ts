@@ -1,6 +1,7 @@
 import type { Member } from '../../../core/model/cluster.ts';
 import { callMember, failureDetail } from '../../../client/call-member.ts';
-import { chosenMembers, type MemberSelection, memberNames } from '../../chosen-members.ts';
+import { chosenMembers, type MemberSelection } from '../../chosen-members.ts';
+import { memberNames } from '../../../client/read-cluster.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';

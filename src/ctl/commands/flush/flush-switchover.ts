@@ -1,5 +1,4 @@
-import { leaderMember } from '../../../core/layout/decode-cluster.ts';
-import type { ClusterView, Member } from '../../../core/model/cluster.ts';
+import { leaderFirst } from '../../../client/read-cluster.ts';
 import { callMember } from '../../../client/call-member.ts';
 import { localStamp } from '../../output/local-time.ts';
 import { refusedExit, type Session, readOrWarn } from '../../session.ts';
@@ -32,10 +31,4 @@ export async function flushSwitchover(cluster: string, session: Session): Promis
   await session.dcs.writeFailover(cluster, undefined, view.failover.revision);
   await session.dcs.record(cluster, 'flush switchover: written directly to etcd');
   return 0;
-}
-
-function leaderFirst(view: ClusterView): readonly Member[] {
-  const leader = leaderMember(view);
-  const others = view.members.filter(({ name }) => name !== leader?.name);
-  return leader === undefined ? others : [leader, ...others];
 }

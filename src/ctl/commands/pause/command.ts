@@ -1,5 +1,5 @@
 import { type CommandDefinition, withSession } from '../../command-definition.ts';
-import type { PauseAction } from './pause.ts';
+import type { PauseAction } from '../../../client/operations/pause.ts';
 
 export const pauseCommand = pauseOrResume('pause', 'Enter maintenance mode, which disables automatic failover');
 export const resumeCommand = pauseOrResume('resume', 'Leave maintenance mode');

@@ -1,12 +1,12 @@
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
-import { callMember, failureDetail } from '../../../client/call-member.ts';
-import { chosenMembers, type MemberSelection, memberNames } from '../../chosen-members.ts';
+import { reloadMember } from '../../../client/operations/restart.ts';
+import { failureDetail } from '../../../client/call-member.ts';
+import { chosenMembers, type MemberSelection } from '../../chosen-members.ts';
+import { memberNames } from '../../../client/read-cluster.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { printFailure } from '../../output/print-failure.ts';
-
-const BUDGET_MS = 15_000;
 
 /** Asks members to reload their configuration files. */
 export async function reload(
@@ -25,11 +25,11 @@ export async function reload(
 async function reloadOne(member: Member, view: ClusterView, session: Session): Promise<boolean> {
   const { terminal } = session;
   const { name } = member;
-  const reply = await callMember(member, { method: 'POST', path: '/reload', budgetMs: BUDGET_MS }, session);
-  if (reply.kind === 'answered' && reply.status === 200) terminal.out(`No changes to apply on member ${name}`);
-  else if (reply.kind === 'answered' && reply.status === 202) {
+  const { kind, reply } = await reloadMember(member, session);
+  if (kind === 'unchanged') terminal.out(`No changes to apply on member ${name}`);
+  else if (kind === 'accepted') {
     const seconds = (view.config.value?.loopWaitMs ?? 10_000) / 1000;
     terminal.out(`Reload request received for member ${name} and will be processed within ${seconds} seconds`);
   } else printFailure(`Failed: reload for member ${name}, ${failureDetail(reply)}`, reply, terminal);
-  return reply.kind === 'answered' && (reply.status === 200 || reply.status === 202);
+  return kind !== 'failed';
 }

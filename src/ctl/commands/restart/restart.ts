@@ -1,8 +1,14 @@
 // restart: the questions that patronictl asks, then one request to each member.
-import type { ApiReply } from '../../../api/client.ts';
+import {
+  planRestart,
+  restartMember,
+  type RestartOutcome,
+  type RestartPlan,
+} from '../../../client/operations/restart.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import { callMember, failureDetail } from '../../../client/call-member.ts';
-import { chosenMembers, type MemberSelection, memberNames } from '../../chosen-members.ts';
+import { failureDetail } from '../../../client/call-member.ts';
+import { chosenMembers, type MemberSelection } from '../../chosen-members.ts';
+import { memberNames } from '../../../client/read-cluster.ts';
 import { scheduledTime } from '../../scheduled-time.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
@@ -19,24 +25,17 @@ export interface RestartOptions extends MemberSelection {
   readonly isForced: boolean;
 }
 
-/** The API answers when PostgreSQL is running again, which takes up to the stop time plus primary_start_timeout. */
-const BUDGET_MS = 600_000;
-
 export async function restart(options: RestartOptions, session: Session): Promise<number> {
   const { view, chosen } = await chosenMembers(options, session);
   const question = (example: string): string => `When should the restart take place (e.g. ${example}) `;
   const schedule = await scheduledTime({ ...options, action: 'restart', question, view }, session);
-  const members = narrowed(chosen, options, schedule);
-  await confirm(members, schedule, options, session);
-  const version = options.version ?? (options.isForced ? '' : await askVersion(session));
-  const body = {
-    ...(schedule === undefined ? {} : { schedule }),
-    ...(options.isPending ? { restart_pending: true } : {}),
-    ...(version === '' ? {} : { postgres_version: version }),
-    ...(options.timeout === undefined ? {} : { timeout: options.timeout }),
-  };
+  const { isPending, isForced, timeout } = options;
+  const planned = planRestart(chosen, { schedule, isPending, timeout, replacesSchedule: isForced }, options.isAny);
+  if (!isForced) await confirm(planned, session);
+  const version = options.version ?? (isForced ? '' : await askVersion(session));
+  const plan = { ...planned, belowVersion: version === '' ? undefined : version };
   let hasFailed = false;
-  for (const member of members) hasFailed = !(await restartOne(member, body, options, session)) || hasFailed;
+  for (const member of plan.members) hasFailed = !(await restartOne(member, plan, session)) || hasFailed;
   return hasFailed ? refusedExit(session) : 0;
 }
 
@@ -44,24 +43,7 @@ function askVersion({ terminal }: Session): Promise<string> {
   return terminal.ask('Restart if the PostgreSQL version is less than provided (e.g. 9.5.2) ', '');
 }
 
-function narrowed(
-  chosen: readonly Member[],
-  { isPending, isAny }: RestartOptions,
-  schedule: string | undefined,
-): readonly Member[] {
-  const waiting =
-    isPending && schedule === undefined ? chosen.filter(({ data }) => data.pendingRestart === true) : chosen;
-  const one = waiting[Math.floor(Math.random() * waiting.length)];
-  return isAny ? (one === undefined ? [] : [one]) : waiting;
-}
-
-async function confirm(
-  members: readonly Member[],
-  schedule: string | undefined,
-  { isForced, isPending }: RestartOptions,
-  { terminal }: Session,
-): Promise<void> {
-  if (isForced) return;
+async function confirm({ members, schedule, isPending }: RestartPlan, { terminal }: Session): Promise<void> {
   const what = `restart${schedule === undefined ? '' : ' of'} members ${memberNames(members)}`;
   const pending = isPending ? ' if they are pending restart then' : '';
   const question =
@@ -72,27 +54,18 @@ async function confirm(
 }
 
 /** Returns false if the request failed. */
-async function restartOne(
-  member: Member,
-  body: Readonly<Record<string, unknown>>,
-  { isForced }: RestartOptions,
-  session: Session,
-): Promise<boolean> {
-  const call = { path: '/restart', budgetMs: BUDGET_MS } as const;
+async function restartOne(member: Member, plan: RestartPlan, session: Session): Promise<boolean> {
   session.terminal.progress(`restarting ${member.name}`);
-  if (isForced && 'schedule' in body && member.data.scheduledRestart !== undefined)
-    await callMember(member, { ...call, method: 'DELETE' }, session);
-  const reply = await callMember(member, { ...call, method: 'POST', body }, session);
-  const isDone = reply.kind === 'answered' && (reply.status === 200 || reply.status === 202);
-  if (isDone) session.terminal.out(outcome(member.name, reply));
-  else printFailure(outcome(member.name, reply), reply, session.terminal);
+  const outcome = await restartMember(member, plan, session);
+  const isDone = outcome.kind === 'restarted' || outcome.kind === 'scheduled';
+  if (isDone) session.terminal.out(outcomeText(member, outcome));
+  else printFailure(outcomeText(member, outcome), outcome.reply, session.terminal);
   return isDone;
 }
 
-function outcome(name: string, reply: ApiReply): string {
-  const status = reply.kind === 'answered' ? reply.status : undefined;
-  if (status === 200) return `Success: restart on member ${name}`;
-  if (status === 202) return `Success: restart scheduled on member ${name}`;
-  if (status === 409) return `Failed: another restart is already scheduled on member ${name}`;
+function outcomeText({ name }: Member, { kind, reply }: RestartOutcome): string {
+  if (kind === 'restarted') return `Success: restart on member ${name}`;
+  if (kind === 'scheduled') return `Success: restart scheduled on member ${name}`;
+  if (kind === 'alreadyScheduled') return `Failed: another restart is already scheduled on member ${name}`;
   return `Failed: restart for member ${name}, ${failureDetail(reply)}`;
 }

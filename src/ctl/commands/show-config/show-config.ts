@@ -2,10 +2,9 @@ import { yamlBlock } from '../../../config/yaml/yaml-text.ts';
 import { spacedJson } from '../../../core/layout/compact-json.ts';
 import { withoutSecrets } from '../../../core/settings/hidden-secrets.ts';
 import { callMember, failedRequest, listedAnswer } from '../../../client/call-member.ts';
-import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
+import { namedCluster, readExisting, memberNames } from '../../../client/read-cluster.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type Session, readOrWarn } from '../../session.ts';
-import { memberNames } from '../../chosen-members.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 
 const BUDGET_MS = 15_000;

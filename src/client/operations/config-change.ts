@@ -1,0 +1,159 @@
+// Changes the dynamic configuration: a plan, two checks on the members, and a conditional write.
+import { isDeepStrictEqual } from 'node:util';
+import { featureRefusals } from '../../config/features/feature-settings.ts';
+import { firstFew } from '../../config/review/first-few.ts';
+import { unusedDynamicKeys } from '../../config/review/unused-dynamic-keys.ts';
+import { serverLayer } from '../../config/sources/server-layer.ts';
+import { postgresqlOf } from '../../config/sources/with-shared.ts';
+import { yamlBlock } from '../../config/yaml/yaml-text.ts';
+import { textField } from '../../core/layout/fields.ts';
+import type { ClusterView, Member } from '../../core/model/cluster.ts';
+import { changedPaths } from '../../core/settings/changed-paths.ts';
+import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
+import { withoutSecrets, withSecretsOf } from '../../core/settings/hidden-secrets.ts';
+import { newRefusals } from '../../core/settings/new-refusals.ts';
+import type { SettingMap } from '../../core/settings/read-settings.ts';
+import { settingProblemToText } from '../../core/settings/setting-problem.ts';
+import { firstToTry } from '../../core/settings/settings-trial.ts';
+import { tooManyStandbys } from '../../core/settings/too-many-standbys.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
+import type { Problem, Warning } from '../../errors/problem.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { callMember, failureDetail, listedAnswer } from '../call-member.ts';
+import type { Client, Observer } from '../client.ts';
+import { unifiedDiff } from '../unified-diff.ts';
+
+const BUDGET_MS = 5_000;
+/** Slightly longer than the member's own time limit for a trial. */
+const TRIAL_MS = 130_000;
+/** The sources in `GET /kornak/config` that are neither a local file nor an environment variable. */
+const NOT_LOCAL = /^(default|\/config|scope|postgresql\.listen)(,|$)/;
+
+interface Change {
+  readonly cluster: string;
+  readonly view: ClusterView;
+  /** Dotted paths of the changed settings. */
+  readonly paths: readonly string[];
+}
+
+export interface ConfigPlan extends Change {
+  /** The new document, with its secrets. */
+  readonly config: SettingMap;
+  /** A unified diff without secrets. Empty if only secrets differ. */
+  readonly diff: readonly string[];
+  readonly warnings: readonly Warning[];
+  /** Why the document must not be written. */
+  readonly refusal: Problem | undefined;
+}
+
+export interface Validation {
+  /** What was tried and with what result, for the user to read. */
+  readonly report: readonly string[];
+  readonly refusal?: Problem | undefined;
+}
+
+/** Throws Refusal if the cluster has no dynamic configuration. */
+export function currentConfig(cluster: string, { config }: ClusterView): SettingMap {
+  if (config.raw === undefined) throw new Refusal(CTL_ERRORS.noConfigKey({ cluster }));
+  return config.raw;
+}
+
+/** A masked secret in `wanted` keeps its stored value. Undefined if nothing would change. */
+export function planConfigChange(cluster: string, view: ClusterView, wanted: SettingMap): ConfigPlan | undefined {
+  const before = currentConfig(cluster, view);
+  const { value: config, unknown } = withSecretsOf(before, wanted);
+  if (yamlBlock(before) === yamlBlock(config) && unknown.length === 0) return undefined;
+  const refusals = [...unknown, ...newRefusals(before, config, featureRefusals)];
+  return {
+    cluster,
+    view,
+    config,
+    paths: changedPaths(before, config),
+    diff: unifiedDiff(yamlBlock(withoutSecrets(before)), yamlBlock(withoutSecrets(config))),
+    warnings: warningsOf(config, view).map((message) => ({ message })),
+    refusal: refusals.length === 0 ? undefined : CTL_ERRORS.invalidChange({ detail: refusals.join('; ') }),
+  };
+}
+
+function warningsOf(changed: SettingMap, { members }: ClusterView): readonly string[] {
+  const { config, problems } = decodeDynamicConfig(changed);
+  const tooMany = tooManyStandbys(config, members);
+  return [
+    ...firstFew(problems.map(settingProblemToText), (count) => `and ${count} more values that cannot be used`),
+    ...unusedDynamicKeys(changed),
+    ...(tooMany === undefined ? [] : [tooMany]),
+  ];
+}
+
+/** Throws Refusal if the plan has a refusal, or if another client has changed the configuration since it was made. */
+export async function runConfigChange(
+  { cluster, view, config, paths, refusal }: ConfigPlan,
+  { dcs }: Client,
+): Promise<void> {
+  if (refusal !== undefined) throw new Refusal(refusal);
+  await dcs.writeConfig(cluster, config, view.config.revision);
+  await dcs.record(cluster, `edit-config ${paths.join(', ')}`);
+}
+
+/** Has a member try the PostgreSQL settings. An unreachable member is no reason to refuse, because the change may be what repairs it. */
+export async function validateOnMember(
+  { view, config }: ConfigPlan,
+  client: Client,
+  observer?: Observer,
+): Promise<Validation> {
+  const [before, after] = [view.config.raw ?? {}, config].map((each) => serverLayer(postgresqlOf(each)));
+  if (isDeepStrictEqual(before, after)) return { report: [] };
+  const member =
+    firstToTry(view) ??
+    view.members.find(({ data }) => data.state === 'running' && data.kornak?.settings !== undefined);
+  if (member === undefined) return { report: ['Validation skipped: no running Kornak member is available'] };
+  observer?.progress(`validating the change on ${member.name}`);
+  const body = { postgresql: after };
+  const reply = await callMember(member, { method: 'POST', path: '/kornak/trial', body, budgetMs: TRIAL_MS }, client);
+  observer?.progress(undefined);
+  const title = `Validating the change on ${member.name}:`;
+  const checks = listedAnswer(reply);
+  if (checks === undefined) return { report: [title, `Validation skipped: ${failureDetail(reply)}`] };
+  const lines = checks.map(({ means, outcome, text }) =>
+    `  ${String(means).padEnd(14)} ${String(outcome).padEnd(10)} ${String(text)}`.trimEnd(),
+  );
+  const hasFailed = checks.some(({ outcome }) => outcome === 'refused' || outcome === 'corrected');
+  return { report: [title, ...lines], refusal: hasFailed ? CTL_ERRORS.trialFailed({ name: member.name }) : undefined };
+}
+
+/** One warning for each member and changed setting that the member's local configuration overrides. Patroni members cannot report this. */
+export async function overrideWarnings({ cluster, view, paths }: Change, client: Client): Promise<readonly Warning[]> {
+  const settings = [...new Set(paths.filter((path) => path.startsWith('postgresql.')).map(overriddenUnit))];
+  if (settings.length === 0) return [];
+  const members = view.members.filter(({ data }) => data.kornak !== undefined);
+  return (await Promise.all(members.map((member) => warningsFor(member, cluster, settings, client)))).flat();
+}
+
+/** Parameters are merged one by one. Any other local key of `postgresql` replaces the shared key with everything below it. */
+function overriddenUnit(path: string): string {
+  return path.startsWith('postgresql.parameters.') ? path : path.split('.', 2).join('.');
+}
+
+async function warningsFor(
+  member: Member,
+  cluster: string,
+  settings: readonly string[],
+  client: Client,
+): Promise<readonly Warning[]> {
+  const { name } = member;
+  const reply = await callMember(member, { method: 'GET', path: '/kornak/config', budgetMs: BUDGET_MS }, client);
+  const values = listedAnswer(reply);
+  if (values === undefined)
+    return [
+      {
+        message: `could not check whether the local configuration of ${name} overrides this change: ${failureDetail(reply)}`,
+      },
+    ];
+  const local = values
+    .map((value) => ({ key: textField(value, 'key') ?? '', source: textField(value, 'source') ?? 'default' }))
+    .filter(({ source }) => !NOT_LOCAL.test(source));
+  return settings.flatMap((setting) => {
+    const source = local.find(({ key }) => `${key}.`.toLowerCase().startsWith(`${setting}.`.toLowerCase()))?.source;
+    return source === undefined ? [] : [CTL_ERRORS.overriddenLocally({ setting, name, source, cluster })];
+  });
+}

@@ -1,0 +1,146 @@
+// Replaces the data of replicas with a new copy. Their old data directories are moved aside.
+import { countField, isList, textField } from '../../core/layout/fields.ts';
+import type { ClusterView, Member } from '../../core/model/cluster.ts';
+import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { API_ERRORS } from '../../errors/api.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { callMember, documentOf, errorOf, type MemberOutcome, statusOf } from '../call-member.ts';
+import type { Client, Observer } from '../client.ts';
+import { memberNames } from '../read-cluster.ts';
+
+export interface ReinitRequest {
+  readonly names: readonly string[];
+  /** Cancel whatever the member is busy with. */
+  readonly isForced: boolean;
+  readonly fromLeader: boolean;
+}
+
+export interface ReinitPlan extends ReinitRequest {
+  readonly members: readonly Member[];
+  readonly hasLeader: boolean;
+}
+
+export const COPY_WITHIN_MS = 24 * 3_600_000;
+const ASK_MS = 30_000;
+const PACE_MS = 2_000;
+/** Stop waiting for a member that has not answered for this long. */
+const SILENT_MS = 120_000;
+/** Also stop if it has been idle for this long, or its copy has failed this often. The member keeps retrying. */
+const IDLE_MS = 120_000;
+const TRIES_MAX = 3;
+
+interface PendingCopy {
+  readonly member: Member;
+  answeredMs: number;
+  workedMs: number;
+  /** The agent's attempt counter, which includes attempts from before the request. */
+  lastTry?: number | undefined;
+  retries: number;
+}
+
+export function replicasOf({ members, leader }: ClusterView): readonly Member[] {
+  return members.filter(({ name }) => name !== leader?.name);
+}
+
+/** Throws Refusal unless one of the names is a replica. */
+export function planReinit(view: ClusterView, request: ReinitRequest): ReinitPlan {
+  const members = replicasOf(view).filter(({ name }) => request.names.includes(name));
+  if (members.length === 0) throw new Refusal(CTL_ERRORS.noMatchingMember({ role: 'replica' }));
+  return { ...request, members, hasLeader: view.leader !== undefined };
+}
+
+/** The member then makes the copy by itself. A member that is `busy` can be asked again with `isForced`. */
+export async function startReinit(
+  member: Member,
+  { isForced, fromLeader, hasLeader }: ReinitPlan,
+  client: Client,
+): Promise<MemberOutcome<'started' | 'busy'>> {
+  const body = { force: isForced, from_leader: fromLeader };
+  const reply = await callMember(member, { method: 'POST', path: '/reinitialize', body, budgetMs: ASK_MS }, client);
+  if (statusOf(reply) === 200) return { kind: 'started', reply };
+  // A replica refuses if there is no leader or if it has other work. Patroni sends no code.
+  const { code = API_ERRORS.reinitializeRefused.code } = errorOf(reply);
+  const isRefused = statusOf(reply) === 503 && code === API_ERRORS.reinitializeRefused.code;
+  return { kind: isRefused && hasLeader && !isForced ? 'busy' : 'failed', reply };
+}
+
+/** Yields each member when it has its copy. Throws Refusal on failure or timeout. */
+export async function* completedCopies(
+  members: readonly Member[],
+  timeoutMs: number,
+  client: Client,
+  observer: Observer,
+): AsyncGenerator<Member> {
+  const startedMs = observer.now().getTime();
+  const open = new Set<PendingCopy>(
+    members.map((member) => ({ member, answeredMs: startedMs, workedMs: startedMs, retries: 0 })),
+  );
+  while (open.size > 0) {
+    if (observer.now().getTime() - startedMs >= timeoutMs) {
+      const names = memberNames([...open].map(({ member }) => member));
+      throw new Refusal(CTL_ERRORS.reinitTimeout({ names, seconds: Math.round(timeoutMs / 1000) }));
+    }
+    await observer.sleep(PACE_MS);
+    for (const awaited of open) {
+      if (!(await isComplete(awaited, client, observer))) continue;
+      open.delete(awaited);
+      yield awaited.member;
+    }
+  }
+}
+
+async function isComplete(awaited: PendingCopy, client: Client, observer: Observer): Promise<boolean> {
+  const { member } = awaited;
+  const { name } = member;
+  const status = await ask(member, '/patroni', client);
+  const state = textField(status, 'state');
+  const nowMs = observer.now().getTime();
+  if (state === 'creating replica') {
+    awaited.answeredMs = nowMs;
+    followCopy(awaited, below(status, 'kornak'), observer);
+    return false;
+  }
+  if (state?.endsWith('failed') === true) throw new Refusal(CTL_ERRORS.reinitStartFailed({ name, state }));
+  if (state !== undefined && (await isCopyConfirmed(member, client))) return true;
+  if (nowMs - awaited.answeredMs > SILENT_MS) throw new Refusal(CTL_ERRORS.memberStoppedAnswering({ name }));
+  return false;
+}
+
+/** A Patroni member reports no progress, so only the time limit applies to it. */
+function followCopy(awaited: PendingCopy, status: JsonRecord, observer: Observer): void {
+  const { name } = awaited.member;
+  const [job, healing] = [below(status, 'job'), below(status, 'healing')];
+  const [progress, percent, why] = [textField(job, 'progress'), countField(job, 'percent'), textField(healing, 'why')];
+  observer.progress(`${name}: ${progress ?? why ?? 'creating replica'}`, percent && percent / 100);
+  if (progress !== undefined || why === undefined) awaited.workedMs = awaited.answeredMs;
+  noteTry(awaited, countField(healing, 'try'));
+  if (awaited.answeredMs - awaited.workedMs > IDLE_MS || awaited.retries >= TRIES_MAX)
+    throw new Refusal(CTL_ERRORS.reinitStuck({ name, detail: why ?? 'no reason was reported' }));
+}
+
+function noteTry(awaited: PendingCopy, number: number | undefined): void {
+  if (number === undefined) return;
+  if (number > (awaited.lastTry ?? number)) awaited.retries += 1;
+  awaited.lastTry = number;
+}
+
+/** False if the member does not answer. Throws if it has no copy: a restarted agent loses the request and starts on its old data. */
+async function isCopyConfirmed(member: Member, client: Client): Promise<boolean> {
+  const explanation = await ask(member, '/kornak/explain', client);
+  const { events } = explanation;
+  // Patroni answers an unknown path with its status document.
+  if (!isList(events)) return textField(explanation, 'state') !== undefined;
+  if (events.some((event) => isRecord(event) && event['kind'] === 'member.cloned')) return true;
+  throw new Refusal(CTL_ERRORS.reinitLost({ name: member.name }));
+}
+
+async function ask(member: Member, path: '/patroni' | '/kornak/explain', client: Client): Promise<JsonRecord> {
+  const reply = await callMember(member, { method: 'GET', path, budgetMs: ASK_MS }, client);
+  return documentOf(reply);
+}
+
+function below(record: JsonRecord, name: string): JsonRecord {
+  const value = record[name];
+  return isRecord(value) ? value : {};
+}
