@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import type { FeatureApi } from '../ports/feature-api.ts';
 import type { Endpoint } from './endpoint.ts';
+import { callerOf } from './security/audit.ts';
 
 const METHODS: readonly Endpoint['method'][] = ['GET', 'POST', 'PATCH', 'PUT', 'DELETE'];
 const BUDGET_MS = 60_000;
@@ -39,6 +40,7 @@ export function featureEndpointFor(
         body,
         isAuthenticated: requiresIdentity(),
         isTls: message.socket instanceof TLSSocket,
+        caller: callerOf(message),
       };
       const { status, json } = await features.call(request, BUDGET_MS);
       return { status, contentType: 'application/json', body: json, headers: { 'X-Kornak-Feature': feature } };

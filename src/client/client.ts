@@ -3,6 +3,8 @@ import type { StoredKey } from '../core/layout/decode-cluster.ts';
 import type { JsonRecord } from '../core/model/json-record.ts';
 import type { ClusterView, FailoverRequest } from '../core/model/cluster.ts';
 import type { EtcdOptions } from '../store/etcd-options.ts';
+import type { OperationRecord } from '../core/operations/record.ts';
+import type { Operations } from './record/operations.ts';
 
 export interface ClusterReading {
   readonly view: ClusterView;
@@ -18,11 +20,13 @@ export interface ClusterReading {
   readonly featureEvents?: () => readonly unknown[];
   /** A feature's own keys, with names relative to its root. */
   readonly featureKeys?: (feature: string) => readonly StoredKey[];
+  /** The running and recent operations, newest first. */
+  readonly operations?: () => readonly OperationRecord[];
   /** The record of a rolling restart, if there is one. */
   readonly rolling?: StoredKey | undefined;
 }
 
-/** A client's access to etcd. Each read is one linearizable range request, and no lease is taken. */
+/** A client's access to etcd. Each read is one linearizable range request. */
 export interface Dcs {
   /** Throws Refusal if etcd does not answer. */
   read(cluster: string): Promise<ClusterReading>;
@@ -36,6 +40,7 @@ export interface Dcs {
   writeRolling(cluster: string, record: JsonRecord | undefined, revision: number): Promise<number>;
   /** Deletes every key of the cluster if the leader is still the one in `seen`. Throws like writeConfig. */
   remove(cluster: string, seen: ClusterView): Promise<void>;
+  operations(cluster: string): Operations;
   /** Adds an audit entry for a change that was written directly to etcd. Best effort. `caller` defaults to the local user. */
   record(cluster: string, text: string, caller?: string): Promise<void>;
 }

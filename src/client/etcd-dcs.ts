@@ -7,9 +7,14 @@ import { AuditTrail } from '../store/audit-trail.ts';
 import type { EtcdStore } from '../store/etcd-store.ts';
 import { Refusal } from '../system/refusal.ts';
 import type { ClusterReading, Dcs } from './client.ts';
-import { operatorIdentity } from './operator-identity.ts';
+import { operatorIdentity, operatorOrigin } from './operator-identity.ts';
 import type { Problem } from '../errors/problem.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
+import { operationsOf } from '../core/operations/record.ts';
+import type { Store } from '../ports/store.ts';
+import { PROCESS_CLOCK } from '../system/process-clock.ts';
+import { Operations } from './record/operations.ts';
+import type { Origin } from './record/owner.ts';
 
 const BUDGET_MS = 5_000;
 const RECORD_MAX = 400;
@@ -18,7 +23,7 @@ const CLUSTER_KEY = /^(?!.*\/kornak\/features\/)(.+?)\/(?:initialize|config|memb
 
 type Outcome = Awaited<ReturnType<EtcdStore['txn']>>;
 
-export function etcdDcs(store: Pick<EtcdStore, 'range' | 'txn'>, namespace: string): Dcs {
+export function etcdDcs(store: Pick<EtcdStore, keyof Store>, namespace: string, origin?: Origin): Dcs {
   const write = (key: string, value: string | undefined, revision: number): Promise<Outcome> =>
     store.txn(
       {
@@ -63,6 +68,8 @@ export function etcdDcs(store: Pick<EtcdStore, 'range' | 'txn'>, namespace: stri
       );
       if (outcome.kind !== 'done') throw writeRefusal(outcome, 'remove the cluster', CTL_ERRORS.removeConflict());
     },
+    operations: (cluster) =>
+      new Operations(store, keysFor(namespace, cluster), PROCESS_CLOCK, origin ?? operatorOrigin()),
     record: (cluster, text, caller = operatorIdentity()) =>
       new AuditTrail(store, keysFor(namespace, cluster).audit).add({
         kind: 'request.answered',
@@ -88,6 +95,7 @@ function readingOf(stored: readonly StoredKey[], revision: number, keys: Keys): 
       const root = `${keys.features}/${feature}/`;
       return stored.flatMap((it) => (it.key.startsWith(root) ? [{ ...it, key: it.key.slice(root.length) }] : []));
     },
+    operations: () => operationsOf(stored, keys),
     rolling: stored.find(({ key }) => key === keys.rolling),
   };
 }

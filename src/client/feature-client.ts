@@ -9,6 +9,7 @@ import type { ErrorCode } from '../errors/problem.ts';
 import { Refusal } from '../system/refusal.ts';
 import { callMember, failedRequest } from './call-member.ts';
 import type { Client, Observer } from './client.ts';
+import { progressText } from '../core/operations/record.ts';
 
 export interface FeatureCall {
   readonly feature: FeatureName;
@@ -64,7 +65,7 @@ export async function awaitTask<Result>(
   let heardAtMs = observer.now().getTime();
   try {
     for (let pauseMs = POLL_FIRST_MS; task.state === 'running'; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
-      observer.progress(task.progress?.phase ?? task.kind, task.progress?.fraction);
+      showProgress(observer, task);
       await observer.sleep(pauseMs);
       const now = await readTask(client, member, feature, task.id);
       const nowMs = observer.now().getTime();
@@ -92,4 +93,8 @@ async function readTask(
     if (!(error instanceof Refusal) || error.problem.code === HOST_ERRORS.noTask.code) throw error;
     return error.message;
   }
+}
+
+export function showProgress(observer: Pick<Observer, 'progress'>, { state, kind, progress }: TaskRecord): void {
+  observer.progress(state === 'running' ? progressText(progress ?? { phase: kind }) : undefined, progress?.fraction);
 }

@@ -16,6 +16,7 @@ import { RESTORE_ERRORS } from './features/restore.ts';
 import { ROUTING_ERRORS } from './features/routing.ts';
 import { SETUP_ERRORS } from './features/setup.ts';
 import { HA_ERRORS } from './ha.ts';
+import { OPERATION_ERRORS } from './operations.ts';
 import { POSTGRES_ERRORS } from './postgres.ts';
 import type { ErrorTemplate } from './problem.ts';
 import { REPLICATION_ERRORS } from './replication.ts';
@@ -39,6 +40,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Bootstrap, replication and repair', prefix: 'KN8', errors: REPLICATION_ERRORS },
   { title: 'The demo', prefix: 'KN9', errors: DEMO_ERRORS },
   { title: 'The feature host', prefix: 'KN00', errors: HOST_ERRORS },
+  { title: 'Long operations', prefix: 'KN00', errors: OPERATION_ERRORS },
   { title: 'Backups and the WAL archive', prefix: 'KN01', errors: BACKUP_ERRORS },
   { title: 'Restore', prefix: 'KN02', errors: RESTORE_ERRORS },
   { title: 'Logical dumps', prefix: 'KN03', errors: DUMP_ERRORS },

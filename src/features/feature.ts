@@ -1,5 +1,7 @@
 // The contract between the feature host and a feature. A feature is one folder that exports a `Feature`, listed in registry.ts.
+import type { z } from 'zod';
 import type { CallApi } from '../api/client.ts';
+import type { Operations } from '../client/record/operations.ts';
 import type { FeatureSources } from '../config/features/feature-settings.ts';
 import type { FeatureName, FeatureSettings } from '../config/features/index.ts';
 import type { LocalConfig } from '../config/local-config.ts';
@@ -9,6 +11,7 @@ import type { JsonRecord } from '../core/model/json-record.ts';
 import type { Redacted } from '../core/model/redacted.ts';
 import type { TaskProgress, TaskRecord } from '../core/model/task.ts';
 import type { Dcs } from '../client/client.ts';
+import type { OperationRecord } from '../core/operations/record.ts';
 import type { Problem } from '../errors/problem.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log, LogLevel } from '../ports/log.ts';
@@ -29,12 +32,15 @@ export interface Feature<Name extends FeatureName = FeatureName, State = unknown
   start(context: FeatureContext<Name>): State | Promise<State>;
 }
 
+/** Build one with `routesOf` in route.ts, which checks the request against the schemas. */
 export interface FeatureRoute<State> {
   readonly method: FeatureRequest['method'];
   /** Relative to /kornak/NAME, such as `/status`. A segment such as `:id` matches any value, and appears in `params`. */
   readonly path: string;
   /** One sentence for the reference. */
   readonly doc: string;
+  readonly body?: z.ZodType;
+  readonly query?: z.ZodType;
   /** A thrown `KornakError` becomes status 409 with its code, message and hint. The agent waits 60 s at most. */
   handle(request: RouteRequest, state: State): FeatureReply | Promise<FeatureReply>;
 }
@@ -78,6 +84,7 @@ export interface FeatureContext<Name extends FeatureName = FeatureName> {
   readonly dcs: Dcs;
   readonly store: EtcdStore;
   readonly keys: FeatureKeys;
+  readonly operations: FeatureOperations;
   readonly tasks: Tasks;
   /** Logs the event and stores it in etcd, where `kornakctl events` shows it. Best effort. */
   publish(event: FeatureEvent): void;
@@ -161,7 +168,18 @@ export interface HeldKey {
   release(): Promise<void>;
 }
 
-/** Long operations. The host serves `GET /tasks`, `GET /tasks/:id` and `DELETE /tasks/:id` for every feature. */
+/**
+ * Long operations. They are interrupted when the feature stops. A route that starts one replies with `accepted(started.record())`, and
+ * the host serves `GET /tasks`, `GET /tasks/:id` and `DELETE /tasks/:id` for it.
+ */
+export interface FeatureOperations extends Pick<Operations, 'start' | 'run' | 'check'> {
+  /** The last known operations of the whole cluster, newest first. */
+  list(): readonly OperationRecord[];
+  /** An operation that this feature started on this member, with its complete result. */
+  task(id: string): TaskRecord | undefined;
+}
+
+/** Operations without a record in etcd. New code uses `FeatureOperations`. */
 export interface Tasks {
   /** Returns once the record is stored. A `KornakError` from `run` becomes the task's problem. Reply with `accepted(record)`. */
   start(kind: string, run: (task: RunningTask) => Promise<unknown>): Promise<TaskRecord>;

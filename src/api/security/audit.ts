@@ -81,6 +81,12 @@ function actorOf({ socket, headers }: IncomingMessage, user: string | undefined)
   );
 }
 
+/** Who the caller says it is, or else its address. */
+export function callerOf(message: IncomingMessage): string | undefined {
+  const { claims, from } = actorOf(message, undefined);
+  return claims || from;
+}
+
 /** Sanitizes text from a client for display in a terminal. */
 function plain(text: string): string {
   return text

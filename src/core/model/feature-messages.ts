@@ -13,6 +13,8 @@ export interface FeatureRequest {
   /** The caller proved its identity with a password or a client certificate. False if the API requires neither. */
   readonly isAuthenticated: boolean;
   readonly isTls: boolean;
+  /** Who the caller says it is, from `User-Agent`. Only for display. */
+  readonly caller?: string | undefined;
 }
 
 export interface FeatureReply {

@@ -5,6 +5,8 @@ export interface TaskProgress {
   readonly phase: string;
   /** The completed part of the phase, from 0 to 1, if it is known. */
   readonly fraction?: number | undefined;
+  /** Such as `pg2 to catch up`. */
+  readonly waiting_for?: string | undefined;
 }
 
 /** A long operation of a feature, as it is stored and as the REST API returns it. */

@@ -2,20 +2,22 @@ import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 
 const AFTER_MS = 2_000;
 const PACE_MS = 200;
+/** Without a terminal: how long the output must have been silent before a new status, or the same one again, is printed. */
+const SILENCE_MS = { changed: 5_000, same: 30_000 };
 const BAR_WIDTH = 20;
 const WIPE = '\r\u001B[K';
 
-/** A status line that shows that a command is still running. It is not written to pipes or files. */
+/** A status line that shows that a command is still running. A pipe or a file gets an occasional plain line instead. */
 export class ProgressLine {
-  #what: string | undefined = 'waiting';
+  readonly #isTerminal = process.stderr.isTTY && process.env['TERM'] !== 'dumb';
+  #what = this.#isTerminal ? 'waiting' : undefined;
   #part: number | undefined;
   #sinceMs = PROCESS_CLOCK.bootMs();
   #isShown = false;
   #isHeld = false;
-  readonly #timer =
-    process.stderr.isTTY && process.env['TERM'] !== 'dumb'
-      ? setInterval(() => this.#draw(), PACE_MS).unref()
-      : undefined;
+  #printed: string | undefined;
+  #outputAtMs = 0;
+  readonly #timer = setInterval(() => (this.#isTerminal ? this.#draw() : this.#print()), PACE_MS).unref();
 
   set(what: string | undefined, part?: number): void {
     [this.#what, this.#part] = [what, part];
@@ -26,6 +28,7 @@ export class ProgressLine {
   wipe(): void {
     if (this.#isShown) process.stderr.write(WIPE);
     this.#isShown = false;
+    this.#outputAtMs = PROCESS_CLOCK.bootMs();
   }
 
   /** Hides the line while the user is typing or reading. */
@@ -42,6 +45,16 @@ export class ProgressLine {
   close(): void {
     this.wipe();
     clearInterval(this.#timer);
+  }
+
+  #print(): void {
+    const nowMs = PROCESS_CLOCK.bootMs();
+    const silenceMs = nowMs - Math.max(this.#outputAtMs, this.#sinceMs);
+    if (this.#isHeld || !this.#what || silenceMs < SILENCE_MS[this.#what === this.#printed ? 'same' : 'changed'])
+      return;
+    const percent = typeof this.#part === 'number' ? ` (${Math.round(this.#part * 100)} %)` : '';
+    process.stderr.write(`[${Math.floor((nowMs - this.#sinceMs) / 1000)} s] ${this.#what}${percent}\n`);
+    [this.#printed, this.#outputAtMs] = [this.#what, nowMs];
   }
 
   #draw(): void {

@@ -11,8 +11,8 @@ export interface Terminal {
   divert(sink: ((line: string) => void) | undefined): void;
   talk(line: string): void;
   /**
-   * Shows what the command is waiting for and the completed fraction (0 to 1), or nothing if undefined. Appears only on
-   * a terminal, after two seconds.
+   * Shows what the command is waiting for and the completed fraction (0 to 1), or nothing if undefined. A terminal shows
+   * it after two seconds. Without one, it is printed after five seconds without other output.
    */
   progress(what: string | undefined, part?: number): void;
   /** Returns the answer, or `fallback` if it is empty. Throws Aborted at the end of input. */

@@ -2,6 +2,7 @@
 import { decodeCluster, type StoredKey } from '../../core/layout/decode-cluster.ts';
 import { journalEntries } from '../../core/layout/journal.ts';
 import type { Keys } from '../../core/layout/keys.ts';
+import { type OperationRecord, operationsOf } from '../../core/operations/record.ts';
 import type { Store, Watch, WatchEvent } from '../../ports/store.ts';
 import type { ClusterState } from '../feature.ts';
 
@@ -60,6 +61,10 @@ export class ClusterFeed {
       journals: () => [events, audit, featureEvents].map((root) => journalEntries(root, stored)),
     };
     return this.#state;
+  }
+
+  operations(): readonly OperationRecord[] {
+    return operationsOf([...this.#stored.values()], this.#keys);
   }
 
   get(key: string): StoredKey | undefined {

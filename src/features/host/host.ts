@@ -61,7 +61,7 @@ export class Host {
       clock: PROCESS_CLOCK,
       feed: this.#feed,
       events: new AuditTrail(store, clusterKeys.featureEvents),
-      dcs: etcdDcs(store, namespace),
+      dcs: etcdDcs(store, namespace, { member: options.name, requestedBy: options.name }),
       callApi: (call) => apiClient(access())(call),
     };
     for (const name of FEATURE_NAMES) {

@@ -3,19 +3,21 @@ import type { FeatureRequest } from '../../core/model/feature-messages.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import type { FeatureRoute, RouteRequest } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
-import type { TaskRunner } from './task-runner.ts';
+import type { HostedOperations } from './feature-operations.ts';
 
-const getTask: FeatureRoute<TaskRunner>['handle'] = ({ params: { id = '' } }, tasks) => {
-  const task = tasks.get(id);
+type Tasks = Pick<HostedOperations, 'task' | 'tasks' | 'cancel'>;
+
+const getTask: FeatureRoute<Tasks>['handle'] = ({ params: { id = '' } }, tasks) => {
+  const task = tasks.task(id);
   return task === undefined ? refused(404, HOST_ERRORS.noTask({ id })) : ok(task);
 };
 
-export const TASK_ROUTES: readonly FeatureRoute<TaskRunner>[] = [
+export const TASK_ROUTES: readonly FeatureRoute<Tasks>[] = [
   {
     method: 'GET',
     path: '/tasks',
     doc: 'The recent tasks of this member, newest first.',
-    handle: (_, tasks) => ok(tasks.list()),
+    handle: (_, tasks) => ok(tasks.tasks()),
   },
   { method: 'GET', path: '/tasks/:id', doc: 'One task, with its progress or its result.', handle: getTask },
   {
@@ -23,7 +25,7 @@ export const TASK_ROUTES: readonly FeatureRoute<TaskRunner>[] = [
     path: '/tasks/:id',
     doc: 'Cancels a running task.',
     handle(request, tasks) {
-      tasks.cancel(request.params['id'] ?? '');
+      tasks.cancel(request.params['id'] ?? '', request.caller ?? 'an unknown user');
       return getTask(request, tasks);
     },
   },

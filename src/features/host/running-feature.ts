@@ -13,6 +13,7 @@ import type { Feature, FeatureContext, FeatureEvent, FeatureMetric, HeldKey } fr
 import { refused } from '../reply.ts';
 import type { ClusterFeed } from './cluster-feed.ts';
 import { featureKeys } from './feature-keys.ts';
+import { HostedOperations } from './feature-operations.ts';
 import { logFailure, problemOf } from './problem-of.ts';
 import { matchRoute, TASK_ROUTES } from './routes.ts';
 import { TaskRunner } from './task-runner.ts';
@@ -56,6 +57,7 @@ export class RunningFeature {
   /** The last failure of each piece of repeated work. */
   readonly #failures = new WeakMap<object, string>();
   readonly #tasks: TaskRunner;
+  readonly #operations: HostedOperations;
   #state: unknown;
 
   constructor(feature: Feature, shared: Shared) {
@@ -68,10 +70,12 @@ export class RunningFeature {
     this.#dir = `${shared.stateDir}/features/${name}`;
     const place = { dir: `${this.#dir}/tasks`, owner: shared.member?.runAs, log: this.#log, signal };
     this.#tasks = new TaskRunner({ feature: name, member: shared.name, ...place });
+    const records = { operations: shared.dcs.operations(shared.scope), watched: () => shared.feed.operations() };
+    this.#operations = new HostedOperations({ feature: name, ...records, ...place });
   }
 
   get isBusy(): boolean {
-    return this.#tasks.isBusy;
+    return this.#tasks.isBusy || this.#operations.isBusy;
   }
 
   /** If it rejects, call `stop`. */
@@ -82,7 +86,7 @@ export class RunningFeature {
       await ensureDirectory(dir, member?.runAs).catch((error: unknown) =>
         logFailure(this.#log, this.#feature.name, error),
       );
-    await this.#tasks.load();
+    await this.#operations.load();
     this.#state = await this.#feature.start(this.#context(current));
   }
 
@@ -94,7 +98,15 @@ export class RunningFeature {
     const own = matchRoute(this.#feature.routes, request);
     if (own !== undefined) return own.route.handle(own.request, this.#state);
     const common = matchRoute(TASK_ROUTES, request);
-    if (common !== undefined) return common.route.handle(common.request, this.#tasks);
+    if (common !== undefined)
+      return common.route.handle(common.request, {
+        task: (id) => this.#tasks.get(id) ?? this.#operations.task(id),
+        tasks: () => [...this.#tasks.list(), ...this.#operations.tasks()],
+        cancel: (id, by) => {
+          this.#tasks.cancel(id);
+          this.#operations.cancel(id, by);
+        },
+      });
     const { feature, method, path } = request;
     return refused(404, HOST_ERRORS.noRoute({ feature, method, path }));
   }
@@ -111,7 +123,14 @@ export class RunningFeature {
   async stop(): Promise<void> {
     this.#stopped.abort();
     const deadline = deadlineIn(this.#shared.clock, STOP_MS);
-    await within(Promise.all([this.#tasks.allEnded(), ...this.#cleanUps.map((work) => this.#guarded(work))]), deadline);
+    await within(
+      Promise.all([
+        this.#tasks.allEnded(),
+        this.#operations.allEnded(),
+        ...this.#cleanUps.map((work) => this.#guarded(work)),
+      ]),
+      deadline,
+    );
     await within(Promise.all([...this.#held].map((key) => key.release())), deadline);
   }
 
@@ -135,6 +154,7 @@ export class RunningFeature {
       repeat: (intervalMs, work) => void this.#repeat(intervalMs, work),
       signal: this.#stopped.signal,
       keys: featureKeys({ store, feed, clock, root, held: this.#held }),
+      operations: this.#operations,
       tasks: this.#tasks,
       publish: (event) => this.#publish(event),
       log: this.#log,

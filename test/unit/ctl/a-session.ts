@@ -11,6 +11,7 @@ import type { ClusterReading } from '../../../src/client/client.ts';
 import type { Session } from '../../../src/ctl/session.ts';
 import type { Terminal } from '../../../src/ctl/terminal/terminal.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
+import { OperationsRig } from '../../support/operations-rig.ts';
 
 export const ETCD_DOWN = CTL_ERRORS.etcdUnreachable({ detail: 'refused' });
 
@@ -157,6 +158,7 @@ export function aSession(scenario: Scenario): FakeSession {
   const written: FakeSession['written'] = [];
   const configs: FakeSession['configs'] = [];
   const removed: string[] = [];
+  const rig = new OperationsRig();
   let reads = 0;
   return {
     terminal: new FakeTerminal(scenario.answers),
@@ -179,6 +181,7 @@ export function aSession(scenario: Scenario): FakeSession {
         configs.push({ cluster, config, revision });
         return Promise.resolve();
       },
+      operations: () => rig.process('laptop').operations,
       writeRolling: () => Promise.resolve(0),
       remove(cluster) {
         removed.push(cluster);

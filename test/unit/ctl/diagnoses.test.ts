@@ -10,6 +10,7 @@ import { etcdDcs } from '../../../src/client/etcd-dcs.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 import { BATMAN, member, type Scenario } from './a-session.ts';
 import { runCtl } from './run-ctl.ts';
+import { fakeStoreWith } from '../../support/operations-rig.ts';
 
 const json = JSON.stringify;
 const ok = (body: unknown): ApiReply => ({ kind: 'answered', status: 200, body: json(body) });
@@ -76,7 +77,7 @@ describe('a mistyped cluster name', () => {
       leaseId: undefined,
     }));
     const range = vi.fn(() => Promise.resolve({ kind: 'ok', revision: 1, keyValues } as const));
-    expect(await etcdDcs({ range, txn: vi.fn() }, 'service').clusters()).toEqual(['a', 'b', 'c/d']);
+    expect(await etcdDcs(fakeStoreWith({ range, txn: vi.fn() }), 'service').clusters()).toEqual(['a', 'b', 'c/d']);
     expect(range).toHaveBeenCalledWith('/service/', expect.objectContaining({ isKeysOnly: true }));
   });
 });

@@ -8,6 +8,7 @@ import { runCtl } from './run-ctl.ts';
 import { Report } from '../../../src/ctl/output/report.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 import { formatProblem } from '../../../src/errors/problem.ts';
+import { fakeStoreWith } from '../../support/operations-rig.ts';
 
 const run = (...argv: readonly string[]) => runCtl(argv);
 
@@ -119,7 +120,7 @@ test("--json reports the code and hint of an error, or those of a member's refus
 test('a cluster is read with one range request, and /failover is written conditionally', async () => {
   const asked: unknown[] = [];
   const dcs = etcdDcs(
-    {
+    fakeStoreWith({
       range(prefix) {
         asked.push(prefix);
         const keyValue = { key: '/service/batman/leader', value: 'a', createRevision: 1, modRevision: 5, leaseId: '7' };
@@ -129,7 +130,7 @@ test('a cluster is read with one range request, and /failover is written conditi
         asked.push(txn);
         return Promise.resolve({ kind: 'done', revision: 10, reads: [], sentAtMs: 0 });
       },
-    },
+    }),
     'service',
   );
   const { view, config } = await dcs.read('batman');
@@ -152,8 +153,10 @@ test.each([
     range: () => Promise.resolve({ kind: 'unanswered', why: 'refused' } as const),
     txn: () => Promise.resolve(outcome),
   };
-  await expect(etcdDcs(silent, 's').writeFailover('c', {}, 1)).rejects.toMatchObject(failure(error));
-  await expect(etcdDcs(silent, 's').read('c')).rejects.toMatchObject(failure(CTL_ERRORS.etcdUnreachable, 'refused'));
+  await expect(etcdDcs(fakeStoreWith(silent), 's').writeFailover('c', {}, 1)).rejects.toMatchObject(failure(error));
+  await expect(etcdDcs(fakeStoreWith(silent), 's').read('c')).rejects.toMatchObject(
+    failure(CTL_ERRORS.etcdUnreachable, 'refused'),
+  );
 });
 
 test('the configuration is written only if its revision is unchanged', async () => {
@@ -167,7 +170,7 @@ test('the configuration is written only if its revision is unchanged', async () 
     },
   };
   const why = 'Config modification aborted due to concurrent changes';
-  await expect(etcdDcs(store, 's').writeConfig('c', { ttl: 40 }, 7)).rejects.toThrow(why);
+  await expect(etcdDcs(fakeStoreWith(store), 's').writeConfig('c', { ttl: 40 }, 7)).rejects.toThrow(why);
   const key = '/s/c/config';
   expect(txns).toEqual([
     { compares: [{ target: 'mod', key, revision: 7 }], success: [{ kind: 'put', key, value: '{"ttl":40}' }] },

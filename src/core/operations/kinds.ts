@@ -1,0 +1,52 @@
+// The kinds of long operations, and which of them exclude each other. A failover, `pause` and an agent's stop are not operations, so
+// nothing here can delay them.
+
+export const OPERATION_KINDS = [
+  'backup',
+  'verify',
+  'expire',
+  'drill',
+  'clone',
+  'restore',
+  'undo',
+  'inspect',
+  'remote restore',
+  'dump',
+  'dump restore',
+  'switchover',
+  'rolling restart',
+  'rotation',
+  'setup',
+] as const;
+
+/** undo: of a restore. remote restore: another cluster is reading this cluster's repository. */
+export type OperationKind = (typeof OPERATION_KINDS)[number];
+
+type Kinds = readonly OperationKind[];
+
+const RESTORES: Kinds = ['restore', 'undo'];
+const REPOSITORY_JOBS: Kinds = ['backup', 'verify', 'expire', 'drill'];
+const CLUSTER_CHANGES: Kinds = [...RESTORES, 'rolling restart', 'rotation', 'setup'];
+
+/** No kind on the left runs together with a kind on the right, whichever starts first. */
+const EXCLUSIONS: readonly (readonly [Kinds, Kinds])[] = [
+  [['expire'], ['restore', 'inspect', 'remote restore', 'drill', 'clone']],
+  [REPOSITORY_JOBS, REPOSITORY_JOBS],
+  [CLUSTER_CHANGES, CLUSTER_CHANGES],
+  [['switchover'], ['switchover', 'rolling restart', 'rotation']],
+  [['dump'], ['dump']],
+  [['dump restore'], ['dump restore']],
+];
+
+export function excludedBy(kind: OperationKind): Kinds {
+  const found = EXCLUSIONS.flatMap(([left, right]) => [
+    ...(left.includes(kind) ? right : []),
+    ...(right.includes(kind) ? left : []),
+  ]);
+  return [...new Set(found)];
+}
+
+/** The kinds whose unfinished work an operation of this kind can take over. */
+export function resumedBy(kind: OperationKind): readonly string[] {
+  return RESTORES.includes(kind) ? RESTORES : [kind];
+}

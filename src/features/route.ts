@@ -1,0 +1,49 @@
+// Declares a feature's routes, each with the schemas of its body and its query.
+import type { z } from 'zod';
+import type { FeatureReply } from '../core/model/feature-messages.ts';
+import type { FeatureRoute, RouteRequest } from './feature.ts';
+
+export interface ValidRequest<Body, Query> extends Omit<RouteRequest, 'body' | 'query'> {
+  readonly body: Body;
+  readonly query: Query;
+}
+
+export interface RouteDefinition<State, Body, Query> extends Pick<FeatureRoute<State>, 'method' | 'path' | 'doc'> {
+  /** Use `z.strictObject` where a mistyped field, such as `dry_run`, would do harm. */
+  readonly body?: z.ZodType<Body>;
+  /** Its values arrive as text. */
+  readonly query?: z.ZodType<Query>;
+  handle(request: ValidRequest<Body, Query>, state: State): FeatureReply | Promise<FeatureReply>;
+}
+
+/** The first thing that is wrong with a request. */
+export interface Invalid {
+  /** Empty if it concerns the whole body. */
+  readonly field: string;
+  /** The schema's message. */
+  readonly message: string;
+  /** Both, for an error message. */
+  readonly detail: string;
+}
+
+export type DefineRoute<State> = <Body = unknown, Query = unknown>(
+  definition: RouteDefinition<State, Body, Query>,
+) => FeatureRoute<State>;
+
+/** `reject` builds the feature's response to an invalid request, with its own status and error code. */
+export function routesOf<State>(reject: (invalid: Invalid, request: RouteRequest) => FeatureReply): DefineRoute<State> {
+  return <Body, Query>(definition: RouteDefinition<State, Body, Query>) => ({
+    ...definition,
+    handle(request, state) {
+      const [body, query] = [definition.body?.safeParse(request.body), definition.query?.safeParse(request.query)];
+      const error = body?.error ?? query?.error;
+      if (error !== undefined) return reject(invalidOf(error), request);
+      return definition.handle({ ...request, body: body?.data as Body, query: query?.data as Query }, state);
+    },
+  });
+}
+
+export function invalidOf({ issues: [issue] }: z.ZodError): Invalid {
+  const [field, message] = [issue?.path.join('.') ?? '', issue?.message ?? 'invalid input'];
+  return { field, message, detail: field === '' ? message : `${field}: ${message}` };
+}
