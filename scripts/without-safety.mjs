@@ -1,22 +1,12 @@
 // `node scripts/without-safety.mjs [WORD]`: checks the safety rules that the simulation cannot cover. Each rule in removals.json is
 // removed from a copy of the sources. Its test must fail without the rule and pass with it. Otherwise the exit code is 1.
-import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { spawnSync } from 'node:child_process';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { copyOfSources } from './copy-of-sources.mjs';
 
 const root = resolve(import.meta.dirname, '..');
 const STEP_MS = 600_000;
-
-function copyOfSources() {
-  const copy = mkdtempSync(join(tmpdir(), 'kornak-removals-'));
-  // PostgreSQL's account runs programs from here.
-  chmodSync(copy, 0o755);
-  const files = execFileSync('git', ['ls-files', '-zco', '--exclude-standard'], { cwd: root, encoding: 'utf8' });
-  for (const file of files.split('\0').filter(Boolean)) cpSync(join(root, file), join(copy, file));
-  symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'));
-  return copy;
-}
 
 function node(copy, ...args) {
   return spawnSync(process.execPath, args, { cwd: copy, stdio: 'ignore', timeout: STEP_MS }).status;
@@ -48,7 +38,7 @@ function outcomeWithout(copy, removal) {
 const [word = ''] = process.argv.slice(2);
 const all = JSON.parse(readFileSync(join(root, 'scripts/removals.json'), 'utf8'));
 const removals = all.filter(({ rule, how }) => `${rule}: ${how}`.includes(word));
-const copy = copyOfSources();
+const copy = copyOfSources(root);
 let caught = 0;
 try {
   for (const removal of removals) {
