@@ -3,7 +3,7 @@ import { appendFileSync, existsSync } from 'node:fs';
 import { Client } from 'pg';
 import { onTestFinished } from 'vitest';
 import type { Context } from '../../src/features/dump/tools.ts';
-import type { Query, SqlOptions } from '../../src/features/feature.ts';
+import type { Query, RunningTask, SqlOptions } from '../../src/features/feature.ts';
 import type { Host } from '../../src/features/restore/host.ts';
 import { LoopDisk } from '../../lab/faults/loop-disk.ts';
 import { AS_POSTGRES, findServerOwner } from '../../src/local/process/postgres-account.ts';
@@ -13,7 +13,7 @@ import { binDirOf } from './postgres-versions.ts';
 import { realClock } from './real-clock.ts';
 import { scratchDirectory } from './restores.ts';
 
-interface Address {
+export interface Address {
   readonly host: string;
   readonly port: number;
   readonly user?: string;
@@ -24,7 +24,9 @@ interface Address {
 /** The server has no TCP port, so this only names its socket. */
 const PORT = 5432;
 
-async function withQuery<T>(address: Address, work: (query: Query) => Promise<T>): Promise<T> {
+export const TASK = { id: '1', signal: new AbortController().signal, progress: () => undefined } as RunningTask;
+
+export async function withQuery<T>(address: Address, work: (query: Query) => Promise<T>): Promise<T> {
   const client = new Client({ user: 'postgres', database: 'postgres', ...address });
   await client.connect();
   try {
@@ -51,6 +53,7 @@ export function smallDisk(sizeMiB: number): string {
 
 export class LoneServer {
   readonly dir = scratchDirectory('archive', 'state');
+  readonly target: Address = { host: this.dir, port: PORT };
   readonly version: number;
   readonly dataDir: string;
   readonly archiveCommand = `cp %p ${this.dir}/archive/%f`;
@@ -60,7 +63,11 @@ export class LoneServer {
   readonly source = { from_basebackup: `${this.dir}/base`, wal_archive: `${this.dir}/archive` };
 
   /** It stops when the current test ends. */
-  static async start(version = 15, dataDir?: string): Promise<LoneServer> {
+  static async start(
+    version = 15,
+    dataDir?: string,
+    parameters: Readonly<Record<string, string>> = {},
+  ): Promise<LoneServer> {
     const server = new LoneServer(version, dataDir);
     await server.run('initdb', '-N', '-U', 'postgres', '-E', 'UTF8', '--wal-segsize=1', '-D', server.dataDir);
     const settings = {
@@ -69,6 +76,7 @@ export class LoneServer {
       archive_mode: 'on',
       archive_command: server.archiveCommand,
       fsync: 'off',
+      ...parameters,
     };
     const lines = Object.entries(settings).map(([name, text]) => `${name} = '${text}'\n`);
     appendFileSync(`${server.dataDir}/postgresql.conf`, lines.join(''));
