@@ -81,4 +81,9 @@ export const DUMP_ERRORS = {
     message: 'the dump refers to role {role}, which does not exist',
     hint: 'create the role, or add --roles to create the missing roles from a dump that Kornak took',
   }),
+  schedulerFailed: defineError({
+    code: 'KN0317',
+    message: 'database "{database}" was restored, but pg_cron and its jobs were not: {detail}',
+    hint: 'run CREATE EXTENSION pg_cron there and schedule the jobs again, or fix the cause, drop the database and repeat the restore',
+  }),
 };

@@ -1,6 +1,6 @@
 import { type CommandDefinition, withSession } from '../../ctl/command-definition.ts';
 import { collect } from '../../ctl/shared-options.ts';
-import type { CreateFlags, ListFlags, RestoreFlags } from './cli.ts';
+import type { CreateFlags, ListFlags, RestoreFlags } from './cli/dump.ts';
 
 const JSON_HELP = 'print a JSON object';
 
@@ -14,7 +14,7 @@ const dumpCommand: CommandDefinition = (program, parts) => {
     .option('--json', JSON_HELP)
     .action(
       withSession(program, parts, async (session, cluster: string | undefined, flags: CreateFlags) =>
-        (await import('./cli.ts')).create(cluster, flags, session),
+        (await import('./cli/dump.ts')).create(cluster, flags, session),
       ),
     );
   group
@@ -23,7 +23,7 @@ const dumpCommand: CommandDefinition = (program, parts) => {
     .option('--json', JSON_HELP)
     .action(
       withSession(program, parts, async (session, cluster: string | undefined, flags: ListFlags) =>
-        (await import('./cli.ts')).list(cluster, flags, session),
+        (await import('./cli/dump.ts')).list(cluster, flags, session),
       ),
     );
   group
@@ -39,7 +39,7 @@ const dumpCommand: CommandDefinition = (program, parts) => {
     .option('--json', JSON_HELP)
     .action(
       withSession(program, parts, async (session, cluster: string | undefined, flags: RestoreFlags) =>
-        (await import('./cli.ts')).restore(cluster, flags, session),
+        (await import('./cli/dump.ts')).restore(cluster, flags, session),
       ),
     );
 };

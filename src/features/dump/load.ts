@@ -1,14 +1,22 @@
 // Loads a dump file into the scratch database, and copies a table from there to its destination.
+import { readFile } from 'node:fs/promises';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { Refusal } from '../../system/refusal.ts';
-import type { DumpFormat } from './dump-file.ts';
+import type { DumpFile } from './dump-file.ts';
 import { newTableName, restoredName } from './names.ts';
-import { isIndex, partsOf, qualified, type Relation, renameTable } from './table.ts';
+import { scriptFilter, splitContents } from './scheduler.ts';
+import { countRows, isIndex, partsOf, qualified, type Relation, renameTable } from './table.ts';
 import { commandText, type Tools } from './tools.ts';
 
-export interface Input {
-  readonly path: string;
-  readonly format: DumpFormat;
+/** Loads a part of a dump into a database. `args` are for pg_restore. */
+type Load = (database: string, ...args: readonly string[]) => Promise<void>;
+
+export interface OpenDump {
+  readonly format: DumpFile['format'];
+  /** Everything except pg_cron. */
+  readonly load: Load;
+  /** Undefined if the dump has no pg_cron. */
+  readonly scheduler?: { readonly load: Load; readonly dependents: readonly string[] };
 }
 
 export interface TableWish {
@@ -21,33 +29,74 @@ export interface TableWish {
 const PSQL = ['--no-psqlrc', '--quiet', '--set=ON_ERROR_STOP=1', '--output=/dev/null'];
 /** Subscriptions would keep the scratch database from being dropped, and belong to the original. */
 const PG_RESTORE = ['--exit-on-error', '--no-subscriptions'];
+/** The dump's own event triggers must not see the restore, because they could change its tables. */
+const NO_TRIGGERS = ['sh', '-c', 'PGOPTIONS="$PGOPTIONS -c session_replication_role=replica" exec "$@"', 'sh'];
 
 async function run(tools: Tools, command: readonly string[], name?: string): Promise<void> {
   const detail = await tools.run(command, name);
   if (detail !== undefined) throw new Refusal(DUMP_ERRORS.restoreFailed({ detail }));
 }
 
-export function loadAll(tools: Tools, { path, format }: Input, scratch: string): Promise<void> {
-  if (format === 'custom') return run(tools, tools.command('pg_restore', scratch, ...PG_RESTORE, '--jobs=2', path));
-  const read = commandText(['gzip', '--decompress', '--stdout', '--force', path]);
-  return runScript(tools, scratch, read);
+export function openDump(tools: Tools, file: DumpFile): Promise<OpenDump> {
+  return file.format === 'custom' ? openArchive(tools, file) : Promise.resolve(openScript(tools, file));
+}
+
+async function openArchive(tools: Tools, { path, format }: DumpFile): Promise<OpenDump> {
+  const list = async (option: string): Promise<string> => {
+    const file = await tools.write('contents', '');
+    await run(tools, [tools.program('pg_restore'), '--list', option, `--file=${file}`, path]);
+    return readFile(file, 'utf8');
+  };
+  const loader =
+    (...own: readonly string[]): Load =>
+    (database, ...args) =>
+      run(
+        tools,
+        [...NO_TRIGGERS, ...tools.command('pg_restore', database, ...PG_RESTORE, ...own, ...args, path)],
+        'pg_restore',
+      );
+  const split = splitContents(await list('--verbose'), await list('--schema=cron'));
+  if (split === undefined) return { format, load: loader() };
+  const only = async (part: 'scheduler' | 'rest'): Promise<Load> =>
+    loader(`--use-list=${await tools.write(part, split[part])}`);
+  return {
+    format,
+    load: await only('rest'),
+    scheduler: { load: await only('scheduler'), dependents: split.dependents },
+  };
+}
+
+function openScript(tools: Tools, { path, format, isDump, hasScheduler }: DumpFile): OpenDump {
+  // A script that somebody wrote may rely on its triggers.
+  const prefix = isDump === true ? NO_TRIGGERS : [];
+  const loader =
+    (writer: readonly string[]): Load =>
+    (database) =>
+      runScript(tools, database, commandText(writer), prefix);
+  const read = ['gzip', '--decompress', '--stdout', '--force', path];
+  if (hasScheduler !== true) return { format, load: loader(read) };
+  const only = (part: 'scheduler' | 'rest'): Load =>
+    loader(['bash', '-o', 'pipefail', '-c', `${commandText(read)} | ${commandText(scriptFilter(part))}`]);
+  return { format, load: only('rest'), scheduler: { load: only('scheduler'), dependents: [] } };
 }
 
 /** Runs the output of a shell command in psql. If that command fails, psql gets a statement that fails too. */
-function runScript(tools: Tools, database: string, writer: string): Promise<void> {
+function runScript(tools: Tools, database: string, writer: string, prefix: readonly string[] = []): Promise<void> {
   const psql = commandText(tools.command('psql', database, ...PSQL, '--file=-'));
-  return run(tools, ['sh', '-c', `{ ${writer} || echo '; the dump could not be read;'; } | ${psql}`], 'psql');
+  return run(
+    tools,
+    [...prefix, 'sh', '-c', `{ ${writer} || echo '; the dump could not be read;'; } | ${psql}`],
+    'psql',
+  );
 }
 
-/** Returns the qualified name of the new table. */
+/** Returns the qualified name of the new table, and its number of rows. */
 export async function loadTable(
   tools: Tools,
-  input: Input,
+  dump: OpenDump,
   { scratch, database, table, as }: TableWish,
-): Promise<string> {
-  const pgRestore = (...args: readonly string[]): Promise<void> =>
-    run(tools, tools.command('pg_restore', scratch, ...PG_RESTORE, ...args, input.path));
-  await (input.format === 'custom' ? pgRestore('--schema-only') : loadAll(tools, input, scratch));
+): Promise<{ readonly table: string; readonly rows: number }> {
+  await dump.load(scratch, '--schema-only');
   const parts = await tools.sql(scratch, (query) => partsOf(query, table));
   const [original] = parts;
   if (original === undefined) throw new Refusal(DUMP_ERRORS.noTable({ table }));
@@ -63,19 +112,24 @@ export async function loadTable(
     ]),
   );
   if (taken === true) throw new Refusal(DUMP_ERRORS.nameTaken({ kind: 'table', name: copy.name }));
-  for (const schema of input.format === 'custom' ? new Set(parts.map((part) => part.schema)) : []) {
+  for (const schema of dump.format === 'custom' ? new Set(parts.map((part) => part.schema)) : []) {
     const names = withData(parts)
       .filter((part) => part.schema === schema)
       .map((part) => `--table=${part.name}`);
-    await pgRestore('--data-only', '--disable-triggers', `--schema=${schema}`, ...names);
+    await dump.load(scratch, '--data-only', '--disable-triggers', `--schema=${schema}`, ...names);
   }
   const final =
     copy.name === original.name ? parts : await tools.sql(scratch, (query) => renameTable(query, parts, copy.name));
   const tables = withData(final).map((part) => `--table=${qualified(part)}`);
-  const dump = commandText(tools.command('pg_dump', scratch, '--no-publications', ...tables));
-  // Without the COMMIT, a pg_dump that is killed leaves nothing behind.
-  await runScript(tools, database, `echo 'BEGIN;' && ${dump} && echo 'COMMIT;'`);
-  return String(name);
+  const rows = await tools.sql(scratch, (query) => countRows(query, final));
+  const script = [
+    ['echo', 'BEGIN;'],
+    tools.command('pg_dump', scratch, '--no-publications', ...tables),
+    // pg_dump silently skips a table of an extension. Without the COMMIT, a pg_dump that is killed leaves nothing behind.
+    ['printf', '%s\\n', `SET client_encoding = UTF8;\nLOCK TABLE ONLY ${qualified(copy)}; COMMIT;`],
+  ];
+  await runScript(tools, database, script.map(commandText).join(' && '));
+  return { table: String(name), rows };
 }
 
 function withData(parts: readonly Relation[]): readonly Relation[] {

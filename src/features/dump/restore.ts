@@ -7,16 +7,17 @@ import { reasonOf } from '../../postgres/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Query, RunningTask } from '../feature.ts';
 import { listDumps, ROLES } from './directory.ts';
-import { checkedFormat } from './dump-file.ts';
-import { type Input, loadAll, loadTable } from './load.ts';
+import { checkedFile, type DumpFile } from './dump-file.ts';
+import { loadTable, type OpenDump, openDump } from './load.ts';
 import { restoredName } from './names.ts';
 import type { DumpRestoreRequest } from './request.ts';
-import { missingRoles } from './roles.ts';
+import { createMissingRoles } from './roles.ts';
 import { createScratch, dropScratches, dropSubscriptions, newScratchName } from './scratch.ts';
 import type { DumpedDatabase, DumpRestored } from './status.ts';
-import { type Context, withTools } from './tools.ts';
+import { countRows } from './table.ts';
+import { type Context, type Tools, withTools } from './tools.ts';
 
-interface Source extends Input {
+interface Source extends DumpFile {
   readonly database: string;
   /** Undefined for a file that Kornak did not write. */
   readonly dumped?: DumpedDatabase;
@@ -40,18 +41,26 @@ export async function restoreDump(
     try {
       const created = await tools.sql(undefined, async (query) => {
         await assertDestination(query, database, table === undefined);
-        const names = roles === true ? await createRoles(query, source.rolesFile ?? '') : [];
+        const names =
+          roles === true ? await createMissingRoles(query, await readFile(source.rolesFile ?? '', 'utf8')) : [];
         await createScratch(query, scratch, source.dumped);
         return names;
       });
       task.progress({ phase: 'loading the dump' });
       const result = { source: request.dump ?? source.path, database, created_roles: created };
+      const dump = await openDump(tools, source);
       if (table !== undefined)
-        return { ...result, table: await loadTable(tools, source, { scratch, database, table, as: request.as }) };
-      await loadAll(tools, source, scratch);
+        return {
+          ...result,
+          ...(await loadTable(tools, dump, { scratch, database, table, as: request.as })),
+          notes: [],
+        };
+      await dump.load(scratch, '--jobs=2');
       await tools.sql(scratch, dropSubscriptions);
+      task.progress({ phase: 'counting rows' });
+      const rows = await tools.sql(scratch, countRows);
       await tools.sql(undefined, (query) => query(`ALTER DATABASE ${scratch} RENAME TO ${identifier(database)}`));
-      return { ...result, table: null };
+      return { ...result, table: null, rows, notes: await restoreScheduler(tools, dump, database) };
     } catch (error) {
       throw error instanceof Refusal
         ? withRoleHint(error)
@@ -62,28 +71,46 @@ export async function restoreDump(
   });
 }
 
+/** Returns what the operator needs to know about it. */
+async function restoreScheduler(tools: Tools, { scheduler }: OpenDump, database: string): Promise<readonly string[]> {
+  if (scheduler === undefined) return [];
+  try {
+    const [row] = await tools.sql(undefined, (query) =>
+      query("SELECT current_setting('cron.database_name', true) AS name"),
+    );
+    if (row?.['name'] !== database)
+      return [
+        `left out pg_cron and the schema cron with its jobs, because cron.database_name is not "${database}"`,
+        ...scheduler.dependents.map((object) => `left out ${object}, which needs pg_cron`),
+      ];
+    await scheduler.load(database, '--single-transaction');
+    return ['restored pg_cron; its jobs run on their schedules again'];
+  } catch (error) {
+    throw new Refusal(DUMP_ERRORS.schedulerFailed({ database, detail: reasonOf(error) }));
+  }
+}
+
 async function sourceOf(context: Context, request: DumpRestoreRequest, signal: AbortSignal): Promise<Source> {
   const { dump: id, file, database } = request;
-  const formatOf = (path: string, bytes?: number): Promise<Source['format']> =>
+  const checked = (path: string, bytes?: number): Promise<DumpFile> =>
     stat(path)
       .then(({ size }) => {
         if (size !== (bytes ?? size)) throw new Error(`it has ${size} bytes instead of ${bytes}`);
-        return checkedFormat(path, signal);
+        return checkedFile(path, signal);
       })
       .catch((error: unknown) => {
         throw new Refusal(DUMP_ERRORS.fileUnusable({ file: path, member: context.name, reason: reasonOf(error) }));
       });
   if (file !== undefined)
     return {
-      path: file,
-      format: await formatOf(file),
+      ...(await checked(file)),
       database: database ?? basename(file).replace(/(\.\w+){1,2}$/, ''),
     };
   const { directory, dumps } = await listDumps(context);
   const dumped = dumps.find((dump) => dump.id === id)?.databases.find(({ name }) => name === database);
   if (dumped === undefined) throw new Refusal(DUMP_ERRORS.noDump({ what: `dump ${id} of database "${database}"` }));
   const [path = '', rolesFile = ''] = [dumped.file, ROLES].map((name) => join(directory, id ?? '', basename(name)));
-  return { path, format: await formatOf(path, dumped.bytes), database: dumped.name, dumped, rolesFile };
+  return { ...(await checked(path, dumped.bytes)), database: dumped.name, dumped, rolesFile };
 }
 
 async function assertDestination(query: Query, database: string, isNew: boolean): Promise<void> {
@@ -92,16 +119,9 @@ async function assertDestination(query: Query, database: string, isNew: boolean)
   if (!isPresent && !isNew) throw new Refusal(DUMP_ERRORS.noDatabase({ database }));
 }
 
-async function createRoles(query: Query, file: string): Promise<readonly string[]> {
-  const existing = new Set((await query('SELECT rolname FROM pg_roles')).map(({ rolname }) => String(rolname)));
-  const { names, statements } = missingRoles(await readFile(file, 'utf8'), existing);
-  // They contain password hashes. Sent together, they run in one transaction.
-  await query("SET log_statement = none; SET log_min_duration_statement = -1; SET log_min_error_statement = 'panic'");
-  if (names.length > 0) await query(statements.join('\n'));
-  return names;
-}
-
+/** pg_restore and psql report no SQLSTATE. */
 function withRoleHint(error: Refusal): Refusal {
+  if (error.problem.code !== DUMP_ERRORS.restoreFailed.code) return error;
   const role = /role (".+?") does not exist/.exec(error.message)?.[1];
   return role === undefined ? error : new Refusal(DUMP_ERRORS.roleMissing({ role }));
 }

@@ -32,6 +32,8 @@ export async function createScratch(query: Query, scratch: string, dumped: Dumpe
  * publisher, and keeping one prevents DROP DATABASE.
  */
 export async function dropSubscriptions(query: Query): Promise<void> {
+  // Event triggers of the dumped database must not fire.
+  await query('SET session_replication_role = replica');
   for (const { subname } of await query(SUBSCRIPTIONS)) {
     const name = identifier(String(subname));
     await query(`ALTER SUBSCRIPTION ${name} DISABLE`);

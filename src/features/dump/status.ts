@@ -34,6 +34,9 @@ export interface DumpRestored {
   /** Null if a whole database was restored. */
   readonly table: string | null;
   readonly created_roles: readonly string[];
+  /** In the table with its partitions or children, or in all tables of the database. Kornak 0.2 sends neither field. */
+  readonly rows?: number;
+  readonly notes?: readonly string[];
 }
 
 export interface DumpStatus {

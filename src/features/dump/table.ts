@@ -11,15 +11,15 @@ export interface Relation {
   readonly kind: string;
 }
 
-/** The table, then its partitions, and their indexes and sequences. The name is read as in SQL, or else literally. */
-const PARTS = `WITH root AS (
+/** The table, then its partitions or inheriting children, and their indexes and sequences. The name is read as in SQL, or else literally. */
+const PARTS = `WITH RECURSIVE root AS (
     SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace, (SELECT lower($1) AS folded) f
     WHERE relkind IN ('r', 'p') AND nspname NOT IN ('pg_catalog', 'information_schema')
       AND ARRAY[$1, folded] && ARRAY[nspname || '.' || relname, format('%I.%I', nspname, relname), format('"%s"."%s"', nspname, relname)]
       OR relkind IN ('r', 'p') AND nspname = 'public' AND ARRAY[$1, folded] && ARRAY[relname::text, format('"%s"', relname)]
     ORDER BY strpos($1, relname) = 0 LIMIT 1
   ), tables AS (
-    SELECT oid FROM root UNION SELECT relid::oid FROM root, pg_partition_tree(root.oid)
+    SELECT oid FROM root UNION SELECT inhrelid FROM pg_inherits JOIN tables ON inhparent = tables.oid
   ), parts AS (
     SELECT oid FROM tables
     UNION SELECT indexrelid FROM pg_index WHERE indrelid IN (TABLE tables)
@@ -38,13 +38,25 @@ const TIES = `SELECT format('ALTER TABLE %s DROP CONSTRAINT IF EXISTS %I', conre
   UNION ALL SELECT format('DROP RULE %I ON %s', rulename, ev_class::regclass) FROM pg_rewrite WHERE ev_class = ANY ($1)
   UNION ALL SELECT format('DROP STATISTICS %s.%I', stxnamespace::regnamespace, stxname)
     FROM pg_statistic_ext WHERE stxrelid = ANY ($1)`;
+/** A child may have a second parent, in which the rows of its copy would appear. */
 const PARENTS = `SELECT CASE WHEN relispartition THEN format('ALTER TABLE %s DETACH PARTITION %s', inhparent::regclass, inhrelid::regclass)
     ELSE format('ALTER TABLE %s NO INHERIT %s', inhrelid::regclass, inhparent::regclass) END AS statement
-  FROM pg_inherits JOIN pg_class ON oid = inhrelid WHERE inhrelid = $1`;
+  FROM pg_inherits JOIN pg_class ON oid = inhrelid
+  WHERE inhrelid = ANY ($1) AND inhparent <> ALL ($1) AND relkind IN ('r', 'p', 'f')`;
+const STORED_TABLES = `SELECT c.oid::regclass::text AS name FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+  WHERE relkind = 'r' AND nspname !~ '^(pg_|information_schema$)' AND ($1::oid[] IS NULL OR c.oid = ANY ($1))`;
 
 /** Empty if there is no such table. */
 export async function partsOf(query: Query, table: string): Promise<readonly Relation[]> {
   return (await query(PARTS, [table])) as unknown as readonly Relation[];
+}
+
+/** The rows in these tables, or in the whole database. Foreign tables are not read. */
+export async function countRows(query: Query, parts?: readonly Relation[]): Promise<number> {
+  let rows = 0;
+  for (const { name } of await query(STORED_TABLES, [parts?.map(({ oid }) => oid) ?? null]))
+    rows += Number((await query(`SELECT count(*) FROM ONLY ${String(name)}`))[0]?.['count']);
+  return rows;
 }
 
 export function qualified({ schema, name }: Pick<Relation, 'schema' | 'name'>): string {
@@ -62,13 +74,13 @@ export async function renameTable(
   newName: string,
 ): Promise<readonly Relation[]> {
   const oids = parts.map(({ oid }) => oid);
-  const runAll = async (text: string, value: unknown): Promise<void> => {
-    for (const { statement } of await query(text, [value])) await query(String(statement));
+  const runAll = async (text: string): Promise<void> => {
+    for (const { statement } of await query(text, [oids])) await query(String(statement));
   };
   // Event triggers of the dumped database must not fire.
   await query('SET session_replication_role = replica');
-  await runAll(PARENTS, oids[0]);
-  await runAll(TIES, oids);
+  await runAll(PARENTS);
+  await runAll(TIES);
   const renamed = parts.map((part, index) => ({
     ...part,
     name: index === 0 ? newName : withSuffix(newName, `_${part.kind.toLowerCase()}${index}`),

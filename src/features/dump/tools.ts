@@ -13,7 +13,7 @@ import { type Deadline, deadlineIn } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { programFailure, type ProgramResult, type ProgramRun } from '../../system/run-program.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
-import { ensureDirectory } from '../../system/write-file.ts';
+import { ensureDirectory, writeFileIfChanged } from '../../system/write-file.ts';
 import { type DiskWatch, withDiskWatch } from '../backup/disk-watch.ts';
 import { runAttached } from '../backup/pgbackrest/run.ts';
 import type { FeatureContext, LocalMember, Query } from '../feature.ts';
@@ -24,6 +24,10 @@ export interface Tools {
   readonly deadline: Deadline;
   /** `database` defaults to the agent's own. */
   sql<T>(database: string | undefined, work: (query: Query) => Promise<T>): Promise<T>;
+  /** The path of one of PostgreSQL's programs. */
+  program(name: string): string;
+  /** Writes a private file for the programs, and returns its path. */
+  write(name: string, text: string): Promise<string>;
   /** The command line of a client program that connects to this database. It has no secrets. */
   command(program: string, database: string | undefined, ...args: readonly string[]): readonly string[];
   /** Runs a program as the PostgreSQL account. Returns why it failed, if it did. Throws Refusal if it was about to fill a disk. */
@@ -70,6 +74,12 @@ export async function withTools<T>(
               connection.query(values.length === 0 ? text : { text, values: [...values] }, deadline),
             );
           }),
+        program: (name) => programIn(binaries.dir, name, postgresql),
+        async write(name, text) {
+          const path = join(stateDir, name);
+          await writeFileIfChanged({ path, mode: 0o600, owner: member.runAs }, text);
+          return path;
+        },
         command: (program, database = ownDatabase, ...args) => [
           programIn(binaries.dir, program, postgresql),
           // The last of two values applies.

@@ -6,11 +6,9 @@ import { RESERVE_BYTES } from '../../../src/features/backup/disk-watch.ts';
 import { createDump } from '../../../src/features/dump/create.ts';
 import type { DumpRestoreRequest } from '../../../src/features/dump/request.ts';
 import { restoreDump } from '../../../src/features/dump/restore.ts';
-import type { RunningTask } from '../../../src/features/feature.ts';
 import { loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
-import { LoneServer, smallDisk } from '../../support/lone-server.ts';
+import { LoneServer, smallDisk, TASK } from '../../support/lone-server.ts';
 
-const TASK = { id: '1', signal: new AbortController().signal, progress: () => undefined } as RunningTask;
 const DATABASES =
   'select string_agg(datname, $$,$$ order by datname) as value from pg_database where not datistemplate';
 const SUBSCRIPTION = "CREATE SUBSCRIPTION feed CONNECTION 'host=/nonexistent' PUBLICATION p WITH (connect = false)";

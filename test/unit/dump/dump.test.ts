@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
-import { checkedFormat } from '../../../src/features/dump/dump-file.ts';
+import { checkedFile } from '../../../src/features/dump/dump-file.ts';
 import { dumpFileName, newTableName, restoredName } from '../../../src/features/dump/names.ts';
 import { checkedRestore } from '../../../src/features/dump/request.ts';
 import { expiredDumps } from '../../../src/features/dump/retention.ts';
@@ -70,11 +70,11 @@ test('a database name cannot choose the path of its file', () => {
   expect(dumpFileName('../x y', 0)).toBe('1-___x_y.dump');
 });
 
-function formatOf(content: string | Buffer): Promise<string> {
+async function formatOf(content: string | Buffer): Promise<string> {
   const dir = mkdtempSync(`${tmpdir()}/dump-file-`);
   onTestFinished(() => rmSync(dir, { recursive: true }));
   writeFileSync(`${dir}/script.sql`, content);
-  return checkedFormat(`${dir}/script.sql`, new AbortController().signal);
+  return (await checkedFile(`${dir}/script.sql`, new AbortController().signal)).format;
 }
 
 test('a script from pg_dumpall is refused even if it connects to no database', async () => {

@@ -1,21 +1,21 @@
 // `kornakctl dump`.
 import { resolve } from 'node:path';
-import { leaderMember } from '../../core/layout/decode-cluster.ts';
-import type { ClusterView, Member } from '../../core/model/cluster.ts';
-import type { TaskRecord } from '../../core/model/task.ts';
-import { namedCluster, readExisting } from '../../client/read-cluster.ts';
-import { callFeature } from '../../client/feature-client.ts';
-import { sizeText } from '../../core/model/units.ts';
-import { followTask } from '../../ctl/follow-task.ts';
-import { localSeconds } from '../../ctl/output/local-time.ts';
-import { prettyTable } from '../../ctl/output/pretty-table.ts';
-import type { Session } from '../../ctl/session.ts';
-import { DUMP_ERRORS } from '../../errors/features/dump.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
-import { Refusal } from '../../system/refusal.ts';
-import { withJsonFailure } from '../backup/cli/shared.ts';
-import { checkedRestore, type DumpRestoreRequest, usageError } from './request.ts';
-import type { Dump, DumpListing, DumpRestored } from './status.ts';
+import { leaderMember } from '../../../core/layout/decode-cluster.ts';
+import type { ClusterView, Member } from '../../../core/model/cluster.ts';
+import type { TaskRecord } from '../../../core/model/task.ts';
+import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
+import { callFeature } from '../../../client/feature-client.ts';
+import { sizeText } from '../../../core/model/units.ts';
+import { followTask } from '../../../ctl/follow-task.ts';
+import { localSeconds } from '../../../ctl/output/local-time.ts';
+import { prettyTable } from '../../../ctl/output/pretty-table.ts';
+import type { Session } from '../../../ctl/session.ts';
+import { DUMP_ERRORS } from '../../../errors/features/dump.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { withJsonFailure } from '../../backup/cli/shared.ts';
+import { checkedRestore, type DumpRestoreRequest, usageError } from '../request.ts';
+import type { Dump, DumpListing, DumpRestored } from '../status.ts';
 
 export interface ListFlags {
   readonly json?: boolean;
@@ -140,7 +140,10 @@ async function runRestore(named: string | undefined, flags: RestoreFlags, sessio
   const result = await followTask<DumpRestored>(session, member, 'dump', task);
   const what = result.table === null ? '' : `table ${result.table} in `;
   const roles = result.created_roles.length === 0 ? '' : ` Created roles: ${result.created_roles.join(', ')}.`;
-  return print(session, flags, result, `Restored ${result.source} as ${what}database ${result.database}.${roles}`);
+  const rows = result.rows === undefined ? '' : ` Rows: ${result.rows}.`;
+  const notes = (result.notes ?? []).map((note) => `\nNote: ${note}`).join('');
+  const text = `Restored ${result.source} as ${what}database ${result.database}.${rows}${roles}${notes}`;
+  return print(session, flags, result, text);
 }
 
 /** The database need not be named if there is only one besides `postgres`. */
