@@ -5,6 +5,8 @@ import { type ClientRequest, request as httpRequest, type IncomingMessage, type 
 import { request as httpsRequest } from 'node:https';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { Redacted } from '../core/model/redacted.ts';
+import type { Problem } from '../errors/problem.ts';
+import { causeFromHeader } from './http/cause-header.ts';
 import { compactJson } from '../core/layout/compact-json.ts';
 import { afterReading } from './http/after-reading.ts';
 import type { BasicAuthentication } from './security/access.ts';
@@ -33,6 +35,8 @@ export type ApiReply =
       readonly lsn?: string;
       readonly code?: string;
       readonly feature?: string;
+      /** Why the leader refused a switchover or failover. */
+      readonly cause?: Problem;
     }
   /** The connection failed or broke. The request may have arrived, unless `isUnsent` is set. */
   | { readonly kind: 'unreachable'; readonly why: string; readonly isUnsent?: boolean }
@@ -140,6 +144,7 @@ async function replyFrom(answer: IncomingMessage): Promise<ApiReply> {
     return { kind: 'unreachable', why: error instanceof Error ? error.message : 'the response is incomplete' };
   }
   const { lsn, 'x-kornak-error-code': code, 'x-kornak-feature': feature } = answer.headers;
+  const cause = causeFromHeader(answer.headers['x-kornak-cause']);
   const body = Buffer.concat(chunks).toString('utf8');
   return {
     kind: 'answered',
@@ -148,6 +153,7 @@ async function replyFrom(answer: IncomingMessage): Promise<ApiReply> {
     ...(typeof lsn === 'string' ? { lsn } : {}),
     ...(typeof code === 'string' ? { code } : {}),
     ...(typeof feature === 'string' ? { feature } : {}),
+    ...(cause && { cause }),
   };
 }
 

@@ -99,6 +99,11 @@ export const HA_ERRORS = {
     message: 'switchover aborted: {candidate} did not receive the shutdown checkpoint; restarting as primary',
     hint: 'check replication on {candidate}, then request the switchover again',
   }),
+  candidateNotReady: defineError({
+    code: 'KN7303',
+    message: 'switchover refused after waiting {seconds} s: {reason}',
+    hint: 'let the candidate catch up or choose another; "kornakctl failover" does not wait, and ends the queries that block replay',
+  }),
 
   stoppedForRestore: defineError({
     code: 'KN7401',

@@ -218,6 +218,16 @@ export const REPLICATION_ERRORS = {
     message: 'WAL replay is not advancing',
     hint: 'a query may be blocking it; check pg_stat_activity and max_standby_streaming_delay',
   }),
+  walDamaged: defineError({
+    code: 'KN8315',
+    message: 'the WAL that this replica received is damaged: {detail}',
+    hint: 'check the storage of pg_wal; the agent restarts PostgreSQL to fetch the WAL again, and reinitializes the replica if that fails',
+  }),
+  replayDelayed: defineError({
+    code: 'KN8316',
+    message: 'recovery_min_apply_delay is delaying WAL replay',
+    hint: 'no action is needed if the delay is intended; PostgreSQL reconnects only after it has replayed the WAL that it has',
+  }),
 
   // Repair and slots
   divergenceHeld: defineError({

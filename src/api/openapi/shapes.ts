@@ -19,9 +19,9 @@ type NameOf<Each> = Each extends Route ? `${Each['method']} ${Each['path']}` : n
 const lag = 'Maximum lag of a replica, in bytes or with the unit kB, MB, GB or TB.';
 const CHANGED = { 200: configSchema, 409: 'Another client changed the configuration at the same time.' };
 const LEADER_CHANGED = {
-  200: 'The leader has changed.',
+  200: 'The new leader holds the lock. It accepts writes once its `GET /primary` returns 200.',
   412: 'A precondition is not met.',
-  503: 'The operation failed, or its outcome is unknown.',
+  503: 'The operation failed, or its outcome is unknown. If the leader refused it, the `X-Kornak-Cause` header has the `code`, `message` and `hint` as JSON.',
 };
 const MEMBERS = z.object({ leader: string('The current leader.'), candidate: string('The member to promote.') });
 const TIME = string('ISO 8601, with a time zone.');

@@ -1,10 +1,17 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { RuntimeApi } from '../../ports/runtime-api.ts';
 import { type Answer, errorText, text } from '../http/answer.ts';
+import { causeFrom, causeHeader } from '../http/cause-header.ts';
+import { storedEventsOf } from '../status/stored-event.ts';
 import type { Wanted } from './switchover-request.ts';
+
+/** The events of another member reach etcd about half a second after its refusal. */
+const CAUSE_POLLS = 6;
+const CAUSE_POLL_MS = 250;
 
 export interface PendingChange {
   readonly wanted: Wanted;
@@ -16,7 +23,26 @@ export interface PendingChange {
 }
 
 /** Waits until a snapshot shows a new leader or that the request was dropped. */
-export function awaitLeader(runtimeApi: RuntimeApi, pending: PendingChange): Promise<Answer> {
+export async function awaitLeader(runtimeApi: RuntimeApi, pending: PendingChange): Promise<Answer> {
+  const answer = await awaitOutcome(runtimeApi, pending);
+  if (answer.code !== API_ERRORS.leaderChangeFailed.code) return answer;
+  for (let polls = 0; ; polls += 1) {
+    const snapshot = runtimeApi.snapshot();
+    const cause = snapshot && refusalIn(snapshot, pending);
+    if (cause !== undefined) return { ...answer, headers: causeHeader(cause) };
+    if (polls === CAUSE_POLLS || snapshot?.observation.self.name === pending.leader) return answer;
+    await sleep(CAUSE_POLL_MS);
+  }
+}
+
+function refusalIn({ events, clusterEvents }: Snapshot, { revision }: PendingChange): Problem | undefined {
+  const event = storedEventsOf([events, clusterEvents?.() ?? []]).findLast(
+    ({ kind, evidence }) => kind === 'switchover.refused' && Number(evidence['revision']) > revision,
+  );
+  return event && causeFrom({ code: event.code, message: event.text, hint: event.hint });
+}
+
+function awaitOutcome(runtimeApi: RuntimeApi, pending: PendingChange): Promise<Answer> {
   return new Promise((resolve) => {
     const settle = (answer: Answer): void => {
       clearTimeout(timer);

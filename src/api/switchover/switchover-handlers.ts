@@ -1,3 +1,4 @@
+import { REPLAY_WAIT_MS } from '../../core/model/readiness.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import { type Answer, errorText, page, text } from '../http/answer.ts';
 import { awaitLeader } from './await-leader.ts';
@@ -30,7 +31,7 @@ async function ask(path: Action, { body }: ApiRequest, { runtimeApi, situation }
   if (wanted.scheduledAt !== undefined) {
     return written.kind === 'done' ? text(202, 'Switchover scheduled') : errorText(503, API_ERRORS.scheduleUnknown());
   }
-  const budgetMs = 2 * Math.max(WAIT_MIN_MS, config.loopWaitMs);
+  const budgetMs = 2 * Math.max(WAIT_MIN_MS, config.loopWaitMs) + (wanted.action === 'switchover' ? REPLAY_WAIT_MS : 0);
   return awaitLeader(runtimeApi, { wanted, leader: view.leader?.name, revision, budgetMs });
 }
 

@@ -11,6 +11,7 @@ import { failsafeEvents } from './failsafe/failsafe-events.ts';
 import { publication } from './member-data.ts';
 import { note } from './memory/note.ts';
 import { peersToAsk } from './failover/peers-to-ask.ts';
+import { withReplayTarget } from './server/rules-before-stop.ts';
 import { untilRestartMs } from './server/rules-restart.ts';
 import { situationOf } from './situation-of.ts';
 import { withReadiness } from './slots/slots-ready.ts';
@@ -72,7 +73,7 @@ function withSuspicion(ctx: Context): Context {
 /** Pure and total: the same observation and memory always give the same decision. */
 export function decide(obs: Observation, before: Memory): Decision {
   const noted = note(obs, before);
-  const ctx = withSuspicion(makeContext(obs, noted.memory));
+  const ctx = withReplayTarget(withSuspicion(makeContext(obs, noted.memory)));
   const { rule, ruling } = firstMatch(ctx);
   const mem = revised(ctx.mem, ruling.memory ?? {});
   const after = mem === ctx.mem ? ctx : makeContext(obs, mem);

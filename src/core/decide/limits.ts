@@ -39,6 +39,8 @@ export const LIMITS = {
   probeEveryMs: 1_000,
   /** How long the candidates of a switchover may take to answer before PostgreSQL is stopped. */
   candidateAnswerMs: 2_000,
+  /** How long a switchover without a named candidate waits for replay on the best one before it accepts a lower priority. */
+  preferredReplayMs: 5_000,
   /** Timeout of the checkpoint before a switchover, which only shortens the shutdown. */
   checkpointFirstMs: 30_000,
   /** After a crash, how long the leader waits for its synchronous standbys to answer before it restarts PostgreSQL. */

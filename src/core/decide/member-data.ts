@@ -98,6 +98,7 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...(free === undefined ? {} : { walFreeMiB: free }),
     ...(unfenced === 0 ? {} : { unfenced }),
     ...(boundByStartMs(ctx) === undefined ? {} : { bound: true }),
+    ...(ctx.standby?.replayStall && { replayStall: ctx.standby.replayStall }),
     ...resignationOf(ctx),
     ...synchronousCommitOf(ctx),
     ...healingOf(ctx),

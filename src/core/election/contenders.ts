@@ -2,9 +2,10 @@ import type { ClusterView, Member, Tags } from '../model/cluster.ts';
 import { LSN_ZERO, maxLsn, type WalPosition } from '../model/lsn.ts';
 import type { PeerStatus } from '../model/observation.ts';
 import { predatesRestore } from '../model/restore.ts';
+import type { Readiness } from '../model/readiness.ts';
 import { known, type Seen } from '../model/seen.ts';
 import { failoverPriority, neverLeaderBecause } from '../model/tags.ts';
-import { compareRanked } from './order.ts';
+import { electionOrder, type Ranked } from './order.ts';
 import { bytesBehind, clusterTimeline, isOnOldTimeline } from './remembered.ts';
 import { containsName, currentVotes, unionOf } from './union.ts';
 import { unlistedBar } from './unlisted.ts';
@@ -30,6 +31,8 @@ export interface Contender {
    */
   readonly source: 'itself' | 'pledge' | 'probe' | 'told' | 'nothing';
   readonly priority: number;
+  /** From its vote. */
+  readonly readiness?: Readiness | undefined;
   /** It is in /sync, whose members together have every acknowledged commit. */
   readonly isVoter: boolean;
   /** Its lag behind the last leader position in etcd, if known. */
@@ -51,15 +54,20 @@ export function contenders(input: RaceInput): readonly Contender[] {
   const names = new Set([...members, ...currentVotes(input.view)].map(({ name }) => name));
   if (input.self !== undefined) names.add(input.self.name);
   const all = [...names].map((name) => unranked(name, input));
-  const fit = all.filter((each) => each.bars.length === 0).toSorted(byRank);
-  const unfit = all.filter((each) => each.bars.length > 0).toSorted(byRank);
+  const fit = bestFirst(all.filter((each) => each.bars.length === 0));
+  const unfit = bestFirst(all.filter((each) => each.bars.length > 0));
   return [...fit.map((each, index) => ({ ...each, rank: index + 1 })), ...unfit];
 }
 
 const NOWHERE: WalPosition = { timeline: 0, lsn: LSN_ZERO };
 
-function byRank(a: Contender, b: Contender): number {
-  return compareRanked({ ...a, position: a.position ?? NOWHERE }, { ...b, position: b.position ?? NOWHERE });
+function asRanked(contender: Contender): Ranked {
+  return { ...contender, position: contender.position ?? NOWHERE };
+}
+
+function bestFirst(field: readonly Contender[]): readonly Contender[] {
+  const order = electionOrder(field.map((each) => asRanked(each)));
+  return field.toSorted((a, b) => order(asRanked(a), asRanked(b)));
 }
 
 interface Facts {
@@ -107,10 +115,10 @@ function positionOf(
   name: string,
   { member, peer, isSelf }: Facts,
   { view, self }: RaceInput,
-): Pick<Contender, 'position' | 'source'> {
+): Pick<Contender, 'position' | 'source' | 'readiness'> {
   if (isSelf && self?.position !== undefined) return { position: self.position, source: 'itself' };
   const vote = currentVotes(view).find((each) => each.name === name);
-  if (vote !== undefined) return { position: vote.position, source: 'pledge' };
+  if (vote !== undefined) return { position: vote.position, source: 'pledge', readiness: vote.readiness };
   const probed = peer === undefined ? undefined : probedPosition(peer);
   if (probed !== undefined) return { position: probed, source: 'probe' };
   const { timeline, xlogLocation } = member?.data ?? {};

@@ -1,7 +1,7 @@
 import type { ClusterView, Vote } from '../model/cluster.ts';
 import { comparePositions, positionToText, type WalPosition } from '../model/lsn.ts';
 import type { Contender } from './contenders.ts';
-import { compareRanked, precedence, type Ranked } from './order.ts';
+import { electionOrder, precedence, type Ranked } from './order.ts';
 import { hasPatroniReported } from './remembered.ts';
 import { containsName, currentVotes, unionOf } from './union.ts';
 
@@ -74,7 +74,7 @@ function waitForBetter(race: Race, timers: ElectionTimers): ElectionResult | und
   const [best] = better;
   const next = best && better[timers.turnsOver(best.name)];
   if (best === undefined || next === undefined) return undefined;
-  return { kind: 'wait', for: 'better', name: best.name, why: precedence(next, race.me) };
+  return { kind: 'wait', for: 'better', name: best.name, why: precedence(next, ownRank(race)) };
 }
 
 function raceOf(view: ClusterView, me: Candidate, mine: Vote): Race {
@@ -96,9 +96,15 @@ function missingOf({ view, me, votes, polled }: Race, { votesOver }: ElectionTim
   return union.length === 0 ? missing : missing.filter((name) => containsName(union, name));
 }
 
+/** The readiness comes from the vote, which is what the other members see. */
+function ownRank({ me: { name, position, priority }, mine }: Race): Ranked {
+  return { name, position, priority, readiness: mine.readiness };
+}
+
 /** The eligible members that rank above this one, best first. */
-function betterThanMe({ me, votes, polled }: Race): readonly Ranked[] {
-  const own = { name: me.name, position: me.position, priority: me.priority };
+function betterThanMe(race: Race): readonly Ranked[] {
+  const { me, votes, polled } = race;
+  const own = ownRank(race);
   const known = me.field.flatMap((each) => {
     const vote = votes.find((one) => one.name === each.name);
     const position = vote?.position ?? polled.find((one) => one.name === each.name)?.position;
@@ -106,8 +112,8 @@ function betterThanMe({ me, votes, polled }: Race): readonly Ranked[] {
   });
   const isLeft = (each: Ranked): boolean =>
     each.name === me.leaving && comparePositions(each.position, me.position) <= 0;
-  const before = known.filter((each) => !isLeft(each) && compareRanked(each, own) < 0);
-  return before.toSorted(compareRanked);
+  const order = electionOrder([own, ...known]);
+  return known.filter((each) => !isLeft(each) && order(each, own) < 0).toSorted(order);
 }
 
 /** A Patroni member promotes before it writes /sync. A standby whose member key has expired may be a Patroni member. */

@@ -1,4 +1,8 @@
 import { comparePositions, type WalPosition } from '../model/lsn.ts';
+import type { Readiness } from '../model/readiness.ts';
+
+/** Backlogs are compared in steps of this size, which take about as long to replay as it takes to end a stall. */
+const BACKLOG_STEP_BYTES = 16_777_216;
 
 /** The fields that candidates are ranked by. */
 export interface Ranked {
@@ -6,19 +10,41 @@ export interface Ranked {
   readonly position: WalPosition;
   /** `failover_priority`. */
   readonly priority: number;
+  /** From the member's vote. */
+  readonly readiness?: Readiness | undefined;
 }
 
-/** A total order, so that all candidates agree: most WAL first, then higher priority, then name. Negative if `a` ranks first. */
+/** Most WAL first, then higher priority, then name. Negative if `a` ranks first. */
 export function compareRanked(a: Ranked, b: Ranked): number {
-  const byPosition = comparePositions(b.position, a.position);
-  if (byPosition !== 0) return byPosition;
-  if (a.priority !== b.priority) return b.priority - a.priority;
-  return a.name < b.name ? -1 : a.name > b.name ? 1 : 0;
+  return compareMerit(a, b) || (a.name < b.name ? -1 : a.name > b.name ? 1 : 0);
 }
 
-/** Why `first` ranks above `second`, from the point of view of `second`. The texts are Patroni's. */
-export function precedence(first: Ranked, second: Pick<Ranked, 'position' | 'priority'>): string {
+/**
+ * The total order of an election among `field`: as `compareRanked`, but readiness comes before the name. A tie that includes a
+ * member without readiness is still broken by name. That member sorts by name itself, and skipping readiness only for its own
+ * comparisons would allow cycles.
+ */
+export function electionOrder(field: readonly Ranked[]): (a: Ranked, b: Ranked) => number {
+  const usesReadiness = (one: Ranked): boolean =>
+    field.every((each) => each.readiness !== undefined || compareMerit(each, one) !== 0);
+  return (a, b) => compareMerit(a, b) || (usesReadiness(a) ? compareReadiness(a, b) : 0) || compareRanked(a, b);
+}
+
+function compareMerit(a: Ranked, b: Ranked): number {
+  return comparePositions(b.position, a.position) || b.priority - a.priority;
+}
+
+function compareReadiness({ readiness: a }: Ranked, { readiness: b }: Ranked): number {
+  if (a === undefined || b === undefined) return 0;
+  const steps = ({ backlogBytes }: Readiness): number => Math.floor(backlogBytes / BACKLOG_STEP_BYTES);
+  return steps(a) - steps(b) || Number(a.isStalled) - Number(b.isStalled);
+}
+
+/** Why `first` ranks above `second`, from the point of view of `second`. The texts on position and priority are Patroni's. */
+export function precedence(first: Ranked, second: Ranked): string {
   if (comparePositions(first.position, second.position) > 0)
     return `Wal position of ${first.name} is ahead of my wal position`;
+  if (compareMerit(first, second) === 0 && compareReadiness(first, second) < 0)
+    return `${first.name} has the same WAL position and priority, and can be promoted sooner`;
   return `${first.name} has equally tolerable WAL position and priority ${first.priority}, while this node has priority ${second.priority}`;
 }

@@ -1,5 +1,6 @@
 import type { KornakCapabilities, MemberData, SettingsStatus, Tags } from '../model/cluster.ts';
 import type { UnfitKind } from '../model/health.ts';
+import { REPLAY_STALLS } from '../model/readiness.ts';
 import { compactJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
 import { countField, countFrom, fieldOf, lsnField, recordFromJson, textField, timelineFrom } from './fields.ts';
@@ -119,6 +120,7 @@ function kornakFields(capabilities: KornakCapabilities | undefined): Readonly<Re
     unfenced,
     bound: capabilities.bound,
     resigned: capabilities.resigned,
+    replay_stall: capabilities.replayStall,
     synchronous_commit: synchronousCommit,
     healing,
     catalog_xmin: catalogXmins,
@@ -149,6 +151,11 @@ function resignedFrom(record: JsonRecord): Pick<KornakCapabilities, 'resigned'> 
   return resigned === undefined ? {} : { resigned };
 }
 
+function replayStallFrom(record: JsonRecord): Pick<KornakCapabilities, 'replayStall'> {
+  const replayStall = REPLAY_STALLS.find((stall) => stall === textField(record, 'replay_stall'));
+  return replayStall === undefined ? {} : { replayStall };
+}
+
 function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
   if (!isRecord(value)) return undefined;
   const protocol = countField(value, 'protocol');
@@ -172,6 +179,7 @@ function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
     ...failoverSlotsFrom(fieldOf(value, 'failover_slots')),
     ...boundFrom(fieldOf(value, 'bound')),
     ...resignedFrom(value),
+    ...replayStallFrom(value),
     ...settingsFrom(fieldOf(value, 'settings')),
   };
 }

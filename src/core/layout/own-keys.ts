@@ -1,6 +1,7 @@
 // Values of Kornak's own keys, which Patroni ignores.
 import type { LastPosition, Vote, TermRecord, UnguardedMark } from '../model/cluster.ts';
 import type { WalPosition } from '../model/lsn.ts';
+import type { Readiness } from '../model/readiness.ts';
 import { compactJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
 import { countField, fieldOf, lsnField, recordFromJson, textField, timelineFrom } from './fields.ts';
@@ -62,18 +63,31 @@ export function encodeLast({ name, term, timeline, lsn, final }: LastPosition): 
 }
 
 /** `revision` and `name` come from the key. */
-export function decodeVote(text: string): Decoded<Pick<Vote, 'term' | 'position'> | undefined> {
+export function decodeVote(text: string): Decoded<Pick<Vote, 'term' | 'position' | 'readiness'> | undefined> {
   const record = recordFromJson(text);
   const term = record && countField(record, 'reign');
   const timeline = record && timelineFrom(fieldOf(record, 'timeline'));
   const lsn = record && lsnField(record, 'lsn');
   if (term === undefined || timeline === undefined || lsn === undefined)
     return { value: undefined, why: 'not a valid vote' };
-  return { value: { term, position: { timeline, lsn } } };
+  return { value: { term, position: { timeline, lsn }, ...(record && readinessIn(record)) } };
 }
 
-export function encodeVote(term: number, { timeline, lsn }: WalPosition): string {
-  return compactJson({ reign: term, timeline, lsn });
+function readinessIn(record: JsonRecord): Pick<Vote, 'readiness'> {
+  const backlogBytes = countField(record, 'replay_backlog');
+  const isStalled = fieldOf(record, 'replay_stalled') === true;
+  return backlogBytes === undefined ? {} : { readiness: { backlogBytes, isStalled } };
+}
+
+/** Older versions ignore the readiness. */
+export function encodeVote(term: number, { timeline, lsn }: WalPosition, readiness?: Readiness): string {
+  return compactJson({
+    reign: term,
+    timeline,
+    lsn,
+    replay_backlog: readiness?.backlogBytes,
+    replay_stalled: readiness?.isStalled,
+  });
 }
 
 /** An invalid maintenance marker still counts, because its writer meant to keep others from acquiring the leader lock. */

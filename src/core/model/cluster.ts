@@ -2,6 +2,7 @@ import type { DynamicConfig } from '../settings/dynamic-config.ts';
 import type { UnfitKind } from './health.ts';
 import type { Lsn } from './lsn.ts';
 import type { WalPosition } from './lsn.ts';
+import type { Readiness, ReplayStall } from './readiness.ts';
 import type { RestoreRecord } from './restore.ts';
 
 /** The values of `state` in member keys and REST responses, as in Patroni. */
@@ -31,6 +32,8 @@ export interface KornakCapabilities {
   readonly can: readonly string[];
   /** Why this member is unfit to be primary; absent if no problem is known. */
   readonly unfit?: UnfitKind;
+  /** On a standby: why replay is not running. Like the positions, it is refreshed once per `loop_wait`. */
+  readonly replayStall?: ReplayStall;
   /** Free space for WAL, in MiB, rounded down. */
   readonly walFreeMiB?: number;
   /** The number of PostgreSQL processes that survived SIGKILL. The member is not fenced. */
@@ -170,6 +173,8 @@ export interface Vote {
   /** The last term that the member knew when it stopped its WAL receiver. The vote counts only against that term. */
   readonly term: number;
   readonly position: WalPosition;
+  /** At the time of the vote. Absent in votes of version 0.2.0 and earlier. */
+  readonly readiness?: Readiness | undefined;
   /** The modification revision of the vote's key. */
   readonly revision: number;
 }

@@ -15,6 +15,8 @@ export interface Healing {
 export type ServerTroubleKind =
   /** The upstream has removed WAL that this server still needs. */
   | 'walRemoved'
+  /** Replay cannot read WAL that this server has already received. */
+  | 'walDamaged'
   /** This server's WAL has diverged from the upstream's. */
   | 'diverged'
   /** This server has more WAL than the upstream on the same timeline. */

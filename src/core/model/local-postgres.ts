@@ -1,6 +1,7 @@
 import type { LocalHealth } from './health.ts';
 import type { Lsn } from './lsn.ts';
 import type { ServerTrouble } from './healing.ts';
+import type { ReplayStall } from './readiness.ts';
 import type { StartupParameter } from './restart.ts';
 import type { Seen } from './seen.ts';
 
@@ -132,6 +133,7 @@ export interface StandbyStatus {
   readonly replayedLsn: Lsn;
   readonly replayedAt: string | null;
   readonly replayPaused: boolean;
+  readonly replayStall?: ReplayStall | undefined;
   /** Replay has reached the end of the WAL on disk since this start, so receivedLsn is exact. */
   readonly replayedAll: boolean;
   /** A walreceiver process exists, whether it is connecting, streaming or waiting. */

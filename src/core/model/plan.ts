@@ -121,7 +121,7 @@ export type Step =
   /** Writes or removes the record of maintenance mode next to the data directory, for an agent that starts without etcd. */
   | { readonly kind: 'notePause'; readonly paused: boolean }
   | { readonly kind: 'resumeReplay' }
-  | { readonly kind: 'putVote'; readonly term: number; readonly position: WalPosition }
+  | ({ readonly kind: 'putVote' } & Pick<Vote, 'term' | 'position' | 'readiness'>)
   /** Succeeds only when the deletion is confirmed. Compares the leader key with `term`, the term of the leader to follow. */
   | { readonly kind: 'withdrawVote'; readonly term: number }
   /** Compares the leader key and the revision of /sync that was read. */

@@ -4,6 +4,7 @@ import type { ServerTrouble, ServerTroubleKind } from '../model/healing.ts';
 
 const ERRORS: Readonly<Record<ServerTroubleKind, (values: { readonly detail: string }) => Problem>> = {
   walRemoved: REPLICATION_ERRORS.walRemoved,
+  walDamaged: REPLICATION_ERRORS.walDamaged,
   diverged: REPLICATION_ERRORS.diverged,
   ahead: REPLICATION_ERRORS.aheadOfUpstream,
   credentials: REPLICATION_ERRORS.replicationLoginRefused,

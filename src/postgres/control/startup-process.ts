@@ -40,6 +40,12 @@ export function wakeStartup(postmaster: PostmasterId): void {
   if (startup !== undefined) signal(startup.pid, 'SIGHUP');
 }
 
+/** Ends the sleep, of up to a second, between the startup process's checks of a conflict. The signal has no other effect. */
+export function interruptStartup(postmaster: PostmasterId): void {
+  const startup = startupOf(postmaster);
+  if (startup !== undefined) signal(startup.pid, 'SIGUSR1');
+}
+
 /**
  * Whether the startup process is running `restore_command` for a history file. Once the server accepts connections, it
  * looks for newer timelines only after every source of WAL has failed.

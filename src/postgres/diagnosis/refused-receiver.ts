@@ -20,7 +20,7 @@ export class RefusedReceiver {
 
   /** The status, corrected by the last error in the log. Call this at every observation. */
   filter(sql: Seen<SqlStatus>, trouble: ServerTrouble | undefined): Seen<SqlStatus> {
-    const wasRefused = trouble?.kind === 'walRemoved' || trouble?.kind === 'diverged';
+    const wasRefused = trouble !== undefined && ['walRemoved', 'walDamaged', 'diverged'].includes(trouble.kind);
     if (
       !wasRefused ||
       sql.kind !== 'seen' ||

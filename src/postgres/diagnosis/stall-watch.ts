@@ -2,12 +2,12 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ServerTrouble } from '../../core/model/healing.ts';
 import type { ControlData, LocalPostgres, StandbyStatus } from '../../core/model/local-postgres.ts';
-import { maxLsn } from '../../core/model/lsn.ts';
+import { lsnToText, maxLsn } from '../../core/model/lsn.ts';
 import { deadlineIn } from '../../system/deadline.ts';
 import { inEffect, readSettings } from '../conf/read-settings.ts';
 import { confPathOf, type PostgresOptions } from '../options.ts';
 import { upstreamFromConninfo } from '../sql/conninfo.ts';
-import { segmentName, segmentSize } from '../wal/wal-segments.ts';
+import { nextRecordAt, recordEnd, segmentName, segmentSize } from '../wal/wal-segments.ts';
 import { probeUpstream, type WalNeed } from './upstream-probe.ts';
 
 /** A WAL receiver that is only reconnecting is back within this time. */
@@ -27,7 +27,18 @@ interface Stall {
   /** Replay has asked for more WAL at this position, so it is not merely paused or delayed. */
   hasWaited: boolean;
   trouble: ServerTrouble | undefined;
+  /** Looked for only if the probe found nothing wrong with the upstream. */
+  damage?: Damage | undefined;
 }
+
+interface Damage {
+  readonly trouble: ServerTrouble;
+  /** False if the received WAL seems to end inside a record, as it can after any lost connection. */
+  readonly isCertain: boolean;
+}
+
+/** The upstream cannot replace damaged WAL after one of these. Other log messages may be left from an earlier problem. */
+const UNUSABLE_UPSTREAM: ReadonlySet<ServerTrouble['kind']> = new Set(['walRemoved', 'diverged', 'ahead', 'foreign']);
 
 /** Probes the upstream in the background while a standby neither streams nor makes progress. */
 export class StallWatch {
@@ -41,8 +52,9 @@ export class StallWatch {
 
   /** Combines the last probe with the log, whose wording is preferred unless the probe found a cause that needs a repair. */
   orLogged(logged: ServerTrouble | undefined): ServerTrouble | undefined {
-    const probed = this.#stall?.trouble;
-    const needsRepair = probed?.kind === 'walRemoved' || probed?.kind === 'diverged';
+    const { trouble: probed, damage } = this.#stall ?? {};
+    if (probed === undefined) return damageOrLogged(damage, logged);
+    const needsRepair = probed.kind === 'walRemoved' || probed.kind === 'diverged';
     return needsRepair && logged?.kind !== probed.kind && logged?.kind !== 'diverged' ? probed : (logged ?? probed);
   }
 
@@ -55,10 +67,14 @@ export class StallWatch {
     if (data.kind !== 'cluster' || !data.standbySignal || postmaster === undefined) return this.forget();
     const standby = sql.kind === 'seen' && sql.value.kind === 'standby' ? sql.value : undefined;
     const stall = this.#stallAt(`${postmaster.pid} ${progressOf(standby, data.control)}`);
-    stall.hasWaited ||= waitsForWal;
+    stall.hasWaited = (stall.hasWaited || waitsForWal) && standby?.replayStall === undefined;
+    this.#probeIfDue(stall, standby, data.control);
+  }
+
+  #probeIfDue(stall: Stall, standby: StandbyStatus | undefined, control: ControlData): void {
     if (this.#isProbing || this.#options.clock.bootMs() < stall.dueMs) return;
-    if (standby === undefined) void this.#probe(stall, needOfClosedServer(this.#options, data.control));
-    else if (stall.hasWaited) void this.#probe(stall, Promise.resolve(needOf(standby, data.control)));
+    if (standby === undefined) void this.#probe(stall, needOfClosedServer(this.#options, control));
+    else if (stall.hasWaited) void this.#probe(stall, Promise.resolve(needOf(standby, control)));
   }
 
   #stallAt(key: string): Stall {
@@ -73,10 +89,27 @@ export class StallWatch {
     this.#isProbing = true;
     const need = await pending.catch(() => undefined);
     stall.trouble = need && (await probeUpstream(this.#options, need, deadlineIn(clock, PROBE_MS)));
+    stall.damage = need && stall.trouble === undefined ? await damageOf(this.#options, need) : undefined;
     stall.dueMs = clock.bootMs() + stall.pauseMs;
     stall.pauseMs = Math.min(2 * stall.pauseMs, PAUSE_MS_MAX);
     this.#isProbing = false;
   }
+}
+
+function damageOrLogged(damage: Damage | undefined, logged: ServerTrouble | undefined): ServerTrouble | undefined {
+  if (logged === undefined) return damage?.trouble;
+  return damage?.isCertain === true && !UNUSABLE_UPSTREAM.has(logged.kind) ? damage.trouble : logged;
+}
+
+/** Replay is asking for WAL that has already been received. Never throws. */
+async function damageOf({ dataDir }: PostgresOptions, { position, replayedLsn }: WalNeed): Promise<Damage | undefined> {
+  if (replayedLsn === undefined || replayedLsn >= position.lsn) return undefined;
+  const walDir = join(dataDir, 'pg_wal');
+  const bytes = await segmentSize(walDir).catch(() => undefined);
+  if (bytes === undefined) return undefined;
+  const end = await recordEnd(walDir, position.timeline, nextRecordAt(replayedLsn, bytes));
+  const text = `replay cannot read the record at ${lsnToText(replayedLsn)}, although WAL was received up to ${lsnToText(position.lsn)}`;
+  return { trouble: { kind: 'walDamaged', text }, isCertain: end === undefined || end <= position.lsn };
 }
 
 function progressOf(standby: StandbyStatus | undefined, control: ControlData): string {

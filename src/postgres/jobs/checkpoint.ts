@@ -16,7 +16,7 @@ const POSITION = `SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_i
 /** The shutdown checkpoint after one this short adds little to an outage. */
 const SHORT_MS = 150;
 const ROUNDS_MAX = 5;
-/** Half of the time after which a switchover request is answered with an unknown status. */
+/** Half of the time after which a manual failover is answered with an unknown status. */
 const REPEATS_MS = 10_000;
 
 export async function checkpoint(context: JobContext, job: Extract<Job, { kind: 'checkpoint' }>): Promise<JobFacts> {

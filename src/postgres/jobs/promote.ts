@@ -10,6 +10,7 @@ import { withHint } from '../problems.ts';
 import { putPlaceholders, removeIdlePlaceholders } from '../wal/placeholders.ts';
 import { isAlive } from '../../system/process-table.ts';
 import { receiverProcesses } from '../status/receiver-process.ts';
+import { ReplayUnblocker } from '../status/replay-conflicts.ts';
 import { putStandbySignal } from '../conf/signal-files.ts';
 import { removeFile, touch } from '../../system/write-file.ts';
 import { requestCheckpoint } from './checkpoint.ts';
@@ -159,11 +160,15 @@ async function waitUntilPrimary(context: JobContext, postmaster: PostmasterId, a
   const { deadline } = context;
   const connection = context.reader.sql(postmaster);
   const text = `SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_walfile_name(pg_current_wal_insert_lsn()) END AS file`;
-  const ask = (): Promise<string | undefined> =>
-    connection.value(text, 'file', deadline).catch((error: unknown) => {
+  const unblocker = new ReplayUnblocker(connection, postmaster, context.options.note);
+  const ask = async (): Promise<string | undefined> => {
+    const found = await connection.value(text, 'file', deadline).catch((error: unknown) => {
       if (isOver(deadline)) return undefined; // The caller's timeout error says more than the statement's.
       throw error;
     });
+    if (found === undefined) await unblocker.check(deadline);
+    return found;
+  };
   const file = await poll(ask, POLL_MS, deadline);
   if (file === undefined) throw new JobFailure(POSTGRES_ERRORS.promotionTimedOut());
   const timeline = Number.parseInt(file.slice(0, 8), 16);

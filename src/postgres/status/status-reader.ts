@@ -12,6 +12,7 @@ import { type HeldWal, StandbyTimeline } from './standby-timeline.ts';
 import { StartupParameters } from './startup-parameters.ts';
 import { looksForTimelines } from '../control/startup-process.ts';
 import { activityOf, type StatusAnswer, statusAnswerFromText } from './status-answer.ts';
+import { replayStallOf } from './replay-conflicts.ts';
 import { STATUS_QUERY } from './status-query.ts';
 import { WalsendersRead } from './walsenders-read.ts';
 
@@ -148,6 +149,7 @@ export class StatusReader {
       replayedLsn: answer.replayedLsn ?? LSN_ZERO,
       replayedAt: answer.replayedAt,
       replayPaused: answer.isPaused ?? false,
+      replayStall: replayStallOf(answer),
       replayedAll: this.#hasReplayedAll(answer) && held.isCertain,
       receiver:
         receiver === null

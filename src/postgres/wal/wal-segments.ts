@@ -58,6 +58,12 @@ export async function recordEnd(walDir: string, timeline: number, at: Lsn): Prom
   }
 }
 
+/** Where the record after one that ends at `end` begins. */
+export function nextRecordAt(end: Lsn, segmentBytes: bigint): Lsn {
+  if (end % PAGE_BYTES !== 0n) return end;
+  return lsn(end + (end % segmentBytes === 0n ? LONG_HEADER_BYTES : SHORT_HEADER_BYTES));
+}
+
 /** A record continues after the header of each page that it crosses into. */
 export function endOf(at: bigint, bytes: bigint, segmentBytes: bigint): Lsn {
   let position = at;

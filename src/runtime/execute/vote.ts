@@ -5,7 +5,7 @@ import type { TxnOutcome } from '../../ports/store.ts';
 import { type StepContext, notDone, type Perform, type StepOutcome } from './step-context.ts';
 import { fromTxn } from './store-outcome.ts';
 
-export const putVote: Perform<'putVote'> = async ({ term, position }, context) => {
+export const putVote: Perform<'putVote'> = async ({ term, position, readiness }, context) => {
   const { keys, mirror, grants, publisher, self, transactor } = context;
   await publisher.idle();
   const leaseId = await publisher.memberLease();
@@ -18,7 +18,7 @@ export const putVote: Perform<'putVote'> = async ({ term, position }, context) =
   const revision = mirror.get(member)?.modRevision ?? 0;
   const outcome = await transactor.commit(
     [{ target: 'mod', key: member, revision }],
-    [{ kind: 'put', key: keys.vote(self.name), value: encodeVote(term, position), leaseId }],
+    [{ kind: 'put', key: keys.vote(self.name), value: encodeVote(term, position, readiness), leaseId }],
   );
   return settledBy(outcome, context);
 };

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import type { Answer } from '../../../src/api/http/answer.ts';
 import { endpointFor } from '../../../src/api/contract.ts';
+import { causeFromHeader } from '../../../src/api/http/cause-header.ts';
 import { queryFrom } from '../../../src/api/http/query.ts';
 import { Meter } from '../../../src/api/metrics/meter.ts';
 import { situationOf } from '../../../src/api/status/situation.ts';
@@ -277,18 +278,43 @@ test.each<{
   expect(runtimeApi.listenerCount).toBe(0);
 });
 
+test.each([
+  { revision: 1_000_000, cause: { code: 'KN7303', message: 'узел\n"b"', hint: 'wait' } },
+  { revision: 0, cause: undefined },
+])('a refusal has the cause from its own event only: revision $revision', async ({ revision, cause }) => {
+  const runtimeApi = new FakeDesk(showing(TWO));
+  const answer = ask(runtimeApi, '/switchover', FROM);
+  await vi.waitFor(() => {
+    expect(runtimeApi.listenerCount).toBe(1);
+  });
+  const event = {
+    kind: 'switchover.refused',
+    member: 'a',
+    wallAt: '2026-11-24T00:00:00Z',
+    code: 'KN7303',
+    text: 'узел\n"b"',
+    hint: 'wait',
+    evidence: { revision },
+  };
+  runtimeApi.show({ ...showing({ ...TWO, failover: '{}' }), clusterEvents: () => [event] });
+  const { status, body, headers } = await answer;
+  expect([status, body]).toEqual([503, 'Switchover failed']);
+  expect(headers?.['X-Kornak-Cause'] ?? '').toMatch(/^[ -~]*$/);
+  expect(causeFromHeader(headers?.['X-Kornak-Cause'])).toEqual(cause);
+});
+
 test('a request without an outcome is answered at the timeout', async () => {
   vi.useFakeTimers();
   try {
     const runtimeApi = new FakeDesk(showing({ ...TWO, config: '{"loop_wait":15,"ttl":60}' }));
     runtimeApi.failover = { kind: 'unknown', why: 'no answer' };
     const answer = ask(runtimeApi, '/switchover', FROM);
-    await vi.advanceTimersByTimeAsync(29_999);
+    await vi.advanceTimersByTimeAsync(59_999);
     expect(runtimeApi.listenerCount).toBe(1);
     await vi.advanceTimersByTimeAsync(1);
     expect(await answer).toMatchObject({
       status: 503,
-      body: 'Switchover status unknown after 30 seconds; operation may still be in progress',
+      body: 'Switchover status unknown after 60 seconds; operation may still be in progress',
     });
   } finally {
     vi.useRealTimers();

@@ -695,3 +695,36 @@ describe('remove_data_directory_on_*', () => {
     for (const local of [diverged, halfRewound]) expect(outcome(settings, { reclone }, local)).toBe(expected);
   });
 });
+
+describe('damaged WAL on a standby', () => {
+  const damaged = cut({ trouble: { kind: 'walDamaged', text: 'unreadable' } });
+
+  test('is fetched again after a restart', () => {
+    const { rule, job, events, memory: after } = ruled({ postgres: damaged }, idle);
+    expect([rule, job?.kind, events[0]?.code, after.reclone]).toEqual(['M37', 'stop', 'KN8315', undefined]);
+    expect(ruled({ postgres: damaged }, after).job).toBeUndefined();
+  });
+
+  test('causes no restart while the member is in /sync, or in maintenance mode', () => {
+    const cluster = ledByB({ sync: { value: syncOf('b', ['a']), revision: 30 } });
+    expect(ruled({ postgres: damaged, cluster }, idle).plan).toMatchObject({
+      steps: [],
+      publish: { tags: { nosync: true } },
+    });
+    expect(
+      ruled({ postgres: damaged, cluster: ledByB({ config: configKey({ pause: true }) }) }, idle).job,
+    ).toBeUndefined();
+  });
+
+  test('leads to a new clone only if replay stops at the same position again', () => {
+    expect(ruled({ postgres: damaged }, { ...idle, refetchedLsn: at(1000) }).memory.reclone?.cause).toBe('broken');
+    expect(ruled({ postgres: damaged }, { ...idle, refetchedLsn: at(950) }).rule).toBe('M37');
+  });
+});
+
+test.each([
+  ['blocked', 'KN8314'],
+  ['delayed', 'KN8316'],
+] as const)('a standby that does not stream because replay is %s says so', (replayStall, code) => {
+  expect(ruled({ postgres: standby({ upstream, timeline: 2, replayStall }) }, idle).problem?.code).toBe(code);
+});

@@ -378,7 +378,9 @@ describe('while the leader is suspected', () => {
   test('V30: the member votes to end the current term', () => {
     const decision = run({ ...cutOff });
     expect(decision.rule).toBe('V30');
-    expect(decision.plan.steps).toEqual([{ kind: 'putVote', term: 10, position: { timeline: 1, lsn: at(1000) } }]);
+    expect(decision.plan.steps).toMatchObject([
+      { kind: 'putVote', term: 10, position: { timeline: 1, lsn: at(1000) } },
+    ]);
   });
 
   test('V76: the other running standby is awaited', () => {

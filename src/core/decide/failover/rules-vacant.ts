@@ -95,9 +95,12 @@ function vote(ctx: Context): Ruling | undefined {
   if (current !== undefined && comparePositions(current.position, position) === 0 && !ctx.obs.unsettled.has('vote'))
     return undefined;
   const term = it.view.term.revision;
+  // The vote is not updated as replay advances: each write would fail the takeover that counts it.
+  const { receivedLsn, replayedLsn, replayStall } = it.standby;
+  const readiness = { backlogBytes: Number(receivedLsn - replayedLsn), isStalled: replayStall !== undefined };
   return {
     why: `leader election: stopped receiving WAL; voting with position ${positionToText(position)}`,
-    steps: [{ kind: 'putVote', term, position }],
+    steps: [{ kind: 'putVote', term, position, readiness }],
     memory: { vote: { term, position } },
     wakeInMs: LIMITS.paceMs,
   };

@@ -1,4 +1,5 @@
 import type { FailoverRequest } from '../../model/cluster.ts';
+import { REPLAY_WAIT_MS } from '../../model/readiness.ts';
 import { epochMsOf } from '../../model/timestamp.ts';
 import type { Context } from '../context.ts';
 import { LIMITS } from '../limits.ts';
@@ -16,7 +17,14 @@ export function dueOf(ctx: Context, request: FailoverRequest): 'now' | 'later' |
   const atMs = scheduledMs(request);
   if (atMs === undefined) return 'stale';
   if (atMs > ctx.obs.wallMs) return 'later';
-  // A switchover that began in time does not become stale during the checkpoint before the stop.
-  if (ctx.held !== undefined && ctx.mem.checkpointedFor?.revision === ctx.view?.failover.revision) return 'now';
+  if (hasBegun(ctx)) return 'now';
   return ctx.obs.wallMs - atMs > LIMITS.staleScheduleLoops * ctx.config.loopWaitMs ? 'stale' : 'now';
+}
+
+/** A switchover that began in time does not become stale during the wait for replay, or the checkpoint before the stop. */
+function hasBegun({ held, view, nowMs, mem: { checkpointedFor, replayTarget } }: Context): boolean {
+  if (held === undefined || view === undefined) return false;
+  const { revision } = view.failover;
+  if (checkpointedFor?.revision === revision) return true;
+  return replayTarget?.revision === revision && nowMs - replayTarget.sinceMs < 2 * REPLAY_WAIT_MS;
 }

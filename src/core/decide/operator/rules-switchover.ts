@@ -2,30 +2,36 @@ import type { FailoverRequest } from '../../model/cluster.ts';
 import { type Lsn, lsnToText } from '../../model/lsn.ts';
 import type { Switchover } from '../../model/memory/operator.ts';
 import type { PeerStatus } from '../../model/observation.ts';
+import { REPLAY_WAIT_MS } from '../../model/readiness.ts';
 import { known } from '../../model/seen.ts';
 import { type Asked, asked, serves } from './asked.ts';
-import type { Context, HeldLease, Rule, Ruling } from '../context.ts';
+import type { Context, EventDraft, HeldLease, Rule, Ruling } from '../context.ts';
 import { memberOf, settingsGiven, settingsWith, startJob } from '../context.ts';
 import { dueOf } from './due.ts';
 import { LIMITS } from '../limits.ts';
 import { plannedStop } from '../server/planned-stop.ts';
 import { releaseStep } from '../lease/release.ts';
 import { isStandbyClusterTerm } from '../standby-cluster/remote.ts';
-import { isPreparing, readyToStop } from '../server/rules-before-stop.ts';
+import { awaitedReplay, isPreparing, readyToStop } from '../server/rules-before-stop.ts';
 import { chooseSuccessor } from './successor.ts';
 import { unionOf } from '../../election/election.ts';
 import { containsName } from '../../election/union.ts';
 import { syncNamesOfTerm } from '../server/rules-down.ts';
 import { HA_ERRORS } from '../../../errors/ha.ts';
+import type { Problem } from '../../../errors/problem.ts';
 
-function drop(revision: number, why: string): Ruling {
-  const problem = HA_ERRORS.switchoverRefusedByLeader({ reason: why });
+/** The revision of /failover lets the REST API find the reason for the request that it is waiting on. */
+function refusedEvent(revision: number, problem: Problem): EventDraft {
+  return { kind: 'switchover.refused', text: problem.message, level: 'WARNING', problem, evidence: { revision } };
+}
+
+function drop(revision: number, problem: Problem): Ruling {
   return {
     why: problem.message,
     level: 'DEBUG',
     steps: [{ kind: 'writeFailover', value: undefined, revision }],
     memory: { switchover: undefined },
-    events: [{ kind: 'switchover.refused', text: problem.message, level: 'WARNING', problem }],
+    events: [refusedEvent(revision, problem)],
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -35,7 +41,10 @@ function refuse(ctx: Context): Ruling | undefined {
   if (it === undefined || !serves(ctx) || isPreparing(ctx, it)) return undefined;
   const { switchoverRefused } = ctx.mem;
   const why = switchoverRefused?.revision === it.revision ? switchoverRefused.why : objection(ctx, it);
-  return why === undefined ? undefined : drop(it.revision, why);
+  if (why !== undefined) return drop(it.revision, HA_ERRORS.switchoverRefusedByLeader({ reason: why }));
+  const replay = awaitedReplay(ctx);
+  if (replay === undefined || replay.forMs < REPLAY_WAIT_MS) return undefined;
+  return drop(it.revision, HA_ERRORS.candidateNotReady({ seconds: REPLAY_WAIT_MS / 1000, reason: replay.why }));
 }
 
 /** Why the request itself is invalid. */
@@ -283,7 +292,7 @@ function abortSwitchover(ctx: Context): Ruling | undefined {
       startJob(ctx, { kind: 'startPrimary', settings: settingsWith(ctx, syncNames), isPlanned: true }, LIMITS.takeUpMs),
     ],
     memory: { switchover: undefined, syncNamesSet: syncNames, ...settingsGiven(ctx) },
-    events: [{ kind: 'switchover.refused', text: problem.message, level: 'WARNING', problem }],
+    events: [refusedEvent(mem.switchover.revision, problem)],
     wakeInMs: LIMITS.paceMs,
   };
 }

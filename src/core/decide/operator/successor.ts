@@ -6,11 +6,15 @@ import { LSN_ZERO } from '../../model/lsn.ts';
 import { known } from '../../model/seen.ts';
 import { failoverPriority, neverLeaderBecause } from '../../model/tags.ts';
 import { type Context, memberOf, tagsOf } from '../context.ts';
+import { LIMITS } from '../limits.ts';
+import { replayShortfall } from './replay-target.ts';
 
 export type Successor =
   | { readonly kind: 'found'; readonly name: string }
   /** These members could take over, but have not answered yet or are lagging. `why` is the refusal if that does not change. */
   | { readonly kind: 'ask'; readonly names: readonly string[]; readonly why: string }
+  /** A member could take over, but has not replayed the WAL that was written before the request. */
+  | { readonly kind: 'replaying'; readonly why: string }
   | { readonly kind: 'refused'; readonly why: string };
 
 /** The member that can take over without data loss: the requested candidate, or else the best eligible one. */
@@ -28,8 +32,19 @@ export function chooseSuccessor(ctx: Context, request: FailoverRequest): Success
       why: `only ${names.join(', ')} could take over, and ${quorum + 1} are needed to elect one`,
     };
   const lacks = names.map((name) => lagOf(ctx, name) ?? (isThere(ctx, name) ? undefined : `${name} did not answer`));
-  const name = names[lacks.indexOf(undefined)];
-  return name === undefined ? { kind: 'ask', names, why: lacks.join('; ') } : { kind: 'found', name };
+  const available = names.filter((_, index) => lacks[index] === undefined);
+  const [best] = available;
+  return best === undefined ? { kind: 'ask', names, why: lacks.join('; ') } : firstReplayed(ctx, best, available);
+}
+
+/** A moment of replay lag does not outweigh failover_priority. */
+function firstReplayed(ctx: Context, best: string, available: readonly string[]): Successor {
+  const priorityOf = (name: string): number => failoverPriority(tagsOf(ctx, name));
+  const isEarly = ctx.nowMs - (ctx.mem.replayTarget?.sinceMs ?? ctx.nowMs) < LIMITS.preferredReplayMs;
+  const names = isEarly ? available.filter((name) => priorityOf(name) >= priorityOf(best)) : available;
+  const shortfalls = names.map((name) => replayShortfall(ctx, name));
+  const name = names[shortfalls.indexOf(undefined)];
+  return name === undefined ? { kind: 'replaying', why: shortfalls.join('; ') } : { kind: 'found', name };
 }
 
 /** Best first. */

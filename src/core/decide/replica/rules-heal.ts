@@ -2,6 +2,7 @@ import type { Problem } from '../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { Detour, ServerTrouble } from '../../model/healing.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
+import type { ReplayStall } from '../../model/readiness.ts';
 import { judgeDivergence, localEndOf } from '../../recovery/divergence.ts';
 import { troubleProblem } from '../../recovery/trouble.ts';
 import { whomToFollow } from '../../topology/whom-to-follow.ts';
@@ -16,6 +17,12 @@ import { isReplayStuck } from '../memory/note-healing.ts';
 import { targetToFollow } from '../slots/slot-context.ts';
 import { JOB_KINDS, jobHas } from '../../model/job-kinds.ts';
 import { asDebug, withHint } from '../problem-ruling.ts';
+
+const STALL_ERRORS: Readonly<Record<ReplayStall, () => Problem>> = {
+  blocked: REPLICATION_ERRORS.replayStuck,
+  paused: REPLICATION_ERRORS.replayPaused,
+  delayed: REPLICATION_ERRORS.replayDelayed,
+};
 
 type Asked = Extract<Context['obs']['requests'][number], { kind: 'reinitialize' }>;
 
@@ -149,6 +156,7 @@ function lastingTrouble(ctx: Context): ServerTrouble | undefined {
   const { trouble } = ctx.obs.postgres;
   const movedMs = ctx.mem.progress?.atMs ?? ctx.nowMs;
   if (ctx.nowMs - movedMs < LIMITS.walGoneMs) return undefined;
+  if (trouble?.kind === 'walDamaged') return hasRefetched(ctx) ? trouble : undefined;
   return trouble?.kind === 'walRemoved' || trouble?.kind === 'diverged' ? trouble : undefined;
 }
 
@@ -182,12 +190,38 @@ function makeDetour(ctx: Context): Ruling | undefined {
   return switchUpstream(ctx, { term: leader.term, hasFailed: false }, why);
 }
 
+function hasRefetched({ mem, standby }: Context): boolean {
+  return standby !== undefined && mem.refetchedLsn === standby.replayedLsn;
+}
+
+/**
+ * PostgreSQL rereads damaged WAL forever, because it remembers having received it. After a restart it requests that WAL again.
+ * It then reports less WAL than it has acknowledged, so it must leave /sync first.
+ */
+function refetchWal(ctx: Context): Ruling | undefined {
+  const it = notStreaming(ctx);
+  const { trouble } = ctx.obs.postgres;
+  if (it === undefined || trouble?.kind !== 'walDamaged' || hasRefetched(ctx)) return undefined;
+  if (ctx.paused || it.forMs < LIMITS.reportMs) return undefined;
+  const problem = troubleProblem(trouble);
+  if (isVoter(ctx) && ctx.held === undefined) return leaveSyncForRepair(ctx, problem.message);
+  const { memory, events } = healing(ctx, 'stream', 1, problem);
+  const why = 'restarting PostgreSQL to fetch damaged WAL again';
+  return {
+    why,
+    steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)],
+    memory: { ...memory, refetchedLsn: it.standby.replayedLsn, notStreamingSinceMs: ctx.nowMs, progress: undefined },
+    events,
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
 /** Neither the leader nor an archive can supply the missing WAL. */
 function leaveForClone(ctx: Context): Ruling | undefined {
   const it = notStreaming(ctx);
   const trouble = lastingTrouble(ctx);
   if (it === undefined || trouble === undefined || !isStreamingOverdue(ctx)) return undefined;
-  const cause = trouble.kind === 'walRemoved' ? 'walRemoved' : 'refused';
+  const cause = trouble.kind === 'walRemoved' ? 'walRemoved' : trouble.kind === 'walDamaged' ? 'broken' : 'refused';
   const why = trouble.text;
   if (isVoter(ctx) && ctx.held === undefined) return leaveSyncForRepair(ctx, why);
   return {
@@ -213,16 +247,20 @@ function reportProblem(ctx: Context): Ruling | undefined {
 
 function replicationProblem(ctx: Context): Problem | undefined {
   const it = notStreaming(ctx);
-  const { trouble } = ctx.obs.postgres;
-  if (it !== undefined && it.forMs >= LIMITS.reportMs) {
-    if (trouble !== undefined) return troubleProblem(trouble);
-    return REPLICATION_ERRORS.notStreaming({
-      upstream: targetToFollow(ctx)?.member ?? repairSource(ctx)?.name ?? 'the upstream',
-    });
-  }
+  if (it !== undefined && it.forMs >= LIMITS.reportMs) return whyNotStreaming(ctx, it.standby);
   const { standby } = ctx;
   if (standby === undefined || !isReplayStuck(standby, ctx.mem.progress, ctx.nowMs)) return undefined;
-  return standby.replayPaused ? REPLICATION_ERRORS.replayPaused() : REPLICATION_ERRORS.replayStuck();
+  return standby.replayPaused ? STALL_ERRORS.paused() : STALL_ERRORS[standby.replayStall ?? 'blocked']();
+}
+
+/** PostgreSQL starts a WAL receiver only when replay runs out of WAL, so a stall is a reason too. */
+function whyNotStreaming(ctx: Context, { replayStall }: StandbyStatus): Problem {
+  const { trouble } = ctx.obs.postgres;
+  if (trouble !== undefined) return troubleProblem(trouble);
+  if (replayStall !== undefined) return STALL_ERRORS[replayStall]();
+  return REPLICATION_ERRORS.notStreaming({
+    upstream: targetToFollow(ctx)?.member ?? repairSource(ctx)?.name ?? 'the upstream',
+  });
 }
 
 export const REINITIALIZE_RULES: readonly Rule[] = [
@@ -235,6 +273,7 @@ export const HEAL_RULES: readonly Rule[] = [
   { id: 'M20', title: 'stop PostgreSQL to reinitialize it', match: stopForRepair },
   { id: 'M30', title: 'stop a standby that cannot finish starting', match: stopStarting },
   { id: 'M35', title: 'stream from the leader when a cascading upstream lacks the WAL', match: makeDetour },
+  { id: 'M37', title: 'restart a standby whose received WAL is damaged', match: refetchWal },
   { id: 'M40', title: 'reinitialize a replica whose missing WAL is not available anywhere', match: leaveForClone },
   { id: 'M50', title: 'report why replication is down', match: reportProblem },
 ];

@@ -4,6 +4,8 @@ import type { Context, Rule, Ruling } from '../context.ts';
 import { memberOf, startJob } from '../context.ts';
 import { dueOf } from '../operator/due.ts';
 import { LIMITS } from '../limits.ts';
+import { replayTargetNow } from '../operator/replay-target.ts';
+import { revised } from '../../model/changed.ts';
 import { chooseSuccessor } from '../operator/successor.ts';
 import { shortLeaseMs } from '../../settings/leader-lease.ts';
 
@@ -12,7 +14,28 @@ interface Ready extends Asked {
   readonly name: string;
 }
 
-/** The switchover is due, and the candidate has responded. */
+/** Notes the replay target before any rule runs. The candidates are asked repeatedly during the wait, each time with a new timer. */
+export function withReplayTarget(before: Context): Context {
+  const mem = revised(before.mem, { replayTarget: replayTargetNow(before) });
+  const ctx = mem === before.mem ? before : { ...before, mem };
+  return awaitedReplay(ctx) === undefined ? ctx : { ...ctx, mem: revised(mem, { switchoverAsked: undefined }) };
+}
+
+/** Defined while a switchover waits only for replay. */
+export function awaitedReplay(ctx: Context): { readonly why: string; readonly forMs: number } | undefined {
+  const { replayTarget } = ctx.mem;
+  if (replayTarget === undefined) return undefined;
+  const successor = chooseSuccessor(ctx, replayTarget.request);
+  return successor.kind === 'replaying' ? { why: successor.why, forMs: ctx.nowMs - replayTarget.sinceMs } : undefined;
+}
+
+/** Ranks below the leader's routine work, which must continue during the wait. */
+function awaitReplay(ctx: Context): Ruling | undefined {
+  const awaited = awaitedReplay(ctx);
+  return awaited && { why: `switchover: waiting before stopping PostgreSQL: ${awaited.why}`, wakeInMs: LIMITS.paceMs };
+}
+
+/** The switchover is due, and the candidate has responded and reached the replay target. */
 export function readyToStop(ctx: Context): Ready | undefined {
   const it = asked(ctx);
   if (it === undefined || ctx.primary === undefined || dueOf(ctx, it.request) !== 'now') return undefined;
@@ -32,6 +55,7 @@ function nameCandidate(ctx: Context): Ruling | undefined {
   return {
     why: `switchover to ${name}: recording the candidate before stopping PostgreSQL`,
     steps: [{ kind: 'writeFailover', value: { ...request, candidate: name }, revision }],
+    memory: { replayTarget: ctx.mem.replayTarget && { ...ctx.mem.replayTarget, chosen: name } },
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -68,6 +92,7 @@ function isBound(ctx: Context, name: string | undefined): boolean {
 }
 
 export const BEFORE_STOP_RULES: readonly Rule[] = [
+  { id: 'S36', title: 'wait for the switchover candidate to replay its WAL', match: awaitReplay },
   { id: 'S37', title: 'record the switchover candidate before stopping PostgreSQL', match: nameCandidate },
   { id: 'S38', title: 'run a checkpoint before stopping PostgreSQL', match: checkpointFirst },
 ];

@@ -1,3 +1,4 @@
+import type { FailoverRequest } from '../cluster.ts';
 import type { Lsn } from '../lsn.ts';
 import type { ScheduledRestart } from '../restart.ts';
 
@@ -13,6 +14,18 @@ export interface Switchover {
   readonly releasedMs: number | undefined;
 }
 
+/** The position that a candidate must replay before a switchover stops the primary. */
+export interface ReplayTarget {
+  /** The request, and its revision of /failover. */
+  readonly request: FailoverRequest;
+  readonly revision: number;
+  /** The primary's flushed position when the request became due. */
+  readonly lsn: Lsn;
+  readonly sinceMs: number;
+  /** The candidate that the leader is writing into the request, which gives it a new revision. */
+  readonly chosen?: string;
+}
+
 export interface PauseMemory {
   /** This agent stopped PostgreSQL or is working on its data, so it starts it again even in maintenance mode. */
   readonly downByUs: boolean;
@@ -26,6 +39,7 @@ export interface OperatorMemory {
   readonly switchover: Switchover | undefined;
   /** Since when the candidates of the request with this /failover revision have been probed. */
   readonly switchoverAsked: { readonly revision: number; readonly sinceMs: number } | undefined;
+  readonly replayTarget: ReplayTarget | undefined;
   /** A checkpoint was started for the request with this /failover revision. */
   readonly checkpointedFor: { readonly revision: number; readonly sinceMs: number } | undefined;
   /** The request with this /failover revision must be refused, because transactions did not finish in time. */
@@ -46,6 +60,7 @@ export interface OperatorMemory {
 export const INITIAL_OPERATOR_MEMORY: OperatorMemory = {
   switchover: undefined,
   switchoverAsked: undefined,
+  replayTarget: undefined,
   checkpointedFor: undefined,
   switchoverRefused: undefined,
   restart: undefined,

@@ -1,4 +1,5 @@
 import type { Detour, Healing, Reclone, Recorded } from '../healing.ts';
+import type { Lsn } from '../lsn.ts';
 
 /** Creating and repairing the data directory: bootstrap, clone, crash recovery and rewind. */
 export interface RepairMemory {
@@ -15,6 +16,8 @@ export interface RepairMemory {
   /** The repair in progress; undefined if this member is replicating or is the leader. */
   readonly healing: Healing | undefined;
   readonly reclone: Reclone | undefined;
+  /** The replay position at which PostgreSQL was last restarted to fetch damaged WAL again. */
+  readonly refetchedLsn: Lsn | undefined;
   readonly detour: Detour | undefined;
   /** The divergence record of the current repair, written before any data is discarded. */
   readonly recorded: Recorded | undefined;
@@ -31,6 +34,7 @@ export const INITIAL_REPAIR_MEMORY: RepairMemory = {
   cloneWantedMs: undefined,
   healing: undefined,
   reclone: undefined,
+  refetchedLsn: undefined,
   detour: undefined,
   recorded: undefined,
   asideRefused: undefined,
