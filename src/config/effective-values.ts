@@ -82,6 +82,7 @@ function adjustable(config: DynamicConfig): SettingMap {
     synchronous_mode: config.synchronousMode,
     'kornak.leader_ttl': leaderLeaseMs(config) / 1000,
     'kornak.health_timeout': config.healthTimeoutMs / 1000,
+    'kornak.last_leader_wait': (config.lastLeaderWaitMs ?? config.primaryStartTimeoutMs) / 1000,
     'kornak.divergence': config.divergence,
   };
 }

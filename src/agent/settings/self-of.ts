@@ -47,7 +47,8 @@ function overridesOf({ config: { postgresql, kornak }, sharedParameters: paramet
     removeDataDirectoryOnRewindFailure,
     removeDataDirectoryOnDivergedTimelines,
   } = postgresql;
-  const { leaderTtlMs, healthTimeoutMs, divergence } = kornak;
+  const { leaderTtlMs, healthTimeoutMs, lastLeaderWaitMs, divergence, standbyApplicationName } = kornak;
+  const timers = { leaderTtlMs, healthTimeoutMs, lastLeaderWaitMs };
   const removal = { removeDataDirectoryOnRewindFailure, removeDataDirectoryOnDivergedTimelines };
-  return { usePgRewind, parameters, pgHba, pgIdent, ...removal, leaderTtlMs, healthTimeoutMs, divergence };
+  return { usePgRewind, parameters, pgHba, pgIdent, ...removal, ...timers, divergence, standbyApplicationName };
 }

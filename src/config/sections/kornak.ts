@@ -23,6 +23,14 @@ const SETTINGS = {
     description: 'Time that pre_promote and before_stop may run before they are killed, at most 60.',
   }),
   divergence: oneOf('keep', 'hold')({ ...overrideOf(DYNAMIC_SETTINGS.divergence), env: 'DIVERGENCE' }),
+  lastLeaderWaitMs: duration({ ...overrideOf(DYNAMIC_SETTINGS.lastLeaderWaitMs), env: 'LAST_LEADER_WAIT' }),
+  standbyApplicationName: oneOf(
+    'scoped',
+    'member',
+  )({
+    ...overrideOf(DYNAMIC_SETTINGS.standbyApplicationName),
+    env: 'STANDBY_APPLICATION_NAME',
+  }),
   stateDir: text({
     key: 'state_dir',
     env: 'STATE_DIR',

@@ -65,6 +65,19 @@ export function duration(info: NumberInfo): Setting<number> {
   return { ...info, types: ['duration'], unit: 's', read };
 }
 
+/** A duration of zero or more, whose default is another setting. */
+export function optionalDuration(info: Named): Setting<number | undefined> {
+  const read = (reader: SettingReader, key: string): number | undefined => {
+    const given = valueOf(reader, key) ?? undefined;
+    const ms = durationMsFromText(given);
+    if (ms !== undefined && ms >= 0) return cappedSeconds(reader, key, ms / 1000) * 1000;
+    if (given !== undefined)
+      note(reader, key, 'must be seconds or a duration such as 1500ms or 5s, at least 0; ignored');
+    return undefined;
+  };
+  return { ...info, types: ['duration'], unit: 's', min: 0, read };
+}
+
 /** A non-empty list of lines, or undefined. */
 export function lines(info: Named): Setting<readonly string[] | undefined> {
   const read = (reader: SettingReader, key: string): readonly string[] | undefined => {

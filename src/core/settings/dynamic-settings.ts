@@ -3,7 +3,7 @@
 import { isRecord } from '../model/json-record.ts';
 import { booleanFromWord } from './boolean-word.ts';
 import type { Settings } from './declaration.ts';
-import { duration, flag, integer, lines, optionalFlag, seconds } from './dynamic-kinds.ts';
+import { duration, flag, integer, lines, optionalDuration, optionalFlag, seconds } from './dynamic-kinds.ts';
 import { LEADER_TTL } from './leader-ttl.ts';
 import { integerFromText } from './quantity.ts';
 import { note, type SettingMap, type SettingReader, valueOf } from './read-settings.ts';
@@ -142,6 +142,11 @@ export const DYNAMIC_SETTINGS = {
     key: 'kornak.failover_on_crash',
     default: true,
     description: 'Fail over to a synchronous standby as soon as the primary crashes, if pg_rewind can be used.',
+  }),
+  lastLeaderWaitMs: optionalDuration({
+    key: 'kornak.last_leader_wait',
+    description:
+      'Time that replicas wait for the last leader after a total outage of an asynchronous cluster. The default is primary_start_timeout. With 0 they do not wait, as in Patroni, and commits that only the last leader has are lost.',
   }),
   divergence: {
     key: 'kornak.divergence',

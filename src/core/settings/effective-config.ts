@@ -17,6 +17,8 @@ export type LocalOverrides = {
       | 'removeDataDirectoryOnDivergedTimelines'
       | 'leaderTtlMs'
       | 'healthTimeoutMs'
+      | 'lastLeaderWaitMs'
+      | 'standbyApplicationName'
       | 'divergence'
   ]?: DynamicConfig[Key] | undefined;
 };
@@ -36,6 +38,8 @@ export function effectiveConfig(dynamic: DynamicConfig, local: LocalOverrides): 
     // The cluster's ttl may have changed since the local file was validated.
     leaderTtlMs: leaderTtlMs && Math.min(leaderTtlMs, leaderTtlMsMax(dynamic.ttlMs)),
     healthTimeoutMs: local.healthTimeoutMs ?? dynamic.healthTimeoutMs,
+    lastLeaderWaitMs: local.lastLeaderWaitMs ?? dynamic.lastLeaderWaitMs,
+    standbyApplicationName: local.standbyApplicationName ?? dynamic.standbyApplicationName,
     divergence: local.divergence ?? dynamic.divergence,
   });
 }

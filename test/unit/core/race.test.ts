@@ -433,6 +433,21 @@ describe('after a total outage', () => {
       why: '293 s for the last leader, c: it has at least 12.4 MB',
     },
     {
+      name: 'kornak.last_leader_wait sets the time',
+      cluster: { ...alone, last: last(false), config: configKey({ kornak: { last_leader_wait: '10min' } }) },
+      more: back,
+      mem: longAgo,
+      rule: 'V55',
+      why: '593 s',
+    },
+    {
+      name: 'it is not awaited with kornak.last_leader_wait: 0',
+      cluster: { ...alone, last: last(false), config: configKey({ kornak: { last_leader_wait: 0 } }) },
+      more: back,
+      mem: longAgo,
+      rule: 'V80',
+    },
+    {
       name: 'it is awaited even by a member at its last published position',
       cluster: { ...alone, last: last(false) },
       more: back,

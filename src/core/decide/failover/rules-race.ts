@@ -76,14 +76,14 @@ function isWorthAwaiting(ctx: Context, it: Vacant, last: string): boolean {
 
 /**
  * After a total outage, the first member to return may not have the most WAL. With synchronous replication the votes
- * decide. Without it, only the last leader certainly has everything, so the others wait `primary_start_timeout` for it.
+ * decide. Without it, only the last leader certainly has everything, so the others wait `kornak.last_leader_wait` for it.
  */
 function awaitLastLeader(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || unionOf(it.view).length > 0 || sawLeaderEnd(ctx, it) || isNamed(ctx, it.view))
     return undefined;
   const last = it.view.term.value?.name;
-  const leftMs = ctx.config.primaryStartTimeoutMs - it.waitedMs;
+  const leftMs = (ctx.config.lastLeaderWaitMs ?? ctx.config.primaryStartTimeoutMs) - it.waitedMs;
   if (last === undefined || last === ctx.me || leftMs <= 0) return undefined;
   if (!isWorthAwaiting(ctx, it, last)) return undefined;
   const votes = currentVotes(it.view).filter((vote) => vote.name !== last);

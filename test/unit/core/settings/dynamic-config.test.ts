@@ -159,6 +159,17 @@ describe('the local file over the shared configuration', () => {
     expect(effectiveConfig(config, nothing)).toEqual(config);
   });
 
+  test("a member can select Patroni's behavior after an outage and as a standby leader", () => {
+    const { config } = decodeDynamicConfig({ kornak: { last_leader_wait: 60 } });
+    const local = { lastLeaderWaitMs: 0, standbyApplicationName: 'member' } as const;
+    expect(effectiveConfig(config, local)).toMatchObject(local);
+  });
+
+  test.each([-1, 'soon', true])('last_leader_wait: %s does not shorten the wait', (last_leader_wait) => {
+    const { config, warnings } = decodeDynamicConfig({ kornak: { last_leader_wait } });
+    expect([config.lastLeaderWaitMs, warnings.length]).toEqual([undefined, 1]);
+  });
+
   test('the file can turn off a dynamic flag', () => {
     const { config } = decodeDynamicConfig({ postgresql: { use_pg_rewind: true } });
     expect(effectiveConfig(config, { ...nothing, usePgRewind: false }).usePgRewind).toBe(false);
