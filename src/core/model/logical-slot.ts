@@ -15,3 +15,8 @@ export interface LogicalSlotWork extends LogicalSlot {
 export interface LogicalSlotCopy extends LogicalSlot {
   readonly isThere: boolean;
 }
+
+/** Whether a subscriber created this slot for the first copy of a table. PostgreSQL names it pg_SUBSCRIPTION_sync_TABLE_SYSTEMID. */
+export function isTableSyncSlot(name: string): boolean {
+  return /^pg_\d+_sync_\d+_\d+$/.test(name);
+}

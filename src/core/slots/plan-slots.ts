@@ -1,4 +1,4 @@
-import type { LogicalSlot, LogicalSlotWork } from '../model/logical-slot.ts';
+import { isTableSyncSlot, type LogicalSlot, type LogicalSlotWork } from '../model/logical-slot.ts';
 import type { Slot } from '../model/local-postgres.ts';
 import { type Lsn } from '../model/lsn.ts';
 import type { Step } from '../model/plan.ts';
@@ -68,9 +68,24 @@ export function reasonToDrop(input: SlotInput, slot: Slot): string | undefined {
   }
   if (isIgnored(slot, input.ignored)) return undefined;
   const wanted = input.wanted.slots.get(slot.name);
-  if (wanted === undefined) return input.droppable?.has(slot.name) === false ? undefined : 'it is no longer needed';
+  if (wanted === undefined) return isUnmanaged(input, slot) ? undefined : 'it is no longer needed';
   if (slot.kind !== wanted.kind) return `it is ${slot.kind} but should be ${wanted.kind}`;
   return wanted.kind === 'physical' ? reasonToRemake(slot, wanted) : reasonToRedefine(input, slot, wanted);
+}
+
+function isUnmanaged(input: SlotInput, slot: Slot): boolean {
+  return input.droppable?.has(slot.name) === false || servesTableCopy(input, slot);
+}
+
+/**
+ * The slot for a subscriber's first copy of a table is inactive during that copy, and the subscriber drops it afterwards.
+ * It is abandoned once its database has no slot that could be the subscription's. A standby's idle copy of one does not count.
+ */
+function servesTableCopy({ actual, wanted, isPrimary }: SlotInput, { name, kind, database }: Slot): boolean {
+  if (kind !== 'logical' || !isTableSyncSlot(name)) return false;
+  const isIdleCopy = (slot: Slot): boolean =>
+    !isPrimary && !slot.active && (wanted.slots.has(slot.name) || slot.isSynced === true);
+  return actual.some((slot) => slot.database === database && !isTableSyncSlot(slot.name) && !isIdleCopy(slot));
 }
 
 /** PostgreSQL cannot create its synchronized slot while our copy has the name. */

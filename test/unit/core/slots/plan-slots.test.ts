@@ -44,6 +44,11 @@ function told(given: Given): readonly string[] {
   });
 }
 
+const TABLE_SYNC = 'pg_16400_sync_16385_7723677011372312345';
+const subscribed = {
+  wanted: [{ ...logical('feed'), position: undefined }],
+  actual: [decoding('feed'), decoding(TABLE_SYNC)],
+};
 const onStandby = { isPrimary: false } as const;
 
 describe('creating and dropping slots', () => {
@@ -52,6 +57,18 @@ describe('creating and dropping slots', () => {
     ['there: nothing', { wanted: [physical('b')], actual: [actual('b')] }, []],
     ['an unneeded slot is dropped', { actual: [actual('x')] }, ['dropSlot x']],
     ['an unneeded logical slot is dropped', { actual: [decoding('x')] }, ['dropSlot x']],
+    ["the slot for a subscriber's first copy is kept", subscribed, []],
+    ['that slot is dropped on a former primary', { ...subscribed, ...onStandby }, [`dropSlot ${TABLE_SYNC}`]],
+    [
+      'that slot is dropped once its subscription is gone',
+      { actual: [decoding(TABLE_SYNC)] },
+      [`dropSlot ${TABLE_SYNC}`],
+    ],
+    [
+      'that slot is kept on a standby with a subscriber',
+      { actual: [decoding('feed', { active: true }), decoding(TABLE_SYNC)], ...onStandby },
+      [],
+    ],
     ['an active slot is kept', { actual: [actual('x', { active: true })] }, []],
     [
       'with use_slots off, only leftover member slots are dropped',
