@@ -6,6 +6,7 @@ import { deleteFailsafe, getFailsafe, postFailsafe } from './peers/failsafe-hand
 import { deleteDivergence, getDivergence, postReinitialize } from './operations/healing-handlers.ts';
 import { getHeartbeat } from './peers/heartbeat-handler.ts';
 import { getExplain, getRecentLog, getRecovery, postBootstrap } from './operations/own-handlers.ts';
+import { getSource } from './operations/source-handler.ts';
 import {
   getCluster,
   getConfig,
@@ -113,6 +114,14 @@ const ENDPOINTS = [
     body: 'none',
     doc: 'Every setting in effect on this member and its source, with secrets shown as ***.',
     handle: getEffectiveConfig,
+  },
+  {
+    method: 'GET',
+    path: '/kornak/source',
+    isUnsafe: true,
+    body: 'none',
+    doc: "Connects to each host of a standby cluster's source, and reports whether it is a primary.",
+    handle: getSource,
   },
   {
     method: 'GET',

@@ -1,7 +1,7 @@
 import type { Job, JobOutcome, JobProgress, ServerSettings } from '../core/model/job.ts';
 import type { DivergenceRecord } from '../core/model/divergence-record.ts';
-import type { RemoteServer } from '../core/model/inspection.ts';
-import type { LocalPostgres, Upstream } from '../core/model/local-postgres.ts';
+import type { RemoteServer, RemoteState } from '../core/model/inspection.ts';
+import type { LocalPostgres, PostmasterId, Upstream } from '../core/model/local-postgres.ts';
 import type { HistoryEntry } from '../core/model/cluster.ts';
 import type { LogicalSlotWork } from '../core/model/logical-slot.ts';
 import type { Lsn } from '../core/model/lsn.ts';
@@ -22,6 +22,8 @@ export interface Postgres {
   observe(budgetMs: number): Promise<LocalPostgres>;
   /** The listener is called when the postmaster exits, the connection or the WAL receiver is lost, or a standby catches up. */
   onChange(listener: (what: string) => void): void;
+  /** Whether this postmaster has exited or was killed. Cheap enough for every health check, and never blocks. */
+  hasExited?(postmaster: PostmasterId): boolean;
   /** Runs one job to its end. A cancelled job ends soon, as failed. The deadline is a boot-clock time. Never throws. */
   run(job: Job, control: JobControl, deadlineMs: number): Promise<JobOutcome>;
   /**
@@ -51,6 +53,8 @@ export interface Postgres {
   flushLsn(budgetMs: number): Promise<Lsn | undefined>;
   /** Connects to another member's PostgreSQL as the replication user. Never throws. */
   inspect(address: Upstream, budgetMs: number): Promise<RemoteServer>;
+  /** Connects to a server of another cluster as the replication user. Never throws. */
+  remoteState?(address: Upstream, budgetMs: number): Promise<RemoteState>;
   /** The divergence records, oldest first. Rejects if they cannot be read. */
   divergences(): Promise<readonly DivergenceRecord[]>;
   /** Why the data directory could not be replaced. Checked before a healthy server is stopped for a reinitialization. */

@@ -1,5 +1,7 @@
 import type { FailoverRequest } from '../core/model/cluster.ts';
 import type { DivergenceRecord } from '../core/model/divergence-record.ts';
+import type { RemoteState } from '../core/model/inspection.ts';
+import type { Upstream } from '../core/model/local-postgres.ts';
 import type { Beat } from '../core/model/leader-signs.ts';
 import type { Asked, PeerStatus } from '../core/model/observation.ts';
 import type { Seen } from '../core/model/seen.ts';
@@ -26,7 +28,7 @@ export interface RuntimeApi {
   snapshot(): Snapshot | undefined;
   /**
    * Returns a snapshot observed within the last `maxAgeMs`. If there is none, wakes the loop (once for all callers in that period)
-   * and waits up to `budgetMs`, then returns the last snapshot whatever its age.
+   * and waits up to `budgetMs`, then returns the last snapshot whatever its age. It never shows a dead postmaster as running.
    */
   fresh(maxAgeMs: number, budgetMs: number): Promise<Snapshot | undefined>;
   /** The listener is called after each cycle. Returns a function that unsubscribes. */
@@ -44,6 +46,8 @@ export interface RuntimeApi {
   bootstrap(): Promise<RequestOutcome<string>>;
   /** Clones this member again. Returns done once that has begun, or notDone with the reason. Progress is in the snapshots. */
   reinitialize(how: { readonly force: boolean; readonly fromLeader: boolean }): Promise<RequestOutcome<string>>;
+  /** Asks a server of a standby cluster's source whether it is a primary. */
+  remoteState(address: Upstream): Promise<RemoteState>;
   /** This member's divergence records, oldest first. */
   divergences(): Promise<readonly DivergenceRecord[]>;
   /** Deletes the saved data of a divergence, and allows held data to be discarded. absent: there is no such record. */

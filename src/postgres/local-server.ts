@@ -4,7 +4,7 @@ import { type LocalHealth, NO_SERVER_HEALTH } from '../core/model/health.ts';
 import type { Job, JobOutcome, ServerSettings } from '../core/model/job.ts';
 import type { LogicalSlotWork } from '../core/model/logical-slot.ts';
 import type { ServerTrouble } from '../core/model/healing.ts';
-import type { RemoteServer } from '../core/model/inspection.ts';
+import type { RemoteServer, RemoteState } from '../core/model/inspection.ts';
 import type { LocalPostgres, PostmasterId, SqlStatus, Upstream } from '../core/model/local-postgres.ts';
 import { type Lsn, lsnFromText } from '../core/model/lsn.ts';
 import { type Seen, seen, unknown } from '../core/model/seen.ts';
@@ -35,13 +35,13 @@ import { StallWatch } from './diagnosis/stall-watch.ts';
 import { assertCanSetAside } from './clone/set-aside.ts';
 import { isReady, isStarting } from './control/server-phase.ts';
 import { OneAtATime } from '../system/one-at-a-time.ts';
-import { isSameProcess } from '../system/process-table.ts';
+import { isDeadOrDying, isSameProcess } from '../system/process-table.ts';
 import { putStandbySignal } from './conf/signal-files.ts';
 import { endArchiving, endArchivingAtExit } from './wal/last-archiving.ts';
 import { LogicalSlotTender } from './slots/logical-slot-tender.ts';
 import { advancePhysicalSlots, createPhysicalSlot, dropSlot } from './slots/physical-slots.ts';
 import { isPauseNoted, notePause } from './control/pause-note.ts';
-import { inspectRemote } from './status/inspect-remote.ts';
+import { inspectRemote, remoteState } from './status/inspect-remote.ts';
 import { localPlace, replicationPlace } from './sql/sql-places.ts';
 import { cannotConnectNow, type Sql, SqlConnection } from './sql/sql-connection.ts';
 import { StatusReader } from './status/status-reader.ts';
@@ -151,6 +151,10 @@ export class LocalServer implements Postgres {
     this.#listeners.push(listener);
   }
 
+  hasExited(postmaster: PostmasterId): boolean {
+    return isDeadOrDying(postmaster);
+  }
+
   async run(job: Job, control: JobControl, deadlineMs: number): Promise<JobOutcome> {
     const abort = new AbortController();
     this.#running = abort;
@@ -255,6 +259,10 @@ export class LocalServer implements Postgres {
 
   inspect(address: Upstream, budgetMs: number): Promise<RemoteServer> {
     return inspectRemote(replicationPlace(this.#options, address), deadlineIn(this.#options.clock, budgetMs));
+  }
+
+  remoteState(address: Upstream, budgetMs: number): Promise<RemoteState> {
+    return remoteState(replicationPlace(this.#options, address), deadlineIn(this.#options.clock, budgetMs));
   }
 
   async timelineHistory(budgetMs = LOOK_MS): Promise<readonly HistoryEntry[]> {

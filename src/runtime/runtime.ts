@@ -111,6 +111,7 @@ class Agent implements Runtime {
   start(): void {
     this.parts.postgres.onChange((what) => {
       this.shortcut.noteChange();
+      this.runtimeApi.expireSnapshot();
       this.wake(what);
     });
     this.parts.mirror.start();

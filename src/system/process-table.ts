@@ -1,5 +1,5 @@
 /** A process as /proc describes it. Reading /proc does not block, so it is read synchronously. */
-import { closeSync, openSync, readdirSync, readlinkSync, readSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readdirSync, readlinkSync, readSync } from 'node:fs';
 import type { PostmasterId } from '../core/model/local-postgres.ts';
 
 export interface ProcessStat extends PostmasterId {
@@ -10,6 +10,9 @@ export interface ProcessStat extends PostmasterId {
 
 const CHUNK = Buffer.alloc(16_384);
 const KTHREADD = 2;
+/** The kernel's PF_EXITING and PF_SIGNALED. */
+const DYING_FLAGS = 0x4 | 0x400;
+const SIGKILL_BIT = 1 << 8;
 
 /** Returns undefined if there is no such process. */
 export function readProcess(pid: number): ProcessStat | undefined {
@@ -95,6 +98,20 @@ export function bytesWritten(pid: number): number | undefined {
 export function isAlive(id: PostmasterId): boolean {
   const found = readProcess(id.pid);
   return found !== undefined && isSameProcess(found, id) && isRunning(found);
+}
+
+/**
+ * Whether the process is dead or can no longer avoid it. A killed process looks alive until it gets a processor and has
+ * released its memory.
+ */
+export function isDeadOrDying(id: PostmasterId): boolean {
+  const text = readProc(`${id.pid}/stat`, 'at once');
+  // The read also fails if the agent has no file descriptor left.
+  if (text === undefined) return !existsSync(`/proc/${id.pid}`);
+  const found = processStatFromText(text);
+  if (found === undefined || !isSameProcess(found, id) || !isRunning(found)) return true;
+  const { 6: flags, 28: pendingSignals } = text.slice(text.lastIndexOf(')') + 2).split(' ', 29);
+  return (Number(flags) & DYING_FLAGS) !== 0 || (Number(pendingSignals) & SIGKILL_BIT) !== 0;
 }
 
 export function isRunning(found: ProcessStat): boolean {

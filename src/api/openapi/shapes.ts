@@ -102,6 +102,11 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   'POST /mpp': CITUS,
   'GET /kornak/heartbeat': { mediaType: 'application/x-ndjson', answers: { 200: 'A stream of JSON lines.' } },
   'GET /kornak/config': { answers: { 200: z.array(map('`key`, `value` and `source`.')) } },
+  'GET /kornak/source': {
+    answers: {
+      200: z.array(map('`host`, `port` and `state`: primary, standby, stopped, or unknown with a `reason`.')),
+    },
+  },
   'GET /kornak/recent-log': { answers: { 200: z.array(map('`id`, `at_ms` and `text`.')) } },
   'POST /kornak/trial': {
     takes: configSchema,

@@ -14,3 +14,8 @@ export interface Inspection {
   readonly askedMs: number;
   readonly server: RemoteServer;
 }
+
+/** Whether a server of another cluster accepts writes. `stopped`: its host refuses connections on that port. */
+export type RemoteState =
+  | { readonly state: 'primary' | 'standby' | 'stopped' }
+  | { readonly state: 'unknown'; readonly reason: string };

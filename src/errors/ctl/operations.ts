@@ -111,6 +111,16 @@ export const OPERATIONS_ERRORS = {
     hint: 'run "kornakctl explain" to see why the cluster has no leader',
     isPatroniText: true,
   }),
+  sourceIsPrimary: defineError({
+    code: 'KN2260',
+    message: 'cannot promote {cluster}: its source {address} is still a primary',
+    hint: 'run "kornakctl demote-cluster" on the source cluster, or stop it',
+  }),
+  sourceUnknown: defineError({
+    code: 'KN2261',
+    message: 'cannot promote {cluster}: could not confirm that its source has stopped accepting writes: {detail}',
+    hint: 'make sure that the source cannot accept writes, then run the command without --require-source-stopped',
+  }),
   alreadyInState: defineError({
     code: 'KN2220',
     message: 'Cluster is already in the required state',

@@ -1,4 +1,4 @@
-import type { RemoteServer } from '../../core/model/inspection.ts';
+import type { RemoteServer, RemoteState } from '../../core/model/inspection.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import { reasonOf } from '../job-failure.ts';
 import { SqlFailure, type SqlPlace, withConnection } from '../sql/sql-connection.ts';
@@ -13,7 +13,22 @@ export async function inspectRemote(place: SqlPlace, deadline: Deadline): Promis
       return { kind: 'running', syncNames, synchronousCommit: await show('synchronous_commit') };
     });
   } catch (error) {
-    const isRefused = error instanceof SqlFailure && error.code === 'ECONNREFUSED';
-    return isRefused ? { kind: 'down' } : { kind: 'unknown', why: reasonOf(error) };
+    return isRefused(error) ? { kind: 'down' } : { kind: 'unknown', why: reasonOf(error) };
   }
+}
+
+/** The agent's sessions turn default_transaction_read_only off, so only recovery makes them read-only. */
+export async function remoteState(place: SqlPlace, deadline: Deadline): Promise<RemoteState> {
+  try {
+    const readOnly = await withConnection(place, 'inspection', deadline, (connection) =>
+      connection.value('SHOW transaction_read_only', 'transaction_read_only', deadline),
+    );
+    return { state: readOnly === 'on' ? 'standby' : 'primary' };
+  } catch (error) {
+    return isRefused(error) ? { state: 'stopped' } : { state: 'unknown', reason: reasonOf(error) };
+  }
+}
+
+function isRefused(error: unknown): boolean {
+  return error instanceof SqlFailure && error.code === 'ECONNREFUSED';
 }

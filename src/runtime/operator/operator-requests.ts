@@ -4,6 +4,8 @@ import { encodeFailover } from '../../core/layout/failover-key.ts';
 import type { Keys } from '../../core/layout/keys.ts';
 import type { ClusterView, FailoverRequest } from '../../core/model/cluster.ts';
 import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
+import type { RemoteState } from '../../core/model/inspection.ts';
+import type { Upstream } from '../../core/model/local-postgres.ts';
 import type { Beat } from '../../core/model/leader-signs.ts';
 import type { Asked, PeerStatus } from '../../core/model/observation.ts';
 import type { Seen } from '../../core/model/seen.ts';
@@ -33,6 +35,8 @@ const SHOW_MS = 200;
 const OPEN_MAX = 32;
 /** A running loop accepts a request well within this time. */
 const ACCEPT_MS = 10_000;
+/** A forced promotion waits this long for a site that is lost. */
+const REMOTE_MS = 3_000;
 
 export interface OperatorRequestsParts {
   readonly clock: Clock;
@@ -40,7 +44,10 @@ export interface OperatorRequestsParts {
   readonly mirror: Mirror;
   readonly transactor: Transactor;
   readonly peers: Peers;
-  readonly postgres: Pick<Postgres, 'divergences' | 'discardDivergence' | 'reinitializeObstacle'>;
+  readonly postgres: Pick<
+    Postgres,
+    'divergences' | 'discardDivergence' | 'reinitializeObstacle' | 'hasExited' | 'remoteState'
+  >;
   readonly requests: Requests;
   readonly refuseConfig?: RefuseConfig | undefined;
   readonly grants: FailsafeGrants;
@@ -77,6 +84,11 @@ export class OperatorRequests implements RuntimeApi {
 
   fresh(maxAgeMs: number, budgetMs: number): Promise<Snapshot | undefined> {
     return this.refresher.fresh(maxAgeMs, budgetMs);
+  }
+
+  /** PostgreSQL has reported a change, so the next client waits for a new snapshot. */
+  expireSnapshot(): void {
+    this.refresher.expire();
   }
 
   onSnapshot(listener: (snapshot: Snapshot) => void): () => void {
@@ -152,6 +164,12 @@ export class OperatorRequests implements RuntimeApi {
     const request = (): Promise<RequestOutcome<string>> => this.operate({ kind: 'reinitialize', ...how });
     const obstacle = this.parts.postgres.reinitializeObstacle?.();
     return obstacle?.then((why) => (why === undefined ? request() : { kind: 'notDone', why })) ?? request();
+  }
+
+  async remoteState(address: Upstream): Promise<RemoteState> {
+    return (
+      (await this.parts.postgres.remoteState?.(address, REMOTE_MS)) ?? { state: 'unknown', reason: 'not supported' }
+    );
   }
 
   divergences(): Promise<readonly DivergenceRecord[]> {

@@ -1,8 +1,11 @@
+import { unknown } from '../../core/model/seen.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
 import type { Clock } from '../../ports/clock.ts';
+import type { Postgres } from '../../ports/postgres.ts';
 
 export interface SnapshotRefresherParts {
   readonly clock: Clock;
+  readonly postgres: Pick<Postgres, 'hasExited'>;
   readonly wake: (reason: string) => void;
 }
 
@@ -10,9 +13,11 @@ export interface SnapshotRefresherParts {
 export class SnapshotRefresher {
   private readonly parts: SnapshotRefresherParts;
   private last: Snapshot | undefined;
-  /** When the loop was last woken for a client, and when a request last changed something. */
+  /** When the loop was last woken for a client, and when something last changed. */
   private wokenMs = Number.NEGATIVE_INFINITY;
   private changedMs = Number.NEGATIVE_INFINITY;
+  /** The snapshot has expired since the loop was last woken for a client. */
+  private mayWake = false;
   /** Resolves when there is a snapshot newer than `wokenMs`, or when the wait times out. */
   private newer: Promise<void> = Promise.resolve();
   private settle: () => void = () => undefined;
@@ -28,11 +33,17 @@ export class SnapshotRefresher {
   async fresh(maxAgeMs: number, budgetMs: number): Promise<Snapshot | undefined> {
     const nowMs = this.parts.clock.bootMs();
     const seenMs = this.last?.observation.nowMs ?? Number.NEGATIVE_INFINITY;
-    if (seenMs >= Math.max(nowMs - maxAgeMs, this.changedMs)) return this.last;
+    if (seenMs >= Math.max(nowMs - maxAgeMs, this.changedMs)) return this.withoutDeadServer();
     // Wake the loop at most once per `maxAgeMs`. If it was too busy to answer in time, later callers do not wait either.
-    if (nowMs - this.wokenMs >= maxAgeMs) this.wake('status requested', budgetMs);
+    if (this.mayWake || nowMs - this.wokenMs >= maxAgeMs) this.wake('status requested', budgetMs);
     await this.newer;
-    return this.last;
+    return this.withoutDeadServer();
+  }
+
+  /** Makes the next caller of `fresh` wait for a new observation. */
+  expire(): void {
+    this.changedMs = this.parts.clock.bootMs();
+    this.mayWake = true;
   }
 
   /** A request has just changed something, so older snapshots are outdated. */
@@ -46,7 +57,21 @@ export class SnapshotRefresher {
     if (snapshot.observation.nowMs >= this.wokenMs) this.settle();
   }
 
+  /** A health check must fail as soon as the postmaster is dead, even if the loop is busy and has not observed that yet. */
+  private withoutDeadServer(): Snapshot | undefined {
+    const { last } = this;
+    const postmaster = last?.observation.postgres.postmaster;
+    if (last === undefined || postmaster === undefined || this.parts.postgres.hasExited?.(postmaster) !== true)
+      return last;
+    const { observation } = last;
+    const sql = unknown('PostgreSQL is not running');
+    const postgres = { ...observation.postgres, postmaster: undefined, starting: false, sql };
+    this.last = { ...last, observation: { ...observation, postgres } };
+    return this.last;
+  }
+
   private wake(reason: string, budgetMs: number): void {
+    this.mayWake = false;
     this.settle();
     this.wokenMs = this.parts.clock.bootMs();
     this.newer = new Promise((resolve) => {

@@ -20,8 +20,15 @@ test('a standby cluster follows another cluster until it is promoted', async () 
   await until('the table reaches the standby cluster', () => member.sql('table replicated'));
   expect((await member.api('/primary')).status).toBe(503);
 
+  const promote = () => cluster.ctl('promote-cluster', cluster.scope, '--force', '--require-source-stopped');
+  await source.sql('alter role replicator set default_transaction_read_only = on');
+  const refused = await promote();
+  expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('KN2260')]);
+  await origin.ctl('demote-cluster', origin.scope, '--force', '--host', '127.0.0.1', '--port', String(member.port));
+  expect(JSON.parse((await member.api('/kornak/source')).text)).toEqual([{ ...standby_cluster, state: 'standby' }]);
+
   await source.killNode();
-  expect(await cluster.ctl('promote-cluster', cluster.scope, '--force')).toMatchObject({ code: 0 });
+  expect(await promote()).toMatchObject({ code: 0 });
   await answers(member, '/primary', 200);
   await member.sql('insert into replicated values (2)');
   expect(await member.sql('table replicated order by n')).toEqual([{ n: 1 }, { n: 2 }]);

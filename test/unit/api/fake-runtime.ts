@@ -1,4 +1,5 @@
 import type { FailoverRequest } from '../../../src/core/model/cluster.ts';
+import type { RemoteState } from '../../../src/core/model/inspection.ts';
 import type { DivergenceRecord } from '../../../src/core/model/divergence-record.ts';
 import type { Beat } from '../../../src/core/model/leader-signs.ts';
 import type { Asked, PeerStatus } from '../../../src/core/model/observation.ts';
@@ -93,6 +94,10 @@ export class FakeDesk implements RuntimeApi {
 
   divergences(): Promise<readonly DivergenceRecord[]> {
     return Promise.resolve(this.records);
+  }
+
+  remoteState(): Promise<RemoteState> {
+    return Promise.resolve({ state: 'stopped' });
   }
 
   discardDivergence(id: string): Promise<RequestOutcome<DivergenceRecord>> {

@@ -85,12 +85,39 @@ describe('promote-cluster', () => {
     expect(await promoteCluster(OPTIONS, one)).toBe(0);
     expect(one.terminal.talkLines[0]).toContain('does not stop the remote cluster');
     expect(one.terminal.questions).toEqual(['Are you sure you want to promote batman cluster? [y/N]: ']);
-    expect(one.calls[0]).toMatchObject({ method: 'PATCH', body: { standby_cluster: null } });
+    expect(one.calls.at(-1)).toMatchObject({ method: 'PATCH', body: { standby_cluster: null } });
     const lines = one.terminal.outLines.filter((line) => line.startsWith('2026-'));
     expect(lines).toEqual([
       '2026-11-23 06:38:50 cluster is unlocked: False, leader role: standby_leader, leader state: running',
       '2026-11-23 06:38:51 cluster is successfully promoted',
     ]);
+  });
+
+  const withSource = (...states: readonly string[]): FakeSession => {
+    const body = JSON.stringify(states.map((state, index) => ({ host: `far${index}`, port: 5432, state })));
+    return session([before, LEADS], { api: ({ method }) => (method === 'GET' ? { ...DONE, body } : DONE) });
+  };
+  const strictly = { ...OPTIONS, isForced: true, requiresSourceStopped: true };
+
+  test.each([false, true])('names a source that is still a primary, and promotes (--force: %s)', async (isForced) => {
+    const one = withSource('standby', 'primary');
+    expect(await promoteCluster({ ...OPTIONS, isForced }, one)).toBe(0);
+    expect(one.terminal.talkLines[0]).toContain('far1:5432');
+    expect(one.terminal.questions).toEqual(isForced ? [] : [expect.stringContaining('far1:5432')]);
+  });
+
+  test.each([
+    ['a primary', withSource('unknown', 'primary'), 'KN2260'],
+    ['a host that does not answer', withSource('stopped', 'unknown'), 'KN2261'],
+    ['an archive', withSource(), 'KN2261'],
+    ['a leader that cannot check', session([before], { api: () => ({ ...DONE, status: 503 }) }), 'KN2261'],
+  ])('--require-source-stopped refuses %s', async (_, one, code) => {
+    await expect(promoteCluster(strictly, one)).rejects.toMatchObject({ problem: { code } });
+    expect(one.calls).toMatchObject([{ method: 'GET' }]);
+  });
+
+  test('--require-source-stopped accepts stopped servers and standbys', async () => {
+    expect(await promoteCluster(strictly, withSource('stopped', 'standby'))).toBe(0);
   });
 
   test('keeps waiting through a brief etcd outage', async () => {
@@ -109,7 +136,7 @@ describe('promote-cluster', () => {
     await expect(promoteCluster(OPTIONS, session([LEADS]))).rejects.toThrow('Cluster is already in the required state');
     const one = session([before], { answers: ['n'] });
     await expect(promoteCluster(OPTIONS, one)).rejects.toThrow('Aborted cluster promotion');
-    expect(one.calls).toEqual([]);
+    expect(one.calls).toMatchObject([{ method: 'GET' }]);
   });
 
   test('reports a refusal from the REST API, and a timeout', async () => {

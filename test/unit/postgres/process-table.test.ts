@@ -1,6 +1,14 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { isReceiverTitle } from '../../../src/postgres/status/receiver-process.ts';
-import { allProcesses, isAlive, processStatFromText, readProcess } from '../../../src/system/process-table.ts';
+import {
+  allProcesses,
+  isAlive,
+  isDeadOrDying,
+  processStatFromText,
+  readProcess,
+} from '../../../src/system/process-table.ts';
 
 test('a name in /proc/PID/stat may hold spaces and parentheses', () => {
   const fields = Array.from({ length: 48 }, (_, index) => String(index + 5)).join(' ');
@@ -41,3 +49,14 @@ test.each([
   ['postgres: main: walreceiver postgres 127.0.0.1(4711) idle', false],
   ['postgres: main: startup recovering 000000010000000000000003', false],
 ])('%s: a receiver? %s', (text, expected) => expect(isReceiverTitle(text)).toBe(expected));
+
+test('a process counts as dying from the moment at which it is killed', async () => {
+  const child = spawn('sleep', ['30']);
+  const id = readProcess(child.pid ?? 0);
+  if (id === undefined) throw new Error('sleep did not start');
+  const before = isDeadOrDying(id);
+  child.kill('SIGKILL');
+  const killed = isDeadOrDying(id);
+  await once(child, 'exit');
+  expect([before, killed, isDeadOrDying(id)]).toEqual([false, true, true]);
+});

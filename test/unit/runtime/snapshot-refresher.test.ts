@@ -4,7 +4,7 @@ import { SnapshotRefresher } from '../../../src/runtime/operator/snapshot-refres
 import { ErrorReporter } from '../../../src/runtime/cluster/error-reporter.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
 import { ETCD_ERRORS } from '../../../src/errors/etcd.ts';
-import { config, observation, view } from '../../support/core-builders.ts';
+import { config, observation, primary, view } from '../../support/core-builders.ts';
 import { FakeClock } from '../../support/runtime-ports.ts';
 
 let clock: FakeClock;
@@ -13,11 +13,12 @@ let refresher: SnapshotRefresher;
 /** How long a cycle takes; undefined: the loop hangs. */
 let cycleMs: number | undefined;
 let cycle: number;
+let hasExited: boolean;
 
 function snapshot(): Snapshot {
   cycle += 1;
   return {
-    observation: { ...observation(), nowMs: clock.nowMs },
+    observation: { ...observation({ postgres: primary() }), nowMs: clock.nowMs },
     rule: 'Z90',
     why: '',
     atMs: clock.nowMs,
@@ -34,8 +35,10 @@ beforeEach(() => {
   wakes = [];
   cycleMs = 20;
   cycle = 0;
+  hasExited = false;
   refresher = new SnapshotRefresher({
     clock,
+    postgres: { hasExited: () => hasExited },
     wake: (reason) => {
       wakes.push(reason);
       if (cycleMs !== undefined) clock.after(cycleMs, () => refresher.take(snapshot()));
@@ -51,6 +54,21 @@ async function asked(): Promise<readonly [number | undefined, number]> {
   await clock.advance(500);
   return answer;
 }
+
+test('a dead postmaster is not shown as running, even if the loop hangs', async () => {
+  cycleMs = undefined;
+  hasExited = true;
+  await asked();
+  expect(refresher.snapshot()?.observation.postgres).toMatchObject({ postmaster: undefined, sql: { kind: 'unknown' } });
+});
+
+test('each change of PostgreSQL makes the next client wait for a new snapshot', async () => {
+  for (const next of [2, 3]) {
+    await clock.advance(1);
+    refresher.expire();
+    expect((await asked())[0]).toBe(next);
+  }
+});
 
 test('a recent snapshot is returned immediately', async () => {
   await clock.advance(999);

@@ -8,6 +8,11 @@ interface DemoteFlags {
   readonly force?: boolean;
 }
 
+interface PromoteFlags {
+  readonly force?: boolean;
+  readonly requireSourceStopped?: boolean;
+}
+
 export const demoteClusterCommand: CommandDefinition = (program, parts) => {
   program
     .command('demote-cluster [cluster]')
@@ -31,15 +36,13 @@ export const promoteClusterCommand: CommandDefinition = (program, parts) => {
   program
     .command('promote-cluster [cluster]')
     .description('Promote a standby cluster so that it accepts writes')
+    .option('--require-source-stopped', 'refuse unless the source is confirmed to be stopped or a standby')
     .option('--force', 'do not prompt')
     .action(
-      withSession(
-        program,
-        parts,
-        async (session, cluster: string | undefined, { force }: { readonly force?: boolean }) => {
-          const { promoteCluster } = await import('./standby-cluster.ts');
-          return promoteCluster({ cluster, isForced: force === true }, session);
-        },
-      ),
+      withSession(program, parts, async (session, cluster: string | undefined, flags: PromoteFlags) => {
+        const { promoteCluster } = await import('./standby-cluster.ts');
+        const requiresSourceStopped = flags.requireSourceStopped === true;
+        return promoteCluster({ cluster, isForced: flags.force === true, requiresSourceStopped }, session);
+      }),
     );
 };

@@ -13,6 +13,7 @@ import type { ClusterReading } from '../../../client/client.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { printFailure } from '../../output/print-failure.ts';
+import { checkSource } from './source-check.ts';
 
 export interface StandbyTarget {
   readonly host: string | undefined;
@@ -24,6 +25,8 @@ export interface StandbyTarget {
 export interface ChangeOptions {
   readonly cluster: string | undefined;
   readonly isForced: boolean;
+  /** Only for a promotion. */
+  readonly requiresSourceStopped?: boolean;
 }
 
 /** The requested change, and the words for it in messages. */
@@ -72,8 +75,8 @@ async function change(wanted: Change, options: ChangeOptions, session: Session):
   if (isStandbyCluster(reading.config ?? {}) === (wanted.verb === 'demote'))
     throw new Refusal(CTL_ERRORS.alreadyInState());
   terminal.table(printedMembers({ cluster, view: reading.view, format: 'pretty' }));
-  if (wanted.verb === 'promote') terminal.talk(TWO_PRIMARIES_WARNING);
-  const question = `Are you sure you want to ${wanted.verb} ${cluster} cluster?`;
+  const danger = wanted.verb === 'promote' ? await reviewSource(cluster, leader, options, session) : '';
+  const question = `${danger}Are you sure you want to ${wanted.verb} ${cluster} cluster?`;
   if (!options.isForced && !(await terminal.confirm(question)))
     throw new Refusal(CTL_ERRORS.declined({ action: `cluster ${wanted.noun}` }));
   const reply = await callMember(
@@ -86,6 +89,34 @@ async function change(wanted: Change, options: ChangeOptions, session: Session):
     return refusedExit(session);
   }
   return (await reached(wanted, { cluster, before: leader.name }, session)) ? 0 : 1;
+}
+
+/** Warns about a source that may accept writes, or refuses. Returns the text to put before the question. */
+async function reviewSource(
+  cluster: string,
+  leader: Member,
+  options: ChangeOptions,
+  session: Session,
+): Promise<string> {
+  const { terminal } = session;
+  const source = await checkSource(leader, session);
+  if (source.kind === 'primary') {
+    const { address } = source;
+    if (options.requiresSourceStopped === true) throw new Refusal(CTL_ERRORS.sourceIsPrimary({ cluster, address }));
+    terminal.talk(
+      `Warning: the source ${address} is still a primary, and this command does not stop it. There will be two primaries, and its writes will not be replicated here.`,
+    );
+    return `The source ${address} is still a primary. `;
+  }
+  if (source.kind === 'unknown' && options.requiresSourceStopped === true)
+    throw new Refusal(CTL_ERRORS.sourceUnknown({ cluster, detail: source.why }));
+  terminal.talk(TWO_PRIMARIES_WARNING);
+  terminal.talk(
+    source.kind === 'unknown'
+      ? `The state of the source is unknown: ${source.why}`
+      : 'Every host in standby_cluster is now stopped or a standby.',
+  );
+  return '';
 }
 
 interface ChangeTarget {
