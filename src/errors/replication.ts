@@ -245,4 +245,10 @@ export const REPLICATION_ERRORS = {
     message: 'promoted with logical slots that may lack WAL or catalog rows: {slots}',
     hint: 'if PostgreSQL refuses to decode from one of them, re-create the slot and resynchronize its consumer',
   }),
+  existingSlotsKept: defineError({
+    code: 'KN8404',
+    message:
+      'keeping replication slots that existed before the takeover: {slots}; a slot without a consumer retains WAL indefinitely',
+    hint: 'use "kornakctl edit-config" to remove unused slots from ignore_slots, including those of standbys that have become members',
+  }),
 } as const;

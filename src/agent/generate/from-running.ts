@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
+import { isTableSyncSlot } from '../../core/model/logical-slot.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { controlledParameter } from '../../core/settings/controlled-parameters.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
@@ -21,6 +22,7 @@ const QUERY = `SELECT s.name, CASE WHEN s.source IN ('client', 'session') THEN f
     s.source IN ('configuration file', 'command line', 'environment variable') OR f.setting IS NOT NULL AS given
   FROM pg_settings s LEFT JOIN pg_file_settings f ON f.name = s.name AND f.applied AND s.source IN ('client', 'session')
   WHERE s.context <> 'internal' AND s.setting <> '(disabled)' ORDER BY s.name`;
+const SLOTS_QUERY = 'SELECT slot_name AS name FROM pg_replication_slots WHERE NOT temporary ORDER BY 1';
 /** Parameters that map to other configuration keys, or that the agent sets itself. */
 const ELSEWHERE =
   /^(data_directory|config_file|cluster_name|listen_addresses|port|recovery_target.*|primary_conninfo|primary_slot_name)$/;
@@ -29,7 +31,7 @@ const LOCAL = /_command$|^(hba|ident|external_pid)_file$/;
 
 export async function fromRunning(address: string, dsn: string | undefined, clock: Clock): Promise<SettingMap> {
   const place = await withPassword(placeFromDsn(dsn ?? '', process.env));
-  const rows = await settingsOf(place, clock);
+  const { rows, slots } = await readServer(place, clock);
   const valueOf = (wanted: string): string => rows.find(({ name }) => name === wanted)?.value ?? '';
   const [dataDir, configDir] = [valueOf('data_directory'), dirname(valueOf('config_file'))];
   const taken = rows.filter(({ name, value, isGiven }) => {
@@ -45,7 +47,9 @@ export async function fromRunning(address: string, dsn: string | undefined, cloc
   const { username, password, sslPassword, options } = place.login;
   return {
     ...(valueOf('cluster_name') !== '' && { scope: valueOf('cluster_name').replaceAll('/', '-') }),
-    bootstrap: { dcs: { postgresql: { parameters: parameters(false) } } },
+    bootstrap: {
+      dcs: { postgresql: { parameters: parameters(false) }, ...(slots.length > 0 && { ignore_slots: slots }) },
+    },
     postgresql: {
       listen: `${valueOf('listen_addresses')}:${valueOf('port')}`,
       connect_address: `${address}:${valueOf('port')}`,
@@ -64,17 +68,18 @@ export async function fromRunning(address: string, dsn: string | undefined, cloc
   };
 }
 
-function settingsOf(place: SqlPlace, clock: Clock) {
+function readServer(place: SqlPlace, clock: Clock) {
   const deadline = deadlineIn(clock, ANSWER_MS);
   return withConnection(place, 'generator', deadline, async (sql) => {
     if ((await sql.value('SHOW is_superuser', 'is_superuser', deadline)) !== 'on')
       throw new KornakError(AGENT_ERRORS.notSuperuser({ user: place.login.username }));
-    const rows = await sql.query(QUERY, deadline);
-    return rows.map(({ name, value, given }) => ({
+    const rows = (await sql.query(QUERY, deadline)).map(({ name, value, given }) => ({
       name: String(name),
       value: String(value),
       isGiven: given === true,
     }));
+    const slots = (await sql.query(SLOTS_QUERY, deadline)).map(({ name }) => ({ name: String(name) }));
+    return { rows, slots: slots.filter(({ name }) => !isTableSyncSlot(name)) };
   });
 }
 

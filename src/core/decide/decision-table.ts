@@ -21,10 +21,10 @@ export const ANYWHERE: ReadonlySet<RuleId> = new Set(
 export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<ServerSituation, Leads>>>> = {
   automatic: {
     primary: {
-      held: rules('Y85 Y86 F25 H20 H40 S05 U10 G20 G30 B20 S30 S35 S36 S37 S38 S40 P05 P07 P10 P90'),
+      held: rules('Y85 Y86 F25 H20 H40 S05 U10 G20 G30 G40 B20 S30 S35 S36 S37 S38 S40 P05 P07 P10 P90'),
       named: rules('Y87 F10'),
       other: rules(''),
-      nobody: rules('Y88 F06'),
+      nobody: rules('Y88 F06 F07'),
       unknown: rules('Y89 F20'),
     },
     standby: {
@@ -33,7 +33,9 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       other: rules(
         'M20 V02 V10 V20 V25 V30 V35 V37 V40 V47 V60 V72 V76 V78 V80 V85 R20 R22 R30 R40 R57 R60 M35 M37 M40 M50 R80 R82 R50 R55 R90',
       ),
-      nobody: rules('G20 G30 V02 V05 V10 V20 V25 V30 V35 V37 V40 V45 V47 V48 V50 V55 V60 V65 V70 V72 V76 V78 V80 V85'),
+      nobody: rules(
+        'G20 G30 G40 V02 V05 V10 V20 V25 V30 V35 V37 V40 V45 V47 V48 V50 V55 V60 V65 V70 V72 V76 V78 V80 V85',
+      ),
       unknown: rules('U25 U30'),
     },
     starting: {
@@ -95,10 +97,10 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('Y89 F20'),
     },
     standby: {
-      held: rules('U30 G20 G30 B20 C15 P05 S30 S35 M20 C30 C40 C45 C50 M37 M40 M50 C60 C70 C90'),
+      held: rules('U30 G20 G30 G40 B20 C15 P05 S30 S35 M20 C30 C40 C45 C50 M37 M40 M50 C60 C70 C90'),
       named: rules('L10'),
       other: rules('M20 R20 R22 R30 R40 R57 R60 M35 M37 M40 M50 R80 R82 R50 R55 R90'),
-      nobody: rules('G20 G30 V02 V10 V20 V30 V35 V37 V40 V45 V47 V48 V50 V55 V60 V65 V70 V76 V78 V80 V85'),
+      nobody: rules('G20 G30 G40 V02 V10 V20 V30 V35 V37 V40 V45 V47 V48 V50 V55 V60 V65 V70 V76 V78 V80 V85'),
       unknown: rules('U25 U30'),
     },
     starting: {

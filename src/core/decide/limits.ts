@@ -55,6 +55,8 @@ export const LIMITS = {
   handOverMs: 5_000,
   /** PostgreSQL must serve within this time of acquiring the leader lock, or the lock is released. */
   takeUpMs: 60_000,
+  /** How long the server of a finished bootstrap may run without the leader lock before it is fenced. */
+  firstLockMs: 10_000,
   /** How long a new member waits for its replication slot on the leader before it clones anyway. */
   slotWaitMs: 5_000,
   /** How long a member stays out of the election after a failed promotion. At least `betterWaitMs`. */
@@ -115,6 +117,8 @@ export const LIMITS = {
   giveUpMs: 2_000,
 
   startTries: 3,
+  /** With the delays between them, these take at least a minute. */
+  crashRecoveryTries: 6,
   rewindTries: 2,
   promoteTries: 2,
   /** The first delay after a failed job. It doubles with each attempt, up to the maximum. */

@@ -7,8 +7,8 @@ import type { RuleId } from '../model/rule.ts';
 export const RULE_ORDER: readonly RuleId[] = [
   // Leaving maintenance mode: restore fencing before anything else happens.
   'Y05', 'Y85', 'Y86', 'Y87', 'Y88', 'Y89', 'W10',
-  // A primary in maintenance mode, or one that no agent has managed yet, is not fenced.
-  'Y10', 'Y15', 'Y20', 'Y25', 'Y28', 'Y30', 'Y35', 'Y40', 'Y45', 'Y50', 'F04', 'F05', 'F06',
+  // A primary in maintenance mode, one that no agent has managed yet, or one just initialized is not fenced.
+  'Y10', 'Y15', 'Y20', 'Y25', 'Y28', 'Y30', 'Y35', 'Y40', 'Y45', 'Y50', 'F04', 'F05', 'F06', 'F07',
   // Fencing: a server that may accept writes without the lease is handled whatever else is going on.
   'F10', 'F20', 'F25', 'F28', 'F30', 'F35', 'F40', 'F50', 'H10',
   // The agent is shutting down or being replaced.
@@ -23,7 +23,7 @@ export const RULE_ORDER: readonly RuleId[] = [
   'Q10', 'Q20', 'Q30', 'Q40', 'Q50',
   // Conditions that block all other work: a refused login, maintenance mode, no etcd, another cluster's data.
   'G05', 'Y55', 'Y60', 'Y65', 'Y70', 'Y75', 'Y80', 'U10', 'U15', 'U20', 'U25', 'U30', 'Y95', 'G10', 'G20', 'G30',
-  'M10',
+  'G40', 'M10',
   // Before a clone, which may take hours: a member that may have voted cannot give a failsafe grant.
   'R10',
   // Bootstrap and clone.

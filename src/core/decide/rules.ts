@@ -6,6 +6,7 @@ import { ADOPTED_RULES } from './bootstrap/rules-adopted.ts';
 import { BOOTSTRAP_RULES } from './bootstrap/rules-bootstrap.ts';
 import { COPY_CLUSTER_RULES } from './bootstrap/rules-copy-cluster.ts';
 import { LOGIN_RULES, IDENTITY_RULES } from './bootstrap/rules-identity.ts';
+import { EXISTING_SLOT_RULES } from './slots/rules-existing-slots.ts';
 import { CRASH_RULES } from './failover/rules-crash.ts';
 import { BACKOFF_RULES, NEVER_LEAD_RULES, OUTAGE_RULES, RACE_RULES } from './failover/rules-race.ts';
 import { VACANT_RULES } from './failover/rules-vacant.ts';
@@ -55,6 +56,7 @@ const DEFINED: readonly Rule[] = [
   COPY_CLUSTER_RULES,
   LOGIN_RULES,
   IDENTITY_RULES,
+  EXISTING_SLOT_RULES,
   CRASH_RULES,
   BACKOFF_RULES,
   NEVER_LEAD_RULES,

@@ -25,21 +25,21 @@ export type LocalOverrides = {
 
 /** The dynamic configuration in effect on this member. A local value replaces the dynamic one entirely. */
 export function effectiveConfig(dynamic: DynamicConfig, local: LocalOverrides): DynamicConfig {
-  const leaderTtlMs = local.leaderTtlMs ?? dynamic.leaderTtlMs;
+  const overrides: { readonly [Key in keyof DynamicConfig]?: DynamicConfig[Key] | undefined } = local;
+  const pick = <Key extends keyof LocalOverrides>(key: Key): DynamicConfig[Key] => overrides[key] ?? dynamic[key];
+  const leaderTtlMs = pick('leaderTtlMs');
   return changed(dynamic, {
-    usePgRewind: local.usePgRewind ?? dynamic.usePgRewind,
-    parameters: local.parameters ?? dynamic.parameters,
-    pgHba: local.pgHba ?? dynamic.pgHba,
-    pgIdent: local.pgIdent ?? dynamic.pgIdent,
-    removeDataDirectoryOnRewindFailure:
-      local.removeDataDirectoryOnRewindFailure ?? dynamic.removeDataDirectoryOnRewindFailure,
-    removeDataDirectoryOnDivergedTimelines:
-      local.removeDataDirectoryOnDivergedTimelines ?? dynamic.removeDataDirectoryOnDivergedTimelines,
+    usePgRewind: pick('usePgRewind'),
+    parameters: pick('parameters'),
+    pgHba: pick('pgHba'),
+    pgIdent: pick('pgIdent'),
+    removeDataDirectoryOnRewindFailure: pick('removeDataDirectoryOnRewindFailure'),
+    removeDataDirectoryOnDivergedTimelines: pick('removeDataDirectoryOnDivergedTimelines'),
     // The cluster's ttl may have changed since the local file was validated.
     leaderTtlMs: leaderTtlMs && Math.min(leaderTtlMs, leaderTtlMsMax(dynamic.ttlMs)),
-    healthTimeoutMs: local.healthTimeoutMs ?? dynamic.healthTimeoutMs,
-    lastLeaderWaitMs: local.lastLeaderWaitMs ?? dynamic.lastLeaderWaitMs,
-    standbyApplicationName: local.standbyApplicationName ?? dynamic.standbyApplicationName,
-    divergence: local.divergence ?? dynamic.divergence,
+    healthTimeoutMs: pick('healthTimeoutMs'),
+    lastLeaderWaitMs: pick('lastLeaderWaitMs'),
+    standbyApplicationName: pick('standbyApplicationName'),
+    divergence: pick('divergence'),
   });
 }

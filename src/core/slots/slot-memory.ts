@@ -19,6 +19,8 @@ export interface SlotMemory {
    * since.
    */
   readonly hasCopies: boolean;
+  /** The slots of a server that this agent took over are in `ignore_slots`. */
+  readonly hasKeptExisting: boolean;
   /** The conflicts that were last reported. */
   readonly clashesReported: string;
   /** The readiness of a standby's copied slots; undefined if it has none. */
@@ -33,6 +35,7 @@ export const NO_SLOT_MEMORY: SlotMemory = {
   copies: 0,
   copyHoldOffMs: 0,
   hasCopies: false,
+  hasKeptExisting: false,
   clashesReported: '',
   readiness: undefined,
 };

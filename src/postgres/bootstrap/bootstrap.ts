@@ -11,6 +11,7 @@ import { isEmptyDirectory } from '../data/data-directory.ts';
 import { JobFailure } from '../job-failure.ts';
 import { configDirOf } from '../options.ts';
 import { programFailure } from '../../system/run-program.ts';
+import type { WrittenConfiguration } from '../conf/configuration-files.ts';
 import { forgetSharedConfig } from '../conf/shared-config-file.ts';
 import { clearUnfinished, markUnfinished } from '../data/unfinished-mark.ts';
 import { readIfPresent, writeFileIfChanged } from '../../system/write-file.ts';
@@ -21,7 +22,7 @@ import { assertStopped, type JobContext, tool } from '../jobs/job-context.ts';
 
 type Bootstrap = Extract<Job, { kind: 'bootstrap' }>;
 
-/** Creates a cluster with its roles and shuts it down cleanly. It accepts connections only during post_bootstrap. */
+/** Creates a cluster with its roles and shuts it down cleanly. A server that was started for post_bootstrap keeps running. */
 export async function bootstrap(context: JobContext, job: Bootstrap): Promise<JobFacts> {
   const { options } = context;
   assertStopped(context);
@@ -46,15 +47,20 @@ export async function bootstrap(context: JobContext, job: Bootstrap): Promise<Jo
   const written = await context.configuration.write({ settings: job.settings, role: { kind: 'primary' }, isNew: true });
   const hasConfiguredHba = (options.pgHba ?? job.settings.pgHba ?? []).length > 0;
   if (!hasConfiguredHba && (options.bootstrapPgHba ?? []).length > 0) await appendHba(context);
-  context.progress('creating roles');
-  // post_bootstrap runs before the replication and rewind roles exist, and may create them itself.
-  if (options.postBootstrap !== undefined) {
-    await createRoles(context, 'superuser', written.confPath);
-    await postBootstrap(context, written, options.postBootstrap);
-  }
-  await createRoles(context, 'all', written.confPath);
+  await createRolesAndRunProgram(context, written);
   await clearUnfinished(options);
   return {};
+}
+
+/** post_bootstrap runs before the replication and rewind roles exist, and may create them itself. */
+async function createRolesAndRunProgram(context: JobContext, written: WrittenConfiguration): Promise<void> {
+  const program = context.options.postBootstrap;
+  context.progress('creating roles');
+  if (program !== undefined) {
+    await createRoles(context, 'superuser', written.confPath);
+    if ((await postBootstrap(context, written, program)) === 'running') return;
+  }
+  await createRoles(context, 'all', written.confPath);
 }
 
 async function initdb(context: JobContext): Promise<void> {

@@ -1,8 +1,12 @@
+import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { Login, PostgresOptions } from '../options.ts';
 import { lastLines, programFailure, runProgram } from '../../system/run-program.ts';
-import { literal } from '../sql/sql-connection.ts';
+import { atMost } from '../../system/deadline.ts';
+import { assertServedBy } from '../control/served-by.ts';
+import { literal, withConnection } from '../sql/sql-connection.ts';
+import { localPlace } from '../sql/sql-places.ts';
 import { type JobContext, tool } from '../jobs/job-context.ts';
 
 /** The functions that pg_rewind calls on its source. With these grants it needs no superuser. */
@@ -13,15 +17,30 @@ const REWIND_FUNCTIONS = [
   'pg_read_binary_file(text, bigint, bigint, boolean)',
 ];
 
-/**
- * Overrides the new cluster's configuration: passwords are never logged and are stored as SCRAM. Errors are in English,
- * because single-user mode reports a failed statement only in its output.
- */
-const SINGLE_USER_SETTINGS = {
+const ROLES_MS = 60_000;
+
+/** Overrides the new cluster's configuration: passwords are never logged and are stored as SCRAM. */
+const PASSWORD_SETTINGS = {
   password_encryption: 'scram-sha-256',
   log_statement: 'none',
   log_min_duration_statement: '-1',
   log_min_error_statement: 'panic',
+  log_transaction_sample_rate: '0',
+};
+
+/** A running server has more places that show a statement. No standby exists yet, so a commit must not wait for one. */
+const SESSION_SETTINGS = {
+  ...PASSWORD_SETTINGS,
+  log_min_duration_sample: '-1',
+  track_activities: 'off',
+  'pg_stat_statements.track_utility': 'off',
+  'pgaudit.log': 'none',
+  synchronous_commit: 'local',
+};
+
+/** Errors are in English, because single-user mode reports a failed statement only in its output. */
+const SINGLE_USER_SETTINGS = {
+  ...PASSWORD_SETTINGS,
   lc_messages: 'C',
   log_destination: 'stderr',
   logging_collector: 'off',
@@ -61,6 +80,20 @@ export async function createRoles(context: JobContext, which: 'superuser' | 'all
     throw new JobFailure(
       POSTGRES_ERRORS.rolesNotCreated({ dataDir: options.dataDir, detail: lastLines(errors.join('\n'), 3) }),
     );
+}
+
+/** Creates all roles on a running server. */
+export function createRolesOnline(context: JobContext, postmaster: PostmasterId): Promise<void> {
+  const { options } = context;
+  const deadline = atMost(context.deadline, ROLES_MS);
+  // Skips the settings that this version or these extensions do not have.
+  const settings = Object.entries(SESSION_SETTINGS).map(
+    ([name, text]) => `SELECT set_config(name, ${literal(text)}, false) FROM pg_settings WHERE name = ${literal(name)}`,
+  );
+  return withConnection({ ...localPlace(options), database: 'postgres' }, 'bootstrap', deadline, async (sql) => {
+    assertServedBy(sql, postmaster);
+    for (const statement of [...settings, ...roleStatements(options, 'all')]) await sql.query(statement, deadline);
+  });
 }
 
 export function roleStatements(

@@ -3,26 +3,42 @@ import { join } from 'node:path';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { WrittenConfiguration } from '../conf/configuration-files.ts';
 import { loginConninfo } from '../sql/conninfo.ts';
-import { JobFailure } from '../job-failure.ts';
+import { JobFailure, reasonOf } from '../job-failure.ts';
 import { writePgpass } from '../conf/pgpass.ts';
 import { programFailure, runProgram } from '../../system/run-program.ts';
 import type { JobContext } from '../jobs/job-context.ts';
-import { withBootstrapServer } from '../control/bootstrap-server.ts';
+import { type ServerOutcome, withBootstrapServer } from '../control/bootstrap-server.ts';
 import { makeServerDirectories } from '../control/server-directories.ts';
+import { finishStart } from '../control/start-server.ts';
+import { createRolesOnline } from './create-roles.ts';
 
-/** Runs `post_bootstrap` against the new cluster, which has its configured addresses, pg_hba.conf and archiving. */
+/**
+ * Runs `post_bootstrap` against the new cluster, which has its configured addresses, pg_hba.conf and archiving. Clients can
+ * connect from then on, so the roles are created over SQL and the server stays `running`. It is `stopped` if that fails.
+ */
 export async function postBootstrap(
   context: JobContext,
   written: WrittenConfiguration,
   words: readonly string[],
-): Promise<void> {
-  // No standby exists yet, so a commit must not wait for one.
-  const args = [`--config-file=${written.confPath}`, ...written.commandLine, '--synchronous_standby_names='];
+): Promise<ServerOutcome> {
+  const args = [`--config-file=${written.confPath}`, ...written.commandLine];
   context.progress('starting the new cluster for post_bootstrap');
   await makeServerDirectories(context.options, written.directories, context.deadline);
-  await withBootstrapServer(context, { args, notReady: POSTGRES_ERRORS.bootstrapStartFailed }, () =>
-    run(context, words),
-  );
+  return withBootstrapServer(context, { args, notReady: POSTGRES_ERRORS.bootstrapStartFailed }, async (started) => {
+    await run(context, words);
+    try {
+      await createRolesOnline(context, started.postmaster);
+    } catch (error) {
+      // For example, the program has changed the superuser's password. Single-user mode needs no login.
+      context.options.note?.(
+        `could not create the roles over SQL: ${reasonOf(error)}; restarting PostgreSQL to create them`,
+        'WARNING',
+      );
+      return 'stopped';
+    }
+    await finishStart(context, started);
+    return 'running';
+  });
 }
 
 async function run(context: JobContext, words: readonly string[]): Promise<void> {

@@ -12,7 +12,7 @@ import { isOnlyArchiving } from '../wal/last-archiving.ts';
 import { readIfPresent } from '../../system/write-file.ts';
 import { type JobContext, tool } from '../jobs/job-context.ts';
 
-const POLL_MS = 200;
+const POLL_MS = 50;
 const STOP_MS = 60_000;
 const KILL_MS = 10_000;
 
@@ -23,12 +23,14 @@ export interface BootstrapServer {
   readonly notReady: ErrorDefinition<'log'>;
 }
 
-/** Starts a temporary server for a bootstrap, runs `work` once it is ready, and always shuts it down cleanly. */
+export type ServerOutcome = 'running' | 'stopped';
+
+/** Starts a server for a bootstrap and runs `work` once it is ready. Shuts it down cleanly, unless `work` returns `running`. */
 export async function withBootstrapServer(
   context: JobContext,
   { args, notReady }: BootstrapServer,
-  work: () => Promise<void> = () => Promise.resolve(),
-): Promise<void> {
+  work: (started: StartedServer) => Promise<ServerOutcome> = () => Promise.resolve('stopped'),
+): Promise<ServerOutcome> {
   const { options, deadline } = context;
   const all = ['-D', options.dataDir, ...args];
   const started = await context.postmaster.start(tool(context, 'postgres'), all, deadline.signal);
@@ -36,12 +38,14 @@ export async function withBootstrapServer(
     if (!isAlive(started.postmaster)) return 'ended';
     return isReady(await readIfPresent(join(options.dataDir, 'postmaster.pid'))) ? 'ready' : undefined;
   };
+  let outcome: ServerOutcome = 'stopped';
   try {
     if ((await poll(look, POLL_MS, deadline)) !== 'ready')
       throw new JobFailure(notReady({ log: await startupLog(options.dataDir, started) }));
-    await work();
+    outcome = await work(started);
+    return outcome;
   } finally {
-    await shutDown(context, started);
+    if (outcome === 'stopped') await shutDown(context, started);
   }
 }
 

@@ -1,5 +1,5 @@
 import { realpathSync, statSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, join } from 'node:path';
 import { isServerProgram } from '../../core/model/server-program.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import {
@@ -11,6 +11,7 @@ import {
   title,
   workingDirectory,
 } from '../../system/process-table.ts';
+import { readIfPresent } from '../../system/write-file.ts';
 
 /**
  * The running postmaster that a pid file names, if any. The file may be stale and its pid reused, so the process must
@@ -39,6 +40,15 @@ export function postmasterAtWork(dataDir: string): PostmasterId | undefined {
 export function pidFrom(pidFile: string | undefined): number | undefined {
   const pid = Number.parseInt(pidFile ?? '', 10);
   return pid > 0 ? pid : undefined;
+}
+
+/**
+ * The variables for starting a server when none is running. PostgreSQL refuses to start while the pid in a stale
+ * postmaster.pid exists, even as a zombie or as another program, unless PG_GRANDPARENT_PID names it.
+ */
+export async function stalePidVariables(dataDir: string): Promise<Readonly<Record<string, string>>> {
+  const pid = pidFrom(await readIfPresent(join(dataDir, 'postmaster.pid')));
+  return pid === undefined ? {} : { PG_GRANDPARENT_PID: String(pid) };
 }
 
 /**

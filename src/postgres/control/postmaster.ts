@@ -1,17 +1,15 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { open } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { serverEnvironment } from './server-environment.ts';
 import { asAccount } from '../../system/as-account.ts';
-import { livePostmaster, pidFrom, postmasterAtWork } from './find-postmaster.ts';
+import { livePostmaster, pidFrom, postmasterAtWork, stalePidVariables } from './find-postmaster.ts';
 import { mustResetOomScore, OOM_VARIABLES, resetOomScore } from './oom-score.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
 import { isAlive, isSameProcess, readProcess } from '../../system/process-table.ts';
 import { ProcessWatch } from '../../system/process-watch.ts';
-import { readIfPresent } from '../../system/write-file.ts';
 import { prepareServerLog, serverLogPath } from '../status/server-log.ts';
 
 /** How often an adopted postmaster is checked. A lost connection usually reveals its exit sooner. */
@@ -82,11 +80,11 @@ export class Postmaster {
     const logPath = await serverLogPath(this.#options);
     const logOffset = await prepareServerLog(logPath);
     if (cancelled.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelled());
-    const stalePid = pidFrom(await readIfPresent(join(this.#options.dataDir, 'postmaster.pid')));
+    const variables = await stalePidVariables(this.#options.dataDir);
     const log = await open(logPath, 'a', 0o600);
     try {
       if (cancelled.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelled());
-      const child = this.#spawn(program, args, log.fd, stalePid);
+      const child = this.#spawn(program, args, log.fd, variables);
       const pid = await startedPid(child);
       const found = readProcess(pid);
       if (found === undefined)
@@ -104,12 +102,9 @@ export class Postmaster {
     this.#watch.close();
   }
 
-  #spawn(program: string, args: readonly string[], log: number, stalePid: number | undefined): ChildProcess {
+  #spawn(program: string, args: readonly string[], log: number, added: Readonly<Record<string, string>>): ChildProcess {
     const { runAs } = this.#options;
     const [command, commandArgs] = asAccount(runAs, program, args);
-    // A stale pid file that names another process would block the start. PostgreSQL ignores the pid in
-    // PG_GRANDPARENT_PID.
-    const added = stalePid === undefined ? {} : { PG_GRANDPARENT_PID: String(stalePid) };
     const isProtected = mustResetOomScore(process.env);
     const env = { ...serverEnvironment(process.env, this.#options), ...added, ...(isProtected && OOM_VARIABLES) };
     // The postmaster changes to its data directory itself.

@@ -47,6 +47,11 @@ export async function startServer(context: JobContext, written: WrittenConfigura
     if (refusal.isRecovering) context.progress('recovering');
     await untilOpen(context, started);
   }
+  await finishStart(context, started);
+}
+
+/** Checks a server that has started, and saves what a later repair of its data directory needs. */
+export async function finishStart(context: JobContext, started: StartedServer): Promise<void> {
   await assertGuardable(context, started);
   await saveBackupCopies(context.options);
   await rememberLinkedDirectories(context.options).catch((error: unknown) =>

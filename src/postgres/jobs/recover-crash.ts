@@ -4,6 +4,7 @@ import { WAL_KEEP_SIZE_SINCE } from '../../core/settings/server-parameters.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { archiveReady } from '../wal/archive-ready.ts';
 import { assertRecoverable } from '../conf/pending-restore.ts';
+import { stalePidVariables } from '../control/find-postmaster.ts';
 import { prepareFilledDirectory } from '../data/prepare-directory.ts';
 import { JobFailure } from '../job-failure.ts';
 import { confPathOf } from '../options.ts';
@@ -40,7 +41,8 @@ export async function recoverCrash(context: JobContext): Promise<JobFacts> {
   try {
     const program = tool(context, 'postgres');
     const all = ['--single', '-D', options.dataDir, ...args, 'template1'];
-    const result = await runProgram({ program, args: all, inherits: true, runAs: options.runAs, deadline });
+    const env = await stalePidVariables(options.dataDir);
+    const result = await runProgram({ program, args: all, inherits: true, env, runAs: options.runAs, deadline });
     if (result.kind !== 'exited' || result.code !== 0)
       throw new JobFailure(
         POSTGRES_ERRORS.crashRecoveryFailed({ detail: programFailure('postgres --single', result) }),

@@ -43,7 +43,7 @@ test('a usage error exits with 2, and an unreachable server with 1', async () =>
   ]);
 });
 
-test('a manually configured server is adopted without a restart and keeps its settings', async () => {
+test('a manually configured server is adopted without a restart and keeps its settings and slots', async () => {
   const cluster = await prepareCluster({ members: ['a', 'b'] });
   onTestFinished(() => cluster.stop());
   const [a, b] = [cluster.member('a'), cluster.member('b')];
@@ -63,6 +63,7 @@ test('a manually configured server is adopted without a restart and keeps its se
   );
   await pgCtl(a, 'start');
   await a.sql(`alter role postgres password '${PASSWORDS.superuser}'; create role replicator replication login`);
+  await a.sql("select pg_create_physical_replication_slot('early', true)");
   const started = await a.sql('select pg_postmaster_start_time()');
   const generate = () =>
     runKornak(['--generate-config', '--dsn', `host=127.0.0.1 port=${a.port} user=postgres`, a.file], {
@@ -79,6 +80,10 @@ test('a manually configured server is adopted without a restart and keeps its se
   await rm(a.file);
   expect(await generate()).toEqual({ code: 0, stdout: '', stderr: '' });
   expect((await stat(a.file)).mode & 0o777).toBe(0o600);
+  expect(parse(await readFile(a.file, 'utf8'))).toMatchObject({
+    bootstrap: { dcs: { ignore_slots: [{ name: 'early' }] } },
+  });
+  await a.sql("select pg_create_physical_replication_slot('late')");
   a.start();
   expect(await until('it leads', async () => (await a.api('/primary')).status === 200).catch(() => a.log())).toBe(true);
   b.start();
@@ -86,4 +91,8 @@ test('a manually configured server is adopted without a restart and keeps its se
   expect(await a.sql('select pg_postmaster_start_time()'), await a.log()).toEqual(started);
   expect((await a.api('/config')).json).toMatchObject({ postgresql: { parameters: { statement_timeout: '1h' } } });
   expect(await readFile(join(a.dataDir, 'postgresql.base.conf'), 'utf8')).toContain('# ours');
+  await a.sql("select pg_create_physical_replication_slot('stray')");
+  const slots = async () =>
+    (await a.sql('select slot_name from pg_replication_slots order by 1')).map(({ slot_name }) => slot_name);
+  await expect.poll(slots, { timeout: 30_000 }).toEqual(['b', 'early', 'late']);
 });

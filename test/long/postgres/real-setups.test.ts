@@ -117,6 +117,16 @@ describe('users’ programs', () => {
     expect((await member.observe()).sql.kind).toBe('unknown');
     rmSync(gate);
     await made;
+    expect((await member.observe()).sql.kind).toBe('seen');
+  });
+
+  test('the roles are created even if post_bootstrap locks the agent out', async () => {
+    const member = await bench.member('locked', {
+      postBootstrap: shell(`psql -Xw "$1" -c 'ALTER ROLE postgres NOLOGIN'`, 'post'),
+    });
+    await member.done({ kind: 'bootstrap', settings: SETTINGS }, { withinMs: 60_000 });
+    await member.done({ kind: 'startPrimary', settings: SETTINGS });
+    expect(await member.sql('SELECT FROM pg_roles WHERE rolreplication AND NOT rolsuper')).toHaveLength(1);
   });
 
   test('archive_command gets the agent’s variables, also when the agent runs it in the data directory', async () => {

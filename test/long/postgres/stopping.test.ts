@@ -1,5 +1,15 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { chownSync, copyFileSync, existsSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chownSync,
+  copyFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
@@ -54,6 +64,18 @@ describe('stopping a server', () => {
     await a.done({ kind: 'recoverCrash' });
     const { data } = await a.observe();
     expect(data).toMatchObject({ kind: 'cluster', standbySignal: true, control: { state: 'shut down' } });
+  });
+
+  test('crash recovery succeeds while the pid of the dead postmaster still exists', async () => {
+    await start();
+    await a.server.kill(2_000);
+    // To PostgreSQL, a zombie and another process of the same account look alike.
+    const other = spawn('sleep', ['60'], { uid: statSync(a.options.dataDir).uid });
+    onTestFinished(() => void other.kill());
+    const pidFile = join(a.options.dataDir, 'postmaster.pid');
+    writeFileSync(pidFile, readFileSync(pidFile, 'utf8').replace(/^\d+/, String(other.pid)));
+    await a.done({ kind: 'recoverCrash' });
+    expect((await a.observe()).data).toMatchObject({ control: { state: 'shut down' } });
   });
 
   test('a start kills the orphans of a killed postmaster', async () => {

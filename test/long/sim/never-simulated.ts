@@ -21,9 +21,10 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
     'a lock is lost in pause only where a restart ends at the same moment; test/unit/core/paused.test.ts tests the rule',
   ],
   ['Y70', 'the operator stops PostgreSQL before starting it as a standby, and the stop is seen first'],
-  ...['F04', 'F05', 'F06'].map(
+  ...['F04', 'F05', 'F06', 'G40'].map(
     (id) => [id, 'agents bootstrap every simulated cluster; test/unit/core/conversion.test.ts tests the rule'] as const,
   ),
+  ['F07', 'no simulated cluster has a post_bootstrap program; test/unit/core/first-lock.test.ts tests the rule'],
   ...'C45 C75 C77 C80 C85'
     .split(' ')
     .map(

@@ -1,7 +1,17 @@
-import { describe } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { decide } from '../../../src/core/decide/decide.ts';
 import type { Observation } from '../../../src/core/model/observation.ts';
 import { unknown } from '../../../src/core/model/seen.ts';
-import { leaderKey, observation, primary, standby, view } from '../../support/core-builders.ts';
+import {
+  configKey,
+  leaderKey,
+  memory,
+  observation,
+  physicalSlot,
+  primary,
+  standby,
+  view,
+} from '../../support/core-builders.ts';
 import { ruleTable } from '../../support/rule-cases.ts';
 
 const NOTHING = { value: undefined, revision: 0 };
@@ -74,4 +84,29 @@ describe('a server that was running before any agent', () => {
       steps: ['fence'],
     },
   ]);
+});
+
+describe('the slots of a server that is taken over', () => {
+  const slots = [
+    physicalSlot('b'),
+    physicalSlot('idle'),
+    physicalSlot('busy', { active: true }),
+    physicalSlot('listed'),
+  ];
+  const ignoring = (...names: readonly string[]): Observation => {
+    const config = configKey({ ignore_slots: names.map((name) => ({ name })) });
+    return unmanaged({ postgres: standby({ slots }), cluster: view({ leader: leaderKey('b'), config }) });
+  };
+
+  test('are added to ignore_slots, except those of members', () => {
+    expect(decide(ignoring('listed'), memory()).plan.steps).toMatchObject([
+      { kind: 'writeConfig', value: { ignore_slots: [{ name: 'listed' }, { name: 'idle' }, { name: 'busy' }] } },
+    ]);
+  });
+
+  test('are reported, and are not added again after an operator has removed them', () => {
+    const reported = decide(ignoring('listed', 'idle', 'busy'), memory());
+    expect(reported.problem?.code).toBe('KN8404');
+    expect(decide(ignoring(), reported.memory).rule).not.toBe('G40');
+  });
 });

@@ -8,6 +8,7 @@ import type { LocalPostgres } from '../../../src/core/model/local-postgres.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
 import type { Observation, PeerStatus } from '../../../src/core/model/observation.ts';
 import { type Seen, seen } from '../../../src/core/model/seen.ts';
+import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import {
   at,
   configKey,
@@ -270,6 +271,47 @@ describe('a primary that crashed', () => {
       expect([rule, job?.kind]).toEqual(['D50', 'recoverCrash']);
     },
   );
+});
+
+describe('crash recovery that fails', () => {
+  const crashed = down({ state: 'in production' });
+  const problem = POSTGRES_ERRORS.crashRecoveryFailed({ detail: 'PANIC' });
+  const exhausted = { crashRecoveryFailure: { tries: LIMITS.crashRecoveryTries, problem } };
+
+  test('is reported and retried, and the member does not start as a standby', () => {
+    const outcome = { kind: 'failed', why: problem.message, problem } as const;
+    const ended = { job: { kind: 'recoverCrash' }, outcome, startedMs: LONG_AGO, endedMs: NOW_MS } as const;
+    const waits = ruled({ postgres: crashed, ended });
+    expect([waits.job, waits.problem, waits.memory.healing?.tries]).toEqual([undefined, problem, 1]);
+    expect(ruled({ postgres: crashed, nowMs: NOW_MS + LIMITS.holdOffMs }, waits.memory).job?.kind).toBe('recoverCrash');
+  });
+
+  test('ends with a record and a new clone, and never deletes the data', () => {
+    const settings = { use_pg_rewind: true, remove_data_directory_on_rewind_failure: true };
+    const given = { postgres: crashed, cluster: ledByB({ config: configKey({ postgresql: settings }) }) };
+    const { memory: after } = ruled(given, exhausted);
+    expect(ruled(given, after).job?.kind).toBe('recordDivergence');
+    expect(ruled(given, { ...after, recorded: note }).job).toEqual({
+      kind: 'setAside',
+      work: 'diverged',
+      record: note.id,
+    });
+  });
+
+  test.each([
+    { postgresql: { use_pg_rewind: true, remove_data_directory_on_rewind_failure: false } },
+    { kornak: { divergence: 'hold' } },
+  ])('is retried until a reinit with %j', (settings) => {
+    const given = { postgres: crashed, cluster: ledByB({ config: configKey(settings) }) };
+    expect(ruled(given, exhausted).job?.kind).toBe('recoverCrash');
+    const reclone = { cause: 'reinitialize', why: 'requested', fromLeader: false } as const;
+    expect(ruled(given, { ...exhausted, reclone }).job?.kind).toBe('recordDivergence');
+  });
+
+  test('does not replace data that PostgreSQL has not tried to recover', () => {
+    const crashRecoveryFailure = { tries: 100, problem: POSTGRES_ERRORS.fileSystemUnresponsive() };
+    expect(ruled({ postgres: crashed }, { crashRecoveryFailure }).job?.kind).toBe('recoverCrash');
+  });
 });
 
 describe('an empty directory', () => {

@@ -4,7 +4,7 @@ import type { ClusterView } from '../../model/cluster.ts';
 import type { FollowTarget } from '../../model/job.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { cloneSource } from './clone-source.ts';
-import { isTagged, leaderServes, settingsWith, startJob } from '../context.ts';
+import { isTagged, leaderServes, settingsGiven, settingsWith, startJob } from '../context.ts';
 import { healing, isVoter } from '../replica/healing.ts';
 import { disposalOf, keepForOperator, setAsideStep } from '../replica/unrewindable.ts';
 import { leaveSyncForRepair } from '../leader/leave-sync.ts';
@@ -14,7 +14,7 @@ import { leadsStandby } from '../standby-cluster/remote.ts';
 import { copyMethods } from './rules-copy-cluster.ts';
 import { takeOverOf } from '../failover/take-over.ts';
 import { slotNameOf } from '../../layout/slot-name.ts';
-import { isSystemId } from './rules-identity.ts';
+import { isSystemId, reportConfig } from './rules-identity.ts';
 import { watchdogLacks } from '../lease/rules-watchdog.ts';
 import { asError, asWarning, asDebug, withHint } from '../problem-ruling.ts';
 
@@ -78,7 +78,7 @@ function isMine(ctx: Context): boolean {
   return ctx.view?.initialize.value === '' && ctx.view.bootstrapper === ctx.me;
 }
 
-/** An agent that exits during a bootstrap leaves its temporary server running. No client can reach that server. */
+/** An agent that exits during a bootstrap leaves its temporary server running. */
 function endLeftServer(ctx: Context, work: string): Ruling {
   const why = `the previous agent left PostgreSQL running during an unfinished ${work}`;
   return {
@@ -140,8 +140,30 @@ function takeFirstKey(ctx: Context): Ruling | undefined {
   )
     return undefined;
   if (postmaster !== undefined || data.control.state !== 'shut down') return undefined;
-  // A cluster restored from a backup may be on a later timeline. No other member has that timeline.
-  const takeOver = { ...takeOverOf(ctx, ctx.view), timeline: data.control.checkpointTimeline };
+  return firstLock(ctx, ctx.view, data.control.checkpointTimeline);
+}
+
+/**
+ * Clients may have connected during post_bootstrap, so that server becomes the primary without a restart. No other member
+ * can lead while this one holds /initialize, and the transaction for the lock compares that key.
+ */
+function keepBootstrapServer(ctx: Context): Ruling | undefined {
+  const { view, primary, obs } = ctx;
+  const server = ctx.mem.bootstrapServer;
+  if (server === undefined || server.pid !== obs.postgres.postmaster?.pid || obs.lease.kind !== 'none')
+    return undefined;
+  if (ctx.nowMs - server.sinceMs > LIMITS.firstLockMs || !isMine(ctx) || ctx.leader !== undefined) return undefined;
+  if (view === undefined || primary === undefined)
+    return { why: 'initialized a new cluster; waiting for PostgreSQL to respond', wakeInMs: LIMITS.paceMs };
+  const lock = firstLock(ctx, view, primary.timeline);
+  // The settings may have changed while the bootstrap was running.
+  const apply = { kind: 'applySettings', settings: settingsWith(ctx, undefined) } as const;
+  return reportConfig(ctx) ?? { ...lock, steps: [apply, ...(lock.steps ?? [])], memory: settingsGiven(ctx) };
+}
+
+/** A cluster restored from a backup may be on a later timeline. No other member has that timeline. */
+function firstLock(ctx: Context, view: ClusterView, timeline: number): Ruling {
+  const takeOver = { ...takeOverOf(ctx, view), timeline };
   return {
     why: 'initialized a new cluster; acquiring the leader lock',
     level: 'DEBUG',
@@ -319,6 +341,11 @@ function releaseLock(ctx: Context): Ruling | undefined {
 }
 
 export const BOOTSTRAP_RULES: readonly Rule[] = [
+  {
+    id: 'F07',
+    title: 'acquire the first leader lock for the server that ran post_bootstrap',
+    match: keepBootstrapServer,
+  },
   { id: 'B05', title: 'release the leader lock when the local data is gone', match: releaseLock },
   { id: 'B10', title: 'refuse to bootstrap when the cluster or local data exists', match: refuseRequest },
   { id: 'B20', title: 'report that the new cluster is running', match: answerServing },

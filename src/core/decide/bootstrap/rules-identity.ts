@@ -106,7 +106,7 @@ function initialConfig(ctx: Context, view: ClusterView): Readonly<Record<string,
  * Re-creates a missing /config. One with invalid settings is left for the operator, and the last valid one stays in
  * effect.
  */
-function reportConfig(ctx: Context): Ruling | undefined {
+export function reportConfig(ctx: Context): Ruling | undefined {
   const { view, mem } = ctx;
   if (view === undefined || view.config.raw !== undefined) return undefined;
   if (ctx.obs.postgres.data.kind !== 'cluster') return undefined;

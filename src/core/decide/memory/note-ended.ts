@@ -1,4 +1,5 @@
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
+import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import type { EventKind } from '../../model/event.ts';
 import type { FinishedJob } from '../../model/job.ts';
 import { JOB_KINDS } from '../../model/job-kinds.ts';
@@ -28,6 +29,9 @@ const MINOR_JOBS: ReadonlySet<FinishedJob['job']['kind']> = new Set([
   'checkpoint',
   'recordDivergence',
 ]);
+
+/** A successful start ends the retries that led to it. */
+const STARTED = { startTries: 0, holdOffMs: 0, crashRecovered: false, crashRecoveryFailure: undefined } as const;
 
 type Note = (mem: Memory, ended: FinishedJob, obs: Observation) => Noted;
 
@@ -73,7 +77,7 @@ function noteStart(before: Memory, ended: FinishedJob): Noted {
   }
   const text = ended.job.kind === 'startPrimary' ? 'PostgreSQL started as primary' : 'PostgreSQL started as standby';
   return {
-    memory: { ...mem, startTries: 0, holdOffMs: 0, crashRecovered: false, remoteUnasked: false },
+    memory: { ...mem, ...STARTED, remoteUnasked: false },
     events: [event('postgres.started', text, ended)],
   };
 }
@@ -83,7 +87,7 @@ function noteRestart(mem: Memory, ended: FinishedJob, obs: Observation): Noted {
   const requestId = mem.restart?.requestId;
   if (failure(ended) === undefined) {
     const restart = { requestId, outcome: { ok: true, text: 'restarted successfully' } };
-    const memory = { ...mem, restart, startTries: 0, holdOffMs: 0, crashRecovered: false };
+    const memory = { ...mem, restart, ...STARTED };
     return { memory, events: [event('postgres.started', 'PostgreSQL restarted', ended)] };
   }
   const why = notDrained(ended);
@@ -120,6 +124,7 @@ function noteClone(mem: Memory, ended: FinishedJob): Noted {
     startingSinceMs: undefined,
     // A fresh copy looks like a crashed primary, but its WAL ends where the backup says.
     crashRecovered: true,
+    crashRecoveryFailure: undefined,
   };
   return {
     memory,
@@ -229,12 +234,21 @@ function copiedText({ job }: FinishedJob): string {
 }
 
 function noteCrashRecovery(mem: Memory, ended: FinishedJob): Noted {
-  const events = failure(ended) === undefined ? [] : [failed(ended)];
-  return { memory: { ...mem, crashRecovered: true }, events };
+  const { outcome } = ended;
+  if (outcome.kind !== 'failed')
+    return { memory: { ...mem, crashRecovered: true, crashRecoveryFailure: undefined }, events: [] };
+  if (ended.wasCancelled === true) return { memory: mem, events: [failed(ended)] };
+  const tries = (mem.crashRecoveryFailure?.tries ?? 0) + 1;
+  const problem = outcome.problem ?? POSTGRES_ERRORS.crashRecoveryFailed({ detail: outcome.why });
+  return {
+    memory: retryLater({ ...mem, crashRecoveryFailure: { tries, problem } }, ended, tries),
+    events: [failed(ended)],
+  };
 }
 
-function noteBootstrap(mem: Memory, ended: FinishedJob): Noted {
-  if (failure(ended) === undefined) return { memory: { ...mem, role: 'primary' }, events: [] };
+function noteBootstrap(mem: Memory, ended: FinishedJob, { postgres: { postmaster }, nowMs }: Observation): Noted {
+  const bootstrapServer = postmaster && { pid: postmaster.pid, sinceMs: nowMs };
+  if (failure(ended) === undefined) return { memory: { ...mem, role: 'primary', bootstrapServer }, events: [] };
   return { memory: { ...mem, bootstrapFailed: true }, events: [failed(ended, 'bootstrap.failed')] };
 }
 

@@ -13,6 +13,7 @@ import {
   disposalForReclone,
   disposalOf,
   keepForOperator,
+  recloneBroken,
   type RewindProblem,
   setAsideStep,
 } from './unrewindable.ts';
@@ -173,12 +174,7 @@ function giveUpBroken(ctx: Context): Ruling | undefined {
   if (controlOf(ctx) === undefined || ctx.mem.reclone !== undefined || trouble?.kind !== 'broken') return undefined;
   if (repairSource(ctx)?.serves !== true || ctx.mem.startTries < LIMITS.startTries) return undefined;
   if (ctx.held !== undefined && !leadsStandby(ctx)) return undefined;
-  const problem = REPLICATION_ERRORS.cannotRecover({ detail: trouble.text });
-  return {
-    ...asError(problem),
-    memory: { reclone: { cause: 'broken', why: problem.message, fromLeader: false }, recorded: undefined },
-    wakeInMs: 0,
-  };
+  return recloneBroken(trouble.text);
 }
 
 export const REPAIR_RULES: readonly Rule[] = [

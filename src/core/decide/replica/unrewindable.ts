@@ -41,6 +41,16 @@ export function keepForOperator(ctx: Context, problem: RewindProblem, reason: st
   return { ...asError(kept), ...healing(ctx, 'stream', 1, kept), wakeInMs: LIMITS.heldLookMs };
 }
 
+/** Decides to clone the member again because its data cannot be recovered. That data is moved aside, never removed. */
+export function recloneBroken(detail: string): Ruling {
+  const problem = REPLICATION_ERRORS.cannotRecover({ detail });
+  return {
+    ...asError(problem),
+    memory: { reclone: { cause: 'broken', why: problem.message, fromLeader: false }, recorded: undefined },
+    wakeInMs: 0,
+  };
+}
+
 export function setAsideStep(ctx: Context, what: Pick<SetAside, 'work' | 'record'>, disposal: Disposal): Step {
   return disposal === 'remove'
     ? startJob(ctx, { kind: 'setAside', ...what, remove: true }, LIMITS.removeDataMs)

@@ -1,3 +1,4 @@
+import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { FollowTarget } from '../../model/job.ts';
@@ -16,6 +17,8 @@ import {
 import { isFailoverPossible } from '../failover/failover-possible.ts';
 import { LIMITS } from '../limits.ts';
 import { mayOthersLead } from '../failover/may-others-lead.ts';
+import { healing } from '../replica/healing.ts';
+import { disposalOf, recloneBroken } from '../replica/unrewindable.ts';
 import { repairSource } from '../replica/repair-source.ts';
 import { releaseStep } from '../lease/release.ts';
 import { isStandbyClusterTerm, leadsStandby, remoteText, remoteToFollow } from '../standby-cluster/remote.ts';
@@ -132,20 +135,42 @@ function holdOff(ctx: Context): Ruling | undefined {
   const { lastError } = ctx.obs.postgres;
   const wakeInMs = ctx.mem.holdOffMs - ctx.nowMs;
   if (ctx.mem.startTries > 0 && lastError !== undefined) return { ...asError(startFailure(ctx)), wakeInMs };
+  const failure = ctx.mem.crashRecoveryFailure;
+  if (failure !== undefined && ctx.mem.reclone === undefined)
+    return { ...asDebug(failure.problem), ...healing(ctx, 'stream', failure.tries, failure.problem), wakeInMs };
   return { why: `waiting to retry after a failure: ${lastError ?? 'see "kornakctl events"'}`, wakeInMs };
 }
 
+/**
+ * PostgreSQL itself keeps failing to recover the data, so it cannot be rewound. Other failures, such as a restore that an
+ * operator has prepared in the directory, are no reason to replace it.
+ */
+function giveUpCrashRecovery(ctx: Context): Ruling | undefined {
+  const failure = ctx.mem.crashRecoveryFailure;
+  if (failure?.problem.code !== POSTGRES_ERRORS.crashRecoveryFailed.code || failure.tries < LIMITS.crashRecoveryTries)
+    return undefined;
+  if (repairSource(ctx)?.serves !== true) return undefined;
+  // Without crash recovery the diverged WAL cannot be saved, so `hold` leaves the decision to an operator.
+  if (disposalOf(ctx, ctx.config.usePgRewind ? 'failed' : 'unavailable') === 'keep' || ctx.config.divergence === 'hold')
+    return undefined;
+  return recloneBroken(failure.problem.message);
+}
+
+/** Retried until it succeeds or the data is replaced. Without it, nothing shows whether the data has diverged. */
 function recoverCrash(ctx: Context): Ruling | undefined {
   const control = controlOf(ctx);
   if (control === undefined || repairSource(ctx) === undefined || ctx.mem.crashRecovered) return undefined;
   const { data } = ctx.obs.postgres;
   // A base backup that has never been started ends where its backup_label says.
   if (!isCrashed(control) || (data.kind === 'cluster' && data.backupLabel === true)) return undefined;
-  return {
-    why: 'the former primary was not shut down cleanly; running crash recovery to find the end of its WAL',
-    steps: [startJob(ctx, { kind: 'recoverCrash' }, LIMITS.crashRecoveryMs)],
-    wakeInMs: LIMITS.paceMs,
-  };
+  if (ctx.mem.crashRecoveryFailure !== undefined && ctx.mem.reclone !== undefined) return undefined;
+  return (
+    giveUpCrashRecovery(ctx) ?? {
+      why: 'the former primary was not shut down cleanly; running crash recovery to find the end of its WAL',
+      steps: [startJob(ctx, { kind: 'recoverCrash' }, LIMITS.crashRecoveryMs)],
+      wakeInMs: LIMITS.paceMs,
+    }
+  );
 }
 
 /** The upstream to start a standby with. A member whose vote exists, or may exist, must not stream. */

@@ -1,5 +1,4 @@
 import type { ClusterStatus, ClusterView } from '../../model/cluster.ts';
-import { LSN_ZERO } from '../../model/lsn.ts';
 import { isStandbyCluster } from '../../settings/is-standby-cluster.ts';
 import type { SlotInput } from '../../slots/plan-slots.ts';
 import { type SlotContext, wantedSlots } from '../../slots/wanted-slots.ts';
@@ -54,6 +53,11 @@ function leftBehind({ config, standby, mem }: Context, { members, status }: Clus
   return new Set([...members.map(({ name }) => slotNameOf(name)), ...status.retainSlots, ...copies]);
 }
 
+/** This agent took over a running server, and has not yet added that server's slots to `ignore_slots`. */
+export function hasUnlistedSlots({ obs, mem, config }: Context): boolean {
+  return obs.self.unmanagedPid !== undefined && config.useSlots && !mem.slots.hasKeptExisting;
+}
+
 /** The actual and the wanted slots; undefined if PostgreSQL cannot be queried. */
 export function slotInputOf(ctx: Context, keepsAll: boolean): SlotInput | undefined {
   const server = ctx.primary ?? ctx.standby;
@@ -64,9 +68,9 @@ export function slotInputOf(ctx: Context, keepsAll: boolean): SlotInput | undefi
     ignored: ctx.config.ignoreSlots,
     isPrimary: server.kind === 'primary',
     syncsSlots: ctx.standby?.syncsSlots === true,
-    keepsAll: keepsAll || ctx.paused,
+    keepsAll: keepsAll || ctx.paused || hasUnlistedSlots(ctx),
     droppable: ctx.config.useSlots ? undefined : leftBehind(ctx, ctx.view),
-    reachedLsn: ctx.primary?.flushLsn ?? ctx.standby?.replayedLsn ?? LSN_ZERO,
+    reachedLsn: server.kind === 'primary' ? server.flushLsn : server.replayedLsn,
     broken: ctx.obs.postgres.brokenSlots ?? {},
   };
 }

@@ -1,3 +1,4 @@
+import type { Problem } from '../../../errors/problem.ts';
 import type { Detour, Healing, Reclone, Recorded } from '../healing.ts';
 import type { Lsn } from '../lsn.ts';
 
@@ -7,10 +8,14 @@ export interface RepairMemory {
   readonly bootstrapRequest: number | undefined;
   /** This agent's bootstrap failed and must be cleaned up. */
   readonly bootstrapFailed: boolean;
+  /** The server that this agent's bootstrap left running, and when the bootstrap ended. */
+  readonly bootstrapServer: { readonly pid: number; readonly sinceMs: number } | undefined;
   /** Tries in the current repair. After a bounded number it moves on to the next method. */
   readonly rewindTries: number;
   readonly cloneTries: number;
   readonly crashRecovered: boolean;
+  /** How often crash recovery of the current data has failed, and the last error. */
+  readonly crashRecoveryFailure: { readonly tries: number; readonly problem: Problem } | undefined;
   /** Since when this member has been waiting for its slot on the leader before it clones. */
   readonly cloneWantedMs: number | undefined;
   /** The repair in progress; undefined if this member is replicating or is the leader. */
@@ -28,9 +33,11 @@ export interface RepairMemory {
 export const INITIAL_REPAIR_MEMORY: RepairMemory = {
   bootstrapRequest: undefined,
   bootstrapFailed: false,
+  bootstrapServer: undefined,
   rewindTries: 0,
   cloneTries: 0,
   crashRecovered: false,
+  crashRecoveryFailure: undefined,
   cloneWantedMs: undefined,
   healing: undefined,
   reclone: undefined,
