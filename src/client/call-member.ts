@@ -12,8 +12,9 @@ import { type JsonRecord, isRecord } from '../core/model/json-record.ts';
 
 /** A feature's routes are declared in its own folder, so only their prefix is checked here. */
 type FeaturePath = { readonly path: `/kornak/${FeatureName}${string}` };
+type HealthPath = { readonly path: '/primary' | '/standby-leader' };
 
-export type MemberCall = Omit<ApiCall, 'url'> & (Route | FeaturePath);
+export type MemberCall = Omit<ApiCall, 'url'> & (Route | FeaturePath | HealthPath);
 
 /** What a member's response means for the operation that asked. */
 export interface MemberOutcome<Kind> {

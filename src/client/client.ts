@@ -22,7 +22,7 @@ export interface ClusterReading {
   readonly featureKeys?: (feature: string) => readonly StoredKey[];
   /** The running and recent operations, newest first. */
   readonly operations?: () => readonly OperationRecord[];
-  /** The record of a rolling restart, if there is one. */
+  /** The progress of a rolling restart that Kornak 0.2 or older has not finished. */
   readonly rolling?: StoredKey | undefined;
 }
 
@@ -36,8 +36,8 @@ export interface Dcs {
   writeConfig(cluster: string, config: JsonRecord, revision: number): Promise<void>;
   /** Conditional like writeConfig. An undefined request cancels the current one. */
   writeFailover(cluster: string, request: FailoverRequest | undefined, revision: number): Promise<void>;
-  /** Conditional like writeConfig. An undefined record deletes the key. Returns the new revision. */
-  writeRolling(cluster: string, record: JsonRecord | undefined, revision: number): Promise<number>;
+  /** Conditional like writeConfig. */
+  deleteRolling(cluster: string, revision: number): Promise<void>;
   /** Deletes every key of the cluster if the leader is still the one in `seen`. Throws like writeConfig. */
   remove(cluster: string, seen: ClusterView): Promise<void>;
   operations(cluster: string): Operations;

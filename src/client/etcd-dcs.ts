@@ -54,10 +54,10 @@ export function etcdDcs(store: Pick<EtcdStore, keyof Store>, namespace: string, 
       const outcome = await write(keysFor(namespace, cluster).failover, encodeFailover(request), revision);
       if (outcome.kind !== 'done') throw writeRefusal(outcome, 'write the failover key', CTL_ERRORS.failoverConflict());
     },
-    async writeRolling(cluster, record, revision) {
-      const outcome = await write(keysFor(namespace, cluster).rolling, record && compactJson(record), revision);
-      if (outcome.kind === 'done') return outcome.revision;
-      throw writeRefusal(outcome, 'record the rolling restart', CTL_ERRORS.rollingConflict());
+    async deleteRolling(cluster, revision) {
+      const outcome = await write(keysFor(namespace, cluster).rolling, undefined, revision);
+      if (outcome.kind !== 'done')
+        throw writeRefusal(outcome, 'take over the rolling restart', CTL_ERRORS.rollingConflict());
     },
     async remove(cluster, { leader }) {
       const { prefix, leader: key } = keysFor(namespace, cluster);

@@ -53,12 +53,14 @@ export interface StartedTask {
   readonly member: Member;
   readonly feature: FeatureName;
   readonly started: TaskRecord;
+  /** Called with the latest state after each poll. */
+  readonly onTask?: (task: TaskRecord) => void;
 }
 
 /** Reports the task's progress until it ends, and returns its result. Throws Refusal unless it succeeded. */
 export async function awaitTask<Result>(
   client: Pick<Client, 'callApi'>,
-  { member, feature, started }: StartedTask,
+  { member, feature, started, onTask }: StartedTask,
   observer: Observer,
 ): Promise<Result> {
   let task = started;
@@ -72,6 +74,7 @@ export async function awaitTask<Result>(
       if (typeof now !== 'string') [task, heardAtMs] = [now, nowMs];
       else if (nowMs - heardAtMs > SILENCE_MS)
         throw new Refusal(HOST_ERRORS.taskLost({ name: member.name, id: task.id, detail: now }));
+      onTask?.(task);
     }
   } finally {
     observer.progress(undefined);

@@ -13,7 +13,7 @@ const mayImport: Record<string, readonly string[]> = {
   guard: [],
   config: ['errors', 'system', 'core', 'ports'],
   api: ['errors', 'system', 'core', 'ports'],
-  agent: ['errors', 'system', 'core', 'ports', 'runtime', 'store', 'postgres', 'guard', 'config', 'api'],
+  agent: ['errors', 'system', 'core', 'ports', 'runtime', 'store', 'postgres', 'guard', 'config', 'api', 'client'],
   client: ['errors', 'system', 'core', 'ports', 'store', 'api', 'config'],
   ctl: ['errors', 'system', 'core', 'store', 'api', 'config', 'client'],
   features: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'client', 'ctl'],

@@ -1,11 +1,14 @@
-// A cluster in memory for the dashboard's tests: its keys in etcd, and its members' REST APIs.
+// A cluster in memory for the tests of the dashboard and the operations: its keys in etcd, and its members' REST APIs.
 import type { ApiCall, ApiReply } from '../../src/api/client.ts';
 import type { JsonRecord } from '../../src/core/model/json-record.ts';
-import type { Session } from '../../src/ctl/session.ts';
 import { sessionSource } from '../../src/features/dashboard/cli/local-dashboard.ts';
 import type { DashboardSource } from '../../src/features/dashboard/source.ts';
 import { Refusal } from '../../src/system/refusal.ts';
-import { aSession, ETCD_DOWN, readingOf } from '../unit/ctl/a-session.ts';
+import { Operations } from '../../src/client/record/operations.ts';
+import { PROCESS_CLOCK } from '../../src/system/process-clock.ts';
+import { OperationsRig } from './operations-rig.ts';
+import type { FailoverRequest } from '../../src/core/model/cluster.ts';
+import { aSession, ETCD_DOWN, type FakeSession, readingOf } from '../unit/ctl/a-session.ts';
 
 export interface MockMember {
   /** False: its agent does not answer. */
@@ -17,6 +20,8 @@ export interface MockMember {
   /** Undefined: it is not streaming. */
   upstream: string | undefined;
   lagBytes: number;
+  /** How often its PostgreSQL has been restarted. */
+  restarts: number;
   /** Added to its key in etcd. */
   data: JsonRecord;
 }
@@ -30,6 +35,7 @@ export class MockCluster {
     pg3: mockMember('pg1'),
   };
   leader: string | undefined = 'pg1';
+  failover: FailoverRequest = {};
   voters = ['pg2'];
   quorum = 0;
   config: JsonRecord = { ttl: 30, loop_wait: 10, retry_timeout: 10, synchronous_mode: true };
@@ -41,22 +47,44 @@ export class MockCluster {
   readonly calls: ApiCall[] = [];
   readonly audit: string[] = [];
   readonly errors: unknown[] = [];
+  readonly #rig = new OperationsRig();
+  readonly operations = new Operations(this.#rig.store, this.#rig.keys, PROCESS_CLOCK, {
+    member: 'pg3',
+    requestedBy: 'kornakctl (bob@laptop)',
+  });
   #revision = 100;
   #configRevision = 1;
 
   source(): DashboardSource {
+    return { ...sessionSource('shop', this.session()), name: 'pg3', logError: (error) => this.errors.push(error) };
+  }
+
+  session(): FakeSession {
     const base = aSession({});
-    const session: Session = {
+    return {
       ...base,
       callApi: (call) => this.#answer(call),
       dcs: {
         ...base.dcs,
-        read: () => (this.isEtcdUp ? Promise.resolve(this.#reading()) : Promise.reject(new Refusal(ETCD_DOWN))),
+        read: async () => {
+          if (!this.isEtcdUp) throw new Refusal(ETCD_DOWN);
+          const records = await this.operations.list();
+          return { ...this.#reading(), operations: () => records };
+        },
+        operations: () => this.operations,
         writeConfig: (_, config) => Promise.resolve(this.setConfig(config)),
         record: (_, text, caller) => Promise.resolve(void this.audit.push(`${caller}: ${text}`)),
       },
     };
-    return { ...sessionSource('shop', session), name: 'pg3', logError: (error) => this.errors.push(error) };
+  }
+
+  /** Completes a switchover to pg2. */
+  switchOver(): void {
+    const { pg1, pg2, pg3 } = this.members;
+    Object.assign(pg1, { role: 'replica', upstream: 'pg2', restarts: pg1.restarts + 1 });
+    Object.assign(pg2, { role: 'primary', upstream: undefined });
+    pg3.upstream &&= 'pg2';
+    [this.leader, this.voters, this.failover] = ['pg2', ['pg1'], {}];
   }
 
   setConfig(config: JsonRecord): void {
@@ -69,6 +97,7 @@ export class MockCluster {
     const { view, ...reading } = readingOf({
       initialize: '7711251641445478941',
       config: JSON.stringify(this.config),
+      failover: JSON.stringify(this.failover),
       status: JSON.stringify({ optime: LSN }),
       'kornak/events': JSON.stringify(this.events),
       ...(this.leader && { leader: this.leader }),
@@ -96,8 +125,9 @@ export class MockCluster {
     const [name, member] = Object.entries(this.members).find(([each]) => hostname === `${each}.test`) ?? [];
     if (name === undefined || member?.answers !== true)
       return { kind: 'unreachable', why: 'connect ECONNREFUSED', isUnsent: true };
-    const body =
-      pathname === '/patroni' ? this.#status(name, member) : await this.routes[`${call.method} ${pathname}`]?.(call);
+    const isStatus =
+      pathname === '/patroni' || (pathname === '/primary' && name === this.leader && member.role === 'primary');
+    const body = isStatus ? this.#status(name, member) : await this.routes[`${call.method} ${pathname}`]?.(call);
     if (body === undefined) return { kind: 'answered', status: 503, body: 'unavailable' };
     return {
       kind: 'answered',
@@ -107,7 +137,7 @@ export class MockCluster {
     };
   }
 
-  #status(name: string, { role, state, upstream, lagBytes }: MockMember): JsonRecord {
+  #status(name: string, { role, state, upstream, lagBytes, restarts, data }: MockMember): JsonRecord {
     if (state !== 'running') return { state, role };
     const standbys = Object.entries(this.members).filter(([, it]) => it.upstream === name && it.answers);
     const isSynchronous = (standby: string) =>
@@ -116,6 +146,9 @@ export class MockCluster {
       state,
       role,
       timeline: 3,
+      postmaster_start_time: new Date(restarts * 1000).toISOString(),
+      pending_restart: data['pending_restart'],
+      pending_restart_reason: data['pending_restart_reason'],
       server_version: 170_004,
       xlog:
         role === 'primary'
@@ -135,7 +168,7 @@ export class MockCluster {
 
 function mockMember(upstream: string | undefined): MockMember {
   const role = upstream === undefined ? 'primary' : 'replica';
-  return { answers: true, hasKey: true, role, state: 'running', upstream, lagBytes: 0, data: {} };
+  return { answers: true, hasKey: true, role, state: 'running', upstream, lagBytes: 0, restarts: 0, data: {} };
 }
 
 function memberKey(name: string, { role, state, lagBytes, data }: MockMember): JsonRecord {

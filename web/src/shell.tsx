@@ -1,6 +1,7 @@
 // The frame around every page: navigation, connection state and banners.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { ActionDialogProvider } from './actions/dialog.tsx';
+import { OperationBanner } from './actions/operation.tsx';
 import { Icon } from './components/icon.tsx';
 import { Loading, Notice, Status } from './components/status.tsx';
 import { ago, clock } from './format.ts';
@@ -151,13 +152,9 @@ function Banners({ live, isOverview }: { readonly live: Live; readonly isOvervie
             ` The configuration and other data from etcd date from ${clock(etcd.lastSeenAt)}.`}
         </Notice>
       )}
-      {operations
-        .filter(({ state }) => state === 'running')
-        .map(({ id, title, user }) => (
-          <Notice key={id} level="info" title={`${title} is in progress.`}>
-            Started by {user}. <a href="#/actions">Show the progress</a>
-          </Notice>
-        ))}
+      {operations.map((operation) => (
+        <OperationBanner key={operation.id} operation={operation} />
+      ))}
     </>
   );
 }

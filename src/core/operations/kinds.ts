@@ -1,5 +1,5 @@
-// The kinds of long operations, and which of them exclude each other. A failover, `pause` and an agent's stop are not operations, so
-// nothing here can delay them.
+// The kinds of long operations, and which of them exclude each other. A failover and an agent's stop are not operations, and nothing
+// excludes `pause`, so nothing here can delay them.
 
 export const OPERATION_KINDS = [
   'backup',
@@ -17,6 +17,10 @@ export const OPERATION_KINDS = [
   'rolling restart',
   'rotation',
   'setup',
+  'reinitialize',
+  'pause',
+  'resume',
+  'edit-config',
 ] as const;
 
 /** undo: of a restore. remote restore: another cluster is reading this cluster's repository. */

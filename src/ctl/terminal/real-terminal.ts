@@ -25,6 +25,8 @@ export class RealTerminal implements Terminal {
     process.stdout.on('error', () => {
       this.#isOutputClosed = true;
     });
+    // Likewise if the terminal is gone. There is nowhere left to report that.
+    process.stderr.on('error', () => undefined);
   }
 
   get isOutputClosed(): boolean {

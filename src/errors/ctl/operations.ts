@@ -250,4 +250,19 @@ export const OPERATIONS_ERRORS = {
     message: '{action} of {name} failed: {detail}',
     hint: 'run "kornakctl list" and read the log of that member',
   }),
+  leaderUnchanged: defineError({
+    code: 'KN2245',
+    message: 'the {action} did not take place: {detail}',
+    hint: 'run "kornakctl events" to see why',
+  }),
+  leaderUnconfirmed: defineError({
+    code: 'KN2246',
+    message: 'the {action} has not finished after {duration}, and may still succeed: it is waiting for {awaited}',
+    hint: 'check "kornakctl list" and "kornakctl events" before you repeat the request',
+  }),
+  rollingAwaitsReplay: defineError({
+    code: 'KN2247',
+    message: '{name} is a delayed replica, and cannot use a lowered parameter until it has replayed that change',
+    hint: 'restart it again when its recovery_min_apply_delay has passed',
+  }),
 } as const;

@@ -62,11 +62,13 @@ export class Dashboard {
   watch(listener: (frame: Uint8Array) => void): () => void {
     const isFirst = !this.#hub.hasListeners;
     this.#beat();
+    this.operations.publish();
     const unsubscribe = this.#hub.subscribe(listener);
     if (isFirst) {
       const tick = (): void => {
         this.#monitor.tick();
         this.#reports.tick();
+        this.operations.publish();
       };
       this.#pageTimers = [setInterval(tick, TICK_MS), setInterval(() => this.#beat(), HEARTBEAT_MS)];
       void this.#monitor.refresh();
@@ -78,7 +80,7 @@ export class Dashboard {
   }
 
   stop(): void {
-    this.#stopping.abort();
+    this.#stopping.abort(new Refusal(DASHBOARD_ERRORS.stopped()));
     this.#monitor.stop();
     clearTimeout(this.#sampleTimer);
     this.#pageTimers.forEach(clearInterval);

@@ -139,7 +139,7 @@ function sourceOf(context: Context): DashboardSource {
   return {
     cluster: context.scope,
     name: context.name,
-    read: () => Promise.resolve(context.cluster()),
+    read: () => Promise.resolve({ ...context.cluster(), operations: () => context.operations.list() }),
     knownApiUrls() {
       const own = context.member?.config().restapi.apiUrl;
       return { ...context.member?.status()?.apiUrls, ...(own && { [context.name]: own }) };

@@ -228,14 +228,18 @@ export interface Plan {
   readonly refusal?: Failure | undefined;
 }
 
+/** Any operation of the cluster, wherever it was started. */
 export interface Operation {
   readonly id: string;
-  readonly kind: Action['kind'];
+  readonly kind: string;
   readonly title: string;
   readonly user: string;
-  readonly startedAt: number;
+  readonly startedAt: number | undefined;
   readonly endedAt?: number | undefined;
-  readonly state: 'running' | 'succeeded' | 'failed';
+  /** interrupted: nothing follows it any longer, so its result is unknown. */
+  readonly state: 'running' | 'succeeded' | 'failed' | 'cancelled' | 'interrupted';
+  /** How to finish an operation that has stopped halfway and blocks others. */
+  readonly recovery?: string | undefined;
   readonly progress?: { readonly text: string; readonly fraction?: number | undefined } | undefined;
   readonly lines: readonly string[];
   readonly failure?: Failure | undefined;

@@ -1,5 +1,6 @@
 import type { CallApi } from '../../api/client.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
+import type { OperationRecord } from '../../core/operations/record.ts';
 import type { Dcs } from '../../client/client.ts';
 
 export interface EtcdReading {
@@ -8,6 +9,7 @@ export interface EtcdReading {
   /** False if etcd is unreachable. The other fields are then the last known ones. */
   readonly isCurrent: boolean;
   readonly journals: () => readonly (readonly unknown[])[];
+  readonly operations?: (() => readonly OperationRecord[]) | undefined;
 }
 
 /** The dashboard's access to a cluster. Both the feature host and kornakctl provide it. */

@@ -170,6 +170,28 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     expect(cluster.config['ttl']).toBe(45);
   });
 
+  test('show an operation that was started elsewhere, and a switchover after its page was closed', async () => {
+    const cluster = withFeatures(new MockCluster());
+    const { page } = await visit(cluster);
+    await cluster.operations.run({ kind: 'rolling restart' }, async (operation) => {
+      operation.progress({ phase: 'waiting until the cluster is ready: pg2 has not caught up', fraction: 2 / 3 });
+      await operation.confirm({ data: { steps: ['pg3', 'pg2'].map((name) => ({ name, why: 'standby' })) } });
+      await page.getByText('pg2 has not caught up').waitFor();
+      await inspect(page, 'operation-banner');
+      await openPage(page, 'Actions');
+      await inspect(page, 'operation-running');
+    });
+    cluster.routes['POST /switchover'] = () => void (cluster.failover = { leader: 'pg1' });
+    await page.getByRole('button', { name: 'Switch over…' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Switch over' }).click();
+    await page.getByRole('dialog').getByText('waiting for pg1').waitFor();
+    await page.reload();
+    await page.getByText('Switchover from pg1 to pg2 is in progress').waitFor();
+    cluster.switchOver();
+    await page.getByText('pg2 is the leader now').waitFor();
+    await inspect(page, 'operation-done');
+  });
+
   test('return to the login after a logout, and refuse a wrong password', async () => {
     const { page } = await visit(new MockCluster());
     await page.getByRole('button', { name: 'Log out' }).click();

@@ -182,7 +182,7 @@ export function aSession(scenario: Scenario): FakeSession {
         return Promise.resolve();
       },
       operations: () => rig.process('laptop').operations,
-      writeRolling: () => Promise.resolve(0),
+      deleteRolling: () => Promise.resolve(),
       remove(cluster) {
         removed.push(cluster);
         return Promise.resolve();

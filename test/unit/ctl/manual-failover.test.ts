@@ -1,17 +1,35 @@
 import { expect, test } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
-import type { Action, ManualFailoverOptions } from '../../../src/ctl/commands/failover/manual-failover-request.ts';
-import { manualFailover } from '../../../src/ctl/commands/failover/manual-failover.ts';
+import type { LeaderAction } from '../../../src/core/operations/leader-change.ts';
+import { type ManualFailoverOptions, manualFailover } from '../../../src/ctl/commands/failover/manual-failover.ts';
 import { withZone } from '../../../src/ctl/output/local-time.ts';
-import { aSession, BATMAN, member, STREAMS, type Scenario, ETCD_DOWN } from './a-session.ts';
+import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
+import { failure, aSession, BATMAN, member, STREAMS, type Scenario, ETCD_DOWN } from './a-session.ts';
 
 const NONE = { cluster: 'batman', leader: undefined, candidate: undefined, scheduled: undefined, isForced: false };
 const FORCED = { ...NONE, isForced: true };
 const DONE: ApiReply = { kind: 'answered', status: 200, body: 'Successfully switched over to "postgresql1"' };
 const STAMP = '2026-11-23 06:38:49.68300';
 
-function session(scenario: Scenario = {}) {
-  return aSession({ clusters: { batman: BATMAN }, api: () => DONE, ...scenario });
+const SWITCHED = { ...BATMAN, leader: 'postgresql1', 'members/postgresql1': member(35431, 'primary') };
+const PENDING = { ...BATMAN, failover: '{"leader":"postgresql0"}' };
+
+/** The cluster has the keys of `after` once the request is sent. Only etcd tells the outcome, unless `etcdDownFrom` is set. */
+function session({ api = () => DONE, ...scenario }: Scenario = {}, after: Record<string, string> = SWITCHED) {
+  const clusters = { batman: BATMAN, ...scenario.clusters };
+  const open = aSession({
+    ...scenario,
+    clusters,
+    api(call) {
+      clusters.batman = after;
+      return api(call);
+    },
+  });
+  const callApi: typeof open.callApi = (call) =>
+    call.method === 'GET' && scenario.etcdDownFrom === undefined
+      ? Promise.resolve({ kind: 'unreachable', why: 'refused' })
+      : open.callApi(call);
+  return { ...open, callApi };
 }
 
 const { leader: _, ...LEADERLESS } = BATMAN;
@@ -35,7 +53,7 @@ test('a switchover prompts in order, sends one request and shows the cluster bef
   expect(open.terminal.outLines).toHaveLength(4);
   expect(open.terminal.outLines[0]).toBe('Current cluster topology');
   expect(open.terminal.outLines[2]).toBe(`${STAMP} Successfully switched over to "postgresql1"`);
-  expect(open.terminal.outLines[3]).toBe(open.terminal.outLines[1]);
+  expect(open.terminal.outLines[3]).toMatch(/postgresql1 .* Leader/);
   expect(open.written).toEqual([]);
 });
 
@@ -54,7 +72,7 @@ test('a failover is sent to the candidate if the cluster has no leader', async (
 });
 
 interface Refused {
-  readonly action?: Action;
+  readonly action?: LeaderAction;
   readonly values?: Readonly<Record<string, string>>;
   readonly options: Partial<ManualFailoverOptions>;
   readonly answers?: readonly string[];
@@ -149,11 +167,27 @@ test.each<{ readonly reply: ApiReply; readonly line: string }>([
     line: 'Switchover result unknown, details: no answer within 180 seconds',
   },
 ])('a refusal is printed, and exits with 0 unless --strict-exit is given: $line', async ({ reply, line }) => {
-  const open = session({ api: () => reply });
+  const open = session({ api: () => reply }, PENDING);
   expect(await manualFailover('switchover', FORCED, open)).toBe(0);
   expect(open.terminal.outLines.at(-1)).toBe(line);
-  expect(await manualFailover('switchover', FORCED, session({ api: () => reply, isStrict: true }))).toBe(1);
+  expect(await manualFailover('switchover', FORCED, session({ api: () => reply, isStrict: true }, PENDING))).toBe(1);
   expect(open.written).toEqual([]);
+});
+
+test('a new leader that never accepts writes is an error, and no success is printed', async () => {
+  const open = session({}, { ...BATMAN, leader: 'postgresql1' });
+  await expect(manualFailover('switchover', FORCED, open)).rejects.toMatchObject(failure(CTL_ERRORS.leaderUnconfirmed));
+  expect(open.terminal.text).not.toContain('Success');
+});
+
+test("the leader's reason for a refusal is printed", async () => {
+  const cause = { code: 'KN7303', message: 'replay is blocked', hint: 'end the query' } as const;
+  const open = session({
+    api: () => ({ kind: 'answered', status: 503, body: 'Switchover failed', code: 'KN4315', cause }),
+  });
+  await manualFailover('switchover', FORCED, open);
+  expect(open.terminal.outLines.at(-1)).toBe('Switchover failed, details: 503, Switchover failed');
+  expect(open.terminal.talkLines.join()).toMatch(/KN7303.*replay is blocked/);
 });
 
 test('the request is written to etcd if the REST API is unreachable', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nextStep, type MemberState } from '../../../src/ctl/commands/restart/next-step.ts';
+import { nextStep, type MemberState } from '../../../src/client/operations/rolling-order.ts';
 import { BATMAN } from './a-session.ts';
 import { runCtl } from './run-ctl.ts';
 

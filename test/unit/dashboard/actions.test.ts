@@ -22,8 +22,13 @@ async function operationsOn(cluster: MockCluster) {
   return {
     plan: (action: Action) => operations.plan(action, 'alice'),
     start: (action: Action) => operations.start(action, 'alice'),
-    run: (action: Action): Promise<Operation> => {
-      const { id } = operations.start(action, 'alice');
+    async shown() {
+      await monitor.refresh();
+      operations.publish();
+      return hub.latest('operations');
+    },
+    run: async (action: Action): Promise<Operation> => {
+      const { id } = await operations.start(action, 'alice');
       return vi.waitUntil(() => hub.latest('operations')?.find((it) => it.id === id && it.state !== 'running'), {
         interval: 5,
         timeout: 10_000,
@@ -75,15 +80,38 @@ test('a switchover names its user to the member and in the audit', async () => {
 
 test("an action that the member refuses fails with the member's answer", async () => {
   const { failure } = await (await operationsOn(new MockCluster())).run(SWITCHOVER);
-  expect(failure).toMatchObject({ code: DASHBOARD_ERRORS.actionFailed.code, message: expect.stringContaining('503') });
+  expect(failure).toMatchObject({ code: CTL_ERRORS.leaderUnchanged.code, message: expect.stringContaining('503') });
 });
 
-test('a rolling restart cannot start during a switchover', async () => {
+test('a slow switchover stays running on every dashboard, excludes a rolling restart, and then succeeds', async () => {
   const cluster = new MockCluster();
-  cluster.routes['POST /switchover'] = () => new Promise(() => undefined);
-  const { start } = await operationsOn(cluster);
-  start(SWITCHOVER);
-  expect(() => start({ kind: 'restart', isPendingOnly: false })).toThrow('another action is still running');
+  // The member stops waiting and answers 503, but the request stays in etcd.
+  cluster.routes['POST /switchover'] = () => void (cluster.failover = SWITCHOVER);
+  const [first, second] = [await operationsOn(cluster), await operationsOn(cluster)];
+  const { id } = await first.start(SWITCHOVER);
+  await expect
+    .poll(() => first.shown())
+    .toMatchObject([{ state: 'running', progress: { text: expect.stringContaining('pg1') } }]);
+  expect(await second.shown()).toMatchObject([{ id, state: 'running', user: 'alice' }]);
+  const [restart, { code }] = [{ kind: 'restart', isPendingOnly: false } as const, DASHBOARD_ERRORS.busy];
+  expect(await second.plan(restart)).toMatchObject({ refusal: { code } });
+  await expect(second.start(restart)).rejects.toMatchObject({ problem: { code } });
+  expect((await second.plan({ kind: 'pause' })).refusal).toBeUndefined();
+  cluster.switchOver();
+  await expect.poll(() => second.shown(), { timeout: 10_000 }).toMatchObject([{ id, state: 'succeeded' }]);
+});
+
+test('a backup is followed on a leader that writes no operation record', async () => {
+  const cluster = new MockCluster();
+  const task = { id: '1', kind: 'backup', member: 'pg1', state: 'running', started_at: new Date().toISOString() };
+  cluster.routes['POST /kornak/backup/backups'] = () => task;
+  cluster.routes['GET /kornak/backup/tasks/1'] = () => ({
+    ...task,
+    state: 'succeeded',
+    result: { backup: { label: 'F1' } },
+  });
+  const done = await (await operationsOn(cluster)).run({ kind: 'backup', type: 'full' });
+  expect(done).toMatchObject({ title: 'Full backup', user: 'alice', state: 'succeeded', lines: ['Created backup F1'] });
 });
 
 test('a configuration change keeps a masked secret, and never shows it', async () => {
@@ -97,5 +125,5 @@ test('a configuration change keeps a masked secret, and never shows it', async (
   const done = await run(action);
   expect(cluster.config).toEqual({ ttl: 45, custom: { password: 'hunter2' } });
   expect(JSON.stringify([planned, done])).not.toContain('hunter2');
-  expect((await run(action)).failure?.code).toBe(DASHBOARD_ERRORS.configChanged.code);
+  await expect(run(action)).rejects.toMatchObject({ problem: { code: DASHBOARD_ERRORS.configChanged.code } });
 });

@@ -1,22 +1,47 @@
 import { durationText } from '../../../src/core/model/units.ts';
-import { FailureNotice, Status } from '../components/status.tsx';
+import { Prose } from '../components/prose.tsx';
+import { FailureNotice, Notice, Status } from '../components/status.tsx';
 import { sentence } from '../format.ts';
 import type { Operation } from '../protocol.ts';
 
+const STATES = {
+  running: { level: 'info', label: 'Running', link: 'for' },
+  succeeded: { level: 'ok', label: 'Succeeded', link: 'in' },
+  failed: { level: 'critical', label: 'Failed', link: 'after' },
+  cancelled: { level: 'warning', label: 'Cancelled', link: 'after' },
+  interrupted: { level: 'warning', label: 'Result unknown', link: 'after' },
+} as const;
+
 export function OperationState({
-  operation: { state, startedAt, endedAt },
+  operation: { state, startedAt = NaN, endedAt = NaN },
   now,
 }: {
   readonly operation: Operation;
   readonly now: number;
 }) {
-  if (endedAt === undefined)
-    return <Status level="info">Running for {Math.max(0, Math.floor((now - startedAt) / 1000))} s</Status>;
-  const took = durationText(endedAt - startedAt);
-  return state === 'failed' ? (
-    <Status level="critical">Failed after {took}</Status>
-  ) : (
-    <Status level="ok">Succeeded in {took}</Status>
+  const { level, label, link } = STATES[state];
+  const ms = state === 'running' ? now - startedAt : endedAt - startedAt;
+  const time = state === 'running' && ms < 60_000 ? `${Math.max(0, Math.floor(ms / 1000))} s` : durationText(ms);
+  return <Status level={level}>{Number.isNaN(ms) ? label : `${label} ${link} ${time}`}</Status>;
+}
+
+/** Shown on every page while an operation runs or needs an operator. */
+export function OperationBanner({
+  operation: { state, title, user, progress, recovery },
+}: {
+  readonly operation: Operation;
+}) {
+  if (recovery !== undefined)
+    return (
+      <Notice level="warning" title={`${title} has stopped halfway.`}>
+        <Prose text={recovery} />
+      </Notice>
+    );
+  if (state !== 'running') return null;
+  return (
+    <Notice level="info" title={`${title} is in progress.`}>
+      {progress && sentence(progress.text)} Started by {user}. <a href="#/actions">Show the progress</a>
+    </Notice>
   );
 }
 
@@ -39,7 +64,7 @@ export function OperationProgress({
           </p>
         </div>
       )}
-      {failure && <FailureNotice failure={failure} />}
+      {failure && <FailureNotice failure={failure} level={STATES[state].level} />}
       {lines.length > 0 && <pre>{lines.join('\n')}</pre>}
     </div>
   );

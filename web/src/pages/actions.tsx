@@ -176,15 +176,16 @@ function Reinitialize({ overview: { members, leader } }: { readonly overview: Ov
 
 function Recent({ live: { operations = [], now } }: { readonly live: Live }) {
   return (
-    <Card title="Recent actions" aside={<a href="#/events">Full audit</a>}>
-      {operations.length === 0 && <p class="muted">No action has been started from this dashboard.</p>}
+    <Card title="Operations" aside={<a href="#/events">Full audit</a>}>
+      {operations.length === 0 && <p class="muted">No operation has run recently.</p>}
       {operations.map((operation, index) => (
         <details key={operation.id} class="row" open={index === 0 || operation.state === 'running'}>
           <summary>
             <Icon name="chevron" />
             <b>{operation.title}</b>
             <span class="muted">
-              {operation.user} · {dateTime(operation.startedAt)}
+              {operation.user}
+              {operation.startedAt !== undefined && ` · ${dateTime(operation.startedAt)}`}
             </span>
             <span class="end">
               <OperationState operation={operation} now={now} />

@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import { type CommandDefinition, withSession } from '../../command-definition.ts';
 import type { Session } from '../../session.ts';
-import type { Action } from './manual-failover-request.ts';
+import type { LeaderAction } from '../../../core/operations/leader-change.ts';
 
 interface FailoverFlags {
   readonly leader?: string;
@@ -33,7 +33,7 @@ export const failoverCommand: CommandDefinition = (program, parts) => {
     .action(withSession(program, parts, run('failover')));
 };
 
-function run(action: Action) {
+function run(action: LeaderAction) {
   return async (session: Session, cluster: string | undefined, flags: FailoverFlags): Promise<number> => {
     const { manualFailover } = await import('./manual-failover.ts');
     const { candidate, scheduled } = flags;

@@ -1,78 +1,133 @@
-// switchover and failover: prompts, then one REST request, or a write to etcd if the REST API is unreachable.
-import { type ApiReply, withPath } from '../../../api/client.ts';
-import { leaderMember } from '../../../core/layout/decode-cluster.ts';
-import type { ClusterView } from '../../../core/model/cluster.ts';
-import { isStandbyCluster } from '../../../core/settings/is-standby-cluster.ts';
-import { localStamp } from '../../output/local-time.ts';
-import { namedCluster, tryRead, readExisting } from '../../../client/read-cluster.ts';
-import { printedMembers } from '../../output/print-members.ts';
-import { refusedExit, type Session } from '../../session.ts';
+// switchover and failover, with patronictl's questions and output.
+import { statusOf } from '../../../client/call-member.ts';
 import {
-  type Action,
-  type ManualFailoverOptions,
-  confirmedRequest,
-  type Confirmed,
-} from './manual-failover-request.ts';
+  currentLeader,
+  type LeaderChange,
+  type LeaderChangeOutcome,
+  type LeaderChangePlan,
+  LeaderNotChanged,
+  planLeaderChange,
+  possibleCandidates,
+  runLeaderChange,
+} from '../../../client/operations/switchover.ts';
+import { namedCluster, readExisting, tryRead } from '../../../client/read-cluster.ts';
+import type { LeaderAction } from '../../../core/operations/leader-change.ts';
+import { isStandbyCluster } from '../../../core/settings/is-standby-cluster.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { formatProblem } from '../../../errors/problem.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { warningText } from '../../output/code-lines.ts';
+import { localStamp } from '../../output/local-time.ts';
 import { printFailure } from '../../output/print-failure.ts';
+import { printedMembers } from '../../output/print-members.ts';
+import { runFromTerminal } from '../../run-operation.ts';
+import { scheduledTime } from '../../scheduled-time.ts';
+import { refusedExit, type Session } from '../../session.ts';
+import type { Terminal } from '../../terminal/terminal.ts';
 
-/** The API answers once the outcome is known, within 2 * max(10 s, loop_wait). */
-const BUDGET_MS = 180_000;
-const NO_SUCH_OPERATION = 'Server does not support this operation';
+export interface ManualFailoverOptions {
+  readonly cluster: string | undefined;
+  readonly leader: string | undefined;
+  readonly candidate: string | undefined;
+  readonly scheduled: string | undefined;
+  readonly isForced: boolean;
+}
 
-/** Changes the leader. A switchover needs a healthy leader, and a failover does not. */
+const WORDS = {
+  switchover: { title: 'Switchover', done: 'Switched over' },
+  failover: { title: 'Failover', done: 'Failed over' },
+} as const;
+
 export async function manualFailover(
-  action: Action,
+  action: LeaderAction,
   options: ManualFailoverOptions,
   session: Session,
 ): Promise<number> {
+  const { terminal } = session;
   const cluster = namedCluster(options.cluster, session);
-  const { view, config } = await readExisting(cluster, session);
-  session.terminal.out('Current cluster topology');
-  session.terminal.table(printedMembers({ cluster, view, format: 'pretty' }));
-  const settled = await confirmedRequest(action, options, {
-    cluster,
-    view,
-    isStandbyCluster: isStandbyCluster(config ?? {}),
-    terminal: session.terminal,
-  });
-  session.terminal.progress('waiting for the new leader');
-  const reply = await post(action, settled, view, session);
-  const stamp = localStamp(session.terminal.now());
-  if (reply.kind === 'late') return failed(action, `result unknown, details: ${reply.why}`, reply, session);
-  if (reply.kind === 'unreachable') {
-    session.terminal.out(`${stamp} Could not ${action} using Patroni api, falling back to DCS`);
-    await session.dcs.writeFailover(cluster, settled.request, view.failover.revision);
-    await session.dcs.record(cluster, `${action} ${JSON.stringify(settled.request)}: written directly to etcd`);
-  } else if (reply.status === 200 || reply.status === 202) {
-    session.terminal.out(`${stamp} ${reply.body}`);
-  } else {
-    const result = reply.body.toLowerCase().includes('status unknown') ? 'result unknown' : 'failed';
-    return failed(action, `${result}, details: ${reply.status}, ${reply.body}`, reply, session);
+  const { view } = await readExisting(cluster, session);
+  terminal.out('Current cluster topology');
+  terminal.table(printedMembers({ cluster, view, format: 'pretty' }));
+  const plan = await askForPlan({ action, cluster, view }, options, terminal);
+  for (const warning of plan.warnings) terminal.talk(warningText(warning));
+  if (!options.isForced) await confirm(plan, terminal);
+  const print = (text: string): void => terminal.out(`${localStamp(terminal.now())} ${text}`);
+  const onFallback = (): void => print(`Could not ${action} using Patroni api, falling back to DCS`);
+  try {
+    print(
+      outcomeText(
+        plan,
+        await runFromTerminal(terminal, (run) => runLeaderChange(plan, session, { ...run, onFallback })),
+      ),
+    );
+  } catch (error) {
+    if (error instanceof LeaderNotChanged) return reportFailure(action, error, session);
+    throw error;
   }
   const after = await tryRead(cluster, session);
-  if ('why' in after) session.terminal.talk(`Warning: the new state of the cluster is unknown: ${after.why}`);
-  else session.terminal.table(printedMembers({ cluster, view: after.view, format: 'pretty' }));
+  if ('why' in after) terminal.talk(`Warning: the new state of the cluster is unknown: ${after.why}`);
+  else terminal.table(printedMembers({ cluster, view: after.view, format: 'pretty' }));
   return 0;
 }
 
-/**
- * Sends the request to the leader, or to the candidate if there is none. Any other member would add a round trip
- * through etcd.
- */
-async function post(action: Action, { request }: Confirmed, view: ClusterView, session: Session): Promise<ApiReply> {
-  const candidate = view.members.find(({ name }) => name === request.candidate);
-  const apiUrl = (leaderMember(view) ?? candidate)?.data.apiUrl;
-  if (apiUrl === undefined) return { kind: 'unreachable', why: 'no member has published an api_url' };
-  const body = { candidate: request.candidate ?? null, leader: request.leader, scheduled_at: request.scheduledAt };
-  const call = (path: string): Promise<ApiReply> =>
-    session.callApi({ method: 'POST', url: withPath(apiUrl, path) ?? apiUrl, body, budgetMs: BUDGET_MS });
-  const reply = await call(`/${action}`);
-  const isOld = reply.kind === 'answered' && reply.status === 501 && reply.body.includes(NO_SUCH_OPERATION);
-  return isOld && action === 'switchover' ? call('/failover') : reply;
+/** Each answer is checked before the next question. */
+async function askForPlan(
+  change: LeaderChange,
+  options: ManualFailoverOptions,
+  terminal: Terminal,
+): Promise<LeaderChangePlan> {
+  const { action, view } = change;
+  const ask = async (question: string, fallback: string): Promise<string> =>
+    options.isForced ? fallback : terminal.ask(question, fallback);
+  const title = isStandbyCluster(view.config.raw ?? {}) ? 'Standby Leader' : 'Primary';
+  const leader =
+    action === 'switchover'
+      ? currentLeader(change, options.leader ?? (await ask(title, currentLeader(change))))
+      : undefined;
+  const names = possibleCandidates(change).map(({ name }) => `'${name}'`);
+  const candidate = (options.candidate ?? (await ask(`Candidate [${names.join(', ')}]`, ''))) || undefined;
+  const immediate = planLeaderChange(change, { leader, candidate });
+  if (action === 'failover') return immediate;
+  const question = (example: string): string => `When should the switchover take place (e.g. ${example} ) `;
+  const scheduledAt = await scheduledTime({ ...options, action, question, view }, { terminal });
+  return planLeaderChange(change, { leader, candidate, scheduledAt });
 }
 
-function failed(action: Action, details: string, reply: ApiReply, session: Session): number {
-  const title = action === 'switchover' ? 'Switchover' : 'Failover';
-  printFailure(`${title} ${details}`, reply, session.terminal);
+async function confirm(
+  { action, cluster, view, request, isAsynchronous }: LeaderChangePlan,
+  terminal: Terminal,
+): Promise<void> {
+  const { candidate, scheduledAt } = request;
+  const demoting = view.leader === undefined ? '' : `, demoting current leader ${view.leader.name}`;
+  const subjects = [
+    ...(action === 'failover' && isAsynchronous ? [`failover to the asynchronous node ${candidate}`] : []),
+    scheduledAt === undefined
+      ? `${action} cluster ${cluster}${demoting}`
+      : `schedule ${action} of cluster ${cluster} at ${scheduledAt}${demoting}`,
+  ];
+  for (const subject of subjects)
+    if (!(await terminal.confirm(`Are you sure you want to ${subject}?`)))
+      throw new Refusal(CTL_ERRORS.failoverDeclined({ action }));
+}
+
+function outcomeText({ action, request: { candidate } }: LeaderChangePlan, outcome: LeaderChangeOutcome): string {
+  if (outcome.kind === 'scheduled') return 'Switchover scheduled';
+  const { done } = WORDS[action];
+  return candidate === undefined || candidate === outcome.leader
+    ? `Successfully ${done.toLowerCase()} to "${outcome.leader}"`
+    : `${done} to "${outcome.leader}" instead of "${candidate}"`;
+}
+
+/** A request that the REST API did not accept gets patronictl's line and exit code. A later failure is an ordinary error. */
+function reportFailure(action: LeaderAction, error: LeaderNotChanged, session: Session): number {
+  const { reply, isUnknown, problem } = error;
+  if (statusOf(reply) === 200) throw error;
+  const details = reply.kind === 'answered' ? `${reply.status}, ${reply.body}` : reply.why;
+  printFailure(
+    `${WORDS[action].title} ${isUnknown ? 'result unknown' : 'failed'}, details: ${details}`,
+    reply,
+    session.terminal,
+  );
+  if (problem.code !== CTL_ERRORS.leaderUnchanged.code) session.terminal.talk(formatProblem(problem));
   return refusedExit(session);
 }

@@ -1,21 +1,20 @@
-// Plans and runs actions. An action runs on the server, so it continues when its page is closed, and every page sees its progress.
-import { randomUUID } from 'node:crypto';
+// Plans and starts actions, and shows the cluster's operation records. An action runs on the server, so it continues when its page is closed.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client, Observer } from '../../../client/client.ts';
 import { readExisting } from '../../../client/read-cluster.ts';
+import { OperationConflict } from '../../../client/record/operation.ts';
+import type { OperationRecord } from '../../../core/operations/record.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { shellCommand } from '../../../system/shell-quote.ts';
 import { failureOf } from '../failure.ts';
 import type { Hub } from '../hub.ts';
 import type { Action, Operation, Plan } from '../protocol.ts';
 import type { DashboardSource } from '../source.ts';
 import type { ClusterMonitor } from '../state/cluster-monitor.ts';
-import { backupAction } from './backup-action.ts';
-import { pauseAction, reinitializeAction, restartAction, switchoverAction } from './cluster-actions.ts';
-import { configAction } from './config-action.ts';
-import type { ActionDefinition, ActionSession } from './definition.ts';
-import { RecordingTerminal } from './recording-terminal.ts';
-
-const FINISHED_KEPT = 10;
+import { callerOf, FINISHED_SHOWN, shownOperation, shownOperations } from '../state/shown-operations.ts';
+import { commandOf, planAction, type PlannedAction } from './definitions.ts';
 
 export interface OperationParts {
   readonly source: DashboardSource;
@@ -28,105 +27,97 @@ export interface OperationParts {
 
 export class Operations {
   readonly #parts: OperationParts;
-  /** The running operations, by the resource that they use. */
-  readonly #running = new Map<string, Operation>();
-  #all: readonly Operation[] = [];
+  /** The records of this dashboard's recent actions, by id. They are newer than those in etcd. */
+  readonly #own = new Map<string, OperationRecord>();
 
   constructor(parts: OperationParts) {
     this.#parts = parts;
-    parts.hub.publish('operations', []);
+    this.publish();
   }
 
   async plan(action: Action, user: string): Promise<Plan> {
-    const { source, monitor, signal } = this.#parts;
-    const definition = definitionOf(action, source.cluster);
-    const { command } = definition;
+    const { cluster, dcs } = this.#parts.source;
+    const command = shellCommand('kornakctl', ...commandOf(action, cluster));
     try {
-      this.#assertFree(definition);
-      const session = sessionOf(source, user, new RecordingTerminal(signal));
-      const { view } = await readExisting(source.cluster, session);
-      return { command, ...(await definition.plan({ view, overview: monitor.overview() }, session)) };
+      await dcs.operations(cluster).check({ kind: action.kind === 'restart' ? 'rolling restart' : action.kind });
+      return { command, ...(await (await this.#planned(action, user)).preview()) };
     } catch (error) {
       if (!(error instanceof KornakError)) throw error;
-      return { command, steps: [], warnings: [], refusal: failureOf(error) };
+      return { command, steps: [], warnings: [], refusal: failureOf(asBusy(error)) };
     }
   }
 
-  /** Returns at once. Throws Refusal if a conflicting action is running. */
-  start(action: Action, user: string): Operation {
-    const definition = definitionOf(action, this.#parts.source.cluster);
-    this.#assertFree(definition);
-    const { title, resource } = definition;
-    const started: Operation = {
-      id: randomUUID(),
-      kind: action.kind,
-      title,
-      user,
-      startedAt: Date.now(),
-      state: 'running',
-      lines: [],
-    };
-    this.#running.set(resource, started);
-    this.#show(started);
-    this.#run(definition, started).catch((error: unknown) => this.#parts.source.logError(error));
-    return started;
+  /** Returns as soon as the action has its record. Throws Refusal if it cannot start. */
+  async start(action: Action, user: string): Promise<Operation> {
+    const planned = await this.#planned(action, user);
+    return new Promise((resolve, reject) => {
+      this.#run(planned, callerOf(user), (record) => resolve(shownOperation(record))).catch(reject);
+    });
   }
 
-  #assertFree({ resource }: ActionDefinition): void {
-    const running = this.#running.get(resource);
-    if (running !== undefined) throw new Refusal(DASHBOARD_ERRORS.busy({ title: running.title, user: running.user }));
+  publish(): void {
+    const { hub, monitor } = this.#parts;
+    hub.publish('operations', shownOperations(monitor.operations(), [...this.#own.values()]));
   }
 
-  async #run(definition: ActionDefinition, started: Operation): Promise<void> {
+  async #planned(action: Action, user: string): Promise<PlannedAction> {
+    const { source, monitor } = this.#parts;
+    const client = clientOf(source, callerOf(user));
+    const { view } = await readExisting(source.cluster, client);
+    return planAction(action, { cluster: source.cluster, view, overview: monitor.overview(), client });
+  }
+
+  /** Rejects only if the action got no record. A later failure is in the record. */
+  async #run(planned: PlannedAction, requestedBy: string, onRecord: (record: OperationRecord) => void): Promise<void> {
     const { source, signal, onEnd } = this.#parts;
-    const terminal: RecordingTerminal = new RecordingTerminal(signal, () =>
-      this.#show({ ...started, lines: terminal.lines, progress: terminal.current }),
-    );
-    const session = sessionOf(source, started.user, terminal);
-    const failure = await definition.run(session).then(
-      () => undefined,
-      (error: unknown) => {
-        if (!(error instanceof KornakError)) source.logError(error);
-        return failureOf(error);
-      },
-    );
-    const state = failure === undefined ? 'succeeded' : 'failed';
-    this.#running.delete(definition.resource);
-    this.#show({ ...started, state, failure, lines: terminal.lines, endedAt: Date.now() });
+    let last: OperationRecord | undefined;
+    const onChange = (record: OperationRecord): void => {
+      last = record;
+      this.#remember(record);
+      onRecord(record);
+    };
+    await planned.run({ requestedBy, signal, onChange, observer: clockUntil(signal) }).catch((error: unknown) => {
+      if (last === undefined) throw asBusy(error);
+      if (!(error instanceof KornakError)) source.logError(error);
+      if (last.state === 'running') onChange({ ...last, state: 'interrupted', problem: failureOf(error) });
+    });
     onEnd();
-    await session.dcs.record(source.cluster, `${started.title}: ${failure === undefined ? state : failure.message}`);
+    if (last === undefined) return;
+    const { title, state, failure } = shownOperation(last);
+    await source.dcs.record(source.cluster, `${title}: ${failure?.message ?? state}`, requestedBy);
   }
 
-  #show(operation: Operation): void {
-    this.#all = [operation, ...this.#all.filter(({ id }) => id !== operation.id)]
-      .toSorted((a, b) => b.startedAt - a.startedAt)
-      .filter(({ state }, index) => state === 'running' || index < FINISHED_KEPT);
-    this.#parts.hub.publish('operations', this.#all);
+  #remember(record: OperationRecord): void {
+    this.#own.set(record.id, record);
+    const finished = [...this.#own.values()].filter(({ state }) => state !== 'running');
+    for (const { id } of finished.slice(0, -FINISHED_SHOWN)) this.#own.delete(id);
+    this.publish();
   }
 }
 
-function definitionOf(action: Action, cluster: string): ActionDefinition {
-  if (action.kind === 'switchover') return switchoverAction(cluster, action.leader, action.candidate);
-  if (action.kind === 'restart') return restartAction(cluster, action.isPendingOnly);
-  if (action.kind === 'reinitialize') return reinitializeAction(cluster, action.member);
-  if (action.kind === 'backup') return backupAction(cluster, action.type);
-  if (action.kind === 'edit-config') return configAction(cluster, action);
-  return pauseAction(cluster, action.kind);
+/** Names a running operation as the pages do. */
+function asBusy(error: unknown): unknown {
+  if (!(error instanceof OperationConflict) || error.blocker.state !== 'running') return error;
+  const { title, user } = shownOperation(error.blocker);
+  return new Refusal(DASHBOARD_ERRORS.busy({ title, user }));
 }
 
-/** Every request and every audit entry of the session names the user. */
-function sessionOf(
-  { cluster, dcs, callApi }: DashboardSource,
-  user: string,
-  terminal: RecordingTerminal,
-): ActionSession {
-  const caller = `${user} (dashboard)`;
+/** The pages take the progress from the record. */
+function clockUntil(signal: AbortSignal): Observer {
   return {
-    terminal,
+    progress: () => undefined,
+    now: () => new Date(),
+    sleep: (ms) =>
+      sleep(ms, undefined, { signal }).catch(() => Promise.reject(new Refusal(DASHBOARD_ERRORS.stopped()))),
+  };
+}
+
+/** Every request and every audit entry of the client names the caller. */
+function clientOf({ cluster, dcs, callApi }: DashboardSource, caller: string): Client {
+  return {
     dcs: { ...dcs, record: (name, text) => dcs.record(name, text, caller) },
     callApi: (call) => callApi({ ...call, userAgent: caller }),
     scope: cluster,
     ownApiUrl: undefined,
-    isStrict: true,
   };
 }

@@ -101,7 +101,12 @@ export function sessionSource(
       last =
         'why' in reading
           ? { ...last, isCurrent: false }
-          : { view: reading.view, isCurrent: true, journals: () => [reading.events(), reading.audit()] };
+          : {
+              view: reading.view,
+              isCurrent: true,
+              journals: () => [reading.events(), reading.audit()],
+              operations: reading.operations,
+            };
       return last;
     },
     knownApiUrls: () => apiUrls,

@@ -74,7 +74,7 @@ export function dashboardApp(parts: AppParts): Hono<Env> {
   });
   app.post('/api/operations', async (context) => {
     const action = actionFrom(await context.req.text());
-    return context.json(dashboard.operations.start(action, context.var.visitor.user ?? ''), 202);
+    return context.json(await dashboard.operations.start(action, context.var.visitor.user ?? ''), 202);
   });
 
   app.get('*', (context) => assetResponse(context, assets) ?? context.notFound());

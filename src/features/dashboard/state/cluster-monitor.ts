@@ -3,6 +3,7 @@
 import { storedEventsOf } from '../../../api/status/stored-event.ts';
 import { slotNameOf } from '../../../core/layout/slot-name.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
+import type { OperationRecord } from '../../../core/operations/record.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import type { Hub } from '../hub.ts';
 import type { Overview } from '../protocol.ts';
@@ -77,6 +78,10 @@ export class ClusterMonitor {
       (report) => report?.state === 'failed' && report.failure?.code !== HOST_ERRORS.unsupported.code,
     );
     return overviewOf({ ...this.facts(), now: Date.now(), etcdSeenAt: this.#etcdSeenAt, issueCount, hasFailedChecks });
+  }
+
+  operations(): readonly OperationRecord[] {
+    return this.#reading.operations?.() ?? [];
   }
 
   /** The members that answered their last probe, leader first. */

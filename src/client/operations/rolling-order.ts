@@ -1,13 +1,14 @@
 // Chooses the next step of a rolling restart. It depends only on the members' state, so that another run can resume at
 // any point.
-import type { JsonRecord } from '../../../core/model/json-record.ts';
-import { isRecord } from '../../../core/model/json-record.ts';
+import { type JsonRecord, isRecord } from '../../core/model/json-record.ts';
 
 export interface MemberState {
   readonly name: string;
   readonly leads: boolean;
   readonly mayLead: boolean;
   readonly isVoter: boolean;
+  /** Its replay is waiting for `recovery_min_apply_delay`. */
+  readonly isDelayed?: boolean;
   /** When its PostgreSQL was started. */
   readonly startedAt: string;
   /** `old_value` and `new_value` for each parameter, or undefined if no restart is pending. */
@@ -56,6 +57,11 @@ export function nextStep(
   if (!standbys.some(({ mayLead }) => mayLead))
     return { kind: 'restart', name, why: 'leader, restarted in place because no replica can be promoted' };
   return { kind: 'switchover', name, why: 'leader, by switchover' };
+}
+
+/** A delayed replica can use a lowered parameter only after it has replayed the change, so another restart would not help now. */
+export function awaitsReplay(member: MemberState): boolean {
+  return member.isDelayed === true && changed(member, -1) !== undefined;
 }
 
 /** An old Patroni does not report why a restart is pending, so the standbys' reasons are used instead. */

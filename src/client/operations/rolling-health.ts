@@ -1,16 +1,15 @@
 // Runs before each step of a rolling restart, so that two members are never down at once.
 import { isDeepStrictEqual } from 'node:util';
-import { isList, lsnField, recordFromJson, textField } from '../../../core/layout/fields.ts';
-import type { JsonRecord } from '../../../core/model/json-record.ts';
-import { isRecord } from '../../../core/model/json-record.ts';
-import type { ClusterView, Member } from '../../../core/model/cluster.ts';
-import { isNeverLeader } from '../../../core/model/tags.ts';
-import { callMember } from '../../../client/call-member.ts';
-import { Refusal } from '../../../system/refusal.ts';
-import type { Session } from '../../session.ts';
-import { tryRead } from '../../../client/read-cluster.ts';
-import type { MemberState } from './next-step.ts';
-import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { isList, lsnField, textField } from '../../core/layout/fields.ts';
+import { type JsonRecord, isRecord } from '../../core/model/json-record.ts';
+import type { ClusterView, Member } from '../../core/model/cluster.ts';
+import { isNeverLeader } from '../../core/model/tags.ts';
+import { callMember, documentOf } from '../call-member.ts';
+import { Refusal } from '../../system/refusal.ts';
+import type { Client, Observer } from '../client.ts';
+import { tryRead } from '../read-cluster.ts';
+import type { MemberState } from './rolling-order.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
 
 export interface HealthCheck {
   readonly cluster: string;
@@ -37,29 +36,29 @@ const ASK_MS = 3_000;
 /** Two consecutive checks must agree, because a pending restart appears shortly after its cause. Throws Refusal on timeout. */
 export async function waitUntilHealthy(
   { cluster, names, withinMs, part }: HealthCheck,
-  session: Session,
+  client: Client,
+  observer: Observer,
 ): Promise<HealthyCluster> {
-  const { terminal } = session;
-  const endMs = terminal.now().getTime() + withinMs;
+  const endMs = observer.now().getTime() + withinMs;
   let mark: bigint | undefined;
   const look = async (): Promise<HealthyCluster | string> => {
-    const reading = await tryRead(cluster, session);
+    const reading = await tryRead(cluster, client);
     if ('why' in reading) return reading.why;
     const { view } = reading;
     assertRestartable(view);
-    const all = await Promise.all(view.members.map((member) => asked(member, session)));
+    const all = await Promise.all(view.members.map((member) => asked(member, client)));
     mark ??= positionOf(all.find(({ name }) => name === view.leader?.name));
     const troubles = [clusterTrouble(view, names), ...all.map((member) => memberTrouble(member, all, view, mark))];
     return troubles.find(Boolean) ?? { view, states: all.map((member) => memberStateOf(member, view)) };
   };
-  for (let before: unknown; ; await terminal.sleep(PACE_MS)) {
+  for (let before: unknown; ; await observer.sleep(PACE_MS)) {
     const found = await look();
     if (typeof found !== 'string' && isDeepStrictEqual(found.states, before)) return found;
     before = typeof found === 'string' ? undefined : found.states;
     const trouble = typeof found === 'string' ? found : 'the state of the members is still changing';
-    if (terminal.now().getTime() > endMs)
+    if (observer.now().getTime() > endMs)
       throw new Refusal(CTL_ERRORS.rollingNotHealthy({ seconds: withinMs / 1000, detail: trouble }));
-    terminal.progress(trouble, part);
+    observer.progress(`waiting until the cluster is ready: ${trouble}`, part);
   }
 }
 
@@ -73,9 +72,9 @@ export function assertRestartable({ config, members, failover }: ClusterView): v
   }
 }
 
-async function asked(member: Member, session: Session): Promise<MemberWithStatus> {
-  const reply = await callMember(member, { method: 'GET', path: '/patroni', budgetMs: ASK_MS }, session);
-  return { ...member, status: (reply.kind === 'answered' && recordFromJson(reply.body)) || {} };
+async function asked(member: Member, client: Client): Promise<MemberWithStatus> {
+  const reply = await callMember(member, { method: 'GET', path: '/patroni', budgetMs: ASK_MS }, client);
+  return { ...member, status: documentOf(reply) };
 }
 
 function positionOf(member: MemberWithStatus | undefined): bigint | undefined {
@@ -114,10 +113,14 @@ function memberTrouble(
   return status['role'] === 'replica' ? `${name} has not been promoted yet` : undefined;
 }
 
-/** A standby that cannot be promoted may be delayed on purpose. */
+function isDelayed({ data }: Member): boolean {
+  return data.kornak?.replayStall === 'delayed';
+}
+
+/** After a restart, a delayed replica streams only once it has replayed the WAL that it already has, which takes as long as its delay. */
 function standbyTrouble(member: MemberWithStatus, all: readonly MemberWithStatus[], mark: bigint): string | undefined {
   const { name, data } = member;
-  if (data.tags?.['nostream']) return undefined;
+  if (data.tags?.['nostream'] || isDelayed(member)) return undefined;
   const senders = all.flatMap(({ status: { replication } }) =>
     isList(replication) ? replication.filter(isRecord) : [],
   );
@@ -130,11 +133,24 @@ function isSynchronous({ config: { value } }: ClusterView): boolean {
   return value !== undefined && value.synchronousMode !== 'off';
 }
 
-function mayLead({ data: { tags = {}, kornak } }: Member, view: ClusterView): boolean {
+function mayLead(member: Member, view: ClusterView): boolean {
+  const { tags = {}, kornak } = member.data;
+  if (isDelayed(member)) return false;
   const isNeverVoter = Boolean(tags['nosync'] ?? Number(tags['sync_priority']) <= 0);
   return (
     kornak?.unfit === undefined && !isNeverLeader(tags) && !tags['nostream'] && !(isSynchronous(view) && isNeverVoter)
   );
+}
+
+/** The members' states as their keys show them, which is enough for a plan. */
+export function publishedStates(view: ClusterView): readonly MemberState[] {
+  return view.members.map((member) => {
+    const status = {
+      pending_restart: member.data.pendingRestart,
+      pending_restart_reason: member.data.pendingRestartReason,
+    };
+    return memberStateOf({ ...member, status }, view);
+  });
 }
 
 function memberStateOf(member: MemberWithStatus, view: ClusterView): MemberState {
@@ -145,6 +161,7 @@ function memberStateOf(member: MemberWithStatus, view: ClusterView): MemberState
     leads: name === view.leader?.name,
     mayLead: mayLead(member, view) && status['watchdog_failed'] !== true,
     isVoter: view.sync.value.voters.includes(name),
+    isDelayed: isDelayed(member),
     startedAt: textField(status, 'postmaster_start_time') ?? '',
     pending: status['pending_restart'] === true ? reasons : undefined,
   };

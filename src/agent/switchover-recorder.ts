@@ -1,0 +1,117 @@
+// Keeps the record of a switchover that has no other owner: one that was scheduled or requested over REST, or whose kornakctl was killed.
+// It only reads the HA loop's snapshots. The loop never waits for it, and proceeds whether or not the record can be written.
+import { OperationConflict, type OperationRequest, type RunningOperation } from '../client/record/operation.ts';
+import type { Operations } from '../client/record/operations.ts';
+import { scheduledMs } from '../core/decide/operator/due.ts';
+import type { ClusterView, FailoverRequest } from '../core/model/cluster.ts';
+import {
+  droppedProblem,
+  LEADER_CHANGE_MS,
+  type LeaderChangeStage,
+  leaderChangeStage,
+  switchoverDetail,
+  unconfirmedProblem,
+} from '../core/operations/leader-change.ts';
+import { OPERATION_ERRORS } from '../errors/operations.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Log } from '../ports/log.ts';
+import { reasonOf } from '../postgres/job-failure.ts';
+import { deadlineIn, poll } from '../system/deadline.ts';
+import { Refusal } from '../system/refusal.ts';
+
+export interface RecorderParts {
+  readonly name: string;
+  readonly operations: Operations;
+  readonly clock: Clock;
+  readonly log: Pick<Log, 'log'>;
+}
+
+interface Switchover {
+  readonly request: FailoverRequest;
+  /** Of the failover key. */
+  readonly revision: number;
+  readonly givenUp: AbortController;
+  stage: LeaderChangeStage;
+}
+
+const POLL_MS = 100;
+
+export class SwitchoverRecorder {
+  readonly #parts: RecorderParts;
+  #last: Switchover | undefined;
+
+  constructor(parts: RecorderParts) {
+    this.#parts = parts;
+  }
+
+  /** Call it after every cycle that has seen etcd. */
+  look(view: ClusterView, wallMs: number): void {
+    const { name, log } = this.#parts;
+    const last = this.#last;
+    if (last?.stage.kind === 'waiting') {
+      last.stage = leaderChangeStage(view, name);
+      return;
+    }
+    const { value: request, revision } = view.failover;
+    if (
+      request?.leader !== name ||
+      view.leader?.name !== name ||
+      revision === last?.revision ||
+      !isDue(request, view, wallMs)
+    )
+      return;
+    this.#last = { request, revision, givenUp: new AbortController(), stage: leaderChangeStage(view, name) };
+    this.#record(this.#last).catch((error: unknown) =>
+      log.log('INFO', `the switchover has no operation record: ${reasonOf(error)}`),
+    );
+  }
+
+  /** The agent is exiting. */
+  close(): void {
+    this.#last?.givenUp.abort();
+  }
+
+  async #record(switchover: Switchover): Promise<void> {
+    const { operations } = this.#parts;
+    const { request, givenUp } = switchover;
+    const requestedBy = request.scheduledAt === undefined ? undefined : 'the schedule';
+    const start = (more?: Partial<OperationRequest>): Promise<unknown> =>
+      operations.start(
+        { kind: 'switchover', detail: switchoverDetail(request), requestedBy, signal: givenUp.signal, ...more },
+        (operation) => this.#follow(switchover, operation),
+      );
+    const owned = (await operations.list()).find(({ kind, state }) => kind === 'switchover' && state === 'running');
+    if (owned !== undefined) {
+      const { problem, parent, requested_by: user } = await operations.follow(owned.id, () => undefined);
+      if (problem?.code === OPERATION_ERRORS.ownerLost.code) await start({ resumes: true, parent, requestedBy: user });
+      return;
+    }
+    await start().catch((error: unknown) => {
+      // The request has been accepted already, so it is shown inside the operation that would have excluded it.
+      if (error instanceof OperationConflict) return start({ parent: error.blocker.id });
+      throw error;
+    });
+  }
+
+  async #follow(switchover: Switchover, operation: RunningOperation): Promise<LeaderChangeStage> {
+    await operation.passPointOfNoReturn();
+    const hasEnded = (): true | undefined => {
+      if (switchover.stage.kind !== 'waiting') return true;
+      const { kind: _, ...progress } = switchover.stage;
+      operation.progress(progress);
+      return undefined;
+    };
+    await poll(hasEnded, POLL_MS, deadlineIn(this.#parts.clock, LEADER_CHANGE_MS, operation.signal));
+    const { stage, givenUp } = switchover;
+    if (stage.kind === 'promoted') return stage;
+    if (stage.kind === 'dropped') throw new Refusal(droppedProblem('switchover'));
+    // Aborting makes the record end as interrupted instead of failed.
+    const unknown = new Refusal(unconfirmedProblem('switchover', stage.waiting_for));
+    givenUp.abort(unknown);
+    throw unknown;
+  }
+}
+
+function isDue(request: FailoverRequest, { config }: ClusterView, wallMs: number): boolean {
+  return request.scheduledAt === undefined || (config.value?.paused !== true && (scheduledMs(request) ?? 0) <= wallMs);
+}

@@ -1,0 +1,198 @@
+// Restarts all members one at a time. The operation's record holds each server's start time from when the run began. A server that
+// still has that start time needs a restart, so another process can resume the run at any point.
+import { recordFromJson, textField } from '../../core/layout/fields.ts';
+import type { ClusterView } from '../../core/model/cluster.ts';
+import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
+import type { Warning } from '../../errors/problem.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { failureDetail, memberRefusal } from '../call-member.ts';
+import type { Client, Observer } from '../client.ts';
+import type { OperationRequest, RunningOperation } from '../record/operation.ts';
+import { type RunOptions, runRecorded } from './recorded.ts';
+import { restartMember } from './restart.ts';
+import { assertRestartable, promotableStandbys, publishedStates, waitUntilHealthy } from './rolling-health.ts';
+import { awaitsReplay, type MemberState, nextStep, type Step } from './rolling-order.ts';
+import { planLeaderChange, runLeaderChange } from './switchover.ts';
+
+export interface RollingRequest {
+  /** Restart only the members that have a pending restart. */
+  readonly isPending: boolean;
+  /** Continue an interrupted run, if there is one. */
+  readonly resumes: boolean;
+  /** How long to wait for a healthy cluster before each step. */
+  readonly withinMs: number;
+}
+
+export interface RollingPlan extends RollingRequest {
+  readonly cluster: string;
+  readonly view: ClusterView;
+  /** The expected steps of a new run. The run chooses each step again from the members' state at that time. */
+  readonly steps: readonly Step[];
+  readonly warnings: readonly Warning[];
+}
+
+export interface FinishedStep extends Step {
+  /** The new leader, after a switchover. */
+  readonly leader?: string | undefined;
+}
+
+export interface RollingOutcome {
+  readonly warnings: readonly Warning[];
+}
+
+export interface RollingRunOptions extends RunOptions {
+  readonly onResume?: (began: string) => void;
+  readonly onStep?: (step: FinishedStep) => void;
+}
+
+interface Run extends RollingRunOptions {
+  readonly plan: RollingPlan;
+  readonly client: Client;
+  readonly operation: RunningOperation;
+  /** Unlike `observer`, it keeps sleeping after a cancellation, so that a switchover is followed to its end. */
+  readonly clock: Pick<Observer, 'sleep'>;
+}
+
+interface InitialState {
+  readonly began: string;
+  readonly started: JsonRecord;
+  /** The member of the most recent step. */
+  readonly turn?: string | undefined;
+}
+
+export const HEALTHY_WITHIN_MS = 300_000;
+/** An older record is assumed to belong to an unrelated restart, so all members are restarted again. */
+const RESUMED_MS = 3_600_000;
+/** If one parameter is raised and another lowered, a standby restarts both before and after its leader. */
+const TURNS_MAX = 2;
+
+/** Throws Refusal if the cluster must not be restarted now. */
+export function planRollingRestart(cluster: string, view: ClusterView, request: RollingRequest): RollingPlan {
+  assertRestartable(view);
+  const steps: Step[] = [];
+  const isDone = ({ name }: MemberState): boolean => steps.some((step) => step.name === name);
+  const isDue = (state: MemberState): boolean => !isDone(state) && (!request.isPending || state.pending !== undefined);
+  let states = publishedStates(view);
+  for (let step = nextStep(states, isDue); step !== undefined; step = nextStep(states, isDue)) {
+    steps.push(step);
+    states = states.map((state) => (isDone(state) ? { ...state, pending: undefined } : state));
+  }
+  return { ...request, cluster, view, steps, warnings: rollingWarnings(view).map((message) => ({ message })) };
+}
+
+function rollingWarnings(view: ClusterView): readonly string[] {
+  const promotable = promotableStandbys(view).length;
+  const { synchronousModeStrict, synchronousNodeCount = 1 } = view.config.value ?? {};
+  if (promotable === 0) return ['no replica can be promoted, so writes will fail while the leader restarts'];
+  const isTight = synchronousModeStrict === true && promotable <= synchronousNodeCount;
+  return isTight ? ['strict synchronous mode has no spare standby, so commits may block while a standby restarts'] : [];
+}
+
+/** Throws Refusal unless it succeeded. A cancellation takes effect after the current step. */
+export function runRollingRestart(
+  plan: RollingPlan,
+  client: Client,
+  options: RollingRunOptions,
+): Promise<RollingOutcome> {
+  const request: OperationRequest = {
+    kind: 'rolling restart',
+    detail: plan.isPending ? 'of members with a pending restart' : undefined,
+    resumes: plan.resumes,
+    waitsFor: ({ kind }) => kind === 'rolling restart' || kind === 'switchover',
+  };
+  return runRecorded(client.dcs.operations(plan.cluster), request, options, async (operation, observer) => {
+    const run = { ...options, plan, client, operation, observer, clock: options.observer };
+    const { members, config } = plan.view;
+    // Patroni rereads the configuration once per cycle and does not report which revision it has.
+    if (members.some(({ data }) => data.kornak === undefined)) {
+      observer.progress('waiting for the Patroni members to read the configuration');
+      await observer.sleep(config.value?.loopWaitMs ?? 0);
+    }
+    return roll(run, await earlierRun(run));
+  });
+}
+
+/** Kornak 0.2 keeps its progress in a key of its own. Deleting that key also stops such a run before its next step. */
+async function earlierRun({ plan, client: { dcs }, operation, observer }: Run): Promise<InitialState | undefined> {
+  const { rolling } = await dcs.read(plan.cluster);
+  const stored = rolling === undefined ? operation.previous?.data : recordFromJson(rolling.value);
+  const data = plan.resumes ? (stored ?? {}) : {};
+  if (rolling !== undefined) {
+    await operation.confirm({ data });
+    await dcs.deleteRolling(plan.cluster, rolling.modRevision);
+  }
+  const { began, started } = data;
+  const isRecent = observer.now().getTime() - Date.parse(textField(data, 'stepped') ?? '') < RESUMED_MS;
+  return isRecent && typeof began === 'string' && isRecord(started)
+    ? { began, started, turn: textField(data, 'turn') }
+    : undefined;
+}
+
+async function roll(run: Run, earlier: InitialState | undefined): Promise<RollingOutcome> {
+  const { plan, client, operation, observer } = run;
+  if (earlier !== undefined) run.onResume?.(earlier.began);
+  const names = [...plan.view.members.map(({ name }) => name), ...Object.keys(earlier?.started ?? {})];
+  let healthy = await waitUntilHealthy({ ...plan, names, part: 0 }, client, observer);
+  const initial: InitialState = earlier ?? {
+    began: observer.now().toISOString(),
+    started: Object.fromEntries(healthy.states.map(({ name, startedAt }) => [name, startedAt])),
+  };
+  const isDue = (state: MemberState): boolean =>
+    initial.started[state.name] === state.startedAt
+      ? !plan.isPending || state.pending !== undefined
+      : state.pending !== undefined && !awaitsReplay(state);
+  const steps: FinishedStep[] = [];
+  for (
+    let step = nextStep(healthy.states, isDue, initial.turn);
+    step !== undefined;
+    step = nextStep(healthy.states, isDue)
+  ) {
+    const { name } = step;
+    if (steps.filter((each) => each.name === name).length >= TURNS_MAX)
+      throw new Refusal(CTL_ERRORS.rollingStillPending({ name, count: TURNS_MAX }));
+    const part = 1 - healthy.states.filter(isDue).length / healthy.states.length;
+    const data = { ...initial, turn: name, stepped: observer.now().toISOString() };
+    observer.progress(`${step.kind} of ${name}`, part);
+    await operation.confirm({ data: { ...data, steps: [...steps] } });
+    const finished =
+      step.kind === 'restart'
+        ? await restart(step, healthy.view, client)
+        : await switchOver(step, healthy.view, part, run);
+    steps.push(finished);
+    run.onStep?.(finished);
+    await operation.confirm({ data: { ...data, steps: [...steps] } });
+    healthy = await waitUntilHealthy({ ...plan, names, part }, client, observer);
+  }
+  return { warnings: healthy.states.filter(awaitsReplay).map(({ name }) => CTL_ERRORS.rollingAwaitsReplay({ name })) };
+}
+
+async function restart(step: Step, view: ClusterView, client: Client): Promise<FinishedStep> {
+  const { name } = step;
+  const member = view.members.find((each) => each.name === name);
+  if (member === undefined) throw new Refusal(CTL_ERRORS.rollingMemberGone({ name }));
+  // The condition makes a standby refuse if it has been promoted in the meantime.
+  const { kind, reply } = await restartMember(
+    member,
+    { role: name === view.leader?.name ? undefined : 'replica' },
+    client,
+  );
+  if (kind === 'restarted') return step;
+  throw memberRefusal(CTL_ERRORS.rollingStepFailed({ action: 'restart', name, detail: failureDetail(reply) }), reply);
+}
+
+async function switchOver(step: Step, view: ClusterView, part: number, run: Run): Promise<FinishedStep> {
+  const { plan, client, operation, observer, clock, requestedBy, signal } = run;
+  const change = planLeaderChange({ action: 'switchover', cluster: plan.cluster, view }, { leader: step.name });
+  const outcome = await runLeaderChange(change, client, {
+    requestedBy,
+    signal,
+    parent: operation.id,
+    observer: { ...observer, sleep: (ms) => clock.sleep(ms), progress: (what) => observer.progress(what, part) },
+  });
+  return { ...step, leader: outcome.kind === 'promoted' ? outcome.leader : undefined };
+}
+
+export function stepText({ name, why, leader }: FinishedStep): string {
+  return `${name} (${why}): ${leader === undefined ? 'restarted successfully' : `Successfully switched over to "${leader}"`}`;
+}

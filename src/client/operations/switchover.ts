@@ -1,0 +1,287 @@
+// Switchover and manual failover. The agents carry out the request; this module sends it and waits until the new primary accepts writes.
+import type { ApiReply } from '../../api/client.ts';
+import { leaderMember } from '../../core/layout/decode-cluster.ts';
+import { isList } from '../../core/layout/fields.ts';
+import type { ClusterView, FailoverRequest, Member } from '../../core/model/cluster.ts';
+import { isRecord } from '../../core/model/json-record.ts';
+import { isNeverLeader } from '../../core/model/tags.ts';
+import { sizeText } from '../../core/model/units.ts';
+import {
+  droppedProblem,
+  LEADER_CHANGE_MS,
+  type LeaderAction,
+  type LeaderChangeStage,
+  leaderChangeStage,
+  promoting,
+  switchoverDetail,
+  unconfirmedProblem,
+} from '../../core/operations/leader-change.ts';
+import { progressText } from '../../core/operations/record.ts';
+import { isStandbyCluster } from '../../core/settings/is-standby-cluster.ts';
+import { API_ERRORS } from '../../errors/api.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
+import type { Problem, Warning } from '../../errors/problem.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { callMember, documentOf, failureDetail, memberRefusal, statusOf } from '../call-member.ts';
+import type { Client, Observer } from '../client.ts';
+import { memberNames, tryRead } from '../read-cluster.ts';
+import type { OperationRequest } from '../record/operation.ts';
+import { type RunOptions, runRecorded } from './recorded.ts';
+
+export interface LeaderChange {
+  /** A switchover needs a healthy leader, and a failover does not. */
+  readonly action: LeaderAction;
+  readonly cluster: string;
+  readonly view: ClusterView;
+}
+
+export interface LeaderChangePlan extends LeaderChange {
+  readonly request: FailoverRequest;
+  /** The mode is synchronous but the candidate is not, so it may lack acknowledged commits. */
+  readonly isAsynchronous: boolean;
+  readonly warnings: readonly Warning[];
+}
+
+export type LeaderChangeOutcome =
+  | { readonly kind: 'promoted'; readonly leader: string }
+  | { readonly kind: 'scheduled' };
+
+export interface LeaderChangeOptions extends RunOptions {
+  /** The REST API is unreachable, so the request is written directly to etcd. */
+  readonly onFallback?: () => void;
+}
+
+/** The change was refused or, if `isUnknown`, may still take place. */
+export class LeaderNotChanged extends Refusal {
+  readonly reply: ApiReply;
+  readonly isUnknown: boolean;
+
+  constructor(problem: Problem, reply: ApiReply, isUnknown: boolean) {
+    super(problem);
+    this.reply = reply;
+    this.isUnknown = isUnknown;
+  }
+}
+
+/** The API answers when the leader lock has moved, or after 30 s + 2 * max(10 s, loop_wait). */
+const REQUEST_MS = 180_000;
+const PROBE_MS = 3_000;
+const POLL_FIRST_MS = 25;
+const POLL_MAX_MS = 1_000;
+/** One WAL segment of the default size. Less than that is normally replayed within a second. */
+const NOTICEABLE_BYTES = 16n * 1024n * 1024n;
+
+/** Throws Refusal if there is no leader, or if it is not the `expected` one. */
+export function currentLeader({ cluster, view }: LeaderChange, expected?: string): string {
+  const leader = view.leader?.name;
+  if (leader === undefined) throw new Refusal(CTL_ERRORS.noLeader());
+  if (expected !== undefined && expected !== leader)
+    throw new Refusal(CTL_ERRORS.notTheLeader({ name: expected, cluster, leader }));
+  return leader;
+}
+
+/** Throws Refusal if there are none. */
+export function possibleCandidates({ action, view }: LeaderChange): readonly Member[] {
+  const candidates = view.members.filter(({ name, data }) => name !== view.leader?.name && !isNeverLeader(data.tags));
+  if (candidates.length === 0) throw new Refusal(CTL_ERRORS.noCandidates({ action }));
+  return candidates;
+}
+
+/** Throws Refusal if the request is invalid. Whether the candidate is healthy is left to the leader. */
+export function planLeaderChange(
+  change: LeaderChange,
+  wanted: { readonly [Field in keyof FailoverRequest]?: string | undefined },
+): LeaderChangePlan {
+  const { action, view } = change;
+  const { candidate, scheduledAt } = wanted;
+  const request = {
+    ...(action === 'switchover' && { leader: currentLeader(change, wanted.leader) }),
+    ...(candidate !== undefined && { candidate }),
+    ...(scheduledAt !== undefined && { scheduledAt }),
+  };
+  const successors = successorsOf(change, candidate);
+  const isVoter = view.sync.value.voters.some((voter) => voter.toLowerCase() === candidate?.toLowerCase());
+  const isSynchronous = (view.config.value?.synchronousMode ?? 'off') !== 'off';
+  // Today's lag says nothing about a scheduled switchover.
+  const warnings = scheduledAt === undefined ? successors.flatMap((member) => replayWarning(action, member)) : [];
+  return { ...change, request, isAsynchronous: isSynchronous && candidate !== undefined && !isVoter, warnings };
+}
+
+/** The named candidate, or else every replica that the cluster might choose. */
+function successorsOf(change: LeaderChange, name: string | undefined): readonly Member[] {
+  const { action, cluster, view } = change;
+  const candidates = possibleCandidates(change);
+  const names = memberNames(candidates);
+  if (name === undefined) {
+    if (action === 'failover') throw new Refusal(CTL_ERRORS.candidateRequired({ names }));
+    const { leader, voters } = view.sync.value;
+    return candidates.filter((member) => leader === undefined || voters.includes(member.name));
+  }
+  if (name === view.leader?.name) throw new Refusal(CTL_ERRORS.alreadyLeader({ name, cluster, names }));
+  const named = candidates.filter((member) => member.name === name);
+  if (named.length === 0) throw new Refusal(CTL_ERRORS.invalidCandidate({ name, cluster, names }));
+  return named;
+}
+
+/** Both positions come from the same report, so a report that is a few seconds old does not inflate the difference. */
+function replayWarning(action: LeaderAction, { name, data: { receiveLsn, replayLsn } }: Member): readonly Warning[] {
+  const bytes = receiveLsn === undefined || replayLsn === undefined ? 0n : receiveLsn - replayLsn;
+  if (bytes <= NOTICEABLE_BYTES) return [];
+  const effect = action === 'switchover' ? 'It cannot take over' : 'If it is promoted, the cluster accepts no writes';
+  return [
+    {
+      message: `${name} has ${sizeText(bytes)} of WAL left to replay. ${effect} until that is done.`,
+      hint: 'wait until "kornakctl list" shows no replay lag, or choose another candidate',
+    },
+  ];
+}
+
+/**
+ * Throws LeaderNotChanged, or OperationConflict. A failover takes no record, because nothing may block it. A scheduled switchover is
+ * recorded by the leader's agent when it is due.
+ */
+export function runLeaderChange(
+  plan: LeaderChangePlan,
+  client: Client,
+  options: LeaderChangeOptions,
+): Promise<LeaderChangeOutcome> {
+  const { action, cluster, request } = plan;
+  if (action === 'failover' || request.scheduledAt !== undefined) return changeLeader(plan, client, options);
+  // Aborting makes the record end as interrupted instead of failed.
+  const givenUp = new AbortController();
+  const record: OperationRequest = {
+    kind: 'switchover',
+    detail: switchoverDetail(request),
+    withoutEtcd: 'continue',
+    waitsFor: ({ kind }) => kind === 'switchover',
+    signal: AbortSignal.any([givenUp.signal, ...(options.signal ? [options.signal] : [])]),
+  };
+  return runRecorded(client.dcs.operations(cluster), record, options, async (operation, observer) => {
+    await operation.passPointOfNoReturn();
+    return changeLeader(plan, client, { ...options, observer }).catch((error: unknown) => {
+      if (error instanceof LeaderNotChanged && error.isUnknown) givenUp.abort(error);
+      throw error;
+    });
+  });
+}
+
+async function changeLeader(
+  plan: LeaderChangePlan,
+  client: Client,
+  { observer, onFallback }: LeaderChangeOptions,
+): Promise<LeaderChangeOutcome> {
+  observer.progress('waiting for the new leader');
+  const reply = await send(plan, client);
+  if (reply.kind === 'unreachable') {
+    onFallback?.();
+    await writeRequest(plan, reply.isUnsent === true, client);
+  }
+  if (plan.request.scheduledAt !== undefined) {
+    if (reply.kind === 'unreachable' || statusOf(reply) === 202) return { kind: 'scheduled' };
+    const isUnknown = reply.kind === 'late' || reply.code === API_ERRORS.scheduleUnknown.code;
+    throw new LeaderNotChanged(refusalOf(plan, reply), reply, isUnknown);
+  }
+  const stage = mayBeRunning(reply) ? await follow(plan, client, observer) : ({ kind: 'dropped' } as const);
+  observer.progress(undefined);
+  if (stage.kind === 'promoted') return stage;
+  if (stage.kind === 'dropped') throw new LeaderNotChanged(refusalOf(plan, reply), reply, false);
+  throw new LeaderNotChanged(unconfirmedProblem(plan.action, stage.waiting_for), reply, true);
+}
+
+/** Asks the leader, or the candidate if there is none. Any other member would add a round trip through etcd. */
+async function send({ action, request, view }: LeaderChangePlan, client: Client): Promise<ApiReply> {
+  const member = leaderMember(view) ?? view.members.find(({ name }) => name === request.candidate);
+  if (member === undefined) return { kind: 'unreachable', why: 'the leader has no member key', isUnsent: true };
+  const body = { candidate: request.candidate ?? null, leader: request.leader, scheduled_at: request.scheduledAt };
+  const post = (path: LeaderAction): Promise<ApiReply> =>
+    callMember(member, { method: 'POST', path: `/${path}`, body, budgetMs: REQUEST_MS }, client);
+  const reply = await post(action);
+  // An old Patroni has only /failover.
+  return statusOf(reply) === 501 && action === 'switchover' ? post('failover') : reply;
+}
+
+async function writeRequest(
+  { action, cluster, request, view }: LeaderChangePlan,
+  isUnsent: boolean,
+  { dcs }: Client,
+): Promise<void> {
+  try {
+    await dcs.writeFailover(cluster, request, view.failover.revision);
+    await dcs.record(cluster, `${action} ${JSON.stringify(request)}: written directly to etcd`);
+  } catch (error) {
+    // The member may have written the request before the connection broke. Following it shows whether it did.
+    const isConflict = error instanceof Refusal && error.problem.code === CTL_ERRORS.failoverConflict.code;
+    if (!isConflict || isUnsent || request.scheduledAt !== undefined) throw error;
+  }
+}
+
+/** Patroni sends 503 without a code both for a failure and for a change that takes long. */
+function mayBeRunning(reply: ApiReply): boolean {
+  if (reply.kind !== 'answered' || reply.status === 200) return true;
+  return reply.status === 503 && (reply.code === undefined || reply.code === API_ERRORS.leaderChangeUnknown.code);
+}
+
+function refusalOf({ action }: LeaderChangePlan, reply: ApiReply): Problem {
+  if (reply.kind !== 'answered' || reply.status === 200 || reply.code === API_ERRORS.leaderChangeUnknown.code)
+    return droppedProblem(action);
+  return (
+    reply.cause ?? memberRefusal(CTL_ERRORS.leaderUnchanged({ action, detail: failureDetail(reply) }), reply).problem
+  );
+}
+
+/** Returns the last stage, which is `waiting` if the time is up. */
+async function follow(plan: LeaderChangePlan, client: Client, observer: Observer): Promise<LeaderChangeStage> {
+  const endMs = observer.now().getTime() + LEADER_CHANGE_MS;
+  for (let pauseMs = POLL_FIRST_MS; ; pauseMs = Math.min(1.25 * pauseMs, POLL_MAX_MS)) {
+    const stage = await currentStage(plan, client);
+    if (stage.kind !== 'waiting' || observer.now().getTime() >= endMs) return stage;
+    observer.progress(progressText(stage));
+    await observer.sleep(pauseMs);
+  }
+}
+
+/** A member's own answer counts before its key, which may be a cycle old. */
+async function currentStage(plan: LeaderChangePlan, client: Client): Promise<LeaderChangeStage> {
+  const previous = plan.view.leader?.name;
+  const reading = await tryRead(plan.cluster, client);
+  if ('why' in reading) {
+    const stages = await Promise.all(possibleCandidates(plan).map((member) => probe(member, plan, client)));
+    return (
+      stages.find((it) => it?.kind === 'promoted') ?? {
+        kind: 'waiting',
+        phase: 'unknown',
+        waiting_for: 'etcd to answer',
+      }
+    );
+  }
+  const leader = leaderMember(reading.view);
+  const probed = leader === undefined || leader.name === previous ? undefined : await probe(leader, plan, client);
+  return probed ?? leaderChangeStage(reading.view, previous);
+}
+
+/** Undefined if the member does not answer its health check. */
+async function probe(
+  member: Member,
+  { action, view }: LeaderChangePlan,
+  client: Client,
+): Promise<LeaderChangeStage | undefined> {
+  const isStandby = isStandbyCluster(view.config.raw ?? {});
+  const reply = await callMember(
+    member,
+    { method: 'GET', path: isStandby ? '/standby-leader' : '/primary', budgetMs: PROBE_MS },
+    client,
+  );
+  if (statusOf(reply) !== 200) return statusOf(reply) === 503 ? promoting(member.name) : undefined;
+  // After a failover there may be no standby left to wait for.
+  if (action === 'switchover' && !isStandby && areCommitsBlocked(view, reply))
+    return { kind: 'waiting', phase: 'promotion', waiting_for: `a synchronous standby of ${member.name}` };
+  return { kind: 'promoted', leader: member.name };
+}
+
+function areCommitsBlocked({ config: { value } }: ClusterView, status: ApiReply): boolean {
+  if (value === undefined || value.paused || value.synchronousMode === 'off' || !value.synchronousModeStrict)
+    return false;
+  const { replication } = documentOf(status);
+  const senders = isList(replication) ? replication.filter(isRecord) : [];
+  return !senders.some((sender) => sender['sync_state'] === 'sync' || sender['sync_state'] === 'quorum');
+}

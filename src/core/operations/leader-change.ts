@@ -1,0 +1,46 @@
+// How far a requested switchover or failover has come, as far as the keys in etcd show.
+import { CTL_ERRORS } from '../../errors/ctl.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { leaderMember } from '../layout/decode-cluster.ts';
+import type { ClusterView, FailoverRequest } from '../model/cluster.ts';
+import { durationText } from '../model/units.ts';
+
+export type LeaderAction = 'switchover' | 'failover';
+
+export type LeaderChangeStage =
+  | { readonly kind: 'waiting'; readonly phase: string; readonly waiting_for: string }
+  | { readonly kind: 'promoted'; readonly leader: string }
+  | { readonly kind: 'dropped' };
+
+/** How long a change is followed. A slower one is not cancelled, but its outcome is reported as unknown. */
+export const LEADER_CHANGE_MS = 600_000;
+
+/** `previous` was the leader at the time of the request. The view must be from after the request was written. */
+export function leaderChangeStage(view: ClusterView, previous: string | undefined): LeaderChangeStage {
+  const leader = view.leader?.name;
+  if (leader === previous && view.failover.value === undefined) return { kind: 'dropped' };
+  if (leader === undefined)
+    return { kind: 'waiting', phase: 'election', waiting_for: 'a member to acquire the leader lock' };
+  if (leader === previous)
+    return { kind: 'waiting', phase: 'handover', waiting_for: `${leader} to release the leader lock` };
+  const { state, role = '' } = leaderMember(view)?.data ?? {};
+  return state === 'running' && ['primary', 'standby_leader'].includes(role)
+    ? { kind: 'promoted', leader }
+    : promoting(leader);
+}
+
+export function promoting(leader: string): LeaderChangeStage {
+  return { kind: 'waiting', phase: 'promotion', waiting_for: `${leader} to accept writes` };
+}
+
+export function switchoverDetail({ leader, candidate }: FailoverRequest): string {
+  return `from ${leader}${candidate === undefined ? '' : ` to ${candidate}`}`;
+}
+
+export function droppedProblem(action: LeaderAction): Problem {
+  return CTL_ERRORS.leaderUnchanged({ action, detail: 'the cluster dropped the request' });
+}
+
+export function unconfirmedProblem(action: LeaderAction, awaited: string): Problem {
+  return CTL_ERRORS.leaderUnconfirmed({ action, duration: durationText(LEADER_CHANGE_MS), awaited });
+}

@@ -1,0 +1,267 @@
+// The dashboard's front end to the operations: how each plan is worded, and how it is run.
+import { failedRequest } from '../../../client/call-member.ts';
+import type { Client, Observer } from '../../../client/client.ts';
+import { mapFromYaml } from '../../../client/config-text.ts';
+import { awaitTask, callFeature } from '../../../client/feature-client.ts';
+import {
+  overrideWarnings,
+  planConfigChange,
+  runConfigChange,
+  validateOnMember,
+} from '../../../client/operations/config-change.ts';
+import { awaitPause, type PauseAction, planPause, runPause } from '../../../client/operations/pause.ts';
+import { type RunOptions, runRecorded } from '../../../client/operations/recorded.ts';
+import { completedCopies, COPY_WITHIN_MS, planReinit, startReinit } from '../../../client/operations/reinit.ts';
+import {
+  HEALTHY_WITHIN_MS,
+  planRollingRestart,
+  runRollingRestart,
+} from '../../../client/operations/rolling-restart.ts';
+import { planLeaderChange, runLeaderChange } from '../../../client/operations/switchover.ts';
+import { memberNames } from '../../../client/read-cluster.ts';
+import type { OperationRequest, RunningOperation } from '../../../client/record/operation.ts';
+import { leaderMember } from '../../../core/layout/decode-cluster.ts';
+import type { ClusterView } from '../../../core/model/cluster.ts';
+import type { TaskRecord } from '../../../core/model/task.ts';
+import { masked } from '../../../core/settings/mask.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
+import type { Warning } from '../../../errors/problem.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import type { BackupStatus, BackupType } from '../../backup/status.ts';
+import { shownProblem } from '../failure.ts';
+import type { Action, ConfigDocument, Overview, Plan } from '../protocol.ts';
+
+export interface ActionFacts {
+  readonly cluster: string;
+  readonly view: ClusterView;
+  readonly overview: Overview;
+  /** Acts in the name of the dashboard's user. */
+  readonly client: Client;
+}
+
+type Preview = Omit<Plan, 'command'>;
+
+export interface PlannedAction {
+  /** Changes nothing. */
+  preview(): Preview | Promise<Preview>;
+  /** Reports its record to `onChange`. Throws Refusal unless it succeeded. */
+  run(options: RunOptions): Promise<unknown>;
+}
+
+/** Throws Refusal if the action cannot run. */
+export function planAction(action: Action, facts: ActionFacts): PlannedAction {
+  if (action.kind === 'switchover') return switchover(action.leader, action.candidate, facts);
+  if (action.kind === 'restart') return rollingRestart(action.isPendingOnly, facts);
+  if (action.kind === 'reinitialize') return reinitialize(action.member, facts);
+  if (action.kind === 'backup') return backup(action.type, facts);
+  if (action.kind === 'edit-config') return configChange(action, facts);
+  return pause(action.kind, facts);
+}
+
+/** The arguments with which kornakctl does the same. */
+export function commandOf(action: Action, cluster: string): readonly string[] {
+  if (action.kind === 'switchover')
+    return ['switchover', cluster, '--leader', action.leader, '--candidate', action.candidate];
+  if (action.kind === 'restart')
+    return ['restart', cluster, '--rolling', ...(action.isPendingOnly ? ['--pending'] : [])];
+  if (action.kind === 'reinitialize') return ['reinit', cluster, action.member, '--wait'];
+  if (action.kind === 'backup') return ['backup', 'create', cluster, '--type', action.type];
+  return action.kind === 'edit-config' ? ['edit-config', cluster] : [action.kind, cluster, '--wait'];
+}
+
+function switchover(
+  leader: string,
+  candidate: string,
+  { cluster, view, overview, client }: ActionFacts,
+): PlannedAction {
+  const plan = planLeaderChange({ action: 'switchover', cluster, view }, { leader, candidate });
+  if (!overview.candidates.includes(candidate)) throw new Refusal(DASHBOARD_ERRORS.unfitCandidate({ name: candidate }));
+  return {
+    preview: () => ({
+      steps: [
+        `Wait until ${candidate} has caught up. ${leader} still accepts writes meanwhile.`,
+        `Stop PostgreSQL on ${leader}. Clients that connect to it directly are disconnected.`,
+        `Promote ${candidate} once it has all WAL, so that no commit is lost. Writes are then possible again.`,
+        `Start ${leader} as a replica of ${candidate}.`,
+      ],
+      warnings: messagesOf(plan.warnings),
+    }),
+    run: (options) => runLeaderChange(plan, client, options),
+  };
+}
+
+function rollingRestart(isPending: boolean, { cluster, view, overview, client }: ActionFacts): PlannedAction {
+  if (view.leader === undefined) throw new Refusal(CTL_ERRORS.noLeader());
+  // The plan lists every member, so an interrupted run is not resumed.
+  const plan = planRollingRestart(cluster, view, { isPending, resumes: false, withinMs: HEALTHY_WITHIN_MS });
+  const unhealthy = overview.members.filter(
+    ({ name, level }) => level !== 'ok' && view.members.some((it) => it.name === name),
+  );
+  return {
+    preview: () => ({
+      steps: plan.steps.map(({ kind, name, why }) =>
+        kind === 'switchover'
+          ? `Switch over from ${name} to the best replica, which restarts ${name}. Writes pause briefly.`
+          : `Restart ${name} (${why}), and wait until the cluster is healthy.`,
+      ),
+      warnings: [
+        ...unhealthy.map(({ name, state }) => `${name} is ${state}. The restart waits up to 5 minutes for it.`),
+        ...messagesOf(plan.warnings),
+      ],
+    }),
+    run: (options) => runRollingRestart(plan, client, options),
+  };
+}
+
+function reinitialize(name: string, facts: ActionFacts): PlannedAction {
+  const { view, overview, client } = facts;
+  const plan = planReinit(view, { names: [name], isForced: false, fromLeader: false });
+  if (!plan.hasLeader) throw new Refusal(CTL_ERRORS.noLeader());
+  const isLast = overview.candidates.length === 1 && overview.candidates[0] === name;
+  return {
+    preview: () => ({
+      steps: [
+        `Stop PostgreSQL on ${name} and move its data directory aside.`,
+        `Copy the database to ${name} again. For a large database this can take hours.`,
+        `Start ${name} as a replica.`,
+      ],
+      warnings: isLast ? [`${name} is the only replica that can take over now.`] : [],
+    }),
+    run: recorded(facts, { kind: 'reinitialize', detail: name }, async (operation, observer) => {
+      await operation.passPointOfNoReturn();
+      for (const member of plan.members) {
+        const { kind, reply } = await startReinit(member, plan, client);
+        if (kind !== 'started') throw failedRequest(name, reply);
+      }
+      await completedCopies(plan.members, COPY_WITHIN_MS, client, observer).next();
+    }),
+  };
+}
+
+function pause(action: PauseAction, facts: ActionFacts): PlannedAction {
+  const { cluster, view, client } = facts;
+  const plan = planPause(cluster, view, action);
+  return {
+    preview: () => ({
+      steps: [
+        plan.isPaused
+          ? 'Turn maintenance mode on. PostgreSQL keeps running on every member.'
+          : 'Turn maintenance mode off. The agents start, stop and promote PostgreSQL again as needed.',
+        'Wait until every member has seen the change.',
+      ],
+      warnings: plan.isPaused ? ['If the primary fails during maintenance mode, no replica is promoted.'] : [],
+    }),
+    run: recorded(
+      facts,
+      { kind: action, detail: 'automatic failover', withoutEtcd: 'continue' },
+      async (operation, observer) => {
+        await operation.passPointOfNoReturn();
+        const outcome = await runPause(plan, client);
+        if (outcome.kind === 'refused') throw failedRequest(outcome.member, outcome.reply);
+        const late = (await awaitPause(plan, client, observer)) ?? plan.members;
+        const detail = `the change was written, but ${memberNames(late)} did not confirm it`;
+        if (late.length > 0) throw new Refusal(DASHBOARD_ERRORS.actionFailed({ detail }));
+      },
+    ),
+  };
+}
+
+const CONFIG_STEPS = [
+  'Write the configuration to etcd.',
+  'Every member applies it. Parameters that need a restart stay pending until you restart.',
+];
+
+function configChange({ yaml, revision }: ConfigDocument, facts: ActionFacts): PlannedAction {
+  const { cluster, view, client } = facts;
+  // The text replaces the whole document, so it must not be applied to a version that the user has not seen.
+  if (view.config.revision !== revision) throw new Refusal(DASHBOARD_ERRORS.configChanged());
+  const syntax: Warning[] = [];
+  const wanted = mapFromYaml(yaml, 'the edited configuration', (message) => syntax.push({ message }));
+  const plan = planConfigChange(cluster, view, wanted);
+  return {
+    async preview() {
+      if (plan === undefined) return { steps: [], warnings: messagesOf(syntax) };
+      // The first two lines of a diff name the files.
+      const diff = plan.diff.length === 0 ? ['Only secret values differ'] : plan.diff.slice(2);
+      if (plan.refusal !== undefined)
+        return { steps: [], warnings: messagesOf(syntax), diff, refusal: shownProblem(plan.refusal) };
+      const [overrides, { report, refusal }] = await Promise.all([
+        overrideWarnings(plan, client),
+        validateOnMember(plan, client),
+      ]);
+      return {
+        steps: refusal === undefined ? CONFIG_STEPS : [],
+        warnings: messagesOf([...syntax, ...plan.warnings, ...overrides]),
+        diff,
+        validation: report.map((line) => masked(line)),
+        refusal: refusal && shownProblem(refusal),
+      };
+    },
+    run: recorded(facts, { kind: 'edit-config' }, async (operation, observer) => {
+      if (plan === undefined) return;
+      const refusal = plan.refusal ?? (await validateOnMember(plan, client, observer)).refusal;
+      // The message is stored in etcd, and may quote a value.
+      if (refusal !== undefined) throw new Refusal(shownProblem(refusal));
+      await operation.passPointOfNoReturn();
+      await runConfigChange(plan, client);
+    }),
+  };
+}
+
+const BACKUP_CONTENT = {
+  full: 'the whole database',
+  diff: 'the files that changed since the last full backup',
+  incr: 'the files that changed since the last backup',
+} as const;
+
+function backup(type: BackupType, { cluster, view, client }: ActionFacts): PlannedAction {
+  const [member, feature] = [leaderMember(view), 'backup'] as const;
+  if (member === undefined) throw new Refusal(BACKUP_ERRORS.noLeader({ cluster }));
+  return {
+    async preview() {
+      const { listing, running, problems } = await callFeature<BackupStatus>(client, member, {
+        feature,
+        path: '/status',
+      });
+      return {
+        steps: [
+          `Copy ${BACKUP_CONTENT[type]} to ${listing?.repository ?? 'the repository'}. The cluster stays online.`,
+          'Wait until the WAL that the backup needs is in the archive.',
+          'Remove the backups that are beyond the retention.',
+        ],
+        warnings: [
+          ...(running === null ? [] : [`A ${running.kind} is running on ${running.member}.`]),
+          ...problems.map(({ message }) => message),
+        ],
+      };
+    },
+    // The leader owns the record. Its task is followed as well, because Kornak 0.2 writes none.
+    async run({ observer, onChange, requestedBy = '' }) {
+      const started = await callFeature<TaskRecord>(client, member, {
+        feature,
+        method: 'POST',
+        path: '/backups',
+        body: { type },
+      });
+      const onTask = (task: TaskRecord): void =>
+        onChange?.({ ...task, detail: type, requested_by: requestedBy, excludes: [] });
+      onTask(started);
+      await awaitTask(client, { member, feature, started, onTask }, observer);
+    },
+  };
+}
+
+/** Gives a record to an action that excludes no other, so that every dashboard and `kornakctl operations` show it. */
+function recorded(
+  { cluster, client }: ActionFacts,
+  request: OperationRequest,
+  work: (operation: RunningOperation, observer: Observer) => Promise<void>,
+): PlannedAction['run'] {
+  return (options) => runRecorded(client.dcs.operations(cluster), request, options, work);
+}
+
+function messagesOf(warnings: readonly Warning[]): readonly string[] {
+  return warnings.map(({ message }) => masked(message));
+}

@@ -1,0 +1,90 @@
+import { expect, test } from 'vitest';
+import type { Dcs } from '../../../src/client/client.ts';
+import { planRollingRestart, runRollingRestart } from '../../../src/client/operations/rolling-restart.ts';
+import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
+import { HOST_ERRORS } from '../../../src/errors/features/host.ts';
+import { MockCluster } from '../../support/mock-cluster.ts';
+import { failure } from '../ctl/a-session.ts';
+
+const DELAYED = { kornak: { protocol: 1, can: [], replay_stall: 'delayed' }, tags: { nofailover: true } };
+
+/** `afterRestart` runs before a member answers a restart. */
+function aCluster(afterRestart: (cluster: MockCluster) => unknown = () => undefined) {
+  const cluster = new MockCluster();
+  const session = cluster.session();
+  cluster.routes['POST /switchover'] = () => cluster.switchOver();
+  cluster.routes['POST /restart'] = async ({ url }) => {
+    for (const [name, member] of Object.entries(cluster.members)) if (url.includes(name)) member.restarts += 1;
+    await afterRestart(cluster);
+    return 'restarted successfully';
+  };
+  const roll = async (resumes = true, dcs: Dcs = session.dcs) => {
+    const plan = planRollingRestart('shop', (await dcs.read('shop')).view, {
+      isPending: false,
+      resumes,
+      withinMs: 10_000,
+    });
+    return runRollingRestart(plan, { ...session, dcs }, { observer: session.terminal });
+  };
+  return { cluster, session, roll, restarts: () => Object.values(cluster.members).map((it) => it.restarts) };
+}
+
+test('each member restarts once, and the switchover is a child of the run', async () => {
+  const { cluster, roll, restarts } = aCluster();
+  await roll();
+  expect(restarts()).toEqual([1, 1, 1]);
+  const [run, child] = (await cluster.operations.list()).toSorted((a, b) => a.kind.localeCompare(b.kind));
+  expect(child).toMatchObject({ kind: 'switchover', state: 'succeeded', parent: run?.id });
+});
+
+test('a replica that does not stream again stops the run, which reports what it waits for', async () => {
+  const { roll, restarts, session } = aCluster(({ members }) => (members.pg3.upstream = undefined));
+  await expect(roll()).rejects.toMatchObject(failure(CTL_ERRORS.rollingNotHealthy));
+  expect(restarts()).toEqual([0, 0, 1]);
+  expect(session.terminal.progressed.join()).toContain('pg3 is not streaming');
+});
+
+test('a delayed replica need not stream, and is not restarted twice for a parameter that it cannot lower yet', async () => {
+  const { cluster, roll, restarts } = aCluster(({ members }) => (members.pg3.upstream = undefined));
+  const reason = { max_connections: { old_value: '100', new_value: '90' } };
+  cluster.members.pg3.data = { ...DELAYED, pending_restart: true, pending_restart_reason: reason };
+  expect(await roll()).toMatchObject({ warnings: [{ code: CTL_ERRORS.rollingAwaitsReplay.code }] });
+  expect(restarts()).toEqual([1, 1, 1]);
+});
+
+test.each([
+  { name: 'resumes', resumes: true, laterMs: 0, expected: [1, 1, 1] },
+  { name: 'starts over on request', resumes: false, laterMs: 0, expected: [1, 1, 2] },
+  { name: 'starts over after an hour', resumes: true, laterMs: 3_600_000, expected: [1, 1, 2] },
+])('a cancelled run stops after its step, and the next one $name', async ({ resumes, laterMs, expected }) => {
+  const { roll, restarts, session } = aCluster(async ({ operations }) => {
+    const [first, second] = await operations.list();
+    if (first !== undefined && second === undefined) await operations.cancel(first.id);
+  });
+  await expect(roll()).rejects.toMatchObject(failure(HOST_ERRORS.taskCancelled));
+  expect(restarts()).toEqual([0, 0, 1]);
+  session.terminal.nowMs += laterMs;
+  await roll(resumes);
+  expect(restarts()).toEqual(expected);
+});
+
+test('a run that Kornak 0.2 began is resumed, and its key is deleted', async () => {
+  const { roll, restarts, session } = aCluster();
+  const [now, old] = [session.terminal.now().toISOString(), new Date(0).toISOString()];
+  const value = JSON.stringify({
+    began: now,
+    stepped: now,
+    turn: 'pg3',
+    started: { pg1: old, pg2: old, pg3: 'earlier' },
+  });
+  const deleted: number[] = [];
+  await roll(true, {
+    ...session.dcs,
+    read: async (name) => ({
+      ...(await session.dcs.read(name)),
+      rolling: { key: '', value, modRevision: 7, leaseId: undefined },
+    }),
+    deleteRolling: (_, revision) => Promise.resolve(void deleted.push(revision)),
+  });
+  expect([restarts(), deleted]).toEqual([[1, 1, 0], [7]]);
+});
