@@ -1,8 +1,9 @@
 // A lab cluster of one product, set up for measurements: on a real disk, and created by the real initdb.
+import { BusyLoad, busyOptions } from '../lab/busy/busy-load.ts';
 import { Cluster } from '../lab/cluster/cluster.ts';
 import type { Member } from '../src/local/cluster/member.ts';
 import { type Settings, type SyncMode, syncModeSettings } from '../lab/cluster/member-config.ts';
-import { type ClusterParts, prepareParts } from '../lab/cluster/prepare.ts';
+import { type ClusterOptions, type ClusterParts, prepareParts } from '../lab/cluster/prepare.ts';
 import { type ProductName, PRODUCTS } from '../src/local/cluster/product.ts';
 import { LOOPBACK } from '../src/local/network/host.ts';
 import { LAB_SUBNET } from '../lab/network/namespaces.ts';
@@ -23,14 +24,18 @@ export interface ClusterOrder {
   readonly etcdFrontUrl?: string;
   readonly etcdFlags?: Readonly<Record<string, string>>;
   readonly dcs?: Settings;
+  /** Prepares the cluster for `BusyLoad`. */
+  readonly isBusy?: boolean;
 }
 
 export class BenchCluster extends Cluster {
   readonly order: ClusterOrder;
+  readonly busy: BusyLoad | undefined;
 
   private constructor(parts: ClusterParts, order: ClusterOrder) {
     super(parts);
     this.order = order;
+    this.busy = order.isBusy === true ? new BusyLoad(this) : undefined;
   }
 
   /** When this resolves, etcd is running and no agent has been started. */
@@ -38,7 +43,7 @@ export class BenchCluster extends Cluster {
     const { product, members = 3, etcdMembers = 3, etcdFrontUrl } = order;
     // Patroni 3.0 has no quorum mode.
     const mode = order.mode === 'quorum' && product === 'patroni' ? 'on' : order.mode;
-    const parts = await prepareParts({
+    const options: ClusterOptions = {
       scope: 'bench',
       members: Array.from({ length: members }, (_, index) => `n${index + 1}`),
       etcdMembers,
@@ -54,8 +59,13 @@ export class BenchCluster extends Cluster {
             etcdFlags: { 'advertise-client-urls': etcdFrontUrl },
             more: () => ({ etcd3: { hosts: [new URL(etcdFrontUrl).host] } }),
           }),
-    });
-    return new BenchCluster(parts, order);
+    };
+    return new BenchCluster(await prepareParts(order.isBusy === true ? busyOptions(options) : options), order);
+  }
+
+  override async stop(): Promise<void> {
+    await this.busy?.stop();
+    await super.stop();
   }
 
   /** Waits until every standby streams and, in a synchronous mode, commits wait for one of them. */
@@ -63,7 +73,8 @@ export class BenchCluster extends Cluster {
     const ask = async (): Promise<Member | undefined> => {
       const primary = await this.findPrimary();
       const standbys = await primary?.sql(
-        "select sync_state from pg_stat_replication where state = 'streaming' and application_name <> 'pg_basebackup'",
+        "select sync_state from pg_stat_replication where state = 'streaming' and application_name = any($1)",
+        [this.members.map(({ name }) => name)],
       );
       if (standbys === undefined || standbys.length < this.members.length - 1) return undefined;
       return this.order.mode === 'off' || standbys.some((row) => row['sync_state'] !== 'async') ? primary : undefined;
@@ -74,6 +85,7 @@ export class BenchCluster extends Cluster {
   /** Like `whole`, and also waits until /sync names a standby that may take over. */
   async ready(): Promise<Member> {
     await this.whole();
+    await this.busy?.ready();
     if (this.order.mode !== 'off') await this.synchronous(1, READY_WITHIN_MS);
     return await this.whole();
   }

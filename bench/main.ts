@@ -25,7 +25,7 @@ import { measureStability } from './stability/measure.ts';
 import { measureTuning } from './tune.ts';
 
 const DISTURBANCE_IDS = SETUPS.flatMap(({ disturbances }) => disturbances.map(({ id }) => id));
-const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]...
+const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]... [--busy]
        npm run bench -- stability [--runs N] [--mode on|quorum|off] [--fault ID]... [--no-peer]
        npm run bench -- growth   [--runs N] [--fault ${GROWTH_PARTS.join('|')}]... [--sizes N,N]
        npm run bench -- idle     [--peer patroni] [--seconds S] [--sizes 2,3,5,9]
@@ -46,6 +46,7 @@ Starts clusters on this machine, measures them and removes them. Results are app
 report turns the journal into build/bench/report.md. --json FILE also writes the results of this run to FILE.
 --peer patroni measures the installed Patroni beside Kornak in the same run; --peer-only leaves Kornak out.
 --peer-at-once runs Patroni's four slow faults on parallel clusters.
+--busy adds pgbench, a spread checkpoint, a long report on each replica and a logical subscriber.
 Faults: ${[START, ...FAULTS.map(({ id }) => id)].join(', ')}
 stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary.
 Disturbances: ${DISTURBANCE_IDS.join(', ')}
@@ -58,6 +59,7 @@ const { positionals, values } = parseArgs({
     'peer-only': { type: 'boolean', default: false },
     'peer-at-once': { type: 'boolean', default: false },
     'no-peer': { type: 'boolean', default: false },
+    busy: { type: 'boolean', default: false },
     runs: { type: 'string' },
     seconds: { type: 'string', default: '30' },
     mode: { type: 'string', multiple: true },
@@ -136,7 +138,8 @@ async function stability(): Promise<void> {
 const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   failover: async () => {
     const order = { runs, journal, say, products: products(), only: faults(), hostsMissing: namespacesMissing() };
-    for (const mode of modes()) await measureFailover({ ...order, mode, isPeerAtOnce: values['peer-at-once'] });
+    for (const mode of modes())
+      await measureFailover({ ...order, mode, isBusy: values.busy, isPeerAtOnce: values['peer-at-once'] });
   },
   stability,
   growth: () => {

@@ -10,6 +10,8 @@ import type { Writers } from './writers.ts';
 export interface Scene {
   readonly cluster: BenchCluster;
   readonly leader: Member;
+  /** A synchronous standby, or any replica if there is none. */
+  readonly standby: Member;
   readonly writers: Writers;
 }
 
@@ -27,6 +29,8 @@ export interface Fault {
   readonly repair?: (scene: Scene) => Promise<number>;
   /** The repair resumes frozen processes. */
   readonly thaws?: boolean;
+  /** No server stops, so there is no time until the cluster is protected again. */
+  readonly keepsProtection?: boolean;
 }
 
 const OVER_MS = 180_000;
@@ -83,6 +87,19 @@ export const FAULTS: readonly Fault[] = [
     },
   },
   {
+    id: 'standby-dies',
+    title: "synchronous standby's node dies",
+    strike: ({ standby }) => standby.killNode(),
+    over: async ({ standby, writers }) => {
+      await standby.exited();
+      await writers.acked(({ by }) => by === 'racing', OVER_MS);
+    },
+    repair: ({ standby }) => {
+      standby.start();
+      return Promise.resolve(performance.now());
+    },
+  },
+  {
     id: 'node-frozen',
     title: 'node frozen, thawed later',
     strike: ({ leader }) => leader.freeze(),
@@ -110,6 +127,7 @@ export const FAULTS: readonly Fault[] = [
   {
     id: 'agent-restarted',
     title: 'agent dies and is started again at once',
+    keepsProtection: true,
     strike: async ({ leader }) => {
       await leader.killAgent();
       leader.start();

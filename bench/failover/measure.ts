@@ -14,6 +14,8 @@ export interface FailoverOrder {
   readonly only: readonly string[];
   /** Use parallel clusters for the faults after which the peer waits for its lease. */
   readonly isPeerAtOnce: boolean;
+  /** Runs the faults under `BusyLoad`. */
+  readonly isBusy: boolean;
   readonly journal: Journal;
   readonly say: (line: string) => void;
   /** Why network namespaces are unavailable. */
@@ -60,7 +62,8 @@ async function measureStarts({ mode, runs, journal, say }: FailoverOrder, produc
 }
 
 async function measureRow(order: FailoverOrder, product: ProductName, fault: Fault): Promise<void> {
-  const bench: Bench = { order: { product, mode: order.mode, hasHosts: fault.hasHosts === true }, cluster: undefined };
+  const { mode, isBusy } = order;
+  const bench: Bench = { order: { product, mode, isBusy, hasHosts: fault.hasHosts === true }, cluster: undefined };
   try {
     const results = await measureFault(order, bench, fault);
     if (results.length > 0) order.say(rowText(product, order.mode, fault, results));
@@ -94,7 +97,12 @@ async function tryOnce(order: FailoverOrder, cluster: BenchCluster, fault: Fault
   const { product } = cluster.order;
   try {
     const result = await once(cluster, fault);
-    journal.add('failover', PRODUCTS[product], { mode, fault: fault.id, ...result });
+    journal.add('failover', PRODUCTS[product], {
+      mode,
+      fault: fault.id,
+      ...(order.isBusy && { busy: true }),
+      ...result,
+    });
     say(runText(product, mode, fault, result));
     return result;
   } catch (error) {
@@ -108,6 +116,7 @@ async function startCluster(order: ClusterOrder): Promise<BenchCluster> {
   const cluster = await BenchCluster.prepare(order);
   try {
     cluster.startAll();
+    await cluster.busy?.start();
     await cluster.ready();
     return cluster;
   } catch (error) {
@@ -124,7 +133,17 @@ export function runText(product: string, mode: SyncMode, { title }: Fault, run: 
   const links = Object.entries(chain).map(([name, ms]) => `${name} ${ms}`);
   return (
     `  ${product} ${mode}: ${title}: outage ${Math.round(outageMs)} ms (surviving ${Math.round(effectiveOutageMs)}), lost ${lost}, ` +
-    `overlap ${Math.round(overlapMs)} ms${thaw}, ${whole}; ${links.join(' → ')}`
+    `overlap ${Math.round(overlapMs)} ms${thaw}, ${whole}${protectedText([run])}; ${links.join(' → ')}`
+  );
+}
+
+function protectedText(runs: readonly FaultRun[]): string {
+  const all = runs.map(({ protectedMs }) => protectedMs);
+  const times = all.filter((ms) => typeof ms === 'number');
+  const late = all.filter((ms) => ms === null).length;
+  return (
+    (times.length === 0 ? '' : `; protected again ${summaryToText(summarise(times))}`) +
+    (late === 0 ? '' : `; ${late} not protected within a minute`)
   );
 }
 
@@ -132,5 +151,5 @@ function rowText(product: string, mode: SyncMode, { title }: Fault, runs: readon
   const outage = summaryToText(summarise(runs.map(({ effectiveOutageMs }) => effectiveOutageMs)));
   const lost = runs.map((run) => run.lost).join(' ');
   const overlap = Math.round(Math.max(0, ...runs.map(({ overlapMs }) => overlapMs)));
-  return `${product} ${mode}: ${title}: outage ${outage}; lost ${lost}; longest overlap ${overlap} ms`;
+  return `${product} ${mode}: ${title}: outage ${outage}; lost ${lost}; longest overlap ${overlap} ms${protectedText(runs)}`;
 }

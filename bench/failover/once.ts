@@ -1,9 +1,11 @@
 // One run of one fault: inject it at a random moment, undo it, wait for a healthy cluster, and check the rows.
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { untilProtected } from '../../lab/cluster/protection.ts';
+import type { Member } from '../../src/local/cluster/member.ts';
 import type { BenchCluster } from '../cluster.ts';
 import { type Chain, chainOf, eventsOf, serverLogOf } from './chain.ts';
-import type { Fault } from './faults.ts';
+import type { Fault, Scene } from './faults.ts';
 import { LeaderKey } from './leader-key.ts';
 import { judge, type Verdict } from './verdict.ts';
 import { Writers } from './writers.ts';
@@ -11,14 +13,36 @@ import { Writers } from './writers.ts';
 export interface FaultRun extends Verdict {
   /** Time from the repair until all standbys stream from one primary; undefined if that took over a minute. */
   readonly wholeMs: number | undefined;
+  /**
+   * Time from the fault until clients write and /sync names a primary and a synchronous standby, without the failed member's repair.
+   * null if that took over a minute; undefined if it does not apply.
+   */
+  readonly protectedMs: number | null | undefined;
   readonly chain: Chain;
   readonly load: number;
 }
 
 const SETTLE_MS = 1_000;
+const PROTECTED_MS = 60_000;
 const ACK_MS = 30_000;
 /** Randomizes where the fault falls in the lease and loop cycles. Kornak's repeat every second. */
 const RANDOM_MS = { kornak: 2_000, patroni: 5_000 } as const;
+
+async function standbyOf(cluster: BenchCluster, leader: Member): Promise<Member> {
+  if (cluster.order.mode !== 'off') return (await untilProtected(cluster)).standby;
+  return cluster.others(leader)[0] ?? leader;
+}
+
+/** Waits until clients are served, and then until the next failure would be survived. */
+async function recovery(fault: Fault, scene: Scene, struckMs: number): Promise<FaultRun['protectedMs']> {
+  const { cluster } = scene;
+  await fault.over(scene);
+  if (cluster.order.mode === 'off' || cluster.members.length < 3 || fault.keepsProtection === true) return undefined;
+  return untilProtected(cluster, PROTECTED_MS).then(
+    () => performance.now() - struckMs,
+    () => null,
+  );
+}
 
 export async function once(cluster: BenchCluster, fault: Fault): Promise<FaultRun> {
   const leader = await cluster.ready();
@@ -29,9 +53,9 @@ export async function once(cluster: BenchCluster, fault: Fault): Promise<FaultRu
     await writers.start(leader);
     await sleep(SETTLE_MS + Math.random() * RANDOM_MS[cluster.order.product]);
     const load = loadavg()[0] ?? 0;
-    const scene = { cluster, leader, writers };
+    const scene = { cluster, leader, standby: await standbyOf(cluster, leader), writers };
     const struckMs = performance.now();
-    await Promise.all([fault.strike(scene), fault.over(scene)]);
+    const [, protectedMs] = await Promise.all([fault.strike(scene), recovery(fault, scene, struckMs)]);
     const keyMoments = key.since(struckMs);
     const repairedMs = (await fault.repair?.(scene)) ?? performance.now();
     // Count the run even if the cluster did not recover. Dropping it would bias the results.
@@ -57,7 +81,7 @@ export async function once(cluster: BenchCluster, fault: Fault): Promise<FaultRu
       serverLog,
       events,
     });
-    return { ...verdict, wholeMs, chain, load };
+    return { ...verdict, wholeMs, protectedMs, chain, load };
   } finally {
     key.close();
     await writers.stop();

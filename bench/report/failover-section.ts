@@ -13,7 +13,7 @@ const whole = (ms: number): string => String(Math.round(ms));
 
 function placeOf(entry: Entry | undefined): string {
   const mode = entry?.['mode'];
-  return `${entry?.product ?? ''} ${typeof mode === 'string' ? mode : ''}`;
+  return `${entry?.product ?? ''} ${typeof mode === 'string' ? mode : ''}${entry?.['busy'] === true ? ', busy' : ''}`;
 }
 
 /** The outage that a client saw or, for a cluster start, the time until all members streamed. */
@@ -32,7 +32,7 @@ function inOrder(rows: readonly (readonly Entry[])[]): readonly (readonly Entry[
 
 export function failoverSection(journal: readonly Entry[]): Section {
   const entries = journal.filter(({ figure }) => figure === 'failover');
-  const rows = inOrder(grouped(entries, ['product', 'mode', 'fault']));
+  const rows = inOrder(grouped(entries, ['product', 'mode', 'busy', 'fault']));
   const kinds = [
     ...FAULTS.map(({ id, title }) => ({ id, title })),
     { id: START, title: 'new cluster of three streaming members' },
@@ -60,7 +60,7 @@ export function failoverSection(journal: readonly Entry[]): Section {
       '',
       'Outage: longest gap between two acknowledged inserts of one client that survive. Lost: rows acknowledged to any client and missing',
       'at the end, for each run. Overlap: the longest time from the first acknowledgement by the new primary to the last by the old one. Time to healthy: from',
-      'undoing the fault to three streaming members.',
+      'undoing the fault to three streaming members. Protected again: from the fault until /sync names a primary and a synchronous standby.',
       '',
       ...present.flatMap(({ id, title }) => [`### ${title}`, '', ...faultTable(of(id)), '']),
       '## Phases',
@@ -89,8 +89,8 @@ function barOf(runs: readonly Entry[]): Bar {
   return { label: placeOf(runs[0]), min, value: median, max, color: colorOf(placeOf(runs[0])), text };
 }
 
-function wholeCell(runs: readonly Entry[]): string {
-  const times = numbersOf(runs, 'wholeMs');
+function timeCell(runs: readonly Entry[], field: string): string {
+  const times = numbersOf(runs, field);
   const median = times.length === 0 ? [] : [secondsText(summarise(times).median)];
   const late = times.length === runs.length ? [] : [`${runs.length - times.length} not within a minute`];
   return [...median, ...late].join('; ');
@@ -98,7 +98,15 @@ function wholeCell(runs: readonly Entry[]): string {
 
 function faultTable(rows: readonly (readonly Entry[])[]): readonly string[] {
   return table(
-    ['', 'outage: median (min–max)', 'lost', 'overlap', 'time to healthy: median', 'after the thaw'],
+    [
+      '',
+      'outage: median (min–max)',
+      'lost',
+      'overlap',
+      'time to healthy: median',
+      'after the thaw',
+      'protected again: median',
+    ],
     rows.map((runs) => {
       const isStart = runs[0]?.['fault'] === START;
       const thaws = runs.map((run) => recordIn(run, 'afterThaw')).filter((thaw) => typeof thaw['acks'] === 'number');
@@ -109,8 +117,12 @@ function faultTable(rows: readonly (readonly Entry[])[]): readonly string[] {
         summaryCell(outages(runs)),
         isStart ? '' : numbersOf(runs, 'lost').join(' '),
         isStart ? '' : `${whole(Math.max(...numbersOf(runs, 'overlapMs'), 0))} ms`,
-        isStart ? '' : wholeCell(runs),
+        isStart ? '' : timeCell(runs, 'wholeMs'),
         thaws.length === 0 ? '' : `${acks} acks, the last ${whole(last)} ms after it`,
+        timeCell(
+          runs.filter((run) => run['protectedMs'] !== undefined),
+          'protectedMs',
+        ),
       ];
     }),
   );

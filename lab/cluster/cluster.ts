@@ -13,7 +13,8 @@ import type { Workspace } from './workspace.ts';
 const LOG_TAIL_LINES = 12;
 const HEALTH_REQUEST_MS = 3_000;
 const STREAMING = `select distinct application_name from pg_stat_replication
-  where state = 'streaming' and application_name <> 'pg_basebackup'`;
+  where state = 'streaming' and application_name <> 'pg_basebackup'
+    and not exists (select from pg_replication_slots where active_pid = pid and slot_type = 'logical')`;
 
 /** When this resolves, etcd is running and no agent has been started. */
 export async function prepareCluster(options: ClusterOptions = {}): Promise<Cluster> {

@@ -10,9 +10,14 @@ type Members = Pick<Cluster, 'members'>;
 const FILL_MS = 3_600_000;
 const AGAIN_MS = 300;
 
-function pgbench({ members }: Members, args: readonly string[], signal: AbortSignal): Promise<unknown> {
-  const hosts = members.map(({ port }) => `127.0.0.1:${port}`).join();
-  const dsn = `postgres://postgres@${hosts}/postgres?target_session_attrs=read-write`;
+/** A libpq URL that finds the primary. */
+export function primaryUrl({ members }: Members, user: string): string {
+  const hosts = members.map(({ host, port }) => `${host.address}:${port}`).join();
+  return `postgres://${user}@${hosts}/postgres?target_session_attrs=read-write&connect_timeout=5`;
+}
+
+function pgbench(cluster: Members, args: readonly string[], signal: AbortSignal): Promise<unknown> {
+  const dsn = primaryUrl(cluster, 'postgres');
   const env = { ...process.env, PGPASSWORD: PASSWORDS.superuser };
   return promisify(execFile)('pgbench', [...args, dsn], { env, signal });
 }
@@ -22,8 +27,12 @@ export async function fill(cluster: Members, scale: number): Promise<void> {
   await pgbench(cluster, ['--initialize', '--quiet', `--scale=${scale}`], AbortSignal.timeout(FILL_MS));
 }
 
-/** Runs eight clients until the signal aborts, and restarts them whenever they lose their connections. */
-export async function keepLoaded(cluster: Members, signal: AbortSignal): Promise<void> {
+/** Runs the clients until the signal aborts, and restarts them whenever they lose their connections. */
+export async function keepLoaded(
+  cluster: Members,
+  signal: AbortSignal,
+  clients: readonly string[] = ['--client=8'],
+): Promise<void> {
   while (!signal.aborted)
-    await pgbench(cluster, ['--no-vacuum', '--client=8', '--time=3600'], signal).catch(() => sleep(AGAIN_MS));
+    await pgbench(cluster, ['--no-vacuum', ...clients, '--time=3600'], signal).catch(() => sleep(AGAIN_MS));
 }
