@@ -1,3 +1,4 @@
+import type { SpreadCheckpoints } from './database/checkpointer.ts';
 import { FAULT_KINDS, type FaultKind } from './fault/kinds.ts';
 import type { Options } from './options.ts';
 import { slotOptionsOf } from './swarm-slots.ts';
@@ -41,6 +42,7 @@ export function optionsOf(seed: number): Options {
       hookRate: chance.happens(0.4) ? chance.between(0, 1) : 0,
       hookFailureRate: chance.oneOf(0, 0.1, 0.4),
       walsenderReadMsMax: new Chance(seed ^ 0x1b873593).oneOf(8, 8, 300, 4000),
+      spreadCheckpoints: spreadCheckpoints(new Chance(seed ^ 0x3c6ef372)),
       marksWork: true,
       hasArchive: (seed & 1) === 0,
     },
@@ -59,6 +61,10 @@ export function optionsOf(seed: number): Options {
     isStrict: chance.happens(0.2),
     maximumLagOnSyncnodeBytes: chance.oneOf(-1, -1, -1, 4096),
   };
+}
+
+function spreadCheckpoints(chance: Chance): SpreadCheckpoints | undefined {
+  return chance.happens(0.4) ? { syncMs: chance.oneOf(50, 500, 3000), hasWaitEvent: chance.happens(0.7) } : undefined;
 }
 
 function raceOptions(

@@ -119,7 +119,7 @@ export class PretendServers {
       flushLsn: END,
       senders: followers.map(senderOf),
       slots: [...server.slots].map((name) => slotOf(name, followers.includes(name))),
-      sync: { names: server.syncNames, synchronousCommit: 'on', checkpointerIdleSinceReload: true },
+      sync: { names: server.syncNames, synchronousCommit: 'on', checkpointerAgrees: true },
       ...SERVER,
     } as const;
   }

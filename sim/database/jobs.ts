@@ -135,6 +135,12 @@ async function cutOff(job: JobOf<'cutOff'>, run: JobRun, place: JobPlace): Promi
   return DONE;
 }
 
+function proveOrHurry(server: PgServer): boolean {
+  if (server.sync.isProven()) return true;
+  if (server.sync.checkpointer.needsHurry()) server.forceCheckpoint();
+  return false;
+}
+
 async function promote(job: JobOf<'promote'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
   const { host, world } = place;
   const { server } = host;
@@ -143,7 +149,7 @@ async function promote(job: JobOf<'promote'>, run: JobRun, place: JobPlace): Pro
   server.reload(job.settings);
   if (!(await run.pass(world.chance.between(5, world.behavior.promoteMsMax)))) return run.end();
   // synchronous_standby_names must be in effect before the first commit, and that depends on the checkpointer (F3, F14).
-  const isRead = (): boolean => job.settings.syncNames === undefined || server.sync.isIdleSinceReload();
+  const isRead = (): boolean => job.settings.syncNames === undefined || proveOrHurry(server);
   if (!(await run.until(() => isRead() || !server.process.alive))) return run.end();
   if (!server.process.alive) return failed('the server ended before it was promoted');
   if (!(await run.control.mayPromote())) return failed('leadership could not be confirmed');

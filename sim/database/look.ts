@@ -16,6 +16,7 @@ import { isInUse } from './slots.ts';
 import { positionOf } from './wal.ts';
 import type { PgHost, PgServer } from './world.ts';
 
+const OLDEST_VERSION = 130_016;
 const VERSION = 150018;
 
 /** The current state of one PostgreSQL, as reported by status queries, pg_control and the process table. */
@@ -93,9 +94,9 @@ function primaryOf(server: PgServer): PrimaryStatus {
     sync: {
       names: server.sync.text,
       synchronousCommit: 'on',
-      checkpointerIdleSinceReload: server.sync.isIdleSinceReload(),
+      checkpointerAgrees: server.sync.isProven(),
     },
-    serverVersion: VERSION,
+    serverVersion: server.world.behavior.spreadCheckpoints?.hasWaitEvent === false ? OLDEST_VERSION : VERSION,
     startedAt: startedAt(server),
   };
 }

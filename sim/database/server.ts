@@ -5,6 +5,7 @@ import { Process } from '../time/process.ts';
 import type { ClusterFiles } from './disk.ts';
 import { whenResponsive, writeRefusal } from './disk-fault.ts';
 import { Receiver } from './receiver.ts';
+import { Checkpointer } from './checkpointer.ts';
 import { SyncWait } from './sync-wait.ts';
 import { contains, cutAt, type WalEnd, walEndToText } from './wal.ts';
 import type { PgHost, PgServer, PgWorld, WalReceiver, WalSender } from './world.ts';
@@ -54,6 +55,7 @@ export class Server implements PgServer {
       () => this.senders,
       () => reading.between(1, world.behavior.walsenderReadMsMax),
     );
+    this.sync.checkpointer = new Checkpointer(world.agenda, world.behavior.spreadCheckpoints);
     this.follow = files.standbySignal ? files.follow : undefined;
     this.startedAtMs = world.agenda.nowMs;
     this.replayedBefore = cutAt(
@@ -199,7 +201,7 @@ export class Server implements PgServer {
   /** Starts a forced checkpoint. Its record is written when it ends. */
   forceCheckpoint(): number {
     const lengthMs = this.world.chance.between(20, this.world.behavior.checkpointMsMax);
-    this.sync.checkpoint(lengthMs);
+    this.sync.checkpointer.force(lengthMs);
     if (this.role === 'primary') this.writeCheckpoint();
     return lengthMs;
   }
@@ -273,7 +275,7 @@ export class Server implements PgServer {
     this.replayedAll = true;
     this.world.witness.serving(this.host, { kind: 'started' });
     this.writeCheckpoint();
-    if (!isClean) this.sync.checkpoint(this.world.chance.between(10, 300));
+    if (!isClean) this.sync.checkpointer.force(this.world.chance.between(10, 300));
   }
 
   private caughtUpWithDisk(): void {

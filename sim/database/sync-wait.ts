@@ -1,4 +1,5 @@
 import type { Process } from '../time/process.ts';
+import { Checkpointer } from './checkpointer.ts';
 import { isSatisfied, priorityOf, type SyncNames, syncNamesFromText } from './sync-names.ts';
 
 interface Waiter {
@@ -22,18 +23,20 @@ export type ReadingTime = () => number;
 /**
  * Commits that wait for standbys. Each walsender processes a reload in its own time, and releases commits according to
  * the setting that it last read. Whether commits wait at all is a flag that the checkpointer sets when it reloads,
- * which it does not do during a forced checkpoint.
+ * which it does not do while it is busy.
  */
 export class SyncWait {
   names: SyncNames | undefined;
   text: string;
+  checkpointer: Checkpointer;
   private isWaiting: boolean;
   private readonly process: Process;
   private readonly senders: () => readonly Walsender[];
   private readonly readingMs: ReadingTime;
   private waiters: Waiter[] = [];
-  private busyUntilMs = 0;
   private isRead = true;
+  /** A non-empty value was proven, and no empty one has been set since. */
+  private isInherited = false;
 
   constructor(
     process: Process,
@@ -43,6 +46,7 @@ export class SyncWait {
   ) {
     this.readingMs = readingMs;
     this.process = process;
+    this.checkpointer = new Checkpointer(process.machine.agenda);
     this.senders = senders;
     this.text = text ?? '';
     this.names = syncNamesFromText(this.text);
@@ -53,24 +57,19 @@ export class SyncWait {
     this.text = text ?? '';
     this.names = syncNamesFromText(this.text);
     this.isRead = false;
-    this.process.after(this.process.machine.chance.between(1, 8), () => this.read());
+    this.isInherited &&= this.names !== undefined;
+    this.process.after(this.process.machine.chance.between(1, 8) + this.checkpointer.nextSleepMs(), () => this.read());
     for (const sender of this.senders()) {
       sender.hasRead = false;
       this.process.after(this.readingMs(), () => this.readBy(sender));
     }
   }
 
-  /** A forced checkpoint of this length begins. */
-  checkpoint(lengthMs: number): void {
-    this.busyUntilMs = Math.max(this.busyUntilMs, this.process.machine.agenda.nowMs + lengthMs);
-  }
-
-  isIdleSinceReload(): boolean {
-    return this.isRead && !this.isBusy();
-  }
-
-  isBusy(): boolean {
-    return this.process.machine.agenda.nowMs < this.busyUntilMs;
+  /** Attempts the adapter's proof that commits wait as the setting says. */
+  isProven(): boolean {
+    const isSeen = this.isRead && this.checkpointer.busyMs() === 0 && !this.checkpointer.needsHurry();
+    this.isInherited ||= isSeen && this.names !== undefined;
+    return isSeen || this.isInherited;
   }
 
   wait(lsn: number, acknowledge: () => void): void {
@@ -107,8 +106,9 @@ export class SyncWait {
   }
 
   private read(): void {
-    if (this.isBusy()) {
-      this.process.after(this.busyUntilMs - this.process.machine.agenda.nowMs + 1, () => this.read());
+    const busyMs = this.checkpointer.busyMs();
+    if (busyMs > 0) {
+      this.process.after(busyMs + 1, () => this.read());
       return;
     }
     this.isRead = true;

@@ -8,6 +8,7 @@ import type { Process } from '../time/process.ts';
 import type { Trace } from '../time/trace.ts';
 import type { ClusterFiles, Disk } from './disk.ts';
 import type { SyncNames } from './sync-names.ts';
+import type { SpreadCheckpoints } from './checkpointer.ts';
 import type { SyncWait } from './sync-wait.ts';
 import type { Forest, WalEnd } from './wal.ts';
 
@@ -122,6 +123,8 @@ export interface PgBehavior {
   replayMsMax: number;
   replayLagMs: number;
   checkpointMsMax: number;
+  /** undefined: the checkpointer is idle between forced checkpoints. */
+  spreadCheckpoints?: SpreadCheckpoints | undefined;
   /** Silence after which either end closes a replication connection. */
   replicationTimeoutMs: number;
   receiverRetryMs: number;

@@ -45,8 +45,33 @@ export const checkpointerUnasked: Mutant = {
 };
 
 function asIfIdle(observation: Observation): Observation {
-  return { ...observation, postgres: withSync(observation.postgres, { checkpointerIdleSinceReload: true }) };
+  return { ...observation, postgres: withSync(observation.postgres, { checkpointerAgrees: true }) };
 }
+
+export const proofSurvivesEmpty: Mutant = {
+  name: 'proof-survives-empty-names',
+  without: "a new proof of the checkpointer's reload after synchronous_standby_names was empty",
+  options: (options) => {
+    const { behavior, ...rest } = synchronous(options, { 'machine-crash': 4, 'postgres-kill': 4, 'sync-mode': 3 });
+    const spreadCheckpoints = { syncMs: 15_000, hasWaitEvent: true };
+    return {
+      ...rest,
+      isStrict: false,
+      leaderBias: 0.1,
+      faultEveryMs: 5000,
+      behavior: { ...behavior, spreadCheckpoints },
+    };
+  },
+  postgres: (postgres) => {
+    let provenOn: number | undefined;
+    return withObserve(delegate(postgres), (seen) => {
+      const sync = primaryOf(seen)?.sync;
+      if (sync === undefined || sync.names === '') return seen;
+      if (sync.checkpointerAgrees) provenOn = seen.postmaster?.pid;
+      return withSync(seen, { checkpointerAgrees: provenOn === seen.postmaster?.pid });
+    });
+  },
+};
 
 export const settledByReading: Mutant = {
   name: 'sync-settled-by-reading',

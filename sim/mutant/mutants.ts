@@ -1,6 +1,6 @@
 import { clockStopsAsleep, keyReadFirst, marginForgotten, ttlNotAsGranted } from './clock-mutants.ts';
 import { guardLooksLate, guardUnheard } from './guard-mutants.ts';
-import { checkpointerUnasked, moreNamedThanWait, settledByReading } from './in-effect-mutants.ts';
+import { checkpointerUnasked, moreNamedThanWait, proofSurvivesEmpty, settledByReading } from './in-effect-mutants.ts';
 import { releasedFirst, takenAtOnce } from './vacancy-mutants.ts';
 import { connectingUnseen, votedBeforeReplay, timelineOfUpstream } from './position-mutants.ts';
 import { lossUnnoticed, grantedForLess, grantedUnwritten } from './grant-mutants.ts';
@@ -74,6 +74,7 @@ export const MUTANTS: readonly Mutant[] = [
   configUncompared,
   timelineUnclaimed,
   checkpointerUnasked,
+  proofSurvivesEmpty,
   moreNamedThanWait,
   givenUpUnrecorded,
   givenUpAsVoter,

@@ -100,10 +100,10 @@ export class LocalServer implements Postgres {
     this.#postmaster = new Postmaster(options, () => this.#notify('the postmaster exited'));
     this.#receivers = new ReceiverWatch(options.clock, () => this.#notify('the WAL receiver exited'));
     const onLost = (): void => this.#notify('the connection to the server was lost');
-    this.#reader = new StatusReader(options.dataDir, localPlace(options), this.#receivers, onLost);
+    this.#configuration = new ConfigurationFiles(options);
+    this.#reader = new StatusReader(options, this.#configuration, this.#receivers, onLost);
     this.#catchUp = new CatchUpWatch(options.clock, this.#reader, () => this.#notify('a standby caught up'));
     this.#directory = new DataDirectoryReader(options);
-    this.#configuration = new ConfigurationFiles(options);
     this.#trouble = new TroubleReader(options, () =>
       this.#binaries?.kind === 'found' ? this.#binaries.binaries : undefined,
     );
@@ -201,6 +201,7 @@ export class LocalServer implements Postgres {
       if (isOver(deadline)) throw new JobFailure(UNRESPONSIVE);
       const postmaster = this.#postmaster.find();
       if (postmaster !== undefined) reload(postmaster);
+      this.#configuration.noteSignalled(await written);
     });
   }
 

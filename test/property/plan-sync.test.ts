@@ -84,7 +84,7 @@ class World {
         sync: {
           names: this.text,
           synchronousCommit: 'on',
-          checkpointerIdleSinceReload: this.late !== 'the checkpointer',
+          checkpointerAgrees: this.late !== 'the checkpointer',
         },
       }),
       members: MEMBERS,

@@ -1,5 +1,6 @@
 // Which standbys a commit waits for, and how a forced checkpoint delays that (F3 in test/tables/safety-findings.md).
 import { beforeEach, describe, expect, test } from 'vitest';
+import { Checkpointer } from '../../sim/database/checkpointer.ts';
 import { isSatisfied, syncNamesFromText } from '../../sim/database/sync-names.ts';
 import { SyncWait } from '../../sim/database/sync-wait.ts';
 import { Agenda } from '../../sim/time/agenda.ts';
@@ -45,16 +46,26 @@ describe('a commit', () => {
   };
 
   test('does not wait until the checkpointer has read synchronous_standby_names', () => {
-    sync.checkpoint(2000);
+    sync.checkpointer.force(2000);
     sync.reload('bob');
     pass(1000);
-    expect(sync.isIdleSinceReload()).toBe(false);
+    expect(sync.isProven()).toBe(false);
     commit();
     expect(done).toBe(1);
     pass(1500);
-    expect(sync.isIdleSinceReload()).toBe(true);
+    expect(sync.isProven()).toBe(true);
     commit();
     expect(done).toBe(1);
+  });
+
+  test.each([true, false])('begins to wait during a spread checkpoint (wait event: %s)', (hasWaitEvent) => {
+    sync.checkpointer = new Checkpointer(agenda, { syncMs: 500, hasWaitEvent });
+    pass(10_000);
+    sync.reload('bob');
+    expect(sync.isProven()).toBe(false);
+    pass(200);
+    commit();
+    expect([done, sync.isProven()]).toEqual([0, hasWaitEvent]);
   });
 
   test('is released according to the setting that the walsender last read', () => {
@@ -75,7 +86,7 @@ describe('a commit', () => {
     );
     sync.reload('ANY 2 (bob,cyd)');
     pass(100);
-    expect([sync.isIdleSinceReload(), bob.hasRead]).toEqual([true, false]);
+    expect([sync.isProven(), bob.hasRead]).toEqual([true, false]);
     commit();
     bob.flushedLsn = 10;
     sync.release(bob);

@@ -142,7 +142,7 @@ export function primaryStatus(more: Partial<PrimaryStatus> = {}): PrimaryStatus 
     flushLsn: at(1000),
     senders: [],
     slots: ['b', 'c'].map((name) => physicalSlot(name, { active: true })),
-    sync: { names: '', synchronousCommit: 'on', checkpointerIdleSinceReload: true },
+    sync: { names: '', synchronousCommit: 'on', checkpointerAgrees: true },
     serverVersion: 150_018,
     startedAt: '2026-11-23 06:34:44.230980+00:00',
     ...more,

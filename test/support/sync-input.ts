@@ -15,7 +15,7 @@ export const syncMember = (name: string, more: Partial<SyncMember> = {}): SyncMe
 export const streaming = (names: string, ...acknowledging: string[]): SyncInput['primary'] =>
   primaryStatus({
     senders: ['b', 'c'].map((name) => sender(name, { syncPriority: acknowledging.includes(name) ? 1 : 0 })),
-    sync: { names, synchronousCommit: 'on', checkpointerIdleSinceReload: true },
+    sync: { names, synchronousCommit: 'on', checkpointerAgrees: true },
   });
 
 /** The standbys in `who` are streaming, and the setting `names` is in effect. */
@@ -25,7 +25,7 @@ export function waiting(names: string, ...who: string[]): SyncInput['primary'] {
     senders: who.map((name) =>
       sender(name, { syncPriority: listed.some((each) => isSameName(each, name)) ? 1 : 0, slot: name.toLowerCase() }),
     ),
-    sync: { names, synchronousCommit: 'on', checkpointerIdleSinceReload: true },
+    sync: { names, synchronousCommit: 'on', checkpointerAgrees: true },
   });
 }
 
@@ -46,7 +46,7 @@ export function syncInput(more: Partial<SyncInput> = {}): SyncInput {
     mark: undefined,
     unsettled: false,
     lastSet: undefined,
-    checkpointAhead: false,
+    checkpointRuns: false,
     ...more,
   };
 }

@@ -94,16 +94,19 @@ export interface Slot {
   readonly isSynced?: boolean;
 }
 
+/** From this version on, every minor release lets `checkpointerAgrees` be proven during a spread checkpoint. */
+export const SPREAD_PROOF_SINCE = 150_000;
+
 /** The synchronous replication settings in effect on the running server. */
 export interface SyncInEffect {
   /** `synchronous_standby_names` as SHOW reports it. */
   readonly names: string;
   readonly synchronousCommit: string;
   /**
-   * The checkpointer's wait event showed it idle after the last reload. Only then does the new setting determine whether commits
-   * wait at all.
+   * The checkpointer decides whether commits wait at all. True once it is proven that they wait if, and only if, `names` is not
+   * empty.
    */
-  readonly checkpointerIdleSinceReload: boolean;
+  readonly checkpointerAgrees: boolean;
 }
 
 export interface PrimaryStatus {

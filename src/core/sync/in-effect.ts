@@ -24,7 +24,7 @@ function awaited({ sync, senders }: PrimaryStatus, wanted: SyncNames): string | 
   const outdated = senders.find((row) => row.flushLsn !== undefined && row.syncPriority > 0 !== isListed(row, wanted));
   const late = outdated ?? senders.find((row) => isLate(row, wanted));
   if (late !== undefined) return `the walsender of ${late.name}`;
-  return sync.checkpointerIdleSinceReload ? undefined : 'the checkpointer';
+  return sync.checkpointerAgrees ? undefined : 'the checkpointer';
 }
 
 /** Takes the mark that standbys must flush, if the setting has none yet, or waits until it can be taken. */

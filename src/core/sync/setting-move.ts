@@ -25,7 +25,7 @@ export function settingMove(
   const inServer = input.primary.sync.names;
   if (says(inServer, text ?? '')) return {};
   // The checkpointer decides whether commits wait at all, and it does not reload settings during a forced checkpoint.
-  if (inServer === '' && wanted.names.length > 0 && input.checkpointAhead)
+  if (inServer === '' && wanted.names.length > 0 && input.checkpointRuns)
     return { wait: 'waiting for the checkpoint to finish before adding the first synchronous standby' };
   return { now: { setNames: text ?? null, mark: null } };
 }

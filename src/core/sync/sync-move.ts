@@ -33,8 +33,8 @@ export interface SyncInput {
    * another value overrides it.
    */
   readonly reload?: 'pending' | 'overdue' | undefined;
-  /** A forced checkpoint is running or still due in this term. The checkpointer reloads no settings during it. */
-  readonly checkpointAhead: boolean;
+  /** A forced checkpoint is running. The checkpointer reloads no settings during it. */
+  readonly checkpointRuns: boolean;
 }
 
 /** The next change of synchronous replication: at most one of /sync, then at most one of the setting. */

@@ -54,6 +54,8 @@ export interface WrittenConfiguration {
   readonly directories: readonly string[];
   /** WAL is restored from the archive of a remote cluster that this one follows or used to follow. */
   readonly hasRemoteArchive: boolean;
+  /** Values set by ALTER SYSTEM had overridden the agent's, and were removed. */
+  readonly wasOverridden: boolean;
 }
 
 const SYNC_NAMES = 'synchronous_standby_names';
@@ -69,6 +71,7 @@ export class ConfigurationFiles {
   /** The last write, once it has finished. */
   #written: { readonly wanted: Configuration; readonly result: WrittenConfiguration; isLoaded: boolean } | undefined;
   #writes = 0;
+  #syncPeriod: number | undefined = 0;
 
   constructor(options: PostgresOptions) {
     this.#options = options;
@@ -78,9 +81,11 @@ export class ConfigurationFiles {
   write(wanted: Configuration): Promise<WrittenConfiguration> {
     this.#written = undefined;
     this.#writes += 1;
+    if (!namesStandbys(wanted)) this.#syncPeriod = undefined;
     const writes = this.#writes;
     const written = this.#last.then(async () => {
       const result = await writeConfiguration(this.#options, wanted);
+      if (result.wasOverridden) this.#syncPeriod = undefined;
       if (writes === this.#writes) this.#written = { wanted, result, isLoaded: false };
       return result;
     });
@@ -88,9 +93,23 @@ export class ConfigurationFiles {
     return written;
   }
 
+  /**
+   * Identifies a period in which the files had no empty synchronous_standby_names. It is undefined from before an empty value is
+   * written until the server has been told to read a non-empty one. The checkpointer may have read a value that SHOW never reported.
+   */
+  get syncPeriod(): number | undefined {
+    return this.#syncPeriod;
+  }
+
+  /** Records that the postmaster was signalled or started after this write. */
+  noteSignalled(result: WrittenConfiguration): void {
+    if (this.#written?.result === result && namesStandbys(this.#written.wanted)) this.#syncPeriod ??= this.#writes;
+  }
+
   /** Records that the postmaster has passed this write on to all of its children. */
   noteLoaded(result: WrittenConfiguration): void {
     if (this.#written?.result === result) this.#written.isLoaded = true;
+    this.noteSignalled(result);
   }
 
   /** The last write, if the server has loaded it and a promotion with these settings would write the same. */
@@ -126,6 +145,10 @@ export class ConfigurationFiles {
   }
 }
 
+function namesStandbys({ settings }: Configuration): boolean {
+  return (settings.syncNames ?? '') !== '';
+}
+
 async function writeConfiguration(options: PostgresOptions, wanted: Configuration): Promise<WrittenConfiguration> {
   const { settings, role } = wanted;
   const confPath = confPathOf(options);
@@ -149,16 +172,17 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
   const managed = [...texts.map(({ name, text }) => [name, text] as const), ...files.parameters];
   const named = await withArchiving(options, managed, recovery);
   // In parallel, because a promotion waits for these writes.
-  await allEnded([
+  const [wasOverridden] = await allEnded([
+    stripAutoConf(target(options.dataDir, 'postgresql.auto.conf'), isSyncOurs),
     writeConf(options, target(configDirOf(options), confNamesOf(options).conf), named, lines),
     writeAccessFiles(options, wanted, { roleSettings, files, target }),
-    stripAutoConf(target(options.dataDir, 'postgresql.auto.conf'), isSyncOurs),
   ]);
   return {
     confPath,
     commandLine: texts.filter((found) => found.onCommandLine).map(({ name, text }) => `--${name}=${text}`),
     directories: directoriesOf(parameters),
     hasRemoteArchive: namesRemoteArchive(lines),
+    wasOverridden,
   };
 }
 
@@ -301,13 +325,14 @@ async function targetIn(options: PostgresOptions): Promise<TargetIn> {
 
 /**
  * Removes recovery settings left by ALTER SYSTEM or `pg_basebackup -R`, which would override the agent's. The same
- * applies to synchronous_standby_names: every clone would inherit it, and none could be promoted.
+ * applies to synchronous_standby_names: every clone would inherit it, and none could be promoted. Returns whether there were any.
  */
-async function stripAutoConf(target: FileTarget, isSyncOurs: boolean): Promise<void> {
+async function stripAutoConf(target: FileTarget, isSyncOurs: boolean): Promise<boolean> {
   const text = await readIfPresent(target.path);
-  if (text === undefined) return;
+  if (text === undefined) return false;
   const isUnwanted = (name: string): boolean =>
     isRecoveryParameter(name) || (isSyncOurs && name.toLowerCase() === SYNC_NAMES);
   const stripped = withoutSettings(text, isUnwanted);
   if (stripped !== text) await writeFileIfChanged(target, stripped);
+  return stripped !== text;
 }

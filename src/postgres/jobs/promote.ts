@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { Job, JobFacts } from '../../core/model/job.ts';
-import type { PostmasterId } from '../../core/model/local-postgres.ts';
+import { type PostmasterId, SPREAD_PROOF_SINCE } from '../../core/model/local-postgres.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { WrittenConfiguration } from '../conf/configuration-files.ts';
 import { deadlineIn, isOver, poll, within } from '../../system/deadline.ts';
@@ -21,7 +21,7 @@ import { notInEffect, reload, upstreamSettings, waitInEffect } from './reload.ts
 type Promote = Extract<Job, { kind: 'promote' }>;
 
 const POLL_MS = 4;
-/** How long a spread restartpoint may keep the checkpointer busy before an immediate checkpoint is requested. */
+/** Where a spread restartpoint prevents the proof of a reload, it is hurried after this long. */
 const RESTARTPOINT_WAIT_MS = 100;
 const KILL_MS = 1_000;
 
@@ -64,6 +64,7 @@ async function putInEffect(context: JobContext, postmaster: PostmasterId, job: P
     const role = { kind: 'standby', follow: undefined } as const;
     written = await context.configuration.write({ settings, role, isToBePromoted: true });
     reload(postmaster);
+    context.configuration.noteSignalled(written);
     await waitInEffect(context, wanted);
   }
   if (receiverProcesses(postmaster).length > 0) throw new JobFailure(POSTGRES_ERRORS.receiverRunning());
@@ -107,11 +108,11 @@ async function abortPromotion(context: JobContext, postmaster: PostmasterId, isS
 async function waitForCheckpointer(context: JobContext, postmaster: PostmasterId): Promise<void> {
   const { deadline, reader } = context;
   const startedMs = deadline.clock.bootMs();
-  let hasHurried = false;
+  let mayHurry = context.binaries.majorVersion * 10_000 < SPREAD_PROOF_SINCE;
   const isProven = async (): Promise<true | undefined> => {
-    if (await reader.isCheckpointerIdle(postmaster, deadline)) return true;
-    if (!hasHurried && deadline.clock.bootMs() - startedMs > RESTARTPOINT_WAIT_MS) {
-      hasHurried = true;
+    if (await reader.checkpointerAgrees(postmaster, deadline)) return true;
+    if (mayHurry && deadline.clock.bootMs() - startedMs > RESTARTPOINT_WAIT_MS) {
+      mayHurry = false;
       context.progress('waiting for the checkpointer to read the new settings');
       requestCheckpoint(context, deadline).catch(() => {}); // Only speeds up the running restartpoint.
     }

@@ -17,6 +17,7 @@ export async function startPrimary(context: JobContext, job: StartPrimary): Prom
   try {
     await removeSignals(context.options);
     await startServer(context, written);
+    context.configuration.noteSignalled(written);
   } catch (error) {
     // A concurrent fence has created standby.signal. Restore it, because the start did not happen.
     if (context.deadline.signal.aborted && context.postmaster.find() === undefined)

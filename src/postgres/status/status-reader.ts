@@ -1,11 +1,14 @@
 import { LSN_ZERO } from '../../core/model/lsn.ts';
 import type { PostmasterId, PrimaryStatus, SqlStatus, StandbyStatus } from '../../core/model/local-postgres.ts';
-import { CheckpointerIdle } from './checkpointer-idle.ts';
+import { CheckpointerRead } from './checkpointer-read.ts';
 import { upstreamFromConninfo } from '../sql/conninfo.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import type { ReceiverWatch } from './receiver-process.ts';
 import { postmasterHasCaughtUp } from '../control/postmaster-barrier.ts';
 import { type Sql, SqlFailure, type SqlPlace } from '../sql/sql-connection.ts';
+import { localPlace } from '../sql/sql-places.ts';
+import type { ConfigurationFiles } from '../conf/configuration-files.ts';
+import type { PostgresOptions } from '../options.ts';
 import { StandingConnection } from '../sql/standing-connection.ts';
 import type { ServerAccess } from './server-access.ts';
 import { type HeldWal, StandbyTimeline } from './standby-timeline.ts';
@@ -24,7 +27,7 @@ export class StatusReader {
   readonly #place: SqlPlace;
   readonly #receivers: ReceiverWatch;
   readonly #standing: StandingConnection;
-  readonly #idle = new CheckpointerIdle();
+  readonly #checkpointer: CheckpointerRead;
   readonly #walsenders = new WalsendersRead();
   readonly #timeline: StandbyTimeline;
   #server: string | undefined;
@@ -35,11 +38,13 @@ export class StatusReader {
   #waitsForWal = false;
   readonly #startup = new StartupParameters();
 
-  constructor(dataDir: string, place: SqlPlace, receivers: ReceiverWatch, onLost: () => void) {
+  constructor(options: PostgresOptions, files: ConfigurationFiles, receivers: ReceiverWatch, onLost: () => void) {
+    const place = localPlace(options);
+    this.#checkpointer = new CheckpointerRead(() => files.syncPeriod);
     this.#place = place;
     this.#receivers = receivers;
     this.#standing = new StandingConnection(place, onLost);
-    this.#timeline = new StandbyTimeline(dataDir, place);
+    this.#timeline = new StandbyTimeline(options.dataDir, place);
   }
 
   /** Throws SqlFailure if the server is unreachable or does not respond in time. */
@@ -62,9 +67,9 @@ export class StatusReader {
     return this.#waitsForWal;
   }
 
-  /** Whether the checkpointer has read the current settings; see CheckpointerIdle. */
-  async isCheckpointerIdle(postmaster: PostmasterId, deadline: Deadline): Promise<boolean> {
-    return this.#idle.isProven(await this.#answer(postmaster, deadline), this.#access(postmaster), deadline);
+  /** Whether commits wait as the current setting says; see CheckpointerRead. */
+  async checkpointerAgrees(postmaster: PostmasterId, deadline: Deadline): Promise<boolean> {
+    return this.#checkpointer.isProven(await this.#answer(postmaster, deadline), this.#access(postmaster), deadline);
   }
 
   /** The end of a standby's WAL, or undefined for a primary. */
@@ -94,7 +99,7 @@ export class StatusReader {
     if (server === this.#server) return;
     this.#server = server;
     this.#isPrimary = false;
-    this.#idle.forget();
+    this.#checkpointer.forget();
     this.#walsenders.forget();
     this.#startup.forget();
     this.#timeline.forget();
@@ -114,7 +119,8 @@ export class StatusReader {
    */
   async #afterProof(answer: StatusAnswer, postmaster: PostmasterId, deadline: Deadline): Promise<StatusAnswer> {
     const server = this.#access(postmaster);
-    const isNew = !this.#idle.wasProven(answer) && (await this.#idle.isProven(answer, server, deadline));
+    const isNew =
+      !this.#checkpointer.wasProven(answer) && (await this.#checkpointer.isProven(answer, server, deadline));
     const isRead = await this.#walsenders.prove(answer, server, deadline);
     return isNew || isRead ? this.#answer(postmaster, deadline) : answer;
   }
@@ -132,7 +138,7 @@ export class StatusReader {
       sync: {
         names: answer.syncNames,
         synchronousCommit: answer.syncCommit,
-        checkpointerIdleSinceReload: this.#idle.wasProven(answer),
+        checkpointerAgrees: this.#checkpointer.wasProven(answer),
       },
       serverVersion: answer.version,
       startedAt: answer.startedAt,

@@ -69,7 +69,7 @@ describe('failing over to a standby that accepts no new login', () => {
     await a.done({ kind: 'startStandby', follow: b.asTarget('a'), settings: TRUSTING });
     await eventually('synchronous replication is in effect', async () => {
       const { sync, senders } = await b.primaryStatus();
-      return sync.checkpointerIdleSinceReload && senders.length === 1 && senders[0]?.hasReadSettings === true;
+      return sync.checkpointerAgrees && senders.length === 1 && senders[0]?.hasReadSettings === true;
     });
     expect((await b.primaryStatus()).sync).toMatchObject({ names: 'a', synchronousCommit: 'on' });
     expect((await b.observe()).health.server.silentSinceMs).toBeUndefined();

@@ -18,7 +18,7 @@ describe('observing a running server', () => {
   });
   afterAll(() => bench.close());
 
-  const isIdle = async (): Promise<boolean> => (await a.primaryStatus()).sync.checkpointerIdleSinceReload;
+  const isProven = async (): Promise<boolean> => (await a.primaryStatus()).sync.checkpointerAgrees;
 
   test('a new agent finds the running server without reading its pid file, and without the programs', async () => {
     const running = (await a.server.observe(3_000)).postmaster;
@@ -38,7 +38,7 @@ describe('observing a running server', () => {
   });
 
   test('the checkpointer counts as having read the settings only once it was idle after the reload', async () => {
-    await eventually('idle at first', isIdle);
+    await eventually('idle at first', isProven);
     await a.sql('INSERT INTO t SELECT generate_series(1, 300000)');
     const checkpointer = Number(
       (await a.sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"))[0]?.['pid'],
@@ -49,11 +49,11 @@ describe('observing a running server', () => {
       // A suspended checkpointer still shows the idle wait event, while the signal is pending.
       await a.server.applySettings({ ...SETTINGS, syncNames: '"b"' }, 3_000);
       await eventually('the new list is shown', async () => (await a.primaryStatus()).sync.names === '"b"');
-      for (let look = 0; look < 5; look += 1) expect(await isIdle()).toBe(false);
+      for (let look = 0; look < 5; look += 1) expect(await isProven()).toBe(false);
     } finally {
       process.kill(checkpointer, 'SIGCONT');
     }
-    await eventually('proven', isIdle);
+    await eventually('proven', isProven);
     await busy.end();
   });
 
@@ -67,7 +67,7 @@ describe('observing a running server', () => {
     try {
       await a.server.applySettings({ ...SETTINGS, syncNames: 'ANY 2 (b,c)' }, 3_000);
       await eventually('the checkpointer has read it', async () => {
-        return (await a.primaryStatus()).sync.names === 'ANY 2 (b,c)' && (await isIdle());
+        return (await a.primaryStatus()).sync.names === 'ANY 2 (b,c)' && (await isProven());
       });
       for (let look = 0; look < 5; look += 1)
         expect(await rowOfB()).toMatchObject({ syncPriority: 1, hasReadSettings: false });
@@ -113,7 +113,7 @@ describe('observing a running server', () => {
     const client = await a.connect();
     for (let round = 0; round < 5; round += 1) {
       await a.server.applySettings(SETTINGS, 3_000);
-      await eventually('no list', async () => (await a.primaryStatus()).sync.names === '' && (await isIdle()));
+      await eventually('no list', async () => (await a.primaryStatus()).sync.names === '' && (await isProven()));
       process.kill(checkpointer, 'SIGSTOP');
       await a.server.applySettings({ ...SETTINGS, syncNames: '"nobody"' }, 3_000);
       await eventually('the new list is shown', async () => (await a.primaryStatus()).sync.names === '"nobody"');
@@ -130,7 +130,7 @@ describe('observing a running server', () => {
       await sleep(4 * (round + 1));
       process.kill(checkpointer, 'SIGCONT');
       let status = await looking;
-      while (!status.sync.checkpointerIdleSinceReload) status = await a.primaryStatus();
+      while (!status.sync.checkpointerAgrees) status = await a.primaryStatus();
       writer.isOver = true;
       expect(status.flushLsn >= acknowledged).toBe(true);
       await a.server.applySettings(SETTINGS, 3_000);
@@ -141,7 +141,7 @@ describe('observing a running server', () => {
 
   test('the reload stays unproven during an immediate checkpoint', async () => {
     await a.server.applySettings(SETTINGS, 3_000);
-    await eventually('no list', async () => (await a.primaryStatus()).sync.names === '' && (await isIdle()));
+    await eventually('no list', async () => (await a.primaryStatus()).sync.names === '' && (await isProven()));
     const client = await a.connect();
     const held = await holdWriters(`${a.options.dataDir}/global/pg_control`);
     const checkpoint = client.query('CHECKPOINT');
@@ -149,13 +149,13 @@ describe('observing a running server', () => {
       await held.waitedFor;
       await a.server.applySettings({ ...SETTINGS, syncNames: '"nobody"' }, 3_000);
       await eventually('it is shown', async () => (await a.primaryStatus()).sync.names === '"nobody"');
-      for (let look = 0; look < 10; look += 1) expect(await isIdle()).toBe(false);
+      for (let look = 0; look < 10; look += 1) expect(await isProven()).toBe(false);
     } finally {
       held.release();
     }
     await checkpoint;
     await client.end();
-    await eventually('proven afterwards', isIdle);
+    await eventually('proven afterwards', isProven);
     await a.server.applySettings(SETTINGS, 3_000);
     await eventually('no list', async () => (await a.primaryStatus()).sync.names === '');
   });

@@ -93,7 +93,7 @@ describe('promotion', () => {
   test('synchronous_standby_names applies from the first commit', async () => {
     expect(await c.done(promote(5, '"nobody"'))).toMatchObject({ timeline: 6 });
     const status = await c.primaryStatus();
-    expect(status.sync).toMatchObject({ names: '"nobody"', checkpointerIdleSinceReload: true });
+    expect(status.sync).toMatchObject({ names: '"nobody"', checkpointerAgrees: true });
     const client = await c.connect();
     let isAcknowledged = false;
     const insert = client.query('INSERT INTO kept VALUES (3)').finally(() => {
@@ -155,7 +155,7 @@ describe('a promotion after the WAL receiver was stopped with its settings', () 
     await b.done({ kind: 'cutOff', settings });
     const before = await loadedAt(b);
     await b.done(promote);
-    expect((await b.primaryStatus()).sync).toMatchObject({ names: 'a', checkpointerIdleSinceReload: true });
+    expect((await b.primaryStatus()).sync).toMatchObject({ names: 'a', checkpointerAgrees: true });
     expect(await loadedAt(b)).toEqual(before);
   });
 

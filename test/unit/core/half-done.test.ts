@@ -228,7 +228,7 @@ test('a successful rewind that changed nothing is not repeated forever', () => {
 
 test('members whose names map to the same slot are not synchronous standbys', () => {
   const senders = [sender('b'), sender('B', { slot: 'b' })];
-  const names = { names: 'b', synchronousCommit: 'on', checkpointerIdleSinceReload: true };
+  const names = { names: 'b', synchronousCommit: 'on', checkpointerAgrees: true };
   const cluster = view({
     leader: leaderKey('a'),
     members: [member('a'), member('b'), member('B')],

@@ -323,7 +323,7 @@ describe('a primary in maintenance mode', () => {
 
   test('keeps /sync when it acquires the lock only if its commits still wait for those standbys', () => {
     const taking = (names: string, leader: string): unknown => {
-      const sync = { names, synchronousCommit: 'on', checkpointerIdleSinceReload: true };
+      const sync = { names, synchronousCommit: 'on', checkpointerAgrees: true };
       const cluster = pausedView({ sync: { value: syncOf(leader, ['c']), revision: 8 }, unguarded: [mark('a')] });
       const decision = decide(observation({ postgres: noted(primary({ sync })), cluster }), memory());
       return stepOf(decision, 'takeKey').takeOver.sync;
@@ -334,7 +334,7 @@ describe('a primary in maintenance mode', () => {
   });
 
   test('keeps synchronous_standby_names after an agent restart (known failure 47)', () => {
-    const sync = { names: 'b', synchronousCommit: 'on', checkpointerIdleSinceReload: true };
+    const sync = { names: 'b', synchronousCommit: 'on', checkpointerAgrees: true };
     const config = configKey({ pause: true, synchronous_mode: true });
     const cluster = view({
       config,

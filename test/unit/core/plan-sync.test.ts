@@ -16,16 +16,14 @@ describe('adding a synchronous standby', () => {
     expect(move).toMatchObject({ setNames: 'b', mark: null });
     expect(move?.writeSync).toBeUndefined();
   });
-  test('the first standby is not added while a checkpoint is pending', () => {
-    const move = planSync(input({ checkpointAhead: true }));
+  test('the first standby is not added during a forced checkpoint', () => {
+    const move = planSync(input({ checkpointRuns: true }));
     expect(move?.setNames).toBeUndefined();
     expect(move?.writeSync).toBeUndefined();
   });
-  test('no mark is taken until the checkpointer has been idle', () => {
+  test('no mark is taken until the checkpointer has read the setting', () => {
     const primary = streaming('b', 'b');
-    const move = planSync(
-      input({ primary: { ...primary, sync: { ...primary.sync, checkpointerIdleSinceReload: false } } }),
-    );
+    const move = planSync(input({ primary: { ...primary, sync: { ...primary.sync, checkpointerAgrees: false } } }));
     expect(move?.mark).toBeUndefined();
     expect(move?.writeSync).toBeUndefined();
   });

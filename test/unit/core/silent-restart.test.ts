@@ -56,7 +56,7 @@ describe('a primary that stopped while etcd is unreachable', () => {
   });
 
   test('remembers the synchronous standbys only for the current term', () => {
-    const sync = { names: 'b', synchronousCommit: 'on', checkpointerIdleSinceReload: true };
+    const sync = { names: 'b', synchronousCommit: 'on', checkpointerAgrees: true };
     const seen = decide(observation({ postgres: primary({ sync }), lease: held() }), memory(SERVING));
     expect(seen.memory.syncNamesSeen).toBe('b');
     expect(decide(observation({ postgres: standby() }), seen.memory).memory.syncNamesSeen).toBeUndefined();

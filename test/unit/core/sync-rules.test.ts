@@ -22,7 +22,7 @@ import {
 } from '../../support/core-builders.ts';
 
 const settled = { checkpointTerm: 10, historyTerm: 10, servingTerm: 10, statusAtMs: NOW_MS };
-const names = (text: string) => ({ names: text, synchronousCommit: 'on', checkpointerIdleSinceReload: true });
+const names = (text: string) => ({ names: text, synchronousCommit: 'on', checkpointerAgrees: true });
 const config = (more: Record<string, unknown>) => configKey({ synchronous_mode: 'quorum', ...more });
 const both = { value: syncOf('a', ['b', 'c'], 0), revision: 30 };
 
@@ -195,4 +195,60 @@ describe('a standby that returns while its removal is being reloaded', () => {
     expect(next.syncMark).toBeUndefined();
     expect(leading(status, cluster, { mem: next }).memory.syncMark).toBeDefined();
   });
+});
+
+describe('forced checkpoints', () => {
+  const alone = { config: config({ synchronous_mode: true }), sync: { value: syncOf('a'), revision: 30 } };
+  const promoted = { mem: { checkpointTerm: undefined } };
+  const listed = [sender('b', { syncPriority: 1 })];
+  const unproven = { senders: listed, sync: { ...names('b'), checkpointerAgrees: false } };
+  const forces = (...given: Parameters<typeof leading>): boolean =>
+    leading(...given).plan.steps.some((step) => step.kind === 'startJob' && step.job.kind === 'checkpoint');
+
+  test.each([
+    ['commits wait for the failed leader', { senders: [], sync: names('c') }],
+    ['a replica has yet to connect', { senders: [], sync: names('') }],
+    ['the checkpointer has yet to reload', unproven],
+  ])('the one after a promotion is deferred for up to 5 s while %s', (_, status) => {
+    expect(forces(status, alone, promoted)).toBe(false);
+    expect(leading(status, alone, promoted).memory.checkpointDue).toEqual({ term: 10, sinceMs: NOW_MS });
+    const checkpointDue = { term: 10, sinceMs: NOW_MS - 5_000 };
+    expect(forces(status, alone, { mem: { ...promoted.mem, checkpointDue } })).toBe(true);
+  });
+
+  test('it starts once commits wait for a connected standby, or there is no replica', () => {
+    expect(forces({ senders: listed, sync: names('b') }, alone, promoted)).toBe(true);
+    expect(forces({ senders: [], sync: names('') }, { ...alone, members: [member('a')] }, promoted)).toBe(true);
+  });
+
+  test('a spread checkpoint is hurried once, and only where it prevents the proof', () => {
+    const { syncWatch } = leading(unproven, alone).memory;
+    const unread = { why: syncWatch.unread?.why ?? '', sinceMs: NOW_MS - 500, isReported: false };
+    const mem = { syncWatch: { ...syncWatch, unread } };
+    const old = { ...unproven, serverVersion: 130_016 };
+    expect(forces(old, alone, { mem: { syncWatch } })).toBe(false);
+    expect(forces(old, alone, { mem })).toBe(true);
+    expect(forces(old, alone, { mem: leading(old, alone, { mem }).memory })).toBe(false);
+    expect(forces({ ...unproven, serverVersion: 150_000 }, alone, { mem })).toBe(false);
+  });
+});
+
+test.each([
+  { mode: true, voters: ['b'], before: 'b', after: 'c' },
+  { mode: true, voters: [], before: 'b', after: 'c' },
+  { mode: 'quorum', voters: ['b'], before: 'ANY 1 (b)', after: 'ANY 1 (c)' },
+  { mode: 'quorum', voters: [], before: 'ANY 1 (b)', after: 'ANY 1 (c)' },
+  { mode: 'quorum', voters: ['b', 'd'], before: 'ANY 2 (b,d)', after: 'ANY 1 (c)' },
+])('$before becomes $after without an empty value in between (/sync: $voters)', ({ mode, voters, before, after }) => {
+  const { plan } = leading(
+    { senders: [sender('c')], sync: names(before) },
+    {
+      config: config({ synchronous_mode: mode }),
+      sync: { value: syncOf('a', voters), revision: 30 },
+      members: [member('a'), member('c')],
+    },
+  );
+  expect(plan.steps.flatMap((step) => (step.kind === 'applySettings' ? [step.settings.syncNames] : []))).toEqual([
+    after,
+  ]);
 });

@@ -1,9 +1,10 @@
 import { lsnToText } from '../../model/lsn.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { Step } from '../../model/plan.ts';
+import { checkpointTask } from './checkpoint-task.ts';
 import { syncTask } from './sync-task.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
-import { hasNewSettings, settingsGiven, settingsWith, startJob } from '../context.ts';
+import { hasNewSettings, settingsGiven, settingsWith } from '../context.ts';
 import type { Task, Leading } from './leading.ts';
 import { failsafeTask } from '../failsafe/failsafe-task.ts';
 import { LIMITS } from '../limits.ts';
@@ -45,28 +46,6 @@ function historyTask({ ctx, held, primary }: Leading): Task | undefined {
     level: 'DEBUG',
     steps: [{ kind: 'refreshHistory', term: held.term }],
     soon: true,
-  };
-}
-
-/**
- * After this checkpoint, pg_control shows the new timeline and the checkpointer can load the first synchronous standby.
- */
-function checkpointTask({ ctx, held }: Leading): Task | undefined {
-  if (ctx.mem.checkpointTerm === held.term || ctx.obs.job !== undefined) return undefined;
-  const { ended } = ctx.obs;
-  if (ended?.job.kind === 'checkpoint' && ended.outcome.kind === 'done' && ended.startedMs >= held.takenMs) {
-    return {
-      why: 'the checkpoint after promotion has finished',
-      level: 'DEBUG',
-      steps: [],
-      memory: { checkpointTerm: held.term },
-      soon: true,
-    };
-  }
-  if (ctx.nowMs < ctx.mem.holdOffMs) return undefined;
-  return {
-    why: 'running a checkpoint after promotion',
-    steps: [startJob(ctx, { kind: 'checkpoint' }, LIMITS.checkpointMs)],
   };
 }
 

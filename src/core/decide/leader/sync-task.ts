@@ -32,7 +32,8 @@ function syncMember({ name, data }: Member): SyncMember {
   };
 }
 
-function runningOthers(ctx: Context): readonly Member[] {
+/** The members that may become synchronous standbys. */
+export function runningOthers(ctx: Context): readonly Member[] {
   return (ctx.view?.members ?? []).filter(
     ({ name, data }) =>
       data.state === 'running' &&
@@ -55,7 +56,7 @@ function reloadOf({ ctx: { mem, nowMs }, primary }: Leading): SyncInput['reload'
 }
 
 function moveOf(leadership: Leading, stalls: Stalls): SyncMove | undefined {
-  const { ctx, held, primary } = leadership;
+  const { ctx, primary } = leadership;
   const running = runningOthers(ctx).filter(({ name }) => hasOwnSlot(ctx, name));
   return planSync({
     me: ctx.me,
@@ -74,7 +75,7 @@ function moveOf(leadership: Leading, stalls: Stalls): SyncMove | undefined {
     unsettled: ctx.obs.unsettled.has('sync'),
     lastSet: ctx.mem.syncNamesSet,
     reload: reloadOf(leadership),
-    checkpointAhead: ctx.mem.checkpointTerm !== held.term || ctx.obs.job?.job.kind === 'checkpoint',
+    checkpointRuns: ctx.obs.job?.job.kind === 'checkpoint',
   });
 }
 

@@ -28,6 +28,10 @@ export interface LeaderMemory {
   readonly historyTerm: number | undefined;
   /** The term whose checkpoint after the promotion has completed. */
   readonly checkpointTerm: number | undefined;
+  /** When a spread checkpoint was last hurried for a synchronous standby. */
+  readonly checkpointHurriedMs: number | undefined;
+  /** Since when the checkpoint after promotion has been deferred. */
+  readonly checkpointDue: { readonly term: number; readonly sinceMs: number } | undefined;
   /** When /status was last written. */
   readonly statusAtMs: number;
   /** The watchdog device was unusable and has not been armed since. */
@@ -55,6 +59,8 @@ export const INITIAL_LEADER_MEMORY: LeaderMemory = {
   prePromoteRefused: undefined,
   historyTerm: undefined,
   checkpointTerm: undefined,
+  checkpointHurriedMs: undefined,
+  checkpointDue: undefined,
   statusAtMs: 0,
   watchdogFailed: false,
   voters: { quorum: 0, members: [] },

@@ -7,7 +7,7 @@ import { at, primaryStatus, sender } from '../../../support/core-builders.ts';
 const behind = (flushed: number) =>
   primaryStatus({
     senders: [sender('b', { flushLsn: at(flushed) }), sender('c', { flushLsn: at(flushed) })],
-    sync: { names: 'ANY 1 (b)', synchronousCommit: 'on', checkpointerIdleSinceReload: true },
+    sync: { names: 'ANY 1 (b)', synchronousCommit: 'on', checkpointerAgrees: true },
   });
 const silent = new Map<string, Seen<PeerStatus>>([['b', unknown('timed out')]]);
 const none = new Map<string, Seen<PeerStatus>>();
@@ -31,7 +31,7 @@ test('a stalled standby is probed after a second, and considered dead if its age
 
 test('a dead standby stays dead regardless of the setting, until it advances', () => {
   const dead: Stalls = new Map([['b', { lsn: at(900), sinceMs: 0, dead: true }]]);
-  const dropped = { ...behind(900), sync: { names: '', synchronousCommit: 'on', checkpointerIdleSinceReload: true } };
+  const dropped = { ...behind(900), sync: { names: '', synchronousCommit: 'on', checkpointerAgrees: true } };
   expect([...deadStandbys(noteStalls(dead, dropped, { nowMs: 60_000, peers: none }))]).toEqual(['b']);
   expect(deadStandbys(noteStalls(dead, behind(901), { nowMs: 60_000, peers: none })).size).toBe(0);
 });

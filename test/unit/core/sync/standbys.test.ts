@@ -83,7 +83,7 @@ describe('names with capitals (known failure 78)', () => {
   const primary = (names: string) =>
     primaryStatus({
       senders: [sender('Pg-B', { slot: 'pg-b', syncPriority: names === '' ? 0 : 1 })],
-      sync: { names, synchronousCommit: 'on', checkpointerIdleSinceReload: true },
+      sync: { names, synchronousCommit: 'on', checkpointerAgrees: true },
     });
   test('are quoted and admitted as they are spelled', () => {
     expect(planSync(syncInput({ members, primary: primary('') }))?.setNames).toBe('"Pg-B"');
@@ -111,7 +111,7 @@ describe('maximum_lag_on_syncnode', () => {
   test('is measured at the position that commits wait for', () => {
     const replaying = (synchronousCommit: string) => ({
       ...senders(sender('b', { replayLsn: at(1), writeLsn: at(2000) }), sender('c')),
-      sync: { names: '', synchronousCommit, checkpointerIdleSinceReload: true },
+      sync: { names: '', synchronousCommit, checkpointerAgrees: true },
     });
     expect(chosen({ primary: replaying('remote_apply'), maximumLagBytes: 100 })).toEqual(['c']);
     expect(chosen({ primary: replaying('on'), maximumLagBytes: 100 })).toEqual(['b', 'c']);
