@@ -1,5 +1,6 @@
 // Helpers for tests of physical backups on a real cluster.
 import { spawnSync } from 'node:child_process';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
@@ -77,4 +78,22 @@ export function killFeatureHost(member: TestMember): void {
     .jobs.filter(({ pid }) => argumentsOf(pid).some((each) => each.endsWith('features.js')));
   expect(hosts).not.toEqual([]);
   signalAll(hosts, 'SIGKILL');
+}
+
+/** A pgBackRest in `dir`, one of whose commands waits or fails while the gate is closed. */
+export function gatedPgBackRest(dir: string, command: string, whenClosed: 'waits' | 'fails') {
+  const [program, closed, reached] = [`${dir}/pgbackrest`, `${dir}/closed`, `${dir}/reached`];
+  const gate = `while [ -f ${closed} ]; do touch ${reached}; ${whenClosed === 'waits' ? 'sleep 0.2' : 'exit 1'}; done`;
+  writeFileSync(program, `#!/bin/sh\ncase " $* " in *" ${command} "*) ${gate};; esac\nexec pgbackrest "$@"\n`, {
+    mode: 0o755,
+  });
+  return {
+    program,
+    isReached: () => existsSync(reached),
+    open: () => rmSync(closed),
+    close() {
+      rmSync(reached, { force: true });
+      writeFileSync(closed, '');
+    },
+  };
 }

@@ -2,8 +2,8 @@
 import { appendFileSync, existsSync } from 'node:fs';
 import { Client } from 'pg';
 import { onTestFinished } from 'vitest';
-import type { Context } from '../../src/features/dump/tools.ts';
-import type { Query, RunningTask, SqlOptions } from '../../src/features/feature.ts';
+import type { Context, Task } from '../../src/features/dump/tools.ts';
+import type { Query, SqlOptions } from '../../src/features/feature.ts';
 import type { Host } from '../../src/features/restore/host.ts';
 import { LoopDisk } from '../../lab/faults/loop-disk.ts';
 import { AS_POSTGRES, findServerOwner } from '../../src/local/process/postgres-account.ts';
@@ -24,7 +24,12 @@ export interface Address {
 /** The server has no TCP port, so this only names its socket. */
 const PORT = 5432;
 
-export const TASK = { id: '1', signal: new AbortController().signal, progress: () => undefined } as RunningTask;
+export const TASK: Task = {
+  signal: new AbortController().signal,
+  progress: () => undefined,
+  confirm: () => Promise.resolve(),
+  passPointOfNoReturn: () => Promise.resolve(),
+};
 
 export async function withQuery<T>(address: Address, work: (query: Query) => Promise<T>): Promise<T> {
   const client = new Client({ user: 'postgres', database: 'postgres', ...address });

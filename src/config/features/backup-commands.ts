@@ -21,9 +21,10 @@ export function archivingCommands(dir: string): Readonly<Record<'archive_command
   };
 }
 
-/** Deletes the script and waits for the feature host to write it again, so that it never names an outdated backup. */
+/** Leaves its process ID, and waits until the feature host has recorded the clone and written a script for the current backup. */
 export function cloneCommand(dir: string): readonly string[] {
-  const wait = 'rm -f "$1"; for i in $(seq 200); do [ -f "$1" ] && exec sh "$1"; sleep 0.1; done';
+  const wait =
+    'rm -f "$1"; for i in $(seq 200); do [ -f "$1" ] && exec sh "$1"; echo $$ 2>&- >"$1.pid"; sleep 0.1; done';
   return [
     'sh',
     '-c',

@@ -131,7 +131,7 @@ export const BACKUP_ERRORS = {
   busy: defineError({
     code: 'KN0140',
     message: 'another operation is using the repository: {detail}',
-    hint: 'wait until it has finished; "kornakctl backup status" shows its progress',
+    hint: 'wait until it has finished; "kornakctl operations" shows its progress',
   }),
   failed: defineError({
     code: 'KN0141',

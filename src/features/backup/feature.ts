@@ -1,33 +1,22 @@
 // Physical backups with pgBackRest: the routes.
+import { z } from 'zod';
 import type { FeatureReply } from '../../core/model/feature-messages.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
 import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { within } from '../../system/deadline.ts';
-import type { Feature, FeatureRoute } from '../feature.ts';
+import type { Feature } from '../feature.ts';
 import { accepted, ok, refused } from '../reply.ts';
+import { routesOf } from '../route.ts';
 import { pushHeldFiles } from './archive/fill.ts';
 import { runBackup, takeBackup } from './operations/backup.ts';
 import { drill } from './operations/drill.ts';
 import { expireOnRequest } from './operations/expire.ts';
 import { runDrill } from './operations/run-drill.ts';
 import { newIdentity, standbyOptions } from './operations/standby-link.ts';
+import { type JobKind, type Service, startOnReplica, startOnRequest, type Work } from './operations/start.ts';
 import { verify } from './operations/verify.ts';
 import { emptyStatus, metricsOf, statusOf } from './report.ts';
-import {
-  COUNT,
-  fieldsOf,
-  FLAG,
-  InvalidRequest,
-  LABEL,
-  MAP,
-  optional,
-  SEGMENT,
-  SEGMENTS,
-  TEXT,
-  TYPE,
-} from './requests.ts';
-import { type Service, startService } from './service.ts';
+import { startService } from './service.ts';
 
 interface State {
   readonly name: string;
@@ -37,120 +26,129 @@ interface State {
 
 /** Less than the agent waits for a response. */
 const LIST_MS = 50_000;
-const LINK = {
+
+const TEXT = z.string().regex(/^[^\0]+$/, 'must be text');
+const TYPE = z.enum(['full', 'diff', 'incr']);
+const LABEL = z
+  .string()
+  .regex(/^\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?$/, 'must be the label of a backup, such as 20240116-010000F');
+const SEGMENT = z.string().regex(/^[0-9A-F]{24}$/, 'must be the name of a WAL segment');
+const LINK = z.object({
   certificate: TEXT,
-  server_port: COUNT,
+  server_port: z.int(),
   dir: TEXT,
   data_dir: TEXT,
-  port: COUNT,
+  port: z.int(),
   user: TEXT,
   database: TEXT,
-};
+});
 
-function route(
-  name: `${'GET' | 'POST'} ${string}`,
-  doc: string,
-  handle: (body: JsonRecord, service: Service) => Promise<FeatureReply>,
-): FeatureRoute<State> {
-  const [method, path = ''] = name.split(' ');
-  return {
-    method: method === 'GET' ? 'GET' : 'POST',
-    path,
-    doc,
-    async handle({ body }, { service }) {
-      if (service?.setup.isConfigured !== true) throw new KornakError(BACKUP_ERRORS.notConfigured());
-      return handle(body, service).catch((error: unknown) => {
-        if (error instanceof InvalidRequest) return refused(400, error.problem);
-        throw error;
-      });
-    },
-  };
+function invalid({ detail }: { readonly detail: string }): FeatureReply {
+  return refused(400, BACKUP_ERRORS.invalidRequest({ detail }));
+}
+
+const route = routesOf<State>(invalid);
+
+function serviceOf({ service }: State): Service {
+  if (service?.setup.isConfigured !== true) throw new KornakError(BACKUP_ERRORS.notConfigured());
+  return service;
+}
+
+async function start(state: State, kind: JobKind, caller: string | undefined, work: Work): Promise<FeatureReply> {
+  return accepted((await startOnRequest(serviceOf(state), kind, caller, work)).record());
+}
+
+async function startPart(state: State, kind: JobKind, parent: string, work: Work): Promise<FeatureReply> {
+  return accepted((await startOnReplica(serviceOf(state), kind, parent, work)).record());
 }
 
 const OPERATOR_ROUTES = [
-  route(
-    'GET /backups',
-    'Read the repository, and list the backups, the restorable ranges and the gaps.',
-    async (_, { setup, watcher }) => {
+  route({
+    method: 'GET',
+    path: '/backups',
+    doc: 'Read the repository, and list the backups, the restorable ranges and the gaps.',
+    async handle(_, state) {
+      const { setup, watcher } = serviceOf(state);
       const { location: repository } = await setup.repository();
       const inspection = await within(watcher.inspect(), setup.deadline(LIST_MS));
       if (inspection !== undefined) return ok(inspection.listing);
       throw new KornakError(BACKUP_ERRORS.repositoryUnreachable({ repository, detail: 'it did not respond in time' }));
     },
-  ),
-  route(
-    'POST /backups',
-    'Start a backup. Optional fields: `type` (full, diff or incr) and `member`.',
-    async (body, { coordinator }) => {
-      const { type = 'full', member } = fieldsOf(body, { type: optional(TYPE), member: optional(TEXT) });
-      return accepted(
-        await coordinator.start('backup', (operation) => takeBackup(operation, { type, member, isManual: true })),
-      );
-    },
-  ),
-  route(
-    'POST /verify',
-    'Start checking all checksums in the repository, and the archive for gaps.',
-    async (body, { coordinator }) => {
-      fieldsOf(body, {});
-      return accepted(await coordinator.start('verify', verify));
-    },
-  ),
-  route(
-    'POST /expire',
-    'Start applying the retention. Optional fields: `label`, to expire that backup, and `dry_run`.',
-    async (body, { coordinator }) => {
-      const { label, dry_run: isDryRun = false } = fieldsOf(body, { label: optional(LABEL), dry_run: optional(FLAG) });
-      return accepted(
-        await coordinator.start('expire', (operation) => expireOnRequest(operation, { label, isDryRun })),
-      );
-    },
-  ),
-  route(
-    'POST /drill',
-    'Start a restore drill. Optional fields: `label` and `member`.',
-    async (body, { coordinator }) => {
-      const request = fieldsOf(body, { label: optional(LABEL), member: optional(TEXT) });
-      return accepted(await coordinator.start('drill', (operation) => drill(operation, request)));
-    },
-  ),
+  }),
+  route({
+    method: 'POST',
+    path: '/backups',
+    doc: 'Start a backup. Optional fields: `type` (full, diff or incr) and `member`.',
+    body: z.strictObject({ type: TYPE.default('full'), member: TEXT.optional() }),
+    handle: ({ body, caller }, state) =>
+      start(state, 'backup', caller, (operation) => takeBackup(operation, { ...body, isManual: true })),
+  }),
+  route({
+    method: 'POST',
+    path: '/verify',
+    doc: 'Start checking all checksums in the repository, and the archive for gaps.',
+    body: z.strictObject({}),
+    handle: ({ caller }, state) => start(state, 'verify', caller, verify),
+  }),
+  route({
+    method: 'POST',
+    path: '/expire',
+    doc: 'Start applying the retention. Optional fields: `label`, to expire that backup, and `dry_run`.',
+    body: z.strictObject({ label: LABEL.optional(), dry_run: z.boolean().default(false) }),
+    handle: ({ body: { label, dry_run: isDryRun }, caller }, state) =>
+      start(state, 'expire', caller, (operation) => expireOnRequest(operation, { label, isDryRun })),
+  }),
+  route({
+    method: 'POST',
+    path: '/drill',
+    doc: 'Start a restore drill. Optional fields: `label` and `member`.',
+    body: z.strictObject({ label: LABEL.optional(), member: TEXT.optional() }),
+    handle: ({ body, caller }, state) => start(state, 'drill', caller, (operation) => drill(operation, body)),
+  }),
 ];
 
+/** Kornak 0.2 refuses unknown fields, so a primary must not send it new ones. */
 const REPLICA_ROUTES = [
-  route(
-    'POST /replica/certificate',
-    'For the primary: create a client certificate for the next backup.',
-    async (_, { setup }) => {
-      if (setup.isPrimary)
-        throw new InvalidRequest(BACKUP_ERRORS.invalidRequest({ detail: 'this member is the primary' }));
-      return ok({ certificate: await newIdentity(setup) });
+  route({
+    method: 'POST',
+    path: '/replica/certificate',
+    doc: 'For the primary: create a client certificate for the next backup.',
+    async handle(_, state) {
+      const { setup } = serviceOf(state);
+      return setup.isPrimary
+        ? invalid({ detail: 'this member is the primary' })
+        : ok({ certificate: await newIdentity(setup) });
     },
-  ),
-  route(
-    'POST /replica/backup',
-    'For the primary: start a backup on this replica.',
-    async (body, { coordinator, setup }) => {
-      const { task, type, link } = fieldsOf(body, { task: TEXT, type: TYPE, link: MAP });
-      const primary = fieldsOf(link, LINK);
-      const record = await coordinator.startDelegated('replica backup', task, async (operation) =>
-        runBackup(operation, type, await standbyOptions(setup, primary, operation.deadline)),
-      );
-      return accepted(record);
-    },
-  ),
-  route('POST /replica/drill', 'For the primary: start a drill on this replica.', async (body, { coordinator }) => {
-    const { task, ...plan } = fieldsOf(body, { task: TEXT, label: LABEL, timeline: COUNT, last_segment: SEGMENT });
-    return accepted(await coordinator.startDelegated('replica drill', task, (operation) => runDrill(operation, plan)));
   }),
-  route(
-    'POST /replica/archive',
-    'For the primary: archive those of the listed WAL segments that this replica has.',
-    async (body, { setup, watcher }) => {
-      const { files } = fieldsOf(body, { files: SEGMENTS });
+  route({
+    method: 'POST',
+    path: '/replica/backup',
+    doc: 'For the primary: start a backup on this replica.',
+    body: z.object({ task: TEXT, type: TYPE, link: LINK }),
+    handle: ({ body: { task, type, link } }, state) =>
+      startPart(state, 'backup', task, async (operation) =>
+        runBackup(operation, type, await standbyOptions(operation.setup, link, operation.deadline)),
+      ),
+  }),
+  route({
+    method: 'POST',
+    path: '/replica/drill',
+    doc: 'For the primary: start a drill on this replica.',
+    body: z.object({ task: TEXT, label: LABEL, timeline: z.int(), last_segment: SEGMENT }),
+    handle: ({ body: { task, ...plan } }, state) =>
+      startPart(state, 'drill', task, (operation) => runDrill(operation, plan)),
+  }),
+  route({
+    method: 'POST',
+    path: '/replica/archive',
+    doc: 'For the primary: archive those of the listed WAL segments that this replica has.',
+    body: z.object({ files: z.array(SEGMENT) }),
+    async handle({ body: { files } }, state) {
+      const { setup, watcher } = serviceOf(state);
       await watcher.readServer();
       return ok(await pushHeldFiles(setup, watcher.assertReady(), files));
     },
-  ),
+  }),
 ];
 
 export const backupFeature: Feature<'backup', State> = {

@@ -13,6 +13,10 @@ interface Records {
     readonly damaged?: readonly string[];
     /** Backups that a drill could not restore. */
     readonly unrestorable?: readonly string[];
+    /** The newest backup when the retention was last applied; empty if it is due for the first time. */
+    readonly expired_after?: string;
+    /** Why the retention could not be applied. */
+    readonly expiry_problem?: Problem | undefined;
     readonly last_attempt?: RunRecord;
     readonly last_verify?: RunRecord;
     readonly last_drill?: RunRecord;
@@ -26,7 +30,7 @@ interface Records {
     /** The backup from which a new replica can reach the primary. */
     readonly clone_from: string | null;
   };
-  /** The operation that the leader is running. Leadership is the lock, so the record counts only while `member` is the leader. */
+  /** The operation of which a replica runs a part. The replica stops when this is gone, or `member` is not the leader. */
   readonly operation: { readonly kind: string; readonly member: string; readonly task: string };
   /** Has a lease, so a member that runs no backup feature has none. */
   readonly [member: `members/${string}`]: { readonly problem: Problem | null };

@@ -8,8 +8,8 @@ import { gapToText } from './archive/coverage.ts';
 import { possibleLeaders } from './member/announcer.ts';
 import type { BackupContext } from './member/setup.ts';
 import { SCHEDULES } from './operations/automatic.ts';
+import { runningJobs, type Service } from './operations/start.ts';
 import { recordAt } from './records.ts';
-import type { Service } from './service.ts';
 import type { BackupStatus, MemberReadiness } from './status.ts';
 
 export function emptyStatus(member: string): BackupStatus {
@@ -61,7 +61,12 @@ function problemsOf(service: Service, members: readonly MemberReadiness[]): read
     watcher.archiveProblem,
     uncovered.length > 0 ? BACKUP_ERRORS.walMissing({ detail: uncovered.join('; ') }) : undefined,
     isWithoutBackup ? BACKUP_ERRORS.noBackup() : undefined,
-    ...Object.entries({ backup: attempt, verification: verify, drill }).map(
+    ...Object.entries({
+      backup: attempt,
+      verification: verify,
+      drill,
+      expiry: { problem: setup.state.expiry_problem },
+    }).map(
       ([kind, run]) => run?.problem && { ...run.problem, message: `the last ${kind} failed: ${run.problem.message}` },
     ),
     ...memberProblems(setup.context, members),
@@ -69,10 +74,11 @@ function problemsOf(service: Service, members: readonly MemberReadiness[]): read
 }
 
 function runningOf(context: BackupContext): BackupStatus['running'] {
-  const record = recordAt(context.keys, 'operation');
-  if (record === undefined || record.member !== context.cluster().view?.leader?.name) return null;
-  const { kind, member, task } = record;
-  return member === context.name && context.tasks.get(task)?.state !== 'running' ? null : { kind, member, task };
+  const leader = context.cluster().view?.leader?.name;
+  const job = runningJobs(context).find(
+    (it) => it.member === leader && it.parent === undefined && it.is_queued !== true,
+  );
+  return job === undefined ? null : { kind: job.kind, member: job.member, task: job.id };
 }
 
 export function statusOf(service: Service): BackupStatus {

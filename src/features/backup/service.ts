@@ -6,14 +6,10 @@ import type { LocalMember } from '../feature.ts';
 import { Announcer } from './member/announcer.ts';
 import { type BackupContext, Setup } from './member/setup.ts';
 import { Automatic } from './operations/automatic.ts';
-import { Coordinator } from './operations/coordinator.ts';
+import { serveClone } from './operations/clone.ts';
+import { withdrawStaleDelegation } from './operations/delegate.ts';
 import { removeScratch } from './operations/run-drill.ts';
-
-export interface Service {
-  readonly setup: Setup;
-  readonly watcher: Watcher;
-  readonly coordinator: Coordinator;
-}
+import type { Service } from './operations/start.ts';
 
 const QUICK_MS = 500;
 const SERVER_MS = 2_000;
@@ -21,9 +17,8 @@ const SERVER_MS = 2_000;
 export async function startService(context: BackupContext, member: LocalMember): Promise<Service> {
   const setup = new Setup(context, member);
   const watcher = new Watcher(setup);
-  const coordinator = new Coordinator(setup, watcher);
   const announcer = new Announcer(setup, watcher);
-  const automatic = new Automatic(setup, watcher, coordinator);
+  const automatic = new Automatic({ setup, watcher });
   // Separate loops, so that a repository that hangs delays nothing else.
   const repeat = (intervalMs: number, work: () => Promise<unknown>): void =>
     context.repeat(intervalMs, async () => {
@@ -34,10 +29,8 @@ export async function startService(context: BackupContext, member: LocalMember):
     removeScratch(setup).catch(() => undefined),
     setup.deadline(SERVER_MS),
   );
-  repeat(QUICK_MS, async () => {
-    await setup.repository().catch(() => undefined);
-    await setup.writeCloneScript();
-  });
+  repeat(QUICK_MS, () => setup.repository().catch(() => undefined));
+  repeat(QUICK_MS, () => serveClone(setup));
   repeat(SERVER_MS, async () => {
     await watcher.readServer();
     await announcer.publish();
@@ -45,6 +38,6 @@ export async function startService(context: BackupContext, member: LocalMember):
   repeat(QUICK_MS, () => watcher.inspectIfDue());
   repeat(QUICK_MS, () => keepUnarchivedWal(setup, () => watcher.keepsWal));
   repeat(QUICK_MS, () => automatic.run());
-  context.repeat(QUICK_MS, () => coordinator.supervise());
-  return { setup, watcher, coordinator };
+  context.repeat(QUICK_MS, () => withdrawStaleDelegation(setup));
+  return { setup, watcher };
 }

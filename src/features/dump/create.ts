@@ -9,12 +9,11 @@ import { Refusal } from '../../system/refusal.ts';
 import { runProgram } from '../../system/run-program.ts';
 import { exists, syncDirectory, writeFileIfChanged } from '../../system/write-file.ts';
 import { freeBytes, RESERVE_BYTES } from '../backup/disk-watch.ts';
-import type { RunningTask } from '../feature.ts';
 import { directoryOf, listDumps, MANIFEST, PARTIAL, ROLES, unusable } from './directory.ts';
 import { compactTime, dumpFileName } from './names.ts';
 import { expiredDumps } from './retention.ts';
 import type { Dump, DumpedDatabase } from './status.ts';
-import { type Context, type Tools, withTools } from './tools.ts';
+import { type Context, type Task, type Tools, withTools } from './tools.ts';
 
 type Database = Omit<DumpedDatabase, 'file' | 'bytes'>;
 
@@ -29,7 +28,7 @@ const DATABASES = `SELECT datname AS name, pg_get_userbyid(datdba) AS owner, dat
   FROM pg_database d, to_jsonb(d) j, jsonb_extract_path_text(j, 'datlocprovider') provider
   WHERE datallowconn AND datconnlimit <> -2 AND datname NOT LIKE 'kornak\\_dump\\_restore\\_%' ORDER BY 1`;
 
-export function createDump(context: Context, named: readonly string[], task: RunningTask): Promise<Dump> {
+export function createDump(context: Context, named: readonly string[], task: Task): Promise<Dump> {
   const directory = directoryOf(context);
   return withTools(context, { activity: 'creation', signal: task.signal, fills: [directory] }, async (tools) => {
     const { databases: configured = [], retention } = context.settings();
@@ -43,6 +42,7 @@ export function createDump(context: Context, named: readonly string[], task: Run
         throw new Refusal(DUMP_ERRORS.noDatabase({ database }));
       return { name, owner, options };
     });
+    await task.confirm();
     await removeAll(
       context,
       (await readdir(directory).catch(() => [])).filter((name) => PARTIAL.test(name)),
@@ -63,12 +63,7 @@ export function createDump(context: Context, named: readonly string[], task: Run
   });
 }
 
-async function writeDump(
-  context: Context,
-  tools: Tools,
-  chosen: readonly Database[],
-  task: RunningTask,
-): Promise<Dump> {
+async function writeDump(context: Context, tools: Tools, chosen: readonly Database[], task: Task): Promise<Dump> {
   const directory = directoryOf(context);
   // Ids have whole seconds.
   if (await exists(join(directory, compactTime(new Date())))) await pause(1000, tools.deadline);
@@ -84,6 +79,7 @@ async function writeDump(
     const dump = { id, member: context.name, ...times, databases };
     const manifest = { path: join(dir, MANIFEST), mode: 0o600, owner: context.member?.runAs };
     await writeFileIfChanged(manifest, `${JSON.stringify({ version: 1, ...dump }, null, 2)}\n`);
+    await task.passPointOfNoReturn();
     await rename(dir, join(directory, id));
     await syncDirectory(directory);
     return dump;
@@ -108,7 +104,7 @@ async function dumpFiles(
   tools: Tools,
   dir: string,
   chosen: readonly Database[],
-  task: RunningTask,
+  task: Task,
 ): Promise<readonly DumpedDatabase[]> {
   const run = async (what: string, command: readonly string[]): Promise<void> => {
     const detail = await tools.run(command);

@@ -1,22 +1,30 @@
-import type { TaskRecord } from '../../core/model/task.ts';
+import {
+  OperationConflict,
+  type OperationRequest,
+  type StartedOperation,
+  type Work,
+} from '../../client/record/operation.ts';
+import { operationText } from '../../core/operations/record.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
-import { deadlineIn, poll } from '../../system/deadline.ts';
-import type { Feature, FeatureMetric, RunningTask } from '../feature.ts';
-import { accepted, ok } from '../reply.ts';
+import type { Feature, FeatureMetric } from '../feature.ts';
+import { accepted, ok, refused } from '../reply.ts';
+import { routesOf } from '../route.ts';
 import { nextRun, runIfDue } from '../schedule.ts';
 import { createDump } from './create.ts';
 import { directoryOf, listDumps } from './directory.ts';
-import { checkedDatabases, checkedRestore } from './request.ts';
+import { DUMP_REQUEST, RESTORE_REQUEST } from './request.ts';
 import { restoreDump } from './restore.ts';
 import type { Dump, DumpStatus } from './status.ts';
-import type { Context } from './tools.ts';
+import type { Context, Task } from './tools.ts';
 
 const CHECK_MS = 1_000;
 /** The outcome of the last dump, in etcd. */
 const LAST = 'last';
+
+const route = routesOf<Context>(({ detail }) => refused(409, DUMP_ERRORS.usage({ reason: detail })));
 
 export const dumpFeature: Feature<'dump', Context> = {
   name: 'dump',
@@ -33,19 +41,22 @@ export const dumpFeature: Feature<'dump', Context> = {
       doc: 'The dumps that this member can read.',
       handle: async (_, context) => ok(await listDumps(context)),
     },
-    {
+    route({
       method: 'POST',
       path: '/dumps',
       doc: 'Dump the primary, or only the `databases` in the body. Returns a task.',
-      handle: async ({ body }, context) => accepted(await startDump(context, checkedDatabases(body))),
-    },
-    {
+      body: DUMP_REQUEST,
+      handle: async ({ body, caller }, context) =>
+        accepted((await startDump(context, body.databases, caller)).record()),
+    }),
+    route({
       method: 'POST',
       path: '/restore',
       doc: 'Restore `database` or `table` from `dump` or `file`, under the name `as`. Returns a task.',
-      async handle({ body }, context) {
-        const request = checkedRestore(body);
-        const task = await context.tasks.start('dump restore', async (running) => {
+      body: RESTORE_REQUEST,
+      async handle({ body: request, caller }, context) {
+        const detail = `from ${request.dump ?? request.file}`;
+        const started = await start(context, { kind: 'dump restore', requestedBy: caller, detail }, async (running) => {
           const restored = await restoreDump(context, request, running);
           const what = restored.table === null ? '' : `table ${restored.table} in `;
           context.publish({
@@ -54,9 +65,9 @@ export const dumpFeature: Feature<'dump', Context> = {
           });
           return restored;
         });
-        return accepted(task);
+        return accepted(started.record());
       },
-    },
+    }),
   ],
   metrics: metricsOf,
   start(context) {
@@ -70,24 +81,34 @@ export const dumpFeature: Feature<'dump', Context> = {
   },
 };
 
-function startDump(context: Context, databases: readonly string[]): Promise<TaskRecord> {
+async function start(context: Context, request: OperationRequest, work: Work): Promise<StartedOperation> {
+  try {
+    return await context.operations.start(request, work);
+  } catch (error) {
+    if (!(error instanceof OperationConflict) || error.blocker.kind !== request.kind) throw error;
+    const activity = request.kind === 'dump' ? 'creation' : 'restore';
+    throw new KornakError(DUMP_ERRORS.busy({ activity, other: operationText(error.blocker) }));
+  }
+}
+
+function startDump(
+  context: Context,
+  databases: readonly string[],
+  requestedBy: string | undefined,
+): Promise<StartedOperation> {
   directoryOf(context);
-  return context.tasks.start('dump', (task) => dumpAndReport(context, databases, task));
+  return start(context, { kind: 'dump', requestedBy }, (task) => dumpAndReport(context, databases, task));
 }
 
 async function dumpAndWait(context: Context): Promise<boolean> {
-  const { id } = await startDump(context, []);
-  const outcome = (): boolean | undefined => {
-    const state = context.tasks.get(id)?.state;
-    return state === 'running' ? undefined : state === 'succeeded';
-  };
-  return (
-    (await poll(outcome, CHECK_MS, deadlineIn(context.clock, context.settings().timeoutMs, context.signal))) === true
-  );
+  const started = await startDump(context, [], 'the dump scheduler');
+  await Promise.allSettled([started.result]);
+  // An operator who cancels a dump does not want it to be repeated.
+  return ['succeeded', 'cancelled'].includes(started.record().state);
 }
 
 /** A dump of chosen databases does not count as the cluster's last dump. */
-async function dumpAndReport(context: Context, databases: readonly string[], task: RunningTask): Promise<Dump> {
+async function dumpAndReport(context: Context, databases: readonly string[], task: Task): Promise<Dump> {
   const record = async (change: Partial<DumpStatus>): Promise<void> => {
     if (databases.length === 0)
       await context.keys.update(LAST, (last) => ({ ...last, ...change, version: 1 })).catch(() => undefined);
@@ -103,6 +124,7 @@ async function dumpAndReport(context: Context, databases: readonly string[], tas
       error instanceof KornakError
         ? error.problem
         : DUMP_ERRORS.dumpFailed({ what: 'the cluster', detail: reasonOf(error) });
+    task.signal.throwIfAborted();
     if (problem.code !== DUMP_ERRORS.busy.code) await record({ problem });
     context.publish({ kind: 'dump.failed', text: problem.message, problem });
     throw new KornakError(problem);

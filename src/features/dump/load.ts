@@ -6,7 +6,7 @@ import type { DumpFile } from './dump-file.ts';
 import { newTableName, restoredName } from './names.ts';
 import { scriptFilter, splitContents } from './scheduler.ts';
 import { countRows, isIndex, partsOf, qualified, type Relation, renameTable } from './table.ts';
-import { commandText, type Tools } from './tools.ts';
+import { commandText, type Task, type Tools } from './tools.ts';
 
 /** Loads a part of a dump into a database. `args` are for pg_restore. */
 type Load = (database: string, ...args: readonly string[]) => Promise<void>;
@@ -95,6 +95,7 @@ export async function loadTable(
   tools: Tools,
   dump: OpenDump,
   { scratch, database, table, as }: TableWish,
+  task: Task,
 ): Promise<{ readonly table: string; readonly rows: number }> {
   await dump.load(scratch, '--schema-only');
   const parts = await tools.sql(scratch, (query) => partsOf(query, table));
@@ -128,6 +129,7 @@ export async function loadTable(
     // pg_dump silently skips a table of an extension. Without the COMMIT, a pg_dump that is killed leaves nothing behind.
     ['printf', '%s\\n', `SET client_encoding = UTF8;\nLOCK TABLE ONLY ${qualified(copy)}; COMMIT;`],
   ];
+  await task.confirm();
   await runScript(tools, database, script.map(commandText).join(' && '));
   return { table: String(name), rows };
 }

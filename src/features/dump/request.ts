@@ -1,22 +1,34 @@
-// The bodies of dump requests. kornakctl and the REST API check them with the same functions.
-import type { JsonRecord } from '../../core/model/json-record.ts';
+// The bodies of dump requests. kornakctl and the REST API check them with the same schemas.
+import { z } from 'zod';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { WrongUsage } from '../../system/refusal.ts';
+import { invalidOf } from '../route.ts';
 
-export interface DumpRestoreRequest {
+const TEXT = z.string().regex(/^\P{Cc}+$/u, 'must be text without control characters');
+
+export const DUMP_REQUEST = z.object({ databases: z.array(TEXT).default([]) });
+
+const RESTORE_FIELDS = z.strictObject({
   /** Exactly one of `dump` and `file` is set. */
-  readonly dump?: string | undefined;
-  readonly file?: string | undefined;
+  dump: TEXT.optional(),
+  file: TEXT.optional(),
   /** The database in the dump. A table is restored into the database with this name. */
-  readonly database?: string | undefined;
-  readonly table?: string | undefined;
-  readonly as?: string | undefined;
-  readonly roles?: boolean | undefined;
-}
+  database: TEXT.optional(),
+  table: TEXT.optional(),
+  as: TEXT.optional(),
+  roles: z.boolean().optional(),
+});
+
+export type DumpRestoreRequest = Readonly<z.infer<typeof RESTORE_FIELDS>>;
+
+export const RESTORE_REQUEST = RESTORE_FIELDS.superRefine((request, issues) => {
+  const message = conflictIn(request) ?? newNameProblem(request);
+  if (message !== undefined) issues.addIssue({ code: 'custom', message });
+});
 
 /** PostgreSQL would silently shorten a longer name. */
 export const NAME_BYTES_MAX = 63;
-const TEXT_FIELDS = new Set(['dump', 'file', 'database', 'table', 'as']);
+const NOT_A_TABLE = 'is not a table name; put a name with dots or quotes in SQL quotes';
 
 const NAME_PART = '"(?:[^"]|"")+"|[^".]+';
 const TABLE_NAME = new RegExp(`^(?:(${NAME_PART})\\.)?(${NAME_PART})$`);
@@ -24,7 +36,7 @@ const TABLE_NAME = new RegExp(`^(?:(${NAME_PART})\\.)?(${NAME_PART})$`);
 /** Splits the new name of a table, and removes SQL quotes. Unquoted text keeps its case. */
 export function splitTableName(text: string): { readonly schema: string | undefined; readonly name: string } {
   const [, schema, name] = TABLE_NAME.exec(text) ?? [];
-  if (name === undefined) throw usageError(`${text} is not a table name; put a name with dots or quotes in SQL quotes`);
+  if (name === undefined) throw usageError(`${text} ${NOT_A_TABLE}`);
   const unquoted = (part: string): string => (part.startsWith('"') ? part.slice(1, -1).replaceAll('""', '"') : part);
   return { schema: schema && unquoted(schema), name: unquoted(name) };
 }
@@ -33,35 +45,22 @@ export function usageError(reason: string): WrongUsage {
   return new WrongUsage(DUMP_ERRORS.usage({ reason }));
 }
 
-function isText(value: unknown): value is string {
-  return typeof value === 'string' && /^\P{Cc}+$/u.test(value);
+export function checkedRestore(body: object): DumpRestoreRequest {
+  const { data, error } = RESTORE_REQUEST.safeParse(body);
+  if (error !== undefined) throw usageError(invalidOf(error).detail);
+  return data;
 }
 
-export function checkedDatabases({ databases = [] }: JsonRecord): readonly string[] {
-  if (!Array.isArray(databases) || !databases.every(isText)) throw usageError('databases must be a list of names');
-  return databases;
-}
-
-export function checkedRestore(body: JsonRecord): DumpRestoreRequest {
-  for (const [name, value] of Object.entries(body)) {
-    const isValid = name === 'roles' ? typeof value === 'boolean' : TEXT_FIELDS.has(name) && isText(value);
-    if (value !== undefined && !isValid) throw usageError(`"${name}" is unknown or has an invalid value`);
-  }
-  const conflict = conflictIn(body);
-  if (conflict !== undefined) throw usageError(conflict);
-  return body;
-}
-
-function newNameOf({ table, as }: DumpRestoreRequest): string {
-  if (as === undefined) return '';
-  return table === undefined ? as : splitTableName(as).name;
+function newNameProblem({ table, as }: DumpRestoreRequest): string | undefined {
+  if (as === undefined) return undefined;
+  if (table !== undefined && !TABLE_NAME.test(as)) return `${as} ${NOT_A_TABLE}`;
+  const bytes = Buffer.byteLength(table === undefined ? as : splitTableName(as).name);
+  return bytes > NAME_BYTES_MAX ? `the new name is longer than ${NAME_BYTES_MAX} bytes` : undefined;
 }
 
 function conflictIn(request: DumpRestoreRequest): string | undefined {
   const { dump, file, database, table, roles } = request;
   if ((dump === undefined) === (file === undefined)) return 'give either --dump or --file';
-  if (Buffer.byteLength(newNameOf(request)) > NAME_BYTES_MAX)
-    return `the new name is longer than ${NAME_BYTES_MAX} bytes`;
   if (database === undefined && (table ?? dump) !== undefined) return '--database is required';
   if (file === undefined) return undefined;
   if (roles === true) return '--roles does not apply to --file';

@@ -5,7 +5,7 @@ import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { identifier } from '../../postgres/bootstrap/create-roles.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
-import type { Query, RunningTask } from '../feature.ts';
+import type { Query } from '../feature.ts';
 import { listDumps, ROLES } from './directory.ts';
 import { checkedFile, type DumpFile } from './dump-file.ts';
 import { loadTable, type OpenDump, openDump } from './load.ts';
@@ -15,7 +15,7 @@ import { createMissingRoles } from './roles.ts';
 import { createScratch, dropScratches, dropSubscriptions, newScratchName } from './scratch.ts';
 import type { DumpedDatabase, DumpRestored } from './status.ts';
 import { countRows } from './table.ts';
-import { type Context, type Tools, withTools } from './tools.ts';
+import { type Context, type Task, type Tools, withTools } from './tools.ts';
 
 interface Source extends DumpFile {
   readonly database: string;
@@ -24,11 +24,7 @@ interface Source extends DumpFile {
   readonly rolesFile?: string;
 }
 
-export async function restoreDump(
-  context: Context,
-  request: DumpRestoreRequest,
-  task: RunningTask,
-): Promise<DumpRestored> {
+export async function restoreDump(context: Context, request: DumpRestoreRequest, task: Task): Promise<DumpRestored> {
   const [{ signal }, { member }] = [task, context];
   task.progress({ phase: 'checking the dump' });
   const source = await sourceOf(context, request, signal);
@@ -52,13 +48,14 @@ export async function restoreDump(
       if (table !== undefined)
         return {
           ...result,
-          ...(await loadTable(tools, dump, { scratch, database, table, as: request.as })),
+          ...(await loadTable(tools, dump, { scratch, database, table, as: request.as }, task)),
           notes: [],
         };
       await dump.load(scratch, '--jobs=2');
       await tools.sql(scratch, dropSubscriptions);
       task.progress({ phase: 'counting rows' });
       const rows = await tools.sql(scratch, countRows);
+      await task.passPointOfNoReturn();
       await tools.sql(undefined, (query) => query(`ALTER DATABASE ${scratch} RENAME TO ${identifier(database)}`));
       return { ...result, table: null, rows, notes: await restoreScheduler(tools, dump, database) };
     } catch (error) {
@@ -66,7 +63,7 @@ export async function restoreDump(
         ? withRoleHint(error)
         : withRoleHint(new Refusal(DUMP_ERRORS.restoreFailed({ detail: reasonOf(error) })));
     } finally {
-      await dropScratches(context, tools);
+      await dropScratches(context, tools, scratch);
     }
   });
 }

@@ -43,10 +43,10 @@ export async function dropSubscriptions(query: Query): Promise<void> {
 }
 
 /**
- * Includes what an interrupted restore left. The lock guarantees that none of them is in use by another restore. After a
- * cancellation only the local server can still be reached. If that is a replica, the next restore cleans up.
+ * Includes what an interrupted restore left. After a cancellation, another restore may have begun, so only `own` is dropped,
+ * and only the local server can still be reached. If that is a replica, the next restore cleans up.
  */
-export async function dropScratches({ member, log }: Context, tools: Tools): Promise<void> {
+export async function dropScratches({ member, log }: Context, tools: Tools, own: string): Promise<void> {
   const sql: Tools['sql'] = (database, work) =>
     member !== undefined && isOver(tools.deadline)
       ? member.sql({ timeoutMs: CLEAN_UP_MS, ...(database !== undefined && { database }) }, work)
@@ -54,6 +54,7 @@ export async function dropScratches({ member, log }: Context, tools: Tools): Pro
   try {
     for (const { datname, subscribes } of await sql(undefined, (query) => query(SCRATCHES))) {
       const name = String(datname);
+      if (name !== own && isOver(tools.deadline)) continue;
       await sql(undefined, (query) =>
         query('SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = $1', [name]),
       );

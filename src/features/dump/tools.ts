@@ -1,6 +1,8 @@
 // Connects SQL and PostgreSQL's client programs to the primary, wherever it runs.
 import { basename, join } from 'node:path';
+import type { RunningOperation } from '../../client/record/operation.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
+import { textField } from '../../core/layout/fields.ts';
 import type { Upstream } from '../../core/model/local-postgres.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { copyToolEnvironment } from '../../postgres/clone/copy-programs.ts';
@@ -19,6 +21,7 @@ import { runAttached } from '../backup/pgbackrest/run.ts';
 import type { FeatureContext, LocalMember, Query } from '../feature.ts';
 
 export type Context = FeatureContext<'dump'>;
+export type Task = Pick<RunningOperation, 'signal' | 'progress' | 'confirm' | 'passPointOfNoReturn'>;
 
 export interface Tools {
   readonly deadline: Deadline;
@@ -45,7 +48,7 @@ export function commandText(command: readonly string[]): string {
   return command.map(shellQuote).join(' ');
 }
 
-/** Runs `work` under a lock of the whole cluster. */
+/** Also takes the lock of Kornak 0.2, which ignores operation records and would delete the unfinished work of others. */
 export async function withTools<T>(
   context: Context,
   { activity, signal, fills }: Job,
@@ -53,7 +56,10 @@ export async function withTools<T>(
 ): Promise<T> {
   const { member, upstream } = primaryOf(context);
   const lock = await context.keys.hold(`lock/${activity}`, { version: 1, member: context.name });
-  if (lock === undefined) throw new Refusal(DUMP_ERRORS.busy({ activity }));
+  if (lock === undefined) {
+    const holder = textField(context.keys.get(`lock/${activity}`)?.value ?? {}, 'member') ?? 'another member';
+    throw new Refusal(DUMP_ERRORS.busy({ activity, other: `${holder} holds the lock` }));
+  }
   try {
     const deadline = deadlineIn(context.clock, context.settings().timeoutMs, AbortSignal.any([signal, lock.lost]));
     const { postgresql } = member.config();

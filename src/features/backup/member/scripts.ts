@@ -7,7 +7,9 @@ type Place = Pick<Repository, 'program' | 'dir' | 'stanza'>;
 
 const HEADER = '#!/bin/sh\n# Written by kornak: do not edit.';
 /** Exists from a clone until the replica has reached the end of the archive. */
-const CLONED = 'restore-wal.cloned';
+export const CLONED = 'restore-wal.cloned';
+/** Exists if the last clone has restored its files. */
+export const RESTORED = 'clone.restored';
 
 export function wrapperScript(place: Place): string {
   return `${HEADER}
@@ -84,5 +86,5 @@ export function cloneScript(dir: string, source: CloneSource): string {
     '--type=none',
     ...link,
   ];
-  return `${HEADER}\nsh ${words.map(shellQuote).join(' ')} && touch ${shellQuote(`${dir}/${CLONED}`)}\n`;
+  return `${HEADER}\nsh ${words.map(shellQuote).join(' ')} && touch ${[CLONED, RESTORED].map((name) => shellQuote(`${dir}/${name}`)).join(' ')}\n`;
 }

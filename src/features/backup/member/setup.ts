@@ -5,20 +5,19 @@ import { type BackupSettings, hasRepository } from '../../../config/features/bac
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import { walDirectory } from '../../../postgres/clone/clone-tablespaces.ts';
 import { pgpassText } from '../../../postgres/conf/pgpass.ts';
 import { directoryVersion } from '../../../postgres/data/data-directory.ts';
 import { defaultPassword, withDefaultOptions } from '../../../postgres/sql/libpq-defaults.ts';
 import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
 import { type Deadline, deadlineIn } from '../../../system/deadline.ts';
-import { exists, writeFileIfChanged } from '../../../system/write-file.ts';
+import { writeFileIfChanged } from '../../../system/write-file.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { problemOf } from '../../host/problem-of.ts';
 import { type ConfigInput, locationOf, stanzaOf } from '../pgbackrest/config.ts';
 import { type Repository, writeRepository } from '../pgbackrest/repository.ts';
 import { checkProgram } from '../pgbackrest/run.ts';
-import { recordAt, type RepositoryState, stateOf } from '../records.ts';
-import { type CloneSource, cloneScript, restoreWalScript, wrapperScript } from './scripts.ts';
+import { type RepositoryState, stateOf } from '../records.ts';
+import { restoreWalScript, wrapperScript } from './scripts.ts';
 
 export type BackupContext = FeatureContext<'backup'>;
 
@@ -101,8 +100,8 @@ export class Setup {
         runAs,
         deadline,
       );
-      await this.#put(BACKUP_SCRIPTS.pgbackrest, wrapperScript(repository), 0o750);
-      await this.#put(BACKUP_SCRIPTS.restoreWal, restoreWalScript(repository, dataDir));
+      await this.put(BACKUP_SCRIPTS.pgbackrest, wrapperScript(repository), 0o750);
+      await this.put(BACKUP_SCRIPTS.restoreWal, restoreWalScript(repository, dataDir));
       this.problem = undefined;
       return repository;
     } catch (error) {
@@ -111,33 +110,11 @@ export class Setup {
     }
   }
 
-  async #put(name: string, text: string, mode = 0o600): Promise<string> {
+  /** Writes a file in the feature's directory, and returns its path. */
+  async put(name: string, text: string, mode = 0o600): Promise<string> {
     const path = join(this.context.dir, name);
     await writeFileIfChanged({ path, mode, owner: this.member.runAs }, text);
     return path;
-  }
-
-  /** The agent deletes the script when it starts a clone, and waits for a new one. */
-  async writeCloneScript(): Promise<void> {
-    const { context } = this;
-    if (!context.settings().clonesReplicas || !context.cluster().isCurrent) return;
-    if (await exists(join(context.dir, BACKUP_SCRIPTS.clone))) return;
-    await this.repository().catch(() => undefined);
-    await this.#put(BACKUP_SCRIPTS.clone, cloneScript(context.dir, this.#cloneSource()));
-  }
-
-  #cloneSource(): CloneSource {
-    const { postgresql } = this.member.config();
-    const { view } = this.context.cluster();
-    const archive = recordAt(this.context.keys, 'archive');
-    const leader = view?.members.find(({ name }) => name === view.leader?.name);
-    const parameters = { ...view?.config.value?.parameters, ...postgresql.parameters, ...postgresql.recoveryConf };
-    if (this.problem !== undefined) return { whyNot: this.problem.message };
-    if (parameters['restore_command'] !== undefined)
-      return { whyNot: BACKUP_ERRORS.ownRestoreCommand({ member: this.context.name }).message };
-    if (archive === undefined || archive.clone_from === null || archive.timeline !== leader?.data.timeline)
-      return { whyNot: 'no backup with a complete WAL archive is known' };
-    return { label: archive.clone_from, walDir: walDirectory(postgresql.basebackupArguments)[0] };
   }
 
   /** The variables with which pgBackRest's libpq logs in as the superuser. The password is in a private file. */
@@ -151,8 +128,8 @@ export class Setup {
     const lines = service.filter(([, value]) => value !== '').map(([name, value]) => `${name}=${value}\n`);
     return {
       PGSERVICE: 'kornak',
-      PGSERVICEFILE: await this.#put('pg_service.conf', `[kornak]\n${lines.join('')}`),
-      PGPASSFILE: await this.#put('pgpass', password === undefined ? '' : pgpassText(server, username, password)),
+      PGSERVICEFILE: await this.put('pg_service.conf', `[kornak]\n${lines.join('')}`),
+      PGPASSFILE: await this.put('pgpass', password === undefined ? '' : pgpassText(server, username, password)),
       PGCONNECT_TIMEOUT: '10',
       PGOPTIONS: sessionOptions(0, await directoryVersion(this.member.dataDir)),
     };

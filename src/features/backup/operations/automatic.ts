@@ -1,12 +1,11 @@
-// The runs that nobody asks for: schedules, the first backup, and a backup after a gap.
+// The runs that nobody asks for: schedules, the first backup, a backup after a gap, and an expiry that had to wait.
 import { runIfDue } from '../../schedule.ts';
 import type { Coverage } from '../archive/coverage.ts';
-import type { Watcher } from '../archive/watcher.ts';
-import type { Setup } from '../member/setup.ts';
 import { takeBackup } from './backup.ts';
 import { reasonForBackup } from './choices.ts';
-import type { Coordinator, Work } from './coordinator.ts';
 import { drill } from './drill.ts';
+import { expireOnRequest, isExpiryDue } from './expire.ts';
+import { type JobKind, runAutomatically, runningJobs, type Service, type Work } from './start.ts';
 import { verify } from './verify.ts';
 
 /** In the order in which they run if several are due. */
@@ -17,52 +16,60 @@ const FIRST_BACKUP_DELAY_MS = 60_000;
 const RETRY_MS = { first: 60_000, max: 3_600_000 };
 
 export class Automatic {
-  readonly #setup: Setup;
-  readonly #watcher: Watcher;
-  readonly #coordinator: Coordinator;
+  readonly #service: Service;
+  #expiryNotBeforeMs = 0;
   #need: { notBeforeMs: number; attempts: number } | undefined;
   /** When a backup last ran because the previous one was unusable. */
   #repairedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(setup: Setup, watcher: Watcher, coordinator: Coordinator) {
-    this.#setup = setup;
-    this.#watcher = watcher;
-    this.#coordinator = coordinator;
+  constructor(service: Service) {
+    this.#service = service;
   }
 
   async run(): Promise<void> {
-    const { context } = this.#setup;
+    const { context } = this.#service.setup;
     for (const name of SCHEDULES) {
       // A schedule that comes due meanwhile is caught up later.
       if (!this.#canRun()) return;
       const { schedule } = context.settings();
-      const [kind, work]: readonly [string, Work] =
+      const [kind, work]: readonly [JobKind, Work] =
         name === 'verify'
           ? [name, verify]
           : name === 'drill'
             ? [name, (operation) => drill(operation, {})]
             : ['backup', (operation) => takeBackup(operation, { type: name })];
       const when = { cron: schedule[name], timeZone: schedule.timeZone };
-      await runIfDue(context, name, when, () => this.#coordinator.runAutomatic(kind, work));
+      await runIfDue(context, name, when, () => runAutomatically(this.#service, kind, work));
     }
     if (this.#canRun()) await this.#backUpIfNeeded();
+    if (this.#canRun()) await this.#expireIfDue();
+  }
+
+  async #expireIfDue(): Promise<void> {
+    const { clock } = this.#service.setup.context;
+    if (clock.bootMs() < this.#expiryNotBeforeMs || !isExpiryDue(this.#service)) return;
+    const before = this.#service.setup.state.expired_after;
+    await runAutomatically(this.#service, 'expire', (operation) => expireOnRequest(operation, {}));
+    if (this.#service.setup.state.expired_after === before) this.#expiryNotBeforeMs = clock.bootMs() + RETRY_MS.max;
   }
 
   #canRun(): boolean {
-    const { isPrimary, context } = this.#setup;
-    return isPrimary && context.cluster().isCurrent && this.#watcher.isArchiving && this.#coordinator.isIdle;
+    const { isPrimary, context } = this.#service.setup;
+    return (
+      isPrimary && context.cluster().isCurrent && this.#service.watcher.isArchiving && runningJobs(context).length === 0
+    );
   }
 
   #reason(coverage: Coverage): ReturnType<typeof reasonForBackup> {
     const reason = reasonForBackup(coverage);
-    const { full, diff, incr } = this.#setup.context.settings().schedule;
+    const { full, diff, incr } = this.#service.setup.context.settings().schedule;
     // With every schedule off, the operator decides when the first backup runs.
     return reason === 'first' && (full ?? diff ?? incr) === undefined ? undefined : reason;
   }
 
   async #backUpIfNeeded(): Promise<void> {
-    const { clock } = this.#setup.context;
-    const { inspection, isRepaired, problem, archiveProblem } = this.#watcher;
+    const { clock } = this.#service.setup.context;
+    const { inspection, isRepaired, problem, archiveProblem } = this.#service.watcher;
     if (inspection === undefined || !isRepaired || problem !== undefined || archiveProblem !== undefined) return;
     const reason = this.#reason(inspection.coverage);
     if (reason === undefined) {
@@ -73,7 +80,7 @@ export class Automatic {
       reason === 'first' ? clock.bootMs() + FIRST_BACKUP_DELAY_MS : this.#repairedAtMs + RETRY_MS.first;
     const need = (this.#need ??= { notBeforeMs, attempts: 0 });
     if (clock.bootMs() < need.notBeforeMs) return;
-    await this.#coordinator.runAutomatic('backup', (operation) => takeBackup(operation, { type: 'diff' }));
+    await runAutomatically(this.#service, 'backup', (operation) => takeBackup(operation, { type: 'diff' }));
     if (reason === 'gap') this.#repairedAtMs = clock.bootMs();
     need.notBeforeMs = clock.bootMs() + Math.min(RETRY_MS.first * 2 ** need.attempts, RETRY_MS.max);
     need.attempts += 1;

@@ -1,14 +1,15 @@
 // Takes a backup, on a replica if possible.
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { isOver } from '../../../system/deadline.ts';
-import { logFailure, problemOf } from '../../host/problem-of.ts';
+import { problemOf } from '../../host/problem-of.ts';
 import { fractionFromLine, runPgBackRest } from '../pgbackrest/run.ts';
 import type { BackupEntry, BackupType, RunRecord } from '../status.ts';
 import { effectiveType, expiryRefusal } from './choices.ts';
-import type { Operation } from './coordinator.ts';
+import type { Operation } from './start.ts';
 import { chooseReplica, runOnReplica } from './delegate.ts';
-import { expire } from './expire.ts';
+import { expireAfterBackup } from './expire.ts';
 import { type Findings, recorded } from './recorded.ts';
 import { withServer } from './standby-link.ts';
 
@@ -28,7 +29,11 @@ export interface BackupResult extends RunRecord {
 }
 
 /** Failures that are not the replica's. */
-const SAME_ON_PRIMARY = new Set<string>([BACKUP_ERRORS.repositoryFull.code, BACKUP_ERRORS.labelTooEarly.code]);
+const SAME_ON_PRIMARY = new Set<string>([
+  BACKUP_ERRORS.repositoryFull.code,
+  BACKUP_ERRORS.labelTooEarly.code,
+  HOST_ERRORS.taskCancelled.code,
+]);
 
 export function takeBackup(operation: Operation, request: BackupRequest): Promise<BackupResult> {
   const { setup, watcher, task } = operation;
@@ -59,16 +64,6 @@ export function takeBackup(operation: Operation, request: BackupRequest): Promis
   });
 }
 
-async function expireAfterBackup(operation: Operation, notes: string[]): Promise<readonly string[]> {
-  try {
-    return await expire(operation, {});
-  } catch (error) {
-    logFailure(operation.setup.context.log, 'backup', error);
-    notes.push(`old backups were not expired: ${problemOf('backup', error).message}`);
-    return [];
-  }
-}
-
 /** Once the newest full backup has been expired, pgBackRest 2.45 refuses to add to an older one. */
 async function copyOrStartOver(
   operation: Operation,
@@ -97,7 +92,7 @@ async function copy(
   try {
     findings.member = replica.name;
     return await withServer(operation, replica, (link) =>
-      runOnReplica<string>(operation, replica, '/replica/backup', { type, link }),
+      runOnReplica<string>(operation, replica, 'backup', { type, link }),
     );
   } catch (error) {
     const problem = problemOf('backup', error);
@@ -120,7 +115,7 @@ export async function runBackup(
   task.progress({ phase: 'starting the backup' });
   await runPgBackRest(await setup.repository(), {
     command: 'backup',
-    args: [`--type=${type}`, '--no-expire-auto', ...args],
+    args: [`--type=${type}`, ...args],
     env: await setup.loginEnvironment(),
     deadline,
     onLine: (line) => {

@@ -6,9 +6,11 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { isOver, pause } from '../../../system/deadline.ts';
-import { recordAt } from '../records.ts';
+import { logFailure } from '../../host/problem-of.ts';
+import type { Setup } from '../member/setup.ts';
+import { putRecord, recordAt } from '../records.ts';
 import { bestReplica } from './choices.ts';
-import type { Operation } from './coordinator.ts';
+import type { Operation } from './start.ts';
 
 const SQL_MS = 5_000;
 const POLL_MS = 200;
@@ -41,8 +43,34 @@ export async function chooseReplica({ setup }: Operation, wanted: string | undef
   throw new KornakError(BACKUP_ERRORS.replicaUnusable({ member: wanted, detail }));
 }
 
-/** Starts a task on the replica and follows it. The replica cancels it by itself when this operation ends. */
+/** Runs a part of the operation on the replica. The replica stops it by itself once this has returned. */
 export async function runOnReplica<Result>(
+  operation: Operation,
+  replica: Member,
+  kind: 'backup' | 'drill',
+  body: object,
+): Promise<Result> {
+  const { keys, name, log } = operation.setup.context;
+  const { id } = operation.task;
+  await putRecord(keys, 'operation', { kind, member: name, task: id });
+  try {
+    return await startAndFollow(operation, replica, `/replica/${kind}`, body);
+  } finally {
+    await keys
+      .update('operation', (value) => (value?.['task'] === id ? undefined : value))
+      .catch((error: unknown) => logFailure(log, 'backup', error));
+  }
+}
+
+/** Stops the part that a replica still runs for a feature host that has died. */
+export async function withdrawStaleDelegation({ context, isPrimary }: Setup): Promise<void> {
+  const stored = context.keys.get('operation');
+  if (stored === undefined || !isPrimary || !context.cluster().isCurrent) return;
+  if (context.operations.task(String(stored.value['task']))?.state !== 'running')
+    await context.keys.write('operation', undefined, stored.revision);
+}
+
+async function startAndFollow<Result>(
   { setup: { context }, task, deadline }: Operation,
   replica: Member,
   path: string,
@@ -71,5 +99,5 @@ export async function runOnReplica<Result>(
     }
   }
   if (record.problem === undefined) return record.result as Result;
-  throw record.state === 'failed' ? new KornakError(record.problem) : unusable(record.problem.message);
+  throw record.state === 'interrupted' ? unusable(record.problem.message) : new KornakError(record.problem);
 }

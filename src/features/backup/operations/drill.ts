@@ -5,7 +5,7 @@ import { problemOf } from '../../host/problem-of.ts';
 import { gapToText } from '../archive/coverage.ts';
 import type { Inspection } from '../archive/inspect.ts';
 import type { RunRecord } from '../status.ts';
-import type { Operation } from './coordinator.ts';
+import type { Operation } from './start.ts';
 import { chooseReplica, runOnReplica } from './delegate.ts';
 import { type DrillFacts, type DrillPlan, runDrill } from './run-drill.ts';
 import { type Findings, recorded } from './recorded.ts';
@@ -71,7 +71,7 @@ async function runSomewhere(
   if (replica === undefined) return runDrill(operation, plan);
   findings.member = replica.name;
   try {
-    return await runOnReplica<DrillFacts>(operation, replica, '/replica/drill', plan);
+    return await runOnReplica<DrillFacts>(operation, replica, 'drill', plan);
   } catch (error) {
     if (member !== undefined || problemOf('backup', error).code !== BACKUP_ERRORS.replicaUnusable.code) throw error;
     findings.member = operation.setup.context.name;

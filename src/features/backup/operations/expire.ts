@@ -1,8 +1,14 @@
 // Deletes backups and their WAL. pgBackRest decides which ones the retention allows.
+import { OperationConflict } from '../../../client/record/operation.ts';
+import { isUnfinished, operationText } from '../../../core/operations/record.ts';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import { logFailure, problemOf } from '../../host/problem-of.ts';
+import type { BackupContext } from '../member/setup.ts';
 import { runPgBackRest } from '../pgbackrest/run.ts';
+import { changeState, type RepositoryState } from '../records.ts';
 import { expiryRefusal, retentionArguments } from './choices.ts';
-import type { Operation } from './coordinator.ts';
+import type { Operation, Service } from './start.ts';
 
 export interface ExpireRequest {
   /** Expire this backup and those that depend on it. */
@@ -24,20 +30,81 @@ export async function expireOnRequest(operation: Operation, request: ExpireReque
   watcher.assertReady();
   const refusal = expiryRefusal(coverage.backups, request.label);
   if (refusal !== undefined) throw new KornakError(refusal);
-  return { expired: await expire(operation, request), dry_run: request.isDryRun === true };
+  const isRetention = request.label === undefined && request.isDryRun !== true;
+  const expired = await (isRetention ? applyRetention(operation) : expire(operation, request));
+  return { expired, dry_run: request.isDryRun === true };
+}
+
+/** Never fails the backup. If it cannot run now, it adds a note, and the expiry stays due. */
+export async function expireAfterBackup(operation: Operation, notes: string[]): Promise<readonly string[]> {
+  const { setup, deadline } = operation;
+  try {
+    if (setup.state.expired_after === undefined) await changeState(setup.context.keys, setup.id, { expired_after: '' });
+    operation.task.progress({ phase: 'expiring old backups' });
+    return await operation.task.child({ kind: 'expire', withoutEtcd: 'stop' }, (task) => {
+      const signal = AbortSignal.any([deadline.signal, task.signal]);
+      return applyRetention({ ...operation, task, deadline: { ...deadline, signal } });
+    });
+  } catch (error) {
+    notes.push(
+      error instanceof OperationConflict
+        ? `old backups will expire after ${operationText(error.blocker)}`
+        : `old backups were not expired: ${problemOf('backup', error).message}`,
+    );
+    return [];
+  }
+}
+
+/** A backup has been taken since the retention was last applied, and nothing is known to be in the way. */
+export function isExpiryDue({ setup: { context, state }, watcher }: Service): boolean {
+  const backups = watcher.inspection?.coverage.backups ?? [];
+  const newest = backups.at(-1);
+  if (newest?.state !== 'ok' || newest.label <= (state.expired_after ?? newest.label)) return false;
+  const isRead = context.operations.list().some((other) => isUnfinished(other) && other.excludes.includes('expire'));
+  return !isRead && cloningMember(context) === undefined && expiryRefusal(backups, undefined) === undefined;
+}
+
+/** A clone has no operation record on Kornak 0.2, or while its feature host is down. */
+function cloningMember(context: BackupContext): string | undefined {
+  if (!context.settings().clonesReplicas) return undefined;
+  return context.cluster().view?.members.find(({ data }) => data.state === 'creating replica')?.name;
+}
+
+/** Stores the outcome, because a retention that keeps failing fills the repository. */
+async function applyRetention(operation: Operation): Promise<readonly string[]> {
+  const { context, id } = operation.setup;
+  const newest = operation.watcher.inspection?.coverage.backups.at(-1)?.label ?? '';
+  const store = (change: Partial<RepositoryState>): Promise<void> =>
+    changeState(context.keys, id, change).catch((error: unknown) => logFailure(context.log, 'backup', error));
+  try {
+    const expired = await expire(operation, {});
+    await store({ expired_after: newest, expiry_problem: undefined });
+    return expired;
+  } catch (error) {
+    const problem = problemOf('backup', error);
+    if (operation.deadline.signal.aborted || problem.code === BACKUP_ERRORS.busy.code) throw error;
+    await store({ expiry_problem: problem });
+    context.publish({
+      kind: 'backup.expire_failed',
+      text: `expiry failed: ${problem.message}`,
+      problem,
+      level: 'ERROR',
+    });
+    throw error;
+  }
 }
 
 /** Returns the labels of the expired backups. */
-export async function expire(
-  operation: Operation,
-  { label, isDryRun = false }: ExpireRequest,
-): Promise<readonly string[]> {
+async function expire(operation: Operation, { label, isDryRun = false }: ExpireRequest): Promise<readonly string[]> {
   const { setup, watcher, task, deadline } = operation;
   const labels = new Set(label === undefined ? [] : [label]);
   const backups = watcher.inspection?.coverage.backups ?? [];
   const retention = retentionArguments(backups, label, setup.context.settings().retention);
+  const [repository, cloning] = [await setup.repository(), cloningMember(setup.context)];
+  if (cloning !== undefined) throw new KornakError(BACKUP_ERRORS.busy({ detail: `clone on ${cloning}` }));
   task.progress({ phase: 'expiring old backups' });
-  await runPgBackRest(await setup.repository(), {
+  await task.confirm();
+  await runPgBackRest(repository, {
     command: 'expire',
     args: [...retention, ...(label === undefined ? [] : [`--set=${label}`]), ...(isDryRun ? ['--dry-run'] : [])],
     deadline,

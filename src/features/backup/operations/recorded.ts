@@ -1,9 +1,9 @@
 // Stores and publishes the outcome of an operation.
-import { KornakError } from '../../../errors/kornak-error.ts';
+import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { logFailure, problemOf } from '../../host/problem-of.ts';
 import { changeState, type RepositoryState } from '../records.ts';
 import type { RunRecord } from '../status.ts';
-import type { Operation } from './coordinator.ts';
+import type { Operation } from './start.ts';
 
 /** The work fills this in as it proceeds, so that a failure is recorded with it too. */
 export interface Findings {
@@ -55,8 +55,8 @@ export async function recorded<Result extends object>(
     return { ...result, ...record };
   } catch (error) {
     const { aborted, reason } = deadline.signal as { readonly aborted: boolean; readonly reason: unknown };
-    if (aborted && !(reason instanceof KornakError)) throw error;
     const problem = problemOf('backup', aborted ? reason : error);
+    if (context.signal.aborted || problem.code === HOST_ERRORS.taskCancelled.code) throw error;
     await store(problem);
     context.publish({ kind: failed, text: `${kind} failed: ${problem.message}`, problem, level: 'ERROR' });
     throw error;

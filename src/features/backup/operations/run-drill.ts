@@ -21,7 +21,7 @@ import type { Backup } from '../pgbackrest/info.ts';
 import { runAttached } from '../pgbackrest/run.ts';
 import { assertRoomFor, restoreCommandFor, restoreFiles } from '../scratch/restore-files.ts';
 import { type ScratchServer, startScratch } from '../scratch/scratch-server.ts';
-import type { Operation } from './coordinator.ts';
+import type { Operation } from './start.ts';
 
 export interface DrillPlan {
   readonly label: string;

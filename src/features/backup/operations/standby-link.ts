@@ -12,7 +12,7 @@ import { writeFileIfChanged } from '../../../system/write-file.ts';
 import type { Setup } from '../member/setup.ts';
 import { configFiles } from '../pgbackrest/repository.ts';
 import { runAttached, withoutOverrides } from '../pgbackrest/run.ts';
-import type { Operation } from './coordinator.ts';
+import type { Operation } from './start.ts';
 
 /** What a replica needs to reach the primary's pgBackRest. */
 export interface PrimaryLink {

@@ -4,7 +4,7 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import { coverageOf, gapToText } from '../archive/coverage.ts';
 import { runPgBackRest } from '../pgbackrest/run.ts';
 import type { RunRecord } from '../status.ts';
-import type { Operation } from './coordinator.ts';
+import type { Operation } from './start.ts';
 import { recorded } from './recorded.ts';
 
 export interface VerifyResult extends RunRecord {

@@ -85,6 +85,8 @@ export function configText({ settings, stanza, dir, server }: ConfigInput): stri
     'repo1-retention-full-type': retention.days === undefined ? 'count' : 'time',
     'repo1-retention-full': retention.days ?? retention.full,
     'repo1-retention-diff': retention.diff,
+    // Only Kornak knows whether a restore is reading the repository.
+    'expire-auto': 'n',
     'compress-type': settings.compression,
     'process-max': settings.processes,
     'start-fast': 'y',

@@ -1,0 +1,135 @@
+// Starts operations on the repository. Only the primary starts them, and they end when it is no longer the primary.
+import {
+  OperationConflict,
+  type OperationRequest,
+  type RunningOperation,
+  type StartedOperation,
+} from '../../../client/record/operation.ts';
+import { type OperationRecord, operationText } from '../../../core/operations/record.ts';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import type { Problem } from '../../../errors/problem.ts';
+import { type Deadline, poll } from '../../../system/deadline.ts';
+import type { Watcher } from '../archive/watcher.ts';
+import type { BackupContext, Setup } from '../member/setup.ts';
+import { recordAt } from '../records.ts';
+
+export interface Service {
+  readonly setup: Setup;
+  readonly watcher: Watcher;
+}
+
+export interface Operation extends Service {
+  readonly task: RunningOperation;
+  readonly deadline: Deadline;
+}
+
+export type Work = (operation: Operation) => Promise<unknown>;
+
+const JOB_KINDS = ['backup', 'verify', 'expire', 'drill'] as const;
+export type JobKind = (typeof JOB_KINDS)[number];
+
+/** Who requests the runs that no operator has asked for. */
+export const AUTOMATIC = 'the backup scheduler';
+
+const CHECK_MS = 250;
+/** How long a replica's watch may take to show what the primary has written. */
+const WATCH_DELAY_MS = 10_000;
+
+function isJob({ kind }: OperationRecord): boolean {
+  return JOB_KINDS.some((each) => each === kind);
+}
+
+/** Includes those that are queued, and the parts that run on replicas. */
+export function runningJobs({ operations }: BackupContext): readonly OperationRecord[] {
+  return operations
+    .list()
+    .filter((record) => isJob(record) && (operations.task(record.id) ?? record).state === 'running');
+}
+
+/** An operator's request waits for an automatic run, and for what an earlier primary or a replica is still stopping. */
+export function startOnRequest(
+  service: Service,
+  kind: JobKind,
+  requestedBy: string | undefined,
+  work: Work,
+): Promise<StartedOperation> {
+  const { context } = service.setup;
+  const waitsFor = (other: OperationRecord): boolean =>
+    isJob(other) && (other.requested_by === AUTOMATIC || other.member !== context.name);
+  return startOnPrimary(service, { kind, requestedBy, waitMs: context.settings().timeoutMs, waitsFor }, work);
+}
+
+/** Returns false if the run should be repeated. */
+export async function runAutomatically(service: Service, kind: JobKind, work: Work): Promise<boolean> {
+  const started = await startOnPrimary(service, { kind, requestedBy: AUTOMATIC }, work);
+  await Promise.allSettled([started.result]);
+  // An operator who cancels a run does not want it to be repeated.
+  return ['succeeded', 'cancelled'].includes(started.record().state);
+}
+
+async function startOnPrimary(service: Service, request: OperationRequest, work: Work): Promise<StartedOperation> {
+  const { setup } = service;
+  const member = setup.context.name;
+  if (setup.member.status()?.role === 'standby_leader') throw new KornakError(BACKUP_ERRORS.standbyCluster());
+  if (!setup.isPrimary) throw new KornakError(BACKUP_ERRORS.notLeader({ member }));
+  const demoted = BACKUP_ERRORS.leaderChanged({ operation: request.kind, member });
+  const withoutEtcd = request.kind === 'expire' ? 'stop' : 'wait';
+  return start(service, { ...request, withoutEtcd }, () => (setup.isPrimary ? undefined : demoted), work);
+}
+
+/** Runs a part of the primary's operation `parent` on this replica, for as long as the primary wants it. */
+export function startOnReplica(service: Service, kind: JobKind, parent: string, work: Work): Promise<StartedOperation> {
+  const { context } = service.setup;
+  let trustedUntilMs = context.clock.bootMs() + WATCH_DELAY_MS;
+  const whyStop = (): Problem | undefined => {
+    const isWanted = isDelegated(context, parent);
+    if (isWanted) trustedUntilMs = 0;
+    return isWanted || context.clock.bootMs() < trustedUntilMs
+      ? undefined
+      : BACKUP_ERRORS.cancelled({ operation: kind });
+  };
+  const request = { kind, parent, requestedBy: context.cluster().view?.leader?.name, detail: 'on the replica' };
+  return start(service, { ...request, waitMs: 2 * WATCH_DELAY_MS }, whyStop, work);
+}
+
+function isDelegated(context: BackupContext, parent: string): boolean {
+  const delegation = recordAt(context.keys, 'operation');
+  // A primary with Kornak 0.2 has no operation record.
+  const state = context.operations.list().find(({ id }) => id === parent)?.state ?? 'running';
+  return (
+    state === 'running' && delegation?.task === parent && delegation.member === context.cluster().view?.leader?.name
+  );
+}
+
+async function start(
+  { setup, watcher }: Service,
+  request: OperationRequest,
+  whyStop: () => Problem | undefined,
+  work: Work,
+): Promise<StartedOperation> {
+  const run = async (task: RunningOperation): Promise<unknown> => {
+    const stop = new AbortController();
+    const deadline = setup.deadline(setup.context.settings().timeoutMs, AbortSignal.any([task.signal, stop.signal]));
+    const check = (): undefined => {
+      const problem = whyStop();
+      if (problem !== undefined) stop.abort(new KornakError(problem));
+    };
+    void poll(check, CHECK_MS, deadline);
+    try {
+      stop.signal.throwIfAborted();
+      return await work({ setup, watcher, task, deadline });
+    } catch (error) {
+      stop.signal.throwIfAborted();
+      throw error;
+    } finally {
+      stop.abort();
+    }
+  };
+  try {
+    return await setup.context.operations.start(request, run);
+  } catch (error) {
+    const isBusy = error instanceof OperationConflict && error.blocker.state === 'running';
+    throw isBusy ? new KornakError(BACKUP_ERRORS.busy({ detail: operationText(error.blocker) })) : error;
+  }
+}

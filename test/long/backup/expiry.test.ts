@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import { backupJson, backupsReady, backupStatus, gatedPgBackRest, HAS_PGBACKREST } from '../../support/backups.ts';
+import { startPair } from '../../support/cluster-fixtures.ts';
+import { until } from '../../support/kornak-cluster.ts';
+import { contentsOf, createShop, shopCluster } from '../../support/realistic-database.ts';
+import { ctl, scratchDirectory } from '../../support/restores.ts';
+
+test.skipIf(!HAS_PGBACKREST)('expiry waits for a clone and for a restore, and then runs by itself', async () => {
+  const gate = gatedPgBackRest(scratchDirectory(), 'restore', 'waits');
+  const cluster = await shopCluster({
+    pgBackRest: gate.program,
+    backup: { retention: { full: 1 }, clone_replicas: true },
+  });
+  const { leader, replica } = await startPair(cluster);
+  await createShop(leader);
+  await backupsReady(leader);
+  expect(await backupJson(leader, 'create')).toMatchObject({ ok: true, member: replica.name, notes: [] });
+  await until('the primary has announced the backup', async () => /"clone_from": ?"/.test(await cluster.storeDump()));
+  const contents = await contentsOf(leader);
+  const readers = {
+    clone: ['reinit', 'demo', replica.name, '--force', '--wait'],
+    restore: ['restore', '--latest', '--force'],
+  };
+
+  for (const [kind, command] of Object.entries(readers)) {
+    gate.close();
+    const reading = ctl(leader, ...command);
+    await until(`the ${kind} is about to read the backup`, gate.isReached, 60_000);
+    const naming = expect.stringMatching(`${kind} \\d{8}T`) as string;
+    expect(await backupJson(leader, 'create')).toMatchObject({ ok: true, expired: [], notes: [naming] });
+    expect(await backupJson(leader, 'expire')).toMatchObject({ code: 'KN0140', error: naming });
+    expect((await backupJson(leader, 'list')).backups).toHaveLength(2);
+
+    gate.open();
+    await reading;
+
+    await until(
+      'the old backup has expired',
+      async () => (await backupStatus(leader)).listing?.backups.length === 1,
+      60_000,
+    );
+    await cluster.healthy();
+    expect(await contentsOf(leader)).toEqual(contents);
+    await backupsReady(leader);
+  }
+});
