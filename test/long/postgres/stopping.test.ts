@@ -67,7 +67,7 @@ describe('stopping a server', () => {
   });
 
   test('crash recovery succeeds while the pid of the dead postmaster still exists', async () => {
-    await start();
+    if ((await a.observe()).postmaster === undefined) await start();
     await a.server.kill(2_000);
     // To PostgreSQL, a zombie and another process of the same account look alike.
     const other = spawn('sleep', ['60'], { uid: statSync(a.options.dataDir).uid });

@@ -447,6 +447,21 @@ describe('after a total outage', () => {
       mem: longAgo,
       rule: 'V80',
     },
+    ...[
+      { slot: 'a', rule: 'V80' },
+      { slot: 'b', rule: 'V55' },
+    ].map(({ slot, rule }) => ({
+      name: `in failsafe mode, that applies only to a member that the last leader knew (${slot})`,
+      cluster: {
+        ...alone,
+        last: last(false),
+        status: { optime: undefined, slots: { [slot]: at(1000) }, retainSlots: [] },
+        config: configKey({ failsafe_mode: true, kornak: { last_leader_wait: 0 } }),
+      },
+      more: back,
+      mem: longAgo,
+      rule,
+    })),
     {
       name: 'it is awaited even by a member at its last published position',
       cluster: { ...alone, last: last(false) },

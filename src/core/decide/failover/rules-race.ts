@@ -2,6 +2,7 @@ import { type Contender, contenders } from '../../election/contenders.ts';
 import { elect, type ElectionResult, currentVotes, unionOf } from '../../election/election.ts';
 import { bytesBehind, clusterTimeline, holdsEverything, isOnOldTimeline } from '../../election/remembered.ts';
 import { containsName } from '../../election/union.ts';
+import { slotNameOf } from '../../layout/slot-name.ts';
 import type { ClusterView, Vote } from '../../model/cluster.ts';
 import { comparePositions, positionToText } from '../../model/lsn.ts';
 import type { PeerStatus } from '../../model/observation.ts';
@@ -75,6 +76,16 @@ function isWorthAwaiting(ctx: Context, it: Vacant, last: string): boolean {
 }
 
 /**
+ * In failsafe mode Patroni never promotes a member that the last leader did not know, such as one just restored from a backup.
+ * Kornak deletes /failsafe when it releases the lock, so a shortened wait must not apply to such a member.
+ */
+function lastLeaderWaitMs({ config, me }: Context, { failsafe, status }: ClusterView): number {
+  const waitMs = config.lastLeaderWaitMs ?? config.primaryStartTimeoutMs;
+  const wasKnown = Object.hasOwn(failsafe.value ?? {}, me) || Object.hasOwn(status.slots, slotNameOf(me));
+  return wasKnown || !config.failsafeMode ? waitMs : Math.max(waitMs, config.primaryStartTimeoutMs);
+}
+
+/**
  * After a total outage, the first member to return may not have the most WAL. With synchronous replication the votes
  * decide. Without it, only the last leader certainly has everything, so the others wait `kornak.last_leader_wait` for it.
  */
@@ -83,7 +94,7 @@ function awaitLastLeader(ctx: Context): Ruling | undefined {
   if (it === undefined || unionOf(it.view).length > 0 || sawLeaderEnd(ctx, it) || isNamed(ctx, it.view))
     return undefined;
   const last = it.view.term.value?.name;
-  const leftMs = (ctx.config.lastLeaderWaitMs ?? ctx.config.primaryStartTimeoutMs) - it.waitedMs;
+  const leftMs = lastLeaderWaitMs(ctx, it.view) - it.waitedMs;
   if (last === undefined || last === ctx.me || leftMs <= 0) return undefined;
   if (!isWorthAwaiting(ctx, it, last)) return undefined;
   const votes = currentVotes(it.view).filter((vote) => vote.name !== last);
