@@ -30,6 +30,8 @@ export interface Options {
   readonly restartsUnderGrantEveryMs?: number;
   /** Mean time between voters returning with an empty disk. Absent: never. */
   readonly disksLostEveryMs?: number;
+  /** Mean time between restores. Absent: none. */
+  readonly restoresEveryMs?: number;
   readonly divergence: 'keep' | 'hold';
   readonly isFailsafe: boolean;
   readonly maximumLagBytes: number;

@@ -7,6 +7,7 @@ import { lostDisks } from './fault/lost-disks.ts';
 import { ProgramPauses } from './fault/program-pauses.ts';
 import { RareFaults } from './fault/rare.ts';
 import { restartsUnderGrant } from './fault/restarts-under-grant.ts';
+import { restores } from './fault/restores.ts';
 import { StandbyPeriods } from './fault/standby-periods.ts';
 import { upgrades } from './fault/upgrades.ts';
 import { type FaultKind, ONE_WAY_CUTS } from './fault/kinds.ts';
@@ -92,6 +93,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   const restarts = restartsUnderGrant(cluster, new Chance(options.seed ^ 0x5be0cd19));
   const losses = lostDisks(cluster, new Chance(options.seed ^ 0x9b05688c));
   const disturbing = disturbances(cluster, new Chance(options.seed ^ 0x428a2f98));
+  const restoring = restores(cluster, new Chance(options.seed ^ 0x71374491));
   if (options.leaderHangsMsMax !== undefined) watchHangs(cluster, options.leaderHangsMsMax);
   const events = {
     count: 0,
@@ -105,6 +107,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   restarts.end();
   losses.end();
   disturbing.end();
+  restoring.end();
   injector.heal();
   const healedAtMs = cluster.agenda.nowMs;
   await untilHealthy(cluster, healedAtMs + options.healingMs, events);
@@ -114,7 +117,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
 function optionsFor({ seed, isSoak, mutant }: RunRequest): Options {
   const chosen = isSoak === true ? soakOptionsOf(optionsOf(seed)) : optionsOf(seed);
   if (mutant !== undefined) return mutant.options?.(chosen) ?? chosen;
-  return withDefaultLease(withLostDisks(withRestarts(withUpgrades(withPauses(chosen)))));
+  return withDefaultLease(withLostDisks(withRestarts(withUpgrades(withPauses(withRestores(chosen))))));
 }
 
 /** In three seeds of five. In one of those, etcd has slow elections and grants longer leases than requested. */
@@ -145,6 +148,11 @@ function withRestarts(options: Options): Options {
 function withLostDisks(options: Options): Options {
   const isChosen = options.seed % 13 === 5 && options.isSynchronous;
   return isChosen ? { ...options, disksLostEveryMs: 4 * options.faultEveryMs } : options;
+}
+
+/** In one seed of seventeen. */
+function withRestores(options: Options): Options {
+  return options.seed % 17 === 16 ? { ...options, restoresEveryMs: 3 * options.faultEveryMs } : options;
 }
 
 /** Runs events until `untilMs` or until an invariant is violated. */

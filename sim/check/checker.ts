@@ -12,6 +12,7 @@ import { brokenVote } from './vote-check.ts';
 import { type Beginning, isForeign, isLossy, PromotionCheck } from './promotion-check.ts';
 import { type Fencers, GuardWatch, type Program, THAW_MS } from './guard-watch.ts';
 import { RefusalWatch } from './refusal-watch.ts';
+import { StopCheck } from './stop-check.ts';
 import { Violation } from './violation.ts';
 
 /**
@@ -67,6 +68,7 @@ export class Checker implements Witness {
   /** Tracks whether an agent or a guard could have fenced each member. */
   private readonly guards: GuardWatch;
   readonly refusals: RefusalWatch;
+  private readonly stop = new StopCheck();
 
   constructor(
     context: CheckContext,
@@ -126,7 +128,8 @@ export class Checker implements Witness {
 
   /** A member with an empty data directory cannot vote. Once a clone has started, only /sync prevents it from voting. */
   private isEmpty(name: string): boolean {
-    const disk = this.hosts.get(name)?.disk;
+    const host = this.hosts.get(name);
+    const disk = host?.disk.kept ?? host?.disk;
     return disk !== undefined && disk.files === undefined && disk.unfinished === undefined;
   }
 
@@ -142,7 +145,21 @@ export class Checker implements Witness {
       }
       if (!this.hasJustThawed(host)) this.checkGuarded(host);
     }
-    if (!this.pause.isExcused(host)) this.checkTerm(host);
+    if (this.pause.isExcused(host)) return;
+    this.checkTerm(host);
+    const why = this.hasJustThawed(host) ? undefined : this.stop.whyNoWrite(host);
+    if (why !== undefined) this.fail('I10', `${host.name} accepts a write ${why}`);
+  }
+
+  /** Takes each new value of `kornak/restore`. A commit discards the commits that the new data lacks. */
+  noteStop(value: string): void {
+    const host = this.stop.note(value, this.hosts);
+    if (host === undefined) return;
+    if (host.disk.kept === undefined) this.fail('I10', `${host.name} commits new data after putting the old data back`);
+    host.disk.kept = undefined;
+    this.release();
+    this.losses.forget();
+    this.promotions.restored(host);
   }
 
   /** Call before an agent or a guard starts or resumes. */
@@ -216,7 +233,7 @@ export class Checker implements Witness {
     const isOfCluster = [...this.hosts.values()].some(
       (each) => each !== host && each.disk.files?.systemId === systemId,
     );
-    if (!isOfCluster) return;
+    if (!isOfCluster || systemId === this.stop.replacedSystemId) return;
     const isRecorded = host.disk.records.some(({ end }) => contains(end, at));
     if (!isRecorded)
       this.fail('I7', `${host.name} discards its WAL at ${walEndToText(at)} without a divergence record`);

@@ -56,6 +56,12 @@ export class LossCheck {
     if (this.published !== undefined) this.published = cutAt(this.published, commonLsn(from, this.published));
   }
 
+  /** A restore has replaced the data. */
+  forget(): void {
+    this.published = undefined;
+    this.newest = undefined;
+  }
+
   /** Returns what is wrong with a promotion, or undefined. */
   judge(promotion: Promotion): string | undefined {
     const why = this.tooMuch(promotion) ?? this.tooSoon(promotion) ?? this.atHandOver(promotion);

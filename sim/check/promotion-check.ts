@@ -56,6 +56,13 @@ export class PromotionCheck {
     this.byHand.set(name, { timeline, term: this.context.ledger().lastTermOf(name)?.term });
   }
 
+  restored(host: PgHost): void {
+    const branch = host.disk.files?.log.branch;
+    if (branch === undefined) return;
+    this.timelines.add(branch.timeline);
+    this.beginnings.push({ branch, host, atMs: this.context.nowMs(), gaveUp: true });
+  }
+
   /** The later timelines that do not contain the commit. */
   begunWithout(at: WalEnd): readonly Beginning[] {
     return this.beginnings.filter(

@@ -15,7 +15,7 @@ import { type ClusterFiles, emptyDisk, newFiles } from '../database/disk.ts';
 import { Forest } from '../database/wal.ts';
 import type { PgHost, PgWorld } from '../database/world.ts';
 import type { WatchEvent } from '../../src/ports/store.ts';
-import type { Change } from '../keystore/state.ts';
+import { type Change, keyOf } from '../keystore/state.ts';
 import { StoreServer } from '../keystore/server.ts';
 import { Agenda } from '../time/agenda.ts';
 import { Chance } from '../time/chance.ts';
@@ -87,6 +87,7 @@ export class Cluster implements ClusterContext {
       this.checker.pause.checkTerm(change);
       this.ledger.note(change, this.agenda.nowMs);
       if (wasSynchronous && !this.ledger.isSynchronous) this.checker.release();
+      this.noteStop(change);
       this.noteTerm(before);
       this.revocations.noteTerm(before, this.ledger.current);
       this.noteReported(change, before);
@@ -266,6 +267,11 @@ export class Cluster implements ClusterContext {
     member.host.disk.isTorn = false;
     this.checker.replaced(member.host);
     this.boot(member);
+  }
+
+  private noteStop({ events }: Change): void {
+    const event = events.find((each) => keyOf(each) === this.keys.restore);
+    if (event !== undefined) this.checker.noteStop(event.kind === 'put' ? event.keyValue.value : '');
   }
 
   private noteTerm(before: Term | undefined): void {

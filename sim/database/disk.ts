@@ -43,6 +43,8 @@ export interface Disk {
   files: ClusterFiles | undefined;
   /** The marker kept beside the data directory while an interrupted job would leave it unusable. */
   unfinished: UnfinishedWork | undefined;
+  /** The directory that a restore has moved away, and puts back unless it commits. */
+  kept?: Pick<Disk, 'files' | 'unfinished' | 'isTorn'> | undefined;
   lastError: string | undefined;
   /** The directory really is half old and half new, whether or not the marker says so. */
   isTorn: boolean;
@@ -96,7 +98,8 @@ export function newFiles(systemId: string, log: WalEnd, settings: ServerSettings
 
 /** The WAL that a voter could provide. An unfinished data directory has none. */
 export function heldBy(disk: Disk): WalEnd | undefined {
-  return disk.unfinished === undefined ? disk.files?.log : undefined;
+  const { unfinished, files } = disk.kept ?? disk;
+  return unfinished === undefined ? files?.log : undefined;
 }
 
 export function holds(disk: Disk, commit: WalEnd): boolean {

@@ -11,6 +11,7 @@ import { acceptedByMost, ledUnlisted, grantNotKept, grantNotOnDisk, grantedFromA
 import { leftoversUnseen, storageUnjudged } from './health-mutants.ts';
 import { clearedTooEarly, markIgnored, unmarkedPause } from './pause-mutants.ts';
 import { longLeaseUnheeded } from './upgrade-mutants.ts';
+import { replacedDataLeads, startedWhileStopped } from './restore-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { firstBackLeads, handedOverUnchecked, lagUnjudged } from './outage-mutants.ts';
 import { bestOfThoseWhoMay, streamedUnderVote, positionsAsVotes, withdrawnBlindly } from './vote-mutants.ts';
@@ -106,4 +107,6 @@ export const MUTANTS: readonly Mutant[] = [
   withdrawnBlindly,
   bestOfThoseWhoMay,
   longLeaseUnheeded,
+  startedWhileStopped,
+  replacedDataLeads,
 ];

@@ -110,6 +110,21 @@ export const HA_ERRORS = {
     message: 'the cluster is stopped while {member} restores it from a backup',
     hint: 'if the restore was interrupted, run "kornakctl restore --resume" or "kornakctl restore --undo"',
   }),
+  stoppedForOperation: defineError({
+    code: 'KN7403',
+    message: 'the cluster is stopped for the {kind} that {member} is running',
+    hint: 'run "kornakctl operations" to see its progress, or how to resume or undo it',
+  }),
+  cannotStop: defineError({
+    code: 'KN7404',
+    message: 'cannot stop the cluster for the {kind}: {reason}',
+    hint: '{remedy}',
+  }),
+  stopTaken: defineError({
+    code: 'KN7405',
+    message: '{kind} {id} on {member}, which stops the cluster, has not finished',
+    hint: 'run "kornakctl operations" to see its progress, or how to resume or undo it',
+  }),
   dataPredatesRestore: defineError({
     code: 'KN7402',
     message:

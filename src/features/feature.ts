@@ -12,11 +12,13 @@ import type { Redacted } from '../core/model/redacted.ts';
 import type { TaskProgress, TaskRecord } from '../core/model/task.ts';
 import type { Dcs } from '../client/client.ts';
 import type { OperationRecord } from '../core/operations/record.ts';
+import type { StopRequest } from '../core/stop/writes.ts';
 import type { Problem } from '../errors/problem.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log, LogLevel } from '../ports/log.ts';
 import type { EtcdStore } from '../store/etcd-store.ts';
 import type { SystemAccount } from '../system/as-account.ts';
+import type { ClusterStop } from './host/cluster-stop.ts';
 
 /** `State` is whatever `start` builds. The routes and the metrics receive it. */
 export interface Feature<Name extends FeatureName = FeatureName, State = unknown> {
@@ -85,6 +87,8 @@ export interface FeatureContext<Name extends FeatureName = FeatureName> {
   readonly store: EtcdStore;
   readonly keys: FeatureKeys;
   readonly operations: FeatureOperations;
+  /** The request with which this operation stops the whole cluster, and commits new data on this member. */
+  clusterStop(operation: Omit<StopRequest, 'member'>): ClusterStop;
   readonly tasks: Tasks;
   /** Logs the event and stores it in etcd, where `kornakctl events` shows it. Best effort. */
   publish(event: FeatureEvent): void;

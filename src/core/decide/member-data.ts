@@ -15,7 +15,7 @@ import { guardKills, unfencedCount } from './lease/unfenced.ts';
 import { unfitOf, walFreeMiB } from './server/unfit.ts';
 
 /** The protocol version and features that this member announces to the others. */
-const CAPABILITIES = { protocol: 1, can: ['pledge', 'guard', 'promise', 'revoke', 'restore'] } as const;
+const CAPABILITIES = { protocol: 1, can: ['pledge', 'guard', 'promise', 'revoke', 'restore', 'stop'] } as const;
 
 function stateOf(ctx: Context): MemberState {
   // Never `stopped`: other members would conclude that it cannot accept writes.

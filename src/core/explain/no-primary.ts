@@ -1,5 +1,4 @@
 // Why a cluster has no primary and what ends the outage, as far as the keys in etcd show. Used by the log and by kornakctl.
-import { HA_ERRORS } from '../../errors/ha.ts';
 import { type Contender, contenders } from '../election/contenders.ts';
 import { holdsEverything } from '../election/remembered.ts';
 import { unguardedLeaderOf } from '../election/unguarded.ts';
@@ -7,7 +6,7 @@ import { containsName, unionOf } from '../election/union.ts';
 import { unlistedBar } from '../election/unlisted.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import { comparePositions } from '../model/lsn.ts';
-import { predatesRestore, unfinishedRestore } from '../model/restore.ts';
+import { predatesRestore, stoppedProblem, unfinishedRestore } from '../model/restore.ts';
 import { isNeverLeader } from '../model/tags.ts';
 import { decodeDynamicConfig } from '../settings/dynamic-config.ts';
 
@@ -54,7 +53,7 @@ function withLeader({ members }: ClusterView, leader: string): NoPrimary | undef
 function restoring(view: ClusterView): NoPrimary | undefined {
   const run = unfinishedRestore(view);
   if (run === undefined || run.phase === 'preparing') return undefined;
-  const { message, hint } = HA_ERRORS.stoppedForRestore(run);
+  const { message, hint } = stoppedProblem(run);
   return { reason: message, hint };
 }
 

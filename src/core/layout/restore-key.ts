@@ -28,7 +28,9 @@ function runFrom(value: unknown): RestoreRun | undefined {
   if (!isRecord(value)) return undefined;
   const [id, member] = [textField(value, 'id'), textField(value, 'member')];
   const phase = RESTORE_PHASES.find((known) => known === fieldOf(value, 'phase'));
-  return id === undefined || member === undefined || phase === undefined ? undefined : { id, member, phase };
+  if (id === undefined || member === undefined || phase === undefined) return undefined;
+  const kind = textField(value, 'kind');
+  return { id, member, phase, ...(kind !== undefined && { kind }) };
 }
 
 function restoredFrom(value: unknown): Restored | undefined {

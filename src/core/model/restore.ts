@@ -1,3 +1,5 @@
+import { HA_ERRORS } from '../../errors/ha.ts';
+import type { Problem } from '../../errors/problem.ts';
 import type { ClusterView } from './cluster.ts';
 
 /**
@@ -9,7 +11,10 @@ import type { ClusterView } from './cluster.ts';
 export const RESTORE_PHASES = ['preparing', 'stopping', 'switching', 'starting'] as const;
 export type RestorePhase = (typeof RESTORE_PHASES)[number];
 
+/** A request to stop the cluster. Restores were the first operation to make one, and gave the key its name. */
 export interface RestoreRun {
+  /** Absent for a restore. */
+  readonly kind?: string;
   readonly id: string;
   readonly member: string;
   readonly phase: RestorePhase;
@@ -36,6 +41,17 @@ export interface RestoreRecord {
 export function unfinishedRestore({ restore, term }: ClusterView): RestoreRun | undefined {
   const run = restore?.value?.run;
   return run?.phase === 'starting' && term.revision > (restore?.revision ?? 0) ? undefined : run;
+}
+
+/** The operation for which this member must keep PostgreSQL stopped. */
+export function stoppingFor({ view, me }: { view: ClusterView | undefined; me: string }): RestoreRun | undefined {
+  const run = view && unfinishedRestore(view);
+  if (run === undefined || run.phase === 'preparing') return undefined;
+  return run.phase === 'starting' && run.member === me ? undefined : run;
+}
+
+export function stoppedProblem({ kind, member }: RestoreRun): Problem {
+  return kind === undefined ? HA_ERRORS.stoppedForRestore({ member }) : HA_ERRORS.stoppedForOperation({ kind, member });
 }
 
 /** The last restore, unless the cluster has been replaced since, as by pg_upgrade. */

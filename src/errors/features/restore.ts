@@ -107,7 +107,7 @@ export const RESTORE_ERRORS = {
   }),
   clusterDidNotStop: defineError({
     code: 'KN0233',
-    message: 'the cluster did not stop for the restore: {reason}',
+    message: 'the cluster did not stop for the {kind}: {reason}',
     hint: 'run "kornakctl explain" to see what each member is doing',
   }),
   interrupted: defineError({
@@ -127,7 +127,7 @@ export const RESTORE_ERRORS = {
   }),
   superseded: defineError({
     code: 'KN0237',
-    message: 'restore {id} was undone or replaced from another member',
+    message: '{kind} {id} was undone or replaced from another member',
     hint: 'run "kornakctl events" to see what happened',
   }),
   notHealthy: defineError({
@@ -137,7 +137,7 @@ export const RESTORE_ERRORS = {
   }),
   etcdWrite: defineError({
     code: 'KN0239',
-    message: 'could not record the restore in etcd: {detail}',
+    message: 'could not record the {kind} in etcd: {detail}',
     hint: 'check etcd, then try again',
   }),
   memberNeeded: defineError({

@@ -3,15 +3,19 @@ import { setMaxListeners } from 'node:events';
 import type { FeatureName, FeatureSettings } from '../../config/features/index.ts';
 import type { Keys } from '../../core/layout/keys.ts';
 import type { FeatureReply, FeatureRequest } from '../../core/model/feature-messages.ts';
+import { STAYS_DOWN } from '../../core/stop/obstacles.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { problemFields } from '../../errors/problem.ts';
 import type { Log } from '../../ports/log.ts';
+import { realPath } from '../../postgres/control/find-postmaster.ts';
+import { serverProcesses } from '../../postgres/control/kill-server.ts';
 import type { AuditTrail } from '../../store/audit-trail.ts';
 import { deadlineIn, pause, within } from '../../system/deadline.ts';
 import { ensureDirectory } from '../../system/write-file.ts';
 import type { Feature, FeatureContext, FeatureEvent, FeatureMetric, HeldKey } from '../feature.ts';
 import { refused } from '../reply.ts';
 import type { ClusterFeed } from './cluster-feed.ts';
+import { ClusterStop, type StopParts } from './cluster-stop.ts';
 import { featureKeys } from './feature-keys.ts';
 import { HostedOperations } from './feature-operations.ts';
 import { logFailure, problemOf } from './problem-of.ts';
@@ -155,11 +159,19 @@ export class RunningFeature {
       signal: this.#stopped.signal,
       keys: featureKeys({ store, feed, clock, root, held: this.#held }),
       operations: this.#operations,
+      clusterStop: (operation) => new ClusterStop(this.#stopParts(), { ...operation, member: name }),
       tasks: this.#tasks,
       publish: (event) => this.#publish(event),
       log: this.#log,
       dir: this.#dir,
     };
+  }
+
+  #stopParts(): StopParts {
+    const { scope, member, callApi, dcs, store, clock, clusterKeys: keys } = this.#shared;
+    const isStoppedHere = (): boolean =>
+      member?.status()?.rule === STAYS_DOWN && serverProcesses(realPath(member.dataDir), undefined).length === 0;
+    return { store, keys, clock, callApi, isStoppedHere, read: async () => (await dcs.read(scope)).view };
   }
 
   async #repeat(intervalMs: number, work: () => void | Promise<void>): Promise<void> {

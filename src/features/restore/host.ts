@@ -1,4 +1,5 @@
 // The member on which a restore runs.
+import type { ClusterView } from '../../core/model/cluster.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { writerMark } from '../../postgres/clone/copy-programs.ts';
 import { type Binaries, findBinaries } from '../../postgres/control/binaries.ts';
@@ -30,6 +31,11 @@ export async function hostOf(context: Host['context'], signal: AbortSignal): Pro
   const found = await findBinaries({ binDir: member.binDir, binNames }, deadlineIn(clock, 10_000));
   if (found.kind === 'missing') throw new Refusal(found.problem);
   return { context, member, dataDir: realPath(member.dataDir), binaries: found.binaries, signal };
+}
+
+/** Throws Refusal if etcd is unreachable. */
+export async function readView({ context }: Host): Promise<ClusterView> {
+  return (await context.dcs.read(context.scope)).view;
 }
 
 export function within({ context, signal }: Host, budgetMs: number): Deadline {

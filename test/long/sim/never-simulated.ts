@@ -4,9 +4,6 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['V25', 'no simulated disk is restored to an earlier state; test/unit/core/replaced-data.test.ts tests the rule'],
   ['L20', 'a member acquires the lock only with its WAL receiver stopped, and nothing restarts the receiver'],
   ['B75', 'simulated members have no backups; test/unit/core/no-leader-method.test.ts tests the rule'],
-  ...['Q10', 'Q20', 'Q30', 'Q40', 'Q50', 'V37'].map(
-    (id) => [id, 'the simulation has no backups; test/unit/core/restore.test.ts tests the rule'] as const,
-  ),
   ['B05', 'a simulated leader never loses its data directory; a unit test tests the rule'],
   ['V40', '/initialize is only ever deleted manually, and a member with data restores it first'],
   ['D52', 'a simulated directory is complete or marked as unfinished; test/unit/core/healing.test.ts tests the rule'],
@@ -38,6 +35,8 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
 
 /** Rules that need so many coincidences that the seeds may or may not reach them. Each has a unit test. */
 export const SELDOM_SIMULATED: ReadonlyMap<string, string> = new Map([
+  ['Q25', 'a restore stops the cluster while a failsafe grant is in effect'],
+  ['V37', 'the restored primary is lost before a replica has been rewound'],
   ['Y25', 'maintenance mode begins during a promotion or a start'],
   ['Y89', 'a lease expires in maintenance mode, and etcd stops responding before the key is re-created'],
   ['Y20', 'a leader in maintenance mode has the data of another cluster'],

@@ -53,6 +53,15 @@ const restoredData = down({ state: 'shut down', checkpointTimeline: 5 });
 const leading = { leader: leaderKey('a') };
 
 describe('stopping the cluster', () => {
+  test('a member gives no further failsafe grant, and counts as stopped only after the last one', () => {
+    const cluster = during('stopping', 'a', { config: configKey({ failsafe_mode: true }) });
+    const obs = observation({ cluster, postgres: stopped });
+    const grant = { kind: 'given', leader: 'b', connUrl: undefined, sinceMs: 0, untilMs: 1e12, slots: {} } as const;
+    const { rule, plan } = decide({ ...obs, grant }, memory());
+    expect([rule, plan.grant.kind]).toEqual(['Q25', 'refuse']);
+    expect(decide(obs, memory()).rule).toBe('Q30');
+  });
+
   ruleTable([
     {
       name: 'the primary stops',

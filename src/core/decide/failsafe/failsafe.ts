@@ -5,6 +5,7 @@ import type { Memory } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { FailsafeCall, Plan, GrantVerdict } from '../../model/plan.ts';
 import type { Lsn } from '../../model/lsn.ts';
+import { stoppingFor } from '../../model/restore.ts';
 import { known } from '../../model/seen.ts';
 import { statusOfLeader } from '../../slots/status-of-leader.ts';
 import type { Context, HeldLease } from '../context.ts';
@@ -149,6 +150,7 @@ export function grantVerdict(ctx: Context, steps: Plan['steps']): GrantVerdict {
   // An agent that has not reached etcd yet does not know that failsafe mode is off.
   const shared = ctx.view?.config.value ?? ctx.mem.lastConfig;
   if (shared?.failsafeMode === false) return { kind: 'refuse', status: 502, why: 'failsafe_mode is off' };
+  if (stoppingFor(ctx) !== undefined) return { kind: 'refuse', status: 503, why: 'the cluster is being stopped' };
   const contends = steps.some((step) => step.kind === 'putVote' || step.kind === 'takeKey');
   if (contends || mayHaveVoted(ctx))
     return { kind: 'refuse', status: 503, why: 'this member has voted, or may have voted, in a leader election' };

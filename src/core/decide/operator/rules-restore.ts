@@ -1,22 +1,29 @@
-// The part of `kornakctl restore` that the HA loop carries out. The restore feature prepares the data and writes kornak/restore.
+// Stops the cluster for an operation, such as a restore, and starts it on the new data. core/stop has the writes that ask for this.
 import { HA_ERRORS } from '../../../errors/ha.ts';
 import type { ClusterView } from '../../model/cluster.ts';
-import { lastRestore, predatesRestore, type RestoreRun, unfinishedRestore } from '../../model/restore.ts';
+import {
+  lastRestore,
+  predatesRestore,
+  type RestoreRun,
+  stoppedProblem,
+  stoppingFor,
+  unfinishedRestore,
+} from '../../model/restore.ts';
 import { localSystemId } from '../bootstrap/rules-identity.ts';
 import { type Context, controlOf, type Rule, type Ruling, startJob } from '../context.ts';
 import { takeOverOf } from '../failover/take-over.ts';
 import { vacant } from '../failover/vacant.ts';
+import { boundMs } from '../failsafe/failsafe.ts';
 import { releaseStep } from '../lease/release.ts';
 import { surelyWritesNothing } from '../lease/writes-nothing.ts';
 import { LIMITS } from '../limits.ts';
 import { asWarning } from '../problem-ruling.ts';
 import { plannedStop } from '../server/planned-stop.ts';
 
-/** The restore for which this member must keep PostgreSQL stopped. */
-function stoppingFor({ view, me }: Context): RestoreRun | undefined {
-  const run = view && unfinishedRestore(view);
-  if (run === undefined || run.phase === 'preparing') return undefined;
-  return run.phase === 'starting' && run.member === me ? undefined : run;
+function causeOf({ member, kind }: RestoreRun): string {
+  return kind === undefined
+    ? `${member} is restoring the cluster`
+    : `${member} is stopping the cluster for its ${kind}`;
 }
 
 /** Replicas stop after the leader, so that they receive all of its WAL in case the restore is undone. */
@@ -24,7 +31,7 @@ function stop(ctx: Context): Ruling | undefined {
   const run = stoppingFor(ctx);
   if (run === undefined || ctx.obs.postgres.postmaster === undefined) return undefined;
   if (ctx.leader !== undefined && ctx.leader.name !== ctx.me) return undefined;
-  const why = `${run.member} is restoring the cluster`;
+  const why = causeOf(run);
   const steps = [
     ctx.obs.job === undefined
       ? plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why })
@@ -38,7 +45,7 @@ function release(ctx: Context): Ruling | undefined {
   const term = ctx.held?.term ?? (ctx.leader?.name === ctx.me ? ctx.leader.term : undefined);
   if (run === undefined || term === undefined || !surelyWritesNothing(ctx)) return undefined;
   const control = controlOf(ctx);
-  const text = `${ctx.me} is releasing the leader lock: ${run.member} is restoring the cluster`;
+  const text = `${ctx.me} is releasing the leader lock: ${causeOf(run)}`;
   return {
     why: text,
     level: 'DEBUG',
@@ -48,10 +55,20 @@ function release(ctx: Context): Ruling | undefined {
   };
 }
 
+/** A leader that cannot reach etcd does not see the request. It stops when this member's last grant expires. */
+function outlastGrant(ctx: Context): Ruling | undefined {
+  const run = stoppingFor(ctx);
+  if (run?.phase !== 'stopping' || boundMs(ctx) === 0) return undefined;
+  return {
+    why: `${causeOf(run)}; waiting for a failsafe grant to expire`,
+    wakeInMs: Math.min(boundMs(ctx), LIMITS.primaryQuietMs),
+  };
+}
+
 function stayDown(ctx: Context): Ruling | undefined {
   const run = stoppingFor(ctx);
   if (run === undefined) return undefined;
-  const problem = HA_ERRORS.stoppedForRestore({ member: run.member });
+  const problem = stoppedProblem(run);
   return { why: problem.message, problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
@@ -108,6 +125,7 @@ function neverLead(ctx: Context): Ruling | undefined {
 export const RESTORE_RULES: readonly Rule[] = [
   { id: 'Q10', title: 'stop PostgreSQL for a restore', match: stop },
   { id: 'Q20', title: 'release the leader lock for a restore', match: release },
+  { id: 'Q25', title: 'wait for a failsafe grant to expire before a restore', match: outlastGrant },
   { id: 'Q30', title: 'do not start PostgreSQL or hold an election during a restore', match: stayDown },
   { id: 'Q40', title: 'acquire the leader lock with the restored data', match: takeKey },
   { id: 'Q50', title: "move aside data that another cluster's backup has replaced", match: replaceData },

@@ -1,6 +1,7 @@
 // The plan that an operator confirms.
 import { lsnFromText } from '../../../core/model/lsn.ts';
 import { lastRestore } from '../../../core/model/restore.ts';
+import { whyNotStoppable } from '../../../core/stop/obstacles.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { WalPath } from '../../backup/archive/coverage.ts';
 import { linksIn, walHomeOf } from '../copy/places.ts';
@@ -8,7 +9,6 @@ import type { Host } from '../host.ts';
 import { readRecord } from '../records.ts';
 import { type RestoreRequest, type Target, utcText } from '../request.ts';
 import type { LastSwitch, RestorePlan } from '../status.ts';
-import { whyNotRestorable } from './cluster-checks.ts';
 import { type Survey, survey } from './survey.ts';
 
 /** Throws Refusal if the restore is known to be impossible. */
@@ -17,7 +17,7 @@ export async function planRestore(host: Host, request: RestoreRequest): Promise<
   const found = await survey(host, request);
   const { view, catalog, route, timeline, source } = found;
   const resumable = (await readRecord(host, 'journal'))?.id;
-  const problem = request.inspect === true ? undefined : whyNotRestorable(view, name, resumable);
+  const problem = request.inspect === true ? undefined : whyNotStoppable(view, { member: name }, resumable);
   if (problem !== undefined) throw new Refusal(problem);
   const isOwn = view.initialize.value === catalog.systemId;
   const mode = request.inspect === true ? 'inspect' : isOwn ? 'in_place' : 'new_cluster';

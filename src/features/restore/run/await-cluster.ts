@@ -5,8 +5,7 @@ import type { TaskProgress } from '../../../core/model/task.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { BULK_MS, type Host, within } from '../host.ts';
-import { readView } from './cluster-keys.ts';
+import { BULK_MS, type Host, readView, within } from '../host.ts';
 
 const POLL_MS = 100;
 /** The longest time in which no member reaches a new state or position, unless one is being cloned. */
@@ -84,7 +83,7 @@ export async function awaitCluster(
   const watch = new ProgressWatch();
   let last = { reason: 'etcd is unreachable', sinceMs: clock.bootMs() };
   const look = async (): Promise<boolean | undefined> => {
-    const view = await readView(host);
+    const view = await readView(host).catch(() => undefined);
     const now = view && whyUnhealthy(view, minTimeline);
     if (view !== undefined && now === undefined) return true;
     if (now !== undefined) {

@@ -2,6 +2,7 @@
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { lastRestore, type RestoreRun, unfinishedRestore } from '../../../core/model/restore.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
+import { isCommitted } from '../../../core/stop/writes.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
@@ -10,7 +11,6 @@ import type { Host } from '../host.ts';
 import { type Journal, readRecord, writeRecord } from '../records.ts';
 import { type RestoreRequest, targetText } from '../request.ts';
 import type { LastSwitch, RestoreOutcome, RestoreStatus } from '../status.ts';
-import { claimCluster, isCommitted, releaseCluster } from './cluster-keys.ts';
 import { keptLabelOf, Run } from './run.ts';
 
 type Progress = (progress: TaskProgress) => void;
@@ -34,7 +34,7 @@ async function begin(
 ): Promise<RestoreOutcome> {
   const journal = { ...fresh, hadPrimary: host.member.status()?.leader !== undefined };
   const earlier = await readRecord(host, 'journal');
-  await claimCluster(host, journal.id, earlier?.id === undoes ? undefined : earlier?.id);
+  await host.context.clusterStop({ id: journal.id }).announce(earlier?.id === undoes ? undefined : earlier?.id);
   await discardAbandoned(host, earlier);
   await writeRecord(host, 'journal', journal);
   const { request } = journal;
@@ -52,9 +52,10 @@ export async function resumeRestore(host: Host, progress: Progress): Promise<Res
 
 /** What `undoRestore` would do. */
 export async function undoKind(host: Host, view: ClusterView): Promise<RestoreStatus['undo']> {
-  const journal = await readRecord(host, 'journal');
-  if (journal !== undefined && !isCommitted(view, journal)) return 'abort';
   const run = unfinishedRestore(view);
+  if (run?.kind !== undefined) return null;
+  const journal = await readRecord(host, 'journal');
+  if (journal !== undefined && !isCommitted(view, journal.promoted)) return 'abort';
   if (run !== undefined && run.id !== journal?.id) return 'abort';
   return (await switchToUndo(host, view)) === undefined ? null : 'switch_back';
 }
@@ -88,7 +89,7 @@ async function abort(host: Host, run: RestoreRun | undefined, progress: Progress
     if (!(await new Run(host, journal, progress).rollBack()))
       throw nothingTo('undo', 'the restore has just replaced the data; ask again');
   } else {
-    if (run !== undefined) await releaseForOther(host, run);
+    if (run !== undefined) await host.context.clusterStop({ id: run.id }).releaseAbandoned();
     await discardAbandoned(host, journal);
     await writeRecord(host, 'journal', undefined);
   }
@@ -103,12 +104,6 @@ async function discardAbandoned(host: Host, journal: Journal | undefined): Promi
 export function aborted({ context }: Host, id: string): RestoreOutcome {
   context.publish({ kind: 'restore.undone', text: `restore ${id} was undone before it replaced any data` });
   return { id, member: context.name, outcome: 'undone', timeline: null, stopped: null, kept: null };
-}
-
-function releaseForOther(host: Host, run: RestoreRun): Promise<void> {
-  return releaseCluster(host, run.id, (phase) => {
-    if (phase === 'switching' || phase === 'starting') throw new Refusal(RESTORE_ERRORS.memberNeeded(run));
-  });
 }
 
 function nothingTo(action: string, reason: string): Refusal {

@@ -1,27 +1,24 @@
 // One restore of the cluster: prepare a copy, stop the cluster, promote the copy, exchange the data, and start again.
 // Every step can be repeated, and the journal says where to continue.
 import type { TaskProgress } from '../../../core/model/task.ts';
+import { isCommitted } from '../../../core/stop/writes.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
-import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
+import type { ClusterStop } from '../../host/cluster-stop.ts';
 import { adoptConfiguration } from '../copy/copy-files.ts';
 import { CopyServer } from '../copy/copy-server.ts';
 import { applyMove, planExchange, revertMove } from '../copy/exchange.ts';
 import { parked } from '../copy/places.ts';
 import { discardCopy, prepareCopy } from '../copy/prepare.ts';
 import { finishInterruptedPromotion, isPromoted, promote } from '../copy/promote.ts';
-import { type Host, within } from '../host.ts';
+import type { Host } from '../host.ts';
 import { type Journal, writeRecord } from '../records.ts';
 import { targetText } from '../request.ts';
 import type { RestoreOutcome } from '../status.ts';
 import { awaitCluster } from './await-cluster.ts';
-import { assertOwnRun, commitRestore, isCommitted, preventCommit, releaseCluster } from './cluster-keys.ts';
-import { isStoppedHere, stopCluster } from './stop-cluster.ts';
-
-const LOCAL_STOP_MS = 60_000;
 
 export function keptLabelOf(id: string): string {
   return `before-restore-${id}`;
@@ -30,12 +27,14 @@ export function keptLabelOf(id: string): string {
 export class Run {
   readonly #host: Host;
   readonly #progress: (progress: TaskProgress) => void;
+  readonly #stop: ClusterStop;
   #journal: Journal;
 
   constructor(host: Host, journal: Journal, progress: (progress: TaskProgress) => void) {
     this.#host = host;
     this.#journal = journal;
     this.#progress = progress;
+    this.#stop = host.context.clusterStop({ id: journal.id });
   }
 
   /** A failure before the exchange is rolled back. If the feature host is stopping, everything stays ready to resume. */
@@ -51,7 +50,7 @@ export class Run {
     const promoted = this.#journal.promoted ?? { systemId: '', timeline: 0, previous: null };
     await this.#orInterrupted(this.#switch(promoted));
     await awaitCluster(this.#host, promoted.timeline, this.#progress);
-    await releaseCluster(this.#host, this.#journal.id);
+    await this.#stop.release();
     await writeRecord(this.#host, 'journal', undefined);
     const { id, request, stopped = null } = this.#journal;
     const text = `${request === undefined ? 'the restore was undone' : `the cluster was restored to ${targetText(request.target)}`}, and is on timeline ${promoted.timeline}`;
@@ -63,17 +62,17 @@ export class Run {
   /** Leaves the cluster with the data that it had. Returns false, and changes nothing, if the restored data is already its own. */
   async rollBack(): Promise<boolean> {
     const host = { ...this.#host, signal: this.#host.context.signal };
-    const { exchange, id } = this.#journal;
-    if (exchange !== undefined) {
-      if (!(await preventCommit(host, this.#journal))) return false;
-      await this.#awaitLocalStop(host);
+    const { exchange, promoted } = this.#journal;
+    if (exchange !== undefined && promoted !== undefined) {
+      if (!(await this.#stop.preventCommit(promoted))) return false;
+      await this.#stop.awaitLocalStop();
       for (const [done, move] of [...exchange.moves.entries()].slice(0, exchange.done + 1).toReversed()) {
         await this.#update({ exchange: { ...exchange, done } });
         await revertMove(move, host.member.runAs);
       }
     }
     await this.#server().kill();
-    await releaseCluster(host, id);
+    await this.#stop.release();
     await discardCopy(host, this.#journal);
     await writeRecord(host, 'journal', undefined);
     return true;
@@ -90,7 +89,7 @@ export class Run {
     const host = this.#host;
     const { id, aboveTimeline } = this.#journal;
     const { view } = await host.context.dcs.read(host.context.scope);
-    assertOwnRun(view, id);
+    this.#stop.assertOwned(view);
     const server = this.#server();
     await server.kill();
     if (aboveTimeline !== undefined && (await isPromoted(server, aboveTimeline)))
@@ -116,10 +115,13 @@ export class Run {
       progress: this.#progress,
     });
     this.#progress({ phase: 'stopping the cluster' });
-    const { id, extracted } = this.#journal;
+    const { extracted } = this.#journal;
     const { checkpointTimeline, minRecoveryEndTimeline } = (await server.control()).control;
     const known = Math.max(extracted?.highestTimeline ?? 0, checkpointTimeline, minRecoveryEndTimeline);
-    const aboveTimeline = this.#journal.aboveTimeline ?? (await stopCluster(this.#host, id, known));
+    const aboveTimeline =
+      this.#journal.aboveTimeline ??
+      (await this.#stop.stop({ highestTimeline: known, signal: this.#host.signal, onWait: () => undefined }))
+        .aboveTimeline;
     await this.#update({ aboveTimeline, stopped });
     this.#progress({ phase: 'promoting the restored copy' });
     await promote(server, aboveTimeline);
@@ -129,10 +131,10 @@ export class Run {
     const host = { ...this.#host, signal: this.#host.context.signal };
     const { id, request, exchange = { moves: [], done: 0 } } = this.#journal;
     const { view } = await host.context.dcs.read(host.context.scope);
-    if (isCommitted(view, this.#journal)) return;
-    assertOwnRun(view, id);
+    if (isCommitted(view, promoted)) return;
+    this.#stop.assertOwned(view);
     this.#progress({ phase: 'exchanging the data directory' });
-    await this.#awaitLocalStop(host);
+    await this.#stop.awaitLocalStop();
     for (const [index, move] of [...exchange.moves.entries()].slice(exchange.done)) {
       await applyMove(move, host.member.runAs);
       await this.#update({ exchange: { ...exchange, done: index + 1 } });
@@ -140,13 +142,7 @@ export class Run {
     const { timeline, previous } = promoted;
     const last = { id, at: new Date().toISOString(), timeline, previous_timeline: previous };
     await writeRecord(host, 'last', { ...last, target: request?.target ?? null, kept: await this.#keptDir() });
-    await commitRestore(host, this.#journal, promoted);
-  }
-
-  /** The agent may have been restarted since the cluster stopped. */
-  async #awaitLocalStop(host: Host): Promise<void> {
-    if ((await poll(() => isStoppedHere(host) || undefined, 50, within(host, LOCAL_STOP_MS))) === undefined)
-      throw new Error(`PostgreSQL is not being kept stopped on ${host.context.name}`);
+    await this.#stop.commit(promoted);
   }
 
   async #orInterrupted(work: Promise<void>): Promise<void> {
