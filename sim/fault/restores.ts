@@ -1,7 +1,7 @@
 import { decodeCluster } from '../../src/core/layout/decode-cluster.ts';
 import type { ClusterView } from '../../src/core/model/cluster.ts';
 import { unfinishedRestore } from '../../src/core/model/restore.ts';
-import { silentLeader, STAYS_DOWN, type Vacancy, vacancyAt, whyNotStopped } from '../../src/core/stop/obstacles.ts';
+import { awaitedForStop, silentLeader, STAYS_DOWN, type Vacancy, vacancyAt } from '../../src/core/stop/obstacles.ts';
 import * as writes from '../../src/core/stop/writes.ts';
 import { pause } from '../../src/runtime/pause.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -116,7 +116,8 @@ class Restore {
     const { name: member, machine } = this.member;
     this.vacancy = vacancyAt(view, machine.bootMs(), this.vacancy);
     const vacantMs = machine.bootMs() - (this.vacancy?.sinceMs ?? 0);
-    if (whyNotStopped(view, { member, isStoppedHere: this.isStoppedHere(agent), vacantMs }) !== undefined) return false;
+    if (awaitedForStop(view, { member, isStoppedHere: this.isStoppedHere(agent), vacantMs }) !== undefined)
+      return false;
     const url = view.failsafe.value?.[silentLeader(view, member) ?? ''];
     if (url === undefined) return true;
     const last = await new SimPeers(this.cluster, agent.process).probe(url, BUDGET.budgetMs);

@@ -93,18 +93,18 @@ export function vacancyAt(view: ClusterView, nowMs: number, before: Vacancy | un
   return before?.term === view.term.revision ? before : { term: view.term.revision, sinceMs: nowMs };
 }
 
-/** Why a primary may still be running. `isStoppedHere`: the rule is `STAYS_DOWN`, and PostgreSQL has no process left. */
-export function whyNotStopped(
+/** Undefined once no primary can be running. `isStoppedHere`: the rule is `STAYS_DOWN`, and PostgreSQL has no process left. */
+export function awaitedForStop(
   view: ClusterView,
   { member, isStoppedHere, vacantMs }: { member: string; isStoppedHere: boolean; vacantMs: number },
 ): string | undefined {
-  if (view.leader !== undefined) return `${view.leader.name} still holds the leader lock`;
+  if (view.leader !== undefined) return `${view.leader.name} to release the leader lock`;
   const marked = view.unguarded[0]?.name;
-  if (marked !== undefined) return `${marked} may still be running as an unguarded primary`;
-  if (!isStoppedHere) return `${member} has not stopped yet`;
+  if (marked !== undefined) return `${marked}, which may be running as an unguarded primary`;
+  if (!isStoppedHere) return `${member} to stop`;
   const silent = silentLeader(view, member);
   const leaseMs = view.term.value?.grantedTtlMs ?? DEFAULT_TTL_MS;
-  return silent !== undefined && vacantMs < leaseMs ? `the lease of ${silent} may not have expired` : undefined;
+  return silent !== undefined && vacantMs < leaseMs ? `the lease of ${silent} to expire` : undefined;
 }
 
 /** The last leader, unless it is this member or has reported its stop. */

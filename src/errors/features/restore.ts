@@ -1,7 +1,7 @@
 import { defineError } from '../problem.ts';
 
 const TIME_EXAMPLES = 'write it like "2024-01-16 12:00:00", "2024-01-16T12:00:00+03:00" or "10 minutes ago"';
-const RESUME_OR_UNDO = 'run "kornakctl restore --resume" or "kornakctl restore --undo"';
+export const RESUME_OR_UNDO = 'run "kornakctl restore --resume" or "kornakctl restore --undo"';
 
 export const RESTORE_ERRORS = {
   usage: defineError({

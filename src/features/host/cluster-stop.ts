@@ -2,7 +2,7 @@
 import { type CallApi, withPath } from '../../api/client.ts';
 import type { Keys } from '../../core/layout/keys.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
-import { silentLeader, type Vacancy, vacancyAt, whyNotStopped } from '../../core/stop/obstacles.ts';
+import { awaitedForStop, silentLeader, type Vacancy, vacancyAt } from '../../core/stop/obstacles.ts';
 import * as writes from '../../core/stop/writes.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -32,14 +32,7 @@ export interface StopWish {
   /** The highest timeline number that is in use outside etcd, as in an archive. */
   readonly highestTimeline: number;
   readonly signal: AbortSignal;
-  readonly onWait: (reason: string) => void;
-}
-
-export interface Stopped {
-  /** The highest timeline number in use. The next one is reserved for the new data. */
-  readonly aboveTimeline: number;
-  /** The cluster after its last leader stopped. */
-  readonly view: ClusterView;
+  readonly onWait: (awaited: string) => void;
 }
 
 /** One operation's request. It outlives the feature host, and every method may be repeated. They throw Refusal. */
@@ -59,29 +52,35 @@ export class ClusterStop {
     await this.#transact((state) => writes.announce(state, resumable));
   }
 
-  /** Stops every member, and waits until no primary can be running. They stay stopped until `commit` or `release`. */
-  async stop({ highestTimeline, signal, onWait }: StopWish): Promise<Stopped> {
+  /**
+   * Stops every member until `commit` or `release`, and waits until no primary can be running. Returns the highest timeline number in
+   * use. The next one is reserved for the new data.
+   */
+  async stop({ highestTimeline, signal, onWait }: StopWish): Promise<number> {
     const { clock } = this.#parts;
     signal.throwIfAborted();
     await this.#transact(writes.requestStop);
-    let reason: string | undefined;
+    let awaited = 'etcd';
     let vacancy: Vacancy | undefined;
-    const attempt = async (): Promise<Stopped | undefined> => {
+    const attempt = async (): Promise<number | undefined> => {
       const state = await this.#read();
       if (state === undefined) return undefined;
       const { view } = state;
       this.assertOwned(view);
       vacancy = vacancyAt(view, clock.bootMs(), vacancy);
       const aboveTimeline = Math.max(highestTimeline, writes.highestTimelineIn(view));
-      reason =
-        (await this.#whyRunning(view, vacancy)) ?? (await this.#send(writes.reserveTimeline(state, aboveTimeline + 1)));
-      if (reason === undefined) return { aboveTimeline, view };
-      onWait(reason);
+      const pending = await this.#awaited(view, vacancy);
+      const failure = pending ?? (await this.#send(writes.reserveTimeline(state, aboveTimeline + 1)));
+      if (failure === undefined) return aboveTimeline;
+      awaited = pending ?? 'etcd';
+      onWait(awaited);
       return undefined;
     };
     const stopped = await poll(attempt, POLL_MS, deadlineIn(clock, STOP_MS, signal));
     if (stopped !== undefined) return stopped;
-    throw new Refusal(RESTORE_ERRORS.clusterDidNotStop({ kind: this.#kind, reason: reason ?? 'etcd is unreachable' }));
+    throw new Refusal(
+      RESTORE_ERRORS.clusterDidNotStop({ kind: this.#kind, reason: `timed out waiting for ${awaited}` }),
+    );
   }
 
   /** Call it before changing the data directory: the agent may have been restarted since the cluster stopped. */
@@ -117,16 +116,16 @@ export class ClusterStop {
   }
 
   /** A leader in failsafe mode needs no grant from a member that is not in /failsafe, so it is also asked. */
-  async #whyRunning(view: ClusterView, vacancy: Vacancy | undefined): Promise<string | undefined> {
+  async #awaited(view: ClusterView, vacancy: Vacancy | undefined): Promise<string | undefined> {
     const { clock, callApi, isStoppedHere } = this.#parts;
     const { member } = this.#request;
     const vacantMs = vacancy === undefined ? 0 : clock.bootMs() - vacancy.sinceMs;
-    const reason = whyNotStopped(view, { member, isStoppedHere: isStoppedHere(), vacantMs });
+    const awaited = awaitedForStop(view, { member, isStoppedHere: isStoppedHere(), vacantMs });
     const last = silentLeader(view, member);
-    if (reason !== undefined || last === undefined) return reason;
+    if (awaited !== undefined || last === undefined) return awaited;
     const url = withPath(view.failsafe.value?.[last] ?? '', '/primary');
     const reply = url === undefined ? undefined : await callApi({ method: 'GET', url, budgetMs: ASK_MS });
-    return reply?.kind === 'answered' && reply.status === 200 ? `${last} is running in failsafe mode` : undefined;
+    return reply?.kind === 'answered' && reply.status === 200 ? `${last} to leave failsafe mode` : undefined;
   }
 
   /** Returns the view from which the successful write was decided. */

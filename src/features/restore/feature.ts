@@ -1,53 +1,62 @@
+import { z } from 'zod';
+import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import type { Feature } from '../feature.ts';
-import { accepted, ok } from '../reply.ts';
+import { accepted, ok, refused } from '../reply.ts';
+import { routesOf } from '../route.ts';
 import { archiveCurrentWal } from './archive-wal.ts';
+import { RESTORE_REQUEST } from './request.ts';
 import { Restorer } from './restorer.ts';
+
+const route = routesOf<Restorer>(({ detail }) => refused(409, RESTORE_ERRORS.usage({ reason: detail })));
 
 export const restoreFeature: Feature<'restore', Restorer> = {
   name: 'restore',
   routes: [
-    {
+    route({
       method: 'GET',
       path: '/status',
       doc: 'The unfinished restore, the last one on this member, and the copy that is open for inspection.',
       handle: async (_, restorer) => ok(await restorer.status()),
-    },
-    {
+    }),
+    route({
       method: 'POST',
       path: '/plan',
       doc: 'Plan a restore without changing anything. The body has `target`: `{"kind": "time", "value": "2024-01-16T12:00:00Z"}`.',
+      body: RESTORE_REQUEST,
       handle: async ({ body }, restorer) => ok(await restorer.plan(body)),
-    },
-    {
+    }),
+    route({
       method: 'POST',
       path: '/start',
       doc: 'Start a restore on this member, with the same body as for a plan. Returns a task.',
-      handle: async ({ body }, restorer) => accepted(await restorer.start(body)),
-    },
-    {
+      body: RESTORE_REQUEST,
+      handle: async ({ body, caller }, restorer) => accepted(await restorer.start(body, caller)),
+    }),
+    route({
       method: 'POST',
       path: '/resume',
       doc: 'Continue an interrupted restore. Returns a task.',
-      handle: async (_, restorer) => accepted(await restorer.resume()),
-    },
-    {
+      handle: async ({ caller }, restorer) => accepted(await restorer.resume(caller)),
+    }),
+    route({
       method: 'POST',
       path: '/undo',
       doc: 'Undo a restore. `action` must be the `undo` field of the status. Returns a task.',
-      handle: async ({ body }, restorer) => accepted(await restorer.undo(body)),
-    },
-    {
+      body: z.object({ action: z.enum(['abort', 'switch_back']) }),
+      handle: async ({ body, caller }, restorer) => accepted(await restorer.undo(body.action, caller)),
+    }),
+    route({
       method: 'DELETE',
       path: '/inspection',
       doc: 'Stop and delete the copy that is open for inspection.',
       handle: async (_, restorer) => ok({ removed: await restorer.endInspection() }),
-    },
-    {
+    }),
+    route({
       method: 'POST',
       path: '/archive-wal',
       doc: "Finish the primary's current WAL segment, and wait until it is archived.",
       handle: async (_, restorer) => ok({ archived: await archiveCurrentWal(await restorer.host()) }),
-    },
+    }),
   ],
   start: (context) => new Restorer(context),
 };

@@ -12,6 +12,8 @@ import type { FeatureContext, LocalMember } from '../feature.ts';
 
 /** The limit for copying or replaying a database. */
 export const BULK_MS = 7 * 86_400_000;
+/** How long to wait for an expiry, or for the rollback of a cancelled restore. */
+export const QUEUE_MS = 3_600_000;
 
 export interface Host {
   readonly context: Pick<FeatureContext, Exclude<keyof FeatureContext, 'settings'>>;

@@ -1,8 +1,10 @@
-// The body of a restore request. kornakctl and the REST API check it with the same function.
+// The body of a restore request. kornakctl and the REST API check it with the same schema.
+import { z } from 'zod';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { lsnFromText } from '../../core/model/lsn.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { WrongUsage } from '../../system/refusal.ts';
+import { invalidOf } from '../route.ts';
 
 export interface Target {
   readonly kind: 'time' | 'lsn' | 'name' | 'xid' | 'latest';
@@ -39,48 +41,43 @@ const TARGET_CHECKS: Readonly<Record<Target['kind'], readonly [isValid: (value: 
   latest: [(value) => value === '', 'the target "latest" takes no value'],
 };
 
-const isText = (value: unknown): boolean => typeof value === 'string' && /^\P{Cc}+$/u.test(value);
-const isPath = (value: unknown): boolean => isText(value) && String(value).startsWith('/');
-const isFlag = (value: unknown): boolean => typeof value === 'boolean';
-const isUpTo = (max: number) => (value: unknown) =>
-  Number.isInteger(value) && Number(value) > 0 && Number(value) <= max;
+const TEXT = z.string().regex(/^\P{Cc}+$/u, 'must be text without control characters');
+const PATH = TEXT.startsWith('/', 'must be an absolute path');
 
-const FIELD_CHECKS = new Map<string, readonly [isValid: (value: unknown) => boolean, rule: string]>([
-  ['exclusive', [isFlag, 'true or false']],
-  ['timeline', [isUpTo(0x3fff_ffff), 'a positive number']],
-  ['backup', [isText, 'a backup label']],
-  ['from_cluster', [isText, 'a cluster name']],
-  ['take_over_archive', [isFlag, 'true or false']],
-  ['from_basebackup', [isPath, 'an absolute path']],
-  ['wal_archive', [isPath, 'an absolute path']],
-  ['inspect', [isFlag, 'true or false']],
-  ['port', [isUpTo(65_535), 'a number from 1 to 65535']],
-]);
+const TARGET = z
+  .object({ kind: z.enum(['time', 'lsn', 'name', 'xid', 'latest']), value: z.string().default('') })
+  .superRefine(({ kind, value }, context) => {
+    const [isValid, rule] = TARGET_CHECKS[kind];
+    if (!isValid(value)) context.addIssue(rule);
+  });
+
+/** An unknown field is refused, because a misspelled `inspect` would restore the live cluster. */
+export const RESTORE_REQUEST: z.ZodType<RestoreRequest> = z
+  .strictObject({
+    target: TARGET,
+    exclusive: z.boolean().optional(),
+    timeline: z.int('must be a positive number').min(1).max(0x3fff_ffff).optional(),
+    backup: TEXT.optional(),
+    from_cluster: TEXT.optional(),
+    take_over_archive: z.boolean().optional(),
+    from_basebackup: PATH.optional(),
+    wal_archive: PATH.optional(),
+    inspect: z.boolean().optional(),
+    port: z.int('must be a number from 1 to 65535').min(1).max(65_535).optional(),
+  })
+  .superRefine((request, context) => {
+    const conflict = conflictIn(request);
+    if (conflict !== undefined) context.addIssue(conflict);
+  });
 
 export function usageError(reason: string): WrongUsage {
   return new WrongUsage(RESTORE_ERRORS.usage({ reason }));
 }
 
-/** An unknown field is refused, because a misspelled `inspect` would restore the live cluster. */
-export function checkedRequest({ target, ...fields }: JsonRecord): RestoreRequest {
-  for (const [name, value] of Object.entries(fields)) {
-    const check = FIELD_CHECKS.get(name);
-    if (check === undefined) throw usageError(`unknown field "${name}"`);
-    if (value !== undefined && !check[0](value)) throw usageError(`${name} must be ${check[1]}`);
-  }
-  const request: RestoreRequest = { ...fields, target: checkedTarget(target) };
-  const conflict = conflictIn(request);
-  if (conflict !== undefined) throw usageError(conflict);
-  return request;
-}
-
-function checkedTarget(written: unknown): Target {
-  const { kind, value = '' } = (written ?? {}) as Partial<Target>;
-  if (kind === undefined || !Object.hasOwn(TARGET_CHECKS, kind))
-    throw usageError('target.kind must be time, lsn, name, xid or latest');
-  const [isValid, rule] = TARGET_CHECKS[kind];
-  if (typeof value !== 'string' || !isValid(value)) throw usageError(rule);
-  return { kind, value };
+export function checkedRequest(fields: JsonRecord): RestoreRequest {
+  const result = RESTORE_REQUEST.safeParse(fields);
+  if (!result.success) throw usageError(invalidOf(result.error).detail);
+  return result.data;
 }
 
 function conflictIn(request: RestoreRequest): string | undefined {

@@ -1,26 +1,31 @@
-// Runs one restore task at a time on this member.
-import type { JsonRecord } from '../../core/model/json-record.ts';
+// Runs one restore, undo or inspection at a time on this member, each under an operation record.
+import { OperationConflict, type OperationRequest, type RunningOperation } from '../../client/record/operation.ts';
+import { OWNER_TTL_MS } from '../../client/record/record-store.ts';
 import { unfinishedRestore } from '../../core/model/restore.ts';
-import type { TaskProgress, TaskRecord } from '../../core/model/task.ts';
+import type { TaskRecord } from '../../core/model/task.ts';
+import { resumedBy } from '../../core/operations/kinds.ts';
+import type { OperationRecord } from '../../core/operations/record.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { FeatureContext } from '../feature.ts';
-import { type Host, hostOf } from './host.ts';
+import { type Host, hostOf, QUEUE_MS, readView } from './host.ts';
 import { assertCanInspect, endInspection, inspect, openInspection } from './inspect.ts';
 import { planRestore } from './plan/plan.ts';
 import { readRecord } from './records.ts';
-import { checkedRequest, usageError } from './request.ts';
+import { type RestoreRequest, targetText } from './request.ts';
 import { awaitCluster } from './run/await-cluster.ts';
-import { aborted, resumeRestore, startRestore, undoKind, undoRestore } from './run/operations.ts';
+import { aborted, resumeRestore, startRestore, unblockOthers, undoKind, undoRestore } from './run/operations.ts';
 import type { RestorePlan, RestoreStatus } from './status.ts';
 
-type Work = (host: Host, progress: (now: TaskProgress) => void) => Promise<unknown>;
+type Kind = 'restore' | 'undo' | 'inspect';
+type Work = (host: Host, operation: RunningOperation) => Promise<unknown>;
 
 interface Running {
-  readonly kind: 'restore' | 'undo' | 'inspect';
+  readonly kind: Kind;
   readonly task: Promise<TaskRecord>;
+  /** Unlike cancelling the operation, this also ends the wait for the replicas after the point of no return. */
   readonly cancel: AbortController;
-  readonly ended: Promise<void>;
+  readonly ended: Promise<unknown>;
 }
 
 export class Restorer {
@@ -37,53 +42,59 @@ export class Restorer {
 
   async status(): Promise<RestoreStatus> {
     const host = await this.host();
-    const { view } = await this.#context.dcs.read(this.#context.scope);
-    const started = await this.#running?.task;
+    const view = await readView(host);
+    // A refused start is reported to the request that made it.
+    const started = await this.#running?.task.catch(() => undefined);
     return {
       unfinished: unfinishedRestore(view) ?? null,
-      task: (started && this.#context.tasks.get(started.id)) ?? null,
+      task: (started && this.#context.operations.task(started.id)) ?? null,
       undo: await undoKind(host, view),
       last: (await readRecord(host, 'last')) ?? null,
       inspection: (await openInspection(host)) ?? null,
     };
   }
 
-  async plan(body: JsonRecord): Promise<RestorePlan> {
-    const [request, host] = [checkedRequest(body), await this.host()];
+  async plan(request: RestoreRequest): Promise<RestorePlan> {
+    const host = await this.host();
     if (request.inspect === true) await assertCanInspect(host, request);
-    return planRestore(host, request);
+    const plan = await planRestore(host, request);
+    if (request.inspect !== true)
+      await this.#context.operations.check({ kind: 'restore', resumes: true }).catch((error: unknown) => {
+        if (!(error instanceof OperationConflict) || !this.#endsByItself(error.blocker)) throw error;
+      });
+    return plan;
   }
 
-  start(body: JsonRecord): Promise<TaskRecord> {
-    const request = checkedRequest(body);
+  start(request: RestoreRequest, requestedBy: string | undefined): Promise<TaskRecord> {
+    const about = { requestedBy, detail: `to ${targetText(request.target)}` };
     return request.inspect === true
-      ? this.#run('inspect', (host, progress) => inspect(host, request, progress))
-      : this.#run('restore', (host, progress) => startRestore(host, request, progress));
+      ? this.#run('inspect', about, (host, { progress }) => inspect(host, request, progress))
+      : this.#run('restore', about, (host, operation) => startRestore(host, request, operation));
   }
 
   /** If the restore is still running, returns its task. */
-  resume(): Promise<TaskRecord> {
-    const running = this.#running;
-    return running !== undefined && running.kind !== 'inspect' ? running.task : this.#run('restore', resumeRestore);
+  resume(requestedBy: string | undefined): Promise<TaskRecord> {
+    return this.#restoring()?.task ?? this.#run('restore', { requestedBy }, resumeRestore);
   }
 
   /** Cancels a running restore first, which rolls it back if it has not replaced the data. */
-  undo({ action }: JsonRecord): Promise<TaskRecord> {
-    if (action !== 'abort' && action !== 'switch_back') throw usageError('action must be abort or switch_back');
-    const running = this.#running?.kind === 'inspect' ? undefined : this.#running;
+  async undo(action: NonNullable<RestoreStatus['undo']>, requestedBy: string | undefined): Promise<TaskRecord> {
+    const before = await readRecord(await this.host(), 'journal');
+    const running = this.#restoring();
+    running?.cancel.abort();
     if (running !== undefined) this.#running = undefined;
-    return this.#run('undo', async (host, progress) => {
-      const before = await readRecord(host, 'journal');
-      running?.cancel.abort();
+    // The record of a member that has just died still counts as running.
+    const patience = running === undefined && { waitMs: OWNER_TTL_MS + 2_000, waitsFor: isRestore };
+    return this.#run('undo', { requestedBy, ...patience }, async (host, operation) => {
       await running?.ended;
       const isRolledBack =
         action === 'abort' && before !== undefined && (await readRecord(host, 'journal')) === undefined;
       const outcome =
         isRolledBack && (await readRecord(host, 'last'))?.id !== before.id
           ? aborted(host, before.id)
-          : await undoRestore(host, action, progress);
+          : await undoRestore(host, action, operation);
       // A cluster that had no primary before the restore gets none from undoing it.
-      if (before?.hadPrimary === true && action === 'abort') await awaitCluster(host, 0, progress);
+      if (before?.hadPrimary === true && action === 'abort') await awaitCluster(host, 0, operation.progress);
       return outcome;
     });
   }
@@ -95,31 +106,44 @@ export class Restorer {
     return (await endInspection(await this.host())) || running !== undefined;
   }
 
-  #run(kind: Running['kind'], work: Work): Promise<TaskRecord> {
+  #restoring(): Running | undefined {
+    return this.#running?.kind === 'inspect' ? undefined : this.#running;
+  }
+
+  /** An expiry, or a restore on this member that is rolling back or has lost its process. */
+  #endsByItself(blocker: OperationRecord): boolean {
+    return blocker.kind === 'expire' || (isRestore(blocker) && blocker.member === this.#context.name);
+  }
+
+  #run(kind: Kind, more: Partial<OperationRequest>, work: Work): Promise<TaskRecord> {
     const context = this.#context;
     if (this.#running !== undefined)
       throw new Refusal(RESTORE_ERRORS.busy({ kind: this.#running.kind, member: context.name }));
     const cancel = new AbortController();
-    let end = (): void => undefined;
-    const ended = new Promise<void>((resolve) => {
-      end = () => {
-        if (this.#running?.cancel === cancel) this.#running = undefined;
-        resolve();
-      };
+    const resumes = kind !== 'inspect';
+    const waitsFor = (blocker: OperationRecord): boolean => !cancel.signal.aborted && this.#endsByItself(blocker);
+    const started = context.operations.start(
+      { kind, resumes, waitMs: QUEUE_MS, waitsFor, ...more },
+      async (operation) => {
+        const host = await hostOf(context, AbortSignal.any([operation.signal, cancel.signal]));
+        try {
+          host.signal.throwIfAborted();
+          return await work(host, operation);
+        } catch (error) {
+          if (resumes) await unblockOthers(host, operation);
+          throw cancel.signal.aborted ? new Refusal(RESTORE_ERRORS.cancelled({ kind })) : error;
+        }
+      },
+    );
+    const ended = Promise.allSettled([started.then(({ result }) => result)]).finally(() => {
+      if (this.#running?.cancel === cancel) this.#running = undefined;
     });
-    const task = context.tasks.start(kind, async (running) => {
-      try {
-        return await work(await hostOf(context, AbortSignal.any([running.signal, cancel.signal])), (now) =>
-          running.progress(now),
-        );
-      } catch (error) {
-        throw cancel.signal.aborted ? new Refusal(RESTORE_ERRORS.cancelled({ kind })) : error;
-      } finally {
-        end();
-      }
-    });
-    task.catch(end);
+    const task = started.then(({ record }) => record());
     this.#running = { kind, task, cancel, ended };
     return task;
   }
+}
+
+function isRestore({ kind }: OperationRecord): boolean {
+  return resumedBy('restore').includes(kind);
 }

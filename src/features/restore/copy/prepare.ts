@@ -11,6 +11,7 @@ import type { Host } from '../host.ts';
 import { assertSameSystem, type Survey, survey } from '../plan/survey.ts';
 import type { CopyState, Extracted } from '../records.ts';
 import type { RestoreRequest } from '../request.ts';
+import { registeredWithSource } from '../source/registration.ts';
 import { withLocalFallback } from '../source/wal-directory.ts';
 import { extractCopy } from './copy-files.ts';
 import { CopyServer } from './copy-server.ts';
@@ -43,7 +44,12 @@ const KEPT_DATA: Omit<Recovery, 'onSegment'> = {
   mustNotPass: undefined,
 };
 
-export async function prepareCopy(host: Host, preparation: Preparation): Promise<Prepared> {
+export function prepareCopy(host: Host, preparation: Preparation): Promise<Prepared> {
+  const { state, progress } = preparation;
+  return registeredWithSource(host, state().request, progress, (reader) => extractAndRecover(reader, preparation));
+}
+
+async function extractAndRecover(host: Host, preparation: Preparation): Promise<Prepared> {
   const { state, update, port } = preparation;
   // The copy's WAL is beside the live server's, which may be on a disk of its own.
   const homes = [host.dataDir, (await walHomeOf(host.dataDir)) ?? host.dataDir].map((home) => dirname(home));

@@ -8,6 +8,7 @@ import { linksIn, walHomeOf } from '../copy/places.ts';
 import type { Host } from '../host.ts';
 import { readRecord } from '../records.ts';
 import { type RestoreRequest, type Target, utcText } from '../request.ts';
+import { registrationWarning } from '../source/registration.ts';
 import type { LastSwitch, RestorePlan } from '../status.ts';
 import { type Survey, survey } from './survey.ts';
 
@@ -60,6 +61,7 @@ async function notesOf(host: Host, found: Survey, request: RestoreRequest): Prom
       "This cluster will continue the original's archive, and expire its backups. The original must never run again.",
     route.backup.hasPageErrors === true &&
       'This backup has pages with invalid checksums. Run pg_amcheck after the restore.',
+    registrationWarning(host, request, found.origin),
     hasFallback && 'If the target precedes this backup, older backups are tried.',
     isLastRelevant && last !== undefined && abandonedNote(last, request.target),
     losesWalLink && 'The separate WAL directory cannot be renamed, so the restored data will have pg_wal inside it.',

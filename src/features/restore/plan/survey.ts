@@ -18,6 +18,8 @@ import { type Route, routesTo } from './route.ts';
 export interface Survey {
   /** This cluster. */
   readonly view: ClusterView;
+  /** The cluster whose backup it is. */
+  readonly origin: ClusterView;
   readonly source: BackupSource;
   /** Includes the WAL in `localWalDir`. */
   readonly catalog: Catalog;
@@ -54,7 +56,7 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   const tablespaces = await source.tablespaces(route.backup);
   await assertPlaceFor(host.dataDir, request);
   await assertFits(host, route, tablespaces, localWalDir !== undefined);
-  return { ...wal, view, source, route, hasFallback: others.length > 0, tablespaces, takesOverArchive };
+  return { ...wal, view, origin, source, route, hasFallback: others.length > 0, tablespaces, takesOverArchive };
 }
 
 /** Whether a new cluster would write into an archive of the original. Throws Refusal unless the request confirms that. */

@@ -1,35 +1,38 @@
 // What an operator can ask for: start, resume and undo a restore of the cluster.
+import type { RunningOperation } from '../../../client/record/operation.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { lastRestore, type RestoreRun, unfinishedRestore } from '../../../core/model/restore.ts';
-import type { TaskProgress } from '../../../core/model/task.ts';
 import { isCommitted } from '../../../core/stop/writes.ts';
-import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
+import { RESTORE_ERRORS, RESUME_OR_UNDO } from '../../../errors/features/restore.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
 import { discardCopy } from '../copy/prepare.ts';
-import type { Host } from '../host.ts';
+import { type Host, readView } from '../host.ts';
 import { type Journal, readRecord, writeRecord } from '../records.ts';
 import { type RestoreRequest, targetText } from '../request.ts';
 import type { LastSwitch, RestoreOutcome, RestoreStatus } from '../status.ts';
 import { keptLabelOf, Run } from './run.ts';
 
-type Progress = (progress: TaskProgress) => void;
-
 function newId(): string {
   return new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '');
 }
 
-export function startRestore(host: Host, request: RestoreRequest, progress: Progress): Promise<RestoreOutcome> {
+export function startRestore(
+  host: Host,
+  request: RestoreRequest,
+  operation: RunningOperation,
+): Promise<RestoreOutcome> {
   const id = newId();
   const journal = { id, label: `restore-${id}`, request, tablespaces: [], missed: [] };
-  return begin(host, journal, progress);
+  return begin(host, journal, operation);
 }
 
 /** The claim comes first, so that it cannot overwrite the journal of a restore that is still unfinished. */
 async function begin(
   host: Host,
   fresh: Omit<Journal, 'hadPrimary'>,
-  progress: Progress,
+  operation: RunningOperation,
   undoes?: string,
 ): Promise<RestoreOutcome> {
   const journal = { ...fresh, hadPrimary: host.member.status()?.leader !== undefined };
@@ -41,13 +44,13 @@ async function begin(
   const text =
     request === undefined ? `undoing restore ${undoes}` : `restoring the cluster to ${targetText(request.target)}`;
   host.context.publish({ kind: 'restore.started', text, evidence: { id: journal.id } });
-  return new Run(host, journal, progress).complete();
+  return new Run(host, journal, operation).complete();
 }
 
-export async function resumeRestore(host: Host, progress: Progress): Promise<RestoreOutcome> {
+export async function resumeRestore(host: Host, operation: RunningOperation): Promise<RestoreOutcome> {
   const journal = await readRecord(host, 'journal');
   if (journal === undefined) throw nothingTo('resume', `${host.context.name} has no record of an unfinished restore`);
-  return new Run(host, journal, progress).complete();
+  return new Run(host, journal, operation).complete();
 }
 
 /** What `undoRestore` would do. */
@@ -70,29 +73,30 @@ async function switchToUndo(host: Host, view: ClusterView): Promise<LastSwitch |
 export async function undoRestore(
   host: Host,
   confirmed: RestoreStatus['undo'],
-  progress: Progress,
+  operation: RunningOperation,
 ): Promise<RestoreOutcome> {
-  const { view } = await host.context.dcs.read(host.context.scope);
+  const view = await readView(host);
   const [kind, last] = [await undoKind(host, view), await switchToUndo(host, view)];
-  if (kind === 'abort' && confirmed === 'abort') return abort(host, unfinishedRestore(view), progress);
+  if (kind === 'abort' && confirmed === 'abort') return abort(host, unfinishedRestore(view), operation);
   if (last === undefined)
     throw nothingTo('undo', `${host.context.name} does not keep the data from before the last restore`);
   if (kind !== confirmed) throw nothingTo('undo', 'the restore has progressed since it was confirmed; ask again');
   const journal = { id: newId(), label: keptLabelOf(last.id), tablespaces: [], missed: [] };
-  return begin(host, journal, progress, last.id);
+  return begin(host, journal, operation, last.id);
 }
 
-async function abort(host: Host, run: RestoreRun | undefined, progress: Progress): Promise<RestoreOutcome> {
+async function abort(host: Host, run: RestoreRun | undefined, operation: RunningOperation): Promise<RestoreOutcome> {
   const journal = await readRecord(host, 'journal');
-  progress({ phase: 'rolling back' });
+  await operation.passPointOfNoReturn();
   if (journal !== undefined && journal.id === run?.id) {
-    if (!(await new Run(host, journal, progress).rollBack()))
+    if (!(await new Run(host, journal, operation).rollBack()))
       throw nothingTo('undo', 'the restore has just replaced the data; ask again');
   } else {
     if (run !== undefined) await host.context.clusterStop({ id: run.id }).releaseAbandoned();
     await discardAbandoned(host, journal);
     await writeRecord(host, 'journal', undefined);
   }
+  await unblockOthers(host, operation);
   return aborted(host, run?.id ?? journal?.id ?? '');
 }
 
@@ -104,6 +108,17 @@ async function discardAbandoned(host: Host, journal: Journal | undefined): Promi
 export function aborted({ context }: Host, id: string): RestoreOutcome {
   context.publish({ kind: 'restore.undone', text: `restore ${id} was undone before it replaced any data` });
   return { id, member: context.name, outcome: 'undone', timeline: null, stopped: null, kept: null };
+}
+
+/** A restore that has ended excludes other operations only if it leaves the cluster stopped. */
+export async function unblockOthers(host: Host, operation: RunningOperation): Promise<void> {
+  try {
+    const phase = unfinishedRestore(await readView(host))?.phase;
+    const isStopped = phase === 'stopping' || phase === 'switching';
+    await operation.save({ recovery: isStopped ? RESUME_OR_UNDO : undefined });
+  } catch (error) {
+    host.context.log.log('WARNING', `could not update the record of the restore: ${reasonOf(error)}`);
+  }
 }
 
 function nothingTo(action: string, reason: string): Refusal {

@@ -1,24 +1,21 @@
 // One restore of the cluster: prepare a copy, stop the cluster, promote the copy, exchange the data, and start again.
-// Every step can be repeated, and the journal says where to continue.
-import type { TaskProgress } from '../../../core/model/task.ts';
+// Every step can be repeated. The journal says where to continue, and the operation record keeps other operations away.
+import type { RunningOperation } from '../../../client/record/operation.ts';
 import { isCommitted } from '../../../core/stop/writes.ts';
-import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
+import { RESTORE_ERRORS, RESUME_OR_UNDO } from '../../../errors/features/restore.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { ClusterStop } from '../../host/cluster-stop.ts';
-import { adoptConfiguration } from '../copy/copy-files.ts';
-import { CopyServer } from '../copy/copy-server.ts';
 import { applyMove, planExchange, revertMove } from '../copy/exchange.ts';
 import { parked } from '../copy/places.ts';
-import { discardCopy, prepareCopy } from '../copy/prepare.ts';
-import { finishInterruptedPromotion, isPromoted, promote } from '../copy/promote.ts';
-import type { Host } from '../host.ts';
+import { type Host, readView } from '../host.ts';
 import { type Journal, writeRecord } from '../records.ts';
 import { targetText } from '../request.ts';
 import type { RestoreOutcome } from '../status.ts';
 import { awaitCluster } from './await-cluster.ts';
+import { type IncomingCopy, incomingCopy } from './incoming-copy.ts';
 
 export function keptLabelOf(id: string): string {
   return `before-restore-${id}`;
@@ -26,30 +23,44 @@ export function keptLabelOf(id: string): string {
 
 export class Run {
   readonly #host: Host;
-  readonly #progress: (progress: TaskProgress) => void;
+  readonly #operation: RunningOperation;
+  readonly #copy: IncomingCopy;
   readonly #stop: ClusterStop;
   #journal: Journal;
 
-  constructor(host: Host, journal: Journal, progress: (progress: TaskProgress) => void) {
+  constructor(
+    host: Host,
+    journal: Journal,
+    operation: RunningOperation,
+    copy: IncomingCopy = incomingCopy(host, journal),
+  ) {
     this.#host = host;
     this.#journal = journal;
-    this.#progress = progress;
+    this.#operation = operation;
+    this.#copy = copy;
     this.#stop = host.context.clusterStop({ id: journal.id });
   }
 
   /** A failure before the exchange is rolled back. If the feature host is stopping, everything stays ready to resume. */
   async complete(): Promise<RestoreOutcome> {
     const { context } = this.#host;
-    try {
-      if (this.#journal.exchange === undefined) await this.#promoteCopy();
-    } catch (error) {
-      if (context.signal.aborted) await this.#server().kill();
-      else await this.#orInterrupted(this.#rollBackAfter(error));
-      throw error;
-    }
+    const data = { run: this.#journal.id };
+    if (this.#journal.exchange !== undefined)
+      await this.#operation.passPointOfNoReturn({ data, recovery: RESUME_OR_UNDO });
+    else
+      try {
+        await this.#operation.confirm({ data });
+        await this.#promoteCopy();
+      } catch (error) {
+        if (context.signal.aborted) await this.#copy.kill();
+        else await this.#orInterrupted(this.#rollBackAfter(error));
+        throw error;
+      }
     const promoted = this.#journal.promoted ?? { systemId: '', timeline: 0, previous: null };
     await this.#orInterrupted(this.#switch(promoted));
-    await awaitCluster(this.#host, promoted.timeline, this.#progress);
+    // The HA loop does the rest, even if this process dies.
+    await this.#orInterrupted(this.#operation.save({ recovery: undefined }));
+    await awaitCluster(this.#host, promoted.timeline, this.#operation.progress);
     await this.#stop.release();
     await writeRecord(this.#host, 'journal', undefined);
     const { id, request, stopped = null } = this.#journal;
@@ -61,20 +72,20 @@ export class Run {
 
   /** Leaves the cluster with the data that it had. Returns false, and changes nothing, if the restored data is already its own. */
   async rollBack(): Promise<boolean> {
-    const host = { ...this.#host, signal: this.#host.context.signal };
     const { exchange, promoted } = this.#journal;
+    this.#operation.progress({ phase: 'rolling back' });
     if (exchange !== undefined && promoted !== undefined) {
       if (!(await this.#stop.preventCommit(promoted))) return false;
       await this.#stop.awaitLocalStop();
       for (const [done, move] of [...exchange.moves.entries()].slice(0, exchange.done + 1).toReversed()) {
         await this.#update({ exchange: { ...exchange, done } });
-        await revertMove(move, host.member.runAs);
+        await revertMove(move, this.#host.member.runAs);
       }
     }
-    await this.#server().kill();
+    await this.#copy.kill();
     await this.#stop.release();
-    await discardCopy(host, this.#journal);
-    await writeRecord(host, 'journal', undefined);
+    await this.#copy.discard(this.#journal);
+    await writeRecord(this.#host, 'journal', undefined);
     return true;
   }
 
@@ -86,54 +97,51 @@ export class Run {
   }
 
   async #promoteCopy(): Promise<void> {
-    const host = this.#host;
-    const { id, aboveTimeline } = this.#journal;
-    const { view } = await host.context.dcs.read(host.context.scope);
-    this.#stop.assertOwned(view);
-    const server = this.#server();
-    await server.kill();
-    if (aboveTimeline !== undefined && (await isPromoted(server, aboveTimeline)))
-      await finishInterruptedPromotion(server);
-    else await this.#recoverAndPromote();
-    const { systemId, checkpointTimeline: timeline } = (await server.control()).control;
-    const { label, request } = this.#journal;
-    const isForeign =
-      (request?.from_cluster ?? host.context.scope) !== host.context.scope || systemId !== view.initialize.value;
-    // Kept data has the configuration that belongs to it.
-    if (request !== undefined) await adoptConfiguration(host, server.dir, isForeign);
-    const { dataDir, binaries } = host;
+    const { dataDir, binaries, signal } = this.#host;
+    const { id, label, aboveTimeline } = this.#journal;
+    this.#stop.assertOwned(await readView(this.#host));
+    if (aboveTimeline !== undefined) await this.#operation.confirm({ recovery: RESUME_OR_UNDO });
+    await this.#copy.kill();
+    if (aboveTimeline === undefined || !(await this.#copy.finishPromotion(aboveTimeline)))
+      await this.#recoverAndPromote();
+    const { initialize, last } = await readView(this.#host);
+    const data = await this.#copy.adopt(initialize.value);
     const moves = await planExchange({ dataDir, incomingLabel: label, keptLabel: keptLabelOf(id), ...binaries });
-    host.signal.throwIfAborted();
-    const previous = systemId === view.initialize.value ? (view.last.value?.timeline ?? null) : null;
-    await this.#update({ promoted: { systemId, timeline, previous }, exchange: { moves, done: 0 } });
+    await this.#operation.passPointOfNoReturn();
+    signal.throwIfAborted();
+    const previous = data.systemId === initialize.value ? (last.value?.timeline ?? null) : null;
+    await this.#update({ promoted: { ...data, previous }, exchange: { moves, done: 0 } });
   }
 
   async #recoverAndPromote(): Promise<void> {
-    const { server, stopped } = await prepareCopy(this.#host, {
+    const { progress } = this.#operation;
+    const recovered = await this.#copy.recover({
       state: () => this.#journal,
       update: (change) => this.#update(change),
-      progress: this.#progress,
+      progress,
     });
-    this.#progress({ phase: 'stopping the cluster' });
-    const { extracted } = this.#journal;
-    const { checkpointTimeline, minRecoveryEndTimeline } = (await server.control()).control;
-    const known = Math.max(extracted?.highestTimeline ?? 0, checkpointTimeline, minRecoveryEndTimeline);
-    const aboveTimeline =
-      this.#journal.aboveTimeline ??
-      (await this.#stop.stop({ highestTimeline: known, signal: this.#host.signal, onWait: () => undefined }))
-        .aboveTimeline;
-    await this.#update({ aboveTimeline, stopped });
-    this.#progress({ phase: 'promoting the restored copy' });
-    await promote(server, aboveTimeline);
+    const aboveTimeline = this.#journal.aboveTimeline ?? (await this.#stopCluster(recovered.highestTimeline));
+    await this.#update({ aboveTimeline, stopped: recovered.stopped });
+    progress({ phase: 'promoting the restored copy' });
+    await recovered.promote(aboveTimeline);
+  }
+
+  async #stopCluster(highestTimeline: number): Promise<number> {
+    const { progress } = this.#operation;
+    const phase = 'stopping the cluster';
+    progress({ phase });
+    await this.#operation.confirm({ recovery: RESUME_OR_UNDO });
+    const onWait = (awaited: string): void => progress({ phase, waiting_for: awaited });
+    return this.#stop.stop({ highestTimeline, signal: this.#host.signal, onWait });
   }
 
   async #switch(promoted: NonNullable<Journal['promoted']>): Promise<void> {
-    const host = { ...this.#host, signal: this.#host.context.signal };
+    const host = this.#host;
     const { id, request, exchange = { moves: [], done: 0 } } = this.#journal;
-    const { view } = await host.context.dcs.read(host.context.scope);
+    const view = await readView(host);
     if (isCommitted(view, promoted)) return;
     this.#stop.assertOwned(view);
-    this.#progress({ phase: 'exchanging the data directory' });
+    this.#operation.progress({ phase: 'exchanging the data directory' });
     await this.#stop.awaitLocalStop();
     for (const [index, move] of [...exchange.moves.entries()].slice(exchange.done)) {
       await applyMove(move, host.member.runAs);
@@ -154,10 +162,6 @@ export class Run {
   async #keptDir(): Promise<string | null> {
     const dir = parked(this.#host.dataDir, keptLabelOf(this.#journal.id));
     return (await exists(dir)) ? dir : null;
-  }
-
-  #server(): CopyServer {
-    return new CopyServer(this.#host, parked(this.#host.dataDir, this.#journal.label));
   }
 
   async #update(change: Partial<Journal>): Promise<void> {
