@@ -107,12 +107,12 @@ export function compose(initial: InitialState, owner: Owner): Agent {
     () => [live.now, gate.leadsStandby],
     () => ({
       ...withBackups(serverOptions(live.now, around, gate.leadsStandby), live.outcome),
-      holdClients: () => hold.begin(),
+      holdClients: (isForced: boolean) => hold.begin(isForced),
     }),
   );
   const ports = portsOf(initial, postgres);
   const features = composeFeatures({ ...initial, postgres, log: log.of('features') }, () => runtime.runtimeApi);
-  const hold: ClientHold = new ClientHold({ features, store, keys: keysBelow(storePrefix), log: log.of('features') });
+  const hold: ClientHold = clientHoldOf(initial, features);
   const self = selfOf(live, gate, { initialConfig: initial.initialConfig, unmanagedPid: place.unmanagedPid });
   const runtime: Runtime = createRuntime(ports, {
     self,
@@ -151,6 +151,17 @@ export function compose(initial: InitialState, owner: Owner): Agent {
       for (const part of [ports.postgres, ports.guard, store]) part.close();
     },
   };
+}
+
+function clientHoldOf({ live, store, clock, log }: InitialState, features: FeatureHost): ClientHold {
+  return new ClientHold({
+    features,
+    store,
+    clock,
+    keys: keysBelow(live.now.storePrefix),
+    sources: () => ({ local: live.outcome.document.map, shared: live.outcome.shared }),
+    log: log.of('features'),
+  });
 }
 
 function informOthers(runtimeApi: RuntimeApi, features: FeatureHost, hold: ClientHold, scope: string): void {

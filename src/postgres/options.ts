@@ -65,8 +65,8 @@ export interface PostgresOptions {
   /** Hooks that run before a promotion and before a stop. */
   readonly prePromote?: Hook | undefined;
   readonly beforeStop?: Hook | undefined;
-  /** Asks PgBouncer to hold clients before a planned stop of the primary. A problem cancels the stop. Never rejects. */
-  readonly holdClients?: (() => Promise<Problem | undefined>) | undefined;
+  /** Asks PgBouncer to hold clients before a planned stop of the primary. A problem cancels the stop; a forced one gets none. Never rejects. */
+  readonly holdClients?: ((isForced: boolean) => Promise<Problem | undefined>) | undefined;
   /** Options of initdb as arguments, `--` included. */
   readonly initdbOptions: readonly string[];
   /** Appended to the pg_hba.conf of a new cluster, unless pg_hba is configured. */

@@ -1,10 +1,13 @@
-// Asks the routing feature to hold clients in PgBouncer during a switchover or a restart of the primary.
+// Asks the routing feature to hold clients in PgBouncer during a switchover, a restart or a shutdown of the primary.
+import { featureSettingsOf, type FeatureSources } from '../../config/features/feature-settings.ts';
+import { DEFAULT_DRAIN_MS, drainLimitMs } from '../../config/features/routing.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import type { Keys } from '../../core/layout/keys.ts';
-import type { SerializedReply } from '../../core/model/feature-messages.ts';
+import type { FeatureRequest, SerializedReply } from '../../core/model/feature-messages.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
 import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import type { Problem } from '../../errors/problem.ts';
+import type { Clock } from '../../ports/clock.ts';
 import type { FeatureApi } from '../../ports/feature-api.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Store } from '../../ports/store.ts';
@@ -14,12 +17,16 @@ export interface ClientHoldOptions {
   readonly features: Pick<FeatureApi, 'call'>;
   readonly store: Pick<Store, 'range'>;
   readonly keys: Keys;
+  readonly sources: () => FeatureSources;
+  readonly clock: Pick<Clock, 'bootMs'>;
   readonly log: Log;
 }
 
 const LOOKUP_MS = 1_000;
 /** The longest drain_timeout, and time for the feature host to start. */
 const CALL_MS = 20_000;
+/** Time for the feature host's answer to arrive. */
+const REPLY_MS = 100;
 
 export class ClientHold {
   readonly #options: ClientHoldOptions;
@@ -29,9 +36,9 @@ export class ClientHold {
     this.#options = options;
   }
 
-  /** Returns a problem only if the stop must be cancelled. After any other failure it proceeds. Never rejects. */
-  begin(): Promise<Problem | undefined> {
-    const request = this.#hold();
+  /** Returns a problem only if the stop must be cancelled, which a forced one never is. After any other failure it proceeds. Never rejects. */
+  begin(isForced = false): Promise<Problem | undefined> {
+    const request = this.#hold(isForced);
     this.#request = request.then(({ wasAsked }) => wasAsked);
     return request.then(({ refusal }) => refusal);
   }
@@ -42,25 +49,45 @@ export class ClientHold {
     if (request === undefined || job?.job.kind === 'stop' || job?.job.kind === 'restart') return;
     if (lease.kind === 'held' && postgres.sql.kind !== 'seen') return;
     this.#request = undefined;
-    void request.then((wasAsked) => (wasAsked ? this.#call('DELETE') : undefined));
+    // A shutdown that cancels a restart has made a request of its own by then.
+    void request.then((wasAsked) =>
+      wasAsked && this.#request === undefined ? this.#call('DELETE', '/hold') : undefined,
+    );
   }
 
-  async #hold(): Promise<{ readonly wasAsked: boolean; readonly refusal?: Problem }> {
-    const { store, keys, log } = this.#options;
+  async #hold(isForced: boolean): Promise<{ readonly wasAsked: boolean; readonly refusal?: Problem }> {
+    const { store, keys, clock, log } = this.#options;
+    const deadlineMs = clock.bootMs() + (isForced ? this.#drainMs() : LOOKUP_MS + CALL_MS);
+    const leftMs = (): number => Math.max(1, Math.round(deadlineMs - clock.bootMs()));
     // Without a registered PgBouncer, this one read is all that a planned stop pays.
-    const online = await store.range(`${keys.features}/routing/online/pgbouncer`, { budgetMs: LOOKUP_MS });
+    const online = await store.range(`${keys.features}/routing/online/pgbouncer`, {
+      budgetMs: Math.min(LOOKUP_MS, leftMs()),
+    });
     if (online.kind !== 'ok' || online.keyValues.length === 0) return { wasAsked: false };
-    const { status, json } = await this.#call('POST');
+    // This starts the feature host, so that the time for the drain is known. A failure repeats in the next call.
+    if (isForced) await this.#call('GET', '/status', leftMs());
+    const body = isForced ? { forceAfterMs: Math.max(0, leftMs() - REPLY_MS) } : {};
+    const { status, json } = await this.#call('POST', '/hold', leftMs(), body);
     if (status === 200) return { wasAsked: true };
     const reply = recordFromJson(json) ?? {};
-    if (reply['code'] === ROUTING_ERRORS.notDrained.code)
+    if (!isForced && reply['code'] === ROUTING_ERRORS.notDrained.code)
       return { wasAsked: true, refusal: reply as unknown as Problem };
     logProblem(log, 'WARNING', ROUTING_ERRORS.notPaused({ proxy: 'PgBouncer', reason: String(reply['message']) }));
     return { wasAsked: true };
   }
 
-  #call(method: 'POST' | 'DELETE'): Promise<SerializedReply> {
-    const request = { feature: 'routing', method, path: '/hold', query: {}, body: {} };
-    return this.#options.features.call({ ...request, isAuthenticated: true, isTls: false }, CALL_MS);
+  #drainMs(): number {
+    const decoded = featureSettingsOf(this.#options.sources(), 'routing');
+    return 'settings' in decoded ? drainLimitMs(decoded.settings) : DEFAULT_DRAIN_MS;
+  }
+
+  #call(
+    method: FeatureRequest['method'],
+    path: string,
+    budgetMs = CALL_MS,
+    body: FeatureRequest['body'] = {},
+  ): Promise<SerializedReply> {
+    const request = { feature: 'routing', method, path, query: {}, body };
+    return this.#options.features.call({ ...request, isAuthenticated: true, isTls: false }, budgetMs);
   }
 }

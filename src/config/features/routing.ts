@@ -37,12 +37,19 @@ const PGBOUNCER = plainSection({
   }),
 });
 
+export const DEFAULT_DRAIN_MS = 5_000;
+
+/** The other half of the pause is for the stop and the promotion. */
+export function drainLimitMs(settings: { readonly drainTimeoutMs: number; readonly pauseTimeoutMs: number }): number {
+  return Math.min(settings.drainTimeoutMs, settings.pauseTimeoutMs / 2);
+}
+
 export const ROUTING_SETTINGS = plainSection({
   haproxy: HAPROXY({ key: 'haproxy', fromEtcd: 'never', description: 'The HAProxy on this machine.' }),
   pgbouncer: PGBOUNCER({ key: 'pgbouncer', fromEtcd: 'never', description: 'The PgBouncer on this machine.' }),
   drainTimeoutMs: duration({
     key: 'drain_timeout',
-    default: 5,
+    default: DEFAULT_DRAIN_MS / 1_000,
     min: 0.5,
     // A request for a switchover is answered within 20 s.
     max: 15,
@@ -54,7 +61,8 @@ export const ROUTING_SETTINGS = plainSection({
   )({
     key: 'on_drain_timeout',
     default: 'cancel',
-    description: 'If transactions are still open: cancel the switchover or restart, or close their connections.',
+    description:
+      'If transactions are still open: cancel the switchover or restart, or close their connections. A stop of the agent always closes them.',
   }),
   pauseTimeoutMs: duration({
     key: 'pause_timeout',

@@ -98,6 +98,8 @@ export type Job =
       readonly leavesArchiver?: boolean;
       /** First asks PgBouncer to hold clients. The job fails, with the server still running, if that cancels the stop. */
       readonly holdsClients?: boolean;
+      /** Open transactions cannot cancel the stop. It waits for them no longer than the drain timeout. */
+      readonly isForced?: true;
       readonly why: string;
       /** The primary must not restart as primary: writes standby.signal and archives the end of its WAL. */
       readonly asStandby?: true;

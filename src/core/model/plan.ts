@@ -193,7 +193,8 @@ export type StepKind = Step['kind'];
 export type LeaseVerdict =
   /** `failsafe`: the grants to request while etcd is unreachable. `everyMs`: start a renewal at least this often. */
   | { readonly kind: 'renew'; readonly failsafe?: FailsafeCall; readonly everyMs?: number }
-  | { readonly kind: 'withhold'; readonly why: string };
+  /** `isPlanned`: PostgreSQL was stopped on purpose, so there is nothing to fence or to warn about. */
+  | { readonly kind: 'withhold'; readonly why: string; readonly isPlanned?: true };
 
 /** The result of one decision. Steps run in order, and the first one that fails ends the list. */
 export interface Plan {

@@ -182,7 +182,7 @@ export const ROUTING_ERRORS = {
   closingTransactions: defineError({
     code: 'KN0461',
     message: 'closing the transactions on {proxies} that did not finish within {seconds} s',
-    hint: 'raise kornak.routing.drain_timeout, or set on_drain_timeout to cancel',
+    hint: 'raise kornak.routing.drain_timeout; on_drain_timeout: cancel protects them in a switchover or restart, but not when the agent stops',
   }),
   notPaused: defineError({
     code: 'KN0462',

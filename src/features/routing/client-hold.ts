@@ -1,6 +1,7 @@
 // The leader's side of a pause: asks every registered PgBouncer to hold its clients, and waits for their answers.
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { drainLimitMs } from '../../config/features/routing.ts';
 import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
@@ -18,21 +19,29 @@ export class ClientHold {
     this.#context = context;
   }
 
-  /** Returns the proxies that hold their clients. Throws KornakError if the planned stop must be cancelled. */
-  async begin(): Promise<readonly string[]> {
+  /**
+   * Returns the proxies that hold their clients. Throws KornakError if the planned stop must be cancelled. With `forceAfterMs`, it
+   * returns by then, and open transactions cancel nothing.
+   */
+  async begin(forceAfterMs?: number): Promise<readonly string[]> {
+    const { clock } = this.#context;
+    const forceAtMs = clock.bootMs() + (forceAfterMs ?? Infinity);
     await this.end();
-    const { drainTimeoutMs, pauseTimeoutMs, onDrainTimeout } = this.#context.settings();
+    const settings = this.#context.settings();
     const leader = this.#context.cluster().view?.leader;
     if (leader?.name !== this.#context.name) throw new KornakError(ROUTING_ERRORS.notLeader());
-    const hold = { id: randomUUID(), term: leader.term, pauseMs: Math.round(pauseTimeoutMs) };
-    const drainMs = Math.min(drainTimeoutMs, pauseTimeoutMs / 2);
-    await this.#request(hold);
-    const proxies = await this.#awaitAnswers(hold, drainMs);
+    const hold = { id: randomUUID(), term: leader.term, pauseMs: Math.round(settings.pauseTimeoutMs) };
+    const drainMs = drainLimitMs(settings);
+    const release = await this.#request(hold);
+    this.#release = release;
+    const proxies = await this.#awaitAnswers(hold, Math.min(clock.bootMs() + drainMs, forceAtMs));
+    // The request was withdrawn, or replaced by one that this call must not end.
+    if (this.#release !== release) return [];
     const namesIn = (state: string): readonly string[] =>
       proxies.filter((proxy) => answerOf(proxy, hold) === state).map(proxyName);
     if (namesIn('draining').length > 0) {
       const values = { proxies: namesIn('draining').join(', '), seconds: drainMs / 1_000 };
-      if (onDrainTimeout === 'cancel') {
+      if (settings.onDrainTimeout === 'cancel' && forceAfterMs === undefined) {
         await this.end();
         throw new KornakError(ROUTING_ERRORS.notDrained(values));
       }
@@ -52,18 +61,18 @@ export class ClientHold {
     await release?.();
   }
 
-  async #request(hold: Hold): Promise<void> {
+  /** Returns the function that withdraws the request. */
+  async #request(hold: Hold): Promise<() => Promise<void>> {
     const key = await this.#context.keys.hold(`holds/${hold.id}`, { version: VERSION, ...hold });
     const timer = setTimeout(() => void key?.release(), hold.pauseMs).unref();
-    this.#release = async () => {
+    return async () => {
       clearTimeout(timer);
       await key?.release();
     };
   }
 
-  async #awaitAnswers(hold: Hold, withinMs: number): Promise<readonly ProxyStatus[]> {
+  async #awaitAnswers(hold: Hold, deadlineMs: number): Promise<readonly ProxyStatus[]> {
     const { keys, clock, signal } = this.#context;
-    const deadlineMs = clock.bootMs() + withinMs;
     const isPending = (proxy: ProxyStatus): boolean =>
       proxy.state !== 'offline' && (answerOf(proxy, hold) ?? 'draining') === 'draining';
     for (;;) {

@@ -9,6 +9,8 @@ export interface ProxyDriver {
   readonly identity: ProxyIdentity;
   /** Brings the proxy in line with the cluster. Calls do not overlap. A rejection is reported as the proxy's problem. */
   sync(): Promise<ProxyReport>;
+  /** Called before `close` if no other router is about to take over. */
+  abandon?(): Promise<void>;
   close?(): void;
 }
 

@@ -1,3 +1,4 @@
+import { countField } from '../../core/layout/fields.ts';
 import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import type { Feature, FeatureContext, FeatureMetric } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
@@ -26,7 +27,7 @@ export const routingFeature: Feature<'routing', Routing> = {
       method: 'POST',
       path: '/hold',
       doc: 'Pauses every registered PgBouncer, for at most pause_timeout. The leader calls it before a planned stop.',
-      handle: async (_, { hold }) => ok({ paused: await hold.begin() }),
+      handle: async ({ body }, { hold }) => ok({ paused: await hold.begin(countField(body, 'forceAfterMs')) }),
     },
     {
       method: 'DELETE',

@@ -2,6 +2,7 @@
 import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import { type Problem, problemFields } from '../../errors/problem.ts';
 import type { FeatureContext, HeldKey } from '../feature.ts';
+import { logFailure } from '../host/problem-of.ts';
 import { type DriverContext, problemOf, type ProxyDriver } from './driver.ts';
 import { proxyId, proxyName, VERSION } from './records.ts';
 import type { ProxyIdentity, ProxyReport } from './status.ts';
@@ -52,6 +53,9 @@ export class ProxyWorker {
   /** Unregisters the proxy. If etcd does not answer, it shows as offline instead. */
   async stop(): Promise<void> {
     await Promise.all([this.#syncs.stop(), this.#publications.stop()]);
+    // A router in a member's feature host ends with the agent, which may be in the middle of the pause for its own shutdown.
+    if (this.#context.member !== undefined)
+      await this.#driver.abandon?.().catch((error: unknown) => logFailure(this.#context.log, 'routing', error));
     this.#driver.close?.();
     await this.#context.keys.update(`proxies/${this.#id}`, () => undefined).catch(() => undefined);
     await this.#registration?.release();

@@ -33,7 +33,7 @@ export async function stop(context: JobContext, job: Stop): Promise<JobFacts> {
     if (job.checkpointFirst) await checkpointWhileServing(serving);
     if (context.deadline.signal.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelled());
     await beforeStop(serving);
-    if (job.holdsClients === true) await holdClients(serving);
+    if (job.holdsClients === true) await holdClients(serving, job.isForced === true);
     await shutDown(context, postmaster, job);
   }
   const facts = await shutdownFacts(context);
@@ -83,12 +83,12 @@ async function beforeStop(context: JobContext): Promise<void> {
   assertNotCancelled(context);
 }
 
-async function holdClients(context: JobContext): Promise<void> {
+async function holdClients(context: JobContext, isForced: boolean): Promise<void> {
   const { options, deadline } = context;
   if (options.holdClients === undefined) return;
   assertNotCancelled(context);
   context.progress('waiting for PgBouncer to hold clients');
-  const refusal = await within(options.holdClients(), deadline);
+  const refusal = await within(options.holdClients(isForced), deadline);
   assertNotCancelled(context);
   if (refusal !== undefined) throw new JobFailure(refusal);
 }

@@ -177,7 +177,7 @@ export class LeaseKeeper {
   /** Sets the core's verdict on renewing. If the loop hangs, the verdict becomes too old and renewals stop. */
   judge(verdict: LeaseVerdict, atMs: number): void {
     const wasAllowed = this.policy.update(verdict, atMs);
-    if (verdict.kind === 'withhold' && wasAllowed && this.held !== undefined)
+    if (verdict.kind === 'withhold' && verdict.isPlanned !== true && wasAllowed && this.held !== undefined)
       this.options.onTrouble(RUNTIME_ERRORS.renewalWithheld({ reason: verdict.why }));
     if (verdict.kind !== 'renew' || this.held === undefined) return;
     // A shorter interval counts from the latest renewal. Missed renewals are not made up.

@@ -57,6 +57,14 @@ describe('the HA loop', () => {
     expect(decide(leading(request), ready).plan.steps).toMatchObject([{ job: { kind: 'stop', holdsClients } }]);
   });
 
+  test('holds clients for a shutdown of the primary, and withholds the lease afterwards without a warning', () => {
+    const requests = [{ kind: 'shutdown', id: 1 }] as const;
+    const stopping = decide(leading(undefined, { requests }), ready);
+    expect(stopping.plan.steps).toMatchObject([{ job: { kind: 'stop', holdsClients: true, isForced: true } }]);
+    const stopped = decide(leading(undefined, { requests, postgres: down() }), stopping.memory);
+    expect(stopped.plan.verdict).toMatchObject({ kind: 'withhold', isPlanned: true });
+  });
+
   test('drops a switchover whose transactions did not finish, instead of starting it again', () => {
     const request = { leader: 'a', candidate: 'b' };
     const decision = decide(leading(request, notDrained(STOP)), decide(leading(request), ready).memory);
@@ -76,13 +84,17 @@ describe('the HA loop', () => {
 describe('the agent', () => {
   function rig(isRegistered: boolean, failure?: Problem) {
     const calls: string[] = [];
+    const time = { nowMs: 0, isHostHung: false };
     const keyValues = isRegistered ? [{ key: 'k', value: '{}', modRevision: 1, leaseId: undefined }] : [];
     const hold = new ClientHold({
       keys: keysBelow('/service/demo/'),
+      clock: { bootMs: () => time.nowMs },
+      sources: () => ({ local: {}, shared: { kornak: { routing: { drain_timeout: 2 } } } }),
       log: { log: () => undefined },
       store: { range: () => Promise.resolve({ kind: 'ok', revision: 1, keyValues }) },
       features: {
-        call({ method }) {
+        call({ method }, budgetMs) {
+          if (time.isHostHung) time.nowMs += budgetMs;
           calls.push(method);
           return Promise.resolve({ status: failure === undefined ? 200 : 409, json: JSON.stringify(failure ?? {}) });
         },
@@ -92,7 +104,7 @@ describe('the agent', () => {
       hold.look({ observation: leading(undefined, more) } as Snapshot);
       await new Promise(setImmediate);
     };
-    return { hold, calls, look };
+    return { hold, calls, look, time };
   }
 
   test('does not start the feature host if no PgBouncer is registered', async () => {
@@ -105,6 +117,19 @@ describe('the agent', () => {
   test('cancels the stop only for open transactions', async () => {
     expect(await rig(true, NOT_DRAINED).hold.begin()).toEqual(NOT_DRAINED);
     expect(await rig(true, HOST_ERRORS.unavailable({ detail: 'killed' })).hold.begin()).toBeUndefined();
+  });
+
+  test('never cancels a forced stop, and delays it only by the drain timeout if the feature host hangs', async () => {
+    const { hold, time } = rig(true, NOT_DRAINED);
+    time.isHostHung = true;
+    expect(await hold.begin(true)).toBeUndefined();
+    expect(time.nowMs).toBeCloseTo(2_000, -1);
+  });
+
+  test('does not withdraw the request of a shutdown that cancelled a restart', async () => {
+    const { hold, calls, look } = rig(true);
+    await Promise.all([hold.begin(), look(), hold.begin(true)]);
+    expect(calls).not.toContain('DELETE');
   });
 
   test('withdraws the request once, when the primary serves again', async () => {

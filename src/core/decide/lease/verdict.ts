@@ -28,7 +28,7 @@ function isIrreplaceable(ctx: Context): boolean {
 function whileDown(ctx: Context): LeaseVerdict {
   // If the release fails, the lease must not keep other members waiting, and failsafe grants must not keep this agent running.
   if (ctx.obs.requests.some(({ kind }) => kind === 'shutdown'))
-    return withhold('the agent is shutting down and PostgreSQL is stopped');
+    return { kind: 'withhold', why: 'the agent is shutting down and PostgreSQL is stopped', isPlanned: true };
   const since = ctx.mem.startingSinceMs ?? ctx.nowMs;
   if (ctx.mem.switchover !== undefined || isStandbyLeaderCloning(ctx)) return RENEW;
   if (ctx.nowMs - since <= Math.max(ctx.config.primaryStartTimeoutMs, LIMITS.giveUpMs)) return RENEW;

@@ -33,9 +33,10 @@ function stop(ctx: Context): Ruling | undefined {
   const why = 'the agent is shutting down';
   // Waiting for a slow archiver would delay the release of the leader lock, and the cluster has no primary until then.
   const leavesArchiver = ctx.held !== undefined;
+  const hold = ctx.primary === undefined ? {} : ({ holdsClients: true, isForced: true } as const);
   return {
     why: 'shutting down: stopping PostgreSQL',
-    steps: [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst, leavesArchiver, why })],
+    steps: [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst, leavesArchiver, ...hold, why })],
     wakeInMs: LIMITS.paceMs,
   };
 }

@@ -56,6 +56,11 @@ export class PgbouncerDriver implements ProxyDriver {
     }
   }
 
+  /** Nobody will see the new primary, so clients wait only until HAProxy's checks have found it. */
+  async abandon(): Promise<void> {
+    await this.#pause?.limitTo(CHECKS_MS.newLeader);
+  }
+
   close(): void {
     this.#admin?.close();
     this.#pause?.disconnect();

@@ -65,6 +65,12 @@ export class Pause {
     await this.#disarm();
   }
 
+  /** Makes the resumer act within this time. */
+  async limitTo(withinMs: number): Promise<void> {
+    if (!this.#isOurs || this.leftMs <= withinMs) return;
+    await writePauseRecord(this.#options.recordFile, { ...this.record, untilMs: machineMs() + withinMs });
+  }
+
   /** PgBouncer stays paused until the resumer or the next router ends the pause. */
   disconnect(): void {
     this.#attempt?.admin.close();

@@ -3,7 +3,7 @@
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AdminConsole } from './console.ts';
-import { readPauseRecord } from './pause-record.ts';
+import { machineMs, readPauseRecord } from './pause-record.ts';
 import type { ResumerOrder } from './start-resumer.ts';
 
 const POLL_MS = 250;
@@ -17,17 +17,14 @@ let deadlineMs = delayMs;
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => (deadlineMs = 0));
 process.stdout.on('error', () => undefined).write('ready\n');
 
-for (let tries = 0; tries < TRIES_MAX && (await isNeeded());) {
-  const leftMs = deadlineMs - performance.now();
+for (let tries = 0; tries < TRIES_MAX;) {
+  // An unreadable record is no reason to leave clients waiting.
+  const record = await readPauseRecord(recordFile);
+  if (record !== undefined && (record.id !== id || record.isOver)) break;
+  const leftMs = Math.min(deadlineMs - performance.now(), (record?.untilMs ?? Infinity) - machineMs());
   if (leftMs <= 0 && (await resume())) break;
   if (leftMs <= 0) tries += 1;
   await sleep(leftMs > 0 ? Math.min(leftMs, POLL_MS) : RETRY_MS);
-}
-
-/** An unreadable record is no reason to leave clients waiting. */
-async function isNeeded(): Promise<boolean> {
-  const record = await readPauseRecord(recordFile);
-  return record === undefined || (record.id === id && !record.isOver);
 }
 
 /** False if it should be tried again. */
