@@ -55,6 +55,7 @@ export function manPages(release) {
         FILES: [
           '.TP\n/etc/kornak/kornak.yml\nThe configuration that kornak.service uses.',
           '.TP\n/etc/kornak/router.yml\nThe configuration that kornak\\-router.service uses.',
+          '.TP\n/etc/kornak/gate.env\nThe options that kornak\\-gate.service uses.',
         ].join('\n'),
         'SEE ALSO': `.BR kornakctl (1).\n${manual}`,
       },

@@ -26,6 +26,7 @@ const MODES = ['supervise', 'validate-config', 'generate-sample-config', 'genera
 
 export const usage = `usage: kornak FILE.yml [FILE.yml | DIRECTORY]...
        kornak router FILE.yml
+       kornak gate --socket PATH --write-port PORT [OPTION]...
 
 Manages one PostgreSQL server and keeps its cluster highly available.
 The configuration is a Patroni YAML file. Later files override earlier ones, and

@@ -1,12 +1,10 @@
 // `kornak router FILE`: the feature host by itself, on a machine without PostgreSQL. It follows the cluster through etcd.
 import { mkdir } from 'node:fs/promises';
 import { AgentLog } from '../agent/log/agent-log.ts';
-import { notifyService } from '../agent/notify-service.ts';
 import { oneAfterAnother } from '../agent/one-after-another.ts';
 import type { JsonRecord } from '../core/model/json-record.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 import { HOST_ERRORS } from '../errors/features/host.ts';
-import { formatProblem } from '../errors/problem.ts';
 import type { ClusterState } from '../features/feature.ts';
 import { Host } from '../features/host/host.ts';
 import { logFailure } from '../features/host/problem-of.ts';
@@ -18,8 +16,8 @@ import { PROCESS_CLOCK } from '../system/process-clock.ts';
 import { Refusal, WrongUsage } from '../system/refusal.ts';
 import { systemAuthorities } from '../system/trust-store.ts';
 import { loadRouterConfig, type RouterConfig } from './router-config.ts';
+import { FLUSH_MS, notify, runService } from './service.ts';
 
-const FLUSH_MS = 1_000;
 const USAGE = `usage: kornak router FILE.yml
 
 Keeps HAProxy and PgBouncer on this machine pointed at the primary. It can also
@@ -30,21 +28,12 @@ Signals: TERM and INT stop the router. HUP reloads the sections below kornak.
 Exit codes: 0 stopped, 1 refused to start, 2 invalid usage.
 `;
 
-export async function main(args: readonly string[]): Promise<number> {
-  // Without a handler, SIGUSR1 would open the Node.js debugger to every local user.
-  process.on('SIGUSR1', () => undefined);
-  const [path, ...others] = args;
-  try {
-    if (path === '--help' || path === '-h') process.stdout.write(USAGE);
-    else if (path === undefined || others.length > 0)
-      throw new WrongUsage(HOST_ERRORS.routerUsage({ detail: 'it takes exactly one file' }));
-    else await run(path);
-    return 0;
-  } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-    process.stderr.write(`${formatProblem(error.problem)}\n`);
-    return error instanceof WrongUsage ? 2 : 1;
-  }
+export function main(args: readonly string[]): Promise<number> {
+  return runService(args, USAGE, () => {
+    const [path, ...others] = args;
+    if (path !== undefined && others.length === 0) return run(path);
+    throw new WrongUsage(HOST_ERRORS.routerUsage({ detail: 'it takes exactly one file' }));
+  });
 }
 
 async function run(path: string): Promise<void> {
@@ -95,12 +84,4 @@ async function prepare({ ctl: { etcd }, stateDir }: RouterConfig): Promise<EtcdS
   const options = await etcdOptionsOf(etcd, PROCESS_CLOCK, systemAuthorities);
   if (options.endpoints.length === 0) throw new Refusal(CTL_ERRORS.noSrvRecord({ domain: etcd.srv ?? '' }));
   return new EtcdStore(options);
-}
-
-let lastNotice = '';
-
-async function notify(state: string): Promise<void> {
-  if (state === lastNotice) return;
-  lastNotice = state;
-  await notifyService(state).catch(() => undefined);
 }

@@ -35,6 +35,12 @@ const PGBOUNCER = plainSection({
     description:
       'Included file whose entries are pointed at the primary. Omit it if PgBouncer connects through HAProxy.',
   }),
+  pauseFile: absolutePath({
+    key: 'pause_file',
+    example: '/run/kornak-router/pause.json',
+    description:
+      'Where the router records a pause, so that the gate can read it. The default is in the state directory.',
+  }),
 });
 
 export const DEFAULT_DRAIN_MS = 5_000;

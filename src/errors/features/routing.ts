@@ -160,7 +160,7 @@ export const ROUTING_ERRORS = {
   resumerFailed: defineError({
     code: 'KN0454',
     message: 'did not pause PgBouncer, because the process that ends the pause could not be started: {detail}',
-    hint: 'check free memory, and that the state directory is writable',
+    hint: 'check free memory, and that the state directory and the directory of pause_file are writable',
   }),
   pauseExpired: defineError({
     code: 'KN0455',
@@ -203,5 +203,27 @@ export const ROUTING_ERRORS = {
     code: 'KN0465',
     message: 'there is no offline router named {router}',
     hint: 'see "kornakctl routing status"; a running router must be stopped first',
+  }),
+
+  // The gate.
+  gateUsage: defineError({
+    code: 'KN0470',
+    message: 'cannot start the gate: {detail}',
+    hint: 'run "kornak gate --help"',
+  }),
+  portsClosed: defineError({
+    code: 'KN0471',
+    message: 'refusing new connections on port {ports}: {reason}',
+    hint: 'clients with a list of hosts use the next one; check HAProxy and the network on this machine, and run "kornakctl routing status"',
+  }),
+  packetFilterFailed: defineError({
+    code: 'KN0472',
+    message: 'cannot open or close ports: {detail}',
+    hint: 'install nftables and give the gate CAP_NET_ADMIN; if this machine has neither, set proxy.gate to false in the cluster file',
+  }),
+  routesUnknown: defineError({
+    code: 'KN0473',
+    message: 'leaving all ports open, because the state of HAProxy is unknown: {detail}',
+    hint: 'check that --socket names a "stats socket" of the running HAProxy, and that the gate may use it',
   }),
 };

@@ -18,6 +18,7 @@ const haproxyCommand: CommandDefinition = (program, parts) => {
     .option('--max-connections <count>', 'limit on client connections (default: 2000)', count)
     .option('--socket <path>', 'runtime socket (default: /run/haproxy/admin.sock)')
     .option('--socket-group <group>', 'group that may use the runtime socket, such as postgres')
+    .option('--status-socket <path>', 'add a socket from which "kornak gate" reads the state of the servers')
     .option('--user <name>', 'account and group that HAProxy switches to; "" for none (default: haproxy)')
     .option('--ca-file <path>', 'CA certificate on the proxy machine, to verify a REST API with TLS')
     .option('--client-cert-file <path>', 'certificate and key in one file, if the REST API requires them')

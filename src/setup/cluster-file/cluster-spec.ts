@@ -51,6 +51,7 @@ export interface ProxySpec {
   readonly readPort: number;
   readonly poolPort: number;
   readonly statsPort: number;
+  readonly hasGate: boolean;
   /** Further names or addresses under which clients reach the proxies. */
   readonly names: readonly string[];
 }

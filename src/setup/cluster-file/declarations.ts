@@ -142,6 +142,11 @@ const PROXY = plainSection({
   readPort: port('read_port', HAPROXY_DEFAULTS.readPort, "HAProxy's port for the replicas."),
   poolPort: port('pool_port', PGBOUNCER_DEFAULTS.port, 'The port of PgBouncer.'),
   statsPort: port('stats_port', HAPROXY_DEFAULTS.statsPort, "HAProxy's statistics page, on the loopback address."),
+  hasGate: flag({
+    key: 'gate',
+    default: true,
+    description: 'Refuse new connections, with nftables, on a proxy port that leads nowhere.',
+  }),
   names: listOf(hostName)({
     key: 'names',
     default: [],

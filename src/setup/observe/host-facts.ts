@@ -45,7 +45,7 @@ export function factsScript({ name, postgres }: ClusterSpec): string {
     listeners: 'ss -Hltnp',
     services: SERVICES.states([...Object.values(UNITS), ...Object.values(STOCK_UNITS)]),
     stock: STOCK_SCRIPT,
-    files: `find ${CONFIG_DIR} ${UNIT_DIR}/kornak-*.service -type f -size -512k -printf '%u %m %p\\n' 2>/dev/null |
+    files: `find ${CONFIG_DIR} ${UNIT_DIR}/kornak-*.service ${UNIT_DIR}/kornak-*.service.d -type f -size -512k -printf '%u %m %p\\n' 2>/dev/null |
       while read -r owner mode path; do echo "$owner $mode :$(base64 -w0 < "$path") $path"; done`,
     pending: `ls ${PATHS.pending} 2>/dev/null`,
     // The control file starts with the system identifier.

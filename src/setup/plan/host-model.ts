@@ -8,6 +8,12 @@ import { PATHS, type Unit, UNITS } from '../render/layout.ts';
 import type { HostSetup, ManagedFile } from '../render/managed-file.ts';
 import type { Action, FileChange, Step } from './step.ts';
 
+const PACKAGED_UNITS: Partial<Record<Unit, string>> = {
+  [UNITS.agent]: PATHS.member,
+  [UNITS.router]: PATHS.router,
+  [UNITS.gate]: PATHS.gate,
+};
+
 export class HostModel {
   readonly host: Host;
   readonly facts: HostFacts;
@@ -88,7 +94,7 @@ export class HostModel {
 
   /** The package's units may run with a configuration that somebody else wrote. */
   #isOurs(unit: Unit): boolean {
-    const config = unit === UNITS.agent ? PATHS.member : unit === UNITS.router ? PATHS.router : undefined;
+    const config = PACKAGED_UNITS[unit];
     return config === undefined || this.#owned.includes(config);
   }
 

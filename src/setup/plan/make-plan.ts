@@ -4,7 +4,7 @@ import { Refusal } from '../../system/refusal.ts';
 import { type Host, hostLabel, isSameHost } from '../cluster-file/cluster-spec.ts';
 import { isReady, isServing, leaderOf, type LeavingHost, type Observation, ownSystemId } from '../observe/facts.ts';
 import type { Blueprint } from '../render/blueprint.ts';
-import { finalBlueprint, hostSetup, unitsOf } from '../render/host-setup.ts';
+import { finalBlueprint, hostSetup, KORNAK_PACKAGE, unitsOf } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import { accessActions, cleanupActions, settingsActions } from './cluster-steps.ts';
 import { EtcdModel } from './etcd-model.ts';
@@ -33,6 +33,15 @@ export function makePlan(input: PlanInput): Plan {
   return planner.plan();
 }
 
+/** Setup does not upgrade packages. */
+function lacksGate({ host, facts }: HostModel): boolean {
+  return (
+    host.roles.includes('proxy') &&
+    facts.packages.has(KORNAK_PACKAGE) &&
+    facts.services.get(UNITS.gate)?.isMissing === true
+  );
+}
+
 class Planner {
   readonly #input: PlanInput;
   readonly #transition: Transition;
@@ -59,7 +68,7 @@ class Planner {
         observation.etcd,
         this.#models.map(({ host }) => host),
       );
-    this.#final = finalBlueprint(base);
+    this.#final = { ...finalBlueprint(base), withoutGate: this.#models.filter(lacksGate).map(({ host }) => host.name) };
     const keys = [...this.#final.dynamicKeys, ...present.flatMap(({ facts }) => facts?.manifest?.dynamicKeys ?? [])];
     const dynamicKeys = [...new Map(keys.map((path) => [JSON.stringify(path), path])).values()];
     this.#interim = { ...this.#final, hosts: transition.hosts, dynamicKeys };
@@ -155,7 +164,7 @@ class Planner {
     this.#add({ title: 'Start etcd', isParallel: true, steps: etcd.flatMap((model) => start(model, [UNITS.etcd])) });
     const starting =
       isLive || !isEtcdComplete ? nodes : this.#models.filter(({ host }) => this.#finalHost(host) !== undefined);
-    const units = isLive ? [UNITS.agent] : [UNITS.agent, UNITS.haproxy, UNITS.pgbouncer, UNITS.router];
+    const units = isLive ? [UNITS.agent] : [UNITS.agent, UNITS.haproxy, UNITS.pgbouncer, UNITS.router, UNITS.gate];
     this.#add({
       title: 'Start the cluster',
       isParallel: true,
@@ -171,7 +180,7 @@ class Planner {
       const setup = hostSetup(model.host, blueprint);
       // Agents and routers are restarted for new etcd members only when those run.
       const refresh = (unit: Unit): readonly Step[] => (unit === UNITS.etcd ? [] : model.refresh(unit, false));
-      return [...this.#stopFirewall(model), ...model.write(setup.files), ...setup.units.flatMap(refresh)];
+      return [...this.#stopTurnedOff(model), ...model.write(setup.files), ...setup.units.flatMap(refresh)];
     });
     this.#serial('Update the configuration', updates);
     if (etcd === undefined) return;
@@ -201,8 +210,8 @@ class Planner {
     const setup = hostSetup(host, blueprint);
     // Services that are about to be removed are neither started nor restarted.
     const kept = this.#finalHost(host);
-    const units = kept === undefined ? [] : unitsOf(kept, blueprint.spec);
-    const files = [...this.#stopFirewall(model), ...model.write(setup.files)];
+    const units = kept === undefined ? [] : unitsOf(kept, blueprint);
+    const files = [...this.#stopTurnedOff(model), ...model.write(setup.files)];
     const services = setup.units.flatMap((unit) => {
       const isKept = units.includes(unit);
       const steps = [...(isKept ? model.start(unit) : []), ...model.refresh(unit, isKept || unit === UNITS.agent)];
@@ -212,8 +221,13 @@ class Planner {
     return [...files, ...services];
   }
 
-  #stopFirewall(model: HostModel): readonly Step[] {
-    return this.#final.spec.firewall === undefined ? model.stop(UNITS.firewall) : [];
+  /** Services that the file has turned off stop before their files are deleted. */
+  #stopTurnedOff(model: HostModel): readonly Step[] {
+    const { firewall, proxy } = this.#final.spec;
+    return [
+      ...(firewall === undefined ? model.stop(UNITS.firewall) : []),
+      ...(!proxy.hasGate && this.#surplus(model).includes(UNITS.gate) ? model.stop(UNITS.gate) : []),
+    ];
   }
 
   #withWait(model: HostModel, steps: readonly Step[]): readonly Step[] {
@@ -313,7 +327,7 @@ class Planner {
       ...(candidates !== undefined && surplus.includes(UNITS.agent)
         ? [model.step({ kind: 'switchover', candidates })]
         : []),
-      ...stop(UNITS.router, UNITS.pgbouncer, UNITS.haproxy, UNITS.agent),
+      ...stop(UNITS.router, UNITS.pgbouncer, UNITS.haproxy, UNITS.gate, UNITS.agent),
       ...(etcdHost === undefined ? [] : [{ kind: 'deleteMemberKey', host: etcdHost, name: model.host.name } as const]),
       ...(leavesEtcd ? (this.#etcd?.remove(model.host) ?? []) : []),
       ...stop(UNITS.etcd, UNITS.firewall),
@@ -322,7 +336,7 @@ class Planner {
 
   #surplus(model: HostModel): readonly Unit[] {
     const kept = this.#finalHost(model.host);
-    return model.surplusUnits({ units: kept === undefined ? [] : unitsOf(kept, this.#final.spec) });
+    return model.surplusUnits({ units: kept === undefined ? [] : unitsOf(kept, this.#final) });
   }
 
   #noteKeptData(host: LeavingHost): void {
@@ -361,6 +375,11 @@ class Planner {
   }
 
   #finish(isComplete = true): Plan {
+    const { spec, withoutGate = [] } = this.#final;
+    if (spec.proxy.hasGate && withoutGate.length > 0)
+      this.#notes.push(
+        `The Kornak package on ${withoutGate.join(', ')} has no ${UNITS.gate}. Upgrade it, and apply the file again.`,
+      );
     return { stages: this.#stages, isComplete, notes: this.#notes };
   }
 }

@@ -5,6 +5,8 @@ export interface ServiceState {
   /** Also while it is starting. */
   readonly isRunning: boolean;
   readonly isEnabled: boolean;
+  /** It has no unit file. */
+  readonly isMissing?: boolean;
 }
 
 export const SERVICES = {
@@ -34,6 +36,7 @@ export function parseServiceStates(output: string): ReadonlyMap<string, ServiceS
       {
         isRunning: /^ActiveState=(active|activating|reloading)$/m.test(block),
         isEnabled: /^UnitFileState=enabled$/m.test(block),
+        isMissing: !/^UnitFileState=./m.test(block),
       },
     ]),
   );

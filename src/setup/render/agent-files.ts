@@ -5,7 +5,7 @@ import type { JsonRecord } from '../../core/model/json-record.ts';
 import { type Host, hostsWith, PORTS, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { withSecrets } from '../cluster-file/feature-sections.ts';
 import { secretLine } from '../credentials/complete-secrets.ts';
-import { type Blueprint, clientNetworks, networkOf } from './blueprint.ts';
+import { type Blueprint, clientNetworks, networkOf, runsGate } from './blueprint.ts';
 import { initialConfig } from './dynamic-config.ts';
 import { binDir, passwordPath, PATHS, SECRETS_DIR, SYSTEM_PASSWORDS, TLS_DIR, type Unit, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, privateFile } from './managed-file.ts';
@@ -55,7 +55,11 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
 export function routerFile(host: Host, blueprint: Blueprint): ManagedFile {
   const routing = {
     haproxy: { socket: HAPROXY_SOCKET },
-    pgbouncer: { host: PGBOUNCER_SOCKET_DIR, port: blueprint.spec.proxy.poolPort },
+    pgbouncer: {
+      host: PGBOUNCER_SOCKET_DIR,
+      port: blueprint.spec.proxy.poolPort,
+      ...(runsGate(host, blueprint) && { pause_file: PATHS.pauseRecord }),
+    },
   };
   const config = {
     scope: blueprint.spec.name,

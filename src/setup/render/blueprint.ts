@@ -17,6 +17,12 @@ export interface Blueprint {
   /** The smallest node's. Undefined leaves PostgreSQL untuned. */
   readonly hardware: Hardware | undefined;
   readonly dynamicKeys: readonly (readonly string[])[];
+  /** The names of the hosts whose Kornak package is too old to have the gate. */
+  readonly withoutGate?: readonly string[];
+}
+
+export function runsGate({ name, roles }: Host, { spec, withoutGate = [] }: Blueprint): boolean {
+  return roles.includes('proxy') && spec.proxy.hasGate && !withoutGate.includes(name);
 }
 
 export function fixedSettings({ name, postgres, existingEtcd }: ClusterSpec, version: number): FixedSettings {

@@ -2,14 +2,14 @@
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { certificatesOf } from '../credentials/complete-secrets.ts';
 import { agentFiles, etcdAccessFiles, routerFile } from './agent-files.ts';
-import type { Blueprint } from './blueprint.ts';
+import { type Blueprint, runsGate } from './blueprint.ts';
 import { statedKeys } from './dynamic-config.ts';
 import { etcdFiles } from './etcd-files.ts';
 import { firewallFiles } from './firewall-files.ts';
 import { PATHS, type Unit, UNITS } from './layout.ts';
 import { type HostSetup, type ManagedFile, privateFile, publicFile } from './managed-file.ts';
 import { type Manifest, recordedHosts } from './manifest.ts';
-import { haproxyFiles, pgbouncerFiles } from './proxy-files.ts';
+import { gateFiles, haproxyFiles, pgbouncerFiles } from './proxy-files.ts';
 
 export const KORNAK_PACKAGE = 'kornak';
 
@@ -23,17 +23,19 @@ export function packagesOf({ roles }: Host, spec: ClusterSpec, version: number):
   const byRole = {
     database: [KORNAK_PACKAGE, `postgresql-${version}`, 'pgbackrest'],
     etcd: ['etcd-server', 'etcd-client'],
-    proxy: [KORNAK_PACKAGE, 'haproxy', 'pgbouncer'],
+    proxy: [KORNAK_PACKAGE, 'haproxy', 'pgbouncer', ...(spec.proxy.hasGate ? ['nftables'] : [])],
   };
-  return [...new Set(roles.flatMap((role) => byRole[role])), ...(spec.firewall === undefined ? [] : ['nftables'])];
+  return [...new Set([...roles.flatMap((role) => byRole[role]), ...(spec.firewall === undefined ? [] : ['nftables'])])];
 }
 
-export function unitsOf({ roles }: Host, spec: ClusterSpec): readonly Unit[] {
+export function unitsOf(host: Host, blueprint: Blueprint): readonly Unit[] {
+  const [{ roles }, { spec }] = [host, blueprint];
   return [
     ...(spec.firewall === undefined ? [] : [UNITS.firewall]),
     ...(roles.includes('etcd') ? [UNITS.etcd] : []),
     ...(roles.includes('database') ? [UNITS.agent] : []),
     ...(roles.includes('proxy') ? [UNITS.haproxy, UNITS.pgbouncer, UNITS.router] : []),
+    ...(runsGate(host, blueprint) ? [UNITS.gate] : []),
   ];
 }
 
@@ -48,6 +50,7 @@ export function hostSetup(host: Host, blueprint: Blueprint): HostSetup {
     ...(host.roles.includes('etcd') ? etcdFiles(host, blueprint) : []),
     ...(isNode ? agentFiles(host, blueprint) : []),
     ...(isProxy ? [...haproxyFiles(host, blueprint), ...pgbouncerFiles(blueprint), routerFile(host, blueprint)] : []),
+    ...(runsGate(host, blueprint) ? gateFiles(blueprint) : []),
     ...(spec.firewall === undefined ? [] : firewallFiles(host, blueprint)),
   ];
   const manifest: Manifest = {
@@ -62,7 +65,7 @@ export function hostSetup(host: Host, blueprint: Blueprint): HostSetup {
   return {
     packages: packagesOf(host, spec, fixed['postgresql.version']),
     files: [{ ...publicFile(PATHS.manifest, `${JSON.stringify(manifest, null, 2)}\n`), shown: 'path' }, ...files],
-    units: unitsOf(host, spec),
+    units: unitsOf(host, blueprint),
   };
 }
 

@@ -14,6 +14,10 @@ export const PATHS = {
   pgbouncer: `${CONFIG_DIR}/pgbouncer.ini`,
   pgbouncerHba: `${CONFIG_DIR}/pgbouncer-hba.conf`,
   pgbouncerUsers: `${SECRETS_DIR}/pgbouncer-users.txt`,
+  pgbouncerStop: `${CONFIG_DIR}/pgbouncer-stop.nft`,
+  gate: `${CONFIG_DIR}/gate.env`,
+  /** kornak-router.service creates its directory. */
+  pauseRecord: '/run/kornak-router/pause.json',
   firewall: `${CONFIG_DIR}/firewall.nft`,
   authority: `${TLS_DIR}/ca.crt`,
   etcd: `${ETCD_DIR}/etcd.env`,
@@ -26,7 +30,7 @@ export const PATHS = {
   pending: '/var/lib/kornak-setup/pending',
 } as const;
 
-/** In the order in which they start. The package has the units of the agent and the router. */
+/** In the order in which they start. The package has the units of the agent, the router and the gate. */
 export const UNITS = {
   firewall: 'kornak-firewall.service',
   etcd: 'kornak-etcd.service',
@@ -34,6 +38,7 @@ export const UNITS = {
   haproxy: 'kornak-haproxy.service',
   pgbouncer: 'kornak-pgbouncer.service',
   router: 'kornak-router.service',
+  gate: 'kornak-gate.service',
 } as const;
 
 export type Unit = (typeof UNITS)[keyof typeof UNITS];

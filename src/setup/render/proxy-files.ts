@@ -1,15 +1,18 @@
 import { isIPv6 } from 'node:net';
+import { refusalRules } from '../../features/routing/gate/rules.ts';
 import { haproxyConfig } from '../../features/routing/haproxy/config.ts';
 import { authFileLine, pgbouncerConfig } from '../../features/routing/pgbouncer/config.ts';
 import { type Host, hostsWith, PORTS } from '../cluster-file/cluster-spec.ts';
 import { secretLine } from '../credentials/complete-secrets.ts';
-import { type Blueprint, clientNetworks } from './blueprint.ts';
-import { PATHS, TLS_DIR, UNITS } from './layout.ts';
+import { type Blueprint, clientNetworks, runsGate } from './blueprint.ts';
+import { PATHS, TLS_DIR, UNIT_DIR, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, privateFile, publicFile } from './managed-file.ts';
 import { KEEP_RUNNING, unitFile } from './unit-file.ts';
 
 export const HAPROXY_SOCKET = '/run/kornak-haproxy/admin.sock';
 export const PGBOUNCER_SOCKET_DIR = '/var/run/postgresql';
+const STATUS_SOCKET = '/run/kornak-haproxy/status.sock';
+const PGBOUNCER_STOP_S = 30;
 
 export function haproxyFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
   const { spec, hosts } = blueprint;
@@ -24,6 +27,7 @@ export function haproxyFiles(host: Host, blueprint: Blueprint): readonly Managed
     bind: isIPv6(host.address) ? '::' : '*',
     socket: HAPROXY_SOCKET,
     socketGroup: 'postgres',
+    statusSocket: runsGate(host, blueprint) ? STATUS_SOCKET : undefined,
     caFile: PATHS.authority,
     hasRouter: true,
   });
@@ -82,8 +86,29 @@ export function pgbouncerFiles(blueprint: Blueprint): readonly ManagedFile[] {
       'ExecReload=/bin/kill -HUP $MAINPID',
       '# SIGINT lets open transactions finish.',
       'KillSignal=SIGINT',
-      'TimeoutStopSec=30s',
+      `TimeoutStopSec=${PGBOUNCER_STOP_S}s`,
       ...KEEP_RUNNING,
     ]),
+  ];
+}
+
+export function gateFiles({ spec: { proxy } }: Blueprint): readonly ManagedFile[] {
+  const ports = `--write-port ${proxy.writePort} --read-port ${proxy.readPort} --pool-port ${proxy.poolPort}`;
+  const options = `--socket ${STATUS_SOCKET} ${ports} --pause-file ${PATHS.pauseRecord}`;
+  const table = 'kornak_pgbouncer_stop';
+  // A drop-in, because a change of the unit itself would restart PgBouncer.
+  const dropIn = [
+    `# ${GENERATED}`,
+    '[Service]',
+    '# PgBouncer can accept clients while it stops, and then disconnects them. Send them to their next host instead.',
+    `ExecStop=-+/usr/sbin/nft -f ${PATHS.pgbouncerStop}`,
+    '# Time for the clients that have just connected.',
+    'ExecStop=/bin/sleep 1',
+    `ExecStopPost=-+/usr/sbin/nft delete table inet ${table}`,
+  ];
+  return [
+    { ...publicFile(PATHS.gate, `# ${GENERATED}\nGATE_OPTIONS="${options}"\n`), restarts: { units: [UNITS.gate] } },
+    publicFile(PATHS.pgbouncerStop, `# ${GENERATED}\n${refusalRules(table, [proxy.poolPort], PGBOUNCER_STOP_S + 2)}`),
+    publicFile(`${UNIT_DIR}/${UNITS.pgbouncer}.d/kornak-gate.conf`, `${dropIn.join('\n')}\n`),
   ];
 }

@@ -36,7 +36,9 @@ describe('kornakctl setup init and render', () => {
 
   it.skipIf(!NEEDED.every(existsSync))('writes units that systemd-analyze accepts', async () => {
     const unitDir = join(dir, 'out/node-1/etc/systemd/system');
-    const units = (await readdir(unitDir)).map((name) => join(unitDir, name));
+    const units = (await readdir(unitDir))
+      .filter((name) => name.endsWith('.service'))
+      .map((name) => join(unitDir, name));
     expect(units).toHaveLength(4);
     expect(await run(['systemd-analyze', 'verify', '--recursive-errors=no', ...units])).toEqual({
       code: 0,

@@ -39,7 +39,7 @@ describe.skipIf(!canRun)('the Debian package', { timeout }, () => {
 
   test('installs valid units, and programs that run on their own Node.js', async () => {
     const lines = await inSandbox(`dpkg -i kornak_*.deb >&2
-      systemd-analyze verify --recursive-errors=no --man=no /lib/systemd/system/kornak{,-router}.service
+      systemd-analyze verify --recursive-errors=no --man=no /lib/systemd/system/kornak{.service,-router.service,-gate.service,-routing.target}
       PATH=/nowhere /usr/bin/kornak --version
       /usr/lib/kornak/node/bin/kornak-node -p 'process.versions.node.split(".")[0]'
       dpkg-deb -c kornak_*.deb | grep -cE 'man1/kornak(ctl)?.1.gz|completions/_?kornakctl|kornakctl.fish'`);

@@ -1,5 +1,7 @@
 // A driver's surroundings without etcd or agents: a cluster view and keys that the test sets.
+import { once } from 'node:events';
 import { chmodSync, copyFileSync, mkdtempSync, rmSync } from 'node:fs';
+import type { AddressInfo, Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -66,6 +68,13 @@ export class DriverRig {
     await program.start();
     return program;
   }
+}
+
+/** Returns the port. The server closes with the test. */
+export async function listening(server: Server, host = '127.0.0.1'): Promise<number> {
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, host), 'listening');
+  return (server.address() as AddressInfo).port;
 }
 
 /** Runs `work` without root's right to write any file. Needs root. */

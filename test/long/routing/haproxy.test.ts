@@ -1,10 +1,9 @@
 // The generated configuration and the driver on a real HAProxy. The members are mocks: a REST API, and a port that says its name.
-import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer as createHttpsServer } from 'node:https';
-import { type AddressInfo, connect, createServer, type Server } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Member } from '../../../src/core/model/cluster.ts';
 import { haproxyConfig } from '../../../src/features/routing/haproxy/config.ts';
 import { HaproxyDriver } from '../../../src/features/routing/haproxy/driver.ts';
@@ -14,13 +13,7 @@ import { freePorts } from '../../../src/local/network/ports.ts';
 import { until } from '../../../src/local/wait.ts';
 import { member, view } from '../../support/core-builders.ts';
 import { NEEDS_PROXIES } from '../../support/routing.ts';
-import { asNobody, DriverRig } from './driver-rig.ts';
-
-async function listening(server: Server): Promise<number> {
-  onTestFinished(() => void server.close());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  return (server.address() as AddressInfo).port;
-}
+import { asNobody, DriverRig, listening } from './driver-rig.ts';
 
 function nameBehind(port: number): Promise<string> {
   return new Promise((resolve) => {

@@ -75,6 +75,25 @@ describe.skipIf(NEEDS_PROXIES[0])('a cluster behind HAProxy and PgBouncer', () =
     expect(clients.failures).toEqual([]);
   });
 
+  test.each([false, true])(
+    'a stop of the agent holds clients, and warns of no fencing; open transaction: %s',
+    async (isOpen) => {
+      const proxies = await started(`stop-${isOpen}`);
+      const clients = await startClients(cluster, proxies.target('pgbouncer'));
+      if (isOpen) await openTransaction(proxies);
+      const leader = await cluster.healthy();
+      const logged = (await leader.log()).length;
+      leader.signal('SIGTERM');
+      expect(await leader.exited()).toBe(0);
+      await clients.served();
+      expect([clients.failures, await clients.lost()]).toEqual([[], []]);
+      const log = (await leader.log()).slice(logged);
+      expect(log).not.toMatch(isOpen ? /KN7510/ : /KN7510|KN046/);
+      leader.start();
+      await cluster.healthy();
+    },
+  );
+
   test('a manual failover does not wait for a proxy', async () => {
     const proxies = await started('failover');
     await openTransaction(proxies);
@@ -151,6 +170,17 @@ describe.skipIf(NEEDS_PROXIES[0])('a cluster behind HAProxy and PgBouncer', () =
     await clients.served();
     expect(clients.failures).toEqual([]);
     expect((await host.api('/metrics')).text).toMatch(/^kornak_routing_proxy_ok\{.*proxy="haproxy".*\} 1$/m);
+
+    // The router ends with the agent, and must not leave its clients waiting for pause_timeout.
+    await configure({ pause_timeout: 600 });
+    await switchOver(cluster);
+    host.signal('SIGTERM');
+    await host.exited();
+    await clients.served();
+    host.start();
+    await cluster.healthy();
+    await until('both proxies are registered again', async () => (await states()) === 2);
+
     await host.edit({ kornak: { routing: null } });
     host.signal('SIGHUP');
     await until('they are unregistered', async () => (await states()) === undefined);

@@ -29,7 +29,7 @@ describe('a plan for a new cluster', () => {
       ['Create databases and users', false],
     ]);
     expect(titlesOf(plan, /^n1: install/)).toEqual([
-      'n1: install postgresql-15, pgbackrest, etcd-server, etcd-client, haproxy, pgbouncer, kornak.deb',
+      'n1: install postgresql-15, pgbackrest, etcd-server, etcd-client, haproxy, pgbouncer, nftables, kornak.deb',
     ]);
     expect(titlesOf(plan, /^n1: .*unused/)).toHaveLength(4);
   });

@@ -62,7 +62,7 @@ describe('the checks before a plan', () => {
 
   it('report a PostgreSQL version that apt does not have', () => {
     const candidates = new Map(
-      ['pgbackrest', 'etcd-server', 'etcd-client', 'haproxy', 'pgbouncer'].map((name) => [name, '9']),
+      ['pgbackrest', 'etcd-server', 'etcd-client', 'haproxy', 'pgbouncer', 'nftables'].map((name) => [name, '9']),
     );
     expect(problems(bareHosts(SPEC), { candidates })).toEqual([expect.stringMatching(/^KN0825 n2 .*postgresql-15/)]);
   });

@@ -23,6 +23,8 @@ export interface HaproxyOptions {
   readonly socket?: string | undefined;
   /** The group that may use the runtime socket. */
   readonly socketGroup?: string | undefined;
+  /** A second socket, for the gate. It cannot change the servers, and belongs to HAProxy's own group. */
+  readonly statusSocket?: string | undefined;
   /** The account and group that HAProxy switches to. Empty text keeps the account that starts it. */
   readonly user?: string | undefined;
   /** For checks of a REST API with TLS. Without it, the members' certificates are not verified. Clients' TLS passes through. */
@@ -71,7 +73,7 @@ export function serverArguments({ postgres, api }: RoutedMember): string {
 }
 
 function globalSection(options: HaproxyOptions): readonly string[] {
-  const { socket = HAPROXY_DEFAULTS.socket, user = HAPROXY_DEFAULTS.user, socketGroup } = options;
+  const { socket = HAPROXY_DEFAULTS.socket, user = HAPROXY_DEFAULTS.user, socketGroup, statusSocket } = options;
   const group = socketGroup === undefined ? '' : ` group ${plainWord('socket group', socketGroup)}`;
   const checks = options.hasRouter === true ? CHECK_OPTIONS.replace(/ downinter \S+/, '') : CHECK_OPTIONS;
   return [
@@ -79,6 +81,9 @@ function globalSection(options: HaproxyOptions): readonly string[] {
     `maxconn ${options.maxConnections ?? HAPROXY_DEFAULTS.maxConnections}`,
     ...(user === '' ? [] : [`user ${plainWord('user', user)}`, `group ${user}`]),
     `stats socket ${plainWord('socket', socket)} mode 660${group} level admin`,
+    ...(statusSocket === undefined
+      ? []
+      : [`stats socket ${plainWord('status socket', statusSocket)} mode 660${user && ` group ${user}`} level user`]),
     '# Every server counts as up until its first check, so run the first checks at once.',
     'max-spread-checks 1ms',
     '# The router gives the same options to the members that it adds.',

@@ -1,4 +1,7 @@
 // Keeps one HAProxy up to date through its runtime socket.
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import type { HostPort } from '../../../config/values/address.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
@@ -28,6 +31,7 @@ export interface HaproxySettings {
 
 /** Longer than the interval of the checks, after which they have seen a change too. */
 const RECENT_MS = 3_000;
+const PROBE_MS = 300;
 
 export class HaproxyDriver implements ProxyDriver {
   readonly identity: ProxyIdentity;
@@ -51,7 +55,7 @@ export class HaproxyDriver implements ProxyDriver {
     let situation = this.#situation(view, servers);
     // Without etcd, HAProxy's checks know more than the router does.
     if (!isCurrent) return reportOf(situation);
-    const health = healthCommands(situation);
+    const health = healthCommands(await withPrimaryProbed(situation));
     if (health.length > 0) {
       await runCommands(this.#settings.socket, health);
       situation = { ...situation, servers: await this.#read() };
@@ -116,6 +120,27 @@ export class HaproxyDriver implements ProxyDriver {
     const reason = server.isDisabled ? 'its server is in maintenance or drain mode' : 'its health check fails';
     return ROUTING_ERRORS.primaryNotServed({ member, reason });
   }
+}
+
+/** A refused check is forgiven while an agent is replaced. If PostgreSQL cannot be reached either, the check has really failed. */
+async function withPrimaryProbed(situation: Situation): Promise<Situation> {
+  const primary = writeServerOf(runningPrimary(situation.view), situation);
+  if (primary?.isUp !== true || primary.lastCheck !== 'refused' || situation.isChangeRecent) return situation;
+  if (await acceptsConnections(primary.address)) return situation;
+  return {
+    ...situation,
+    servers: situation.servers.with(situation.servers.indexOf(primary), { ...primary, lastCheck: 'failed' }),
+  };
+}
+
+function acceptsConnections({ host, port }: HostPort): Promise<boolean> {
+  const socket = connect(port, host);
+  return once(socket, 'connect', { signal: AbortSignal.timeout(PROBE_MS) })
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy());
 }
 
 function reportOf(situation: Situation): ProxyReport {

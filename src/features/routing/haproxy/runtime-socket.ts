@@ -14,7 +14,7 @@ export interface Server {
   readonly isUp: boolean;
   /** An operator has put it in maintenance or drain mode. */
   readonly isDisabled: boolean;
-  /** `refused`: nothing listens on the check's port. `none`: it has not been checked yet. */
+  /** `refused`: the check's port or its host rejects connections. `none`: it has not been checked yet. */
   readonly lastCheck: 'passed' | 'failed' | 'refused' | 'none';
 }
 
@@ -23,14 +23,33 @@ const REPLY_MAX = 16 * 1024 * 1024;
 /** Commands that succeed print nothing, or one of these. */
 const SUCCESS = /^(|New server registered\.|Server deleted\.|(IP changed|no need to change|port changed).*)$/;
 /** Values in the output of "show servers state". */
-const [OP_STOPPED, ADMIN_FORCED_MAINT, ADMIN_FORCED_DRAIN, STATUS_L4CON] = ['0', 0x01, 0x08, '8'];
-const CHECK_RESULTS: Readonly<Record<string, Server['lastCheck']>> = { 2: 'failed', 3: 'passed', 4: 'passed' };
+const [OP_STOPPED, ADMIN_FORCED_MAINT, ADMIN_FORCED_DRAIN] = ['0', 0x01, 0x08];
+/** By srv_check_status; all other values are failures. srv_check_result is of no use, because each new check clears it. */
+const CHECK_STATUSES: Readonly<Record<string, Server['lastCheck']>> = {
+  0: 'none', // UNK
+  1: 'none', // INI
+  6: 'passed', // L4OK
+  8: 'refused', // L4CON
+  9: 'passed', // L6OK
+  15: 'passed', // L7OK
+  16: 'passed', // L7OKC
+  20: 'passed', // PROCOK
+};
 
 export async function readServers(socket: string): Promise<readonly Server[]> {
   const [level = '', ...lines] = (await send(socket, 'show cli level; show servers state')).split('\n');
   // Checked on every read, so that the mistake shows before a failover depends on it.
   if (level !== 'admin')
     throw new KornakError(ROUTING_ERRORS.socketDenied({ socket, detail: `its level is "${level.slice(0, 80)}"` }));
+  return serversIn(lines);
+}
+
+/** The same for a socket of any level. */
+export async function observeServers(socket: string): Promise<readonly Server[]> {
+  return serversIn((await send(socket, 'show servers state')).split('\n'));
+}
+
+function serversIn(lines: readonly string[]): readonly Server[] {
   const header = lines.findIndex((line) => line.startsWith('# '));
   const columns = lines[header]?.slice(2).split(' ') ?? [];
   return lines
@@ -65,8 +84,7 @@ function serverFrom(field: (column: string) => string): Server {
     checkAddress: { host: checkHost === '-' ? address.host : checkHost, port: Number(field('srv_check_port')) },
     isUp: field('srv_op_state') !== OP_STOPPED,
     isDisabled: (Number(field('srv_admin_state')) & (ADMIN_FORCED_MAINT | ADMIN_FORCED_DRAIN)) !== 0,
-    lastCheck:
-      field('srv_check_status') === STATUS_L4CON ? 'refused' : (CHECK_RESULTS[field('srv_check_result')] ?? 'none'),
+    lastCheck: CHECK_STATUSES[field('srv_check_status')] ?? 'failed',
   };
 }
 
@@ -83,9 +101,12 @@ function send(socket: string, line: string): Promise<string> {
       if (reply === '') connection.destroy(new Error('it closed the connection without an answer'));
       else resolve(reply);
     });
-    connection.on('error', ({ code, message: detail }: NodeJS.ErrnoException) => {
+    connection.on('error', (cause: NodeJS.ErrnoException) => {
+      const { code, message: detail } = cause;
       const error = code === 'EACCES' || code === 'EPERM' ? ROUTING_ERRORS.socketDenied : ROUTING_ERRORS.socketMissing;
-      reject(new KornakError(error({ socket, detail: code === 'ENOENT' ? 'the socket does not exist' : detail })));
+      reject(
+        new KornakError(error({ socket, detail: code === 'ENOENT' ? 'the socket does not exist' : detail }), { cause }),
+      );
     });
     connection.on('close', () => clearTimeout(timer));
     connection.write(`${line}\n`);

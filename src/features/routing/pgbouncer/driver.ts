@@ -15,6 +15,7 @@ import { machineMs, readPauseRecord } from './pause-record.ts';
 
 export interface PgbouncerSettings extends ConsoleLogin {
   readonly databasesFile: string | undefined;
+  readonly pauseFile?: string | undefined;
 }
 
 /** How long an HAProxy without a router needs to find the primary: another member, or the same one after a restart. */
@@ -32,12 +33,12 @@ export class PgbouncerDriver implements ProxyDriver {
   #lastHoldId: string | undefined;
   #primarySinceMs: number | undefined;
 
-  constructor({ databasesFile, ...login }: PgbouncerSettings, context: DriverContext) {
+  constructor({ databasesFile, pauseFile, ...login }: PgbouncerSettings, context: DriverContext) {
     this.identity = { kind: 'pgbouncer', router: context.name, address: hostPortText(login) };
     this.#databasesFile = databasesFile;
     this.#context = context;
     const hash = createHash('sha256').update(this.identity.address).digest('hex').slice(0, 12);
-    this.#pauseOptions = { login, context, recordFile: join(context.dir, `pause-${hash}.json`) };
+    this.#pauseOptions = { login, context, recordFile: pauseFile ?? join(context.dir, `pause-${hash}.json`) };
   }
 
   async sync(): Promise<ProxyReport> {

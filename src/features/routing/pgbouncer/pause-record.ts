@@ -1,4 +1,4 @@
-// The record of the latest pause. A restarted router continues from it, and the resumer checks it before it acts.
+// The record of the latest pause. A restarted router continues from it. The resumer and the gate check it before they act.
 import { readFile } from 'node:fs/promises';
 import { countField, recordFromJson, textField } from '../../../core/layout/fields.ts';
 import { writeFileIfChanged } from '../../../system/write-file.ts';
@@ -25,6 +25,11 @@ export async function readPauseRecord(path: string): Promise<PauseRecord | undef
   return { id, term, pauseMs, untilMs, isOver: record['isOver'] === true };
 }
 
+/** A deadline that is further away than the pause is long comes from before a reboot. */
+export function isInEffect({ isOver, untilMs, pauseMs }: PauseRecord, nowMs: number): boolean {
+  return !isOver && nowMs < untilMs && untilMs - nowMs <= pauseMs;
+}
+
 export async function writePauseRecord(path: string, record: PauseRecord): Promise<void> {
-  await writeFileIfChanged({ path, mode: 0o600, owner: undefined }, JSON.stringify({ version: VERSION, ...record }));
+  await writeFileIfChanged({ path, mode: 0o644, owner: undefined }, JSON.stringify({ version: VERSION, ...record }));
 }
