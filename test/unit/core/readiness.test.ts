@@ -176,6 +176,16 @@ describe('an election', () => {
     expect(winners([vote('c', READY), vote('d', BEHIND)], members)).toEqual(['d']);
   });
 
+  test('does not favor the candidate of a switchover whose leader failed during the wait', () => {
+    const vacancy = { ...RELEASED, manner: 'expired' } as const;
+    const ruleFor = (value: FailoverRequest): string => {
+      const cluster = view({ votes: [vote('a', BLOCKED), vote('c', READY, 1001)], failover: { value, revision: 60 } });
+      return decide(observation({ postgres: standby(), vacancy, cluster }), memory()).rule;
+    };
+    expect(ruleFor({ leader: 'b', candidate: 'a' })).toBe('V78');
+    expect(ruleFor({ candidate: 'a' })).toBe('V80');
+  });
+
   test('has one winner for any votes, the first by name if a vote lacks readiness', () => {
     const kinds = [READY, BLOCKED, BEHIND, undefined];
     const fields = kinds.flatMap((c) =>

@@ -54,13 +54,21 @@ function withoutLossyRequest(ctx: Context, view: ClusterView, standby: StandbySt
 /**
  * A switchover request that the leader has not carried out is ignored in an outage. Otherwise a lagging candidate would
  * be promoted, while the returning leader, which has the most WAL, would stay out of the election. Only an immediate
- * request that names a candidate applies.
+ * request that names a candidate applies, unless it is a switchover whose leader was seen to fail.
  */
 function withoutUnstartedRequest(ctx: Context, view: ClusterView): ClusterView {
   const { value, revision } = view.failover;
-  if (value === undefined || (value.scheduledAt === undefined && value.candidate !== undefined)) return view;
+  if (value === undefined) return view;
+  const ignored = { ...view, failover: { value: undefined, revision } };
+  if (value.scheduledAt === undefined && value.candidate !== undefined)
+    return value.leader !== undefined && hasLeaderFailed(ctx) ? ignored : view;
   const isBegun = (scheduledMs(value) ?? 0) <= ctx.obs.wallMs && hasReleased(ctx, view);
-  return isBegun ? view : { ...view, failover: { value: undefined, revision } };
+  return isBegun ? view : ignored;
+}
+
+/** A switchover may have been waiting for its candidate to catch up. In maintenance mode, no other member could take over. */
+function hasLeaderFailed(ctx: Context): boolean {
+  return !ctx.paused && (ctx.obs.vacancy?.manner === 'expired' || suspected(ctx) !== undefined);
 }
 
 /**
