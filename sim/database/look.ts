@@ -112,6 +112,7 @@ function standbyOf(server: PgServer): StandbyStatus {
     replayedLsn: replayed.lsn,
     replayedAt: null,
     replayPaused: false,
+    replayStall: isReplayBlocked(server) ? 'blocked' : undefined,
     replayedAll: server.replayedAll,
     receiverRuns: receiver !== undefined,
     receiver:
@@ -132,9 +133,14 @@ function standbyOf(server: PgServer): StandbyStatus {
   };
 }
 
+function isReplayBlocked(server: PgServer): boolean {
+  return server.world.agenda.nowMs < server.replayStalledUntilMs;
+}
+
 function sendersOf(server: PgServer): readonly Sender[] {
   return server.senders.map((each) => {
     const { names } = each;
+    const standby = server.world.hosts.get(each.name)?.server;
     const flushed = each.flushedLsn === 0 ? undefined : lsn(each.flushedLsn);
     const syncPriority = priorityOf(names, each.name);
     return {
@@ -153,7 +159,7 @@ function sendersOf(server: PgServer): readonly Sender[] {
       syncPriority,
       writeLsn: flushed,
       flushLsn: flushed,
-      replayLsn: flushed,
+      replayLsn: standby && isReplayBlocked(standby) ? lsn(Math.min(each.flushedLsn, standby.replayed().lsn)) : flushed,
       slot: each.slot,
       hasReadSettings: each.hasRead,
     };

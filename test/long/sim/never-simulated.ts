@@ -11,6 +11,7 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['D17', 'simulated clusters have the default primary_start_timeout; test/unit/core/healing.test.ts tests the rule'],
   ['M10', 'a simulated directory holds a cluster or nothing; test/unit/core/healing.test.ts tests the rule'],
   ['M30', 'a simulated standby comes up on the WAL that it has; test/unit/core/healing.test.ts tests the rule'],
+  ['M37', 'simulated WAL is never damaged; test/unit/core/healing.test.ts tests the rule'],
   ['R57', 'nobody pauses replay in a simulated PostgreSQL; a unit test of the rules does'],
   ['Y30', 'the guard deadline passes before the leader key expires, so this needs a manually deleted key'],
   [
@@ -44,5 +45,6 @@ export const SELDOM_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['W30', 'a required watchdog breaks after the leader lock was acquired'],
   ['B65', 'a directory is empty while /sync names its member'],
   ['V46', 'a manual failover in maintenance mode finds no leader, and another member decides before the candidate'],
+  ['S36', 'replay is blocked on the candidate of a switchover'],
   ['T70', 'the restart of a leader fails'],
 ]);
