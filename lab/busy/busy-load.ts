@@ -18,6 +18,8 @@ const SUBSCRIBER_MS = 60_000;
 /** Holds a snapshot and a table lock for an hour. On a primary it returns at once. */
 const REPORT = `select pg_sleep(3600), (select sum(abalance) from pgbench_accounts) where pg_is_in_recovery()`;
 const REPORTS = `select from pg_stat_activity where query = $1 and wait_event = 'PgSleep'`;
+/** A report that has survived a promotion would block changes of the schema. */
+const END_REPORT = 'select pg_cancel_backend(pid) from pg_stat_activity where query = $1';
 
 /** Adds what `BusyLoad` needs to the options of a cluster. It replaces `dcs.postgresql`. */
 export function busyOptions(options: ClusterOptions = {}): ClusterOptions {
@@ -58,6 +60,7 @@ export class BusyLoad {
     const cluster = this.#cluster;
     await slotIsEverywhere(cluster);
     const primary = await cluster.healthy();
+    await primary.sql(END_REPORT, [REPORT]);
     for (const replica of cluster.others(primary))
       await until(`a report runs on ${replica.name}`, async () => (await replica.sql(REPORTS, [REPORT])).length > 0);
     await startSpreadCheckpoint((text) => primary.sql(text));

@@ -66,7 +66,13 @@ export type Job =
       readonly keepUpstream?: true;
     }
   /** Changes or removes the upstream of a running standby with a reload. */
-  | { readonly kind: 'follow'; readonly follow: FollowTarget | undefined; readonly settings: ServerSettings }
+  | {
+      readonly kind: 'follow';
+      readonly follow: FollowTarget | undefined;
+      readonly settings: ServerSettings;
+      /** Also terminates the sessions that block replay, and so keep the standby from connecting. */
+      readonly unblocksReplay?: true;
+    }
   /** Clears the upstream, reloads, stops the WAL receiver and waits for its process to exit. */
   | { readonly kind: 'cutOff'; readonly settings: ServerSettings }
   /**

@@ -2,6 +2,8 @@ import type { Job, JobFacts } from '../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { JobFailure } from '../job-failure.ts';
 import { putStandbySignal } from '../conf/signal-files.ts';
+import { ReplayUnblocker } from '../status/replay-conflicts.ts';
+import { atMost, poll } from '../../system/deadline.ts';
 import { exists } from '../../system/write-file.ts';
 import { type JobContext, runningPostmaster } from './job-context.ts';
 import { reload, upstreamSettings, waitInEffect } from './reload.ts';
@@ -12,6 +14,9 @@ type Follow = Extract<Job, { kind: 'follow' }>;
 
 /** Before version 13, primary_conninfo is read only at startup. */
 export const RELOADABLE_SINCE = 13;
+/** Short, because an election waits for this job. The core repeats it if replay is still blocked. */
+const UNBLOCK_MS = 1_000;
+const POLL_MS = 25;
 
 export async function follow(context: JobContext, job: Follow): Promise<JobFacts> {
   const { options } = context;
@@ -29,5 +34,19 @@ export async function follow(context: JobContext, job: Follow): Promise<JobFacts
   await context.configuration.write({ settings: job.settings, role: { kind: 'standby', follow: job.follow } });
   reload(postmaster);
   await waitInEffect(context, upstreamSettings(context, job.follow));
+  if (job.unblocksReplay === true) await unblockReplay(context);
   return {};
+}
+
+async function unblockReplay(context: JobContext): Promise<void> {
+  const { deadline, options, reader } = context;
+  const postmaster = runningPostmaster(context);
+  const sql = reader.sql(postmaster);
+  const unblocker = new ReplayUnblocker(sql, postmaster, options.note, 'synchronous replication');
+  const streams = async (): Promise<true | undefined> => {
+    if ((await sql.value('SELECT status FROM pg_stat_wal_receiver', 'status', deadline)) === 'streaming') return true;
+    await unblocker.check(deadline);
+    return undefined;
+  };
+  await poll(streams, POLL_MS, atMost(deadline, UNBLOCK_MS));
 }

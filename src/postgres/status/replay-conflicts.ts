@@ -46,13 +46,15 @@ export function replayStallOf(answer: StatusAnswer): ReplayStall | undefined {
 }
 
 /**
- * Terminates the sessions that block replay during a promotion. PostgreSQL shows who holds a lock, but not who causes the other
+ * Terminates the sessions that block replay. PostgreSQL shows who holds a lock, but not who causes the other
  * conflicts. For those, the oldest suspects go first, twice as many in each round, until replay continues.
  */
 export class ReplayUnblocker {
   readonly #sql: Sql;
   readonly #postmaster: PostmasterId;
   readonly #note: PostgresOptions['note'];
+  /** What waits for replay, for the log. */
+  readonly #goal: string;
   readonly #terminated: number[] = [];
   #terminatedMs = 0;
   #checkedMs: number | undefined;
@@ -61,13 +63,14 @@ export class ReplayUnblocker {
   #batch = 1;
   #hasFailed = false;
 
-  constructor(sql: Sql, postmaster: PostmasterId, note: PostgresOptions['note']) {
+  constructor(sql: Sql, postmaster: PostmasterId, note: PostgresOptions['note'], goal = 'the promotion') {
+    this.#goal = goal;
     this.#sql = sql;
     this.#postmaster = postmaster;
     this.#note = note;
   }
 
-  /** Call it repeatedly. A failure is logged once and not thrown, because the promotion can still complete. */
+  /** Call it repeatedly. A failure is logged once and not thrown, because replay can still continue. */
   async check(deadline: Deadline): Promise<void> {
     const nowMs = deadline.clock.bootMs();
     this.#checkedMs ??= nowMs;
@@ -77,7 +80,7 @@ export class ReplayUnblocker {
       if (conflict !== undefined) await this.#terminate(conflict, deadline);
     } catch (error) {
       if (!this.#hasFailed && !isOver(deadline))
-        this.#note?.(`could not check for sessions that block the promotion: ${reasonOf(error)}`, 'WARNING');
+        this.#note?.(`could not check for sessions that block ${this.#goal}: ${reasonOf(error)}`, 'WARNING');
       this.#hasFailed = true;
     }
     this.#checkedMs = deadline.clock.bootMs();
@@ -118,7 +121,7 @@ export class ReplayUnblocker {
       this.#terminatedMs = deadline.clock.bootMs();
       const quoted = (column: string): string => JSON.stringify(row[column]);
       const session = `user ${quoted('usename')}, database ${quoted('datname')}, application ${quoted('application_name')}`;
-      this.#note?.(`terminated session ${pid} (${session}) because a ${what} conflict blocks the promotion`, 'WARNING');
+      this.#note?.(`terminated session ${pid} (${session}) because a ${what} conflict blocks ${this.#goal}`, 'WARNING');
     }
   }
 

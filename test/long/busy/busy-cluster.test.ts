@@ -75,6 +75,26 @@ test('a rolling restart', async () => {
   for (const time of await startTimes()) expect(before).not.toContainEqual(time);
 });
 
+test('a failover in strict mode while the reports block replay on both replicas', async () => {
+  const configure = (member: TestMember, isStrict: boolean, delay: number | null) =>
+    patchConfig(member, {
+      synchronous_mode_strict: isStrict,
+      postgresql: { parameters: { max_standby_streaming_delay: delay } },
+    });
+  await configure(primary, true, -1);
+  const replicas = cluster.others(primary);
+  for (const replica of replicas)
+    await until('the delay has no limit', async () => (await replica.show('max_standby_streaming_delay')) === '-1');
+  await primary.sql('alter table pgbench_accounts add note text');
+  for (const replica of replicas)
+    await until(
+      'replay is blocked',
+      async () => (await replica.sql('select from pg_locks where not granted')).length > 0,
+    );
+  await primary.killNode();
+  await configure((await recovered()).primary, false, null);
+});
+
 test.each([
   { mode: true, quorum: 0 },
   { mode: 'quorum', quorum: 1 },

@@ -7,6 +7,7 @@ import { whomToFollow } from '../../topology/whom-to-follow.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { hasNewSettings, isTagged, leaderServes, memberOf, settingsGiven, settingsWith, startJob } from '../context.ts';
 import { dueOf } from '../operator/due.ts';
+import { unblockNeededStandby } from './blocked-standby.ts';
 import { recordedHere } from './healing.ts';
 import { copyLogicalSlots } from '../slots/copy-slots.ts';
 import { isLeaderStandby, leaderLine } from './leader-line.ts';
@@ -257,7 +258,11 @@ export const REPLICA_RULES: readonly Rule[] = [
   { id: 'R40', title: 'follow the leader', match: follow },
   { id: 'R57', title: 'resume paused WAL replay', match: resumeReplay },
   { id: 'R60', title: 'apply a changed configuration', match: applyConfig },
-  { id: 'R80', title: 'make a disconnected standby retry immediately', match: nudge },
+  {
+    id: 'R80',
+    title: 'make a disconnected standby retry immediately',
+    match: (ctx) => unblockNeededStandby(ctx) ?? nudge(ctx),
+  },
   { id: 'R82', title: 'restart a WAL receiver that hangs while connecting', match: endHungReceiver },
   { id: 'R50', title: 'create, advance and drop slots', match: keepSlots },
   { id: 'R55', title: 'copy logical slots from the leader', match: copySlots },
