@@ -45,6 +45,8 @@ export interface Dcs {
   record(cluster: string, text: string, caller?: string): Promise<void>;
 }
 
+export type DcsReader = Pick<Dcs, 'read' | 'clusters'>;
+
 export interface EtcdSettings {
   readonly options: EtcdOptions;
   readonly namespace: string;

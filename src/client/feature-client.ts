@@ -101,3 +101,11 @@ async function readTask(
 export function showProgress(observer: Pick<Observer, 'progress'>, { state, kind, progress }: TaskRecord): void {
   observer.progress(state === 'running' ? progressText(progress ?? { phase: kind }) : undefined, progress?.fraction);
 }
+
+/** A path with those parameters that have a value. */
+export function withParameters(path: string, values: Readonly<Record<string, string | number | undefined>>): string {
+  const given = Object.entries(values).flatMap(([name, value]) =>
+    value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`],
+  );
+  return given.length === 0 ? path : `${path}?${given.join('&')}`;
+}

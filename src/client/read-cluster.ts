@@ -1,13 +1,13 @@
 // A command's first read of a cluster, which tells a mistyped name from an outage.
 import type { ClusterView, Member } from '../core/model/cluster.ts';
 import type { Problem } from '../errors/problem.ts';
-import type { ClusterReading, Client } from './client.ts';
+import type { ClusterReading, DcsReader, Client } from './client.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 import { Refusal } from '../system/refusal.ts';
 
 const NAMES_SHOWN_MAX = 20;
 
-export async function noSuchCluster(cluster: string, { dcs }: Pick<Client, 'dcs'>): Promise<Problem> {
+export async function noSuchCluster(cluster: string, { dcs }: { readonly dcs: DcsReader }): Promise<Problem> {
   const names = await dcs.clusters();
   if (names === undefined) return CTL_ERRORS.noSuchCluster({ cluster, clusters: 'unknown (etcd did not list them)' });
   const more = names.length > NAMES_SHOWN_MAX ? ` and ${names.length - NAMES_SHOWN_MAX} more` : '';
@@ -15,7 +15,7 @@ export async function noSuchCluster(cluster: string, { dcs }: Pick<Client, 'dcs'
 }
 
 /** Throws Refusal if the cluster does not exist. */
-export async function readExisting(cluster: string, client: Pick<Client, 'dcs'>): Promise<ClusterReading> {
+export async function readExisting(cluster: string, client: { readonly dcs: DcsReader }): Promise<ClusterReading> {
   const reading = await client.dcs.read(cluster);
   if (reading.isAbsent === true) throw new Refusal(await noSuchCluster(cluster, client));
   return reading;
@@ -24,7 +24,7 @@ export async function readExisting(cluster: string, client: Pick<Client, 'dcs'>)
 /** Returns the error instead of throwing it, for callers that have already changed something or that will retry. */
 export async function tryRead(
   cluster: string,
-  { dcs }: Pick<Client, 'dcs'>,
+  { dcs }: { readonly dcs: DcsReader },
 ): Promise<ClusterReading | { readonly why: string }> {
   try {
     return await dcs.read(cluster);

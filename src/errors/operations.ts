@@ -51,4 +51,9 @@ export const OPERATION_ERRORS = {
     message: 'cannot abandon {kind} {id}: it is still running',
     hint: 'cancel it without --abandon, or wait for it to end',
   }),
+  finishedFirst: defineError({
+    code: 'KN0060',
+    message: '{name} finished before it could be cancelled',
+    hint: 'see its result with "kornakctl operations show"',
+  }),
 };

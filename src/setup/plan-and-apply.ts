@@ -7,6 +7,7 @@ import { KornakError } from '../errors/kornak-error.ts';
 import { Refusal } from '../system/refusal.ts';
 import { shellQuote } from '../system/shell-quote.ts';
 import { executePlan } from './apply/execute-plan.ts';
+import { recorded } from './apply/recorded.ts';
 import { type Host, hostLabel, hostsWith } from './cluster-file/cluster-spec.ts';
 import { readClusterFile } from './cluster-file/read-cluster-file.ts';
 import { userPasswordName } from './credentials/complete-secrets.ts';
@@ -46,7 +47,10 @@ export function apply(options: ApplyOptions, terminal: Terminal): Promise<number
       ...base.spec.hosts,
       ...observation.leaving.filter(({ facts }) => facts !== undefined),
     ]);
-    await executePlan(plan, { ...base, shellFor, nodes, warn: (text) => terminal.talk(`Warning: ${text}`) }, terminal);
+    const context = { ...base, shellFor, nodes, warn: (text: string) => terminal.talk(`Warning: ${text}`) };
+    const reachable = [...observation.hosts, ...observation.leaving].filter(({ facts }) => facts !== undefined);
+    const holder = reachable.find(({ name }) => observation.cluster?.members.some((member) => member.name === name));
+    await recorded(plan, holder, context, (operation) => executePlan(plan, context, terminal, operation));
     for (const note of hasSteps ? plan.notes : []) terminal.talk(`Note: ${note}`);
     const [node] = hostsWith('database', observation.hosts);
     if (!plan.isComplete || node === undefined) return 0;

@@ -56,6 +56,8 @@ export class Owner implements RunningOperation {
   #lease: Lease | undefined;
   #cancelStop: CancelTimer | undefined;
   #abortedAs: 'cancelled' | 'interrupted' | undefined;
+  /** Without etcd, the point of no return can be passed although a cancellation is stored. */
+  #isPastReturn = false;
   #writes: Promise<unknown> = Promise.resolve();
 
   constructor(store: RecordStore, origin: Origin, request: OperationRequest) {
@@ -112,6 +114,7 @@ export class Owner implements RunningOperation {
     this.signal.throwIfAborted();
     this.#change({ is_irreversible: true });
     await this.confirm(checkpoint);
+    this.#isPastReturn = true;
   }
 
   async save(checkpoint: Checkpoint = {}): Promise<void> {
@@ -147,7 +150,7 @@ export class Owner implements RunningOperation {
       const isHalfUndone = this.#abortedAs === 'cancelled' && this.#record.recovery !== undefined;
       const state = isHalfUndone ? 'failed' : (this.#abortedAs ?? 'failed');
       const cause: unknown = state === 'failed' ? error : this.signal.reason;
-      await this.#end({ ...this.#record, state, problem: problemOf(this.#record.kind, cause) });
+      await this.#end({ ...this.#record, state, problem: operationProblem(this.#record.kind, cause) });
       throw cause;
     }
     const { progress: _, ...finished } = this.#record;
@@ -245,7 +248,7 @@ export class Owner implements RunningOperation {
   #learn(stored: StoredOperation | undefined): StoredOperation {
     if (stored?.record.state !== 'running') throw this.#lose();
     const by = stored.record.cancelled_by;
-    if (by !== undefined && this.#record.cancelled_by === undefined) this.#cancel(by);
+    if (by !== undefined && this.#record.cancelled_by === undefined && !this.#isPastReturn) this.#cancel(by);
     return stored;
   }
 
@@ -345,7 +348,7 @@ function isStoredAs(stored: StoredOperation | undefined, { progress }: Operation
   return stored?.hasOwner === true && stored.record.progress?.waiting_for === progress?.waiting_for;
 }
 
-function problemOf(kind: string, error: unknown): Problem {
+export function operationProblem(kind: string, error: unknown): Problem {
   if (error instanceof KornakError) return error.problem;
   return OPERATION_ERRORS.unexpected({ kind, detail: error instanceof Error ? error.message : String(error) });
 }

@@ -9,13 +9,13 @@ export interface TaskProgress {
   readonly waiting_for?: string | undefined;
 }
 
-/** A long operation of a feature, as it is stored and as the REST API returns it. */
+/** The fields of an operation that the /tasks routes of every version return. See `OperationRecord` for the rest. */
 export interface TaskRecord {
   readonly version: 1;
   readonly id: string;
   readonly kind: string;
   readonly member: string;
-  /** interrupted: the feature host stopped while the task was running. */
+  /** interrupted: the process that was running it has stopped. */
   readonly state: 'running' | 'succeeded' | 'failed' | 'cancelled' | 'interrupted';
   readonly started_at: string;
   readonly ended_at?: string;

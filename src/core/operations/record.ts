@@ -4,6 +4,7 @@ import { OPERATION_ERRORS } from '../../errors/operations.ts';
 import type { StoredKey } from '../layout/decode-cluster.ts';
 import { countField, isList, recordFromJson, textField } from '../layout/fields.ts';
 import { type Keys, nameBelow } from '../layout/keys.ts';
+import { oneLine } from '../layout/one-line.ts';
 import { decodeRestore } from '../layout/restore-key.ts';
 import type { JsonRecord } from '../model/json-record.ts';
 import type { TaskProgress, TaskRecord } from '../model/task.ts';
@@ -124,9 +125,16 @@ export function isUnfinished({ state, recovery }: OperationRecord): boolean {
 }
 
 export function operationText({ kind, id, member, requested_by: user }: OperationRecord): string {
-  return `${kind} ${id} (on ${member}, requested by ${user})`;
+  return oneLine(`${kind} ${id} (on ${member}, requested by ${user})`);
 }
 
 export function progressText({ phase, waiting_for: awaited }: TaskProgress): string {
   return awaited === undefined ? phase : `${phase}: waiting for ${awaited}`;
+}
+
+/** Such as `copying files, 40 %`. Empty if the operation reports no progress. */
+export function phaseText({ progress }: OperationRecord): string {
+  if (typeof progress?.phase !== 'string') return '';
+  const percent = typeof progress.fraction === 'number' ? `, ${Math.round(progress.fraction * 100)} %` : '';
+  return oneLine(progressText(progress)) + percent;
 }

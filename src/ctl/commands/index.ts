@@ -9,6 +9,7 @@ import { failoverCommand, switchoverCommand } from './failover/command.ts';
 import { flushCommand } from './flush/command.ts';
 import { historyCommand } from './history/command.ts';
 import { listCommand, topologyCommand } from './list/command.ts';
+import { operationsCommand } from './operations/command.ts';
 import { pauseCommand, resumeCommand } from './pause/command.ts';
 import { queryCommand } from './query/command.ts';
 import { recoverCommand } from './recover/command.ts';
@@ -26,6 +27,7 @@ export const CLUSTER_COMMANDS: readonly CommandDefinition[] = [
   topologyCommand,
   historyCommand,
   eventsCommand,
+  operationsCommand,
   dsnCommand,
   queryCommand,
   versionCommand,

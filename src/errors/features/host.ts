@@ -96,4 +96,9 @@ export const HOST_ERRORS = {
     message: 'cannot start the router: {detail}',
     hint: 'run "kornak router FILE" with a file that has scope, etcd3 and kornak.routing; see docs/operate/routing.md',
   }),
+  invalidRequest: defineError({
+    code: 'KN0020',
+    message: 'the request is invalid: {detail}',
+    hint: 'openapi.json describes the body and the parameters of each route',
+  }),
 };

@@ -18,6 +18,7 @@ import {
   startScript,
   stopScript,
 } from './host-actions.ts';
+import type { SetupOperation } from './recorded.ts';
 import { type ApplyContext, StepRunner } from './step-runner.ts';
 
 type Executors = {
@@ -55,22 +56,37 @@ const EXECUTORS: Executors = {
   poolerAccess: grantPoolerAccess,
 };
 
-/** Stops at the first failure. Steps that are running on other hosts finish first, unless they only wait. */
-export async function executePlan({ stages }: Plan, context: ApplyContext, terminal: Terminal): Promise<void> {
+/** Stops at the first failure, or when it is cancelled. Steps that are running on other hosts finish first, unless they only wait. */
+export async function executePlan(
+  { stages }: Plan,
+  context: ApplyContext,
+  terminal: Terminal,
+  operation: SetupOperation,
+): Promise<void> {
   const total = stages.flatMap(({ steps }) => steps).length;
-  const running = new Set<Step>();
+  const running = new Map<Step, string>();
   const failure = new AbortController();
   let finished = 0;
-  const showProgress = (): void =>
-    terminal.progress([...running].map((step) => `${step.host.name}: ${stepTitle(step)}`).join('; '), finished / total);
+  operation.signal.addEventListener('abort', () => failure.abort(operation.signal.reason));
+  const showProgress = (): void => {
+    const phase = [...running]
+      .map(([step, detail]) => `${step.host.name}: ${stepTitle(step)}${detail && ` (${detail})`}`)
+      .join('; ');
+    terminal.progress(phase, finished / total);
+    operation.progress({ phase, fraction: finished / total });
+  };
   const runLane = async (steps: readonly Step[]): Promise<void> => {
     for (const step of steps) {
       if (failure.signal.aborted) return;
       const startMs = performance.now();
-      running.add(step);
-      showProgress();
+      const report = (detail: string): void => {
+        running.set(step, detail);
+        showProgress();
+      };
+      report('');
+      await operation.confirm();
       const execute = EXECUTORS[step.kind] as (runner: StepRunner, step: Step) => Promise<unknown>;
-      await execute(new StepRunner(step, context, failure.signal), step);
+      await execute(new StepRunner(step, { ...context, parent: operation.id, report }, failure.signal), step);
       running.delete(step);
       finished += 1;
       terminal.talk(

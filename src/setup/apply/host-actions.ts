@@ -1,6 +1,8 @@
 // Packages, files and services.
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { deadlineIn, within } from '../../system/deadline.ts';
+import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
 import { linesOf, sha256 } from '../observe/host-facts.ts';
@@ -25,6 +27,9 @@ import type { StepRunner } from './step-runner.ts';
 const INSTALL_MS = 1_800_000;
 const UPLOADED = '/var/cache/kornak-setup.deb';
 const APT_LOG = '/var/log/kornak-setup-apt.log';
+const APT_REPORT_MS = 3_000;
+/** What apt did last, without the addresses of the repositories. */
+const APT_STATUS = String.raw`sed -nE 's/^Get:([0-9]+) .*/Downloading file \1/p; s/^((Unpacking|Setting up) [^ ]+|Waiting for cache lock).*/\1/p' ${APT_LOG} | tail -n 1`;
 const AGENT_REPLACED_S = 30;
 
 /** The agent writes into these when it renews certificates and rotates passwords. */
@@ -54,7 +59,11 @@ export async function install(
     `${apt} install ${options} ${names} >>${APT_LOG} 2>&1 || { tail -n 8 ${APT_LOG} >&2; exit 1; }`,
     `rm -f ${UPLOADED}`,
   );
-  await runner.change(script.join('\n'), INSTALL_MS);
+  const installing = runner.change(script.join('\n'), INSTALL_MS).then(() => true);
+  while ((await within(installing, deadlineIn(PROCESS_CLOCK, APT_REPORT_MS))) === undefined) {
+    const result = await runner.context.shellFor(runner.host).run(APT_STATUS, APT_REPORT_MS);
+    if (result.kind === 'exited') runner.context.report?.(result.stdout.trim());
+  }
 }
 
 export async function checkParameters(runner: StepRunner): Promise<void> {

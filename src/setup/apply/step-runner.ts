@@ -1,8 +1,10 @@
 // What every step can do: run a script on its host, and wait for a state.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { PARENT_VARIABLE } from '../../client/operator-identity.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { lastLines } from '../../system/run-program.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
 import { type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
 import { stepTitle } from '../plan/plan-text.ts';
 import type { Step } from '../plan/step.ts';
@@ -16,6 +18,10 @@ export interface ApplyContext extends Pick<Blueprint, 'spec' | 'fixed' | 'secret
   /** Every database node that may be the primary. */
   readonly nodes: readonly Host[];
   readonly warn: (text: string) => void;
+  /** The id of this run's operation. A switchover or a rolling restart in a script becomes its child. */
+  readonly parent?: string | undefined;
+  /** Says what the step is doing or waiting for. */
+  readonly report?: (text: string) => void;
 }
 
 export interface Outcome {
@@ -48,7 +54,9 @@ export class StepRunner {
 
   /** Throws only if the connection is lost. */
   async try(script: string, timeoutMs = SCRIPT_MS): Promise<Outcome> {
-    return this.outcomeOf(await this.context.shellFor(this.host).run(script, timeoutMs));
+    const { parent, shellFor } = this.context;
+    const prelude = parent === undefined ? '' : `export ${PARENT_VARIABLE}=${shellQuote(parent)}\n`;
+    return this.outcomeOf(await shellFor(this.host).run(prelude + script, timeoutMs));
   }
 
   /**
@@ -69,6 +77,7 @@ export class StepRunner {
       const answer = await check();
       if (answer === undefined) return;
       const { why, progress } = typeof answer === 'string' ? { why: answer, progress: '' } : answer;
+      this.context.report?.(lastLines(why, 1));
       const nowMs = performance.now();
       if (progress !== last.progress) last = { progress, atMs: nowMs };
       if (nowMs - last.atMs > limitMs || nowMs - startMs > WAIT_MAX_MS)

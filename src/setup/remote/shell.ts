@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process';
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import type { Pipes } from '../../client/record/remote-owner.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
 import type { Host, SshSettings } from '../cluster-file/cluster-spec.ts';
 
@@ -18,9 +19,12 @@ export interface Shell {
   run(script: string, timeoutMs: number): Promise<ShellResult>;
   /** Copies a local file. Never rejects. */
   upload(localPath: string, remotePath: string): Promise<ShellResult>;
+  /** Starts a command without secrets, and connects to its input and output. If it fails, its output just ends. */
+  open(command: string): Pipes & { close(): void };
   close(): Promise<void>;
 }
 
+const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const SSH_FAILED = 255;
 const UPLOAD_MS = 1_800_000;
 const OUTPUT_CHARS_MAX = 16 * 2 ** 20;
@@ -59,10 +63,12 @@ export function localShell(): Shell {
 }
 
 function rootShell(commandLine: (command: string) => readonly string[]): Omit<Shell, 'close'> {
-  const asRoot = async (command: string, input: Readable, timeoutMs: number): Promise<ShellResult> => {
+  const rootLine = (command: string): readonly string[] => {
     const inner = `sh -c ${shellQuote(`echo ${STARTED}; ${command}`)}`;
-    const line = commandLine(`if [ "$(id -u)" = 0 ]; then exec ${inner}; else exec sudo -n ${inner}; fi`);
-    const result = await exchange(line, input, timeoutMs);
+    return commandLine(`if [ "$(id -u)" = 0 ]; then exec ${inner}; else exec sudo -n ${inner}; fi`);
+  };
+  const asRoot = async (command: string, input: Readable, timeoutMs: number): Promise<ShellResult> => {
+    const result = await exchange(rootLine(command), input, timeoutMs);
     if (result.kind !== 'exited') return result;
     if (result.code === SSH_FAILED) return { kind: 'disconnected', why: result.stderr.trim() || 'connection closed' };
     const start = result.stdout.indexOf(`${STARTED}\n`);
@@ -73,13 +79,21 @@ function rootShell(commandLine: (command: string) => readonly string[]): Omit<Sh
     run: (script, timeoutMs) => asRoot('exec bash -s', Readable.from([complete(script)]), timeoutMs),
     upload: (localPath, remotePath) =>
       asRoot(`cat > ${shellQuote(remotePath)}`, createReadStream(localPath), UPLOAD_MS),
+    open(command) {
+      const [program = '', ...args] = rootLine(`cd /; PATH=${PATH} exec ${command}`);
+      const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'ignore'] }).on('error', () => undefined);
+      const close = (): void => {
+        for (const pipe of [child.stdin, child.stdout]) pipe.destroy();
+        child.unref();
+      };
+      return { input: child.stdout, output: child.stdin.on('error', () => undefined), close };
+    },
   };
 }
 
 /** bash reads a function to its end before it runs it, so a script that is cut short does nothing. */
 function complete(script: string): string {
-  const path = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-  return `set -eu -o pipefail; export LC_ALL=C.UTF-8 PATH=${path}; cd /; umask 022\nmain() {\n${script}\n}\nmain </dev/null\n`;
+  return `set -eu -o pipefail; export LC_ALL=C.UTF-8 PATH=${PATH}; cd /; umask 022\nmain() {\n${script}\n}\nmain </dev/null\n`;
 }
 
 function exchange(

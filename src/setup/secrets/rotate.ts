@@ -1,9 +1,13 @@
-// kornakctl secrets rotate. All state is on the members, so any machine can resume. See features/admin/secrets/member-rotation.ts.
+// kornakctl secrets rotate. The passwords and each member's phase are on the members, so any machine can resume.
+// See features/admin/secrets/member-rotation.ts.
 import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { secretFromText } from '../../config/sources/secret-files.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../client/read-cluster.ts';
+import { showProgress } from '../../client/feature-client.ts';
+import type { RunningOperation, Work } from '../../client/record/operation.ts';
+import { runFromTerminal } from '../../ctl/run-operation.ts';
 import type { Session } from '../../ctl/session.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import type { NewPasswords } from '../../features/admin/secrets/rotation-file.ts';
@@ -127,13 +131,34 @@ async function begin(run: Run): Promise<void> {
   terminal.talk('Warning: other programs that log in as these users will need the new passwords');
   if (!(await isConfirmed(flags, 'rotation', session))) return;
   if (channels.length < reached.length) return explainStaging(rotation, run);
-  try {
-    for (const send of channels) await send('/rotation', { rotation });
-  } catch (error) {
-    await Promise.allSettled(reached.map(({ member }) => forget(member, rotation.id, 'staged', session)));
-    throw error;
-  }
-  await switchMembers(rotation.id, reached, run);
+  await recorded(rotation.id, run, async (operation) => {
+    try {
+      operation.progress({ phase: 'storing the new passwords on the members' });
+      for (const send of channels) await send('/rotation', { rotation });
+      await operation.passPointOfNoReturn();
+    } catch (error) {
+      await Promise.allSettled(reached.map(({ member }) => forget(member, rotation.id, 'staged', session)));
+      throw error;
+    }
+    await switchMembers(rotation.id, reached, run, operation);
+  });
+}
+
+/** The members need no etcd to switch, and stopping between two of them would be worse than going on without it. */
+function recorded(id: string, { cluster, session }: Run, work: Work<void>): Promise<void> {
+  return runFromTerminal(session.terminal, ({ waitMs }) =>
+    session.dcs.operations(cluster).run(
+      {
+        kind: 'rotation',
+        detail: id,
+        withoutEtcd: 'continue',
+        waitMs,
+        waitsFor: ({ kind, detail }) => kind === 'rotation' && detail === id,
+        onChange: (record) => showProgress(session.terminal, record),
+      },
+      work,
+    ),
+  );
 }
 
 async function explainStaging(rotation: NewPasswords, { cluster, reached, session }: Run): Promise<never> {
@@ -169,16 +194,25 @@ async function proceed({ id, members, roles }: RotationStatus, run: Run): Promis
   for (const name of lacking.filter((each) => !members.includes(each)))
     session.terminal.talk(`Warning: ${name} joined during the rotation; copy the new passwords to it yourself`);
   session.terminal.out(`Resume rotation ${id} of the passwords for ${roles.join(', ')}`);
-  if (await isConfirmed(flags, 'rotation', session)) await switchMembers(id, holders, run);
+  if (!(await isConfirmed(flags, 'rotation', session))) return;
+  await recorded(id, run, async (operation) => {
+    await operation.passPointOfNoReturn();
+    await switchMembers(id, holders, run, operation);
+  });
 }
 
-async function abort(id: string, holders: readonly ReachedMember[], { flags, session }: Run): Promise<void> {
+async function abort(id: string, holders: readonly ReachedMember[], run: Run): Promise<void> {
+  const { flags, session } = run;
   session.terminal.out(
     `Delete the unused passwords of rotation ${id} from ${holders.map(({ member }) => member.name).join(', ')}`,
   );
   if (!(await isConfirmed(flags, 'cancellation', session))) return;
-  // The leader is first: without its record, nobody can change the passwords.
-  for (const { member } of holders) await forget(member, id, 'staged', session);
+  await recorded(id, run, async (operation) => {
+    operation.progress({ phase: 'deleting the unused passwords' });
+    await operation.passPointOfNoReturn();
+    // The leader is first: without its record, nobody can change the passwords.
+    for (const { member } of holders) await forget(member, id, 'staged', session);
+  });
   session.terminal.out(`Success: rotation ${id} was cancelled`);
 }
 
@@ -186,16 +220,20 @@ async function switchMembers(
   id: string,
   holders: readonly ReachedMember[],
   { cluster, view, missing, session }: Run,
+  operation: RunningOperation,
 ): Promise<void> {
   const leader = leaderOf(cluster, view);
   const members = holders.map(({ member }) => member);
   const incomplete = (detail: string): Refusal => new Refusal(ADMIN_ERRORS.rotationIncomplete({ id, detail }));
   try {
+    operation.progress({ phase: `changing the passwords on ${leader.name}` });
     // Records are deleted only after all members have switched, and the leader's is deleted last.
     if (members.includes(leader)) await postAdmin(session, leader, `/rotation/${id}/commit`);
+    operation.progress({ phase: 'switching the members to the new passwords' });
     const { silent } = await askMembers(members, (member) => activate(member, id, session), session);
     const waiting = [...silent, ...missing];
     if (waiting.length > 0) throw incomplete(`the new passwords are not yet in use on ${waiting.join(', ')}`);
+    await operation.confirm();
     for (const member of members.toReversed()) await forget(member, id, 'done', session);
   } catch (error) {
     throw error instanceof Refusal && error.problem.code !== ADMIN_ERRORS.rotationIncomplete.code

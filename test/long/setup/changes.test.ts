@@ -1,6 +1,7 @@
 // The optional sections, an interrupted apply and changes of a running cluster. The tests build on each other.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
+import type { OperationRecord } from '../../../src/core/operations/record.ts';
 import { until } from '../../../src/local/wait.ts';
 import { type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
@@ -55,6 +56,10 @@ describe.skipIf(machinesMissing())(
 
       expect(output).toMatch(/restart PostgreSQL .* for archive_mode, max_connections$/m);
       expect(output).not.toMatch(/not.in.the.plan/);
+      const records = JSON.parse(await lab.node(2).run('kornakctl operations --json')) as readonly OperationRecord[];
+      const setup = records.find(({ kind }) => kind === 'setup');
+      expect(setup).toMatchObject({ state: 'succeeded' });
+      expect(records).toContainEqual(expect.objectContaining({ kind: 'rolling restart', parent: setup?.id }));
       await client.acknowledges();
       expect(await client.sql('SHOW max_connections; SHOW work_mem')).toBe('210\n5MB');
       expect(await client.lost()).toEqual([]);

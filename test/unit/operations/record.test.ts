@@ -230,6 +230,15 @@ describe('cancellation', () => {
     await expect(operation.passPointOfNoReturn()).rejects.toMatchObject(failure(HOST_ERRORS.taskCancelled));
   });
 
+  test('does not stop an owner that passed the point of no return without etcd', async () => {
+    const { id, operation } = await hold(pg1, { kind: 'rotation', withoutEtcd: 'continue' });
+    pg1.isConnected = false;
+    await pg2.operations.cancel(id);
+    await operation.passPointOfNoReturn();
+    pg1.isConnected = true;
+    await expect(operation.confirm()).resolves.toBeUndefined();
+  });
+
   test('is refused past the point of no return', async () => {
     const restore = await hold(pg1, { kind: 'restore' });
     await restore.operation.passPointOfNoReturn();

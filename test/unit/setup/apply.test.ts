@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { waitMember } from '../../../src/setup/apply/cluster-actions.ts';
 import { checkParameters } from '../../../src/setup/apply/host-actions.ts';
 import { StepRunner } from '../../../src/setup/apply/step-runner.ts';
@@ -10,7 +10,7 @@ const HOST = { name: 'n1', address: '10.0.0.1', roles: [] };
 /** Every script prints `stdout`. A wait that is not over after its first check is aborted. */
 function runnerWith(stdout: string, spec = specOf([1])): StepRunner {
   const run = () => Promise.resolve({ kind: 'exited', code: 0, stdout, stderr: '' } as const);
-  const shell: Shell = { run, upload: run, close: () => Promise.resolve() };
+  const shell: Shell = { run, upload: run, open: vi.fn(), close: () => Promise.resolve() };
   const context = { ...blueprintOf(spec), shellFor: () => shell, nodes: spec.hosts, warn: () => undefined };
   return new StepRunner({ kind: 'waitMember', host: HOST }, context, AbortSignal.abort());
 }

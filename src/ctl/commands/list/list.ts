@@ -7,6 +7,7 @@ import { watched } from '../../terminal/watched.ts';
 import { causeLines } from './causes.ts';
 import { formatProblem } from '../../../errors/problem.ts';
 import { noSuchCluster } from '../../../client/read-cluster.ts';
+import { isUnfinished, type OperationRecord, operationText, phaseText } from '../../../core/operations/record.ts';
 
 export interface ListOptions {
   /** If empty, the configured `scope`. */
@@ -43,9 +44,21 @@ async function shown(
     ? [formatProblem(await noSuchCluster(cluster, session))]
     : [...noPrimaryLines(cluster, view), ...(await causeLines(reading, session))];
   // An error belongs on stderr, except in a watch, which would clear it from the screen.
-  if (format === 'pretty' && (!isAbsent || everyMs > 0)) return [members, ...notes].join('\n');
+  if (format === 'pretty' && (!isAbsent || everyMs > 0))
+    return [members, ...operationLines(reading.operations?.()), ...notes].join('\n');
   for (const line of notes) session.terminal.talk(line);
   return members;
+}
+
+function operationLines(records: readonly OperationRecord[] = []): readonly string[] {
+  return records
+    .filter(isUnfinished)
+    .toReversed()
+    .map((record) =>
+      record.state === 'running'
+        ? ` In progress: ${operationText(record)}: ${phaseText(record) || 'running'}`
+        : ` Unfinished: ${operationText(record)}: ${record.recovery}`,
+    );
 }
 
 function namedClusters(named: readonly string[], { scope, terminal }: Session): readonly string[] {

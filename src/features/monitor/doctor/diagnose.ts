@@ -2,6 +2,7 @@ import { withCluster } from './checks/check.ts';
 import { CONSISTENCY_CHECKS } from './checks/consistency.ts';
 import { ETCD_CHECKS } from './checks/etcd.ts';
 import { LEADERSHIP_CHECKS } from './checks/leadership.ts';
+import { operationsInProgress } from './checks/operations.ts';
 import { REPLICATION_CHECKS } from './checks/replication.ts';
 import { SECURITY_CHECKS } from './checks/security.ts';
 import { SERVICE_CHECKS } from './checks/services.ts';
@@ -12,6 +13,7 @@ import { type DoctorReport, type Finding, OLDER, SEVERITIES } from './report.ts'
 /** Findings of equal severity keep this order, which puts causes before their effects. */
 const CHECKS = [
   ETCD_CHECKS,
+  operationsInProgress,
   LEADERSHIP_CHECKS,
   REPLICATION_CHECKS,
   STORAGE_CHECKS,

@@ -1,6 +1,7 @@
 // Everything that doctor has measured. The checks derive their findings from it, without I/O.
 import type { ClusterView, MemberData } from '../../../core/model/cluster.ts';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { OperationRecord } from '../../../core/operations/record.ts';
 import { sharedSettings } from '../../alerts/shared-settings.ts';
 import type { BackupStatus } from '../../backup/status.ts';
 import type { RoutingStatus } from '../../routing/status.ts';
@@ -16,6 +17,7 @@ export interface Evidence {
   /** Undefined if etcd did not answer. `etcdError` then has the reason. */
   readonly view: ClusterView | undefined;
   readonly etcdError: string | undefined;
+  readonly operations?: readonly OperationRecord[] | undefined;
   readonly etcd: EtcdHealth | undefined;
   /** The systemd unit that runs etcd. */
   readonly etcdUnit: string;

@@ -59,6 +59,7 @@ export async function gatherEvidence(
     nowMs: Date.now(),
     view: found.reading?.view,
     etcdError: found.etcdError,
+    operations: found.reading?.operations?.(),
     etcd,
     etcdUnit: hasEtcd || members.some(({ inspection }) => inspection?.has_setup_etcd) ? SETUP_ETCD_UNIT : 'etcd',
     leader: found.leader,

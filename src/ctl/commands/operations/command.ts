@@ -1,0 +1,47 @@
+import type { Command } from 'commander';
+import { type CommandDefinition, withSession } from '../../command-definition.ts';
+import type { OperationFlags } from './operations.ts';
+
+export const operationsCommand: CommandDefinition = (program, parts) => {
+  const operations = program.command('operations').description('List, follow and cancel long operations');
+  const subcommand = (name: 'show' | 'follow' | 'cancel', id: string): Command =>
+    operations
+      .command(`${name} ${id}`)
+      .option('--cluster <name>', 'cluster name; the default is the configured scope')
+      .action(
+        withSession(program, parts, async (session, wanted: string | undefined, flags: OperationFlags) =>
+          (await import('./operations.ts'))[name](wanted, flags, session),
+        ),
+      );
+  operations
+    .command('list [cluster]', { isDefault: true })
+    .description('Show the running and the recent operations')
+    .option('--json', 'print a JSON array')
+    .action(
+      withSession(program, parts, async (session, cluster: string | undefined, flags: OperationFlags) =>
+        (await import('./operations.ts')).list({ ...flags, cluster }, session),
+      ),
+    );
+  subcommand('show', '[id]')
+    .description('Show one operation; the default is the one in progress, or else the latest')
+    .option('--json', 'print a JSON object');
+  subcommand('follow', '[id]')
+    .description('Show the progress of an operation until it ends, and exit with 1 unless it succeeded')
+    .option('--json', 'print the final record as a JSON object');
+  subcommand('cancel', '<id>')
+    .description('Stop an operation, and wait until it has stopped')
+    .option('--abandon', 'let other operations run although this one has stopped halfway; nothing is undone')
+    .option('--force', 'do not ask for confirmation');
+  operations.command('hold-setup <caller>', { hidden: true }).action(
+    withSession(program, parts, async (session, caller: string) => {
+      const [{ holdRecord }, { namedCluster }] = await Promise.all([
+        import('../../../client/record/remote-owner.ts'),
+        import('../../../client/read-cluster.ts'),
+      ]);
+      const records = session.dcs.operations(namedCluster(undefined, session));
+      const request = { kind: 'setup', requestedBy: caller, withoutEtcd: 'continue' } as const;
+      await holdRecord(records, request, { input: process.stdin, output: process.stdout });
+      return 0;
+    }),
+  );
+};

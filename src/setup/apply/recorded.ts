@@ -1,0 +1,113 @@
+// The operation record of `setup apply`. The installer reaches the cluster only over SSH, so a node holds the record for it.
+import { operatorIdentity } from '../../client/operator-identity.ts';
+import type { RunningOperation } from '../../client/record/operation.ts';
+import { operationProblem } from '../../client/record/owner.ts';
+import { RemoteHolder } from '../../client/record/remote-owner.ts';
+import type { TaskProgress } from '../../core/model/task.ts';
+import { HOST_ERRORS } from '../../errors/features/host.ts';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { deadlineIn, pause } from '../../system/deadline.ts';
+import { PROCESS_CLOCK } from '../../system/process-clock.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
+import { kornakctl } from '../observe/live-cluster.ts';
+import type { Plan, Step } from '../plan/step.ts';
+import { UNITS } from '../render/layout.ts';
+import type { ApplyContext } from './step-runner.ts';
+
+export interface SetupOperation extends Pick<RunningOperation, 'signal' | 'progress'> {
+  /** Undefined if the run has no record. */
+  readonly id: string | undefined;
+  confirm(): Promise<void>;
+}
+
+type Work = (operation: SetupOperation) => Promise<void>;
+
+interface Held {
+  readonly id: string;
+  readonly node: Host;
+  readonly holder: RemoteHolder;
+  readonly isBinding: (problem: Problem) => boolean;
+}
+
+const REPORT_MS = 1_000;
+const UNRECORDED: SetupOperation = {
+  id: undefined,
+  signal: new AbortController().signal,
+  progress: () => undefined,
+  confirm: () => Promise.resolve(),
+};
+
+/** `node` is undefined if no member is running, as in a new cluster or without etcd. */
+export async function recorded(
+  plan: Plan,
+  node: Host | undefined,
+  { shellFor, warn }: Pick<ApplyContext, 'shellFor' | 'warn'>,
+  work: Work,
+): Promise<void> {
+  if (node === undefined || plan.stages.length === 0) return work(UNRECORDED);
+  // Every other operation needs etcd in order to finish, so only an operator can stop its repair.
+  const isRepair = plan.stages.some(({ steps }) => steps.some(changesEtcd));
+  const isBinding = ({ code }: Problem): boolean => !isRepair || code === HOST_ERRORS.taskCancelled.code;
+  const pipes = shellFor(node).open(kornakctl('operations', 'hold-setup', operatorIdentity()));
+  try {
+    const holder = new RemoteHolder(pipes);
+    const { id, problem } = (await holder.greeting) ?? {};
+    if (id !== undefined) return await runHeld({ id, node, holder, isBinding }, work);
+    if (problem !== undefined && isBinding(problem)) throw new Refusal(problem);
+    warn(
+      problem === undefined
+        ? `other operations will not see this run, because kornakctl on ${node.name} could not record it; it may be older than 0.3`
+        : `${problem.message}; continuing anyway, because the plan changes etcd`,
+    );
+    await work(UNRECORDED);
+  } finally {
+    pipes.close();
+  }
+}
+
+function changesEtcd(step: Step): boolean {
+  return step.kind === 'joinEtcd' || step.kind === 'leaveEtcd' || ('unit' in step && step.unit === UNITS.etcd);
+}
+
+async function runHeld({ id, node, holder, isBinding }: Held, work: Work): Promise<void> {
+  const [stopped, ended] = [new AbortController(), new AbortController()];
+  const lost = SETUP_ERRORS.connectionLost({
+    host: hostLabel(node),
+    step: 'hold the operation record',
+    detail: 'kornakctl no longer answers',
+  });
+  let progress: TaskProgress = { phase: 'starting' };
+  const report = async (kind: 'progress' | 'confirm'): Promise<void> => {
+    const { problem } = (await holder.send({ kind, progress })) ?? { problem: lost };
+    if (problem !== undefined && isBinding(problem)) stopped.abort(new Refusal(problem));
+  };
+  const keepReporting = async (): Promise<void> => {
+    while (!ended.signal.aborted) {
+      await report('progress');
+      await pause(REPORT_MS, deadlineIn(PROCESS_CLOCK, REPORT_MS, ended.signal));
+    }
+  };
+  const reporting = keepReporting();
+  let problem: Problem | undefined;
+  try {
+    await work({
+      id,
+      signal: stopped.signal,
+      progress(now) {
+        progress = now;
+      },
+      confirm: () => report('confirm').then(() => stopped.signal.throwIfAborted()),
+    });
+  } catch (error) {
+    // The lines after the first quote a host's logs, which do not belong in etcd.
+    const failure = operationProblem('setup', error);
+    problem = { ...failure, message: failure.message.split('\n', 1).join('') };
+    throw error;
+  } finally {
+    ended.abort();
+    await reporting;
+    await holder.send({ kind: 'end', problem });
+  }
+}

@@ -1,0 +1,83 @@
+import { once } from 'node:events';
+import { beforeEach, expect, test } from 'vitest';
+import { ctlProgram } from '../../../src/cli/program.ts';
+import { exitCodeOf } from '../../../src/cli/run.ts';
+import { etcdDcs } from '../../../src/client/etcd-dcs.ts';
+import type { Checkpoint } from '../../../src/client/record/operation.ts';
+import { OPERATION_ERRORS } from '../../../src/errors/operations.ts';
+import { OperationsRig, type RigProcess } from '../../support/operations-rig.ts';
+import { aSession, BATMAN } from '../ctl/a-session.ts';
+
+const RECOVERY = 'run "kornakctl restore --resume"';
+
+let rig: OperationsRig;
+let owner: RigProcess;
+
+beforeEach(() => {
+  rig = new OperationsRig();
+  owner = rig.process('pg1');
+  for (const [name, value] of Object.entries(BATMAN)) rig.store.write(rig.keys.prefix + name, value);
+});
+
+async function ctl(line: string) {
+  const dcs = { ...etcdDcs(rig.store, 'service'), operations: () => rig.process('laptop').operations };
+  const session = { ...aSession({ scope: 'batman', answers: ['n'] }), dcs };
+  const { terminal } = session;
+  const codes: number[] = [];
+  ctlProgram({ terminal, ownVersion: () => '', open: () => Promise.resolve(session), done: (code) => codes.push(code) })
+    .parseAsync(line.split(' '), { from: 'user' })
+    .catch((error: unknown) => codes.push(exitCodeOf(error, terminal)));
+  while (codes.length === 0) await rig.advance(200);
+  return { code: codes[0], out: terminal.text, err: terminal.talkLines.join('\n') };
+}
+
+async function startRestore(checkpoint: Checkpoint = {}): Promise<string> {
+  const { record } = await owner.operations.start({ kind: 'restore' }, async (operation) => {
+    operation.progress({ phase: 'copying\u001b[2J', fraction: 0.4, waiting_for: 'the repository' });
+    await operation.confirm(checkpoint);
+    await once(operation.signal, 'never', { signal: operation.signal });
+  });
+  await rig.advance(200);
+  return record().id;
+}
+
+test.each(['operations', 'operations batman', 'operations show', 'list', 'doctor'])(
+  '"%s" shows the running operation',
+  async (line) => {
+    const id = await startRestore();
+    const { out } = await ctl(line);
+    for (const part of [id.slice(-6), 'restore', 'alice', 'waiting for the repository, 40 %'])
+      expect(out).toContain(part);
+    expect(out).not.toContain('\u001b[2J');
+  },
+);
+
+test('cancel asks first, takes the short id, and waits for the owner', async () => {
+  const id = await startRestore();
+  expect((await ctl(`operations cancel ${id}`)).code).toBe(1);
+  expect((await ctl(`operations cancel ${id.slice(-6)} --force`)).code).toBe(0);
+  expect(JSON.parse((await ctl('operations --json')).out)).toMatchObject([{ id, state: 'cancelled' }]);
+  expect((await ctl(`operations cancel ${id} --force`)).err).toContain(OPERATION_ERRORS.notRunning.code);
+  expect((await ctl('list')).out).not.toContain(id);
+});
+
+test('follow exits with 0 after a success, and refuses an unknown id', async () => {
+  await owner.operations.run({ kind: 'dump' }, () => Promise.resolve());
+  expect((await ctl('operations follow')).code).toBe(0);
+  expect(await ctl('operations follow nope')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining(OPERATION_ERRORS.notFound.code),
+  });
+});
+
+test('an operation that stops halfway shows how to finish it, until it is abandoned', async () => {
+  const id = await startRestore({ recovery: RECOVERY });
+  const abandon = `operations cancel ${id} --abandon --force`;
+  expect((await ctl(abandon)).err).toContain(OPERATION_ERRORS.stillRunning.code);
+  owner.isConnected = false;
+  expect(await ctl('operations follow')).toMatchObject({ code: 1, err: expect.stringContaining(RECOVERY) });
+  expect((await ctl('list')).out).toContain(RECOVERY);
+  expect((await ctl('doctor --json')).out).toContain('operation-unfinished');
+  expect((await ctl(abandon)).code).toBe(0);
+  expect((await ctl('list')).out).not.toContain(id);
+});
