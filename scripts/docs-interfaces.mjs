@@ -17,8 +17,7 @@ const endpoints = [HEALTH_CHECK, ...CONTRACT].map((it) => [
   it.doc.replaceAll('|', '\\|'),
 ]);
 const features = await Promise.all(Object.values(FEATURES).map((load) => load()));
-const below = (name, routes) =>
-  routes.map(({ method, path, doc }) => ({ method, path: `/kornak/${name}${path}`, doc }));
+const below = (name, routes) => routes.map((route) => ({ ...route, path: `/kornak/${name}${route.path}` }));
 const featureRoutes = [
   ...features.flatMap(({ name, routes }) => below(name, routes)),
   ...below(':feature', TASK_ROUTES),

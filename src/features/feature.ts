@@ -9,14 +9,13 @@ import type { ClusterView } from '../core/model/cluster.ts';
 import type { FeatureReply, FeatureRequest, MemberStatus } from '../core/model/feature-messages.ts';
 import type { JsonRecord } from '../core/model/json-record.ts';
 import type { Redacted } from '../core/model/redacted.ts';
-import type { TaskProgress, TaskRecord } from '../core/model/task.ts';
-import type { Dcs } from '../client/client.ts';
+import type { TaskRecord } from '../core/model/task.ts';
+import type { Dcs, DcsReader } from '../client/client.ts';
 import type { OperationRecord } from '../core/operations/record.ts';
 import type { StopRequest } from '../core/stop/writes.ts';
 import type { Problem } from '../errors/problem.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log, LogLevel } from '../ports/log.ts';
-import type { EtcdStore } from '../store/etcd-store.ts';
 import type { SystemAccount } from '../system/as-account.ts';
 import type { ClusterStop } from './host/cluster-stop.ts';
 
@@ -29,7 +28,7 @@ export interface Feature<Name extends FeatureName = FeatureName, State = unknown
   metrics?(state: State): readonly FeatureMetric[];
   /**
    * Called when the feature is configured, or on its first request. It must return quickly and leave slow work to `context.repeat`
-   * or to a task. If it throws, the host logs the error and tries again later.
+   * or to an operation. If it throws, the host logs the error and tries again later.
    */
   start(context: FeatureContext<Name>): State | Promise<State>;
 }
@@ -76,26 +75,30 @@ export interface FeatureContext<Name extends FeatureName = FeatureName> {
   onChange(listener: () => void): void;
   /** Runs `work` now, and again `intervalMs` after each run ends, until the feature stops. A failure is logged once while it repeats. */
   repeat(intervalMs: number, work: () => void | Promise<void>): void;
+  /** Keeps an otherwise idle host running until `work` has ended, and logs its failure. */
+  inBackground(work: Promise<unknown>): void;
   /** Aborted when the feature stops. */
   readonly signal: AbortSignal;
   /** Runs when the feature stops. The host waits 3 s at most. It does not run if the host is killed. */
   onStop(cleanUp: () => void | Promise<void>): void;
   /** Calls any member's REST API with this machine's credentials. See `callMember` and `callFeature` in src/ctl. */
   readonly callApi: CallApi;
-  /** The same access to the cluster's keys that kornakctl has. */
-  readonly dcs: Dcs;
-  readonly store: EtcdStore;
+  readonly dcs: ClusterAccess[Name];
   readonly keys: FeatureKeys;
   readonly operations: FeatureOperations;
   /** The request with which this operation stops the whole cluster, and commits new data on this member. */
   clusterStop(operation: Omit<StopRequest, 'member'>): ClusterStop;
-  readonly tasks: Tasks;
   /** Logs the event and stores it in etcd, where `kornakctl events` shows it. Best effort. */
   publish(event: FeatureEvent): void;
   readonly log: Log;
   readonly clock: Clock;
   /** This feature's directory in the state directory. It exists, and belongs to the PostgreSQL account. */
   readonly dir: string;
+}
+
+/** Features only read the cluster's keys. The dashboard acts for an operator, so it can make the same requests as kornakctl. */
+interface ClusterAccess extends Record<FeatureName, DcsReader & Pick<Dcs, 'operations'>> {
+  readonly dashboard: Dcs;
 }
 
 export interface ClusterState {
@@ -181,22 +184,6 @@ export interface FeatureOperations extends Pick<Operations, 'start' | 'run' | 'c
   list(): readonly OperationRecord[];
   /** An operation that this feature started on this member, with its complete result. */
   task(id: string): TaskRecord | undefined;
-}
-
-/** Operations without a record in etcd. New code uses `FeatureOperations`. */
-export interface Tasks {
-  /** Returns once the record is stored. A `KornakError` from `run` becomes the task's problem. Reply with `accepted(record)`. */
-  start(kind: string, run: (task: RunningTask) => Promise<unknown>): Promise<TaskRecord>;
-  get(id: string): TaskRecord | undefined;
-  /** The most recent tasks, newest first. One that was running when the host died is `interrupted`. */
-  list(): readonly TaskRecord[];
-}
-
-export interface RunningTask {
-  readonly id: string;
-  /** Aborted when an operator cancels the task or the feature stops. */
-  readonly signal: AbortSignal;
-  progress(progress: TaskProgress): void;
 }
 
 export interface FeatureEvent {

@@ -1,7 +1,9 @@
 // Declares a feature's routes, each with the schemas of its body and its query.
 import type { z } from 'zod';
 import type { FeatureReply } from '../core/model/feature-messages.ts';
+import { HOST_ERRORS } from '../errors/features/host.ts';
 import type { FeatureRoute, RouteRequest } from './feature.ts';
+import { refused } from './reply.ts';
 
 export interface ValidRequest<Body, Query> extends Omit<RouteRequest, 'body' | 'query'> {
   readonly body: Body;
@@ -11,7 +13,7 @@ export interface ValidRequest<Body, Query> extends Omit<RouteRequest, 'body' | '
 export interface RouteDefinition<State, Body, Query> extends Pick<FeatureRoute<State>, 'method' | 'path' | 'doc'> {
   /** Use `z.strictObject` where a mistyped field, such as `dry_run`, would do harm. */
   readonly body?: z.ZodType<Body>;
-  /** Its values arrive as text. */
+  /** It also receives the parameters in the path. All values arrive as text. */
   readonly query?: z.ZodType<Query>;
   handle(request: ValidRequest<Body, Query>, state: State): FeatureReply | Promise<FeatureReply>;
 }
@@ -30,12 +32,18 @@ export type DefineRoute<State> = <Body = unknown, Query = unknown>(
   definition: RouteDefinition<State, Body, Query>,
 ) => FeatureRoute<State>;
 
-/** `reject` builds the feature's response to an invalid request, with its own status and error code. */
-export function routesOf<State>(reject: (invalid: Invalid, request: RouteRequest) => FeatureReply): DefineRoute<State> {
+/** `reject` builds the feature's response to an invalid request, with its own status and error code. The default is 400. */
+export function routesOf<State>(
+  reject: (invalid: Invalid, request: RouteRequest) => FeatureReply = ({ detail }) =>
+    refused(400, HOST_ERRORS.invalidRequest({ detail })),
+): DefineRoute<State> {
   return <Body, Query>(definition: RouteDefinition<State, Body, Query>) => ({
     ...definition,
     handle(request, state) {
-      const [body, query] = [definition.body?.safeParse(request.body), definition.query?.safeParse(request.query)];
+      const [body, query] = [
+        definition.body?.safeParse(request.body),
+        definition.query?.safeParse({ ...request.query, ...request.params }),
+      ];
       const error = body?.error ?? query?.error;
       if (error !== undefined) return reject(invalidOf(error), request);
       return definition.handle({ ...request, body: body?.data as Body, query: query?.data as Query }, state);

@@ -1,8 +1,13 @@
-// The routes of features in the OpenAPI document. Their bodies are described only as JSON.
+// The routes of features in the OpenAPI document. Their responses are described only as JSON.
+import { z } from 'zod';
 import type { Endpoint } from '../endpoint.ts';
+import { schemaOrReference } from './json-schema.ts';
 
 /** `path` is complete, and has segments such as `:id`. */
-export type FeatureRouteInfo = Pick<Endpoint, 'method' | 'path' | 'doc'>;
+export interface FeatureRouteInfo extends Pick<Endpoint, 'method' | 'path' | 'doc'> {
+  readonly body?: z.ZodType;
+  readonly query?: z.ZodType;
+}
 
 const TEXT = { type: 'string' };
 const PROBLEM = {
@@ -21,7 +26,7 @@ export const FEATURE_RESPONSES = {
 
 export function featurePaths(routes: readonly FeatureRouteInfo[]): Readonly<Record<string, object>> {
   const paths: Record<string, object> = {};
-  for (const { method, path, doc } of routes) {
+  for (const { method, path, doc, body, query } of routes) {
     const template = path.replaceAll(/:(\w+)/g, '{$1}');
     const parameters = [...path.matchAll(/:(\w+)/g)].map(([, name]) => ({
       name,
@@ -32,7 +37,11 @@ export function featurePaths(routes: readonly FeatureRouteInfo[]): Readonly<Reco
     const operation = {
       description: doc,
       security: [{ basic: [] }],
-      requestBody: method === 'GET' || method === 'DELETE' ? undefined : { content: { 'application/json': {} } },
+      parameters: query && queryParameters(query, path),
+      requestBody:
+        method === 'GET' || method === 'DELETE'
+          ? undefined
+          : { content: { 'application/json': { schema: body && schemaOrReference(body) } } },
       responses: {
         '2XX': { $ref: '#/components/responses/FeatureResult' },
         default: { $ref: '#/components/responses/FeatureProblem' },
@@ -45,4 +54,11 @@ export function featurePaths(routes: readonly FeatureRouteInfo[]): Readonly<Reco
     };
   }
   return paths;
+}
+
+function queryParameters(query: z.ZodType, path: string): readonly object[] {
+  const { properties = {}, required = [] } = z.toJSONSchema(query, { io: 'input' });
+  return Object.entries(properties)
+    .filter(([name]) => !path.split('/').includes(`:${name}`))
+    .map(([name, schema]) => ({ name, in: 'query', required: required.includes(name), schema }));
 }

@@ -76,15 +76,15 @@ export class AdminService {
   }
 
   /** Lets this member switch by itself if kornakctl is interrupted after the primary has changed the passwords. */
-  async followRotation(): Promise<void> {
+  followRotation(): void {
     if (this.#isFollowing) return;
-    const { tasks, clock, dir } = this.context;
+    const { clock, dir, signal } = this.context;
     const step = async (): Promise<true | undefined> => {
       const record = await readRotation(dir);
       return record === undefined || record.phase === 'done' || (await this.rotation.follow(record)) || undefined;
     };
     this.#isFollowing = true;
-    await tasks.start('rotation', ({ signal }) =>
+    this.context.inBackground(
       poll(() => this.exclusively(step), FOLLOW_EVERY_MS, deadlineIn(clock, FOLLOW_MS, signal)).finally(() => {
         this.#isFollowing = false;
       }),

@@ -1,8 +1,9 @@
 import { z } from 'zod';
+import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
-import { Refusal } from '../../system/refusal.ts';
-import type { FeatureRoute, RouteRequest } from '../feature.ts';
-import { ok } from '../reply.ts';
+import type { FeatureRoute } from '../feature.ts';
+import { ok, refused } from '../reply.ts';
+import { type RouteDefinition, routesOf } from '../route.ts';
 import type { AdminService } from './admin-service.ts';
 import { portFacts, tuningFacts } from './facts.ts';
 import { acceptsSecrets, secretBody } from './inbox.ts';
@@ -35,18 +36,22 @@ const INSTALL = z.object({
 });
 const FORGET = z.object({ phase: z.enum(['staged', 'done']) });
 
-function parsed<Body>(schema: z.ZodType<Body>, body: unknown): Body {
-  const { data, error } = schema.safeParse(body);
-  if (error === undefined) return data;
-  throw new Refusal(ADMIN_ERRORS.invalidRequest({ field: error.issues[0]?.path.join('.') ?? '' }));
-}
+const route = routesOf<AdminService>(({ field }) => refused(409, ADMIN_ERRORS.invalidRequest({ field })));
 
-async function withSecrets<Body>(
-  schema: z.ZodType<Body>,
-  request: RouteRequest,
-  { context }: AdminService,
-): Promise<Body> {
-  return parsed(schema, await secretBody(request, context.dir, context.name));
+/** A body with secrets must come on a secure path. It is checked against the schema after it has been fetched from there. */
+function secretRoute<Body>(
+  definition: RouteDefinition<AdminService, Body, unknown>,
+  hasSecret: (body: JsonRecord) => boolean = () => true,
+): FeatureRoute<AdminService> {
+  const checked = route(definition);
+  return {
+    ...checked,
+    async handle(request, admin) {
+      const isOpen = !('inbox' in request.body) && !hasSecret(request.body);
+      const body = isOpen ? request.body : await secretBody(request, admin.context.dir, admin.context.name);
+      return checked.handle({ ...request, body }, admin);
+    },
+  };
 }
 
 export const ADMIN_ROUTES: readonly FeatureRoute<AdminService>[] = [
@@ -56,12 +61,13 @@ export const ADMIN_ROUTES: readonly FeatureRoute<AdminService>[] = [
     doc: 'Whether this request could carry secrets, and the state of a password rotation.',
     handle: async (request, admin) => ok(await admin.status(acceptsSecrets(request))),
   },
-  {
+  route({
     method: 'GET',
     path: '/tuning',
     doc: "The member's hardware, and the current values of the numeric PostgreSQL settings in `names`.",
-    handle: async ({ query }, { context }) => ok(await tuningFacts(context.member, (query['names'] ?? '').split(','))),
-  },
+    query: z.object({ names: z.string().default('') }),
+    handle: async ({ query }, { context }) => ok(await tuningFacts(context.member, query.names.split(','))),
+  }),
   {
     method: 'GET',
     path: '/ports',
@@ -74,35 +80,36 @@ export const ADMIN_ROUTES: readonly FeatureRoute<AdminService>[] = [
     doc: 'The PostgreSQL users and their rights.',
     handle: async (_, admin) => ok(await admin.exclusively(() => listUsers(admin.sql))),
   },
-  {
-    method: 'POST',
-    path: '/access',
-    doc: 'Plans a change to a user or database, and runs it if the plan is `confirmed`. A verifier needs TLS and authentication.',
-    async handle(request, admin) {
-      const open = 'inbox' in request.body ? undefined : parsed(ACCESS, request.body);
-      const { change, confirmed } =
-        open === undefined || 'verifier' in open.change ? await withSecrets(ACCESS, request, admin) : open;
-      return ok({ plan: await admin.exclusively(() => admin.changeAccess(change, confirmed)) });
+  secretRoute(
+    {
+      method: 'POST',
+      path: '/access',
+      doc: 'Plans a change to a user or database, and runs it if the plan is `confirmed`. A verifier needs TLS and authentication.',
+      body: ACCESS,
+      async handle({ body: { change, confirmed } }, admin) {
+        return ok({ plan: await admin.exclusively(() => admin.changeAccess(change, confirmed)) });
+      },
     },
-  },
-  {
+    ({ change }) => isRecord(change) && 'verifier' in change,
+  ),
+  secretRoute({
     method: 'POST',
     path: '/rotation',
     doc: 'Stores new passwords for the agent without using them yet. It needs TLS and authentication.',
-    async handle(request, admin) {
-      const { rotation, dry_run: isDryRun } = await withSecrets(STAGE, request, admin);
+    body: STAGE,
+    async handle({ body: { rotation, dry_run: isDryRun } }, admin) {
       if (isDryRun) return ok({ is_current: await admin.exclusively(() => admin.rotation.check(rotation)) });
       await admin.exclusively(() => admin.rotation.stage(rotation));
-      await admin.followRotation();
+      admin.followRotation();
       return ok({});
     },
-  },
+  }),
   {
     method: 'POST',
     path: '/rotation/:id/commit',
     doc: 'On the primary: gives the roles the stored passwords.',
     async handle({ params: { id = '' } }, admin) {
-      await admin.followRotation();
+      admin.followRotation();
       await admin.exclusively(() => admin.rotation.commit(id));
       admin.context.publish({ kind: 'admin.passwords', text: `changed the agents' passwords (rotation ${id})` });
       return ok({});
@@ -114,35 +121,36 @@ export const ADMIN_ROUTES: readonly FeatureRoute<AdminService>[] = [
     doc: 'Makes the agent use the stored passwords.',
     async handle({ params: { id = '' } }, admin) {
       const status = await admin.exclusively(() => admin.rotation.activate(id));
-      if (status.phase !== 'done') await admin.followRotation();
+      if (status.phase !== 'done') admin.followRotation();
       return ok(status);
     },
   },
-  {
+  route({
     method: 'POST',
     path: '/rotation/:id/forget',
     doc: 'Deletes the stored passwords of a rotation that is in the given `phase`: staged or done.',
+    body: FORGET,
     async handle({ params: { id = '' }, body }, admin) {
-      await admin.exclusively(() => admin.rotation.forget(id, parsed(FORGET, body).phase));
+      await admin.exclusively(() => admin.rotation.forget(id, body.phase));
       return ok({});
     },
-  },
+  }),
   {
     method: 'GET',
     path: '/certificates',
     doc: "The member's certificates, and what is wrong with them.",
     handle: async (_, { context }) => ok(await installedCertificates(context)),
   },
-  {
+  secretRoute({
     method: 'POST',
     path: '/certificates',
     doc: 'Replaces certificates and keys, and reloads the servers. It needs TLS and authentication.',
-    async handle(request, admin) {
-      const { certificates, dry_run: isDryRun } = await withSecrets(INSTALL, request, admin);
+    body: INSTALL,
+    async handle({ body: { certificates, dry_run: isDryRun } }, admin) {
       await admin.exclusively(() => installCertificates(admin.context, certificates, isDryRun));
       const text = `replaced the certificates for ${certificates.map(({ service }) => service).join(', ')}`;
       if (!isDryRun) admin.context.publish({ kind: 'admin.certificates', text });
       return ok({});
     },
-  },
+  }),
 ];

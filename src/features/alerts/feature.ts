@@ -1,17 +1,18 @@
 import { randomBytes } from 'node:crypto';
-import { textField } from '../../core/layout/fields.ts';
+import { z } from 'zod';
 import type { FeatureReply } from '../../core/model/feature-messages.ts';
 import { ALERTS_ERRORS } from '../../errors/features/alerts.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { Feature, RouteRequest } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
+import { routesOf } from '../route.ts';
 import { Alerting } from './alerting.ts';
 import { testNotification } from './channels/notification.ts';
 import { missingMembers } from './conditions/members.ts';
 import { metricsOf, silenceStatus, statusOf } from './current-status.ts';
 import { LedgerFile } from './ledger/ledger-file.ts';
 import { withoutMember } from './ledger/roster.ts';
-import { requestedSilence, withSilenceEnded } from './ledger/silences.ts';
+import { requestedSilence, SILENCE_REQUEST, type ValidSilence, withSilenceEnded } from './ledger/silences.ts';
 import { currentView } from './observer.ts';
 import type { TestResponse } from './status.ts';
 
@@ -19,6 +20,11 @@ const CALM_INTERVAL_MS = 2_000;
 const BUSY_INTERVAL_MS = 750;
 /** Requests reuse readings of this age, so that frequent polling costs little. */
 const FRESH_MS = 2_000;
+
+const route = routesOf<Alerting>();
+const silenceRoute = routesOf<Alerting>(({ message }) =>
+  refused(400, ALERTS_ERRORS.invalidSilence({ detail: message })),
+);
 
 export const alertsFeature: Feature<'alerts', Alerting> = {
   name: 'alerts',
@@ -40,16 +46,35 @@ export const alertsFeature: Feature<'alerts', Alerting> = {
   },
   routes: [
     { method: 'GET', path: '/status', doc: 'Active alerts, silences and the state of the channels.', handle: status },
-    { method: 'GET', path: '/report', doc: 'The alert state that members exchange. Internal.', handle: report },
-    {
+    route({
+      method: 'GET',
+      path: '/report',
+      doc: 'The alert state that members exchange. Internal.',
+      query: z.object({ pull: z.string().optional(), fresh: z.string().optional() }),
+      handle: ({ query }, alerting) => report(query.pull, query.fresh === 'true', alerting),
+    }),
+    route({
       method: 'POST',
       path: '/test',
       doc: 'Sends a test notification to every channel, or to `channel`.',
-      handle: test,
-    },
-    { method: 'POST', path: '/silences', doc: 'Silences `alert` for `seconds`.', handle: silence },
+      body: z.object({ channel: z.string().nullish() }),
+      handle: ({ body }, alerting) => test(body.channel || undefined, alerting),
+    }),
+    silenceRoute({
+      method: 'POST',
+      path: '/silences',
+      doc: 'Silences `alert` for `seconds`.',
+      body: SILENCE_REQUEST,
+      handle: ({ body }, alerting) => silence(body, alerting),
+    }),
     { method: 'DELETE', path: '/silences/:id', doc: 'Ends a silence.', handle: endSilence },
-    { method: 'POST', path: '/forget', doc: 'Stops expecting the removed `member` to return.', handle: forget },
+    route({
+      method: 'POST',
+      path: '/forget',
+      doc: 'Stops expecting the removed `member` to return.',
+      body: z.object({ member: z.string() }),
+      handle: ({ body }, alerting) => forget(body.member, alerting),
+    }),
   ],
 };
 
@@ -58,8 +83,8 @@ async function status(_: RouteRequest, alerting: Alerting): Promise<FeatureReply
   return ok(statusOf(alerting));
 }
 
-async function report({ query: { pull, fresh } }: RouteRequest, alerting: Alerting): Promise<FeatureReply> {
-  if (fresh === 'true') await Promise.all([alerting.firstRound(), alerting.collector.refresh(FRESH_MS)]);
+async function report(pull: string | undefined, isFresh: boolean, alerting: Alerting): Promise<FeatureReply> {
+  if (isFresh) await Promise.all([alerting.firstRound(), alerting.collector.refresh(FRESH_MS)]);
   if (pull !== undefined) {
     await alerting.peers.pull(pull);
     alerting.flush();
@@ -67,8 +92,7 @@ async function report({ query: { pull, fresh } }: RouteRequest, alerting: Alerti
   return ok(alerting.report());
 }
 
-async function test({ body }: RouteRequest, alerting: Alerting): Promise<FeatureReply> {
-  const channel = textField(body, 'channel');
+async function test(channel: string | undefined, alerting: Alerting): Promise<FeatureReply> {
   const outboxes = alerting.outboxes.filter((outbox) => channel === undefined || outbox.channel.name === channel);
   if (channel !== undefined && outboxes.length === 0) return refused(404, ALERTS_ERRORS.noSuchChannel({ channel }));
   const notification = testNotification(newId(), alerting.context.clock.wallAt(), alerting.sender);
@@ -76,7 +100,7 @@ async function test({ body }: RouteRequest, alerting: Alerting): Promise<Feature
   return ok({ results } satisfies TestResponse);
 }
 
-async function silence({ body }: RouteRequest, alerting: Alerting): Promise<FeatureReply> {
+async function silence(body: ValidSilence, alerting: Alerting): Promise<FeatureReply> {
   await alerting.catchUp(FRESH_MS);
   const created = requestedSilence(body, alerting.ledger, newId().slice(0, 8), alerting.wallMs);
   if (typeof created === 'string') return refused(400, ALERTS_ERRORS.invalidSilence({ detail: created }));
@@ -92,8 +116,7 @@ async function endSilence({ params: { id = '' } }: RouteRequest, alerting: Alert
   return ok({ id });
 }
 
-async function forget({ body }: RouteRequest, alerting: Alerting): Promise<FeatureReply> {
-  const name = textField(body, 'member') ?? '';
+async function forget(name: string, alerting: Alerting): Promise<FeatureReply> {
   await alerting.catchUp(0);
   const view = currentView(alerting.context);
   const refusal = (detail: string): FeatureReply => refused(409, ALERTS_ERRORS.cannotForget({ name, detail }));

@@ -18,6 +18,7 @@ export class ClusterFeed {
   #revision: number | undefined;
   #isCurrent = false;
   #state: ClusterState | undefined;
+  #operations: readonly OperationRecord[] | undefined;
   #watch: Watch | undefined;
   #retry: NodeJS.Timeout | undefined;
   #isStopped = false;
@@ -64,7 +65,8 @@ export class ClusterFeed {
   }
 
   operations(): readonly OperationRecord[] {
-    return operationsOf([...this.#stored.values()], this.#keys);
+    this.#operations ??= operationsOf([...this.#stored.values()], this.#keys);
+    return this.#operations;
   }
 
   get(key: string): StoredKey | undefined {
@@ -99,6 +101,7 @@ export class ClusterFeed {
 
   #changed(): void {
     this.#state = undefined;
+    this.#operations = undefined;
     this.#onChange();
   }
 }

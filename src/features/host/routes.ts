@@ -5,14 +5,12 @@ import type { FeatureRoute, RouteRequest } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
 import type { HostedOperations } from './feature-operations.ts';
 
-type Tasks = Pick<HostedOperations, 'task' | 'tasks' | 'cancel'>;
-
-const getTask: FeatureRoute<Tasks>['handle'] = ({ params: { id = '' } }, tasks) => {
+const getTask: FeatureRoute<HostedOperations>['handle'] = ({ params: { id = '' } }, tasks) => {
   const task = tasks.task(id);
   return task === undefined ? refused(404, HOST_ERRORS.noTask({ id })) : ok(task);
 };
 
-export const TASK_ROUTES: readonly FeatureRoute<Tasks>[] = [
+export const TASK_ROUTES: readonly FeatureRoute<HostedOperations>[] = [
   {
     method: 'GET',
     path: '/tasks',

@@ -1,5 +1,6 @@
 // One started feature: its context, its requests and its stop. An error in the feature is logged and goes no further.
 import { setMaxListeners } from 'node:events';
+import type { Dcs } from '../../client/client.ts';
 import type { FeatureName, FeatureSettings } from '../../config/features/index.ts';
 import type { Keys } from '../../core/layout/keys.ts';
 import type { FeatureReply, FeatureRequest } from '../../core/model/feature-messages.ts';
@@ -7,6 +8,7 @@ import { STAYS_DOWN } from '../../core/stop/obstacles.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { problemFields } from '../../errors/problem.ts';
 import type { Log } from '../../ports/log.ts';
+import type { Store } from '../../ports/store.ts';
 import { realPath } from '../../postgres/control/find-postmaster.ts';
 import { serverProcesses } from '../../postgres/control/kill-server.ts';
 import type { AuditTrail } from '../../store/audit-trail.ts';
@@ -20,16 +22,14 @@ import { featureKeys } from './feature-keys.ts';
 import { HostedOperations } from './feature-operations.ts';
 import { logFailure, problemOf } from './problem-of.ts';
 import { matchRoute, TASK_ROUTES } from './routes.ts';
-import { TaskRunner } from './task-runner.ts';
 
 const STOP_MS = 3_000;
 const EVENT_TEXT_MAX = 500;
 
 /** What all features of a host share. */
-export interface Shared extends Pick<
-  FeatureContext,
-  'scope' | 'name' | 'member' | 'callApi' | 'dcs' | 'store' | 'clock' | 'log'
-> {
+export interface Shared extends Pick<FeatureContext, 'scope' | 'name' | 'member' | 'callApi' | 'clock' | 'log'> {
+  readonly dcs: Dcs;
+  readonly store: Store;
   readonly stateDir: string;
   readonly clusterKeys: Keys;
   readonly feed: ClusterFeed;
@@ -60,9 +60,9 @@ export class RunningFeature {
   readonly #held = new Set<HeldKey>();
   /** The last failure of each piece of repeated work. */
   readonly #failures = new WeakMap<object, string>();
-  readonly #tasks: TaskRunner;
   readonly #operations: HostedOperations;
   #state: unknown;
+  #backgroundCount = 0;
 
   constructor(feature: Feature, shared: Shared) {
     const { name } = feature;
@@ -73,13 +73,12 @@ export class RunningFeature {
     this.#log = { log: (level, text, fields) => shared.log.log(level, text, { feature: name, ...fields }) };
     this.#dir = `${shared.stateDir}/features/${name}`;
     const place = { dir: `${this.#dir}/tasks`, owner: shared.member?.runAs, log: this.#log, signal };
-    this.#tasks = new TaskRunner({ feature: name, member: shared.name, ...place });
     const records = { operations: shared.dcs.operations(shared.scope), watched: () => shared.feed.operations() };
     this.#operations = new HostedOperations({ feature: name, ...records, ...place });
   }
 
   get isBusy(): boolean {
-    return this.#tasks.isBusy || this.#operations.isBusy;
+    return this.#operations.isBusy || this.#backgroundCount > 0;
   }
 
   /** If it rejects, call `stop`. */
@@ -102,15 +101,7 @@ export class RunningFeature {
     const own = matchRoute(this.#feature.routes, request);
     if (own !== undefined) return own.route.handle(own.request, this.#state);
     const common = matchRoute(TASK_ROUTES, request);
-    if (common !== undefined)
-      return common.route.handle(common.request, {
-        task: (id) => this.#tasks.get(id) ?? this.#operations.task(id),
-        tasks: () => [...this.#tasks.list(), ...this.#operations.tasks()],
-        cancel: (id, by) => {
-          this.#tasks.cancel(id);
-          this.#operations.cancel(id, by);
-        },
-      });
+    if (common !== undefined) return common.route.handle(common.request, this.#operations);
     const { feature, method, path } = request;
     return refused(404, HOST_ERRORS.noRoute({ feature, method, path }));
   }
@@ -128,11 +119,7 @@ export class RunningFeature {
     this.#stopped.abort();
     const deadline = deadlineIn(this.#shared.clock, STOP_MS);
     await within(
-      Promise.all([
-        this.#tasks.allEnded(),
-        this.#operations.allEnded(),
-        ...this.#cleanUps.map((work) => this.#guarded(work)),
-      ]),
+      Promise.all([this.#operations.allEnded(), ...this.#cleanUps.map((work) => this.#guarded(work))]),
       deadline,
     );
     await within(Promise.all([...this.#held].map((key) => key.release())), deadline);
@@ -147,7 +134,6 @@ export class RunningFeature {
       member,
       callApi,
       dcs,
-      store,
       clock,
       settings: () => current.settings(),
       sources: current.sources,
@@ -156,11 +142,11 @@ export class RunningFeature {
       onChange: (listener) => void this.#listeners.push(listener),
       onStop: (cleanUp) => void this.#cleanUps.push(cleanUp),
       repeat: (intervalMs, work) => void this.#repeat(intervalMs, work),
+      inBackground: (work) => void this.#inBackground(work),
       signal: this.#stopped.signal,
       keys: featureKeys({ store, feed, clock, root, held: this.#held }),
       operations: this.#operations,
       clusterStop: (operation) => new ClusterStop(this.#stopParts(), { ...operation, member: name }),
-      tasks: this.#tasks,
       publish: (event) => this.#publish(event),
       log: this.#log,
       dir: this.#dir,
@@ -182,6 +168,12 @@ export class RunningFeature {
       await this.#guarded(work);
       await pause(intervalMs, deadlineIn(this.#shared.clock, intervalMs, signal));
     }
+  }
+
+  async #inBackground(work: Promise<unknown>): Promise<void> {
+    this.#backgroundCount += 1;
+    await work.catch((error: unknown) => logFailure(this.#log, this.#feature.name, error));
+    this.#backgroundCount -= 1;
   }
 
   async #guarded(work: () => void | Promise<void>): Promise<void> {

@@ -1,18 +1,18 @@
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
-import type { Feature, FeatureContext, FeatureRoute, LocalMember, RouteRequest } from '../feature.ts';
+import type { Feature, FeatureContext, LocalMember } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
+import { type RouteDefinition, routesOf } from '../route.ts';
 import { diagnoseFromMember } from './doctor/from-member.ts';
 import { inspectMember } from './doctor/inspect-member.ts';
 import { collectMemberFacts } from './facts/collect.ts';
 import { collectLogs } from './logs/collect-logs.ts';
 import { LogSources } from './logs/sources.ts';
-import { choice, InvalidParameter } from './parameters.ts';
+import { LOGS_QUERY, STATS_QUERY } from './requests.ts';
 import { secretsIn, withoutSecretText, withoutSecretValues } from './secrets.ts';
 import { collectStats, serverOf } from './stats/collect-stats.ts';
 import type { MemberStatements } from './cli/enable-statements.ts';
 import { createStatementsExtension, statementsState } from './stats/statements.ts';
-import { STATS_VIEWS } from './stats/stats.ts';
 
 interface Monitor {
   readonly context: FeatureContext<'monitor'>;
@@ -20,24 +20,18 @@ interface Monitor {
   readonly logs: LogSources;
 }
 
-type Route = FeatureRoute<Monitor | undefined>;
+const route = routesOf<Monitor | undefined>(({ field: name, message: expected }, { params, query }) => {
+  const value = JSON.stringify((params[name] ?? query[name] ?? '').slice(0, 100));
+  return refused(400, MONITOR_ERRORS.invalidParameter({ name, value, expected }));
+});
 
-function route(
-  method: Route['method'],
-  path: string,
-  doc: string,
-  answer: (monitor: Monitor, request: RouteRequest) => unknown,
-): Route {
-  const handle: Route['handle'] = async (request, monitor) => {
+function onMember<Query>(
+  answer: (monitor: Monitor, query: Query) => unknown,
+): RouteDefinition<Monitor | undefined, unknown, Query>['handle'] {
+  return async ({ query }, monitor) => {
     if (monitor === undefined) throw new KornakError(MONITOR_ERRORS.noLocalMember());
-    try {
-      return ok(await answer(monitor, request));
-    } catch (error) {
-      if (error instanceof InvalidParameter) return refused(400, error.problem);
-      throw error;
-    }
+    return ok(await answer(monitor, query));
   };
-  return { method, path, doc, handle };
 }
 
 /** It does nothing between requests. */
@@ -46,52 +40,65 @@ export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
   start: (context) =>
     context.member && { context, member: context.member, logs: new LogSources(context, context.member) },
   routes: [
-    route('GET', '/status', "This member's disks, certificates, replication, slots and WAL archiver.", ({ member }) =>
-      collectMemberFacts(member),
-    ),
-    route(
-      'GET',
-      '/stats/:view',
-      'Statistics of this member: replication, wal, slots, connections, queries, tables or locks. Parameters: limit, sort, database.',
-      ({ member }, { params, query }) => collectStats(member, choice('view', params['view'] ?? '', STATS_VIEWS), query),
-    ),
-    route(
-      'GET',
-      '/statements',
-      'Whether pg_stat_statements is installed, loaded and created on this member.',
-      statements,
-    ),
-    route(
-      'POST',
-      '/statements',
-      'Creates the pg_stat_statements extension. Send it to the primary.',
-      async (monitor) => {
+    route({
+      method: 'GET',
+      path: '/status',
+      doc: "This member's disks, certificates, replication, slots and WAL archiver.",
+      handle: onMember(({ member }) => collectMemberFacts(member)),
+    }),
+    route({
+      method: 'GET',
+      path: '/stats/:view',
+      doc: 'Statistics of this member: replication, wal, slots, connections, queries, tables or locks. Parameters: limit, sort, database.',
+      query: STATS_QUERY,
+      handle: onMember(({ member }, query) => collectStats(member, query.view, query)),
+    }),
+    route({
+      method: 'GET',
+      path: '/statements',
+      doc: 'Whether pg_stat_statements is installed, loaded and created on this member.',
+      handle: onMember(statements),
+    }),
+    route({
+      method: 'POST',
+      path: '/statements',
+      doc: 'Creates the pg_stat_statements extension. Send it to the primary.',
+      handle: onMember(async (monitor) => {
         await serverOf(monitor.member).sql(createStatementsExtension);
         return statements(monitor);
-      },
-    ),
-    route(
-      'GET',
-      '/parameters',
-      'The PostgreSQL parameters that differ from their defaults, with secrets masked.',
-      parameters,
-    ),
-    route(
-      'GET',
-      '/logs',
-      "This host's logs in time order. Parameters: since, until, lines, source, and after (the cursor of an earlier response).",
-      ({ logs, member }, { query }) => collectLogs(logs, member.config(), query),
-    ),
-    route(
-      'GET',
-      '/doctor',
-      'Checks the whole cluster from this member, like kornakctl doctor.',
-      ({ context, member }) => diagnoseFromMember(context, member),
-    ),
-    route('GET', '/inspection', 'What kornakctl doctor needs to know about this member.', ({ context, member }) =>
-      inspectMember(context, member),
-    ),
-    route('GET', '/clock', "This member's time, in milliseconds since 1970.", () => ({ clock_ms: Date.now() })),
+      }),
+    }),
+    route({
+      method: 'GET',
+      path: '/parameters',
+      doc: 'The PostgreSQL parameters that differ from their defaults, with secrets masked.',
+      handle: onMember(parameters),
+    }),
+    route({
+      method: 'GET',
+      path: '/logs',
+      doc: "This host's logs in time order. Parameters: since, until, lines, source, and after (the cursor of an earlier response).",
+      query: LOGS_QUERY,
+      handle: onMember(({ logs, member }, query) => collectLogs(logs, member.config(), query)),
+    }),
+    route({
+      method: 'GET',
+      path: '/doctor',
+      doc: 'Checks the whole cluster from this member, like kornakctl doctor.',
+      handle: onMember(({ context, member }) => diagnoseFromMember(context, member)),
+    }),
+    route({
+      method: 'GET',
+      path: '/inspection',
+      doc: 'What kornakctl doctor needs to know about this member.',
+      handle: onMember(({ context, member }) => inspectMember(context, member)),
+    }),
+    route({
+      method: 'GET',
+      path: '/clock',
+      doc: "This member's time, in milliseconds since 1970.",
+      handle: onMember(() => ({ clock_ms: Date.now() })),
+    }),
   ],
 };
 

@@ -5,12 +5,12 @@ import { recordFromJson, textField } from '../../core/layout/fields.ts';
 import type { Member } from '../../core/model/cluster.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { noSuchCluster, tryRead } from '../../client/read-cluster.ts';
-import type { ClusterReading, Client } from '../../client/client.ts';
+import type { ClusterReading, Client, DcsReader } from '../../client/client.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { orAfter } from './time-limits.ts';
 
-export type Access = Pick<Client, 'dcs' | 'callApi' | 'ownApiUrl'>;
+export type Access = Pick<Client, 'callApi' | 'ownApiUrl'> & { readonly dcs: DcsReader };
 
 export interface FoundMembers {
   readonly cluster: string;

@@ -1,7 +1,8 @@
-import { countField } from '../../core/layout/fields.ts';
+import { z } from 'zod';
 import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import type { Feature, FeatureContext, FeatureMetric } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
+import { routesOf } from '../route.ts';
 import { ClientHold } from './client-hold.ts';
 import { proxyId, registeredProxies, routingStatus } from './records.ts';
 import { Router } from './router.ts';
@@ -13,6 +14,8 @@ interface Routing {
   readonly hold: ClientHold;
 }
 
+const route = routesOf<Routing>();
+
 export const routingFeature: Feature<'routing', Routing> = {
   name: 'routing',
   start: (context) => ({ context, router: new Router(context), hold: new ClientHold(context) }),
@@ -23,12 +26,13 @@ export const routingFeature: Feature<'routing', Routing> = {
       doc: 'Every registered proxy and where it points.',
       handle: (_, { context }) => ok(routingStatus(context.keys, context.cluster().view)),
     },
-    {
+    route({
       method: 'POST',
       path: '/hold',
       doc: 'Pauses every registered PgBouncer, for at most pause_timeout. The leader calls it before a planned stop.',
-      handle: async ({ body }, { hold }) => ok({ paused: await hold.begin(countField(body, 'forceAfterMs')) }),
-    },
+      body: z.object({ forceAfterMs: z.number().min(0).optional() }),
+      handle: async ({ body }, { hold }) => ok({ paused: await hold.begin(body.forceAfterMs) }),
+    }),
     {
       method: 'DELETE',
       path: '/hold',

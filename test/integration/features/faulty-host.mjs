@@ -4,6 +4,7 @@ import { attach } from '../../../dist/features/host/attach.js';
 
 const route = (path, handle) => ({ method: 'GET', path, doc: '', handle });
 const ok = (body) => ({ status: 200, body });
+const untilAborted = ({ signal }) => new Promise((_, fail) => signal.addEventListener('abort', fail));
 const leaked = [];
 
 const routes = [
@@ -17,9 +18,7 @@ const routes = [
   route('/leak', () => {
     for (;;) leaked.push(Array.from({ length: 100_000 }, Math.random));
   }),
-  route('/task', async (_, { tasks }) =>
-    ok(await tasks.start('wait', ({ signal }) => new Promise((_done, fail) => signal.addEventListener('abort', fail)))),
-  ),
+  route('/task', async (_, { operations }) => ok((await operations.start({ kind: 'inspect' }, untilAborted)).record())),
   route('/write/:value', async ({ params }, { keys }) => {
     await keys.update('note', () => ({ version: 1, value: params.value }));
     return ok(keys.get('note').value);

@@ -88,7 +88,7 @@ describe.for(installed)('statistics on PostgreSQL %i', (version) => {
   it('ranks tables, with the counts of pg_stat_user_tables', async () => {
     await until('the counts arrive', async () => (await collectStats(a, 'tables', {})).rows[0]?.dead_rows === 1);
     const first = async (sort: string) =>
-      (await collectStats(a, 'tables', { sort, limit: '1' })).rows.map(({ table }) => table);
+      (await collectStats(a, 'tables', { sort, limit: 1 })).rows.map(({ table }) => table);
     for (const sort of TABLE_SORTS)
       expect([sort, await first(sort)]).toEqual([sort, [['dead', 'scans'].includes(sort) ? 'small' : 'big']]);
     const { rows, table_count: count } = await collectStats(a, 'tables', { sort: 'name' });

@@ -9,7 +9,7 @@ import {
 import { DELIVERY_MS, LEDGER, type Ledger, mergeLedgers, pruned } from '../../../src/features/alerts/ledger/ledger.ts';
 import { queueOf, withQueued, withSent } from '../../../src/features/alerts/ledger/queue.ts';
 import { FORGOTTEN_MS, withoutMember, withView } from '../../../src/features/alerts/ledger/roster.ts';
-import { requestedSilence, withSilenceEnded } from '../../../src/features/alerts/ledger/silences.ts';
+import { requestedSilence, SILENCE_REQUEST, withSilenceEnded } from '../../../src/features/alerts/ledger/silences.ts';
 import {
   isActive,
   isContradicted,
@@ -155,7 +155,10 @@ describe('silences', () => {
     [{ alert: 'no_primary', seconds: 60, member: 'a' }, 'is about the cluster'],
     [{ alert: 'member_down', seconds: 60, member: 'x' }, 'no member is named x'],
   ])('rejects %j', (body, reason) => {
-    expect(requestedSilence(body, withView(ledger(), healthyView()), 'id', 0)).toContain(reason);
+    const { data, error } = SILENCE_REQUEST.safeParse(body);
+    expect(
+      data === undefined ? error.message : requestedSilence(data, withView(ledger(), healthyView()), 'id', 0),
+    ).toContain(reason);
   });
 });
 

@@ -1,5 +1,4 @@
 import { z } from 'zod';
-import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { oneLine } from '../../../core/layout/one-line.ts';
 import { ALERT_NAMES, ALERTS, isAlertName } from '../catalog.ts';
 import type { SilenceRequest } from '../status.ts';
@@ -8,7 +7,7 @@ import { type Ledger, type Silence, SILENCES_MAX } from './ledger.ts';
 const DAYS_MAX = 90;
 const REASON_LENGTH_MAX = 200;
 
-const REQUEST = z.object({
+export const SILENCE_REQUEST = z.object({
   alert: z.enum(['all', ...ALERT_NAMES], `the alert must be all or one of ${ALERT_NAMES.join(', ')}`),
   seconds: z
     .number(`the duration must be between 1 second and ${DAYS_MAX} days`)
@@ -21,11 +20,11 @@ const REQUEST = z.object({
     .default(''),
 }) satisfies z.ZodType<SilenceRequest>;
 
+export type ValidSilence = z.output<typeof SILENCE_REQUEST>;
+
 /** The silence that the request asks for, or what is wrong with the request. */
-export function requestedSilence(body: JsonRecord, ledger: Ledger, id: string, nowMs: number): Silence | string {
-  const { data, error } = REQUEST.safeParse(body);
-  if (data === undefined) return error.issues.map(({ message }) => message).join('; ');
-  const { alert, seconds, member, reason } = data;
+export function requestedSilence(request: ValidSilence, ledger: Ledger, id: string, nowMs: number): Silence | string {
+  const { alert, seconds, member, reason } = request;
   const endsMs = Math.round(nowMs + seconds * 1000);
   const silence = { id, alert, member, reason: oneLine(reason), endsMs, keepMs: endsMs };
   return objection(alert, member, ledger, nowMs) ?? silence;

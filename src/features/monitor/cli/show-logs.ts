@@ -1,12 +1,11 @@
 import type { Member } from '../../../core/model/cluster.ts';
 import { namedCluster } from '../../../client/read-cluster.ts';
-import { callFeature } from '../../../client/feature-client.ts';
+import { withParameters, callFeature } from '../../../client/feature-client.ts';
 import { localStamp } from '../../../ctl/output/local-time.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { findMembers, memberNamed, requireMembers } from '../find-members.ts';
-import { withParameters } from '../parameters.ts';
 import { errorText } from '../query.ts';
 import { plain, plainJson } from '../text.ts';
 import { DEFAULT_LINES, inTimeOrder, LINES_MAX, type LogEntry, type MemberLogs } from '../logs/logs.ts';

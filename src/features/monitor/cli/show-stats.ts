@@ -1,12 +1,11 @@
 import type { Member } from '../../../core/model/cluster.ts';
 import { namedCluster } from '../../../client/read-cluster.ts';
-import { callFeature } from '../../../client/feature-client.ts';
+import { withParameters, callFeature } from '../../../client/feature-client.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { watched } from '../../../ctl/terminal/watched.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { findMembers, type FoundMembers, memberNamed, requireMembers } from '../find-members.ts';
-import { withParameters } from '../parameters.ts';
 import { plainJson, withPlainErrors } from '../text.ts';
 import { statsLines } from './print-stats.ts';
 import type { Stats, StatsView } from '../stats/stats.ts';

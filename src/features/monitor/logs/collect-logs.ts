@@ -1,12 +1,10 @@
 // Answers a logs request on the local member.
-import { recordFromJson } from '../../../core/layout/fields.ts';
 import type { LocalConfig } from '../../../config/local-config.ts';
-import { isRecord } from '../../../core/model/json-record.ts';
-import { choice, countParameter, InvalidParameter, type Parameters } from '../parameters.ts';
+import type { LogsQuery } from '../requests.ts';
 import { errorText } from '../query.ts';
 import { secretsIn, withoutSecretText } from '../secrets.ts';
 import { orAfter } from '../time-limits.ts';
-import { type Cursor, DEFAULT_LINES, inTimeOrder, LINES_MAX, LOG_SOURCES, type LogEntry } from './logs.ts';
+import { type Cursor, inTimeOrder, LOG_SOURCES, type LogEntry } from './logs.ts';
 import type { LogSource, LogWindow, MemberLogs, SourceLogs } from './logs.ts';
 import type { LogSources } from './sources.ts';
 
@@ -15,15 +13,13 @@ const ENTRY_CHARS_MAX = 8_000;
 /** Of the JSON response. */
 const BYTES_MAX = 3 * 1024 * 1024;
 
-/** `parameters` are `since`, `until`, `lines`, `source` and `after`. */
 export async function collectLogs(
   sources: Pick<LogSources, 'read'>,
   config: LocalConfig,
-  parameters: Parameters,
+  { since, until, lines, after, source: wanted = [...LOG_SOURCES] }: LogsQuery,
 ): Promise<MemberLogs> {
   const atMs = Date.now();
-  const window = windowOf(parameters);
-  const wanted = parameters['source']?.split(',').map((name) => choice('source', name, LOG_SOURCES)) ?? LOG_SOURCES;
+  const window = { sinceMs: since, untilMs: until, lines, after };
   const reads = [...new Set(wanted)].map(async (source) =>
     (await readSource(sources, source, window)).map((logs) => ({ ...logs, source })),
   );
@@ -66,30 +62,4 @@ function newest(entries: readonly LogEntry[], secrets: readonly string[]): reado
     kept.push(shown);
   }
   return kept.toReversed();
-}
-
-function windowOf(parameters: Parameters): LogWindow {
-  const { after } = parameters;
-  return {
-    sinceMs: timeParameter(parameters, 'since'),
-    untilMs: timeParameter(parameters, 'until'),
-    lines: countParameter(parameters, 'lines', LINES_MAX) ?? DEFAULT_LINES,
-    after: after === undefined ? undefined : cursorFrom(after),
-  };
-}
-
-function timeParameter(parameters: Parameters, name: string): number | undefined {
-  const text = parameters[name];
-  if (text === undefined) return undefined;
-  const atMs = /^\d{4}-\d\d-\d\dT/.test(text) ? Date.parse(text) : Number.NaN;
-  if (Number.isNaN(atMs)) throw new InvalidParameter(name, text, 'a time such as 2026-05-01T03:00:00Z');
-  return atMs;
-}
-
-function cursorFrom(text: string): Cursor {
-  const { atMs, positions } = recordFromJson(Buffer.from(text, 'base64url').toString()) ?? {};
-  const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
-  if (isCount(atMs) && isRecord(positions) && Object.values(positions).every(isCount))
-    return { atMs, positions: positions as Cursor['positions'] };
-  throw new InvalidParameter('after', text, 'the cursor of an earlier response');
 }

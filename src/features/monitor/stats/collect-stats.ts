@@ -3,12 +3,12 @@ import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { LocalMember, Query } from '../../feature.ts';
 import { ARCHIVER, RECEIVER, REPLICATION, SLOTS, WAL_END } from '../facts/postgres-facts.ts';
-import { choice, countParameter, InvalidParameter, type Parameters } from '../parameters.ts';
+import type { StatsQuery } from '../requests.ts';
 import { errorText, jsonRows, selectRow, selectRows } from '../query.ts';
 import { secretsIn, withoutSecretText } from '../secrets.ts';
 import { connectionStats, lockStats, relationNames } from './activity.ts';
 import { statementRows } from './statements.ts';
-import { DEFAULT_LIMIT, LIMIT_MAX, QUERY_SORTS, type Stats, type StatsData, type StatsRequest } from './stats.ts';
+import { DEFAULT_LIMIT, QUERY_SORTS, type Stats, type StatsData, type StatsRequest } from './stats.ts';
 import { type StatsView, TABLE_SORTS } from './stats.ts';
 import { type DatabaseTables, databaseTables, topTables } from './tables.ts';
 
@@ -45,24 +45,21 @@ const COLLECTORS: {
   slots: ({ sql }) => sql(async (query) => ({ rows: await selectRows(query, SLOTS) })),
   connections: ({ sql }, request) => sql((query) => connectionStats(query, request)),
   queries: ({ sql, name }, request) => {
-    const sort = choice('sort', request.sort ?? QUERY_SORTS[0], QUERY_SORTS);
+    const sort = QUERY_SORTS.find((each) => each === request.sort) ?? QUERY_SORTS[0];
     return sql(async (query) => ({ rows: await statementRows(query, name, sort, request) }));
   },
   tables,
   locks,
 };
 
-/** `parameters` are `limit`, `sort` and `database`. Throws KornakError. */
+/** Throws KornakError. */
 export async function collectStats<View extends StatsView>(
   member: LocalMember,
   view: View,
-  parameters: Parameters,
+  { limit = DEFAULT_LIMIT, sort, database }: StatsQuery,
 ): Promise<Stats<View>> {
   const server = serverOf(member);
-  const { sort, database } = parameters;
-  const request = { limit: countParameter(parameters, 'limit', LIMIT_MAX) ?? DEFAULT_LIMIT, sort, database };
-  if (sort !== undefined && view !== 'queries' && view !== 'tables')
-    throw new InvalidParameter('sort', sort, `left out, because ${view} has a fixed order`);
+  const request = { limit, sort, database };
   if (database !== undefined) await databasesOf(server, database);
   const data = withMaskedQueries(await COLLECTORS[view](server, request), secretsIn(member.config()));
   return { view, member: server.name, taken_at: new Date().toISOString(), ...data };
@@ -115,7 +112,7 @@ async function tables(
   server: Server,
   { limit, database: wanted, ...request }: StatsRequest,
 ): Promise<StatsData['tables']> {
-  const sort = choice('sort', request.sort ?? TABLE_SORTS[0], TABLE_SORTS);
+  const sort = TABLE_SORTS.find((each) => each === request.sort) ?? TABLE_SORTS[0];
   let found: DatabaseTables = { table_count: 0, rows: [] };
   const skipped: { database: string; reason: string }[] = [];
   const databases = await databasesOf(server, wanted);

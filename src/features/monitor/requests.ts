@@ -1,0 +1,62 @@
+// The schemas of the monitor's requests. Each message says what the parameter must be.
+import { z } from 'zod';
+import { recordFromJson } from '../../core/layout/fields.ts';
+import { DEFAULT_LINES, LINES_MAX, LOG_SOURCES } from './logs/logs.ts';
+import { LIMIT_MAX, QUERY_SORTS, STATS_VIEWS, type StatsView, TABLE_SORTS } from './stats/stats.ts';
+
+const SORTS: Partial<Record<StatsView, readonly string[]>> = { queries: QUERY_SORTS, tables: TABLE_SORTS };
+const CURSOR = z.object({ atMs: z.int().min(0), positions: z.record(z.string(), z.int().min(0)) });
+
+/** A parameter that is invalid if `read` returns undefined. */
+function parameter<Value>(expected: string, read: (text: string) => Value | undefined): z.ZodType<Value, string> {
+  return z.string().transform((text, context) => {
+    const value = read(text);
+    if (value === undefined) context.addIssue(expected);
+    return value ?? z.NEVER;
+  });
+}
+
+function count(max: number): z.ZodType<number, string> {
+  return parameter(`a whole number from 1 to ${max}`, (text) =>
+    /^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max ? Number(text) : undefined,
+  );
+}
+
+function oneOf(choices: readonly string[]): string {
+  return `one of ${choices.join(', ')}`;
+}
+
+const TIME_MS = parameter('a time such as 2026-05-01T03:00:00Z', (text) =>
+  /^\d{4}-\d\d-\d\dT/.test(text) && !Number.isNaN(Date.parse(text)) ? Date.parse(text) : undefined,
+);
+
+export const STATS_QUERY = z
+  .object({
+    view: z.enum(STATS_VIEWS, oneOf(STATS_VIEWS)),
+    limit: count(LIMIT_MAX).optional(),
+    sort: z.string().optional(),
+    database: z.string().optional(),
+  })
+  .superRefine(({ view, sort }, context) => {
+    const sorts = SORTS[view];
+    if (sort === undefined || sorts?.includes(sort) === true) return;
+    const message = sorts === undefined ? `left out, because ${view} has a fixed order` : oneOf(sorts);
+    context.addIssue({ code: 'custom', path: ['sort'], message });
+  });
+
+export const LOGS_QUERY = z.object({
+  since: TIME_MS.optional(),
+  until: TIME_MS.optional(),
+  lines: count(LINES_MAX).default(DEFAULT_LINES),
+  source: parameter(
+    oneOf(LOG_SOURCES),
+    (text) => z.array(z.enum(LOG_SOURCES)).safeParse(text.split(',')).data,
+  ).optional(),
+  after: parameter(
+    'the cursor of an earlier response',
+    (text) => CURSOR.safeParse(recordFromJson(Buffer.from(text, 'base64url').toString())).data,
+  ).optional(),
+});
+
+export type StatsQuery = Omit<z.output<typeof STATS_QUERY>, 'view'>;
+export type LogsQuery = z.output<typeof LOGS_QUERY>;
