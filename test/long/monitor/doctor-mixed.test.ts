@@ -9,11 +9,11 @@ import { fitForPatroni, patroniCommand, patroniMissing } from '../../support/pat
 import { binDirOf } from '../../support/postgres-versions.ts';
 import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from '../upgrade/released-checkout.ts';
 
-test.skipIf(patroniMissing() !== undefined || !historyHasRelease())(
+test.skipIf(patroniMissing() !== undefined || !historyHasRelease('0.1.0'))(
   'doctor checks Patroni and release 0.1.0 as far as they allow, with and without etcd',
   { timeout: BUILD_TIMEOUT_MS },
   async () => {
-    const release = await buildRelease();
+    const release = await buildRelease('0.1.0');
     const commands: Record<string, AgentCommand> = {
       patroni: patroniCommand,
       old: (...args) => [process.execPath, join(release, 'bin/kornak'), ...args],

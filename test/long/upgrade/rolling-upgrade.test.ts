@@ -7,7 +7,7 @@ import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { until } from '../../../src/local/wait.ts';
 import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { prepareCluster } from '../../support/kornak-cluster.ts';
-import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease, RELEASE_COMMIT } from './released-checkout.ts';
+import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-checkout.ts';
 
 /** Exit code of an agent that leaves PostgreSQL running for its successor. */
 const REPLACE_ME = 75;
@@ -33,12 +33,12 @@ async function switchOver(cluster: Cluster, from: Member, to: Member): Promise<v
 const commandLine = (member: Member): Promise<string> => readFile(`/proc/${member.agentPid}/cmdline`, 'utf8');
 const startTime = (member: Member): Promise<unknown> => member.sql('select pg_postmaster_start_time()::text');
 
-test(
-  'a rolling upgrade from release 0.1.0 loses no acknowledged commit',
+test.for(['0.1.0', '0.2.0'] as const)(
+  'a rolling upgrade from release %s loses no acknowledged commit',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
-  async ({ skip }) => {
-    skip(!historyHasRelease(), `commit ${RELEASE_COMMIT} is not in the git history`);
-    const release = await buildRelease();
+  async (version, { skip }) => {
+    skip(!historyHasRelease(version), `release ${version} is not in the git history`);
+    const release = await buildRelease(version);
     const upgraded = new Set<string>();
     const programOf = (name: string): string => join(upgraded.has(name) ? PACKAGE_ROOT : release, 'bin/kornak');
     const cluster = await prepareCluster({
