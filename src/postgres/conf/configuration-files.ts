@@ -95,7 +95,7 @@ export class ConfigurationFiles {
 
   /**
    * Identifies a period in which the files had no empty synchronous_standby_names. It is undefined from before an empty value is
-   * written until the server has been told to read a non-empty one. The checkpointer may have read a value that SHOW never reported.
+   * written until the server has been signalled to read a non-empty one. The checkpointer may have read a value that SHOW never reported.
    */
   get syncPeriod(): number | undefined {
     return this.#syncPeriod;
