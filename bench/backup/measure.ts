@@ -102,7 +102,7 @@ async function withMemory(member: Member, work: () => Promise<unknown>): Promise
 
 const STEPS = {
   backup: {
-    byHand: (member: Member) => timed(() => pgbackrest(member, 'backup', '--type=full')),
+    byHand: (member: Member) => timed(() => pgbackrest(member, 'backup', '--type=full', '--expire-auto')),
     command: ['backup', 'create'],
   },
   restore: { byHand: restoreByHand, command: ['restore', '--latest', '--force'] },

@@ -7,6 +7,7 @@ import { expect } from 'vitest';
 import type { TaskRecord } from '../../src/core/model/task.ts';
 import type { BackupResult } from '../../src/features/backup/operations/backup.ts';
 import type { DrillResult } from '../../src/features/backup/operations/drill.ts';
+import { isAtLeast } from '../../src/features/backup/pgbackrest/run.ts';
 import type { BackupListing, BackupStatus } from '../../src/features/backup/status.ts';
 import { repositoryOf } from '../../lab/backup/repository.ts';
 import { argumentsOf, signalAll } from '../../src/local/process/processes.ts';
@@ -16,7 +17,13 @@ type CommandResult = Partial<
   BackupResult & DrillResult & BackupListing & { readonly code: string; readonly task: TaskRecord }
 >;
 
-export const HAS_PGBACKREST = spawnSync('pgbackrest', ['version']).status === 0;
+export function hasPgBackRest(program: string, needed: string): boolean {
+  const { status, stdout } = spawnSync(program, ['version'], { encoding: 'utf8' });
+  return status === 0 && isAtLeast(stdout.replace('pgBackRest', '').trim(), needed);
+}
+
+export const HAS_PGBACKREST = hasPgBackRest('pgbackrest', '2.41');
+export const NEWEST_PGBACKREST = process.env['KORNAK_TEST_PGBACKREST'] ?? 'pgbackrest';
 
 export async function backupStatus(member: TestMember): Promise<BackupStatus> {
   return (await member.api('/kornak/backup/status')).json as unknown as BackupStatus;

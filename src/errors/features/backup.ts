@@ -63,6 +63,18 @@ export const BACKUP_ERRORS = {
     message: 'no member answered, and the backup repository is not known on this host: {detail}',
     hint: "run the command with a member's file (-c FILE) on that member's host, or name the directory with --repository",
   }),
+  archiveHeld: defineError({
+    code: 'KN0113',
+    message:
+      'this promoted standby cluster archives nothing, because its source may still use stanza {stanza}; it holds up to {limit} of WAL',
+    hint: 'if the source is stopped or demoted, run "kornakctl backup take-over"; otherwise run "kornakctl edit-config -s kornak.backup.stanza=NEW_NAME"',
+  }),
+  timelineTaken: defineError({
+    code: 'KN0114',
+    message:
+      'cannot take over stanza {stanza}: it already has WAL of timeline {timeline}, which could be mistaken for that of this cluster',
+    hint: 'choose a new stanza with "kornakctl edit-config -s kornak.backup.stanza=NEW_NAME"',
+  }),
 
   // The repository.
   repositoryUnreachable: defineError({
@@ -89,7 +101,7 @@ export const BACKUP_ERRORS = {
   noStanza: defineError({
     code: 'KN0124',
     message: 'the backup repository {repository} has no stanza {stanza}',
-    hint: 'check that all members mount the same storage there; to start an empty repository, run "kornakctl backup create"',
+    hint: 'check that all members mount the same storage there; if its backups are lost, run "kornakctl backup create --start-over"',
   }),
   accessDenied: defineError({
     code: 'KN0125',
@@ -125,6 +137,11 @@ export const BACKUP_ERRORS = {
     code: 'KN0131',
     message: "the new backup's label would precede one in the repository's history: {detail}",
     hint: 'check that the clocks of all members agree, and run "kornakctl backup create --type full"',
+  }),
+  walNotSupplied: defineError({
+    code: 'KN0132',
+    message: 'replica {member} may have WAL that the archive lacks, but could not archive it: {detail}',
+    hint: 'fix the cause without restarting that replica; the members keep their WAL meanwhile, up to kornak.backup.keep_unarchived_wal',
   }),
 
   // Operations.

@@ -78,6 +78,12 @@ export const ALERTS = {
     about: 'member',
     hint: 'run "kornakctl logs" to see the error of archive_command',
   },
+  archive_held: {
+    title: 'archiving on hold',
+    severity: 'critical',
+    about: 'cluster',
+    hint: 'run "kornakctl backup take-over" if the source is stopped, or else "kornakctl edit-config -s kornak.backup.stanza=NEW_NAME"',
+  },
   backup_too_old: {
     title: 'backup too old',
     severity: 'warning',

@@ -26,7 +26,8 @@ const backupCommand: CommandDefinition = (program, parts) => {
     backup.command(`${name} [cluster]`).description(description);
   const create = subcommand('create', 'Take a backup')
     .addOption(new Option('--type <type>', 'type of backup').choices(['full', 'diff', 'incr']).default('full'))
-    .option('--member <name>', 'member to back up; the default is a healthy replica, or else the primary');
+    .option('--member <name>', 'member to back up; the default is a healthy replica, or else the primary')
+    .option('--start-over', 'create the stanza again if the repository has lost it; check first that it is mounted');
   subcommand('list', 'List the backups and the time ranges that can be restored; needs no running cluster')
     .option('--repository <dir>', 'read this directory instead of asking the cluster')
     .option('--stanza <name>', "stanza in that directory; the default is the cluster's name")
@@ -54,6 +55,14 @@ const backupCommand: CommandDefinition = (program, parts) => {
   )
     .option('--label <label>', 'backup to restore instead of the latest')
     .option('--member <name>', 'member to run it on; the default is a healthy replica, or else the primary');
+  subcommand('take-over', "Let a promoted standby cluster archive into its source's stanza, and expire its backups")
+    .option('--force', 'do not ask for confirmation')
+    .option('--json', 'print the result as a JSON object')
+    .action(
+      withSession(program, parts, async (session, cluster: string | undefined, flags: OperationFlags) =>
+        (await import('./cli/operations.ts')).takeOver({ ...flags, cluster }, session),
+      ),
+    );
   for (const command of [create, verify, expire, drill]) operation(program, parts, command);
 };
 

@@ -7,7 +7,7 @@ import { within } from '../../system/deadline.ts';
 import type { Feature } from '../feature.ts';
 import { accepted, ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
-import { pushHeldFiles } from './archive/fill.ts';
+import { takeOverArchive } from './archive/takeover.ts';
 import { runBackup, takeBackup } from './operations/backup.ts';
 import { drill } from './operations/drill.ts';
 import { expireOnRequest } from './operations/expire.ts';
@@ -78,10 +78,10 @@ const OPERATOR_ROUTES = [
   route({
     method: 'POST',
     path: '/backups',
-    doc: 'Start a backup. Optional fields: `type` (full, diff or incr) and `member`.',
-    body: z.strictObject({ type: TYPE.default('full'), member: TEXT.optional() }),
+    doc: 'Start a backup. Optional fields: `type` (full, diff or incr), `member` and `start_over`.',
+    body: z.strictObject({ type: TYPE.default('full'), member: TEXT.optional(), start_over: z.boolean().optional() }),
     handle: ({ body, caller }, state) =>
-      start(state, 'backup', caller, (operation) => takeBackup(operation, { ...body, isManual: true })),
+      start(state, 'backup', caller, (operation) => takeBackup(operation, { ...body, startsOver: body.start_over })),
   }),
   route({
     method: 'POST',
@@ -104,6 +104,13 @@ const OPERATOR_ROUTES = [
     doc: 'Start a restore drill. Optional fields: `label` and `member`.',
     body: z.strictObject({ label: LABEL.optional(), member: TEXT.optional() }),
     handle: ({ body, caller }, state) => start(state, 'drill', caller, (operation) => drill(operation, body)),
+  }),
+  route({
+    method: 'POST',
+    path: '/take-over',
+    doc: "On a promoted standby cluster: start archiving into its source's stanza, and apply the retention to it.",
+    body: z.strictObject({}),
+    handle: async (_, state) => ok(await takeOverArchive(serviceOf(state))),
   }),
 ];
 
@@ -143,11 +150,7 @@ const REPLICA_ROUTES = [
     path: '/replica/archive',
     doc: 'For the primary: archive those of the listed WAL segments that this replica has.',
     body: z.object({ files: z.array(SEGMENT) }),
-    async handle({ body: { files } }, state) {
-      const { setup, watcher } = serviceOf(state);
-      await watcher.readServer();
-      return ok(await pushHeldFiles(setup, watcher.assertReady(), files));
-    },
+    handle: async ({ body: { files } }, state) => ok(await serviceOf(state).watcher.supply(files)),
   }),
 ];
 

@@ -33,7 +33,24 @@ interface Records {
   /** The operation of which a replica runs a part. The replica stops when this is gone, or `member` is not the leader. */
   readonly operation: { readonly kind: string; readonly member: string; readonly task: string };
   /** Has a lease, so a member that runs no backup feature has none. */
-  readonly [member: `members/${string}`]: { readonly problem: Problem | null };
+  readonly [member: `members/${string}`]: {
+    readonly problem: Problem | null;
+    /** It answers `wanted/NAME`, which Kornak 0.2 does not. */
+    readonly answers_wanted?: true;
+  };
+  /** WAL that the primary asks of a replica whose REST API refuses it. The replica replaces `files` with its answer. */
+  readonly [member: `wanted/${string}`]: {
+    readonly files?: readonly string[];
+    readonly pushed?: readonly string[];
+    readonly problem?: Problem;
+  };
+  /** Exists from when this is a standby cluster until it has been promoted and may archive. */
+  readonly standby: {
+    /** The repository and stanza, if the standby cluster has seen that stanza exist. */
+    readonly seen?: string | undefined;
+    /** The first timeline after the promotion, once an operator has to decide. */
+    readonly held_timeline?: number | undefined;
+  };
 }
 
 export type RepositoryState = Records['state'];

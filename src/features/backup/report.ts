@@ -43,6 +43,8 @@ function memberProblems(context: BackupContext, members: readonly MemberReadines
   const leaders = possibleLeaders(context);
   return members.flatMap(({ name, problem }) => {
     if (problem === null || name === context.name || !leaders.includes(name)) return [];
+    // It concerns the whole cluster, and is reported once.
+    if (problem.code === BACKUP_ERRORS.archiveHeld.code) return [];
     const isNamed = [BACKUP_ERRORS.memberCannotArchive, BACKUP_ERRORS.restartPending].some(
       ({ code }) => code === problem.code,
     );
@@ -59,6 +61,7 @@ function problemsOf(service: Service, members: readonly MemberReadiness[]): read
   return [
     watcher.problem,
     watcher.archiveProblem,
+    ...(watcher.inspection?.awaited?.problems ?? []),
     uncovered.length > 0 ? BACKUP_ERRORS.walMissing({ detail: uncovered.join('; ') }) : undefined,
     isWithoutBackup ? BACKUP_ERRORS.noBackup() : undefined,
     ...Object.entries({

@@ -1,4 +1,6 @@
 // Starts the background work of the backup feature on a member.
+import { answerWanted } from './archive/fill.ts';
+import { reviewHold } from './archive/takeover.ts';
 import { Watcher } from './archive/watcher.ts';
 import { keepUnarchivedWal } from './archive/keep-wal.ts';
 import { within } from '../../system/deadline.ts';
@@ -37,6 +39,9 @@ export async function startService(context: BackupContext, member: LocalMember):
   });
   repeat(QUICK_MS, () => watcher.inspectIfDue());
   repeat(QUICK_MS, () => keepUnarchivedWal(setup, () => watcher.keepsWal));
+  repeat(QUICK_MS, () => answerWanted(setup, (files) => watcher.supply(files)));
+  repeat(QUICK_MS, () => setup.writeHoldFile());
+  repeat(QUICK_MS, () => reviewHold({ setup, watcher }));
   repeat(QUICK_MS, () => automatic.run());
   context.repeat(QUICK_MS, () => withdrawStaleDelegation(setup));
   return { setup, watcher };

@@ -98,6 +98,7 @@ const CASES: readonly (readonly [string, Series, readonly string[]])[] = [
   repeated('slot_retention', 'SlotRetention', 'a'),
   repeated('disk_filling', 'DiskFilling', 'b'),
   repeated('archiving_failing', 'ArchivingFailing', 'a'),
+  repeated('archive_held', 'ArchiveHeld'),
   repeated('backup_too_old', 'BackupTooOld'),
   repeated('drill_failed', 'DrillFailed'),
   repeated('certificate_expiring', 'CertificateExpiring', 'b'),

@@ -106,7 +106,9 @@ describe.skipIf(!HAS_PGBACKREST)('a cluster of one', () => {
     expect(await backupJson(primary, 'create')).toMatchObject({ code: 'KN0120' });
     await rename(path, `${path}.unmounted`);
     await mkdir(path);
+    await chmod(path, 0o777);
     expect(await backupJson(primary, 'list')).toMatchObject({ code: 'KN0124' });
+    expect(await backupJson(primary, 'create')).toMatchObject({ code: 'KN0124' });
     await rm(path, { recursive: true });
     await chmod(`${path}.unmounted`, 0o755);
     await rename(`${path}.unmounted`, path);
@@ -174,5 +176,11 @@ describe.skipIf(!HAS_PGBACKREST)('a cluster of one', () => {
       await other.stop();
     }
     expect(await repositoryFiles(cluster, /\/backup\//)).toEqual(before);
+  });
+
+  test('a repository that has lost its backups starts over on request', async () => {
+    for (const name of ['archive', 'backup']) await rm(join(repositoryOf(cluster), name), { recursive: true });
+    expect(await backupJson(primary, 'create')).toMatchObject({ code: 'KN0124' });
+    expect(await backupJson(primary, 'create', '--start-over')).toMatchObject({ ok: true });
   });
 });

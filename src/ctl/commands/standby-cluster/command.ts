@@ -11,6 +11,7 @@ interface DemoteFlags {
 interface PromoteFlags {
   readonly force?: boolean;
   readonly requireSourceStopped?: boolean;
+  readonly takeOverArchive?: boolean;
 }
 
 export const demoteClusterCommand: CommandDefinition = (program, parts) => {
@@ -37,12 +38,17 @@ export const promoteClusterCommand: CommandDefinition = (program, parts) => {
     .command('promote-cluster [cluster]')
     .description('Promote a standby cluster so that it accepts writes')
     .option('--require-source-stopped', 'refuse unless the source is confirmed to be stopped or a standby')
+    .option('--take-over-archive', "archive into the source's backup stanza from now on, and expire its backups")
     .option('--force', 'do not prompt')
     .action(
       withSession(program, parts, async (session, cluster: string | undefined, flags: PromoteFlags) => {
         const { promoteCluster } = await import('./standby-cluster.ts');
         const requiresSourceStopped = flags.requireSourceStopped === true;
-        return promoteCluster({ cluster, isForced: flags.force === true, requiresSourceStopped }, session);
+        const takesOverArchive = flags.takeOverArchive === true;
+        return promoteCluster(
+          { cluster, isForced: flags.force === true, requiresSourceStopped, takesOverArchive },
+          session,
+        );
       }),
     );
 };

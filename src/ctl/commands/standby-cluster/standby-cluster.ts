@@ -5,6 +5,8 @@ import { lsnToText } from '../../../core/model/lsn.ts';
 import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { isStandbyCluster } from '../../../core/settings/is-standby-cluster.ts';
 import { callMember, failureDetail } from '../../../client/call-member.ts';
+import { callFeature } from '../../../client/feature-client.ts';
+import { isRecord } from '../../../core/model/json-record.ts';
 import { localSeconds } from '../../output/local-time.ts';
 import { namedCluster, tryRead, readExisting } from '../../../client/read-cluster.ts';
 import { printedMembers } from '../../output/print-members.ts';
@@ -27,6 +29,7 @@ export interface ChangeOptions {
   readonly isForced: boolean;
   /** Only for a promotion. */
   readonly requiresSourceStopped?: boolean;
+  readonly takesOverArchive?: boolean;
 }
 
 /** The requested change, and the words for it in messages. */
@@ -38,6 +41,7 @@ interface Change {
 }
 
 const CALL_MS = 10_000;
+const TAKEOVER_MS = 60_000;
 const PACE_MS = 1_000;
 /** The leader may have to clone the remote cluster. After this time, the user can follow it with kornakctl list. */
 const WAIT_MS = 600_000;
@@ -88,7 +92,35 @@ async function change(wanted: Change, options: ChangeOptions, session: Session):
     printFailure(`Failed to ${wanted.verb} ${cluster} cluster: ${failureDetail(reply)}`, reply, terminal);
     return refusedExit(session);
   }
-  return (await reached(wanted, { cluster, before: leader.name }, session)) ? 0 : 1;
+  const after = await reached(wanted, { cluster, before: leader.name }, session);
+  if (after === undefined) return 1;
+  if (wanted.verb === 'promote') await settleArchive(after, options, session);
+  return 0;
+}
+
+/** Runs after the promotion, so that a repository can never delay or prevent it. */
+async function settleArchive(
+  { view, config }: ClusterReading,
+  options: ChangeOptions,
+  session: Session,
+): Promise<void> {
+  const [{ terminal }, leader, own] = [session, leaderMember(view), config?.['kornak']];
+  if (options.takesOverArchive !== true || leader === undefined) {
+    if (isRecord(own) && own['backup'] !== undefined)
+      terminal.talk(
+        'Run "kornakctl backup status": if this cluster shares the stanza of its source, it does not archive yet.',
+      );
+    return;
+  }
+  const call = { feature: 'backup', method: 'POST', path: '/take-over', body: {}, budgetMs: TAKEOVER_MS } as const;
+  try {
+    terminal.out(
+      `This cluster archives into stanza ${(await callFeature<{ stanza: string }>(session, leader, call)).stanza}`,
+    );
+  } catch (error) {
+    terminal.talk('The cluster is promoted, but the takeover failed. To repeat it, run "kornakctl backup take-over".');
+    throw error;
+  }
 }
 
 /** Warns about a source that may accept writes, or refuses. Returns the text to put before the question. */
@@ -125,7 +157,7 @@ interface ChangeTarget {
   readonly before: string;
 }
 
-async function reached(wanted: Change, place: ChangeTarget, session: Session): Promise<boolean> {
+async function reached(wanted: Change, place: ChangeTarget, session: Session): Promise<ClusterReading | undefined> {
   const { terminal } = session;
   const { cluster } = place;
   const startedMs = terminal.now().getTime();
@@ -137,7 +169,7 @@ async function reached(wanted: Change, place: ChangeTarget, session: Session): P
       terminal.out(`${localSeconds(terminal.now())} cluster is successfully ${wanted.verb}d`);
       terminal.table(printedMembers({ cluster, view: reading.view, format: 'pretty' }));
       if (wanted.verb === 'demote') terminal.talk(beforePromoting(leaderMember(reading.view)));
-      return true;
+      return reading;
     }
     terminal.out(
       `${localSeconds(terminal.now())} ${'why' in reading ? reading.why : progressText(wanted, place, reading)}`,
@@ -146,7 +178,7 @@ async function reached(wanted: Change, place: ChangeTarget, session: Session): P
       terminal.out(
         `The configuration was changed, but the cluster has not been ${wanted.verb}d after ${WAIT_MS / 60_000} minutes; follow it with "kornakctl list"`,
       );
-      return false;
+      return undefined;
     }
   }
 }

@@ -1,10 +1,12 @@
 import { durationText } from '../../../core/model/units.ts';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import type { BackupStatus } from '../../backup/status.ts';
 import { clusterVerdict, combined, UNKNOWN, type Verdict } from './finding.ts';
 
 type Backups = Pick<BackupStatus, 'listing' | 'last_backup' | 'last_attempt' | 'last_drill' | 'running' | 'problems'>;
 
 export const NO_BACKUP_ALERTS: Verdict = combined([
+  clusterVerdict('archive_held', undefined),
   clusterVerdict('backup_too_old', undefined),
   clusterVerdict('drill_failed', undefined),
 ]);
@@ -23,6 +25,10 @@ export function backupsVerdict(status: Backups, times: BackupTimes): Verdict {
   const drill = status.last_drill;
   const failure = `the drill on ${drill?.member} at ${drill?.finished_at} failed: ${drill?.problem?.message ?? 'no reason was recorded'}`;
   return combined([
+    clusterVerdict(
+      'archive_held',
+      status.problems.find(({ code }) => code === BACKUP_ERRORS.archiveHeld.code)?.message,
+    ),
     ageVerdict(status, times),
     clusterVerdict('drill_failed', drill?.ok === false ? failure : undefined),
   ]);

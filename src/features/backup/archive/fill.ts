@@ -1,15 +1,27 @@
 // Archives the WAL and the timeline history that an earlier primary left unarchived.
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { callFeature } from '../../../client/feature-client.ts';
+import type { Member } from '../../../core/model/cluster.ts';
 import type { Lsn } from '../../../core/model/lsn.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { HOST_ERRORS } from '../../../errors/features/host.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import type { Problem } from '../../../errors/problem.ts';
 import { historyFileName } from '../../../postgres/wal/history-file.ts';
+import { type Deadline, isOver, poll } from '../../../system/deadline.ts';
+import { problemOf } from '../../host/problem-of.ts';
 import type { ServerFacts } from '../member/server-facts.ts';
 import type { Setup } from '../member/setup.ts';
 import { IMPATIENT } from '../pgbackrest/catalog.ts';
 import { runPgBackRest } from '../pgbackrest/run.ts';
+import { putRecord, RECORD_VERSION, recordAt } from '../records.ts';
 import { type Catalog, WalPath } from './coverage.ts';
 
 const PUSH_MS = 120_000;
+const ANSWER_MS = 55_000;
+const POLL_MS = 100;
 /** More than any member keeps. The newest are the ones that a member may still have. */
 const MISSING_MAX = 5_000;
 
@@ -32,11 +44,101 @@ export function missingFiles(catalog: Catalog, segmentBytes: bigint, archivedLsn
   return [...histories.filter((name) => !catalog.archived.has(name)), ...missing.toReversed()];
 }
 
-/** Archives those of the files that this member has in full, and returns their names. */
+export interface Filling {
+  readonly filled: readonly string[];
+  /** One for each running replica that may have more. */
+  readonly unanswered: readonly Problem[];
+}
+
+/** By member, the files that it is known not to have. It is not asked for them again. */
+export type Lacking = Map<string, ReadonlySet<string>>;
+
+/** Tries this member first, and then each replica. */
+export async function fill(
+  setup: Setup,
+  facts: ServerFacts,
+  missing: readonly string[],
+  lacking: Lacking,
+): Promise<Filling> {
+  const filled = new Set(await pushHeldFiles(setup, facts, missing));
+  // A replica may have a history file of its own under the same name.
+  const rest = (): readonly string[] => missing.filter((name) => !filled.has(name) && !name.endsWith('.history'));
+  const drain = async (member: Member): Promise<void> => {
+    // An answer covers only what the replica could archive in time, so it is asked until it has no more.
+    for (let files = rest(); files.some((name) => lacking.get(member.name)?.has(name) !== true); files = rest()) {
+      for (const name of await ask(setup, member, files)) filled.add(name);
+      if (rest().length === files.length) lacking.set(member.name, new Set(files));
+    }
+  };
+  const unanswered: Problem[] = [];
+  for (const member of runningReplicas(setup))
+    await drain(member).catch((error: unknown) => {
+      const { code, message: detail } = problemOf('backup', error);
+      // Kornak 0.1 keeps no WAL for this.
+      if (code !== HOST_ERRORS.unsupported.code)
+        unanswered.push(BACKUP_ERRORS.walNotSupplied({ member: member.name, detail }));
+    });
+  return { filled: [...filled].toSorted(), unanswered: rest().length === 0 ? [] : unanswered };
+}
+
+function runningReplicas({ context }: Setup): readonly Member[] {
+  return (context.cluster().view?.members ?? []).filter(
+    ({ name, data }) =>
+      name !== context.name && data.kornak !== undefined && ['running', 'starting'].includes(data.state),
+  );
+}
+
+async function ask(setup: Setup, member: Member, files: readonly string[]): Promise<readonly string[]> {
+  const { context } = setup;
+  const call = {
+    feature: 'backup',
+    method: 'POST',
+    path: '/replica/archive',
+    body: { files },
+    budgetMs: ANSWER_MS,
+  } as const;
+  try {
+    return await callFeature<readonly string[]>(context, member, call);
+  } catch (error) {
+    // The agent has refused it, and not the feature.
+    const isDenied = problemOf('backup', error).code === CTL_ERRORS.memberRefused.code;
+    if (!isDenied || recordAt(context.keys, `members/${member.name}`)?.answers_wanted !== true) throw error;
+    return askThroughEtcd(setup, member.name, files);
+  }
+}
+
+/** restapi.allowlist need not include the members, and their REST passwords may differ. */
+async function askThroughEtcd(setup: Setup, member: string, files: readonly string[]): Promise<readonly string[]> {
+  const [{ keys }, key] = [setup.context, `wanted/${member}` as const];
+  await putRecord(keys, key, { files });
+  await poll(() => recordAt(keys, key)?.files === undefined || undefined, POLL_MS, setup.deadline(ANSWER_MS));
+  const { pushed, problem } = recordAt(keys, key) ?? {};
+  await putRecord(keys, key, undefined);
+  if (pushed === undefined) throw new KornakError(problem ?? BACKUP_ERRORS.timedOut({ operation: 'the request' }));
+  return pushed;
+}
+
+/** The replica's side of `askThroughEtcd`. */
+export async function answerWanted(
+  { context }: Setup,
+  supply: (files: readonly string[]) => Promise<readonly string[]>,
+): Promise<void> {
+  const key = `wanted/${context.name}` as const;
+  const [files, revision] = [recordAt(context.keys, key)?.files, context.keys.get(key)?.revision ?? 0];
+  if (files === undefined || !context.cluster().isCurrent) return;
+  const answer = await supply(files).then(
+    (pushed) => ({ pushed }),
+    (error: unknown) => ({ problem: problemOf('backup', error) }),
+  );
+  await context.keys.write(key, { version: RECORD_VERSION, ...answer }, revision);
+}
+
+/** Archives those of the files that this member has in full, and returns their names. After `enough`, it starts no further file. */
 export async function pushHeldFiles(
   setup: Setup,
   facts: ServerFacts,
   names: readonly string[],
+  enough?: Deadline,
 ): Promise<readonly string[]> {
   const walDir = join(setup.member.dataDir, 'pg_wal');
   const present = new Set(await readdir(walDir));
@@ -47,6 +149,7 @@ export async function pushHeldFiles(
     const args = ['--no-archive-async', '--reset-archive-push-queue-max', IMPATIENT, join(walDir, name)];
     await runPgBackRest(await setup.repository(), { command: 'archive-push', args, deadline: setup.deadline(PUSH_MS) });
     pushed.push(name);
+    if (enough !== undefined && isOver(enough)) break;
   }
   return pushed;
 }
@@ -55,7 +158,7 @@ export async function pushHeldFiles(
 async function isComplete(walDir: string, name: string, { segmentBytes, position }: ServerFacts): Promise<boolean> {
   const path = new WalPath({ timeline: 1, history: [] }, segmentBytes);
   const start = path.startOf(path.numberOf(name));
-  const file = start + segmentBytes > position ? undefined : await open(join(walDir, name)).catch(() => undefined);
+  const file = start + segmentBytes > position ? undefined : await open(join(walDir, name));
   try {
     const header = await file?.read({ buffer: Buffer.alloc(16), position: 0 });
     return header?.buffer.readBigUInt64LE(8) === start;

@@ -1,23 +1,28 @@
 // One look at the repository. On the primary, it also creates the stanza and fills gaps in the archive.
-import { callFeature } from '../../../client/feature-client.ts';
 import type { Lsn } from '../../../core/model/lsn.ts';
 import { lastRestore } from '../../../core/model/restore.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import type { Problem } from '../../../errors/problem.ts';
 import { historyFromText, readHistory } from '../../../postgres/wal/history-file.ts';
 import { pause } from '../../../system/deadline.ts';
 import type { ServerFacts } from '../member/server-facts.ts';
 import type { Setup } from '../member/setup.ts';
 import { IMPATIENT, readCatalog, readInfo } from '../pgbackrest/catalog.ts';
 import { runPgBackRest } from '../pgbackrest/run.ts';
-import { changeState, recordAt } from '../records.ts';
+import { changeState } from '../records.ts';
 import type { BackupListing } from '../status.ts';
-import { type Catalog, type Coverage, coverageOf } from './coverage.ts';
-import { missingFiles, pushHeldFiles } from './fill.ts';
+import { type Catalog, type Coverage, coverageOf, WalPath } from './coverage.ts';
+import { fill, type Lacking, missingFiles } from './fill.ts';
 import { listingOf } from './listing.ts';
 
-export interface Inspection {
+interface Reading {
   readonly catalog: Catalog;
+  /** Set while a replica that has not answered may have the missing WAL, which begins at `fromLsn`. */
+  readonly awaited?: { readonly fromLsn: Lsn; readonly problems: readonly Problem[] };
+}
+
+export interface Inspection extends Reading {
   readonly coverage: Coverage;
   readonly listing: BackupListing;
   readonly archivedLsn: Lsn | undefined;
@@ -32,22 +37,23 @@ export interface InspectOptions {
   readonly promotedAtMs: number;
   /** Create the stanza even if the repository is known to have had backups. */
   readonly startsOver: boolean;
+  readonly lacking: Lacking;
 }
 
 const READ_MS = 120_000;
 /** After a switchover, the old primary still archives its last segments. Two members must not write one file at the same time. */
 const OLD_PRIMARY_MS = 5_000;
-const REPLICA_PUSH_MS = 55_000;
 
 export async function inspect(setup: Setup, options: InspectOptions): Promise<Inspection> {
   const { facts, archivedLsn } = options;
-  const catalog =
+  const reading =
     facts === undefined || archivedLsn === undefined
-      ? await read(setup, facts)
+      ? { catalog: await read(setup, facts) }
       : await readAndRepair(setup, { ...options, facts, archivedLsn });
+  const { catalog } = reading;
   const { damaged = [], unrestorable = [] } = setup.state;
   const coverage = coverageOf(catalog, { damaged: [...damaged, ...unrestorable], archivedLsn });
-  return { catalog, coverage, archivedLsn, listing: listingOf(await setup.repository(), catalog, coverage) };
+  return { ...reading, coverage, archivedLsn, listing: listingOf(await setup.repository(), catalog, coverage) };
 }
 
 async function read(setup: Setup, facts: ServerFacts | undefined): Promise<Catalog> {
@@ -63,15 +69,10 @@ async function read(setup: Setup, facts: ServerFacts | undefined): Promise<Catal
   return history === undefined ? catalog : { ...catalog, history: historyFromText(history) };
 }
 
-async function readAndRepair(
-  setup: Setup,
-  {
-    facts,
-    archivedLsn,
-    promotedAtMs,
-    startsOver,
-  }: InspectOptions & { readonly facts: ServerFacts; readonly archivedLsn: Lsn },
-): Promise<Catalog> {
+type PrimaryOptions = InspectOptions & { readonly facts: ServerFacts; readonly archivedLsn: Lsn };
+
+async function readAndRepair(setup: Setup, options: PrimaryOptions): Promise<Reading> {
+  const { facts, archivedLsn, promotedAtMs, startsOver } = options;
   const { context, state } = setup;
   let catalog = await read(setup, facts).catch(async (error: unknown) => {
     if (await upgradeRestoredStanza(setup, error)) return read(setup, facts);
@@ -88,12 +89,30 @@ async function readAndRepair(
     await pause(waitMs, setup.deadline(waitMs));
     catalog = await read(setup, facts);
   }
-  const missing = missingFiles(catalog, facts.segmentBytes, archivedLsn);
-  const filled = missing.length === 0 ? [] : await fill(setup, facts, missing);
-  if (filled.length === 0) return catalog;
+  return fillGaps(setup, catalog, options);
+}
+
+async function fillGaps(
+  setup: Setup,
+  before: Catalog,
+  { facts, archivedLsn, lacking }: PrimaryOptions,
+): Promise<Reading> {
+  const missing = missingFiles(before, facts.segmentBytes, archivedLsn);
+  if (missing.length === 0) return { catalog: before };
+  const { filled, unanswered } = await fill(setup, facts, missing, lacking);
   const text = `archived ${filled.length} missing WAL files, from ${filled[0]} to ${filled.at(-1)}`;
-  context.publish({ kind: 'archive.filled', text, evidence: { files: filled.length } });
-  return read(setup, facts);
+  if (filled.length > 0) setup.context.publish({ kind: 'archive.filled', text, evidence: { files: filled.length } });
+  const catalog = filled.length === 0 ? before : await read(setup, facts);
+  const first = missing.find((name) => !name.endsWith('.history') && !catalog.archived.has(name));
+  // A replica whose repository is not the primary's reports files that did not arrive.
+  const lost = filled.filter((name) => !catalog.archived.has(name)).slice(0, 1);
+  const problems = [
+    ...unanswered,
+    ...lost.map((name) => BACKUP_ERRORS.walMissing({ detail: `${name}, which a replica has archived elsewhere` })),
+  ];
+  if (first === undefined || problems.length === 0) return { catalog };
+  const path = new WalPath(catalog, facts.segmentBytes);
+  return { catalog, awaited: { fromLsn: path.startOf(path.numberOf(first)), problems } };
 }
 
 async function createStanza(setup: Setup): Promise<void> {
@@ -120,26 +139,4 @@ async function upgradeRestoredStanza(setup: Setup, error: unknown): Promise<bool
   const env = await setup.loginEnvironment();
   await runPgBackRest(repository, { command: 'stanza-upgrade', args: [IMPATIENT], env, deadline });
   return true;
-}
-
-/** Tries this member first, and then each replica. */
-async function fill(setup: Setup, facts: ServerFacts, missing: readonly string[]): Promise<readonly string[]> {
-  const { context } = setup;
-  const filled = new Set(await pushHeldFiles(setup, facts, missing));
-  for (const member of context.cluster().view?.members ?? []) {
-    // A replica may have a history file of its own under the same name.
-    const files = missing.filter((name) => !filled.has(name) && !name.endsWith('.history'));
-    const isReady = recordAt(context.keys, `members/${member.name}`)?.problem === null;
-    if (member.name === context.name || !isReady || files.length === 0) continue;
-    const call = {
-      feature: 'backup',
-      method: 'POST',
-      path: '/replica/archive',
-      body: { files },
-      budgetMs: REPLICA_PUSH_MS,
-    } as const;
-    // The next inspection asks again.
-    for (const name of await callFeature<readonly string[]>(context, member, call).catch(() => [])) filled.add(name);
-  }
-  return [...filled].toSorted();
 }

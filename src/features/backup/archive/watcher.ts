@@ -15,15 +15,23 @@ import {
 import type { Setup } from '../member/setup.ts';
 import { locationOf, stanzaOf } from '../pgbackrest/config.ts';
 import { problemFromOutput } from '../pgbackrest/failure.ts';
+import { type Lacking, pushHeldFiles } from './fill.ts';
 import { inspect, type Inspection } from './inspect.ts';
 
 const INSPECT_EVERY_MS = { primary: 60_000, replica: 300_000, failing: 5_000 };
 /** Listing a large archive may take no more than this share of the time. */
 const INSPECT_SHARE = 1 / 50;
 const ARCHIVE_MS = 30_000;
+/** Well within the time that the primary waits for an answer. */
+const SUPPLY_MS = 20_000;
 const POLL_MS = 100;
 const ARCHIVER_RETRY_MS = 5_000;
 const SQL_MS = 5_000;
+
+function pauseAfter({ awaited, archivedLsn }: Inspection, tookMs: number): number {
+  if (awaited !== undefined) return Math.max(INSPECT_EVERY_MS.failing, tookMs);
+  return Math.max(INSPECT_EVERY_MS[archivedLsn === undefined ? 'replica' : 'primary'], tookMs / INSPECT_SHARE);
+}
 
 export class Watcher {
   readonly #setup: Setup;
@@ -31,15 +39,17 @@ export class Watcher {
   /** Only on a primary that archives into the repository. */
   progress: ArchiveProgress | undefined;
   inspection: Inspection | undefined;
-  #hasSeenServer = false;
+  #wouldArchive = false;
   #wokenAtMs = Number.NEGATIVE_INFINITY;
   #serverProblem: Problem | undefined;
   #repositoryProblem: Problem | undefined;
   #promoted: { readonly timeline: number; readonly atMs: number } | undefined;
-  /** The repository and timeline whose gaps have been filled as far as possible. */
-  #repaired: string | undefined;
+  /** The repository and timeline that `inspection` describes. */
+  #described: string | undefined;
   #inspected: { readonly situation: string; readonly nextAtMs: number } | undefined;
   #inspecting: Promise<unknown> = Promise.resolve();
+  readonly #lacking: Lacking = new Map();
+  #isSupplying = false;
 
   constructor(setup: Setup) {
     this.#setup = setup;
@@ -57,12 +67,12 @@ export class Watcher {
 
   /** Stays true while PostgreSQL does not answer, so that one slow query does not release the WAL. */
   get keepsWal(): boolean {
-    return this.#setup.isConfigured && this.#hasSeenServer && this.#serverProblem === undefined;
+    return this.#setup.isConfigured && this.#wouldArchive;
   }
 
   /** `inspection` describes the current repository and timeline. */
-  get isRepaired(): boolean {
-    return this.#repaired === this.#target();
+  get isInspected(): boolean {
+    return this.#described === this.#target();
   }
 
   /** Throws KornakError unless this member can back up now. */
@@ -82,8 +92,9 @@ export class Watcher {
     const facts = isRunning ? await readServerFacts(member).catch(() => undefined) : undefined;
     if (facts !== undefined) {
       const isStandbyCluster = context.cluster().view?.config.value?.standbyCluster !== undefined;
-      this.#serverProblem = isStandbyCluster ? BACKUP_ERRORS.standbyCluster() : archivingProblem(facts, context);
-      this.#hasSeenServer = true;
+      const problem = isStandbyCluster ? BACKUP_ERRORS.standbyCluster() : archivingProblem(facts, context);
+      this.#wouldArchive = problem === undefined;
+      this.#serverProblem = problem ?? this.#setup.holdProblem;
     }
     [this.progress, this.facts] = [facts && (await this.#readProgress(facts)), facts];
   }
@@ -98,6 +109,18 @@ export class Watcher {
     // pgBackRest deletes its error file when it tries again.
     const isSameFailure = progress.status.failing && this.progress?.status.failing === true;
     return isSameFailure ? { ...progress, output: progress.output ?? this.progress?.output } : progress;
+  }
+
+  /** Archives those of the WAL segments that this member has, or as many as it can in time. Returns their names. */
+  async supply(files: readonly string[]): Promise<readonly string[]> {
+    if (this.#isSupplying) throw new KornakError(BACKUP_ERRORS.busy({ detail: 'an earlier request for WAL' }));
+    this.#isSupplying = true;
+    try {
+      await this.readServer();
+      return await pushHeldFiles(this.#setup, this.assertReady(), files, this.#setup.deadline(SUPPLY_MS));
+    } finally {
+      this.#isSupplying = false;
+    }
   }
 
   /** Reads the repository now, after any inspection that is running. Rejects with KornakError. */
@@ -129,6 +152,7 @@ export class Watcher {
     await this.readServer();
     const [situation, target, startedAtMs] = [this.#situation(), this.#target(), clock.bootMs()];
     const { facts, progress } = this;
+    if (target !== this.#described) this.#lacking.clear();
     let pauseMs = INSPECT_EVERY_MS.failing;
     try {
       const promotedAtMs = this.#promoted?.atMs ?? 0;
@@ -137,16 +161,16 @@ export class Watcher {
         archivedLsn: progress?.archivedLsn,
         promotedAtMs,
         startsOver,
+        lacking: this.#lacking,
       });
-      const hadFailed = this.#repositoryProblem !== undefined || this.#repaired !== target;
-      [this.inspection, this.#repositoryProblem, this.#repaired] = [inspection, undefined, target];
-      const everyMs = INSPECT_EVERY_MS[progress === undefined ? 'replica' : 'primary'];
-      pauseMs = Math.max(everyMs, (clock.bootMs() - startedAtMs) / INSPECT_SHARE);
+      const hadFailed = this.#repositoryProblem !== undefined || this.#described !== target;
+      [this.inspection, this.#repositoryProblem, this.#described] = [inspection, undefined, target];
+      pauseMs = pauseAfter(inspection, clock.bootMs() - startedAtMs);
       if (hadFailed && progress?.status.failing === true) await this.#wakeArchiver();
       return inspection;
     } catch (error) {
       this.#repositoryProblem = problemOf('backup', error);
-      if (target !== this.#repaired) this.inspection = undefined;
+      if (target !== this.#described) this.inspection = undefined;
       throw error;
     } finally {
       this.#inspected = { situation, nextAtMs: clock.bootMs() + pauseMs };

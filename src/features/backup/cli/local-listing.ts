@@ -20,7 +20,7 @@ import { listingOf } from '../archive/listing.ts';
 import { readCatalog } from '../pgbackrest/catalog.ts';
 import { stanzaOf } from '../pgbackrest/config.ts';
 import { configFiles, type Repository, writeRepository } from '../pgbackrest/repository.ts';
-import { checkProgram } from '../pgbackrest/run.ts';
+import { checkProgram, isAtLeast } from '../pgbackrest/run.ts';
 import type { BackupListing } from '../status.ts';
 
 interface Wanted {
@@ -93,9 +93,11 @@ async function accountOwning(dir: string): Promise<SystemAccount | undefined> {
   return process.getuid?.() === 0 && uid !== 0 ? { user: String(uid), uid, gid } : undefined;
 }
 
-async function listingFrom(repository: Repository): Promise<BackupListing> {
+async function listingFrom(found: Repository): Promise<BackupListing> {
   const deadline = deadlineIn(PROCESS_CLOCK, READ_MS);
-  await checkProgram(repository, undefined, deadline);
+  // Root is refused because it could leave files that nobody else can read. Listing writes none.
+  const refusesRoot = isAtLeast(await checkProgram(found, undefined, deadline), '2.59');
+  const repository = { ...found, options: refusesRoot ? ['--allow-root'] : [] };
   const catalog = await readCatalog(repository, deadline);
   return listingOf(repository, catalog, coverageOf(catalog));
 }

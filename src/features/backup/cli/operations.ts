@@ -7,6 +7,7 @@ import { followTask } from '../../../ctl/follow-task.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import type { Takeover } from '../archive/takeover.ts';
 import type { BackupResult } from '../operations/backup.ts';
 import type { DrillResult } from '../operations/drill.ts';
 import type { ExpireResult } from '../operations/expire.ts';
@@ -19,6 +20,7 @@ export interface OperationFlags {
   readonly member?: string;
   readonly label?: string;
   readonly dryRun?: true;
+  readonly startOver?: true;
   readonly force?: true;
   readonly wait: boolean;
   readonly json?: true;
@@ -73,7 +75,13 @@ export function runOperation(name: OperationName, flags: OperationFlags, session
     const leader = await leaderOf(flags.cluster, session);
     if (name === 'expire' && label !== undefined && !dryRun && !flags.force)
       await confirmExpiry(session, leader, label);
-    const task = await start(session, leader, path, { type, member, label, dry_run: dryRun });
+    const task = await start(session, leader, path, {
+      type,
+      member,
+      label,
+      dry_run: dryRun,
+      start_over: flags.startOver,
+    });
     if (!flags.wait) {
       const started = `Started ${task.kind} on ${leader.name} as task ${task.id}; "kornakctl backup status" shows its progress`;
       terminal.out(isJson ? JSON.stringify({ ok: true, task }) : started);
@@ -99,4 +107,25 @@ async function confirmExpiry(session: Session, leader: Member, label: string): P
   const { expired } = await followTask<ExpireResult>(session, leader, 'backup', trial);
   if (!(await session.terminal.confirm(`Delete ${expired.join(', ')} and the WAL that only they need?`)))
     throw new Refusal(BACKUP_ERRORS.cancelled({ operation: 'expire' }));
+}
+
+export function takeOver(flags: OperationFlags, session: Session): Promise<number> {
+  const { terminal } = session;
+  return reportingFailure(terminal, flags.json === true, async () => {
+    const leader = await leaderOf(flags.cluster, session);
+    const question =
+      "This cluster's retention will delete the source's old backups. Has the source stopped using the stanza?";
+    if (!flags.force && !(await terminal.confirm(question)))
+      throw new Refusal(BACKUP_ERRORS.cancelled({ operation: 'the takeover' }));
+    const result = await callFeature<Takeover>(session, leader, {
+      feature: 'backup',
+      method: 'POST',
+      path: '/take-over',
+      body: {},
+      budgetMs: 60_000,
+    });
+    const text = `This cluster ${result.was_held ? 'now' : 'already'} archives into stanza ${result.stanza} in ${result.repository}`;
+    terminal.out(flags.json === true ? JSON.stringify({ ...result, ok: true }) : text);
+    return 0;
+  });
 }

@@ -56,20 +56,20 @@ export class Announcer {
     await putRecord(keys, `members/${name}`, undefined);
     const key = await keys.hold(
       `members/${name}`,
-      { version: RECORD_VERSION, problem: problem ?? null },
+      { version: RECORD_VERSION, problem: problem ?? null, answers_wanted: true },
       MEMBER_TTL_MS,
     );
     this.#announced = key && { code, key };
   }
 
   async #announceArchive(): Promise<void> {
-    const { facts, progress, inspection, isRepaired, problem } = this.#watcher;
+    const { facts, progress, inspection, isInspected, problem } = this.#watcher;
     // Until the gaps are filled, the members must keep the WAL that the previous primary had not archived.
-    if (facts?.timeline === undefined || progress === undefined || !isRepaired) return;
-    const isHealthy = inspection !== undefined && problem === undefined && !progress.status.failing;
+    if (facts?.timeline === undefined || progress === undefined || inspection === undefined || !isInspected) return;
+    const isHealthy = problem === undefined && !progress.status.failing;
     await putRecord(this.#setup.context.keys, 'archive', {
       timeline: facts.timeline,
-      archived_lsn: lsnToText(progress.archivedLsn),
+      archived_lsn: lsnToText(inspection.awaited?.fromLsn ?? progress.archivedLsn),
       clone_from: (isHealthy ? currentBackup(inspection.coverage) : undefined) ?? null,
     });
   }
@@ -85,9 +85,10 @@ export class Announcer {
   }
 
   #reportArchive(): void {
-    const { progress, inspection, isRepaired, archiveProblem } = this.#watcher;
-    if (progress === undefined || !isRepaired) return;
+    const { progress, inspection, isInspected, archiveProblem } = this.#watcher;
+    if (progress === undefined || !isInspected) return;
     this.#report('archive.failing', archiveProblem, ['archive.recovered', 'WAL archiving works again']);
+    this.#report('archive.fill_failed', inspection?.awaited?.problems[0]);
     const gap = inspection?.coverage.gaps.findLast(({ is_covered: isCovered }) => !isCovered);
     this.#report('archive.gap', gap && BACKUP_ERRORS.walMissing({ detail: gapToText(gap) }));
   }

@@ -1,5 +1,6 @@
 // The shell scripts that PostgreSQL and the agent run. They work while the agent and the feature host are down. Pure.
 import { BACKUP_SCRIPTS } from '../../../config/features/backup-commands.ts';
+import type { BackupSettings } from '../../../config/features/backup.ts';
 import { shellQuote } from '../../../system/shell-quote.ts';
 import { configArguments, type Repository } from '../pgbackrest/repository.ts';
 
@@ -10,9 +11,35 @@ const HEADER = '#!/bin/sh\n# Written by kornak: do not edit.';
 export const CLONED = 'restore-wal.cloned';
 /** Exists if the last clone has restored its files. */
 export const RESTORED = 'clone.restored';
+/** Exists while the stanza may belong to the source of this former standby cluster. */
+export const HOLD = 'archive-hold';
 
-export function wrapperScript(place: Place): string {
+/**
+ * It applies both limits on unarchived WAL. Before 2.59, pgBackRest does not count the segments behind one that keeps failing.
+ * A dropped history file stays in pg_wal, and is archived when the primary next looks for gaps.
+ */
+export function wrapperScript(place: Place, limits: Pick<BackupSettings, 'keepWalBytes' | 'queueMaxBytes'>): string {
   return `${HEADER}
+drop_beyond() {
+  limit=$1 reason=$2
+  set -- "\${file%/*}"/archive_status/${'?'.repeat(24)}.ready
+  size=$(stat -c %s "\${file%/*}/$(basename "$1" .ready)" 2>/dev/null) || return
+  [ $(($# * size)) -gt "$limit" ] || return
+  echo "kornak: dropped WAL file \${file##*/}, because the unarchived WAL exceeds $reason" >&2
+  exit 0
+}
+
+if [ "$1" = archive-push ]; then
+  file=$2
+  [ ${limits.queueMaxBytes} = 0 ] || drop_beyond ${limits.queueMaxBytes} archive_queue_max
+  if [ -f ${shellQuote(`${place.dir}/${HOLD}`)} ]; then
+    drop_beyond ${limits.keepWalBytes} keep_unarchived_wal
+    drop_beyond $(($(stat -f -c '%a * %S' "$file"))) 'the free disk space'
+    echo 'kornak: not archiving, because the stanza may belong to another cluster; run "kornakctl backup status"' >&2
+    exit 1
+  fi
+fi
+
 # Runs pgBackRest with this member's configuration and stanza, and without PGBACKREST_ variables, which would override them.
 exec env -i PATH="$PATH" ${[place.program, ...configArguments(place)].map(shellQuote).join(' ')} "$@"
 `;

@@ -12,7 +12,7 @@ import type { ArchiveStatus } from '../status.ts';
 export interface ServerFacts {
   readonly systemId: string;
   readonly segmentBytes: bigint;
-  /** The flush position of a primary, or the replay position of a standby. */
+  /** The flush position of a primary, or of a standby's WAL. */
   readonly position: Lsn;
   /** Undefined on a standby. */
   readonly timeline: number | undefined;
@@ -33,7 +33,8 @@ export interface ArchiveProgress {
 const SQL_MS = 5_000;
 const FACTS = `SELECT (SELECT system_identifier::text FROM pg_control_system()) AS system_id,
   (SELECT setting FROM pg_settings WHERE name = 'wal_segment_size') AS segment_bytes,
-  CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END::text AS position,
+  CASE WHEN pg_is_in_recovery() THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
+    ELSE pg_current_wal_flush_lsn() END::text AS position,
   CASE WHEN NOT pg_is_in_recovery() THEN pg_walfile_name(pg_current_wal_flush_lsn()) END AS segment,
   current_setting('archive_mode') AS archive_mode,
   (SELECT json_object_agg(lower(name), json_build_object('value', setting, 'file', sourcefile) ORDER BY seqno) FROM pg_file_settings

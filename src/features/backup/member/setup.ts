@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { BACKUP_SCRIPTS } from '../../../config/features/backup-commands.ts';
 import { type BackupSettings, hasRepository } from '../../../config/features/backup.ts';
+import { sizeText } from '../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
@@ -10,14 +11,14 @@ import { directoryVersion } from '../../../postgres/data/data-directory.ts';
 import { defaultPassword, withDefaultOptions } from '../../../postgres/sql/libpq-defaults.ts';
 import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
 import { type Deadline, deadlineIn } from '../../../system/deadline.ts';
-import { writeFileIfChanged } from '../../../system/write-file.ts';
+import { removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { problemOf } from '../../host/problem-of.ts';
 import { type ConfigInput, locationOf, stanzaOf } from '../pgbackrest/config.ts';
 import { type Repository, writeRepository } from '../pgbackrest/repository.ts';
 import { checkProgram } from '../pgbackrest/run.ts';
-import { type RepositoryState, stateOf } from '../records.ts';
-import { restoreWalScript, wrapperScript } from './scripts.ts';
+import { recordAt, type RepositoryState, stateOf } from '../records.ts';
+import { HOLD, restoreWalScript, wrapperScript } from './scripts.ts';
 
 export type BackupContext = FeatureContext<'backup'>;
 
@@ -56,6 +57,22 @@ export class Setup {
 
   get state(): RepositoryState {
     return stateOf(this.context.keys, this.id);
+  }
+
+  /** Why a cluster that was a standby cluster does not archive yet. */
+  get holdProblem(): Problem | undefined {
+    const { keys, name, scope } = this.context;
+    const [standby, settings] = [recordAt(keys, 'standby'), this.context.settings()];
+    if (standby === undefined) return undefined;
+    return standby.held_timeline === undefined
+      ? BACKUP_ERRORS.notReady({ member: name, detail: 'the stanza has not been checked since the promotion' })
+      : BACKUP_ERRORS.archiveHeld({ stanza: stanzaOf(settings, scope), limit: sizeText(settings.keepWalBytes) });
+  }
+
+  /** archive_command obeys this file, because it also runs while etcd or the feature host is down. */
+  async writeHoldFile(): Promise<void> {
+    if (!this.context.cluster().isCurrent) return;
+    await (this.holdProblem === undefined ? removeFile(join(this.context.dir, HOLD)) : this.put(HOLD, ''));
   }
 
   deadline(budgetMs: number, signal = this.context.signal): Deadline {
@@ -100,7 +117,7 @@ export class Setup {
         runAs,
         deadline,
       );
-      await this.put(BACKUP_SCRIPTS.pgbackrest, wrapperScript(repository), 0o750);
+      await this.put(BACKUP_SCRIPTS.pgbackrest, wrapperScript(repository, settings), 0o750);
       await this.put(BACKUP_SCRIPTS.restoreWal, restoreWalScript(repository, dataDir));
       this.problem = undefined;
       return repository;

@@ -69,8 +69,8 @@ export class Automatic {
 
   async #backUpIfNeeded(): Promise<void> {
     const { clock } = this.#service.setup.context;
-    const { inspection, isRepaired, problem, archiveProblem } = this.#service.watcher;
-    if (inspection === undefined || !isRepaired || problem !== undefined || archiveProblem !== undefined) return;
+    const { inspection, isInspected, problem, archiveProblem } = this.#service.watcher;
+    if (inspection === undefined || !isInspected || problem !== undefined || archiveProblem !== undefined) return;
     const reason = this.#reason(inspection.coverage);
     if (reason === undefined) {
       this.#need = undefined;

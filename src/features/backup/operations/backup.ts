@@ -17,8 +17,8 @@ export interface BackupRequest {
   readonly type: BackupType;
   /** The member to read from. By default a replica, or else the primary. */
   readonly member?: string | undefined;
-  /** An operator's request may start an empty repository where one with backups used to be. */
-  readonly isManual?: boolean;
+  /** Start an empty repository where one with backups used to be. */
+  readonly startsOver?: boolean | undefined;
 }
 
 export interface BackupResult extends RunRecord {
@@ -42,7 +42,7 @@ export function takeBackup(operation: Operation, request: BackupRequest): Promis
     await setup.repository();
     await watcher.readServer();
     watcher.assertReady();
-    const before = await watcher.inspect(request.isManual);
+    const before = await watcher.inspect(request.startsOver);
     // If archiving fails, pgBackRest gives up only after a minute, and without the cause.
     await watcher.archiveCurrentWal(operation.deadline);
     const type = effectiveType(request.type, before.coverage.backups);

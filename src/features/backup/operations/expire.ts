@@ -5,7 +5,7 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { logFailure, problemOf } from '../../host/problem-of.ts';
 import type { BackupContext } from '../member/setup.ts';
-import { runPgBackRest } from '../pgbackrest/run.ts';
+import { checkProgram, isAtLeast, runPgBackRest } from '../pgbackrest/run.ts';
 import { changeState, type RepositoryState } from '../records.ts';
 import { expiryRefusal, retentionArguments } from './choices.ts';
 import type { Operation, Service } from './start.ts';
@@ -103,10 +103,19 @@ async function expire(operation: Operation, { label, isDryRun = false }: ExpireR
   const [repository, cloning] = [await setup.repository(), cloningMember(setup.context)];
   if (cloning !== undefined) throw new KornakError(BACKUP_ERRORS.busy({ detail: `clone on ${cloning}` }));
   task.progress({ phase: 'expiring old backups' });
+  // It would expire nothing while the oldest kept backup has page errors. `expiryRefusal` has checked that a good one remains.
+  const tolerance = isAtLeast(await checkProgram(repository, undefined, deadline), '2.60')
+    ? ['--no-checksum-page-error']
+    : [];
   await task.confirm();
   await runPgBackRest(repository, {
     command: 'expire',
-    args: [...retention, ...(label === undefined ? [] : [`--set=${label}`]), ...(isDryRun ? ['--dry-run'] : [])],
+    args: [
+      ...retention,
+      ...tolerance,
+      ...(label === undefined ? [] : [`--set=${label}`]),
+      ...(isDryRun ? ['--dry-run'] : []),
+    ],
     deadline,
     onLine: (line) => {
       if (/INFO: .*\bexpire (adhoc|full|diff|time-based) backup/.test(line))

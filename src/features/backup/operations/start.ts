@@ -73,6 +73,7 @@ async function startOnPrimary(service: Service, request: OperationRequest, work:
   const member = setup.context.name;
   if (setup.member.status()?.role === 'standby_leader') throw new KornakError(BACKUP_ERRORS.standbyCluster());
   if (!setup.isPrimary) throw new KornakError(BACKUP_ERRORS.notLeader({ member }));
+  if (setup.holdProblem !== undefined) throw new KornakError(setup.holdProblem);
   const demoted = BACKUP_ERRORS.leaderChanged({ operation: request.kind, member });
   const withoutEtcd = request.kind === 'expire' ? 'stop' : 'wait';
   return start(service, { ...request, withoutEtcd }, () => (setup.isPrimary ? undefined : demoted), work);

@@ -17,6 +17,8 @@ export interface Repository {
   /** For messages. */
   readonly location: string;
   readonly runAs: SystemAccount | undefined;
+  /** Further options for every command. */
+  readonly options?: readonly string[];
 }
 
 const READ_SECRET_MS = 5_000;

@@ -19,7 +19,7 @@ export interface PgBackRestRun {
 
 /** The first version with bundling, the TLS server, and a text report from `verify`. */
 const VERSION_MIN = '2.41';
-const VERSION_FOR_POSTGRESQL: Readonly<Record<number, string>> = { 16: '2.46', 17: '2.52', 18: '2.55' };
+const VERSION_FOR_POSTGRESQL: Readonly<Record<number, string>> = { 16: '2.46', 17: '2.53.1', 18: '2.55' };
 
 /** Runs a program that gets `signal` when this process dies, so that no orphan keeps a lock or fills a disk. */
 export function runAttached(run: ProgramRun, signal: 'TERM' | 'QUIT' = 'TERM'): Promise<ProgramResult> {
@@ -34,13 +34,13 @@ export function withoutOverrides(env: Readonly<NodeJS.ProcessEnv> = {}): NodeJS.
 
 /** Returns the standard output. Throws KornakError if the command fails. */
 export async function runPgBackRest(repository: Repository, run: PgBackRestRun): Promise<string> {
-  const { program, runAs } = repository;
+  const { program, runAs, options = [] } = repository;
   const { command, args = [], deadline, onLine } = run;
   const logging = [`--log-level-console=${onLine === undefined ? 'off' : 'detail'}`, '--log-level-stderr=warn'];
   let output = '';
   const result = await runAttached({
     program,
-    args: [...configArguments(repository), ...logging, command, ...args],
+    args: [...configArguments(repository), ...logging, ...options, command, ...args],
     runAs,
     deadline,
     env: withoutOverrides(run.env),
@@ -81,6 +81,10 @@ export function fractionFromLine(line: string): number | undefined {
   return percent === undefined ? undefined : Number(percent) / 100;
 }
 
+export function isAtLeast(version: string, needed: string): boolean {
+  return version.localeCompare(needed, 'en', { numeric: true }) >= 0;
+}
+
 /** Returns pgBackRest's version. Throws KornakError if it is missing, or too old for this major version of PostgreSQL. */
 export async function checkProgram(
   { program, runAs }: Pick<Repository, 'program' | 'runAs'>,
@@ -92,7 +96,7 @@ export async function checkProgram(
   if (found === undefined) throw new KornakError(notRunnable(program, stderr));
   const forServer = VERSION_FOR_POSTGRESQL[majorVersion ?? 0];
   const needed = forServer ?? VERSION_MIN;
-  if (found.localeCompare(needed, 'en', { numeric: true }) >= 0) return found;
+  if (isAtLeast(found, needed)) return found;
   const purpose = forServer === undefined ? '' : ` for PostgreSQL ${majorVersion}`;
   throw new KornakError(BACKUP_ERRORS.programTooOld({ found, needed, purpose }));
 }

@@ -140,9 +140,9 @@ async function runRestore(named: string | undefined, flags: RestoreFlags, sessio
   const result = await followTask<DumpRestored>(session, member, 'dump', task);
   const what = result.table === null ? '' : `table ${result.table} in `;
   const roles = result.created_roles.length === 0 ? '' : ` Created roles: ${result.created_roles.join(', ')}.`;
-  const rows = result.rows === undefined ? '' : ` Rows: ${result.rows}.`;
+  const rows = result.rows === undefined ? '' : `\nRows: ${result.rows}`;
   const notes = (result.notes ?? []).map((note) => `\nNote: ${note}`).join('');
-  const text = `Restored ${result.source} as ${what}database ${result.database}.${rows}${roles}${notes}`;
+  const text = `Restored ${result.source} as ${what}database ${result.database}.${roles}${rows}${notes}`;
   return print(session, flags, result, text);
 }
 

@@ -1,0 +1,102 @@
+// Keeps a promoted standby cluster out of its source's stanza. Both have one system identifier, so pgBackRest cannot tell them apart.
+// Archiving is put on hold before the promotion, so it does not matter how the cluster is promoted.
+import { leaderMember } from '../../../core/layout/decode-cluster.ts';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import { pause, poll } from '../../../system/deadline.ts';
+import type { Setup } from '../member/setup.ts';
+import type { Service } from '../operations/start.ts';
+import { readCatalog } from '../pgbackrest/catalog.ts';
+import { putRecord, recordAt } from '../records.ts';
+
+export interface Takeover {
+  readonly repository: string;
+  readonly stanza: string;
+  readonly was_held: boolean;
+}
+
+const READ_MS = 45_000;
+const PROMOTION_MS = 10_000;
+const POLL_MS = 250;
+const REVIEW_MS = 60_000;
+
+function isStandbyCluster({ context }: Setup): boolean {
+  return context.cluster().view?.config.value?.standbyCluster !== undefined;
+}
+
+/** Starts the hold in a standby cluster. After the promotion, ends it if no other cluster uses the stanza. */
+export async function reviewHold(service: Service): Promise<void> {
+  const { setup, watcher } = service;
+  const { keys } = setup.context;
+  const { view, isCurrent } = setup.context.cluster();
+  if (view === undefined || !isCurrent) return;
+  const standby = recordAt(keys, 'standby');
+  if (!isStandbyCluster(setup)) return standby && reviewPromoted(service);
+  // A primary that is being demoted still has WAL to archive.
+  if (leaderMember(view)?.data.role !== 'standby_leader') return;
+  const isSeen = view.leader?.name === setup.context.name && watcher.isInspected;
+  await putRecord(keys, 'standby', { seen: isSeen ? setup.id : standby?.seen });
+}
+
+async function reviewPromoted({ setup, watcher }: Service): Promise<void> {
+  const [{ context, id, revision }, timeline] = [setup, watcher.facts?.timeline];
+  if (!setup.isPrimary || timeline === undefined) return;
+  // A demoted cluster gets its own stanza back, unless another has archived a later timeline there.
+  const ownTimeline = setup.state.has_backups === true ? (recordAt(context.keys, 'archive')?.timeline ?? 0) : 0;
+  const [newest] = await Promise.allSettled([newestTimeline(setup)]);
+  if (setup.id !== id || isStandbyCluster(setup)) return;
+  if (newest.status === 'fulfilled' && newest.value <= ownTimeline) return release({ setup, watcher });
+  await context.keys.update('standby', (stored) => stored && { held_timeline: timeline, ...stored });
+  if (newest.status === 'rejected') {
+    await pause(PROMOTION_MS, setup.deadline(PROMOTION_MS));
+    throw newest.reason;
+  }
+  await poll(
+    () => setup.revision !== revision || isStandbyCluster(setup) || undefined,
+    POLL_MS,
+    setup.deadline(REVIEW_MS),
+  );
+}
+
+/** 0 if there is no stanza. Throws KornakError if one has disappeared, because its repository is probably not mounted. */
+async function newestTimeline(setup: Setup): Promise<number> {
+  try {
+    const { timeline, archived } = await readCatalog(await setup.repository(), setup.deadline(READ_MS));
+    const histories = [...archived.keys()].filter((name) => name.endsWith('.history'));
+    return Math.max(timeline, ...histories.map((name) => Number.parseInt(name, 16)));
+  } catch (error) {
+    const isAbsent = error instanceof KornakError && error.problem.code === BACKUP_ERRORS.noStanza.code;
+    if (isAbsent && recordAt(setup.context.keys, 'standby')?.seen !== setup.id) return 0;
+    throw error;
+  }
+}
+
+async function release({ setup, watcher }: Service): Promise<void> {
+  await putRecord(setup.context.keys, 'standby', undefined);
+  await setup.writeHoldFile();
+  await watcher.readServer();
+}
+
+/** The operator's consent. It may arrive a moment before this member knows that it has been promoted. */
+export async function takeOverArchive(service: Service): Promise<Takeover> {
+  const { setup, watcher } = service;
+  const { context } = setup;
+  const ownTimeline = async (): Promise<number | undefined> => {
+    await watcher.readServer();
+    return setup.isPrimary && !isStandbyCluster(setup) ? watcher.facts?.timeline : undefined;
+  };
+  const own = await poll(ownTimeline, POLL_MS, setup.deadline(PROMOTION_MS));
+  if (own === undefined)
+    throw new KornakError(
+      isStandbyCluster(setup) ? BACKUP_ERRORS.standbyCluster() : BACKUP_ERRORS.notLeader({ member: context.name }),
+    );
+  const { location: repository, stanza } = await setup.repository();
+  const timeline = await newestTimeline(setup);
+  const standby = recordAt(context.keys, 'standby');
+  if (standby === undefined) return { repository, stanza, was_held: false };
+  if (timeline >= (standby.held_timeline ?? own))
+    throw new KornakError(BACKUP_ERRORS.timelineTaken({ stanza, timeline }));
+  await release(service);
+  context.publish({ kind: 'archive.taken_over', text: `took over stanza ${stanza} in ${repository}` });
+  return { repository, stanza, was_held: true };
+}

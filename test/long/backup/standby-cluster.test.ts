@@ -1,0 +1,69 @@
+// A standby cluster whose backup settings name its source's stanza.
+import { describe, expect, test } from 'vitest';
+import { bootstrapWithBackups, repositoryOf } from '../../../lab/backup/repository.ts';
+import {
+  backupJson,
+  backupsReady,
+  backupStatus,
+  HAS_PGBACKREST,
+  repositoryFiles,
+  writeSegments,
+} from '../../support/backups.ts';
+import { LONG_LEASE, ownCluster } from '../../support/cluster-fixtures.ts';
+import { until } from '../../support/kornak-cluster.ts';
+import { ctl, withRepository } from '../../support/restores.ts';
+
+async function withStandby() {
+  const { cluster: source, leader } = await withRepository({ members: ['a'] });
+  const dcs = { kornak: LONG_LEASE, standby_cluster: { host: '127.0.0.1', port: leader.port } };
+  const cluster = await ownCluster({ scope: 'standby', members: ['s'], dcs });
+  await bootstrapWithBackups(cluster, {
+    repository: { path: repositoryOf(source) },
+    stanza: 'demo',
+    retention: { full: 1 },
+  });
+  const standby = cluster.member('s');
+  standby.start();
+  await until(
+    'it has read the stanza',
+    async () => (await cluster.storeValue('kornak/features/backup/standby'))?.includes('seen'),
+    60_000,
+  );
+  return { source, leader, standby };
+}
+
+describe.skipIf(!HAS_PGBACKREST)('a promoted standby cluster', () => {
+  test("leaves its source's stanza alone and alerts, until it gets a new one", async () => {
+    const { source, standby } = await withStandby();
+    const backups = await repositoryFiles(source, /\/backup\/demo\//);
+
+    expect(await standby.ctl('promote-cluster', '--force')).toMatchObject({ code: 0 });
+
+    await writeSegments(standby, 2);
+    await until(
+      'the alert fires',
+      async () => (await standby.ctl('alerts', 'list', '--json')).stdout.includes('archive_held'),
+      90_000,
+    );
+    for (const command of ['create', 'expire'])
+      expect(await backupJson(standby, command)).toMatchObject({ code: 'KN0113' });
+    await ctl(standby, 'edit-config', '--force', '-s', 'kornak.backup.stanza=own');
+    await backupsReady(standby);
+    expect(await backupJson(standby, 'create')).toMatchObject({ ok: true, expired: [] });
+    expect(await backupJson(standby, 'take-over', '--force')).toMatchObject({ stanza: 'own', was_held: false });
+    expect(await repositoryFiles(source, /\/archive\/demo\/.*\/00000002/)).toEqual([]);
+    expect(await repositoryFiles(source, /\/backup\/demo\//)).toEqual(backups);
+  });
+
+  test('continues the archive with --take-over-archive', async () => {
+    const { leader, standby } = await withStandby();
+    await leader.shutDown();
+
+    await ctl(standby, 'promote-cluster', '--force', '--take-over-archive');
+
+    await writeSegments(standby, 2);
+    expect(await backupJson(standby, 'drill')).toMatchObject({ ok: true });
+    expect((await backupJson(standby, 'create')).expired).toHaveLength(1);
+    expect((await backupStatus(standby)).problems).toEqual([]);
+  });
+});

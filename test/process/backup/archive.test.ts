@@ -1,0 +1,132 @@
+// What keeps the archive free of gaps, and a promoted standby cluster out of its source's stanza.
+import { spawnSync } from 'node:child_process';
+import { truncateSync, writeFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import type { ApiReply } from '../../../src/api/client.ts';
+import { fill } from '../../../src/features/backup/archive/fill.ts';
+import { reviewHold, takeOverArchive } from '../../../src/features/backup/archive/takeover.ts';
+import type { ServerFacts } from '../../../src/features/backup/member/server-facts.ts';
+import { checkProgram } from '../../../src/features/backup/pgbackrest/run.ts';
+import { changeState, putRecord } from '../../../src/features/backup/records.ts';
+import { configKey, member, patroniMember } from '../../support/core-builders.ts';
+import { eventually } from '../../support/real-clock.ts';
+import { at, segment, SEGMENT_BYTES, segments } from '../../unit/backup/a-catalog.ts';
+import { ScriptedMember } from './a-member.ts';
+
+const FACTS = { segmentBytes: SEGMENT_BYTES, position: at(9), timeline: 3 } as ServerFacts;
+const MISSING = segments(1, 3, 5);
+
+const supplies = (files: readonly string[]): ApiReply => ({
+  kind: 'answered',
+  status: 200,
+  feature: 'backup',
+  body: JSON.stringify(files),
+});
+
+/** Runs archive_command while `waiting` segments are ready. pgBackRest itself exits with 45. */
+async function archive(pg1: ScriptedMember, waiting: number): Promise<number | null> {
+  await pg1.setup.repository();
+  await pg1.setup.writeHoldFile();
+  pg1.on('archive-push', 'exit 45');
+  const file = `pg_wal/${segment(1, 1)}`;
+  writeFileSync(`${pg1.dir}/${file}`, '');
+  truncateSync(`${pg1.dir}/${file}`, 2 ** 20);
+  for (const name of segments(1, 1, waiting)) writeFileSync(`${pg1.dir}/pg_wal/archive_status/${name}.ready`, '');
+  return spawnSync('sh', ['./pgbackrest', 'archive-push', file], { cwd: pg1.dir }).status;
+}
+
+describe('filling a gap', () => {
+  test('asks a replica until it has no more, and then never again', async () => {
+    const [pg1, lacking] = [new ScriptedMember(), new Map<string, ReadonlySet<string>>()];
+    const answers = [MISSING.slice(0, 1), MISSING.slice(1, 2), []].map(supplies);
+    pg1.reply = () => answers.shift() ?? { kind: 'answered', status: 403, body: '' };
+    expect(await fill(pg1.setup, FACTS, MISSING, lacking)).toEqual({ filled: MISSING.slice(0, 2), unanswered: [] });
+    expect(await fill(pg1.setup, FACTS, MISSING.slice(2), lacking)).toEqual({ filled: [], unanswered: [] });
+  });
+
+  test.each([
+    ['waits for a running replica that refuses', member('pg2'), ['KN0132']],
+    ['does not wait for a stopped replica', member('pg2', { state: 'stopped' }), []],
+    ['does not wait for Patroni', patroniMember('pg2'), []],
+  ])('%s', async (_, replica, codes) => {
+    const pg1 = new ScriptedMember();
+    pg1.view = { ...pg1.view, members: [replica] };
+    expect((await fill(pg1.setup, FACTS, MISSING, new Map())).unanswered.map(({ code }) => code)).toEqual(codes);
+  });
+});
+
+test('a segment that keeps failing is dropped only beyond archive_queue_max', async () => {
+  const pg1 = new ScriptedMember({ archive_queue_max: '4MB' });
+  expect([await archive(pg1, 0), await archive(pg1, 4), await archive(pg1, 5)]).toEqual([45, 45, 0]);
+  expect(await archive(new ScriptedMember(), 5)).toBe(45);
+});
+
+test.each([
+  ['2.53', 'rejected'],
+  ['2.53.1', 'fulfilled'],
+])('the check of pgBackRest %s for PostgreSQL 17 is %s', async (version, status) => {
+  const pg1 = new ScriptedMember();
+  pg1.on('version', `echo pgBackRest ${version}`);
+  const check = checkProgram(await pg1.setup.repository(), 17, pg1.setup.deadline(10_000));
+  expect(await Promise.allSettled([check])).toMatchObject([{ status }]);
+});
+
+describe('a promoted standby cluster', () => {
+  interface Past {
+    /** The newest timeline in the stanza, if there is one. */
+    readonly archived?: number;
+    /** The last timeline that this cluster archived there. */
+    readonly own?: number;
+    readonly wasSeen?: boolean;
+  }
+
+  async function promoted({ archived, own, wasSeen = archived !== undefined }: Past): Promise<ScriptedMember> {
+    const pg1 = new ScriptedMember({ keep_unarchived_wal: '4MB' });
+    const { view, setup } = pg1;
+    const stanza = { cipher: 'none', db: [{ id: 1, 'system-id': 1, version: '15' }], backup: [] };
+    const name = segment(archived ?? 1, 1);
+    pg1.on('info', `echo '${JSON.stringify(archived === undefined ? [] : [stanza])}'`);
+    pg1.on('repo-ls', `echo '{"${name.slice(0, 16)}/${name}-${'0'.repeat(40)}":{"size":1}}'`);
+    await changeState(setup.context.keys, setup.id, { has_backups: own !== undefined });
+    await putRecord(setup.context.keys, 'archive', { timeline: own ?? 9, archived_lsn: '0/0', clone_from: null });
+    Object.assign(pg1.watcher, { facts: FACTS, isInspected: wasSeen });
+    pg1.view = {
+      ...view,
+      config: configKey({ standby_cluster: { host: 'source' } }),
+      members: [member('pg1', { role: 'standby_leader' })],
+    };
+    await reviewHold(pg1);
+    expect(await archive(pg1, 1)).toBe(1);
+    pg1.view = view;
+    void Promise.allSettled([reviewHold(pg1)]);
+    await eventually('the stanza has been checked', () => setup.holdProblem?.code !== 'KN0110');
+    return pg1;
+  }
+
+  test.each([
+    ['a new stanza', {}],
+    ['the stanza that it used last', { archived: 1, own: 1 }],
+  ])('archives into %s without being asked', async (_, past) => {
+    expect(await archive(await promoted(past), 1)).toBe(45);
+  });
+
+  test.each([
+    ["its source's", { archived: 1 }],
+    ['one that another cluster has continued', { archived: 2, own: 1 }],
+  ])('holds its WAL within the limit until it takes over a stanza that is %s', async (_, past) => {
+    const pg1 = await promoted(past);
+    expect([pg1.setup.holdProblem?.code, await archive(pg1, 4), await archive(pg1, 5)]).toEqual(['KN0113', 1, 0]);
+    expect(pg1.calls('archive-push')).toEqual([]);
+    expect(await takeOverArchive(pg1)).toMatchObject({ was_held: true });
+    expect(await archive(pg1, 5)).toBe(45);
+  });
+
+  test.each([
+    ['has its timeline already', { archived: 3 }, 'KN0114'],
+    ['has disappeared', { wasSeen: true }, 'KN0124'],
+  ])('cannot take over a stanza that %s', async (_, past, code) => {
+    const pg1 = await promoted(past);
+    await expect(takeOverArchive(pg1)).rejects.toMatchObject({ problem: { code } });
+    expect(await archive(pg1, 1)).toBe(1);
+  });
+});
