@@ -155,7 +155,14 @@ export class Alerting {
   #dueChanges(observedMs: number): readonly Change[] {
     const verdict = combined([this.#observation.verdict, this.collector.verdict]);
     this.#pending = pendingChanges(this.ledger, verdict, this.#pending, observedMs);
-    return this.#pending.filter((change) => isDue(change, this.context.settings(), this.context.clock.bootMs()));
+    if (this.#pending.length === 0) return [];
+    const { context } = this;
+    const isSwitchingOver = context.operations
+      .list()
+      .some(({ kind, state }) => kind === 'switchover' && state === 'running');
+    return this.#pending.filter((change) =>
+      isDue(change, { ...context.settings(), isSwitchingOver }, context.clock.bootMs()),
+    );
   }
 
   async #applyChanges(observedMs: number): Promise<void> {

@@ -7,6 +7,8 @@ import { closeSuperseded, type Incident, latestIncidents, type Ledger } from './
 const SUMMARY_LENGTH_MAX = 1_000;
 /** Both the history and the events must have arrived before a promotion can be distinguished from a switchover. */
 const FAILOVER_DELAY_MS = 3_000;
+/** A switchover has no primary for a while by design, but one that hangs is an outage. */
+const SWITCHOVER_DELAY_MS = 60_000;
 
 /** A difference between the verdict and the ledger. `sinceMs` is on the boot clock. */
 export type Change = { readonly sinceMs: number } & (
@@ -17,6 +19,7 @@ export type Change = { readonly sinceMs: number } & (
 export interface Delays {
   readonly noPrimaryDelayMs: number;
   readonly delayMs: number;
+  readonly isSwitchingOver?: boolean;
 }
 
 /** What another member sees right now. */
@@ -52,7 +55,8 @@ export function isActive(incident: Incident | undefined): boolean {
 
 export function isDue({ kind, subject: { alert }, sinceMs }: Change, delays: Delays, nowMs: number): boolean {
   const lastedMs = nowMs - sinceMs;
-  if (alert === 'no_primary') return kind === 'resolve' || lastedMs >= delays.noPrimaryDelayMs;
+  const plannedMs = delays.isSwitchingOver === true ? SWITCHOVER_DELAY_MS : 0;
+  if (alert === 'no_primary') return kind === 'resolve' || lastedMs >= Math.max(delays.noPrimaryDelayMs, plannedMs);
   if (alert === 'multiple_primaries' && kind === 'fire') return lastedMs >= delays.noPrimaryDelayMs;
   return lastedMs >= (alert === 'failover' ? FAILOVER_DELAY_MS : delays.delayMs);
 }
