@@ -1,6 +1,5 @@
-import { Command, Option } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import type { CommandDefinition, ProgramParts } from '../ctl/command-definition.ts';
-import { addCommonOptions } from '../ctl/common-options.ts';
 import { formatProblem, type Problem } from '../errors/problem.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 
@@ -32,4 +31,20 @@ export function programWith(commands: readonly CommandDefinition[], parts: Progr
 
 export function usageProblem(commanderText: string): Problem {
   return CTL_ERRORS.invalidUsage({ detail: commanderText.replace(/^error: /, '').trimEnd() });
+}
+
+/** `--group` for every command, and `--json` for those that have no document of their own. */
+function addCommonOptions(program: Command, { onReport }: ProgramParts): void {
+  for (const command of program.commands.flatMap((each) => (each.commands.length > 0 ? each.commands : [each]))) {
+    command.addOption(new Option('--group <number>').hideHelp().argParser(refuseGroup));
+    if (command.options.some(({ long }) => long === '--json')) continue;
+    command.option('--json', 'print the outcome as a JSON object; implies --strict-exit').on('option:json', () => {
+      program.setOptionValue('strictExit', true);
+      onReport?.();
+    });
+  }
+}
+
+function refuseGroup(): never {
+  throw new InvalidArgumentError('Kornak does not support Citus clusters.');
 }

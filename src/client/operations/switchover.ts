@@ -42,9 +42,7 @@ export interface LeaderChangePlan extends LeaderChange {
   readonly warnings: readonly Warning[];
 }
 
-export type LeaderChangeOutcome =
-  | { readonly kind: 'promoted'; readonly leader: string }
-  | { readonly kind: 'scheduled' };
+export type LeaderChangeOutcome = Extract<LeaderChangeStage, { kind: 'promoted' }> | { readonly kind: 'scheduled' };
 
 export interface LeaderChangeOptions extends RunOptions {
   /** The REST API is unreachable, so the request is written directly to etcd. */
@@ -272,10 +270,10 @@ async function probe(
     client,
   );
   if (statusOf(reply) !== 200) return statusOf(reply) === 503 ? promoting(member.name) : undefined;
+  if (isStandby || !areCommitsBlocked(view, reply)) return { kind: 'promoted', leader: member.name };
   // After a failover there may be no standby left to wait for.
-  if (action === 'switchover' && !isStandby && areCommitsBlocked(view, reply))
-    return { kind: 'waiting', phase: 'promotion', waiting_for: `a synchronous standby of ${member.name}` };
-  return { kind: 'promoted', leader: member.name };
+  if (action === 'failover') return { kind: 'promoted', leader: member.name, lacksStandby: true };
+  return { kind: 'waiting', phase: 'promotion', waiting_for: `a synchronous standby of ${member.name}` };
 }
 
 function areCommitsBlocked({ config: { value } }: ClusterView, status: ApiReply): boolean {

@@ -9,7 +9,8 @@ export type LeaderAction = 'switchover' | 'failover';
 
 export type LeaderChangeStage =
   | { readonly kind: 'waiting'; readonly phase: string; readonly waiting_for: string }
-  | { readonly kind: 'promoted'; readonly leader: string }
+  /** `lacksStandby`: in strict synchronous mode, its commits block until a standby connects. */
+  | { readonly kind: 'promoted'; readonly leader: string; readonly lacksStandby?: true }
   | { readonly kind: 'dropped' };
 
 /** How long a change is followed. A slower one is not cancelled, but its outcome is reported as unknown. */

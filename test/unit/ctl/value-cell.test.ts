@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { valueCell } from '../../../src/ctl/commands/query/value-cell.ts';
+import { valueCell } from '../../../src/ctl/commands/query/query.ts';
 import { printedRows } from '../../../src/ctl/output/print-rows.ts';
 
 const [BOOL, TEXT, FLOAT4, FLOAT8, NUMERIC] = [16, 25, 700, 701, 1700];

@@ -41,6 +41,13 @@ describe('a client', () => {
     expect(await cluster.operations.list()).toMatchObject([{ state: 'succeeded', detail: 'from pg1 to pg2' }]);
   });
 
+  test('does not wait for a synchronous standby after a failover, but reports that there is none', async () => {
+    const cluster = new MockCluster();
+    cluster.config = { ...cluster.config, synchronous_mode_strict: true };
+    const stages = [() => (cluster.leader = 'pg2'), () => (cluster.members.pg2.role = 'primary')];
+    expect(await change(cluster, stages, 'failover')).toMatchObject({ leader: 'pg2', lacksStandby: true });
+  });
+
   test('follows the lock to another member if the candidate fails', async () => {
     const cluster = new MockCluster();
     cluster.members.pg3.role = 'primary';

@@ -21,7 +21,7 @@ import { localStamp } from '../../output/local-time.ts';
 import { printFailure } from '../../output/print-failure.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { runFromTerminal } from '../../run-operation.ts';
-import { scheduledTime } from '../../scheduled-time.ts';
+import { scheduledTime } from '../../time-options.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
 
@@ -54,12 +54,10 @@ export async function manualFailover(
   const print = (text: string): void => terminal.out(`${localStamp(terminal.now())} ${text}`);
   const onFallback = (): void => print(`Could not ${action} using Patroni api, falling back to DCS`);
   try {
-    print(
-      outcomeText(
-        plan,
-        await runFromTerminal(terminal, (run) => runLeaderChange(plan, session, { ...run, onFallback })),
-      ),
-    );
+    const outcome = await runFromTerminal(terminal, (run) => runLeaderChange(plan, session, { ...run, onFallback }));
+    print(outcomeText(plan, outcome));
+    if (outcome.kind === 'promoted' && outcome.lacksStandby)
+      terminal.talk(`Warning: synchronous_mode_strict blocks commits until a standby connects to ${outcome.leader}`);
   } catch (error) {
     if (error instanceof LeaderNotChanged) return reportFailure(action, error, session);
     throw error;

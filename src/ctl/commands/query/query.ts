@@ -2,11 +2,10 @@ import { type Client, DatabaseError } from 'pg';
 import { type MemberRole, oneMember, type SingleMemberSelection } from '../../chosen-members.ts';
 import type { Format } from '../../output/format.ts';
 import { localSeconds } from '../../output/local-time.ts';
-import { cell, printedRows, type Rows } from '../../output/print-rows.ts';
+import { cell, printedRows, type Rows, type Cell } from '../../output/print-rows.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session, readOrWarn } from '../../session.ts';
 import { connected } from './sql-client.ts';
-import { type Value, valueCell } from './value-cell.ts';
 import { watched } from '../../terminal/watched.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { formatProblem } from '../../../errors/problem.ts';
@@ -104,4 +103,16 @@ function printed(result: Rows | string, { format, delimiter }: QueryOptions, at:
   if (typeof result !== 'string') return printedRows(format, result, delimiter);
   if (format === 'tsv') return at + delimiter + result;
   return printedRows(format, { columns: [{ title: 'time' }, { title: 'error' }], rows: [[cell(at), cell(result)]] });
+}
+
+export type Value = string | number | bigint | boolean | null;
+
+/** The type OIDs of float4 and float8. */
+const FLOAT_TYPES: ReadonlySet<number | undefined> = new Set([700, 701]);
+
+/** As in patronictl, a float is a number in JSON and YAML. NaN and Infinity stay text, because JSON has no such numbers. */
+export function valueCell(value: Value, typeOid: number | undefined): Cell {
+  const text = typeof value === 'boolean' ? (value ? 'True' : 'False') : String(value ?? '');
+  const isFloat = value !== null && FLOAT_TYPES.has(typeOid) && Number.isFinite(Number(value));
+  return { ...cell(text), data: isFloat ? Number(value) : value };
 }

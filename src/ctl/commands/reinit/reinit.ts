@@ -11,7 +11,7 @@ import { failureDetail } from '../../../client/call-member.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
-import { timeoutMsOf } from '../../timeout-option.ts';
+import { timeoutMsOf } from '../../time-options.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { memberNames, readExisting } from '../../../client/read-cluster.ts';
 import { printFailure } from '../../output/print-failure.ts';

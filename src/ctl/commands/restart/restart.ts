@@ -9,7 +9,7 @@ import type { Member } from '../../../core/model/cluster.ts';
 import { failureDetail } from '../../../client/call-member.ts';
 import { chosenMembers, type MemberSelection } from '../../chosen-members.ts';
 import { memberNames } from '../../../client/read-cluster.ts';
-import { scheduledTime } from '../../scheduled-time.ts';
+import { scheduledTime } from '../../time-options.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';

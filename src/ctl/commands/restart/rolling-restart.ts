@@ -12,7 +12,7 @@ import { chosenMembers } from '../../chosen-members.ts';
 import { warningText } from '../../output/code-lines.ts';
 import { runFromTerminal } from '../../run-operation.ts';
 import type { Session } from '../../session.ts';
-import { timeoutMsOf } from '../../timeout-option.ts';
+import { timeoutMsOf } from '../../time-options.ts';
 
 export interface RollingOptions {
   readonly cluster: string;

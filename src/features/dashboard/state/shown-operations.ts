@@ -31,9 +31,11 @@ export function shownOperations(
     (a, b) => Number(a.ended_at !== undefined) - Number(b.ended_at !== undefined),
   );
   const all = [...new Map(endedLast.map((record) => [record.id, record])).values()];
-  // A step is shown through its parent, and a resumed operation through its successor.
-  const isCovered = ({ id, parent }: OperationRecord): boolean =>
-    all.some((it) => it.id === parent || it.resumes === id);
+  // A resumed operation is shown through its successor, and a step through its parent unless it outlives that.
+  const isCovered = (record: OperationRecord): boolean =>
+    all.some(
+      (it) => it.resumes === record.id || (it.id === record.parent && (isUnfinished(it) || !isUnfinished(record))),
+    );
   return all
     .filter((record) => !isCovered(record))
     .toSorted((a, b) => b.started_at.localeCompare(a.started_at))

@@ -3,6 +3,7 @@ import { localMinutes, withZone } from './output/local-time.ts';
 import { Refusal } from '../system/refusal.ts';
 import type { Terminal } from './terminal/terminal.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
+import { durationMsFromText } from '../core/settings/quantity.ts';
 
 export interface ScheduleOptions {
   readonly action: 'restart' | 'switchover';
@@ -27,4 +28,11 @@ export async function scheduledTime(
   if (at === undefined) throw new Refusal(CTL_ERRORS.invalidTime({ text: typed, example }));
   if (view.config.value?.paused === true) throw new Refusal(CTL_ERRORS.scheduleWhilePaused({ action }));
   return at;
+}
+
+/** Parses `--timeout`. Throws Refusal unless it is a positive duration. */
+export function timeoutMsOf(text: string | undefined, defaultMs: number): number {
+  const timeoutMs = text === undefined ? defaultMs : (durationMsFromText(text) ?? 0);
+  if (timeoutMs <= 0) throw new Refusal(CTL_ERRORS.invalidTimeout());
+  return timeoutMs;
 }
